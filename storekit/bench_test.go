@@ -1,8 +1,10 @@
 package storekit
 
 import (
+	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -42,4 +44,32 @@ func BenchmarkHeartbeat(b *testing.B) {
 			})
 		})
 	}
+}
+
+// granting grants all claims and keeps nothing.
+type granting struct{ *fake }
+
+func (granting) ClaimBatch(_ context.Context, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+	won := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Left: time.Second}
+	return slices.Repeat([]store.Result[store.ClaimAnswer]{{Answer: won}}, len(reqs))
+}
+
+// BenchmarkClaims is what host and SDK together add to a batch of claims.
+func BenchmarkClaims(b *testing.B) {
+	factory := func(env Env) Backend { return granting{newFake(env).(*fake)} }
+	run := func(form string, c *Client) {
+		for _, n := range []int{1, 64} {
+			b.Run(fmt.Sprint(form, "/", n), func(b *testing.B) {
+				reqs, ask := slices.Repeat([]store.ClaimRequest{claim("a")}, n), c.Batches().Claim
+				b.ReportAllocs()
+				for b.Loop() {
+					if err := ask(b.Context(), reqs)[0].Err; err != nil {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+	run("in process", open(b, insideOf(b, factory, nil)))
+	run("gRPC", serving(b, factory(Env{Logger: testLogger(b)})))
 }
