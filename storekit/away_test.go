@@ -3,10 +3,12 @@ package storekit
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -80,6 +82,40 @@ func TestCloseWithoutStore(t *testing.T) {
 		}
 		if _, err := c.Claim(context.Background(), claim("a")); !errors.Is(err, errClosed) {
 			t.Errorf("claim after Close: %v", err)
+		}
+	})
+}
+
+// comingLate is a store that is away for so long, and then refuses the password.
+type comingLate struct {
+	*fake
+	at time.Time
+}
+
+func (b comingLate) Configure(context.Context, Config) error {
+	if time.Now().Before(b.at) {
+		return store.ErrAway
+	}
+	return errors.New("wrong password")
+}
+
+// The store is tried every few seconds. A warning comes at first, now and then, and with news.
+func TestStoreThatStaysAwayIsToldSeldom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		at, log, tries := time.Now().Add(12*time.Minute), new(logBuffer), 0
+		p := insideOf(t, func(env Env) Backend { return comingLate{newFake(env).(*fake), at} }, nil)
+		p.StartWithoutStore, p.Logger = true, slog.New(slog.NewTextHandler(log, nil))
+		p.OnEvent = func(e Event) {
+			if _, down := e.(Down); down {
+				tries++
+			}
+		}
+		c := open(t, p)
+		time.Sleep(13 * time.Minute)
+		c.Close()
+		all, news := strings.Count(log.String(), `WARN msg="the plugin is down`), strings.Count(log.String(), "wrong password")
+		if all != 4 || news != 1 || tries < int(13*time.Minute/longestAway) {
+			t.Errorf("%d warnings, %d of the password, %d events; want 4, 1, and one for each try", all, news, tries)
 		}
 	})
 }

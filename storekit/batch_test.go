@@ -42,7 +42,7 @@ func newBatching(t testing.TB) *batching {
 func claims(reqs ...store.ClaimRequest) *pb.ClaimRequest {
 	p := &pb.ClaimRequest{}
 	for _, r := range reqs {
-		p.Claims = append(p.Claims, wire.Claim(r))
+		p.Claims = append(p.Claims, wire.Claim(&r))
 	}
 	return p
 }
@@ -50,7 +50,7 @@ func claims(reqs ...store.ClaimRequest) *pb.ClaimRequest {
 func TestBadItemsDoNotFailTheirNeighbours(t *testing.T) {
 	bad := claim("a")
 	bad.MaxAttempts = 0
-	noID := wire.Claim(claim("b"))
+	noID := wire.Claim(new(claim("b")))
 	noID.Id = []byte("short")
 	for name, backend := range map[string]Backend{"native": newBatching(t), "loop": newFake(Env{Logger: testLogger(t)})} {
 		s := newServer(backend, slog.New(slog.DiscardHandler))
@@ -191,7 +191,8 @@ func TestVerbsOutsideOfALife(t *testing.T) {
 }
 
 func TestStopWaitsForCallsAndThenCancelsThem(t *testing.T) {
-	s := newServer(newFake(Env{Logger: testLogger(t)}), slog.New(slog.DiscardHandler))
+	b := newBatching(t)
+	s := newServer(b, slog.New(slog.DiscardHandler))
 	if err := s.configure(t.Context(), settings{}); err != nil {
 		t.Fatal(err)
 	}
@@ -200,15 +201,7 @@ func TestStopWaitsForCallsAndThenCancelsThem(t *testing.T) {
 		resp, _ := s.Claim(context.Background(), claims(claim("hang")))
 		answered <- resp
 	}()
-	for {
-		s.mu.Lock()
-		calls := s.calls
-		s.mu.Unlock()
-		if calls == 1 {
-			break
-		}
-		time.Sleep(time.Millisecond)
-	}
+	<-b.sizes // it is in flight
 	begin := time.Now()
 	resp, err := s.Stop(t.Context(), &pb.StopRequest{TimeoutMs: 400})
 	if err != nil || resp.Error != nil {

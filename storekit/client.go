@@ -1,7 +1,6 @@
 package storekit
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,9 +22,7 @@ import (
 // as [store.ErrUnknown] if they were sent; calls that come while it is down wait for it
 // within their deadline and then end as [store.ErrNotApplied], with the plugin's last words.
 type Client struct {
-	name   string
-	spec   Plugin
-	launch launcher
+	launcher
 
 	healthTimeout time.Duration // constants, but for tests
 	slowAfter     time.Duration
@@ -34,7 +31,9 @@ type Client struct {
 	beginClose context.CancelFunc
 	life       context.Context // ends when Close has waited long enough
 	endLife    context.CancelCauseFunc
-	supervised chan struct{} // closed when nobody starts the plugin any more
+	supervisor sync.WaitGroup // starts the plugin again
+	calls      sync.WaitGroup // in flight; added to with mu held, and not when closing
+	closeOnce  func() error
 
 	claims     *lane[store.ClaimRequest, store.ClaimAnswer]
 	heartbeats *lane[store.HeartbeatRequest, store.HeartbeatAnswer]
@@ -48,11 +47,8 @@ type Client struct {
 	state    State
 	changed  chan struct{} // closed, and replaced, when the state changes
 	breaker  breaker
-	lastErr  error         // why it is down
-	calls    int           // in flight
-	idle     chan struct{} // closed when closing and calls is 0
-	closed   chan struct{} // closed when Close is through
-	closeErr error         // valid once closed is closed
+	lastErr  error     // why it is down
+	toldAway time.Time // when the log said last that the store is still not there
 }
 
 var (
@@ -66,28 +62,24 @@ var (
 // end one after the other.
 const finishGather = 5 * time.Millisecond
 
-func newClient(name string, spec Plugin, l launcher) *Client {
+func newClient(l launcher) *Client {
 	c := &Client{
-		name:          name,
-		spec:          spec,
-		launch:        l,
+		launcher:      l,
 		healthTimeout: healthTimeout,
 		slowAfter:     slowAfter,
-		supervised:    make(chan struct{}),
 		changed:       make(chan struct{}),
 		breaker:       breaker{policy: defaultPolicy},
-		idle:          make(chan struct{}),
-		closed:        make(chan struct{}),
 	}
 	c.closing, c.beginClose = context.WithCancel(context.Background())
 	c.life, c.endLife = context.WithCancelCause(context.Background())
+	c.closeOnce = sync.OnceValue(c.close)
 	c.claims = newLane(c.life, c.sendClaims)
 	c.heartbeats = newLane(c.life, c.sendHeartbeats)
 	c.finishes = newLane(c.life, c.sendFinishes)
 	c.finishes.gather = finishGather
 	c.events = mailbox[Event]{most: maxEvents, deliver: c.tell, missed: func(n int) { c.tell(EventsDropped{time.Now(), n}) }}
-	logger := cmp.Or(spec.Logger, slog.Default()).With("plugin", name)
-	c.launch.log = newLogQueue(logger, func(n int) { c.emit(LinesDropped{time.Now(), n}) })
+	logger := l.spec.Logger.With("plugin", l.name)
+	c.log = newLogQueue(logger, func(n int) { c.emit(LinesDropped{time.Now(), n}) })
 	return c
 }
 
@@ -104,7 +96,7 @@ func (c *Client) emit(e Event) {
 func (c *Client) tell(e Event) {
 	defer func() {
 		if v := recover(); v != nil {
-			c.launch.log.say(slog.LevelError, "the event callback panicked", "panic", fmt.Sprint(v))
+			c.log.say(slog.LevelError, "the event callback panicked", "panic", fmt.Sprint(v))
 		}
 	}()
 	c.spec.OnEvent(e)
@@ -112,23 +104,19 @@ func (c *Client) tell(e Event) {
 
 // Info says what the plugin is; nothing, before a store that it was opened without is there.
 func (c *Client) Info() Info {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.gen == nil {
-		return Info{}
+	if g := c.current(); g != nil {
+		return g.info
 	}
-	return c.gen.info
+	return Info{}
 }
 
 // PID returns the process id of the plugin, 0 while none runs. It changes with
 // every restart. With [Plugin.InProcess] it is the service's own.
 func (c *Client) PID() int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.gen == nil {
-		return 0
+	if g := c.current(); g != nil {
+		return g.proc.pid()
 	}
-	return c.gen.proc.pid()
+	return 0
 }
 
 // State says where the plugin is in its life.
@@ -138,50 +126,6 @@ func (c *Client) State() State {
 	return c.state
 }
 
-// errClosed is what a call after Close ends with.
-var errClosed = errors.New("the plugin was closed")
-
-// begin counts a call in, bounds its context, and is undone by what it returns.
-func (c *Client) begin(ctx context.Context, verb string) (context.Context, func(), error) {
-	if ctx.Err() != nil {
-		return nil, nil, c.fail(verb, store.ErrNotApplied, context.Cause(ctx))
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.closing.Err() != nil {
-		return nil, nil, c.fail(verb, store.ErrNotApplied, errClosed)
-	}
-	c.calls++
-	cancel := context.CancelFunc(func() {})
-	timeout := c.spec.callTimeout()
-	// Many calls of core share one context: a child each would want the lock of that.
-	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > timeout {
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, &timeoutError{timeout})
-	}
-	return ctx, func() {
-		cancel()
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.calls--; c.calls == 0 && c.closing.Err() != nil {
-			close(c.idle)
-		}
-	}, nil
-}
-
-// timeoutError is the cause of a context that storekit bounded by itself.
-type timeoutError struct{ after time.Duration }
-
-func (e *timeoutError) Error() string {
-	return fmt.Sprintf("no answer within %s", store.FormatDuration(e.after))
-}
-func (e *timeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
-
-// fail makes the error of a call: which plugin, which verb, what it leaves open,
-// and why.
-func (c *Client) fail(verb string, class, why error) error {
-	return fmt.Errorf("plugin %s: %s: %w: %w", c.name, verb, class, why)
-}
-
 // Close stops the plugin: new calls are refused, calls in flight are waited for,
 // the plugin closes its store and exits. What takes longer than
 // [Plugin.CloseTimeout] altogether is cut off: the calls then end as
@@ -189,42 +133,26 @@ func (c *Client) fail(verb string, class, why error) error {
 // says what did not end well; in any case nothing is left behind. A logger or a
 // callback that blocks delays Close by a second at most; it must not be called
 // by that callback. Later calls return the same.
-func (c *Client) Close() error {
-	c.mu.Lock()
-	if c.closing.Err() != nil {
-		c.mu.Unlock()
-		<-c.closed
-		return c.closeErr
-	}
-	c.beginClose()
-	if c.calls == 0 {
-		close(c.idle)
-	}
-	c.mu.Unlock()
+func (c *Client) Close() error { return c.closeOnce() }
 
-	timeout := c.spec.closeTimeout()
-	deadline := time.Now().Add(timeout)
-	drained := true
-	select {
-	case <-c.idle:
-	case <-time.After(timeout * 2 / 5):
-		drained = false
+func (c *Client) close() (err error) {
+	c.mu.Lock()
+	c.beginClose()
+	c.mu.Unlock()
+	deadline, forCalls := time.Now().Add(c.spec.CloseTimeout), c.spec.CloseTimeout*2/5
+	if !endsWithin(forCalls, c.calls.Wait) {
+		err = fmt.Errorf("calls in flight did not end within %v", forCalls)
 	}
 	c.endLife(errClosed)
-	<-c.supervised // a launch under way was cut off, and cleans up within a bound
-	var err error
+	c.supervisor.Wait() // a launch under way was cut off, and cleans up within a bound
 	if c.gen != nil {
-		err = c.gen.close(deadline)
-	}
-	if !drained {
-		err = errors.Join(fmt.Errorf("calls in flight did not end within %v", timeout*2/5), err)
+		err = errors.Join(err, c.gen.close(deadline))
 	}
 	if err != nil {
-		c.closeErr = fmt.Errorf("plugin %s: close: %w", c.name, err)
+		err = c.about("close", err)
 	}
-	c.end(c.closeErr)
-	close(c.closed)
-	return c.closeErr
+	c.end(err)
+	return err
 }
 
 // end makes the client's last words heard, for a while.
@@ -234,18 +162,6 @@ func (c *Client) end(err error) {
 	c.mu.Unlock()
 	c.emit(Closed{time.Now(), err})
 	grace := time.Now().Add(flushGrace)
-	c.launch.log.box.flush(grace) // may itself give rise to an event
+	c.log.box.flush(grace) // may itself give rise to an event
 	c.events.flush(grace)
-}
-
-func (p Plugin) callTimeout() time.Duration { return p.timeout(p.CallTimeout, 10*time.Second) }
-
-func (p Plugin) timeout(d, byDefault time.Duration) time.Duration {
-	switch {
-	case d > 0:
-		return d
-	case p.Debug:
-		return time.Hour
-	}
-	return byDefault
 }

@@ -16,14 +16,78 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
-// parseConfig is [ParseConfig], with the files that values are from.
-func parseConfig(schema []Option, s settings) (Config, error) {
-	given, err := parseObject(s.values)
+// Config holds the values of all options of a plugin, checked and with defaults.
+// The getters panic on a name that is not in the schema or has another type:
+// that is a fault of the plugin, found by its first start.
+type Config struct {
+	values map[string]any
+	files  map[string]string // of options whose value is from a file
+}
+
+// String returns the value of a string option.
+func (c Config) String(name string) string { return get[string](c, name) }
+
+// Current returns the value of a string option as it is at this moment: one that the
+// user gave as "@FILE" is read again. Use it for passwords, tokens and urls wherever a
+// connection is opened, so that a changed one is taken without a restart. If the file
+// can't be read, it is the value that the plugin was started with. It is safe for
+// concurrent use.
+func (c Config) Current(name string) string {
+	if file, ok := c.files[name]; ok {
+		if v, err := readValue(file); err == nil {
+			return v
+		}
+	}
+	return c.String(name)
+}
+
+// Int returns the value of an int option.
+func (c Config) Int(name string) int { return int(get[int64](c, name)) }
+
+// Bool returns the value of a bool option.
+func (c Config) Bool(name string) bool { return get[bool](c, name) }
+
+// Duration returns the value of a duration option.
+func (c Config) Duration(name string) time.Duration { return get[time.Duration](c, name) }
+
+// Strings returns the value of a strings option.
+func (c Config) Strings(name string) []string { return get[[]string](c, name) }
+
+func get[T any](c Config, name string) T {
+	v, ok := c.values[name].(T)
+	if !ok {
+		panic("storekit: the option schema has no option " + name + " of that type")
+	}
+	return v
+}
+
+// ReadConfig checks options as a user wrote them, [Plugin].Config, as a plugin with
+// this schema would: values "@FILE" are read from their files. It is for programs
+// that work on a plugin's store without the plugin.
+func ReadConfig(schema []Option, config map[string]any) (Config, error) {
+	read, err := readSettings(config)
 	if err != nil {
 		return Config{}, err
 	}
+	return parseConfig(schema, read)
+}
+
+// ParseConfig checks a JSON object against a schema and fills in the defaults.
+// The error lists every fault, each with the option, the value (unless secret)
+// and the rule. Use it in a backend's own tests; [Serve] calls it for a plugin.
+func ParseConfig(schema []Option, raw json.RawMessage) (Config, error) {
+	return parseConfig(schema, settings{values: raw})
+}
+
+// parseConfig is [ParseConfig], with the files that values are from.
+func parseConfig(schema []Option, s settings) (Config, error) {
+	var given map[string]json.RawMessage
+	if len(bytes.TrimSpace(s.values)) > 0 && json.Unmarshal(s.values, &given) != nil {
+		// The decoder's error is not passed on: it may quote a secret.
+		return Config{}, errors.New("the configuration is not a JSON object of option names and values")
+	}
 	var faults []error
-	known := optionNames(schema)
+	known := wire.Each(schema, func(o *Option) string { return o.Name })
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if !slices.Contains(known, name) { // first: a slip in a name is why another option seems to lack
 			faults = append(faults, unknownOption(name, known))
@@ -66,26 +130,6 @@ func checkSchema(schema []Option) error {
 		}
 	}
 	return errors.Join(faults...)
-}
-
-func parseObject(raw json.RawMessage) (map[string]json.RawMessage, error) {
-	if len(bytes.TrimSpace(raw)) == 0 {
-		return nil, nil
-	}
-	var given map[string]json.RawMessage
-	// The decoder's error is not passed on: it may quote a secret.
-	if err := json.Unmarshal(raw, &given); err != nil {
-		return nil, errors.New("the configuration is not a JSON object of option names and values")
-	}
-	return given, nil
-}
-
-func optionNames(schema []Option) []string {
-	names := make([]string, len(schema))
-	for i, o := range schema {
-		names[i] = o.Name
-	}
-	return names
 }
 
 func unknownOption(name string, known []string) error {
@@ -165,11 +209,7 @@ func (o Option) fromJSON(raw json.RawMessage) (any, error) {
 	case optionTypes[o.Type].plain:
 		return o.fromText(string(raw))
 	case o.Type == TypeStrings && raw[0] == '[' && json.Unmarshal(raw, &list) == nil && !slices.Contains(list, nil):
-		out := make([]string, len(list))
-		for i, p := range list {
-			out[i] = *p
-		}
-		return out, nil
+		return wire.Each(list, func(p **string) string { return **p }), nil
 	}
 	return nil, o.typeRule()
 }

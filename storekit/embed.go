@@ -1,10 +1,10 @@
 package storekit
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -50,40 +50,29 @@ func Embed(factory Factory) {
 	}
 	embedded.Lock()
 	defer embedded.Unlock()
-	if embedded.names[name] {
+	if slices.Contains(embedded.names, name) {
 		panic(fmt.Sprintf("storekit: two embedded plugins have the name %q", name))
 	}
-	if embedded.names == nil {
-		embedded.names = map[string]bool{}
-	}
-	embedded.names[name] = true
+	embedded.names = append(embedded.names, name)
 }
 
 // embeddedWords says which plugins this program carries, for whoever looks for one that
 // it does not.
 func embeddedWords() string {
-	embedded.Lock()
-	defer embedded.Unlock()
-	if len(embedded.names) == 0 {
-		return "this program carries no plugin itself"
-	}
-	return fmt.Sprintf("this program carries %s", strings.Join(slices.Sorted(maps.Keys(embedded.names)), ", "))
+	return "this program carries " + cmp.Or(strings.Join(embeddedNames(), ", "), "no plugin itself")
 }
 
-// onlyEmbedded is the name of the plugin that this program carries, if it is one only.
-func onlyEmbedded() string {
+// embeddedNames are those of the plugins that this program carries, in order.
+func embeddedNames() []string {
 	embedded.Lock()
 	defer embedded.Unlock()
-	if len(embedded.names) != 1 {
-		return ""
-	}
-	return slices.Collect(maps.Keys(embedded.names))[0]
+	return slices.Sorted(slices.Values(embedded.names))
 }
 
 // embedded are the plugins that this program carries.
 var embedded struct {
 	sync.Mutex
-	names map[string]bool
+	names []string
 }
 
 // isEmbedded returns the name of the plugin that this process was started to be,
@@ -105,9 +94,7 @@ func findEmbedded(p Plugin) (path string, found bool, err error) {
 		// Starting plugins from here would go on and on.
 		return "", false, fmt.Errorf("this process was started as the embedded plugin %q and must not open one: call storekit.Embed first thing in main, and for the same plugins each time (%s this time)", name, embeddedWords())
 	}
-	embedded.Lock()
-	defer embedded.Unlock()
-	if !embedded.names[p.target()] {
+	if !slices.Contains(embeddedNames(), p.target()) {
 		return "", false, nil
 	}
 	if runtime.GOOS == "linux" {

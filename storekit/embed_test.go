@@ -147,7 +147,7 @@ func TestEmbedNotFirst(t *testing.T) {
 func TestEmbeddedAreFoundFirst(t *testing.T) {
 	embedded.Lock()
 	before := embedded.names
-	embedded.names = map[string]bool{"one": true}
+	embedded.names = []string{"one"}
 	embedded.Unlock()
 	defer func() {
 		embedded.Lock()
@@ -171,7 +171,7 @@ func TestEmbeddedAreFoundFirst(t *testing.T) {
 		}
 	}
 	embedded.Lock()
-	embedded.names["fake"] = true
+	embedded.names = append(embedded.names, "fake")
 	embedded.Unlock()
 	defer func() {
 		if r := recover(); r == nil || !strings.Contains(r.(string), `"fake"`) {

@@ -3,7 +3,6 @@ package storekit
 import (
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,10 +20,7 @@ func find(p Plugin) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if err := checkExecutable(path); err != nil {
-			return "", err
-		}
-		return path, nil
+		return path, checkExecutable(path)
 	}
 	var tried []string
 	for _, dir := range searchDirs(p) {
@@ -84,43 +80,4 @@ func checkExecutable(path string) error {
 		return fmt.Errorf("%s: is not executable (chmod +x)", path)
 	}
 	return nil
-}
-
-// maxFileValue bounds a value that is read from a file.
-const maxFileValue = 1 << 20
-
-// resolveFile returns the contents of the file and its absolute path if s is "@FILE",
-// and s otherwise.
-func resolveFile(s string) (value, file string, err error) {
-	name, ok := strings.CutPrefix(s, "@")
-	if !ok {
-		return s, "", nil
-	}
-	if strings.HasPrefix(name, "@") {
-		return name, "", nil
-	}
-	if name == "" {
-		return "", "", errors.New("\"@\" names no file; write \"@FILE\", or \"@@\" for a plain \"@\"")
-	}
-	if file, err = filepath.Abs(name); err == nil {
-		value, err = readValue(file)
-	}
-	return value, file, err
-}
-
-// readValue reads an option's value from a file.
-func readValue(name string) (string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return "", fmt.Errorf("the file of its value: %w", err)
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxFileValue+1))
-	if err != nil {
-		return "", fmt.Errorf("the file of its value: %w", err)
-	}
-	if len(b) > maxFileValue {
-		return "", fmt.Errorf("the file of its value, %s, is longer than %d bytes", name, maxFileValue)
-	}
-	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
 }

@@ -7,8 +7,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	plugin "github.com/hashicorp/go-plugin"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -16,9 +19,25 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
+// generation is one process of a plugin, configured and ready.
+type generation struct {
+	proc   *process
+	log    *hostLog
+	client *plugin.Client
+	conn   *grpc.ClientConn
+	server *server // in place of these two, of a backend in this process
+	info   Info
+	dir    *socketDir
+	born   time.Time // when it was ready
+
+	embedded bool // it is this program's own file
+
+	probing atomic.Bool // its health is being asked
+}
+
 // ask asks what the plugin is, and if it is what was asked for.
 func (g *generation) ask(ctx context.Context, l *launcher) error {
-	resp, err := g.svc.Info(ctx, &pb.InfoRequest{})
+	resp, _, err := rpcInfo.call(ctx, g, &pb.InfoRequest{})
 	if err != nil {
 		return g.callError(ctx, "info", err)
 	}
@@ -28,8 +47,8 @@ func (g *generation) ask(ctx context.Context, l *launcher) error {
 	if p := g.info.Protocols; len(p) > 0 && !slices.Contains(p, ProtocolVersion) {
 		return fmt.Errorf("it serves versions %v of the plugin protocol, and this program speaks version %d", p, ProtocolVersion)
 	}
-	if l.minVersion != "" {
-		return checkVersion(g.info.Version, l.minVersion)
+	if l.spec.MinVersion != "" {
+		return checkVersion(g.info.Version, l.spec.MinVersion)
 	}
 	return nil
 }
@@ -38,46 +57,31 @@ func (g *generation) ask(ctx context.Context, l *launcher) error {
 func (g *generation) configure(ctx context.Context, l *launcher) error {
 	l.config = l.config.current()
 	config := l.config
-	g.log.secrets.Store(newScrubber(g.info.Options, config))
+	g.log.learn(g.info.Options, config)
 	// Checked here too: a plugin in another language may be less strict.
 	if _, err := parseConfig(g.info.Options, config); err != nil {
-		return openError{fmt.Errorf("%w: %w", store.ErrInvalid, err)}
+		return openError(fmt.Errorf("%w: %w", store.ErrInvalid, err))
 	}
-	configured, err := g.svc.Configure(ctx, &pb.ConfigureRequest{Config: config.values, Files: config.files})
+	configured, _, err := rpcConfigure.call(ctx, g, &pb.ConfigureRequest{Config: config.values, Files: config.files})
 	if err != nil {
 		late := expired(ctx, err)
 		if err = g.callError(ctx, "configure", err); late {
-			return awayError{err} // what a store does that is cut off
+			return awayError(err) // what a store does that is cut off
 		}
 		return err
 	}
 	if configured.GetError() == nil {
 		return nil
 	}
-	var refused error = openError{wire.ToError(configured.GetError(), g.log.scrub)}
+	refused := openError(wire.ToError(configured.GetError(), g.log.scrub))
 	if configured.GetAway() {
-		refused = awayError{refused}
+		refused = awayError(refused)
 	}
 	overdue := context.DeadlineExceeded // the plugin's timer may be the faster one
 	if strings.Contains(refused.Error(), overdue.Error()) && expired(ctx, status.FromContextError(overdue).Err()) {
 		return fmt.Errorf("%w (no answer in time: %w)", refused, context.Cause(ctx))
 	}
 	return refused
-}
-
-// openError is why a plugin did not open its store. Its class stays, but not the words
-// for it: whoever opens a store made no request, and asked for nothing that could have
-// been applied.
-type openError struct{ error }
-
-func (e openError) Unwrap() error { return e.error }
-
-func (e openError) Error() string {
-	text := e.error.Error()
-	for _, class := range []error{store.ErrAway, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
-		text = strings.TrimPrefix(text, class.Error()+": ")
-	}
-	return "configure: " + text
 }
 
 // callError explains a failed call of a launch.
@@ -96,14 +100,7 @@ func (g *generation) callError(ctx context.Context, what string, err error) erro
 const deathGrace = 300 * time.Millisecond
 
 // waitEnded reports whether the process has ended, or does so presently.
-func (g *generation) waitEnded() bool {
-	select {
-	case <-g.proc.done:
-		return true
-	case <-time.After(deathGrace):
-		return false
-	}
-}
+func (g *generation) waitEnded() bool { return closedWithin(deathGrace, g.proc.done) }
 
 // destroy kills the process and gives everything back, within a bound.
 func (g *generation) destroy() {
@@ -111,20 +108,16 @@ func (g *generation) destroy() {
 		// What still opens its store closes it when that is done.
 		ctx, cancel := context.WithTimeout(context.Background(), exitGrace)
 		defer cancel()
-		_, _ = g.svc.Stop(ctx, &pb.StopRequest{})
+		_, _, _ = rpcStop.call(ctx, g, &pb.StopRequest{})
 		g.proc.kill()
 		return
 	}
 	g.proc.kill()
-	gone := make(chan struct{})
-	go func() {
-		defer close(gone)
+	gone := endsWithin(2*time.Second, func() {
 		g.client.Kill() // closes the connection; bounded, now that the process dies
 		g.dir.remove()
-	}()
-	select {
-	case <-gone:
-	case <-time.After(2 * time.Second):
+	})
+	if !gone {
 		// A process that even SIGKILL does not end (it hangs in the kernel) is left to
 		// its fate; the goroutine cleans up when it goes.
 		g.log.queue.say(slog.LevelError, "the plugin's process does not end", "pid", g.proc.pid())
@@ -144,11 +137,10 @@ func (g *generation) close(deadline time.Time) error {
 	budget := time.Until(deadline)
 	ctx, cancel := context.WithTimeout(context.Background(), budget*3/4)
 	defer cancel()
-	ctx, sent := watchSent(ctx)
-	resp, err := g.svc.Stop(ctx, &pb.StopRequest{TimeoutMs: (budget * 2 / 3).Milliseconds()})
+	resp, sent, err := rpcStop.call(ctx, g, &pb.StopRequest{TimeoutMs: (budget * 2 / 3).Milliseconds()})
 	switch {
 	case err != nil && g.waitEnded():
-		if !sent.Load() {
+		if !sent {
 			return nil // it had ended before
 		}
 		return errors.New(g.proc.obituary())
@@ -158,9 +150,7 @@ func (g *generation) close(deadline time.Time) error {
 		err = fmt.Errorf("stop: %w", wire.ToError(resp.GetError(), g.log.scrub))
 	}
 	g.proc.letGo()
-	select {
-	case <-g.proc.done:
-	case <-time.After(min(exitGrace, time.Until(deadline))):
+	if !closedWithin(min(exitGrace, time.Until(deadline)), g.proc.done) {
 		err = errors.Join(err, errors.New("it did not exit and was killed"))
 	}
 	return err

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 )
 
 // handshakeError says what was seen of a plugin that did not come up.
@@ -35,23 +34,16 @@ func (g *generation) handshakeError(ctx context.Context, err error) error {
 	if strings.Contains(err.Error(), "it listens on") { // from PluginToHost
 		return err
 	}
+	whyPrinted, whyEnded := "it is not an anarchon plugin, or it prints before it calls storekit.Serve", "is it an anarchon plugin?"
+	if g.embedded {
+		whyPrinted, whyEnded = embedFirst, embedFirst
+	}
 	if line != "" {
-		why := "it is not an anarchon plugin, or it prints before it calls storekit.Serve"
-		if g.embedded {
-			why = embedFirst
-		}
-		return g.withWords(fmt.Errorf("it printed %q to stdout where the handshake must be: %s", clip(line), why))
+		err = fmt.Errorf("it printed %q to stdout where the handshake must be: %s", clip(line), whyPrinted)
+	} else if closedWithin(outputGrace, g.proc.done) {
+		err = fmt.Errorf("it ended before the handshake (%s): %s", g.proc.exitText, whyEnded)
 	}
-	select {
-	case <-g.proc.done:
-		why := "is it an anarchon plugin?"
-		if g.embedded {
-			why = embedFirst
-		}
-		return g.withWords(fmt.Errorf("it ended before the handshake (%s): %s", g.proc.exitText, why))
-	case <-time.After(outputGrace):
-		return g.withWords(err)
-	}
+	return g.withWords(err)
 }
 
 // embedFirst is what the author of a service that carries its plugin must know.

@@ -1,10 +1,12 @@
 package storekit
 
 import (
-	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
-	"time"
+
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
 // Info says what a plugin is, before it is configured.
@@ -64,65 +66,65 @@ func (o Option) String() string {
 	return o.Name + " (" + kind + ")"
 }
 
-// Config holds the values of all options of a plugin, checked and with defaults.
-// The getters panic on a name that is not in the schema or has another type:
-// that is a fault of the plugin, found by its first start.
-type Config struct {
-	values map[string]any
-	files  map[string]string // of options whose value is from a file
+var wireTypes = map[OptionType]pb.OptionType{
+	TypeString:   pb.OptionType_OPTION_TYPE_STRING,
+	TypeInt:      pb.OptionType_OPTION_TYPE_INT,
+	TypeBool:     pb.OptionType_OPTION_TYPE_BOOL,
+	TypeDuration: pb.OptionType_OPTION_TYPE_DURATION,
+	TypeStrings:  pb.OptionType_OPTION_TYPE_STRINGS,
 }
 
-// String returns the value of a string option.
-func (c Config) String(name string) string { return get[string](c, name) }
+func infoToProto(info Info) *pb.InfoResponse {
+	p := &pb.InfoResponse{Name: wire.Text(info.Name), Version: wire.Text(info.Version), Strategies: wire.Texts(info.Strategies), Protocols: []int32{ProtocolVersion}}
+	for _, o := range info.Options {
+		p.Options = append(p.Options, &pb.Option{
+			Name:     wire.Text(o.Name),
+			Type:     wireTypes[o.Type],
+			Required: o.Required,
+			Default:  wire.Text(o.Default),
+			Secret:   o.Secret,
+			Min:      o.Min,
+			Max:      o.Max,
+			Help:     wire.Text(o.Help),
+			Enum:     wire.Texts(o.Enum),
+		})
+	}
+	return p
+}
 
-// Current returns the value of a string option as it is at this moment: one that the
-// user gave as "@FILE" is read again. Use it for passwords, tokens and urls wherever a
-// connection is opened, so that a changed one is taken without a restart. If the file
-// can't be read, it is the value that the plugin was started with. It is safe for
-// concurrent use.
-func (c Config) Current(name string) string {
-	if file, ok := c.files[name]; ok {
-		if v, err := readValue(file); err == nil {
-			return v
+// infoFromProto decodes a plugin's Info. An option of a type that this host does
+// not know is an error: its value could not be checked, nor kept secret.
+func infoFromProto(p *pb.InfoResponse) (Info, error) {
+	info := Info{Name: p.GetName(), Version: p.GetVersion(), Strategies: p.GetStrategies()}
+	if info.Name == "" {
+		return Info{}, fmt.Errorf("its info has no name")
+	}
+	for _, v := range p.GetProtocols() {
+		info.Protocols = append(info.Protocols, int(v))
+	}
+	for _, o := range p.GetOptions() {
+		option := Option{
+			Name:     o.GetName(),
+			Required: o.GetRequired(),
+			Default:  o.GetDefault(),
+			Secret:   o.GetSecret(),
+			Enum:     o.GetEnum(),
+			Min:      o.Min,
+			Max:      o.Max,
+			Help:     o.GetHelp(),
 		}
+		for name, number := range wireTypes {
+			if number == o.GetType() {
+				option.Type = name
+			}
+		}
+		if option.Type == "" {
+			return Info{}, fmt.Errorf("its option %q has the type %d, which this host does not know", clip(o.GetName()), o.GetType())
+		}
+		info.Options = append(info.Options, option)
 	}
-	return c.String(name)
-}
-
-// Int returns the value of an int option.
-func (c Config) Int(name string) int { return int(get[int64](c, name)) }
-
-// Bool returns the value of a bool option.
-func (c Config) Bool(name string) bool { return get[bool](c, name) }
-
-// Duration returns the value of a duration option.
-func (c Config) Duration(name string) time.Duration { return get[time.Duration](c, name) }
-
-// Strings returns the value of a strings option.
-func (c Config) Strings(name string) []string { return get[[]string](c, name) }
-
-func get[T any](c Config, name string) T {
-	v, ok := c.values[name].(T)
-	if !ok {
-		panic("storekit: the option schema has no option " + name + " of that type")
+	if err := checkSchema(info.Options); err != nil {
+		return Info{}, fmt.Errorf("its option schema is broken: %w", err)
 	}
-	return v
-}
-
-// ReadConfig checks options as a user wrote them, [Plugin].Config, as a plugin with
-// this schema would: values "@FILE" are read from their files. It is for programs
-// that work on a plugin's store without the plugin.
-func ReadConfig(schema []Option, config map[string]any) (Config, error) {
-	read, err := readSettings(config)
-	if err != nil {
-		return Config{}, err
-	}
-	return parseConfig(schema, read)
-}
-
-// ParseConfig checks a JSON object against a schema and fills in the defaults.
-// The error lists every fault, each with the option, the value (unless secret)
-// and the rule. Use it in a backend's own tests; [Serve] calls it for a plugin.
-func ParseConfig(schema []Option, raw json.RawMessage) (Config, error) {
-	return parseConfig(schema, settings{values: raw})
+	return info, nil
 }

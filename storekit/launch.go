@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os/exec"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	hclog "github.com/hashicorp/go-hclog"
@@ -18,32 +17,14 @@ import (
 
 // launcher starts processes of one plugin, each configured alike.
 type launcher struct {
-	name, path string
-	shown      string // for path, in messages
-	embedded   bool   // path is this program's own file
-	args, env  []string
-	config     settings // as they were read last
-	sum        string   // SHA-256 of the file; "" for any
-	minVersion string   // "" for any
-	mutualTLS  bool
-	log        *logQueue
-
-	inProcess Factory // makes the backend in this process; nil: there is a file to start
-}
-
-// generation is one process of a plugin, configured and ready.
-type generation struct {
-	proc   *process
-	log    *hostLog
-	client *plugin.Client
-	svc    pb.StoreServiceClient
-	info   Info
-	dir    *socketDir
-	born   time.Time // when it was ready
-
-	embedded bool // it is this program's own file
-
-	probing atomic.Bool // its health is being asked
+	spec      Plugin // with its defaults
+	name      string // of the plugin, in messages
+	path      string
+	shown     string // for path, in messages
+	embedded  bool   // path is this program's own file
+	args, env []string
+	config    settings // as they were read last
+	log       *logQueue
 }
 
 // launch starts a process, shakes hands and configures it, until ctx is done. It
@@ -64,13 +45,13 @@ func (l *launcher) launch(ctx context.Context) (*generation, error) {
 // meet starts a process, shakes hands and asks what it is. It leaves nothing
 // behind when it fails.
 func (l *launcher) meet(ctx context.Context) (*generation, error) {
-	if l.inProcess != nil {
+	if l.spec.InProcess != nil {
 		return l.inside(ctx)
 	}
 	if !supported {
 		return nil, errors.New("plugins can be run as processes on Unix systems only; run the backend in this one (Plugin.InProcess)")
 	}
-	if err := checkSum(l.path, l.sum); err != nil {
+	if err := checkSum(l.path, l.spec.SHA256); err != nil {
 		return nil, err
 	}
 	dir, err := makeSocketDir()
@@ -80,12 +61,11 @@ func (l *launcher) meet(ctx context.Context) (*generation, error) {
 	log := &hostLog{queue: l.log}
 	proc := newProcess(l.path, BinaryPrefix+l.name, l.args, log)
 	g := &generation{embedded: l.embedded, proc: proc, log: log, dir: dir, client: l.newPluginClient(ctx, proc, dir.path)}
-	conn, err := g.connect(ctx)
-	if err == nil && l.mutualTLS && !offersTLS(proc.firstLine()) {
+	err = g.connect(ctx)
+	if err == nil && l.spec.MutualTLS && !offersTLS(proc.firstLine()) {
 		err = errors.New("it offers no TLS, which MutualTLS asks for")
 	}
 	if err == nil {
-		g.svc = pb.NewStoreServiceClient(conn)
 		err = g.ask(ctx, l)
 	}
 	if err != nil {
@@ -106,7 +86,7 @@ func (l *launcher) newPluginClient(ctx context.Context, proc *process, dir strin
 		VersionedPlugins: versions(nil),
 		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC},
 		SkipHostEnv:      true,
-		AutoMTLS:         l.mutualTLS,
+		AutoMTLS:         l.spec.MutualTLS,
 		StartTimeout:     timeout,
 		UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: dir},
 		// Off, so that go-plugin never parses what the plugin prints: an odd JSON line
@@ -133,31 +113,19 @@ func dialOptions() []grpc.DialOption {
 }
 
 // connect starts the process and waits for the handshake.
-func (g *generation) connect(ctx context.Context) (*grpc.ClientConn, error) {
-	type result struct {
-		conn *grpc.ClientConn
-		err  error
-	}
-	connected := make(chan result, 1)
-	go func() {
+func (g *generation) connect(ctx context.Context) error {
+	conn, err := within(ctx, func() (any, error) {
 		protocol, err := g.client.Client()
 		if err != nil {
-			connected <- result{err: err}
-			return
+			return nil, err
 		}
-		raw, err := protocol.Dispense(dispensed)
-		conn, _ := raw.(*grpc.ClientConn)
-		connected <- result{conn, err}
-	}()
-	select {
-	case r := <-connected:
-		if r.err != nil {
-			return nil, g.handshakeError(ctx, r.err)
-		}
-		return r.conn, nil
-	case <-ctx.Done():
-		return nil, g.handshakeError(ctx, context.Cause(ctx))
+		return protocol.Dispense(dispensed)
+	})
+	if err != nil {
+		return g.handshakeError(ctx, err)
 	}
+	g.conn = conn.(*grpc.ClientConn)
+	return nil
 }
 
 // glue is what go-plugin wants to know of our service, on both sides.

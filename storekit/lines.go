@@ -1,7 +1,6 @@
 package storekit
 
 import (
-	"bufio"
 	"bytes"
 	"io"
 )
@@ -14,20 +13,9 @@ const maxLine = 64 << 10
 // is read and dropped, so that the writer is never blocked and memory stays
 // bounded. emit must not keep the slice.
 func readLines(r io.Reader, emit func(line []byte, cut bool)) {
-	br := bufio.NewReaderSize(r, maxLine)
-	for {
-		line, err := br.ReadSlice('\n')
-		cut := err == bufio.ErrBufferFull
-		if line = bytes.TrimRight(line, "\r\n"); len(line) > 0 {
-			emit(line, cut)
-		}
-		for err == bufio.ErrBufferFull {
-			_, err = br.ReadSlice('\n')
-		}
-		if err != nil {
-			return
-		}
-	}
+	w := &lineWriter{emit: emit}
+	io.Copy(w, r)
+	w.Write([]byte{'\n'}) // the last line may lack it
 }
 
 // lineWriter is a writer whose lines are emitted as readLines does. It is for one

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
@@ -20,8 +19,8 @@ import (
 // it never panics, it never waits, and what it keeps is bounded. It is safe for
 // concurrent use.
 type hostLog struct {
-	queue   *logQueue
-	secrets atomic.Pointer[scrubber]
+	queue *logQueue
+	scrubber
 
 	mu    sync.Mutex
 	last  []string // the newest lines, oldest first
@@ -37,7 +36,7 @@ const (
 // hclog, or plain text.
 func (h *hostLog) stderr(line []byte, cut bool) {
 	if !h.queue.admits(len(line), time.Now()) {
-		h.remember(h.scrubLine(line, cut), nil, !bytes.HasPrefix(line, []byte("{")))
+		h.remember(h.scrubLine(string(line), cut), nil, !bytes.HasPrefix(line, []byte("{")))
 		return
 	}
 	level, message, attrs, ok := h.parse(line, cut)
@@ -53,7 +52,7 @@ func (h *hostLog) stderr(line []byte, cut bool) {
 // output takes a line that the plugin printed otherwise.
 func (h *hostLog) output(stream string) func([]byte, bool) {
 	return func(line []byte, cut bool) {
-		message := h.scrubLine(line, cut)
+		message := h.scrubLine(string(line), cut)
 		h.remember(message, nil, false)
 		if !h.queue.admits(len(line), time.Now()) {
 			return
@@ -66,26 +65,6 @@ func (h *hostLog) output(stream string) func([]byte, bool) {
 	}
 }
 
-func (h *hostLog) scrub(s string) string { return h.scrubber().scrub(s) }
-
-// scrubber knows the secrets as they are now.
-func (h *hostLog) scrubber() *scrubber {
-	s := h.secrets.Load()
-	newer := s.current()
-	if newer != s {
-		h.secrets.CompareAndSwap(s, newer)
-	}
-	return newer
-}
-
-// scrubLine scrubs a line that may have been cut in the middle of a secret.
-func (h *hostLog) scrubLine(line []byte, cut bool) string {
-	if cut {
-		return h.scrubber().scrubCut(string(line))
-	}
-	return h.scrub(string(line))
-}
-
 // parse reads a log line. What is no JSON object with a message is the message
 // itself, and not ok.
 func (h *hostLog) parse(line []byte, cut bool) (level slog.Level, message string, attrs []slog.Attr, ok bool) {
@@ -94,7 +73,7 @@ func (h *hostLog) parse(line []byte, cut bool) (level slog.Level, message string
 		message, ok = fields["@message"].(string)
 	}
 	if !ok {
-		return slog.LevelInfo, h.scrubLine(line, cut), nil, false
+		return slog.LevelInfo, h.scrubLine(string(line), cut), nil, false
 	}
 	level = levelFrom(fields["@level"])
 	for _, key := range slices.Sorted(maps.Keys(fields)) {

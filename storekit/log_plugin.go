@@ -10,9 +10,7 @@ import (
 // pluginLogger writes JSON lines with the keys that any go-plugin host reads.
 func pluginLogger(w io.Writer, level string) *slog.Logger {
 	var least slog.Level
-	if least.UnmarshalText([]byte(level)) != nil {
-		least = slog.LevelInfo
-	}
+	_ = least.UnmarshalText([]byte(level)) // else it stays info
 	return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{
 		Level: least,
 		ReplaceAttr: func(groups []string, a slog.Attr) slog.Attr {

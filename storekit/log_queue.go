@@ -37,11 +37,9 @@ func newLogQueue(logger *slog.Logger, dropped func(lines int)) *logQueue {
 		logger.Handler().Handle(context.Background(), r)
 	}
 	q.box.missed = func(n int) {
-		func() {
-			defer survive()
-			logger.Warn("the plugin writes more than the log takes: lines were dropped", "lines", n)
-		}()
-		dropped(n)
+		defer dropped(n)
+		defer survive()
+		logger.Warn("the plugin writes more than the log takes: lines were dropped", "lines", n)
 	}
 	return q
 }
@@ -49,12 +47,6 @@ func newLogQueue(logger *slog.Logger, dropped func(lines int)) *logQueue {
 // survive ends a panic of the logger, which is foreign code: a line is lost, the service
 // is not.
 func survive() { _ = recover() }
-
-// wants reports whether the logger takes lines of a level.
-func (q *logQueue) wants(level slog.Level) bool {
-	defer survive()
-	return q.logger.Enabled(context.Background(), level)
-}
 
 // admits reports whether a line of the plugin's output fits into this second. One
 // that does not is counted.
@@ -75,20 +67,15 @@ func (q *logQueue) admits(bytes int, now time.Time) bool {
 
 // put logs a line of about so many bytes.
 func (q *logQueue) put(level slog.Level, message string, bytes int, attrs ...slog.Attr) {
-	if !q.wants(level) {
-		return
+	defer survive()
+	if q.logger.Enabled(context.Background(), level) {
+		r := slog.NewRecord(time.Now(), level, message, 0)
+		r.AddAttrs(attrs...)
+		q.box.put(r, bytes+perLine)
 	}
-	r := slog.NewRecord(time.Now(), level, message, 0)
-	r.AddAttrs(attrs...)
-	q.box.put(r, bytes+perLine)
 }
 
 // say logs a line of the host's own about the plugin.
 func (q *logQueue) say(level slog.Level, message string, args ...any) {
-	if !q.wants(level) {
-		return
-	}
-	r := slog.NewRecord(time.Now(), level, message, 0)
-	r.Add(args...)
-	q.box.put(r, perLine)
+	q.put(level, message, 0, slog.Group("", args...).Value.Group()...)
 }

@@ -96,7 +96,6 @@ func TestPanickingLogger(t *testing.T) {
 			dropped := 0
 			q := newLogQueue(slog.New(oddHandler{odd: odd}), func(n int) { dropped += n })
 			h := &hostLog{queue: q}
-			h.secrets.Store(scrubberOf(nil))
 			h.stderr([]byte("words"), false)
 			q.say(slog.LevelInfo, "words of the host")
 			q.box.drop()
@@ -117,7 +116,7 @@ func FuzzHostLog(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		out := new(logBuffer)
 		h := &hostLog{queue: newLogQueue(out.logger(), func(int) {})}
-		h.secrets.Store(scrubberOf([]string{"s3cret"}))
+		h.add("s3cret")
 		readLines(strings.NewReader(string(text)), h.stderr)
 		w := &lineWriter{emit: h.output("stdout")}
 		w.Write(text)

@@ -94,11 +94,7 @@ func (m *mailbox[T]) flush(deadline time.Time) {
 	}
 	empty := m.empty
 	m.mu.Unlock()
-	if empty == nil {
-		return
-	}
-	select {
-	case <-empty:
-	case <-time.After(time.Until(deadline)):
+	if empty != nil {
+		closedWithin(time.Until(deadline), empty)
 	}
 }

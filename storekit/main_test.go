@@ -63,13 +63,6 @@ func open(t testing.TB, p Plugin) *Client {
 	return c
 }
 
-// current is the process that runs, or ran last.
-func (c *Client) current() *generation {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.gen
-}
-
 // realStderr is the stderr that the process was started with.
 var realStderr = os.Stderr
 

@@ -37,9 +37,9 @@ func overPipe(t testing.TB, service pb.StoreServiceServer) *Client {
 			t.Error(err)
 		}
 	})
-	c := newClient("inprocess", Plugin{Logger: testLogger(t)}, launcher{name: "inprocess"})
-	log := &hostLog{queue: c.launch.log}
-	c.gen = &generation{proc: newProcess("/nowhere", "nothing", nil, log), log: log, svc: pb.NewStoreServiceClient(conn), born: time.Now()}
+	c := newClient(launcher{name: "inprocess", spec: Plugin{Logger: testLogger(t), CallTimeout: patience}})
+	log := &hostLog{queue: c.log}
+	c.gen = &generation{proc: newProcess("/nowhere", "nothing", nil, log), log: log, conn: conn, born: time.Now()}
 	c.state = StateReady
 	return c
 }

@@ -94,11 +94,11 @@ type Plugin struct {
 // holds the value of a secret option. It is context.Canceled if ctx was cancelled: a
 // service that was told to stop while it started has no fault to tell.
 func Open(ctx context.Context, p Plugin) (*Client, error) {
-	name, l, err := newLauncher(p)
+	l, err := newLauncher(p)
 	if err != nil {
 		return nil, err
 	}
-	c := newClient(name, p, l)
+	c := newClient(l)
 	if err := c.open(ctx); err != nil {
 		return nil, err
 	}
@@ -110,19 +110,19 @@ func Open(ctx context.Context, p Plugin) (*Client, error) {
 // ctx and [Plugin.StartTimeout] bound it.
 func Inspect(ctx context.Context, p Plugin) (Inspection, error) {
 	p.Config, p.OnEvent = nil, nil
-	name, l, err := newLauncher(p)
+	l, err := newLauncher(p)
 	if err != nil {
 		return Inspection{}, err
 	}
-	c := newClient(name, p, l)
+	c := newClient(l)
 	defer c.end(nil)
 	ctx, cancel := c.startContext(ctx)
 	defer cancel()
-	g, err := c.launch.meet(ctx)
+	g, err := c.meet(ctx)
 	if err != nil {
-		return Inspection{}, fmt.Errorf("plugin %s (%s): %w", name, l.shown, err)
+		return Inspection{}, fmt.Errorf("plugin %s (%s): %w", l.name, l.shown, err)
 	}
-	_ = g.close(time.Now().Add(p.closeTimeout())) // nothing was opened
+	_ = g.close(time.Now().Add(l.spec.CloseTimeout)) // nothing was opened
 	path := l.path
 	if l.shown != path {
 		path, _ = os.Executable()
@@ -136,30 +136,43 @@ type Inspection struct {
 	Path string `json:"path"` // of the plugin's file
 }
 
-// newLauncher checks what can be checked before a plugin is started, and says what
-// messages call it.
-func newLauncher(p Plugin) (name string, l launcher, err error) {
-	if p.target() == "" && p.InProcess == nil {
-		p.Name = onlyEmbedded()
+// newLauncher checks what can be checked before a plugin is started, and fills in the
+// defaults.
+func newLauncher(p Plugin) (l launcher, err error) {
+	if names := embeddedNames(); len(names) == 1 && p.target() == "" && p.InProcess == nil {
+		p.Name = names[0]
 	}
-	name = p.shownName()
-	l = launcher{sum: p.SHA256, minVersion: p.MinVersion, mutualTLS: p.MutualTLS, inProcess: p.InProcess}
+	p.Logger = cmp.Or(p.Logger, slog.Default())
+	p.StartTimeout = p.timeout(p.StartTimeout, 30*time.Second)
+	p.CallTimeout = p.timeout(p.CallTimeout, 10*time.Second)
+	p.CloseTimeout = p.timeout(p.CloseTimeout, 5*time.Second)
+	l = launcher{spec: p, name: p.shownName()}
 	err = p.checkPins()
 	switch {
 	case err != nil:
 	case p.InProcess != nil:
 		l.shown = "in this process"
-		name, err = p.checkInProcess()
+		l.name, err = p.checkInProcess()
 	default:
 		err = l.find(p)
 	}
 	if err == nil {
 		l.config, err = readSettings(p.Config)
 	}
-	if l.name = name; err != nil {
-		err = fmt.Errorf("plugin %s: %w", name, err)
+	if err != nil {
+		err = fmt.Errorf("plugin %s: %w", l.name, err)
 	}
-	return name, l, err
+	return l, err
+}
+
+func (p Plugin) timeout(given, byDefault time.Duration) time.Duration {
+	switch {
+	case given > 0:
+		return given
+	case p.Debug:
+		return time.Hour
+	}
+	return byDefault
 }
 
 // find finds the plugin's file.
@@ -195,13 +208,9 @@ func (p Plugin) shownName() string {
 // target is what is looked for: a path, if it has a slash in it, or a name.
 func (p Plugin) target() string { return cmp.Or(p.Path, p.Name) }
 
-func (p Plugin) startTimeout() time.Duration { return p.timeout(p.StartTimeout, 30*time.Second) }
-func (p Plugin) closeTimeout() time.Duration { return p.timeout(p.CloseTimeout, 5*time.Second) }
-
 // levelOf is the least level that a logger takes, as a plugin's environment
 // spells it.
 func levelOf(logger *slog.Logger) string {
-	logger = cmp.Or(logger, slog.Default())
 	for _, l := range []slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn} {
 		if logger.Enabled(context.Background(), l) {
 			return strings.ToLower(l.String())

@@ -194,14 +194,6 @@ func (p *process) pid() int {
 	return p.cmd.Process.Pid
 }
 
-// lastPID is the process's id, also after its end.
-func (p *process) lastPID() int {
-	if p.cmd.Process == nil {
-		return 0
-	}
-	return p.cmd.Process.Pid
-}
-
 // obituary says how the process ended, with its last words.
 func (p *process) obituary() string {
 	p.mu.Lock()

@@ -3,6 +3,7 @@
 package storekit
 
 import (
+	"log/slog"
 	"os"
 	"os/exec"
 )
@@ -13,3 +14,9 @@ const supported = false
 
 func setProcessGroup(*exec.Cmd)    {}
 func killGroup(leader *os.Process) { leader.Kill() }
+
+var ignoredSignals = []os.Signal{os.Interrupt}
+
+// watchLifeline reports that there is no lifeline: [Open] does not run on this
+// system.
+func watchLifeline(*server, *slog.Logger) bool { return false }

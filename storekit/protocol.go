@@ -1,9 +1,12 @@
 package storekit
 
 import (
+	"context"
 	"time"
 
 	plugin "github.com/hashicorp/go-plugin"
+
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
 // ProtocolVersion is the version of the plugin protocol that this package speaks
@@ -58,3 +61,24 @@ const (
 )
 
 var handshake = plugin.HandshakeConfig{MagicCookieKey: cookieKey, MagicCookieValue: cookieValue}
+
+// rpc is a call of the protocol, with its request and its response.
+type rpc[Q, A any] struct {
+	verb    string                                         // in errors
+	method  string                                         // for gRPC
+	serve   func(*server, context.Context, *Q) (*A, error) // for a backend in this process
+	changes bool                                           // it must not arrive twice
+}
+
+var (
+	rpcInfo      = rpc[pb.InfoRequest, pb.InfoResponse]{"info", pb.StoreService_Info_FullMethodName, (*server).Info, false}
+	rpcConfigure = rpc[pb.ConfigureRequest, pb.ConfigureResponse]{"configure", pb.StoreService_Configure_FullMethodName, (*server).Configure, true}
+	rpcDescribe  = rpc[pb.DescribeRequest, pb.DescribeResponse]{"describe", pb.StoreService_Describe_FullMethodName, (*server).Describe, false}
+	rpcClaim     = rpc[pb.ClaimRequest, pb.ClaimResponse]{"claim", pb.StoreService_Claim_FullMethodName, (*server).Claim, true}
+	rpcHeartbeat = rpc[pb.HeartbeatRequest, pb.HeartbeatResponse]{"heartbeat", pb.StoreService_Heartbeat_FullMethodName, (*server).Heartbeat, true}
+	rpcFinish    = rpc[pb.FinishRequest, pb.FinishResponse]{"finish", pb.StoreService_Finish_FullMethodName, (*server).Finish, true}
+	rpcRecall    = rpc[pb.RecallRequest, pb.RecallResponse]{"recall", pb.StoreService_Recall_FullMethodName, (*server).Recall, false}
+	rpcPause     = rpc[pb.PauseRequest, pb.PauseResponse]{"pause", pb.StoreService_Pause_FullMethodName, (*server).Pause, true}
+	rpcHealth    = rpc[pb.HealthRequest, pb.HealthResponse]{"health", pb.StoreService_Health_FullMethodName, (*server).Health, false}
+	rpcStop      = rpc[pb.StopRequest, pb.StopResponse]{"stop", pb.StoreService_Stop_FullMethodName, (*server).Stop, true}
+)

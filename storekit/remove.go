@@ -30,39 +30,20 @@ func Remove(ctx context.Context, p Plugin) error {
 	if _, named := p.Config["namespace"]; !named {
 		return fmt.Errorf("plugin %s: %w: the configuration names no namespace to remove, and the default one may be a service's; give the option namespace", p.shownName(), store.ErrInvalid)
 	}
-	name, l, err := newLauncher(p)
+	l, err := newLauncher(p)
 	if err != nil {
 		return err
 	}
-	if l.inProcess != nil {
-		err = l.removeInside(ctx)
-	} else if err = checkSum(l.path, l.sum); err == nil {
+	if l.spec.InProcess != nil {
+		// A driver may not hear of the end of ctx.
+		_, err = within(ctx, func() (any, error) { return nil, removeBy(ctx, p.InProcess, bytes.NewReader(l.config.values)) })
+	} else if err = checkSum(l.path, l.spec.SHA256); err == nil {
 		err = l.removeByProcess(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("plugin %s: %w", name, err)
+		return fmt.Errorf("plugin %s: %w", l.name, err)
 	}
 	return nil
-}
-
-// removeInside removes the namespace from this process.
-func (l *launcher) removeInside(ctx context.Context) error {
-	b, err := l.inProcess.make(Env{Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return err
-	}
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		panicked := sheltered("Remove", func() { err = removeBy(ctx, b, bytes.NewReader(l.config.values)) })
-		done <- errors.Join(panicked, err)
-	}()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done(): // a driver may not hear of it
-		return context.Cause(ctx)
-	}
 }
 
 // removeByProcess starts a process that removes the namespace.
@@ -97,14 +78,18 @@ const removeTimeout = 30 * time.Second
 func removeNamespace(factory Factory, config io.Reader, stderr io.Writer) int {
 	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
 	defer cancel()
-	if err := removeBy(ctx, factory(Env{Logger: slog.New(slog.DiscardHandler)}), config); err != nil {
+	if err := removeBy(ctx, factory, config); err != nil {
 		fmt.Fprintln(stderr, err)
 		return 1
 	}
 	return 0
 }
 
-func removeBy(ctx context.Context, b Backend, config io.Reader) error {
+func removeBy(ctx context.Context, factory Factory, config io.Reader) error {
+	b, err := factory.make(Env{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
 	remover, ok := b.(Remover)
 	if !ok {
 		return errCantRemove
@@ -118,7 +103,9 @@ func removeBy(ctx context.Context, b Backend, config io.Reader) error {
 		return err
 	}
 	if err := errors.Join(remover.Remove(ctx, cfg), b.Close(ctx)); err != nil {
-		return errors.New(newScrubber(b.Info().Options, settings{values: raw}).scrub(err.Error())) // drivers quote passwords
+		var secrets scrubber
+		secrets.learn(b.Info().Options, settings{values: raw})
+		return errors.New(secrets.scrub(err.Error())) // drivers quote passwords
 	}
 	return nil
 }

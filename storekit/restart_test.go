@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
@@ -186,7 +185,7 @@ func TestCrashLoop(t *testing.T) {
 	events := log.await(t, "broken row", func(e Event) bool { d, ok := e.(Down); return ok && d.Broken })
 	begin := time.Now()
 	_, err := c.Claim(t.Context(), claim("a"))
-	if took := time.Since(begin); took > c.spec.callTimeout()/2 {
+	if took := time.Since(begin); took > c.spec.CallTimeout/2 {
 		t.Errorf("the call was refused after %v; want at once", took)
 	}
 	for who, err := range map[string]error{"claim": err, "the call that waited": <-waits} {
@@ -262,7 +261,7 @@ func TestDebuggedPluginIsNotKilled(t *testing.T) {
 	p.Debug, p.StartTimeout, p.CallTimeout = true, 0, 0
 	c := open(t, p)
 	c.slowAfter, c.healthTimeout = 10*time.Millisecond, 10*time.Millisecond
-	if c.spec.callTimeout() != time.Hour || c.spec.startTimeout() != time.Hour {
+	if c.spec.CallTimeout != time.Hour || c.spec.StartTimeout != time.Hour {
 		t.Error("the calls are bounded as ever")
 	}
 	pid := c.PID()
@@ -313,7 +312,7 @@ func TestOddCallbacks(t *testing.T) {
 	}
 	begin := time.Now()
 	c.Close()
-	if took := time.Since(begin); took > c.spec.closeTimeout()+flushGrace+5*time.Second {
+	if took := time.Since(begin); took > c.spec.CloseTimeout+flushGrace+5*time.Second {
 		t.Errorf("Close took %v", took)
 	}
 	once.Do(func() { close(release) })

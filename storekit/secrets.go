@@ -1,6 +1,7 @@
 package storekit
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/url"
 	"os"
@@ -8,57 +9,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
-// scrubber replaces secrets in text by a mark. The zero value and nil replace
-// nothing. It is safe for concurrent use.
+// scrubber replaces secrets in text by a mark. The zero value knows none. It is safe for
+// concurrent use.
 type scrubber struct {
-	replacer *strings.Replacer
-	secrets  []string
-	forms    []string // of the secrets, as they may be written
-	files    []secretFile
-}
-
-// secretFile is a file with a secret, as it was when it was read.
-type secretFile struct {
-	path string
-	was  os.FileInfo // nil if it could not be looked at
-}
-
-func lookAt(path string) secretFile {
-	info, err := os.Stat(path)
-	if err != nil {
-		return secretFile{path: path}
-	}
-	return secretFile{path, info}
-}
-
-func (f secretFile) changed() bool {
-	now := lookAt(f.path).was
-	switch {
-	case now == nil:
-		return false // there is nothing to learn from it
-	case f.was == nil:
-		return true
-	}
-	return !os.SameFile(f.was, now) || !f.was.ModTime().Equal(now.ModTime()) || f.was.Size() != now.Size()
-}
-
-// current is a scrubber that also knows the secrets which files hold by now: a plugin
-// reads them again when it connects anew, and its driver may quote them.
-func (s *scrubber) current() *scrubber {
-	if s == nil || !slices.ContainsFunc(s.files, secretFile.changed) {
-		return s
-	}
-	secrets, files := slices.Clone(s.secrets), make([]secretFile, len(s.files))
-	for i, f := range s.files {
-		files[i] = lookAt(f.path) // before it is read: a change in between is seen next time
-		if v, err := readValue(f.path); err == nil {
-			secrets = append(secrets, partsOf(v)...)
-		}
-	}
-	slices.Sort(secrets)
-	return scrubberOf(slices.Compact(secrets), files...)
+	mu       sync.Mutex
+	forms    []string               // of the secrets, as they may be written, the longest first
+	replacer *strings.Replacer      // of these; nil if there are none
+	files    map[string]os.FileInfo // with secrets, as they were when they were read; nil before
 }
 
 // minSecret is the length under which a value is no secret worth the name:
@@ -71,22 +31,21 @@ var urlPassword = regexp.MustCompile(`://[^/:@\s]*:([^@\s]+)@`)
 // dsnPassword finds the password in a connection string of key=value pairs.
 var dsnPassword = regexp.MustCompile(`(?i)\bpassword\s*=\s*('(?:[^'\\]|\\.)*'|[^\s;&]+)`)
 
-// newScrubber knows the values of the secret options in a configuration, and the
+// learn takes the values of the secret options in a configuration, and the
 // passwords inside those that are a URL or a connection string: a driver's error
 // may quote them alone.
-func newScrubber(schema []Option, config settings) *scrubber {
+func (s *scrubber) learn(schema []Option, config settings) {
 	var given map[string]json.RawMessage
-	if json.Unmarshal(config.values, &given) != nil {
-		return nil
-	}
-	var secrets []string
-	var files []secretFile
+	_ = json.Unmarshal(config.values, &given) // what can't be read is given to no backend
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.files = map[string]os.FileInfo{}
 	for _, o := range schema {
 		if !o.Secret || given[o.Name] == nil {
 			continue
 		}
 		if path, ok := config.files[o.Name]; ok {
-			files = append(files, secretFile{path: path}) // read once more at the first use: it may have changed by now
+			s.files[path] = nil // read once more at the first use: it may have changed by now
 		}
 		v, err := o.value(given[o.Name])
 		if err != nil {
@@ -94,33 +53,46 @@ func newScrubber(schema []Option, config settings) *scrubber {
 		}
 		switch v := v.(type) {
 		case string:
-			secrets = append(secrets, partsOf(v)...)
+			s.add(v)
 		case []string:
-			for _, s := range v {
-				secrets = append(secrets, partsOf(s)...)
+			for _, secret := range v {
+				s.add(secret)
 			}
 		}
 	}
-	return scrubberOf(secrets, files...)
 }
 
-func scrubberOf(secrets []string, files ...secretFile) *scrubber {
-	// Longest first: the replacer takes the first that fits.
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) })
-	var pairs, forms []string
-	for _, s := range secrets {
-		if len(s) < minSecret {
+// reread takes the secrets which files hold by now: a plugin reads them again when it
+// connects anew, and its driver may quote them. s.mu is held.
+func (s *scrubber) reread() {
+	for path, was := range s.files {
+		now, err := os.Stat(path) // before it is read: a change in between is seen next time
+		if err != nil || was != nil && os.SameFile(was, now) && was.ModTime().Equal(now.ModTime()) && was.Size() == now.Size() {
 			continue
 		}
-		inJSON, _ := json.Marshal(s) // as in a log line; a string never fails
-		for _, form := range []string{s, inner(string(inJSON)), inner(strconv.Quote(s)), url.QueryEscape(s)} {
-			pairs, forms = append(pairs, form, "[secret]"), append(forms, form)
+		s.files[path] = now
+		if secret, err := readValue(path); err == nil {
+			s.add(secret)
 		}
 	}
-	if len(pairs) == 0 && len(files) == 0 {
-		return nil
+}
+
+// add takes one more secret. s.mu is held.
+func (s *scrubber) add(secret string) {
+	for _, part := range partsOf(secret) {
+		if len(part) >= minSecret {
+			inJSON, _ := json.Marshal(part) // as in a log line; a string never fails
+			s.forms = append(s.forms, part, inner(string(inJSON)), inner(strconv.Quote(part)), url.QueryEscape(part))
+		}
 	}
-	return &scrubber{strings.NewReplacer(pairs...), secrets, forms, files}
+	// The replacer takes the first that fits.
+	slices.SortFunc(s.forms, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
+	s.forms = slices.Compact(s.forms)
+	var pairs []string
+	for _, form := range s.forms {
+		pairs = append(pairs, form, "[secret]")
+	}
+	s.replacer = strings.NewReplacer(pairs...)
 }
 
 // inner is a quoted text without its quotes.
@@ -141,21 +113,17 @@ func partsOf(s string) []string {
 	return parts
 }
 
-func (s *scrubber) scrub(text string) string {
-	if s == nil || s.replacer == nil {
-		return text
-	}
-	return s.replacer.Replace(text)
-}
+func (s *scrubber) scrub(text string) string { return s.scrubLine(text, false) }
 
-// scrubCut scrubs a text whose end was cut off, perhaps in the middle of a secret.
-func (s *scrubber) scrubCut(text string) string {
-	text = s.scrub(text)
-	if s == nil {
-		return text
+// scrubLine scrubs a text whose end may have been cut off, in the middle of a secret.
+func (s *scrubber) scrubLine(text string, cut bool) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reread(); s.replacer != nil {
+		text = s.replacer.Replace(text)
 	}
 	for _, form := range s.forms {
-		for n := min(len(form)-1, len(text)); n >= minSecret; n-- {
+		for n := min(len(form)-1, len(text)); cut && n >= minSecret; n-- {
 			if strings.HasSuffix(text, form[:n]) {
 				return text[:len(text)-n] + "[secret]"
 			}

@@ -67,7 +67,9 @@ func TestScrubber(t *testing.T) {
 		{`{"dsn":7777}`, "7777", "[secret]"}, // refused elsewhere, and still not shown
 		{`not json`, "x", "x"},
 	} {
-		if got := newScrubber(schema, settings{values: json.RawMessage(c.config)}).scrub(c.text); got != c.want {
+		var s scrubber
+		s.learn(schema, settings{values: json.RawMessage(c.config)})
+		if got := s.scrub(c.text); got != c.want {
 			t.Errorf("config %s: %q became %q; want %q", c.config, c.text, got, c.want)
 		}
 	}
@@ -77,16 +79,17 @@ func TestScrubber(t *testing.T) {
 // is one too.
 func TestSecretAtTheCut(t *testing.T) {
 	const secret = "correct-horse-battery-staple"
-	s := scrubberOf([]string{secret})
+	var s scrubber
+	s.add(secret)
 	for n := range secret {
-		got := s.scrubCut("the end: " + secret[:n])
+		got := s.scrubLine("the end: "+secret[:n], true)
 		if hidden := got == "the end: [secret]"; hidden != (n >= minSecret) {
 			t.Errorf("%d characters of it: %q", n, got)
 		}
 	}
 	out := new(logBuffer)
 	h := &hostLog{queue: newLogQueue(out.logger(), func(int) {})}
-	h.secrets.Store(s)
+	h.add(secret)
 	for begin := range 30 {
 		line := strings.Repeat("x", maxLine-begin) + secret
 		readLines(strings.NewReader(line), h.stderr)

@@ -7,6 +7,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime/debug"
+	"sync"
 
 	hclog "github.com/hashicorp/go-hclog"
 	plugin "github.com/hashicorp/go-plugin"
@@ -51,7 +52,7 @@ func Serve(factory Factory) {
 	// go-plugin puts pipes in the place of stdout and stderr and streams them through
 	// gRPC: the last words before an exit get lost there. The real ones are read by
 	// the host as well. The first call comes after go-plugin's swap.
-	s.atFirstCall = func() { os.Stdout, os.Stderr = stdout, stderr }
+	s.atInfo = sync.OnceFunc(func() { os.Stdout, os.Stderr = stdout, stderr })
 	if watchLifeline(s, logger) {
 		// Registered and not read, rather than ignored: children of the plugin would
 		// inherit that. Registering SIGPIPE turns it into an error of the write, so
@@ -91,9 +92,7 @@ func serverOptions() []grpc.ServerOption {
 // stopBounded closes the backend within the grace that a plugin has without its
 // host.
 func (s *server) stopBounded() {
-	ctx, cancel := context.WithTimeout(context.Background(), lifelineGrace)
-	defer cancel()
-	if err := s.stop(ctx); err != nil {
+	if err := s.stop(context.Background(), lifelineGrace); err != nil {
 		s.logger.Error("the store was not closed cleanly", "error", err)
 	}
 }

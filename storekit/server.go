@@ -22,8 +22,11 @@ type server struct {
 
 	claimOnly bool // the backend knows no leases; fixed once it is configured
 
-	atFirstCall func() // may be nil
-	called      sync.Once
+	atInfo func() // Info is the first call of a host
+
+	claims     batchOf[store.ClaimRequest, store.ClaimAnswer]
+	heartbeats batchOf[store.HeartbeatRequest, store.HeartbeatAnswer]
+	finishes   batchOf[store.FinishRequest, store.FinishAnswer]
 
 	// base ends the contexts of all calls when stopping takes too long.
 	base    context.Context
@@ -31,35 +34,32 @@ type server struct {
 
 	mu      sync.Mutex
 	phase   phase
-	calls   int           // verbs in flight
-	idle    chan struct{} // closed when stopping and calls is 0
-	stopped chan struct{} // closed when the backend is closed
-	stopErr error         // valid once stopped is closed
+	calls   sync.WaitGroup // verbs in flight; added to while it is ready
+	stopped chan struct{}  // closed when the backend is closed
+	stopErr error          // valid once stopped is closed
 }
 
 // phase is where a backend is in its life.
 type phase int
 
 const (
-	fresh phase = iota
-	configuring
+	fresh       phase = iota
+	configuring       // also for good, if that failed: the backend opened nothing
 	ready
-	failed // Configure failed: the backend opened nothing
 	stopping
 )
 
 func newServer(backend Backend, logger *slog.Logger) *server {
-	s := &server{backend: backend, logger: logger, idle: make(chan struct{}), stopped: make(chan struct{})}
+	s := &server{backend: backend, logger: logger, atInfo: func() {}, stopped: make(chan struct{})}
 	s.base, s.endBase = context.WithCancel(context.Background())
+	s.claims = batched(s, "Claim", backend.Claim, ClaimBatcher.ClaimBatch)
+	s.heartbeats = batched(s, "Heartbeat", backend.Heartbeat, HeartbeatBatcher.HeartbeatBatch)
+	s.finishes = batched(s, "Finish", backend.Finish, FinishBatcher.FinishBatch)
 	return s
 }
 
 func (s *server) Info(context.Context, *pb.InfoRequest) (*pb.InfoResponse, error) {
-	s.called.Do(func() {
-		if s.atFirstCall != nil {
-			s.atFirstCall()
-		}
-	})
+	s.atInfo()
 	return guard(s, "Info", store.ErrNotApplied, func() (*pb.InfoResponse, error) {
 		return infoToProto(s.backend.Info()), nil
 	})
@@ -88,7 +88,6 @@ func (s *server) configure(ctx context.Context, given settings) error {
 		return struct{}{}, s.backend.Configure(ctx, cfg)
 	})
 	if err != nil {
-		s.advance(configuring, failed)
 		return err
 	}
 	about, err := guard(s, "Describe", store.ErrNotApplied, func() (store.Description, error) { return s.backend.Describe(ctx) })
@@ -117,8 +116,8 @@ func (s *server) advance(from, to phase) bool {
 
 func (s *server) Describe(ctx context.Context, _ *pb.DescribeRequest) (*pb.DescribeResponse, error) {
 	ctx, leave, err := s.enter(ctx)
+	defer leave()
 	if err == nil {
-		defer leave()
 		var d store.Description
 		d, err = guard(s, "Describe", store.ErrNotApplied, func() (store.Description, error) { return s.backend.Describe(ctx) })
 		if err == nil {
@@ -139,60 +138,44 @@ func (s *server) Stop(ctx context.Context, req *pb.StopRequest) (*pb.StopRespons
 	if ms := req.GetTimeoutMs(); ms > 0 && ms < stopGrace.Milliseconds() {
 		timeout = time.Duration(ms) * time.Millisecond
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if err := s.stop(ctx); err != nil {
+	if err := s.stop(ctx, timeout); err != nil {
 		return &pb.StopResponse{Error: wire.Error(err)}, nil
 	}
 	return &pb.StopResponse{}, nil
 }
 
 // stop ends the backend: it refuses new calls, waits for those in flight, cancels
-// them when half of ctx's time is over, and closes the backend. Later callers
+// them when half of the time is over, and closes the backend. Later callers
 // wait for the first one's result.
-func (s *server) stop(ctx context.Context) error {
+func (s *server) stop(ctx context.Context, timeout time.Duration) error {
 	s.mu.Lock()
 	before := s.phase
 	s.phase = stopping
-	if before != stopping && s.calls == 0 {
-		close(s.idle)
-	}
 	s.mu.Unlock()
-	if before == stopping {
-		select {
-		case <-s.stopped:
-			return s.stopErr
-		case <-ctx.Done():
-			return fmt.Errorf("%w: the store is still being closed", store.ErrUnknown)
-		}
+	if before != stopping {
+		s.stopErr = s.end(ctx, timeout, before)
+		close(s.stopped)
+	} else if !closedWithin(timeout, s.stopped) {
+		return fmt.Errorf("%w: the store is still being closed", store.ErrUnknown)
 	}
-	s.stopErr = s.end(ctx, before)
-	close(s.stopped)
 	return s.stopErr
 }
 
-func (s *server) end(ctx context.Context, before phase) error {
+func (s *server) end(ctx context.Context, timeout time.Duration, before phase) error {
 	defer s.endBase()
-	deadline, ok := ctx.Deadline()
-	if !ok {
-		deadline = time.Now().Add(stopGrace)
-	}
-	half := time.AfterFunc(time.Until(deadline)/2, s.endBase)
-	defer half.Stop()
-	select {
-	case <-s.idle:
-	case <-ctx.Done():
-		return fmt.Errorf("%w: calls in flight did not end; the store was not closed", store.ErrUnknown)
-	}
 	if before != ready {
 		return nil // nothing was opened
 	}
-	done := make(chan error, 1)
-	go func() { done <- s.closeBackend(ctx) }()
-	select {
-	case err := <-done:
-		return err
-	case <-ctx.Done():
-		return errors.Join(store.ErrUnknown, errors.New("the store did not close in time"))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	defer time.AfterFunc(time.Until(deadline)/2, s.endBase).Stop()
+	if !endsWithin(time.Until(deadline), s.calls.Wait) {
+		return fmt.Errorf("%w: calls in flight did not end; the store was not closed", store.ErrUnknown)
 	}
+	var err error
+	if !endsWithin(time.Until(deadline), func() { err = s.closeBackend(ctx) }) {
+		return fmt.Errorf("%w: the store did not close in time", store.ErrUnknown)
+	}
+	return err
 }

@@ -4,6 +4,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -38,7 +42,7 @@ func readSettings(config map[string]any) (settings, error) {
 		}
 	}
 	if len(faults) > 0 {
-		return settings{}, openError{fmt.Errorf("%w: %w", store.ErrInvalid, errors.Join(faults...))}
+		return settings{}, openError(fmt.Errorf("%w: %w", store.ErrInvalid, errors.Join(faults...)))
 	}
 	raw, err := json.Marshal(values)
 	if err != nil {
@@ -62,4 +66,43 @@ func (s settings) current() settings {
 	}
 	s.values, _ = json.Marshal(values)
 	return s
+}
+
+// maxFileValue bounds a value that is read from a file.
+const maxFileValue = 1 << 20
+
+// resolveFile returns the contents of the file and its absolute path if s is "@FILE",
+// and s otherwise.
+func resolveFile(s string) (value, file string, err error) {
+	name, ok := strings.CutPrefix(s, "@")
+	if !ok {
+		return s, "", nil
+	}
+	if strings.HasPrefix(name, "@") {
+		return name, "", nil
+	}
+	if name == "" {
+		return "", "", errors.New("\"@\" names no file; write \"@FILE\", or \"@@\" for a plain \"@\"")
+	}
+	if file, err = filepath.Abs(name); err == nil {
+		value, err = readValue(file)
+	}
+	return value, file, err
+}
+
+// readValue reads an option's value from a file.
+func readValue(name string) (string, error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return "", fmt.Errorf("the file of its value: %w", err)
+	}
+	defer f.Close()
+	b, err := io.ReadAll(io.LimitReader(f, maxFileValue+1))
+	if err != nil {
+		return "", fmt.Errorf("the file of its value: %w", err)
+	}
+	if len(b) > maxFileValue {
+		return "", fmt.Errorf("the file of its value, %s, is longer than %d bytes", name, maxFileValue)
+	}
+	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
 }

@@ -30,7 +30,9 @@ const maxSocketPath = 103
 func makeSocketDir() (*socketDir, error) {
 	var faults []error
 	for _, base := range socketBases() {
-		sweepOnce(base)
+		if _, done := swept.LoadOrStore(base, true); !done {
+			sweep(base, time.Now())
+		}
 		dir, err := os.MkdirTemp(base, socketDirPrefix) // mode 0700
 		if err != nil {
 			faults = append(faults, err)
@@ -72,24 +74,8 @@ func socketBases() []string {
 	return bases
 }
 
-var swept struct {
-	sync.Mutex
-	bases map[string]bool
-}
-
-// sweepOnce sweeps a directory at its first use by this process.
-func sweepOnce(base string) {
-	swept.Lock()
-	defer swept.Unlock()
-	if swept.bases[base] {
-		return
-	}
-	if swept.bases == nil {
-		swept.bases = map[string]bool{}
-	}
-	swept.bases[base] = true
-	sweep(base, time.Now())
-}
+// swept has the directories that this process has swept, at their first use.
+var swept sync.Map
 
 var socketDirName = regexp.MustCompile(`^` + socketDirPrefix + `[0-9]+$`)
 

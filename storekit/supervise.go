@@ -7,7 +7,12 @@ import (
 	"log/slog"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/anarchon-go/anarchon/core/store"
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
 // ErrCrashLoop is in the error of a call while the plugin is [StateBroken].
@@ -17,52 +22,43 @@ var ErrCrashLoop = errors.New("the plugin dies again and again")
 func (c *Client) open(asked context.Context) error {
 	ctx, cancel := c.startContext(asked)
 	defer cancel()
-	g, err := c.start(ctx)
+	err := c.start(ctx)
 	if errors.Is(err, store.ErrAway) && c.spec.StartWithoutStore && asked.Err() == nil {
 		c.mu.Lock()
 		c.lastErr = err
 		c.mu.Unlock()
-		go func() { c.supervise(c.restart(0, 0, err)) }()
-		return nil
-	}
-	if err != nil {
+	} else if err != nil {
 		if errors.Is(asked.Err(), context.Canceled) {
-			err = stoppedError{context.Cause(asked)}
-			c.launch.log.say(slog.LevelInfo, err.Error())
+			reason := context.Cause(asked)
+			err = wire.Saying("its start was stopped: "+reason.Error(), context.Canceled, reason)
+			c.log.say(slog.LevelInfo, err.Error())
 		}
-		err = fmt.Errorf("plugin %s (%s): %w", c.name, c.launch.shown, err)
+		err = fmt.Errorf("plugin %s (%s): %w", c.name, c.shown, err)
 		c.beginClose()
 		c.endLife(errClosed)
 		c.end(err)
 		return err
 	}
-	go c.supervise(g)
+	c.supervisor.Go(func() { c.supervise(err) })
 	return nil
 }
 
-// stoppedError is why a plugin does not run whose start was stopped by the caller of
-// [Open]. It is context.Canceled, whatever the reason.
-type stoppedError struct{ reason error }
-
-func (e stoppedError) Error() string   { return "its start was stopped: " + e.reason.Error() }
-func (e stoppedError) Unwrap() []error { return []error{context.Canceled, e.reason} }
-
 func (c *Client) startContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	timeout := c.spec.startTimeout()
+	timeout := c.spec.StartTimeout
 	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the start may take %s", store.FormatDuration(timeout)))
 }
 
 // start launches a process and makes it the plugin's.
-func (c *Client) start(ctx context.Context) (*generation, error) {
+func (c *Client) start(ctx context.Context) error {
 	c.mu.Lock()
 	failures := c.breaker.failures
 	c.setState(StateStarting)
 	c.mu.Unlock()
 	begin := time.Now()
 	c.emit(Starting{begin, failures})
-	g, err := c.launch.launch(ctx)
+	g, err := c.launch(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	c.mu.Lock()
 	if c.gen == nil { // until now its store was away: the plugin never failed
@@ -76,13 +72,16 @@ func (c *Client) start(ctx context.Context) (*generation, error) {
 		level = slog.LevelInfo
 	}
 	pid, took := g.proc.pid(), g.born.Sub(begin)
-	c.launch.log.say(level, "the plugin runs", "pid", pid, "version", g.info.Version, "took", took)
+	c.log.say(level, "the plugin runs", "pid", pid, "version", g.info.Version, "took", took)
 	c.emit(Ready{g.born, pid, g.info.Version, took})
-	return g, nil
+	return nil
 }
 
-// longestAway is the longest pause between two tries to reach a store that was never there.
-const longestAway = 5 * time.Second
+// While a store was never there:
+const (
+	longestAway = 5 * time.Second // between two tries to reach it
+	remindAway  = 5 * time.Minute // between two warnings
+)
 
 // setState changes the state and wakes whoever waits for a change. c.mu is held.
 func (c *Client) setState(s State) {
@@ -92,71 +91,82 @@ func (c *Client) setState(s State) {
 }
 
 // supervise keeps the plugin running until Close begins. It does not wait for the
-// next call: heartbeats of running jobs must find a plugin.
-func (c *Client) supervise(g *generation) {
-	defer close(c.supervised)
-	for g != nil {
-		select {
-		case <-g.proc.done:
-			g = c.revive(g)
-		case <-c.closing.Done():
+// next call: heartbeats of running jobs must find a plugin. err is that of the last start.
+func (c *Client) supervise(err error) {
+	for c.closing.Err() == nil {
+		down := Down{Err: err}
+		if g := c.current(); err == nil {
+			select {
+			case <-g.proc.done:
+			case <-c.closing.Done():
+				return
+			}
+			down = Down{PID: g.proc.cmd.Process.Pid, Ran: g.proc.endedAt.Sub(g.born), Err: errors.New(g.proc.obituary())}
+			g.destroy()
+		}
+		if closedWithin(c.down(down), c.closing.Done()) {
 			return
 		}
-	}
-}
-
-// revive replaces a process that ended. It returns nil if Close begins first.
-func (c *Client) revive(dead *generation) *generation {
-	pid, ran, err := dead.proc.lastPID(), dead.proc.endedAt.Sub(dead.born), errors.New(dead.proc.obituary())
-	dead.destroy()
-	return c.restart(pid, ran, err)
-}
-
-// restart starts a plugin that ended, or could not be started, until one serves. It returns
-// nil if Close begins first.
-func (c *Client) restart(pid int, ran time.Duration, err error) *generation {
-	for {
-		pause := c.down(pid, ran, err)
-		select {
-		case <-time.After(pause):
-		case <-c.closing.Done():
-			return nil
-		}
-		var g *generation
 		ctx, cancel := c.startContext(c.closing)
-		g, err = c.start(ctx)
+		err = c.start(ctx)
 		cancel()
-		switch {
-		case err == nil:
-			return g
-		case c.closing.Err() != nil:
-			return nil
-		}
-		pid, ran = 0, 0
 	}
 }
 
 // down notes that the plugin ended or could not be started, and returns the pause
 // before the next start.
-func (c *Client) down(pid int, ran time.Duration, err error) time.Duration {
+func (c *Client) down(d Down) time.Duration {
+	state, level := StateBackoff, slog.LevelWarn
 	c.mu.Lock()
-	pause := c.breaker.failed(ran)
-	failures, broken := c.breaker.failures, c.breaker.broken()
-	if c.gen == nil { // it is not the plugin that fails
-		pause, broken = min(pause, longestAway), false
+	d.At, d.Pause = time.Now(), c.breaker.failed(d.Ran)
+	d.Failures = c.breaker.failures
+	switch {
+	case c.gen == nil: // it is not the plugin that fails
+		d.Pause = min(d.Pause, longestAway)
+		// That a store has come and refuses the password is news; that it is still away is not.
+		if errors.Is(d.Err, store.ErrAway) == errors.Is(c.lastErr, store.ErrAway) && d.At.Sub(c.toldAway) < remindAway {
+			level = slog.LevelDebug
+		} else {
+			c.toldAway = d.At
+		}
+	case c.breaker.broken():
+		state, level, d.Broken = StateBroken, slog.LevelError, true
 	}
-	c.lastErr = err
-	if broken {
-		c.setState(StateBroken)
-	} else {
-		c.setState(StateBackoff)
-	}
+	c.lastErr = d.Err
+	c.setState(state)
 	c.mu.Unlock()
-	level := slog.LevelWarn
-	if broken {
-		level = slog.LevelError
+	c.log.say(level, "the plugin is down and is started again", "after", d.Pause, "failures", d.Failures, "broken", d.Broken, "error", d.Err)
+	c.emit(d)
+	return d.Pause
+}
+
+const (
+	// slowAfter is how long a call may stay without an answer until the plugin's
+	// health is asked.
+	slowAfter = time.Second
+	// healthTimeout is the time in which a plugin must answer if it lives. It is
+	// generous: a machine that swaps is no reason to kill.
+	healthTimeout = 5 * time.Second
+)
+
+// probe asks a plugin that leaves a call without an answer if it still serves any,
+// and kills it if not: another is started then. The plugin's process may be
+// stopped or deadlocked; a store that is slow or away is no reason.
+func (c *Client) probe(g *generation) {
+	if g.proc.here || !g.probing.CompareAndSwap(false, true) {
+		return
 	}
-	c.launch.log.say(level, "the plugin is down and is started again", "after", pause, "failures", failures, "broken", broken, "error", err)
-	c.emit(Down{time.Now(), pid, ran, err, failures, pause, broken})
-	return pause
+	go func() {
+		defer g.probing.Store(false)
+		ctx, cancel := context.WithTimeout(c.life, c.healthTimeout)
+		defer cancel()
+		_, _, err := rpcHealth.call(ctx, g, &pb.HealthRequest{})
+		if status.Code(err) != codes.DeadlineExceeded || c.life.Err() != nil || c.spec.Debug {
+			return
+		}
+		pid := g.proc.pid()
+		g.log.queue.say(slog.LevelError, "the plugin hangs and is killed", "silent", c.healthTimeout, "pid", pid)
+		c.emit(Hung{time.Now(), pid, c.healthTimeout})
+		g.proc.killFor(fmt.Sprintf("it hung, with no answer to a health check within %v, and was killed", c.healthTimeout))
+	}()
 }

@@ -4,39 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/stats"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
-// Describe implements [store.Store].
-func (c *Client) Describe(ctx context.Context) (store.Description, error) {
-	const verb = "describe"
-	var resp *pb.DescribeResponse
-	err := c.ask(ctx, verb, nil, func(ctx context.Context) error {
-		return c.exchange(ctx, verb, false, func(ctx context.Context, svc pb.StoreServiceClient) (err error) {
-			resp, err = svc.Describe(ctx, &pb.DescribeRequest{})
-			return err
-		})
-	})
-	switch {
-	case err != nil:
-		return store.Description{}, err
-	case resp.GetError() != nil:
-		return store.Description{}, c.remote(verb, resp.GetError())
-	case resp.GetDescription() == nil:
-		return store.Description{}, c.broken(verb, wire.ErrNothing(verb))
-	}
-	d, err := wire.ToDescription(resp.GetDescription())
-	if err != nil {
-		return store.Description{}, c.broken(verb, err)
-	}
-	c.leases.Store(d.Kind == store.KindLease)
-	return d, nil
-}
+// This file is the way of a call through the host, from top to bottom. Writes wait for their
+// turn in lane.go; what goes wrong is put into words in errors.go.
 
 // Claim implements [store.Store].
 func (c *Client) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -53,7 +33,12 @@ func (c *Client) Finish(ctx context.Context, req store.FinishRequest) (store.Fin
 	return only(c.finish(ctx, []store.FinishRequest{req}))
 }
 
-func only[A any](results []store.Result[A]) (A, error) { return results[0].Answer, results[0].Err }
+// Pause implements [store.Pauser]. A plugin that can't, or is of a version that does not
+// know the call, answers [store.ErrUnsupported].
+func (c *Client) Pause(ctx context.Context, req store.PauseRequest) (store.PauseAnswer, error) {
+	resp, err := rpcPause.alone(ctx, c, req.Validate(), &pb.PauseRequest{Pauses: []*pb.Pause{wire.Pause(&req)}})
+	return only(answers(c, "pause", 1, resp.GetResults(), err, (*pb.PauseResult).GetAnswer, wire.ToPauseAnswer))
+}
 
 // Batches implements [store.Batcher].
 func (c *Client) Batches() store.Batches {
@@ -93,10 +78,8 @@ func through[R, A any](ctx context.Context, c *Client, l *lane[R, A], verb strin
 	case n == 0:
 		return nil
 	case n > laneBatch, n > 1 && invalid != nil: // a bad one must not fail its neighbours
-		if bounded, end, err := c.begin(ctx, verb); err == nil { // one time for all parts
-			defer end()
-			ctx = bounded
-		}
+		ctx, cancel := c.bound(ctx) // one time for all parts
+		defer cancel()
 		return append(through(ctx, c, l, verb, reqs[:n/2], validate), through(ctx, c, l, verb, reqs[n/2:], validate)...)
 	}
 	err := c.ask(ctx, verb, invalid, func(ctx context.Context) error {
@@ -110,81 +93,199 @@ func through[R, A any](ctx context.Context, c *Client, l *lane[R, A], verb strin
 		return nil
 	})
 	if err != nil {
-		return slices.Repeat([]store.Result[A]{{Err: err}}, len(reqs))
+		return allFailed[A](len(reqs), err)
 	}
 	return results
 }
 
+// ask makes a call on a plugin that runs, and makes it again as long as that does no harm
+// and the plugin died. invalid is what is wrong with the request.
+func (c *Client) ask(ctx context.Context, verb string, invalid error, try func(context.Context) error) error {
+	if invalid != nil {
+		return c.about(verb, invalid)
+	}
+	if err := c.enter(ctx); err != nil {
+		return c.fail(verb, store.ErrNotApplied, err)
+	}
+	defer c.calls.Done()
+	ctx, cancel := c.bound(ctx)
+	defer cancel()
+	for {
+		if err := c.up(ctx); err != nil {
+			return c.fail(verb, store.ErrNotApplied, err)
+		}
+		if err := try(ctx); !errors.Is(err, errGone) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// enter counts a call in, unless it is too late for it.
+func (c *Client) enter(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closing.Err() != nil {
+		return errClosed
+	}
+	c.calls.Add(1)
+	return nil
+}
+
+// bound gives a call its deadline.
+func (c *Client) bound(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= c.spec.CallTimeout {
+		return ctx, func() {} // many calls of core share one context: a child each would want the lock of that
+	}
+	return context.WithTimeoutCause(ctx, c.spec.CallTimeout, &timeoutError{c.spec.CallTimeout})
+}
+
+// up waits until the plugin runs. The error says why it does not.
+func (c *Client) up(ctx context.Context) error {
+	for {
+		c.mu.Lock()
+		state, changed, g, why, failures := c.state, c.changed, c.gen, c.lastErr, c.breaker.failures
+		c.mu.Unlock()
+		switch {
+		case c.closing.Err() != nil:
+			return errClosed
+		case g == nil && why != nil:
+			return wire.Saying("the store could not be opened yet, and is tried again: "+why.Error(), store.ErrAway)
+		case state == StateReady && !g.ended(): // else the change is under way
+			return nil
+		case state == StateBroken:
+			return fmt.Errorf("%w, %d times in a row; it is tried again: %v", ErrCrashLoop, failures, why)
+		}
+		select {
+		case <-changed:
+		case <-c.closing.Done():
+		case <-ctx.Done():
+			if why == nil {
+				return fmt.Errorf("%w; the plugin is being started", context.Cause(ctx))
+			}
+			return fmt.Errorf("%w; the plugin is down: %v", context.Cause(ctx), why) // its class is not the call's
+		}
+	}
+}
+
+// ended reports whether the process has ended.
+func (g *generation) ended() bool {
+	select {
+	case <-g.proc.done:
+		return true
+	default:
+		return false
+	}
+}
+
 func (c *Client) sendClaims(ctx context.Context, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return batch(ctx, c, "claim", reqs, wire.Claim,
-		func(ctx context.Context, svc pb.StoreServiceClient, items []*pb.Claim) ([]*pb.ClaimResult, error) {
-			resp, err := svc.Claim(ctx, &pb.ClaimRequest{Claims: items})
-			return resp.GetResults(), err
-		},
-		(*pb.ClaimResult).GetAnswer, wire.ToClaimAnswer)
+	resp, err := rpcClaim.exchange(ctx, c, &pb.ClaimRequest{Claims: wire.Each(reqs, wire.Claim)})
+	return answers(c, "claim", len(reqs), resp.GetResults(), err, (*pb.ClaimResult).GetAnswer, wire.ToClaimAnswer)
 }
 
 func (c *Client) sendHeartbeats(ctx context.Context, reqs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return batch(ctx, c, "heartbeat", reqs, wire.Heartbeat,
-		func(ctx context.Context, svc pb.StoreServiceClient, items []*pb.Heartbeat) ([]*pb.HeartbeatResult, error) {
-			resp, err := svc.Heartbeat(ctx, &pb.HeartbeatRequest{Heartbeats: items})
-			return resp.GetResults(), err
-		},
-		(*pb.HeartbeatResult).GetAnswer, wire.ToHeartbeatAnswer)
+	resp, err := rpcHeartbeat.exchange(ctx, c, &pb.HeartbeatRequest{Heartbeats: wire.Each(reqs, wire.Heartbeat)})
+	return answers(c, "heartbeat", len(reqs), resp.GetResults(), err, (*pb.HeartbeatResult).GetAnswer, wire.ToHeartbeatAnswer)
 }
 
 func (c *Client) sendFinishes(ctx context.Context, reqs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return batch(ctx, c, "finish", reqs, wire.Finish,
-		func(ctx context.Context, svc pb.StoreServiceClient, items []*pb.Finish) ([]*pb.FinishResult, error) {
-			resp, err := svc.Finish(ctx, &pb.FinishRequest{Finishes: items})
-			return resp.GetResults(), err
-		},
-		(*pb.FinishResult).GetAnswer, wire.ToFinishAnswer)
+	resp, err := rpcFinish.exchange(ctx, c, &pb.FinishRequest{Finishes: wire.Each(reqs, wire.Finish)})
+	return answers(c, "finish", len(reqs), resp.GetResults(), err, (*pb.FinishResult).GetAnswer, wire.ToFinishAnswer)
 }
 
-// batch sends requests in one call and reads as many results.
-func batch[R, A any, P any, PR interface {
-	comparable
-	GetError() *pb.Error
-}, PA comparable](
-	ctx context.Context, c *Client, verb string, reqs []R,
-	encode func(R) P,
-	call func(context.Context, pb.StoreServiceClient, []P) ([]PR, error),
-	answerOf func(PR) PA, decode func(PA) (A, error),
-) []store.Result[A] {
-	results := make([]store.Result[A], len(reqs))
-	items := make([]P, len(reqs))
-	for i, r := range reqs {
-		items[i] = encode(r)
-	}
-	var answers []PR
-	err := c.exchange(ctx, verb, true, func(ctx context.Context, svc pb.StoreServiceClient) (err error) {
-		answers, err = call(ctx, svc, items)
+// alone makes a call that has no lane.
+func (r rpc[Q, A]) alone(ctx context.Context, c *Client, invalid error, req *Q) (resp *A, err error) {
+	err = c.ask(ctx, r.verb, invalid, func(ctx context.Context) (err error) {
+		resp, err = r.exchange(ctx, c, req)
 		return err
 	})
-	if err == nil && len(answers) != len(reqs) {
-		err = c.broken(verb, fmt.Errorf("it returned %d results for %d requests", len(answers), len(reqs)))
+	return resp, err
+}
+
+// exchange makes one call. Its error is classed; errGone is among its causes if
+// the call should be made again: it was surely not sent, or it changes nothing.
+func (r rpc[Q, A]) exchange(ctx context.Context, c *Client, req *Q) (*A, error) {
+	g := c.current()
+	if g.ended() {
+		return nil, c.fail(r.verb, store.ErrNotApplied, errGone)
 	}
-	var none PA
-	for i := range results {
+	slow := time.AfterFunc(c.slowAfter, func() { c.probe(g) })
+	resp, sent, err := r.call(ctx, g, req)
+	slow.Stop()
+	if err != nil {
+		return nil, c.unanswered(ctx, g, r.verb, r.changes, sent, err)
+	}
+	return resp, nil
+}
+
+// current is the plugin that runs, or ran last.
+func (c *Client) current() *generation {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.gen
+}
+
+// call brings a request to the plugin, wherever that runs. It ends with its context, whatever
+// the backend does. What was not sent the plugin surely did not see; of the rest nobody knows.
+func (r rpc[Q, A]) call(ctx context.Context, g *generation, req *Q) (resp *A, sent bool, err error) {
+	if g.server == nil {
+		resp, sent := new(A), new(atomic.Bool)
+		err := g.conn.Invoke(context.WithValue(ctx, sentWatcher{}, sent), r.method, req, resp)
+		return resp, sent.Load(), err
+	}
+	if ctx.Err() != nil {
+		return nil, false, ctx.Err()
+	}
+	resp, err = within(ctx, func() (*A, error) { return r.serve(g.server, ctx, req) })
+	return resp, true, err
+}
+
+// sentWatcher sets the flag that a call's context has under this key, when the request is
+// handed to the transport.
+type sentWatcher struct{}
+
+func (w sentWatcher) HandleRPC(ctx context.Context, s stats.RPCStats) {
+	if _, out := s.(*stats.OutPayload); out {
+		if sent, watched := ctx.Value(w).(*atomic.Bool); watched {
+			sent.Store(true)
+		}
+	}
+}
+
+func (sentWatcher) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (sentWatcher) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (sentWatcher) HandleConn(context.Context, stats.ConnStats)                       {}
+
+// result is what a plugin says to one request: an error, or an answer.
+type result interface{ GetError() *pb.Error }
+
+// answers reads the results of a call with n requests, which ended with err.
+func answers[R result, P, A any](c *Client, verb string, n int, got []R, err error, pick func(R) *P, decode func(*P) (A, error)) []store.Result[A] {
+	if err == nil && len(got) != n {
+		err = c.broken(verb, fmt.Errorf("it returned %d results for %d requests", len(got), n))
+	}
+	if err != nil {
+		return allFailed[A](n, err)
+	}
+	results := make([]store.Result[A], n)
+	for i, r := range got {
 		switch {
-		case err != nil:
-			results[i].Err = err
-		case answers[i].GetError() != nil:
-			results[i].Err = c.remote(verb, answers[i].GetError())
-		case answerOf(answers[i]) == none:
-			results[i].Err = c.broken(verb, wire.ErrNothing(verb))
+		case r.GetError() != nil:
+			results[i].Err = c.about(verb, wire.ToError(r.GetError(), c.current().log.scrub))
+		case pick(r) == nil:
+			results[i].Err = c.broken(verb, fmt.Errorf("it answered a %s with neither an answer nor an error", verb))
 		default:
-			a, err := decode(answerOf(answers[i]))
-			if err != nil {
+			if results[i].Answer, err = decode(pick(r)); err != nil {
 				results[i].Err = c.broken(verb, err)
-				continue
 			}
-			results[i].Answer = a
 		}
 	}
 	return results
 }
+
+func only[A any](results []store.Result[A]) (A, error) { return results[0].Answer, results[0].Err }
 
 // grants remembers the greatest token that was granted of each job, and finds
 // grants that contradict it. Answers come in any order, so it relies on no order

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"unicode/utf8"
@@ -12,9 +13,9 @@ import (
 // Error encodes an error with its class. An error of no class, or of several that
 // contradict each other, is unknown: the safe reading.
 func Error(err error) *pb.Error {
-	p := &pb.Error{Class: classOf(err), Message: text(err.Error())}
+	p := &pb.Error{Class: classOf(err), Message: Text(err.Error())}
 	if invalid, ok := errors.AsType[*store.InvalidError](err); ok && p.Class == pb.ErrorClass_ERROR_CLASS_INVALID {
-		p.Field, p.Value, p.Rule = text(invalid.Field), text(invalid.Value), text(invalid.Rule)
+		p.Field, p.Value, p.Rule = Text(invalid.Field), Text(invalid.Value), Text(invalid.Rule)
 	}
 	return p
 }
@@ -35,15 +36,24 @@ func classOf(err error) pb.ErrorClass {
 	return pb.ErrorClass_ERROR_CLASS_UNKNOWN
 }
 
-// remoteError is an error that came over the wire: the peer's words, this side's
-// class.
-type remoteError struct {
-	message string
-	class   error
+// Saying returns an error with these words and no others, in which package errors finds the
+// causes.
+func Saying(words string, causes ...error) error { return &saying{words, causes} }
+
+type saying struct {
+	words  string
+	causes []error
 }
 
-func (e *remoteError) Error() string { return e.message }
-func (e *remoteError) Unwrap() error { return e.class }
+func (e *saying) Error() string   { return e.words }
+func (e *saying) Unwrap() []error { return e.causes }
+
+var classes = map[pb.ErrorClass]error{
+	pb.ErrorClass_ERROR_CLASS_INVALID:      store.ErrInvalid,
+	pb.ErrorClass_ERROR_CLASS_NOT_APPLIED:  store.ErrNotApplied,
+	pb.ErrorClass_ERROR_CLASS_UNSUPPORTED:  store.ErrUnsupported,
+	pb.ErrorClass_ERROR_CLASS_STORE_FORMAT: store.ErrStoreFormat,
+}
 
 // ToError decodes an error. errors.Is finds its class again, and errors.As the
 // [store.InvalidError] if a field was named. scrub is applied to all its text, and
@@ -53,25 +63,12 @@ func ToError(p *pb.Error, scrubbed func(string) string) error {
 	if p.GetClass() == pb.ErrorClass_ERROR_CLASS_INVALID && p.GetField() != "" {
 		invalid := &store.InvalidError{Field: scrub(p.GetField()), Value: scrub(p.GetValue()), Rule: scrub(p.GetRule())}
 		if message := scrub(p.GetMessage()); message != invalid.Error() && message != "" {
-			return &remoteError{message, invalid} // the backend said more than the field
+			return Saying(message, invalid) // the backend said more than the field
 		}
 		return invalid
 	}
-	e := &remoteError{message: scrub(p.GetMessage()), class: store.ErrUnknown}
-	switch p.GetClass() {
-	case pb.ErrorClass_ERROR_CLASS_INVALID:
-		e.class = store.ErrInvalid
-	case pb.ErrorClass_ERROR_CLASS_NOT_APPLIED:
-		e.class = store.ErrNotApplied
-	case pb.ErrorClass_ERROR_CLASS_UNSUPPORTED:
-		e.class = store.ErrUnsupported
-	case pb.ErrorClass_ERROR_CLASS_STORE_FORMAT:
-		e.class = store.ErrStoreFormat
-	}
-	if e.message == "" {
-		e.message = e.class.Error()
-	}
-	return e
+	class := cmp.Or(classes[p.GetClass()], store.ErrUnknown)
+	return Saying(cmp.Or(scrub(p.GetMessage()), class.Error()), class)
 }
 
 // maxMessage bounds the text of an error, in bytes: it goes into logs, events and

@@ -13,8 +13,8 @@ import (
 // keeps the protocol's bounds.
 func FuzzAnswers(f *testing.F) {
 	for _, m := range []proto.Message{
-		ClaimAnswer(claimAns), ClaimAnswer(store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}),
-		UnfinishedAnswer(unfinishedAns), HistoryAnswer(historyAns), JobsAnswer(jobsAns), Description(description), Error(store.ErrUnsupported),
+		claimAnswer(claimAns), claimAnswer(store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}),
+		unfinishedAnswer(unfinishedAns), historyAnswer(historyAns), jobsAnswer(jobsAns), Description(description), Error(store.ErrUnsupported),
 	} {
 		b, err := proto.Marshal(m)
 		if err != nil {
@@ -78,7 +78,7 @@ func FuzzAnswers(f *testing.F) {
 
 // FuzzRequests decodes whatever a host may send.
 func FuzzRequests(f *testing.F) {
-	for _, m := range []proto.Message{Claim(claimReq), Heartbeat(heartbeatReq), Finish(finishReq), Pause(pauseReq)} {
+	for _, m := range []proto.Message{Claim(&claimReq), Heartbeat(&heartbeatReq), Finish(&finishReq), Pause(&pauseReq)} {
 		b, err := proto.Marshal(m)
 		if err != nil {
 			f.Fatal(err)

@@ -48,23 +48,23 @@ var (
 )
 
 func TestRoundTrips(t *testing.T) {
-	trip(t, claimReq, Claim, ToClaim)
-	trip(t, heartbeatReq, Heartbeat, ToHeartbeat)
-	trip(t, finishReq, Finish, ToFinish)
-	trip(t, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess}, Finish, ToFinish) // without an id
+	trip(t, claimReq, byValue(Claim), ToClaim)
+	trip(t, heartbeatReq, byValue(Heartbeat), ToHeartbeat)
+	trip(t, finishReq, byValue(Finish), ToFinish)
+	trip(t, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess}, byValue(Finish), ToFinish) // without an id
 	trip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()) })
 	trip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()) })
 	trip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
 	trip(t, store.JobsRequest{Jobs: []string{"a"}}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
-	trip(t, pauseReq, Pause, ToPause)
-	trip(t, jobsAns, JobsAnswer, ToJobsAnswer)
-	trip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, PauseAnswer, ToPauseAnswer)
-	trip(t, store.PauseAnswer{Now: 5}, PauseAnswer, ToPauseAnswer)
-	trip(t, claimAns, ClaimAnswer, ToClaimAnswer)
-	trip(t, store.HeartbeatAnswer{Renewed: true, Now: 5}, HeartbeatAnswer, ToHeartbeatAnswer)
-	trip(t, store.FinishAnswer{Recorded: true, Now: 5}, FinishAnswer, ToFinishAnswer)
-	trip(t, unfinishedAns, UnfinishedAnswer, ToUnfinishedAnswer)
-	trip(t, historyAns, HistoryAnswer, ToHistoryAnswer)
+	trip(t, pauseReq, byValue(Pause), ToPause)
+	trip(t, jobsAns, jobsAnswer, ToJobsAnswer)
+	trip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, pauseAnswer, ToPauseAnswer)
+	trip(t, store.PauseAnswer{Now: 5}, pauseAnswer, ToPauseAnswer)
+	trip(t, claimAns, claimAnswer, ToClaimAnswer)
+	trip(t, store.HeartbeatAnswer{Renewed: true, Now: 5}, heartbeatAnswer, ToHeartbeatAnswer)
+	trip(t, store.FinishAnswer{Recorded: true, Now: 5}, finishAnswer, ToFinishAnswer)
+	trip(t, unfinishedAns, unfinishedAnswer, ToUnfinishedAnswer)
+	trip(t, historyAns, historyAnswer, ToHistoryAnswer)
 	trip(t, description, Description, ToDescription)
 
 	// A field that is added and not converted is zero after the trip; so none may be
@@ -149,14 +149,14 @@ func same[T interface {
 func TestEncodingRepairsText(t *testing.T) {
 	bad := "a\xffb"
 	for _, p := range []proto.Message{
-		ClaimAnswer(store.ClaimAnswer{Holder: bad, Fingerprint: bad}),
-		UnfinishedAnswer(store.UnfinishedAnswer{Runs: []store.UnfinishedRun{{Job: bad, Holder: bad}}}),
-		HistoryAnswer(store.HistoryAnswer{Next: bad, Attempts: []store.Attempt{{Instance: bad, Error: bad}}}),
-		JobsAnswer(store.JobsAnswer{Next: bad, Jobs: []store.JobState{{Job: bad, Schedule: bad, Fingerprint: bad, Pause: store.Pause{By: bad, Why: bad}}}}),
-		Pause(store.PauseRequest{Job: bad, By: bad, Why: bad}),
+		claimAnswer(store.ClaimAnswer{Holder: bad, Fingerprint: bad}),
+		unfinishedAnswer(store.UnfinishedAnswer{Runs: []store.UnfinishedRun{{Job: bad, Holder: bad}}}),
+		historyAnswer(store.HistoryAnswer{Next: bad, Attempts: []store.Attempt{{Instance: bad, Error: bad}}}),
+		jobsAnswer(store.JobsAnswer{Next: bad, Jobs: []store.JobState{{Job: bad, Schedule: bad, Fingerprint: bad, Pause: store.Pause{By: bad, Why: bad}}}}),
+		Pause(&store.PauseRequest{Job: bad, By: bad, Why: bad}),
 		Description(store.Description{Strategy: bad, Product: bad, Settings: []store.Setting{{Name: bad, Value: bad}}, Warnings: []string{bad}}),
 		Error(&store.InvalidError{Field: bad, Value: bad, Rule: bad}),
-		Finish(store.FinishRequest{Job: bad, Error: bad}),
+		Finish(&store.FinishRequest{Job: bad, Error: bad}),
 	} {
 		if _, err := proto.Marshal(p); err != nil {
 			t.Errorf("%T: %v", p, err)
@@ -173,7 +173,7 @@ func TestDurationsThatDoNotFit(t *testing.T) {
 	if _, err := ToHeartbeat(&pb.Heartbeat{Job: "j", LeaseMs: 1<<63 - 1}); err == nil {
 		t.Error("a lease of 292 million years was taken")
 	}
-	if p := Claim(store.ClaimRequest{Lease: 1999 * time.Microsecond}); p.LeaseMs != 1 {
+	if p := Claim(&store.ClaimRequest{Lease: 1999 * time.Microsecond}); p.LeaseMs != 1 {
 		t.Errorf("1.999 ms became %d ms", p.LeaseMs)
 	}
 }
@@ -197,3 +197,25 @@ func checkLeft(t *testing.T, ms int64, ok bool, err error) {
 		t.Errorf("lease left %d: %v", ms, err)
 	}
 }
+
+func byValue[V, P any](encode func(*V) P) func(V) P { return func(v V) P { return encode(&v) } }
+
+// The answers, without the results around them.
+
+func claimAnswer(a store.ClaimAnswer) *pb.ClaimAnswer { return ClaimResult(a, nil).GetAnswer() }
+
+func heartbeatAnswer(a store.HeartbeatAnswer) *pb.HeartbeatAnswer {
+	return HeartbeatResult(a, nil).GetAnswer()
+}
+
+func finishAnswer(a store.FinishAnswer) *pb.FinishAnswer { return FinishResult(a, nil).GetAnswer() }
+
+func pauseAnswer(a store.PauseAnswer) *pb.PauseAnswer { return PauseResult(a, nil).GetAnswer() }
+
+func unfinishedAnswer(a store.UnfinishedAnswer) *pb.UnfinishedAnswer {
+	return UnfinishedAnswer(a).GetUnfinished()
+}
+
+func historyAnswer(a store.HistoryAnswer) *pb.HistoryAnswer { return HistoryAnswer(a).GetHistory() }
+
+func jobsAnswer(a store.JobsAnswer) *pb.JobsAnswer { return JobsAnswer(a).GetJobs() }
