@@ -53,12 +53,15 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 	c := &clock{first: slot.Add(-time.Millisecond)}
 	st := model.New(model.Options{Now: c.now})
 
+	running, stop := context.WithCancel(ctx)
+	defer stop()
 	ended := make(chan core.Event, 1)
 	s, err := core.New(st, core.Options{Now: c.now, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e core.Event) {
 		switch e.(type) {
 		case core.Succeeded, core.Failed, core.Interrupted, core.Stuck, core.Skipped, core.Lost, core.Unrecorded:
 			select {
 			case ended <- e:
+				stop()
 			default: // what comes after the end
 			}
 		}
@@ -72,7 +75,13 @@ func RunAttempt(ctx context.Context, job core.Job, slot time.Time, attempt int) 
 	if err := spend(ctx, st, job.Name, slot, attempt-1); err != nil {
 		return Result{}, err
 	}
-	return await(ctx, s, ended)
+	err = s.Run(running) // until the run has ended, was stopped, or is stuck
+	select {
+	case e := <-ended:
+		return result(e, err)
+	default:
+		return Result{}, errors.Join(err, context.Cause(ctx))
+	}
 }
 
 // addOnly adds the job with this slot as the only one. What the handler does not
@@ -162,40 +171,15 @@ func (o once) Prev(at time.Time) time.Time {
 // spend lets another instance take the run, and hand it over, so many times.
 func spend(ctx context.Context, st store.Store, job string, slot time.Time, attempts int) error {
 	for n := range attempts {
-		won, err := st.Claim(ctx, store.ClaimRequest{
+		_, err := store.HandOver(ctx, st, store.ClaimRequest{
 			Job: job, Slot: slot.UnixMilli(), ID: store.NewClaimID(), After: n, Instance: "before", Reason: store.ReasonScheduled,
 			Lease: time.Minute, MaxEarly: time.Minute, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 1,
 		})
-		if err == nil {
-			_, err = st.Finish(ctx, store.FinishRequest{Job: job, Slot: slot.UnixMilli(), Token: won.Token, Outcome: store.OutcomeReleased})
-		}
 		if err != nil {
 			return fmt.Errorf("coretest: attempt %d before this one: %w", n+1, err)
 		}
 	}
 	return nil
-}
-
-// await runs the scheduler until the run has ended.
-func await(ctx context.Context, s *core.Scheduler, ended <-chan core.Event) (Result, error) {
-	running, stop := context.WithCancel(ctx)
-	defer stop()
-	done := make(chan error, 1)
-	go func() { done <- s.Run(running) }()
-
-	var err error
-	select {
-	case e := <-ended:
-		stop()
-		return result(e, <-done)
-	case err = <-done: // stopped, or stuck
-	}
-	select {
-	case e := <-ended:
-		return result(e, err)
-	default:
-		return Result{}, errors.Join(err, context.Cause(ctx))
-	}
 }
 
 func result(e core.Event, err error) (Result, error) {

@@ -2,6 +2,7 @@ package model
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -20,9 +21,9 @@ type bends struct {
 
 	recall    func(u *store.UnfinishedRun, a *rules.Attempt) bool // false: it is left out
 	state     func(j *Job, s *store.JobState)
-	shown     func(newestFirst iter.Seq[*store.Attempt]) iter.Seq[*store.Attempt]
+	shown     func(newestFirst iter.Seq[store.Attempt]) iter.Seq[store.Attempt]
 	parsePage func(s string) (rules.Place, error)
-	precedes  func(p rules.Place, a *store.Attempt) bool
+	precedes  func(p rules.Place, a store.Attempt) bool
 }
 
 var truth = bends{
@@ -34,18 +35,50 @@ var truth = bends{
 	trim:      (*Job).trim,
 	recall:    func(*store.UnfinishedRun, *rules.Attempt) bool { return true },
 	state:     func(*Job, *store.JobState) {},
-	shown:     func(all iter.Seq[*store.Attempt]) iter.Seq[*store.Attempt] { return all },
+	shown:     func(all iter.Seq[store.Attempt]) iter.Seq[store.Attempt] { return all },
 	parsePage: rules.ParsePlace,
-	precedes:  rules.Place.Precedes,
+	precedes:  func(p rules.Place, a store.Attempt) bool { return p.Precedes(&a) },
+}
+
+// storeSteps are what a [Store] does around the rules of its jobs.
+type storeSteps struct {
+	refuse  func(err error) error // what becomes of an invalid request
+	key     func(namespace, job string) jobKey
+	slot    func(slot int64) int64
+	checkID func(s *Store, key jobKey, id store.ClaimID) error
+	claim   func(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error)
+	trimmed func(s *Store, key jobKey) // after a job was written
+	seesAll func(namespace string, key jobKey) bool
+	shown   func(now int64) int64 // what an answer says of the store's now
+}
+
+var storeTruth = storeSteps{
+	refuse:  func(err error) error { return err },
+	key:     func(namespace, job string) jobKey { return jobKey{namespace, job} },
+	slot:    func(slot int64) int64 { return slot },
+	checkID: checkJob,
+	claim:   (*Store).claim,
+	trimmed: func(*Store, jobKey) {}, // each job trims its own history
+	seesAll: func(namespace string, key jobKey) bool { return key.namespace == namespace },
+	shown:   func(now int64) int64 { return now },
 }
 
 func (j *Job) bends() *bends { return &jobBends[j.fault] }
+
+// begin comes before each verb that looks at leases.
+func (j *Job) begin(now int64) *bends {
+	j.bends().before(j, now)
+	return j.bends()
+}
 
 // The wrappers below say where a fault sets to work.
 
 type claimVerb = func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error)
 
 func claiming(verb claimVerb) func(*bends) { return func(do *bends) { do.claim = verb } }
+
+// always does something before every call.
+func always(bend func(j *Job, now int64)) func(*bends) { return func(do *bends) { do.before = bend } }
 
 // asking changes what the rules are asked.
 func asking(bend func(*store.ClaimRequest)) func(*bends) {
@@ -91,13 +124,7 @@ func finishing(verb func(j *Job, now int64, req store.FinishRequest, a *rules.At
 func (j *Job) reopen(a *rules.Attempt, status store.Status) *rules.Attempt {
 	c := *a
 	c.Unfinished, c.Status = true, status
-	from, to := j.span(a.Slot)
-	for i := from; i < to; i++ {
-		if j.past[i] == a {
-			j.past = append(j.past[:i:i], j.past[i+1:]...)
-			break
-		}
-	}
+	j.past = without(j.past, a)
 	j.job.Runs = append(j.job.Runs, &c)
 	j.sortRuns()
 	j.job.Ended--
@@ -107,12 +134,18 @@ func (j *Job) reopen(a *rules.Attempt, status store.Status) *rules.Attempt {
 // endAs moves an unfinished run to the history with a status.
 func (j *Job) endAs(a *rules.Attempt, status store.Status) {
 	a.Unfinished, a.Status = false, status
-	for i, r := range j.job.Runs {
-		if r == a {
-			j.job.Runs = append(j.job.Runs[:i:i], j.job.Runs[i+1:]...)
-			break
-		}
-	}
+	j.job.Runs = without(j.job.Runs, a)
 	j.remember(a)
 	j.job.Ended++
+}
+
+func without(all []*rules.Attempt, a *rules.Attempt) []*rules.Attempt {
+	return slices.DeleteFunc(slices.Clone(all), func(o *rules.Attempt) bool { return o == a })
+}
+
+// set changes a value until what it returns is called.
+func set[T any](p *T, v T) (restore func()) {
+	was := *p
+	*p = v
+	return func() { *p = was }
 }

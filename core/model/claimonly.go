@@ -39,11 +39,12 @@ func (c *ClaimOnly) memory() store.Memory {
 	return m
 }
 
-func (c *ClaimOnly) describe(d *store.Description) {
-	d.Kind, d.Memory, d.Fenced = store.KindClaimOnly, c.memory(), !c.NoFence
-	if c.NoClock {
-		d.Clock = store.ClockNone
+// shown is what the store tells of a time; c is nil for a lease store.
+func (c *ClaimOnly) shown(now int64) int64 {
+	if c != nil && c.NoClock {
+		return 0
 	}
+	return now
 }
 
 // taken is what a claim-only store remembers of one job.
@@ -184,9 +185,9 @@ func (t *taken) History(now int64, req store.HistoryRequest) (store.HistoryAnswe
 	runs := slices.DeleteFunc(slices.Clone(t.runs), func(r *takenRun) bool { return !t.do.listed(r) })
 	slices.SortFunc(runs, func(a, b *takenRun) int { return cmp.Compare(b.Slot, a.Slot) })
 	runs = runs[:min(len(runs), t.historySize)]
-	return page(t.also, t.shown(now), req, func(yield func(*store.Attempt) bool) {
+	return page(t.also, t.shown(now), req, func(yield func(store.Attempt) bool) {
 		for _, r := range runs {
-			if !yield(&r.Attempt) {
+			if !yield(r.Attempt) {
 				return
 			}
 		}
@@ -209,22 +210,9 @@ func (t *taken) State(now int64) store.JobState {
 
 // forget drops what the memory does not reach any more.
 func (t *taken) forget(now int64) {
-	n := 0
-	for n < len(t.runs) && t.forgotten(n, now) {
-		delete(t.bySlot, t.runs[n].Slot)
-		n++
+	window, most := rules.MS(t.memory.Window), t.do.runs(t.memory.Runs, t.historySize)
+	for len(t.runs) > 0 && (window > 0 && now-t.runs[0].at >= window || most > 0 && len(t.runs) > most) {
+		delete(t.bySlot, t.runs[0].Slot)
+		t.runs = t.runs[1:]
 	}
-	t.runs = t.runs[n:]
-}
-
-func (t *taken) forgotten(i int, now int64) bool {
-	window, runs := rules.MS(t.memory.Window), t.do.runs(t.memory.Runs, t.historySize)
-	return window > 0 && now-t.runs[i].at >= window || runs > 0 && len(t.runs)-i > runs
-}
-
-func (t *taken) shown(now int64) int64 {
-	if t.NoClock {
-		return 0
-	}
-	return now
 }

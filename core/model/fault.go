@@ -27,9 +27,9 @@ type fault struct {
 type kinds uint8
 
 const (
-	lease kinds = 1 << iota
-	claimOnly
-	both = lease | claimOnly
+	lease     kinds = 1 << store.KindLease
+	claimOnly kinds = 1 << store.KindClaimOnly
+	both            = lease | claimOnly
 )
 
 // The rules with each fault; index 0 is the truth. They are filled at start
@@ -66,15 +66,7 @@ func Faults(kind store.Kind) []Fault {
 	return list
 }
 
-func (f Fault) appliesTo(kind store.Kind) bool {
-	switch kind {
-	case store.KindLease:
-		return faults[f].kinds&lease != 0
-	case store.KindClaimOnly:
-		return faults[f].kinds&claimOnly != 0
-	}
-	return false
-}
+func (f Fault) appliesTo(kind store.Kind) bool { return faults[f].kinds&(1<<kind) != 0 }
 
 // ParseFault reads what [Fault.String] wrote.
 func ParseFault(name string) (Fault, error) {

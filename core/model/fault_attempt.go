@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/rules"
@@ -174,5 +175,5 @@ func tokens(next func(j *Job, last store.Token, now int64, attempt int) store.To
 }
 
 func (j *Job) sortRuns() {
-	slices.SortFunc(j.job.Runs, func(a, b *rules.Attempt) int { return compareSlots(a.Slot, b.Slot) })
+	slices.SortFunc(j.job.Runs, func(a, b *rules.Attempt) int { return cmp.Compare(a.Slot, b.Slot) })
 }

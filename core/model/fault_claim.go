@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/rules"
@@ -10,7 +11,7 @@ import (
 // The faults of claims up to rule 6: identity (rule 1), memory (rules 2 to 4),
 // lateness (rule 5), overlap (rule 6).
 
-var repeatFaults = map[Fault]fault{
+var claimFaults = map[Fault]fault{
 	FaultClaimNotAtomic: {
 		name: "claim-not-atomic", breaks: "R-CLAIM-1", kinds: both,
 		doc:   "a claim reads, thinks for a millisecond, and writes over what others wrote meanwhile",
@@ -53,10 +54,7 @@ var repeatFaults = map[Fault]fault{
 		name: "repeat-when-over", breaks: "R-CLAIM-2", kinds: lease,
 		doc: "asking again is answered won also when the attempt was finished, handed over or closed",
 		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			r := j.job.Run(req.Slot)
-			if r == nil {
-				r = j.ended(req.Slot)
-			}
+			r := cmp.Or(j.job.Run(req.Slot), j.ended(req.Slot))
 			if r == nil || r.Claim != req.ID || r.Instance != req.Instance {
 				return j.claim(now, req)
 			}
@@ -104,9 +102,7 @@ var repeatFaults = map[Fault]fault{
 		doc:   "a claim id that won a run of one job is taken for another job",
 		store: func(do *storeSteps) { do.checkID = func(*Store, jobKey, store.ClaimID) error { return nil } },
 	},
-}
 
-var memoryFaults = map[Fault]fault{
 	FaultFailedAgain: {
 		name: "failed-again", breaks: "R-FINISH-5", kinds: lease,
 		doc: "a failed run is tried again",
@@ -142,13 +138,11 @@ var memoryFaults = map[Fault]fault{
 	FaultMemoryExpires: {
 		name: "memory-expires", breaks: "R-MEMORY-1", kinds: lease,
 		doc: "a job without unfinished runs is forgotten a minute after its last grant",
-		job: func(do *bends) {
-			do.before = func(j *Job, now int64) {
-				if n := len(j.past); n > 0 && len(j.job.Runs) == 0 && now-j.past[n-1].StartedAt >= rules.MS(time.Minute) {
-					*j = Job{fault: j.fault}
-				}
+		job: always(func(j *Job, now int64) {
+			if n := len(j.past); n > 0 && len(j.job.Runs) == 0 && now-j.past[n-1].StartedAt >= rules.MS(time.Minute) {
+				*j = Job{fault: j.fault}
 			}
-		},
+		}),
 	},
 	FaultSupersededNever: {
 		name: "superseded-never", breaks: "R-CLAIM-6", kinds: lease,
@@ -172,12 +166,7 @@ var memoryFaults = map[Fault]fault{
 			return j.claim(now, req)
 		}),
 	},
-}
 
-// never is longer than any bound.
-const never = time.Duration(1<<63 - 1 - int64(store.LateTolerance))
-
-var lateFaults = map[Fault]fault{
 	FaultLateNever: {
 		name: "late-never", breaks: "R-LATE-1", kinds: both,
 		doc: "no claim is too late",
@@ -210,9 +199,7 @@ var lateFaults = map[Fault]fault{
 		doc: "a claim may be as early as it may be late",
 		job: asking(func(req *store.ClaimRequest) { req.MaxEarly = req.MaxLate + store.LateTolerance }),
 	},
-}
 
-var overlapFaults = map[Fault]fault{
 	FaultOverlapNotAtomic: {
 		name: "overlap-not-atomic", breaks: "R-OVERLAP-1", kinds: lease,
 		doc:   "whether another run is in the way is looked up a millisecond before the claim is decided",
@@ -281,24 +268,15 @@ var overlapFaults = map[Fault]fault{
 func inTheWay(blocks func(j *Job, other, run *rules.Attempt, skip bool) bool) func(*bends) {
 	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 		run, asked := j.job.Run(req.Slot), req.Overlap
-		said := map[*rules.Attempt]store.Overlap{}
 		for _, r := range j.job.Runs {
-			said[r] = r.Overlap
-		}
-		for r := range said {
-			if r.Overlap = store.OverlapAllow; r != run {
-				other := *r
-				other.Overlap = said[r]
-				if blocks(j, &other, run, asked == store.OverlapSkip) {
-					r.Overlap = store.OverlapSkip
-				}
+			says := store.OverlapAllow
+			if r != run && blocks(j, r, run, asked == store.OverlapSkip) {
+				says = store.OverlapSkip
 			}
+			defer set(&r.Overlap, says)()
 		}
 		req.Overlap = store.OverlapAllow
 		a, err := j.claim(now, req)
-		for r, overlap := range said {
-			r.Overlap = overlap
-		}
 		if r := j.job.Run(req.Slot); r != nil && r != run {
 			r.Overlap = asked
 		}
@@ -353,3 +331,6 @@ func (j *Job) saying(now int64, a store.ClaimAnswer) store.ClaimAnswer {
 	a.Fingerprint, a.Now = j.job.Fingerprint, now
 	return a
 }
+
+// never is longer than any bound.
+const never = time.Duration(1<<63 - 1 - int64(store.LateTolerance))

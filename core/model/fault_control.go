@@ -8,33 +8,29 @@ import (
 // The faults of what comes after a clock that was ahead, of pauses and runs by hand, and of
 // what is told of jobs.
 
-var aheadFaults = map[Fault]fault{
+var controlFaults = map[Fault]fault{
 	FaultAheadSilences: {
 		name: "ahead-silences", breaks: "R-CLOCK-1", kinds: lease,
 		doc: "after the store's clock was ahead, a job is silent until it is as late again",
-		job: func(do *bends) { do.before = func(j *Job, _ int64) { j.job.Gaps = nil } },
+		job: always(func(j *Job, _ int64) { j.job.Gaps = nil }),
 	},
 	FaultAheadTwoGaps: {
 		name: "ahead-two-gaps", breaks: "R-CLOCK-1", kinds: lease,
 		doc: "only two gaps are kept: after the store's clock was ahead, a job that rests each night and each weekend is silent",
-		job: func(do *bends) {
-			do.before = func(j *Job, _ int64) { j.job.Gaps = j.job.Gaps[:min(2, len(j.job.Gaps))] }
-		},
+		job: always(func(j *Job, _ int64) { j.job.Gaps = j.job.Gaps[:min(2, len(j.job.Gaps))] }),
 	},
 	FaultAheadForgotten: {
 		name: "ahead-forgotten", breaks: "R-CLOCK-1", kinds: lease,
 		doc: "after the store's clock was ahead, what was granted then is forgotten, and runs again",
-		job: func(do *bends) {
-			do.before = func(j *Job, now int64) {
-				if latest := j.job.Latest(now); latest < j.job.Newest && len(j.job.Runs) == 0 {
-					for len(j.past) > 0 && j.past[len(j.past)-1].Slot > latest {
-						j.drop(j.past[len(j.past)-1].Slot)
-						j.job.Ended--
-					}
-					j.job.Newest, j.job.Gaps = latest, nil
+		job: always(func(j *Job, now int64) {
+			if latest := j.job.Latest(now); latest < j.job.Newest && len(j.job.Runs) == 0 {
+				for len(j.past) > 0 && j.past[len(j.past)-1].Slot > latest {
+					j.drop(j.past[len(j.past)-1].Slot)
+					j.job.Ended--
 				}
+				j.job.Newest, j.job.Gaps = latest, nil
 			}
-		},
+		}),
 	},
 	FaultAheadAlways: {
 		name: "ahead-always", breaks: "R-CLAIM-6", kinds: lease,
@@ -50,9 +46,7 @@ var aheadFaults = map[Fault]fault{
 			return j.claim(now, req)
 		}),
 	},
-}
 
-var pauseFaults = map[Fault]fault{
 	FaultPauseIgnored: {
 		name: "pause-ignored", breaks: "R-PAUSE-1", kinds: lease,
 		doc: "a pause stops nothing",
@@ -73,8 +67,7 @@ var pauseFaults = map[Fault]fault{
 		doc: "a run that a person asked for crashed, and waits until the pause is over",
 		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if r := j.job.Run(req.Slot); r != nil && r.ByHand {
-				r.ByHand = false
-				defer func() { r.ByHand = true }()
+				defer set(&r.ByHand, false)()
 			}
 			return j.claim(now, req)
 		}),
@@ -91,16 +84,9 @@ var pauseFaults = map[Fault]fault{
 	FaultPauseStopsRunners: {
 		name: "pause-stops-runners", breaks: "R-PAUSE-3", kinds: lease,
 		doc: "runs that are held are not renewed while their job is paused",
-		job: beating(func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
-			if j.job.Pause.Stands(now) {
-				return store.HeartbeatAnswer{Now: now}
-			}
-			return j.heartbeat(now, req)
-		}),
+		job: unrenewed(func(j *Job, _ *rules.Attempt, now int64) bool { return j.job.Pause.Stands(now) }),
 	},
-}
 
-var jobsFaults = map[Fault]fault{
 	FaultJobsScheduleBefore: {
 		name: "jobs-schedule-before", breaks: "R-RECALL-3", kinds: lease,
 		doc: "recall of jobs tells the schedule of the grant before the last",
@@ -126,9 +112,7 @@ var jobsFaults = map[Fault]fault{
 func pausing(heeds func(*Job, *store.ClaimRequest) bool) func(*bends) {
 	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 		if !heeds(j, &req) {
-			pause := j.job.Pause
-			j.job.Pause = store.Pause{}
-			defer func() { j.job.Pause = pause }()
+			defer set(&j.job.Pause, store.Pause{})()
 		}
 		return j.claim(now, req)
 	})

@@ -23,20 +23,16 @@ var finishFaults = map[Fault]fault{
 		name: "finish-after-close", breaks: "R-FINISH-3", kinds: lease,
 		doc: "a run that was closed as interrupted takes the outcome that its runner sends afterwards",
 		job: finishing(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
-			if a == nil || open || a.Status != store.StatusInterrupted || a.HandedOver {
-				return j.finish(now, req).Recorded
-			}
-			return j.overwrite(a, req.Outcome) || j.finish(now, req).Recorded
+			closed := a != nil && a.Status == store.StatusInterrupted && !a.HandedOver
+			return closed && j.overwrite(a, req.Outcome) || j.finish(now, req).Recorded
 		}),
 	},
 	FaultFinishTwice: {
 		name: "finish-twice", breaks: "R-FINISH-2", kinds: both,
 		doc: "a second finish with another outcome replaces the first",
 		job: finishing(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
-			if a == nil || open || a.Status == store.StatusInterrupted {
-				return j.finish(now, req).Recorded
-			}
-			return j.overwrite(a, req.Outcome) || j.finish(now, req).Recorded
+			finished := a != nil && !open && a.Status != store.StatusInterrupted
+			return finished && j.overwrite(a, req.Outcome) || j.finish(now, req).Recorded
 		}),
 		taken: func(do *takenSteps) {
 			do.endedAs = func(r *takenRun, o store.Outcome) bool { r.Status = o.Status(); return true }

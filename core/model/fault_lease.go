@@ -43,17 +43,11 @@ var leaseFaults = map[Fault]fault{
 		name: "lease-askers", breaks: "R-LEASE-3", kinds: lease,
 		doc: "a lease is judged by the length that the asker uses",
 		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			right := map[*rules.Attempt]rules.Attempt{}
 			for _, r := range j.job.Runs {
-				right[r] = *r
-				r.LeaseEnd += rules.MS(req.Lease) - r.Lease
-				r.Lease = rules.MS(req.Lease)
+				defer set(&r.LeaseEnd, r.LeaseEnd+rules.MS(req.Lease)-r.Lease)()
+				defer set(&r.Lease, rules.MS(req.Lease))()
 			}
-			a, err := j.claim(now, req)
-			for r, was := range right {
-				r.Lease, r.LeaseEnd = was.Lease, was.LeaseEnd
-			}
-			return a, err
+			return j.claim(now, req)
 		}),
 	},
 	FaultLeaseRenewsItself: {
@@ -69,13 +63,11 @@ var leaseFaults = map[Fault]fault{
 	FaultLeaseNotCut: {
 		name: "lease-not-cut", breaks: "R-LEASE-2", kinds: lease,
 		doc: "when the store's clock goes back, leases last longer by as much",
-		job: func(do *bends) {
-			do.before = func(j *Job, now int64) {
-				for _, r := range j.job.Runs {
-					r.Lease = max(r.Lease, r.LeaseEnd-now)
-				}
+		job: always(func(j *Job, now int64) {
+			for _, r := range j.job.Runs {
+				r.Lease = max(r.Lease, r.LeaseEnd-now)
 			}
-		},
+		}),
 	},
 	FaultHeartbeatShortens: {
 		name: "heartbeat-shortens", breaks: "R-LEASE-5", kinds: lease,
@@ -99,22 +91,12 @@ var leaseFaults = map[Fault]fault{
 	FaultHeartbeatNotWhenOver: {
 		name: "heartbeat-not-when-over", breaks: "R-LEASE-4", kinds: lease,
 		doc: "a heartbeat after the lease ran out is refused, though nobody took the run over",
-		job: beating(func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
-			if r := j.job.Run(req.Slot); r != nil && !r.Live(now) {
-				return store.HeartbeatAnswer{Now: now}
-			}
-			return j.heartbeat(now, req)
-		}),
+		job: unrenewed(func(j *Job, r *rules.Attempt, now int64) bool { return !r.Live(now) }),
 	},
 	FaultHeartbeatNotWhenOlder: {
 		name: "heartbeat-not-when-older", breaks: "R-LEASE-4", kinds: lease,
 		doc: "a heartbeat after the lease ran out is refused if a newer slot was granted: the run can neither go on nor end",
-		job: beating(func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
-			if r := j.job.Run(req.Slot); r != nil && !r.Live(now) && req.Slot < j.job.Newest {
-				return store.HeartbeatAnswer{Now: now}
-			}
-			return j.heartbeat(now, req)
-		}),
+		job: unrenewed(func(j *Job, r *rules.Attempt, now int64) bool { return !r.Live(now) && r.Slot < j.job.Newest }),
 	},
 	FaultHeartbeatRevivesEnded: {
 		name: "heartbeat-revives-ended", breaks: "R-TOKEN-3", kinds: lease,
@@ -161,7 +143,7 @@ var leaseFaults = map[Fault]fault{
 		name: "token-any-slot", breaks: "R-TOKEN-3", kinds: lease,
 		doc: "a token works for every slot of its job",
 		job: stale(func(j *Job, slot *int64, token *store.Token) {
-			j.attempts(func(a *store.Attempt) bool {
+			j.attempts(func(a store.Attempt) bool {
 				if a.Token == *token {
 					*slot = a.Slot
 				}
@@ -218,5 +200,15 @@ func looseToken(passes func(token, current store.Token) bool) func(*bends) {
 		if r := j.job.Run(*slot); r != nil && r.Open() && passes(*token, r.Token) {
 			*token = r.Token
 		}
+	})
+}
+
+// unrenewed refuses the heartbeats of some unfinished runs.
+func unrenewed(refused func(j *Job, r *rules.Attempt, now int64) bool) func(*bends) {
+	return beating(func(j *Job, now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
+		if r := j.job.Run(req.Slot); r != nil && refused(j, r, now) {
+			return store.HeartbeatAnswer{Now: now}
+		}
+		return j.heartbeat(now, req)
 	})
 }

@@ -167,8 +167,7 @@ const (
 var faults = func() (all [faultCount]fault) {
 	all[NoFault] = fault{name: "none", doc: "nothing: the rules as they are", kinds: both}
 	for _, group := range []map[Fault]fault{
-		repeatFaults, memoryFaults, lateFaults, overlapFaults, attemptFaults, leaseFaults,
-		finishFaults, historyFaults, recallFaults, claimOnlyFaults, nameFaults, aheadFaults, pauseFaults, jobsFaults,
+		claimFaults, attemptFaults, leaseFaults, finishFaults, recallFaults, claimOnlyFaults, nameFaults, controlFaults,
 	} {
 		for f, what := range group {
 			all[f] = what

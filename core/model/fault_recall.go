@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -10,20 +11,18 @@ import (
 
 // The faults of what is kept and shown: history and recall.
 
-var historyFaults = map[Fault]fault{
+var recallFaults = map[Fault]fault{
 	FaultTrimUnfinished: {
 		name: "trim-unfinished", breaks: "R-MEMORY-2", kinds: lease,
 		doc: "unfinished runs count as history and are trimmed with it",
-		job: func(do *bends) {
-			do.trim = func(j *Job) {
-				for len(j.job.Runs) > 1 && len(j.job.Runs)+j.job.Ended > j.job.HistorySize {
-					slot := j.job.Runs[0].Slot
-					j.job.Runs = slices.Delete(j.job.Runs, 0, 1)
-					j.drop(slot)
-				}
-				j.trim()
+		job: trimming(func(j *Job) {
+			for len(j.job.Runs) > 1 && len(j.job.Runs)+j.job.Ended > j.job.HistorySize {
+				slot := j.job.Runs[0].Slot
+				j.job.Runs = slices.Delete(j.job.Runs, 0, 1)
+				j.drop(slot)
 			}
-		},
+			j.trim()
+		}),
 	},
 	FaultTrimAcrossJobs: {
 		name: "trim-across-jobs", breaks: "R-MEMORY-3", kinds: lease,
@@ -33,26 +32,22 @@ var historyFaults = map[Fault]fault{
 	FaultTrimNever: {
 		name: "trim-never", breaks: "R-HISTORY-2", kinds: lease,
 		doc: "history is not trimmed",
-		job: func(do *bends) { do.trim = func(*Job) {} },
+		job: trimming(func(*Job) {}),
 	},
 	FaultTrimNewest: {
 		name: "trim-newest", breaks: "R-HISTORY-2", kinds: lease,
 		doc: "history drops the newest slots and keeps the oldest",
-		job: trimmed(func(j *Job, ended []*rules.Attempt) (int, *rules.Attempt) {
-			return j.job.HistorySize, ended[len(ended)-1]
-		}),
+		job: trimming(func(j *Job) { j.trimTo(j.job.HistorySize, func(a *rules.Attempt) int64 { return -a.Slot }) }),
 	},
 	FaultTrimFirstEnded: {
 		name: "trim-first-ended", breaks: "R-HISTORY-2", kinds: lease,
 		doc: "history drops what ended first, not the oldest slot",
-		job: func(do *bends) { do.trim = trimFirstEnded },
+		job: trimming(trimFirstEnded),
 	},
 	FaultTrimOneMore: {
 		name: "trim-one-more", breaks: "R-HISTORY-2", kinds: lease,
 		doc: "history keeps one run less than asked for, but one",
-		job: trimmed(func(j *Job, ended []*rules.Attempt) (int, *rules.Attempt) {
-			return max(1, j.job.HistorySize-1), ended[0]
-		}),
+		job: trimming(func(j *Job) { j.trimTo(max(1, j.job.HistorySize-1), func(a *rules.Attempt) int64 { return a.Slot }) }),
 	},
 	FaultHistorySizeFirst: {
 		name: "history-size-first", breaks: "R-HISTORY-2", kinds: lease,
@@ -98,7 +93,7 @@ var historyFaults = map[Fault]fault{
 		name: "history-page-gap", breaks: "R-HISTORY-1", kinds: lease,
 		doc: "where a page of history ends inside a run, the rest of the run is left out",
 		job: func(do *bends) {
-			do.precedes = func(p rules.Place, a *store.Attempt) bool { return p == rules.First || a.Slot < p.Slot }
+			do.precedes = func(p rules.Place, a store.Attempt) bool { return p == rules.First || a.Slot < p.Slot }
 		},
 	},
 	FaultHistoryPageAny: {
@@ -113,9 +108,7 @@ var historyFaults = map[Fault]fault{
 			}
 		},
 	},
-}
 
-var recallFaults = map[Fault]fault{
 	FaultRecallReleasedHidden: {
 		name: "recall-released-hidden", breaks: "R-RECALL-1", kinds: lease,
 		doc: "recall misses handed-over runs: nobody sees the hand-over",
@@ -158,61 +151,29 @@ var recallFaults = map[Fault]fault{
 	},
 }
 
-// endedRuns returns the last attempts of the ended runs, by slot.
-func (j *Job) endedRuns() (ended []*rules.Attempt) {
-	for i, a := range j.past {
-		if (i+1 == len(j.past) || j.past[i+1].Slot != a.Slot) && j.job.Run(a.Slot) == nil {
-			ended = append(ended, a)
-		}
+// trimTo drops other runs than the rules say: while there are more than size, the one of the
+// least rank.
+func (j *Job) trimTo(size int, rank func(*rules.Attempt) int64) {
+	ended := j.endedRuns()
+	slices.SortStableFunc(ended, func(a, b *rules.Attempt) int { return cmp.Compare(rank(a), rank(b)) })
+	j.job.Ended = min(len(ended), size)
+	for _, a := range ended[:len(ended)-j.job.Ended] {
+		j.drop(a.Slot)
 	}
-	return ended
 }
 
-// trimmed drops other runs than the rules say: while there are more than size, the one
-// that next picks.
-func trimmed(next func(j *Job, ended []*rules.Attempt) (size int, drop *rules.Attempt)) func(*bends) {
-	return func(do *bends) {
-		do.trim = func(j *Job) {
-			for {
-				ended := j.endedRuns()
-				if j.job.Ended = len(ended); len(ended) == 0 {
-					return
-				}
-				size, drop := next(j, ended)
-				if len(ended) <= size {
-					return
-				}
-				j.drop(drop.Slot)
-			}
-		}
-	}
-}
+func trimming(trim func(*Job)) func(*bends) { return func(do *bends) { do.trim = trim } }
 
 // trimFirstEnded drops what ended first, not the oldest slot.
 func trimFirstEnded(j *Job) {
-	var do bends
-	trimmed(func(j *Job, ended []*rules.Attempt) (int, *rules.Attempt) {
-		return j.job.HistorySize, slices.MinFunc(ended, func(a, b *rules.Attempt) int { return compareSlots(a.EndedAt, b.EndedAt) })
-	})(&do)
-	do.trim(j)
+	j.trimTo(j.job.HistorySize, func(a *rules.Attempt) int64 { return a.EndedAt })
 }
 
 // show bends what history shows.
 func show(bend func(newestFirst []store.Attempt) []store.Attempt) func(*bends) {
 	return func(do *bends) {
-		do.shown = func(attempts iter.Seq[*store.Attempt]) iter.Seq[*store.Attempt] {
-			var all []store.Attempt
-			for a := range attempts {
-				all = append(all, *a)
-			}
-			all = bend(all)
-			return func(yield func(*store.Attempt) bool) {
-				for i := range all {
-					if !yield(&all[i]) {
-						return
-					}
-				}
-			}
+		do.shown = func(all iter.Seq[store.Attempt]) iter.Seq[store.Attempt] {
+			return slices.Values(bend(slices.Collect(all)))
 		}
 	}
 }

@@ -101,11 +101,7 @@ func readThenWrite(s *Store, key jobKey, now int64, req store.ClaimRequest) (sto
 	}
 	j := s.job(key).clone()
 	s.pause()
-	a, err := j.Claim(now, req)
-	if err == nil {
-		s.keep(key, j, req.ID, a.Verdict)
-	}
-	return a, err
+	return s.decide(j, key, now, req)
 }
 
 // overlapFirst asks for rule 6 in a step of its own.
@@ -119,14 +115,8 @@ func overlapFirst(s *Store, key jobKey, now int64, req store.ClaimRequest) (stor
 	}
 	s.pause()
 	j := s.job(key).(*Job)
-	fault := j.fault
-	j.fault = FaultOverlapNever
-	defer func() { j.fault = fault }()
-	a, err := j.Claim(now, req)
-	if err == nil {
-		s.keep(key, j, req.ID, a.Verdict)
-	}
-	return a, err
+	defer set(&j.fault, FaultOverlapNever)()
+	return s.decide(j, key, now, req)
 }
 
 // overlapAnyJob looks for runs in the way in all jobs of the namespace.

@@ -1,9 +1,6 @@
 package model
 
-import (
-	"github.com/anarchon-go/anarchon/core/rules"
-	"github.com/anarchon-go/anarchon/core/store"
-)
+import "github.com/anarchon-go/anarchon/core/store"
 
 // FirstRelease returns a view of the same store as a plugin of the first release has it.
 // Such a plugin knows no [store.JobsRecaller] and no [store.Pauser], pauses do not stop
@@ -18,27 +15,18 @@ func (s *Store) sinceFirst() error {
 	return nil
 }
 
-// hidden is what a plugin of the first release does not know of a job.
-type hidden struct {
-	gaps  []rules.Gap
-	pause store.Pause
-	token store.Token
-}
-
-// hide takes that out of a job, and unhide puts it back, after a call about a slot.
-func (s *Store) hide(of state) (h hidden) {
-	if j, ok := of.(*Job); ok && s.first {
-		h = hidden{j.job.Gaps, j.job.Pause, j.job.LastToken}
-		j.job.Gaps, j.job.Pause = nil, store.Pause{}
+// hide takes out of a job, for one call, what a plugin of the first release does not know.
+func (s *Store) hide(of state) (restore func()) {
+	j, ok := of.(*Job)
+	if !ok || !s.first {
+		return func() {}
 	}
-	return h
-}
-
-func (s *Store) unhide(of state, h hidden, slot int64) {
-	if j, ok := of.(*Job); ok && s.first {
-		j.job.Gaps, j.job.Pause = h.gaps, h.pause
-		if a := j.job.Run(slot); a != nil && j.job.LastToken != h.token {
-			a.ByHand = false // of the attempt before, which this one does not know
+	gaps, pause, token := j.job.Gaps, j.job.Pause, j.job.LastToken
+	j.job.Gaps, j.job.Pause = nil, store.Pause{}
+	return func() {
+		j.job.Gaps, j.job.Pause = gaps, pause
+		for _, a := range j.job.Runs {
+			a.ByHand = a.ByHand && a.Token <= token // a new attempt had it of the one before
 		}
 	}
 }

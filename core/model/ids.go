@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -22,19 +23,11 @@ type ownID struct {
 }
 
 func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]state) {
-	if x.of == nil {
-		x.of = map[ownID]string{}
-	}
 	x.of[ownID{key.namespace, id}] = key.job
-	if len(x.of) <= x.sweepAt {
-		return
+	if len(x.of) > x.sweepAt {
+		maps.DeleteFunc(x.of, func(own ownID, job string) bool { return !remembers(jobs[jobKey{own.namespace, job}], own.id) })
+		x.sweepAt = max(1024, 2*len(x.of))
 	}
-	for own, job := range x.of {
-		if !remembers(jobs[jobKey{own.namespace, job}], own.id) {
-			delete(x.of, own)
-		}
-	}
-	x.sweepAt = max(1024, 2*len(x.of))
 }
 
 // checkJob refuses an id that another job of the namespace remembers

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/rules"
@@ -54,8 +55,7 @@ func (j *Job) holds(id store.ClaimID) bool { return j.job.Holds(id) }
 // [store.InvalidError]: the claim id belongs to another slot or instance; nothing
 // changed.
 func (j *Job) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	do := j.bends()
-	do.before(j, now)
+	do := j.begin(now)
 	return do.claim(j, now, do.ask(req))
 }
 
@@ -80,9 +80,7 @@ func (j *Job) ClaimSeen(now int64, req store.ClaimRequest, token store.Token) (s
 
 // Heartbeat renews the lease of an open attempt.
 func (j *Job) Heartbeat(now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
-	do := j.bends()
-	do.before(j, now)
-	return do.heartbeat(j, now, req)
+	return j.begin(now).heartbeat(j, now, req)
 }
 
 func (j *Job) heartbeat(now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
@@ -94,9 +92,7 @@ func (j *Job) heartbeat(now int64, req store.HeartbeatRequest) store.HeartbeatAn
 // Finish ends an attempt or hands it over. It is judged by the record of the attempt
 // that the token was granted to; if that was trimmed, it is lost.
 func (j *Job) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
-	do := j.bends()
-	do.before(j, now)
-	return do.finish(j, now, req)
+	return j.begin(now).finish(j, now, req)
 }
 
 func (j *Job) finish(now int64, req store.FinishRequest) store.FinishAnswer {
@@ -126,14 +122,10 @@ func (j *Job) keep() {
 // remember adds an attempt to the past, at its place. It never moves others: a clone may
 // share the array.
 func (j *Job) remember(a *rules.Attempt) {
-	i := len(j.past)
-	for i > 0 && comparePlaces(j.past[i-1], a) > 0 {
-		i--
-	}
-	if i == len(j.past) {
+	if _, i := j.span(a.Slot); i == len(j.past) { // the attempts of a run end in their order
 		j.past = append(j.past, a)
 	} else {
-		j.past = slices.Concat(j.past[:i], []*rules.Attempt{a}, j.past[i:])
+		j.past = slices.Insert(slices.Clip(j.past), i, a)
 	}
 }
 
@@ -141,19 +133,18 @@ func (j *Job) remember(a *rules.Attempt) {
 // granted first.
 func (j *Job) trim() {
 	for range j.job.Trim {
-		var first *rules.Attempt
-		for i, a := range j.past {
-			switch last := i+1 == len(j.past) || j.past[i+1].Slot != a.Slot; {
-			case !last || j.job.Run(a.Slot) != nil:
-			case first == nil || a.Token < first.Token:
-				first = a
-			}
-			if first != nil && !j.job.ByToken {
-				break
-			}
+		i := slices.IndexFunc(j.past, func(a *rules.Attempt) bool { return j.job.Run(a.Slot) == nil })
+		first := j.past[i]
+		if j.job.ByToken {
+			first = slices.MinFunc(j.endedRuns(), func(a, b *rules.Attempt) int { return cmp.Compare(a.Token, b.Token) })
 		}
 		j.drop(first.Slot)
 	}
+}
+
+// endedRuns returns the last attempts of the ended runs, by slot.
+func (j *Job) endedRuns() []*rules.Attempt {
+	return slices.DeleteFunc(slices.Clone(j.past), func(a *rules.Attempt) bool { return a != j.ended(a.Slot) })
 }
 
 // drop forgets the attempts of an ended run.
@@ -172,7 +163,7 @@ func (j *Job) span(slot int64) (from, to int) {
 	if n := len(j.past); n == 0 || j.past[n-1].Slot < slot {
 		return n, n
 	}
-	from, _ = slices.BinarySearchFunc(j.past, slot, func(a *rules.Attempt, slot int64) int { return compareSlots(a.Slot, slot) })
+	from, _ = slices.BinarySearchFunc(j.past, slot, func(a *rules.Attempt, slot int64) int { return cmp.Compare(a.Slot, slot) })
 	for to = from; to < len(j.past) && j.past[to].Slot == slot; to++ {
 	}
 	return from, to
@@ -198,21 +189,4 @@ func (j *Job) granted(slot int64, token store.Token) *rules.Attempt {
 		}
 	}
 	return nil
-}
-
-func comparePlaces(a, b *rules.Attempt) int {
-	if c := compareSlots(a.Slot, b.Slot); c != 0 {
-		return c
-	}
-	return a.Attempt - b.Attempt
-}
-
-func compareSlots(a, b int64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }

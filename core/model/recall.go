@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/anarchon-go/anarchon/core/rules"
@@ -14,8 +15,7 @@ func (j *Job) Unfinished(now int64) []store.UnfinishedRun {
 }
 
 func (j *Job) appendUnfinished(runs []store.UnfinishedRun, name string, now int64) []store.UnfinishedRun {
-	do := j.bends()
-	do.before(j, now)
+	do := j.begin(now)
 	j.job.CutLeases(now)
 	j.keep()
 	for _, a := range j.job.Runs {
@@ -31,16 +31,11 @@ func (j *Job) appendUnfinished(runs []store.UnfinishedRun, name string, now int6
 // State returns what a recall of jobs says of this one. The job's name is the caller's to
 // fill in.
 func (j *Job) State(now int64) store.JobState {
-	do := j.bends()
-	do.before(j, now)
+	do := j.begin(now)
 	j.job.CutLeases(now)
 	j.keep()
 	slot := j.job.Latest(now)
-	last := j.job.Run(slot)
-	if last == nil {
-		last = j.ended(slot)
-	}
-	state := j.job.State(last, now)
+	state := j.job.State(cmp.Or(j.job.Run(slot), j.ended(slot)), now)
 	do.state(j, &state)
 	return state
 }
@@ -53,7 +48,7 @@ func (j *Job) History(now int64, req store.HistoryRequest) (store.HistoryAnswer,
 }
 
 // page picks the request's page from all attempts.
-func page(do *bends, now int64, req store.HistoryRequest, attempts iter.Seq[*store.Attempt]) (store.HistoryAnswer, error) {
+func page(do *bends, now int64, req store.HistoryRequest, attempts iter.Seq[store.Attempt]) (store.HistoryAnswer, error) {
 	after, err := do.parsePage(req.Page)
 	if err != nil {
 		return store.HistoryAnswer{}, err
@@ -67,13 +62,13 @@ func page(do *bends, now int64, req store.HistoryRequest, attempts iter.Seq[*sto
 			page.Next = rules.PlaceOf(&page.Attempts[req.Limit-1]).String()
 			break
 		}
-		page.Attempts = append(page.Attempts, *a)
+		page.Attempts = append(page.Attempts, a)
 	}
 	return page, nil
 }
 
 // attempts yields all attempts held, newest first.
-func (j *Job) attempts(yield func(*store.Attempt) bool) {
+func (j *Job) attempts(yield func(store.Attempt) bool) {
 	u, p := len(j.job.Runs)-1, len(j.past)-1
 	for u >= 0 || p >= 0 {
 		var a *rules.Attempt
@@ -82,7 +77,7 @@ func (j *Job) attempts(yield func(*store.Attempt) bool) {
 		} else {
 			a, p = j.past[p], p-1
 		}
-		if !yield(&a.Entry) {
+		if !yield(a.Entry) {
 			return
 		}
 	}

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -70,7 +71,7 @@ func New(o Options) *Store {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &shared{opt: o, do: &storeRules[o.Fault], jobs: map[jobKey]state{}}
+	s := &shared{opt: o, do: &storeRules[o.Fault], jobs: map[jobKey]state{}, ids: idIndex{of: map[ownID]string{}}}
 	return &Store{shared: s, namespace: o.Namespace}
 }
 
@@ -85,25 +86,41 @@ func (s *Store) Describe(ctx context.Context) (store.Description, error) {
 		Fenced: true, History: true, Product: "the model, in memory", Format: 1,
 		Warnings: []string{"nothing outlives this process; use it for tests and simulations only"},
 	}
-	if s.opt.ClaimOnly != nil {
-		s.opt.ClaimOnly.describe(&d)
+	if c := s.opt.ClaimOnly; c != nil {
+		d.Kind, d.Memory, d.Fenced = store.KindClaimOnly, c.memory(), !c.NoFence
+		if c.NoClock {
+			d.Clock = store.ClockNone
+		}
 	}
 	return d, alive(ctx)
 }
 
-// Claim judges a claim; see [Job.Claim].
-func (s *Store) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	if err := s.check(ctx, req.Validate()); err != nil {
-		return store.ClaimAnswer{}, err
-	}
-	req.Slot = s.do.slot(req.Slot)
-	if s.first {
-		req.Schedule, req.ByHand = "", false
+// step makes a verb atomic, unless its call is over or it is refused. told is the Now of its
+// answer.
+func (s *Store) step(ctx context.Context, refusal error, told *int64, verb func(now int64) error) error {
+	if err := cmp.Or(alive(ctx), s.do.refuse(refusal)); err != nil {
+		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	a, err := s.do.claim(s, s.do.key(s.namespace, req.Job), s.now(), req)
-	a.Now = s.do.shown(a.Now)
+	now := s.opt.Now().UnixMilli()
+	err := verb(now)
+	if err == nil {
+		*told = s.do.shown(s.opt.ClaimOnly.shown(now))
+	}
+	return err
+}
+
+// Claim judges a claim; see [Job.Claim].
+func (s *Store) Claim(ctx context.Context, req store.ClaimRequest) (a store.ClaimAnswer, err error) {
+	err = s.step(ctx, req.Validate(), &a.Now, func(now int64) error {
+		req.Slot = s.do.slot(req.Slot)
+		if s.first {
+			req.Schedule, req.ByHand = "", false
+		}
+		a, err = s.do.claim(s, s.do.key(s.namespace, req.Job), now, req)
+		return err
+	})
 	return a, err
 }
 
@@ -112,12 +129,20 @@ func (s *Store) claim(key jobKey, now int64, req store.ClaimRequest) (store.Clai
 	if err := s.do.checkID(s, key, req.ID); err != nil {
 		return store.ClaimAnswer{}, err
 	}
-	j := s.job(key)
-	hidden := s.hide(j)
+	return s.decide(s.job(key), key, now, req)
+}
+
+// decide judges a claim by a state of its job, and keeps that. A job that was never granted
+// leaves nothing behind.
+func (s *Store) decide(j state, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	defer s.hide(j)()
 	a, err := j.Claim(now, req)
-	s.unhide(j, hidden, req.Slot)
-	if err == nil {
-		s.keep(key, j, req.ID, a.Verdict)
+	if err == nil && j.used() {
+		s.jobs[key] = j
+		if a.Verdict == store.VerdictWon && s.opt.ClaimOnly == nil {
+			s.ids.add(req.ID, key, s.jobs)
+		}
+		s.do.trimmed(s, key)
 	}
 	return a, err
 }
@@ -133,79 +158,52 @@ func (s *Store) job(key jobKey) state {
 	return NewJob(s.opt.Fault)
 }
 
-// keep stores a job's state after a claim. A job that was never granted leaves
-// nothing behind.
-func (s *Store) keep(key jobKey, j state, id store.ClaimID, v store.Verdict) {
-	if !j.used() {
-		return
-	}
-	s.jobs[key] = j
-	if v == store.VerdictWon && s.opt.ClaimOnly == nil {
-		s.ids.add(id, key, s.jobs)
-	}
-	s.do.trimmed(s, key)
-}
-
 // Heartbeat renews a lease; see [Job.Heartbeat].
-func (s *Store) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	if err := s.check(ctx, s.leaseOnly(), req.Validate()); err != nil {
-		return store.HeartbeatAnswer{}, err
-	}
-	req.Slot = s.do.slot(req.Slot)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a := store.HeartbeatAnswer{Now: s.now()}
-	if j, known := s.jobs[s.do.key(s.namespace, req.Job)].(*Job); known {
-		a = j.Heartbeat(a.Now, req)
-	}
-	a.Now = s.do.shown(a.Now)
-	return a, nil
+func (s *Store) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (a store.HeartbeatAnswer, err error) {
+	err = s.step(ctx, cmp.Or(s.leaseOnly(), req.Validate()), &a.Now, func(now int64) error {
+		req.Slot = s.do.slot(req.Slot)
+		a = s.job(s.do.key(s.namespace, req.Job)).(*Job).Heartbeat(now, req)
+		return nil
+	})
+	return a, err
 }
 
 // Finish ends an attempt; see [Job.Finish].
-func (s *Store) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
-	if err := s.check(ctx, req.Validate()); err != nil {
-		return store.FinishAnswer{}, err
-	}
-	if req.Outcome == store.OutcomeReleased && s.opt.ClaimOnly != nil {
-		return store.FinishAnswer{}, fmt.Errorf("outcome released: %w: nobody could take the run over; finish it as interrupted", store.ErrUnsupported)
-	}
-	req.Slot = s.do.slot(req.Slot)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	key := s.do.key(s.namespace, req.Job)
-	j := s.job(key)
-	hidden := s.hide(j)
-	a := j.Finish(s.now(), req)
-	s.unhide(j, hidden, req.Slot)
-	s.do.trimmed(s, key)
-	a.Now = s.do.shown(a.Now)
-	return a, nil
+func (s *Store) Finish(ctx context.Context, req store.FinishRequest) (a store.FinishAnswer, err error) {
+	err = s.step(ctx, req.Validate(), &a.Now, func(now int64) error {
+		if req.Outcome == store.OutcomeReleased && s.opt.ClaimOnly != nil {
+			return fmt.Errorf("outcome released: %w: nobody could take the run over; finish it as interrupted", store.ErrUnsupported)
+		}
+		req.Slot = s.do.slot(req.Slot)
+		key := s.do.key(s.namespace, req.Job)
+		j := s.job(key)
+		defer s.hide(j)()
+		a = j.Finish(now, req)
+		s.do.trimmed(s, key)
+		return nil
+	})
+	return a, err
 }
 
 // Unfinished recalls the unfinished runs of the jobs, or, without names, of all
 // jobs of the namespace, by job and slot.
-func (s *Store) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	if err := s.check(ctx, s.leaseOnly(), req.Validate()); err != nil {
-		return store.UnfinishedAnswer{}, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a := store.UnfinishedAnswer{Now: s.now()}
-	for _, key := range s.recalled(req.Jobs) {
-		if j, known := s.jobs[key].(*Job); known {
-			hidden := s.hide(j)
-			a.Runs = j.appendUnfinished(a.Runs, key.job, a.Now)
-			s.unhide(j, hidden, 0)
+func (s *Store) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a store.UnfinishedAnswer, err error) {
+	err = s.step(ctx, cmp.Or(s.leaseOnly(), req.Validate()), &a.Now, func(now int64) error {
+		for _, key := range s.recalled(req.Jobs) {
+			if j, known := s.jobs[key].(*Job); known {
+				restore := s.hide(j)
+				a.Runs = j.appendUnfinished(a.Runs, key.job, now)
+				restore()
+			}
 		}
-	}
-	if s.first {
-		for i := range a.Runs {
-			a.Runs[i].End, a.Runs[i].ByHand = 0, false
+		if s.first {
+			for i := range a.Runs {
+				a.Runs[i].End, a.Runs[i].ByHand = 0, false
+			}
 		}
-	}
-	a.Now = s.do.shown(a.Now)
-	return a, nil
+		return nil
+	})
+	return a, err
 }
 
 // recalled returns the keys of the jobs, or without names of all that can be
@@ -227,41 +225,59 @@ func (s *Store) recalled(names []string) []jobKey {
 }
 
 // History recalls a page of a job's attempts; see [Job.History].
-func (s *Store) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	if err := s.check(ctx, req.Validate()); err != nil {
-		return store.HistoryAnswer{}, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	a, err := s.job(s.do.key(s.namespace, req.Job)).History(s.now(), req)
-	if s.first {
-		for i := range a.Attempts {
-			a.Attempts[i].ByHand = false
+func (s *Store) History(ctx context.Context, req store.HistoryRequest) (a store.HistoryAnswer, err error) {
+	err = s.step(ctx, req.Validate(), &a.Now, func(now int64) error {
+		a, err = s.job(s.do.key(s.namespace, req.Job)).History(now, req)
+		if s.first {
+			for i := range a.Attempts {
+				a.Attempts[i].ByHand = false
+			}
 		}
-	}
-	a.Now = s.do.shown(a.Now)
+		return err
+	})
 	return a, err
 }
 
-func (s *Store) now() int64 { return s.opt.Now().UnixMilli() }
+// Jobs recalls what the store knows of jobs; see [Job.State].
+func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (a store.JobsAnswer, err error) {
+	err = s.step(ctx, cmp.Or(s.sinceFirst(), req.Validate()), &a.Now, func(now int64) error {
+		paged := len(req.Jobs) == 0
+		for _, key := range s.recalled(req.Jobs) {
+			if paged && key.job <= req.Page { // a page begins after the job that its place names
+				continue
+			}
+			state := s.job(key).State(now)
+			if state == (store.JobState{}) {
+				continue // not known, or all is forgotten
+			}
+			if paged && len(a.Jobs) == req.Limit {
+				a.Next = a.Jobs[req.Limit-1].Job
+				break
+			}
+			state.Job = key.job
+			a.Jobs = append(a.Jobs, state)
+		}
+		return nil
+	})
+	return a, err
+}
+
+// Pause pauses a job, or ends its pause; see [Job.Pause].
+func (s *Store) Pause(ctx context.Context, req store.PauseRequest) (a store.PauseAnswer, err error) {
+	err = s.step(ctx, cmp.Or(s.sinceFirst(), s.leaseOnly(), req.Validate()), &a.Now, func(now int64) error {
+		key := s.do.key(s.namespace, req.Job)
+		j := s.job(key).(*Job)
+		if a = j.Pause(now, req); j.used() {
+			s.jobs[key] = j
+		}
+		return nil
+	})
+	return a, err
+}
 
 func (s *Store) leaseOnly() error {
 	if s.opt.ClaimOnly != nil {
 		return store.ErrUnsupported
-	}
-	return nil
-}
-
-// check returns the first error: that of a call that is over before all, then
-// what the request is refused for.
-func (s *Store) check(ctx context.Context, refusals ...error) error {
-	if err := alive(ctx); err != nil {
-		return err
-	}
-	for _, err := range refusals {
-		if err = s.do.refuse(err); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -271,4 +287,8 @@ func alive(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", store.ErrNotApplied, err)
 	}
 	return nil
+}
+
+func compareKeys(a, b jobKey) int {
+	return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.namespace, b.namespace))
 }
