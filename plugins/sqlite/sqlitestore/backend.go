@@ -15,12 +15,11 @@ import (
 type Backend struct {
 	storekit.Unimplemented
 
-	now      string                               // SQL of the store's clock
-	fsType   func(dir string) (filesystem, error) // tells the file system
-	settings settings
-	write    *writer
-	read     *reader
-	about    store.Description
+	source
+	fsType func(dir string) (filesystem, error) // tells the file system
+	write  *writer
+	read   *reader
+	about  store.Description
 }
 
 var (
@@ -28,6 +27,7 @@ var (
 	_ storekit.ClaimBatcher     = (*Backend)(nil)
 	_ storekit.HeartbeatBatcher = (*Backend)(nil)
 	_ storekit.FinishBatcher    = (*Backend)(nil)
+	_ storekit.Remover          = (*Backend)(nil)
 	_ store.JobsRecaller        = (*Backend)(nil)
 	_ store.Pauser              = (*Backend)(nil)
 )
@@ -36,28 +36,25 @@ var (
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
 func newBackend(storekit.Env) *Backend {
-	return &Backend{now: storeNow, fsType: statFilesystem}
+	return &Backend{source: source{now: storeNow}, fsType: statFilesystem}
 }
 
 // Info says what the plugin is.
 func (b *Backend) Info() storekit.Info { return Info() }
+
+// source is what writer and reader have in common. It is fixed once the backend is configured.
+type source struct {
+	settings
+	location location
+	now      string // SQL of the store's clock
+}
 
 // settings are the options, checked.
 type settings struct {
 	path      string
 	namespace string
 	busy      time.Duration
-	noCreate  bool
-}
-
-func readSettings(cfg storekit.Config) (settings, error) {
-	s := settings{
-		path:      cfg.String("path"),
-		namespace: cfg.String("namespace"),
-		busy:      cfg.Duration("busyTimeout"),
-		noCreate:  !cfg.Bool("create"),
-	}
-	return s, store.CheckName("namespace", s.namespace)
+	noCreate  bool // the file is not made, and nothing in it is changed before the first transaction
 }
 
 // Configure opens the file, and makes it and its tables if they are not there.
@@ -65,19 +62,24 @@ func readSettings(cfg storekit.Config) (settings, error) {
 // [store.ErrStoreFormat]; a path that can't do is [store.ErrInvalid]; the rest
 // is [store.ErrNotApplied].
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
-	set, err := readSettings(cfg)
-	if err != nil {
+	set := settings{
+		path:      cfg.String("path"),
+		namespace: cfg.String("namespace"),
+		busy:      cfg.Duration("busyTimeout"),
+		noCreate:  !cfg.Bool("create"),
+	}
+	if err := store.CheckName("namespace", set.namespace); err != nil {
 		return err
 	}
 	return b.open(ctx, set)
 }
 
 func (b *Backend) open(ctx context.Context, set settings) (err error) {
-	l, err := locate(set.path, b.fsType)
-	if err != nil {
+	b.settings = set
+	if b.location, err = locate(set.path, b.fsType); err != nil {
 		return err
 	}
-	w, r := newWriter(l, set, b.now), newReader(l, set.busy, b.now)
+	l, w, r := &b.location, &writer{source: &b.source, turn: make(chan struct{}, 1)}, &reader{source: &b.source}
 	err = whileBusy(ctx, set.busy, func() error {
 		if err := peek(l, !set.noCreate); err != nil {
 			return err
@@ -87,10 +89,9 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 		}
 		return w.connect()
 	})
-	if !w.look && err == nil {
+	if !set.noCreate && err == nil {
 		err = whileBusy(ctx, set.busy, w.ready)
-	} else if w.look && l.freeze(err) {
-		w, r = newWriter(l, set, b.now), newReader(l, set.busy, b.now)
+	} else if set.noCreate && l.freeze(err) {
 		err = w.connect()
 	}
 	if err == nil {
@@ -106,7 +107,7 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 		}
 		return err
 	}
-	b.settings, b.write, b.read = set, w, r
+	b.write, b.read = w, r
 	return nil
 }
 
@@ -121,4 +122,24 @@ func (b *Backend) Close(ctx context.Context) error {
 	}
 	// The reader first: a read-only connection can't fold the log.
 	return errors.Join(b.read.close(), b.write.close(ctx))
+}
+
+// Remove deletes the jobs of the namespace and their attempts; the file stays. It is for
+// [storekit.Remover].
+func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
+	if err := b.Configure(ctx, cfg); err != nil {
+		return err
+	}
+	return b.write.transact(ctx, func(*step) error {
+		for _, statement := range []string{
+			"DELETE FROM anarchon_attempt WHERE job IN (SELECT id FROM anarchon_job WHERE namespace = ?)",
+			"DELETE FROM anarchon_job WHERE namespace = ?",
+			"DELETE FROM anarchon_pause WHERE namespace = ?",
+		} {
+			if _, err := b.write.conn.ExecContext(ctx, statement, []byte(b.namespace)); err != nil {
+				return fmt.Errorf("left is the namespace %q in %s: %w", b.namespace, b.path, err)
+			}
+		}
+		return nil
+	})
 }

@@ -33,11 +33,9 @@ func whileBusy(ctx context.Context, wait time.Duration, try func() error) error 
 		if !isBusy(err) || left <= 0 {
 			return err
 		}
-		timer := time.NewTimer(min(left, pause/2+rand.N(pause)))
 		select {
-		case <-timer.C:
+		case <-time.After(min(left, pause/2+rand.N(pause))):
 		case <-ctx.Done():
-			timer.Stop()
 			return err
 		}
 	}

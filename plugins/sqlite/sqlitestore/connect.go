@@ -5,8 +5,11 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 
 	sqlite3 "modernc.org/sqlite/lib"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // walLimit bounds the -wal file that lies around after a checkpoint, in bytes.
@@ -17,26 +20,36 @@ const walLimit = 8 << 20
 // connections write.
 const _ = uint(sqlite3.SQLITE_VERSION_NUMBER - 3_051_003)
 
-// connectWriter opens the connection that writes. It changes nothing: see prepareFile.
-// SQLITE_BUSY is the caller's to wait for.
-func connectWriter(l location, mode string) (*sql.DB, *sql.Conn, error) {
-	db, conn, err := connect(l, "mode="+mode+"&_busy_timeout=0&_synchronous=FULL")
-	if err != nil {
-		return nil, nil, err
-	}
-	_, err = readFormat(conn)
-	if err == nil {
-		err = makeDurable(conn)
-	}
-	if err != nil {
-		return nil, nil, errors.Join(err, conn.Close(), db.Close())
-	}
-	return db, conn, nil
+// connection is one of its own, outside of any pool. Its statements run without a deadline:
+// interrupting one could interrupt a commit.
+type connection struct {
+	*sql.Conn
+	db *sql.DB
 }
+
+// connect changes nothing in the file. SQLITE_BUSY is the caller's to wait for.
+func connect(l *location, params string) (*connection, error) {
+	db, err := sql.Open("sqlite", l.uri(params+"&_busy_timeout=0"))
+	if err != nil {
+		return nil, err
+	}
+	conn, err := db.Conn(context.Background())
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return &connection{conn, db}, nil
+}
+
+func (c *connection) exec(text string, args ...any) error {
+	_, err := c.ExecContext(context.Background(), text, args...)
+	return err
+}
+
+func (c *connection) close() error { return errors.Join(c.Close(), c.db.Close()) }
 
 // prepareFile makes the file what the promises rest on, and our tables if they are not
 // there.
-func prepareFile(conn *sql.Conn) error {
+func prepareFile(conn *connection) error {
 	// First of all: a newer format must not be touched, and the journal mode is
 	// in the file.
 	format, err := readFormat(conn)
@@ -44,8 +57,10 @@ func prepareFile(conn *sql.Conn) error {
 		return err
 	}
 	if format != noFormat {
-		if err := tryWrite(conn); err != nil {
-			return err
+		// SQLite opens a file that can't be written for reading, without a word, and even BEGIN
+		// IMMEDIATE does then. No row has that key, so nothing is written.
+		if err := conn.exec("UPDATE anarchon_meta SET value = value WHERE key = ''"); err != nil {
+			return wrap("write", err)
 		}
 	}
 	// With a write-ahead log readers and the writer don't wait for each other.
@@ -55,29 +70,8 @@ func prepareFile(conn *sql.Conn) error {
 	return setUp(conn)
 }
 
-// tryWrite finds out if the file can be written: SQLite opens one that can't be
-// for reading, without a word, and even BEGIN IMMEDIATE does then. No row has
-// that key, so nothing is written.
-func tryWrite(conn *sql.Conn) error {
-	_, err := conn.ExecContext(context.Background(), "UPDATE anarchon_meta SET value = value WHERE key = ''")
-	return wrap("write", err)
-}
-
-func connect(l location, params string) (*sql.DB, *sql.Conn, error) {
-	db, err := sql.Open("sqlite", l.uri(params))
-	if err != nil {
-		return nil, nil, err
-	}
-	db.SetMaxOpenConns(1)
-	conn, err := db.Conn(context.Background())
-	if err != nil {
-		return nil, nil, errors.Join(err, db.Close())
-	}
-	return db, conn, nil
-}
-
 // makeDurable asserts that a commit of the connection is on the disk before it is told.
-func makeDurable(conn *sql.Conn) error {
+func makeDurable(conn *connection) error {
 	for _, p := range []string{
 		"fullfsync = 1", // macOS: fsync alone leaves data in the drive's cache
 		"checkpoint_fullfsync = 1",
@@ -92,7 +86,7 @@ func makeDurable(conn *sql.Conn) error {
 	return expect(conn, "synchronous", "2")
 }
 
-func expect(conn *sql.Conn, name, want string) error {
+func expect(conn *connection, name, want string) error {
 	got, err := pragma(conn, name)
 	if err == nil && got != want {
 		err = fmt.Errorf("PRAGMA %s answered %q; it must be %q: is the file on a disk where SQLite can share memory?", name, got, want)
@@ -101,11 +95,62 @@ func expect(conn *sql.Conn, name, want string) error {
 }
 
 // pragma runs a PRAGMA and returns its answer, empty if it gives none.
-func pragma(conn *sql.Conn, text string) (string, error) {
+func pragma(conn *connection, text string) (string, error) {
 	var value string
 	err := conn.QueryRowContext(context.Background(), "PRAGMA "+text).Scan(&value)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return "", fmt.Errorf("PRAGMA %s: %w", text, err)
 	}
 	return value, nil
+}
+
+// checkCompanions refuses a file that somebody has open under another name: a hard
+// link, or a mount of the file alone. SQLite names the write-ahead log and the
+// shared memory after the file, so each name has its own, and both would grant the
+// same slots. It shows in the file's locks, which all names share: whoever has a
+// file with a write-ahead log open holds one, and the log then lies beside the name
+// that it was opened by.
+func checkCompanions(l *location) error {
+	if !l.exists || l.hasWAL() {
+		return nil
+	}
+	// In this mode the first read takes the whole file, or finds it busy.
+	conn, err := connect(l, "mode=rw&_pragma=locking_mode(EXCLUSIVE)")
+	if err == nil {
+		err = errors.Join(conn.exec(haveMeta), conn.close())
+	}
+	if !isBusy(err) || l.hasWAL() {
+		return nil // whoever opens it for good tells of other errors
+	}
+	return fmt.Errorf("no write-ahead log lies beside it; if an instance has it open by another name (a hard link, or a mount of the file alone), both would be granted the same slots: let all use one name, and mount the folder, not the file: %w", err)
+}
+
+// describe reads the settings that safety rests on from the connection that
+// writes.
+func describe(conn *connection, l *location, set settings) (store.Description, error) {
+	d := store.Description{
+		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
+		Fenced: true, History: true,
+		Product: "SQLite " + sqlite3.SQLITE_VERSION, Format: Format,
+		Warnings: slices.Clone(l.warnings),
+		Settings: []store.Setting{
+			{Name: "path", Value: l.path},
+			{Name: "namespace", Value: set.namespace},
+			{Name: "busyTimeout", Value: store.FormatDuration(set.busy)},
+			{Name: "file system", Value: l.kind.name},
+		},
+	}
+	for _, name := range []string{
+		"journal_mode", "synchronous", "fullfsync", "locking_mode", "page_size", "wal_autocheckpoint", "journal_size_limit", "encoding",
+	} {
+		value, err := pragma(conn, name)
+		if err != nil {
+			return store.Description{}, err
+		}
+		if name == "synchronous" && value == "2" {
+			value = "FULL"
+		}
+		d.Settings = append(d.Settings, store.Setting{Name: name, Value: value})
+	}
+	return d, nil
 }

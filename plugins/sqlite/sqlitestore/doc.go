@@ -6,7 +6,7 @@
 // rows, writes what changed and commits to the disk. A batch is one transaction.
 // See docs/protocol.md for the rules.
 //
-// The files: load.go and save.go are the I/O of a step, writer.go its transaction;
+// The files: step.go is the I/O of a step, writer.go its transaction;
 // sql/ has all SQL of the verbs; reader.go and recall.go answer recalls beside the
 // writer; connect.go, format.go, path.go and filesystem.go are the checks at the start.
 // scan.go says which columns go where.

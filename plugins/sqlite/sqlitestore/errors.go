@@ -2,8 +2,12 @@ package sqlitestore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
+
+	"modernc.org/sqlite"
+	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit/backend"
@@ -15,23 +19,23 @@ var errs = backend.Errors{Backend: "sqlite", Hint: remedy}
 
 // remedy says what a result code means for the operator, and what to do.
 func remedy(err error) string {
-	e := codeOf(err)
-	if e == 0 {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	if !ok {
 		return ""
 	}
-	text := map[code]string{
-		codeBusy:         locked,
-		codeLocked:       locked,
-		codeFull:         "the disk or a quota is full; free space",
-		codeReadOnly:     unwritable,
-		codePerm:         unwritable,
-		codeCantOpen:     "the file, or the -wal or -shm beside it, could not be opened or made, maybe on a read-only file system; instances must be able to write the file and its directory",
-		codeIO:           "the disk failed a read or a write; see the kernel's log, and free space if it is full",
-		codeCorrupt:      "the file is damaged; stop all instances, keep a copy, and restore a backup",
-		codeNotADatabase: "the file holds something that is no SQLite database, or an encrypted one; name another file",
-		codeNoMemory:     "out of memory",
-	}[e.primary()]
-	return strings.TrimSuffix(fmt.Sprintf("SQLite code %d: %s", e, text), ": ")
+	text := map[int]string{
+		sqlite3.SQLITE_BUSY:     locked,
+		sqlite3.SQLITE_LOCKED:   locked,
+		sqlite3.SQLITE_FULL:     "the disk or a quota is full; free space",
+		sqlite3.SQLITE_READONLY: unwritable,
+		sqlite3.SQLITE_PERM:     unwritable,
+		sqlite3.SQLITE_CANTOPEN: "the file, or the -wal or -shm beside it, could not be opened or made, maybe on a read-only file system; instances must be able to write the file and its directory",
+		sqlite3.SQLITE_IOERR:    "the disk failed a read or a write; see the kernel's log, and free space if it is full",
+		sqlite3.SQLITE_CORRUPT:  "the file is damaged; stop all instances, keep a copy, and restore a backup",
+		sqlite3.SQLITE_NOTADB:   "the file holds something that is no SQLite database, or an encrypted one; name another file",
+		sqlite3.SQLITE_NOMEM:    "out of memory",
+	}[codeOf(e)]
+	return strings.TrimSuffix(fmt.Sprintf("SQLite code %d: %s", e.Code(), text), ": ")
 }
 
 const (
@@ -42,10 +46,31 @@ const (
 // isBusy reports whether somebody else holds the lock, so that asking again
 // soon is right.
 func isBusy(err error) bool {
-	return codeOf(err).is(codeBusy)
+	return codeOf(err) == sqlite3.SQLITE_BUSY
 }
 
 // overdue classes a call that was given up before anything was written.
 func overdue(ctx context.Context) error {
 	return fmt.Errorf("%w: sqlite: given up before the commit: %w", store.ErrNotApplied, context.Cause(ctx))
 }
+
+// codeOf is the result code of SQLite (sqlite.org/rescode.html) without its extension; 0 for
+// an error that is none of SQLite's.
+func codeOf(err error) int {
+	if e, ok := errors.AsType[*sqlite.Error](err); ok {
+		return e.Code() & 0xff
+	}
+	return 0
+}
+
+func wrap(doing string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s: %w", doing, err)
+}
+
+// ErrNoCgo was why a backend of a build without cgo can't be configured.
+//
+// Deprecated: it can, and nothing returns this error.
+var ErrNoCgo = fmt.Errorf("%w: sqlite: built without cgo", store.ErrNotApplied)

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	sqlite3 "modernc.org/sqlite/lib"
+
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -27,9 +29,7 @@ var additions = []string{"additions", "older_gaps"}
 
 // countAdditions tells how many of them a file with our tables has. Where a table is gone
 // nothing is added: the statements tell that.
-func countAdditions(db interface {
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}) (n int, err error) {
+func countAdditions(db database) (n int, err error) {
 	err = db.QueryRowContext(context.Background(), `SELECT
 		(SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = 'anarchon_pause') +
 		(SELECT count(*) = 0 OR max(name = 'older_gaps') FROM pragma_table_info('anarchon_job'))`).Scan(&n)
@@ -49,7 +49,7 @@ func without(additions int, text string) string {
 
 // readFormat returns the format that is recorded, noFormat if there are no
 // tables of ours, and an error if it is none that this version knows.
-func readFormat(conn *sql.Conn) (int, error) {
+func readFormat(conn *connection) (int, error) {
 	ctx := context.Background()
 	var tables int
 	if err := conn.QueryRowContext(ctx, haveMeta).Scan(&tables); err != nil {
@@ -79,22 +79,22 @@ func readFormat(conn *sql.Conn) (int, error) {
 // if there is nothing and it must not be made: all else is found by who opens it for
 // good. On a cleanly closed file it reads as from a read-only disk, because SQLite
 // would leave new side files behind; nobody else has such a file open.
-func peek(l location, create bool) error {
+func peek(l *location, create bool) error {
 	if !l.exists {
 		if !create {
 			return errors.New("there is no such file, and create=false forbids to make one; look for a slip in path, or start the service that makes it")
 		}
 		return nil
 	}
-	params := "mode=ro&_busy_timeout=0"
+	params := "mode=ro"
 	if !l.hasWAL() {
 		params += "&immutable=1"
 	}
-	db, conn, err := connect(l, params)
+	conn, err := connect(l, params)
 	if err == nil {
 		var format int
 		format, err = readFormat(conn)
-		err = errors.Join(err, conn.Close(), db.Close())
+		err = errors.Join(err, conn.close())
 		if err == nil && format == noFormat && !create {
 			return errors.New("no anarchon service has used this file, and create=false forbids to make its tables; look for a slip in path")
 		}
@@ -105,35 +105,32 @@ func peek(l location, create bool) error {
 	return nil
 }
 
-// setUp makes the tables, or what is missing of them, unless another process was faster.
-func setUp(conn *sql.Conn) error {
-	ctx := context.Background()
-	if _, err := conn.ExecContext(ctx, "BEGIN IMMEDIATE"); err != nil {
+// setUp makes the tables, or what is missing of them, unless another process was faster. After
+// an error the caller drops the connection, and with it the transaction.
+func setUp(conn *connection) error {
+	if err := conn.exec("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
 	err := makeTables(conn)
 	if err == nil {
-		_, err = conn.ExecContext(ctx, "COMMIT")
-	}
-	if err != nil {
-		_, _ = conn.ExecContext(ctx, "ROLLBACK") // else closing does it: the caller drops the connection
+		err = conn.exec("COMMIT")
 	}
 	return wrap("make the tables", err)
 }
 
-func makeTables(conn *sql.Conn) error {
+func makeTables(conn *connection) error {
 	format, err := readFormat(conn)
 	if err == nil && format == noFormat {
-		_, err = conn.ExecContext(context.Background(), sqlText("schema", ""))
+		err = conn.exec(sqlText("schema", ""))
 	}
 	have := 0
 	if err == nil {
 		have, err = countAdditions(conn)
 	}
 	for ; err == nil && have < len(additions); have++ {
-		_, err = conn.ExecContext(context.Background(), sqlText(additions[have], ""))
+		err = conn.exec(sqlText(additions[have], ""))
 	}
-	if codeOf(err).is(codeError) {
+	if codeOf(err) == sqlite3.SQLITE_ERROR {
 		return fmt.Errorf("the file records no format, but %w: tables or indexes named anarchon_… of another program, or the remains of a damaged set-up, are in the way; restore the file from a backup or name another one", err)
 	}
 	return err

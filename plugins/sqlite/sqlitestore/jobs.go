@@ -14,17 +14,16 @@ import (
 
 // Jobs recalls what is known of jobs: a read beside the writer.
 func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
-	question, args := jobsPage, []any{[]byte(b.settings.namespace), []byte(q.Page), q.Limit + 1}
+	question, args := "names_page", []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
 	if len(q.Jobs) > 0 {
-		question, args = jobsGiven, []any{[]byte(b.settings.namespace), list(q.Jobs)}
+		question, args = "names_given", []any{[]byte(b.namespace), list(q.Jobs)}
 	}
 	var answer store.JobsAnswer
 	var tooLong []string
 	var ahead []aheadJob
 	var r stateRow
 	columns := r.columns(&answer.Now)
-	reset := func() { answer, tooLong, ahead = store.JobsAnswer{}, nil, nil }
-	err := b.read.each(ctx, question, args, reset, func(rows *sql.Rows) error {
+	err := b.read.each(ctx, question, args, func(rows *sql.Rows) error {
 		r = stateRow{}
 		if err := rows.Scan(columns...); err != nil || r.id == 0 && r.job.Pause == (store.Pause{}) {
 			return err // not known
@@ -101,7 +100,7 @@ func (b *Backend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.
 		j := &jobs[i]
 		last := &rules.Attempt{}
 		args := []any{int64(j.id), j.job.Latest(answer.Now)}
-		err := b.read.each(ctx, lastAttempt, args, func() {}, func(rows *sql.Rows) (err error) {
+		err := b.read.each(ctx, "last_attempt", args, func(rows *sql.Rows) (err error) {
 			last, err = row.scan(rows)
 			return err
 		})

@@ -1,14 +1,18 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
+
+	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -82,17 +86,13 @@ func checkDir(dir string) (string, error) {
 		return "", fmt.Errorf("%w: sqlite: the directory %q of path %s; %s", store.ErrInvalid, dir, what, remedy)
 	}
 	resolved, err := filepath.EvalSymlinks(dir)
-	if errors.Is(err, fs.ErrNotExist) {
+	info, statErr := os.Stat(dir)
+	switch err = cmp.Or(err, statErr); {
+	case errors.Is(err, fs.ErrNotExist):
 		return bad("does not exist", "make it: a mistyped path must not become an empty database")
-	}
-	if err != nil {
+	case err != nil:
 		return bad("can't be entered: "+err.Error(), "name a file in a directory that this user can enter")
-	}
-	info, err := os.Stat(resolved)
-	if err != nil {
-		return bad("can't be entered: "+err.Error(), "name a file in a directory that this user can enter")
-	}
-	if !info.IsDir() {
+	case !info.IsDir():
 		return bad("is not a directory", "name a file in a directory")
 	}
 	return resolved, nil
@@ -142,4 +142,32 @@ func (l *location) hasWAL() bool {
 
 func badPath(path, what, remedy string) error {
 	return fmt.Errorf("%w: sqlite: path %q %s; %s", store.ErrInvalid, path, what, remedy)
+}
+
+// To read a file SQLite makes others beside it, for the locks. Where it can't, on a
+// read-only mount or in a folder of another user, a file that nobody has open can still be
+// read as one that does not change. Only who looks gets it so.
+
+// freeze prepares for that if err says so, and tells if it did.
+func (l *location) freeze(err error) bool {
+	if !slices.Contains([]int{sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_PERM}, codeOf(err)) || l.hasWAL() {
+		return false
+	}
+	info, err := os.Stat(l.path)
+	if err == nil {
+		l.frozen = info.ModTime()
+	}
+	return err == nil
+}
+
+// checkFrozen refuses a recall of a file that changes after all: SQLite would mix old pages
+// with new ones.
+func (l *location) checkFrozen() error {
+	if l.frozen.IsZero() {
+		return nil
+	}
+	if info, err := os.Stat(l.path); err == nil && info.ModTime().Equal(l.frozen) && !l.hasWAL() {
+		return nil
+	}
+	return fmt.Errorf("%w: sqlite: %s is in use again, and was opened as a file that nobody writes; open it again", store.ErrNotApplied, l.path)
 }

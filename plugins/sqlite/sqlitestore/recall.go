@@ -15,21 +15,10 @@ import (
 // Unfinished recalls the unfinished runs of the jobs, or, without names, of all
 // jobs of the namespace.
 func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	answer, tooLong, err := b.readUnfinished(ctx, q.Jobs)
-	if err == nil {
-		err = b.cutLeases(ctx, tooLong)
-	}
-	if err != nil {
-		return store.UnfinishedAnswer{}, err
-	}
-	return answer, nil
-}
-
-// readUnfinished also names the jobs with a lease that has more left than its
-// length.
-func (b *Backend) readUnfinished(ctx context.Context, jobs []string) (answer store.UnfinishedAnswer, tooLong []string, err error) {
-	wanted := make(map[string]bool, len(jobs))
-	for _, name := range jobs {
+	var answer store.UnfinishedAnswer
+	var tooLong []string // jobs with a lease that has more left than its length
+	wanted := make(map[string]bool, len(q.Jobs))
+	for _, name := range q.Jobs {
 		wanted[name] = true
 	}
 	var name text
@@ -39,10 +28,9 @@ func (b *Backend) readUnfinished(ctx context.Context, jobs []string) (answer sto
 		(*number)(&a.Slot), (*count)(&a.Attempt), (*number)(&a.Token), (*text)(&a.Instance), word{&a.Status},
 		(*number)(&a.EndedAt), (*flag)(&a.ByHand), (*number)(&a.Lease), (*number)(&a.LeaseEnd), (*count)(&a.Counted),
 	})
-	reset := func() { answer, tooLong = store.UnfinishedAnswer{}, nil }
-	err = b.read.each(ctx, unfinishedRuns, []any{[]byte(b.settings.namespace)}, reset, func(rows *sql.Rows) error {
+	err := b.read.each(ctx, "unfinished", []any{[]byte(b.namespace)}, func(rows *sql.Rows) error {
 		name = ""
-		if err := rows.Scan(columns...); err != nil || name == "" || len(jobs) > 0 && !wanted[string(name)] {
+		if err := rows.Scan(columns...); err != nil || name == "" || len(wanted) > 0 && !wanted[string(name)] {
 			return err
 		}
 		if j.CutLeases(answer.Now); len(j.Updated) > 0 {
@@ -53,10 +41,16 @@ func (b *Backend) readUnfinished(ctx context.Context, jobs []string) (answer sto
 		answer.Runs = append(answer.Runs, run)
 		return nil
 	})
+	if err == nil {
+		err = b.cutLeases(ctx, tooLong)
+	}
+	if err != nil {
+		return store.UnfinishedAnswer{}, err
+	}
 	slices.SortFunc(answer.Runs, func(a, b store.UnfinishedRun) int {
 		return cmp.Or(strings.Compare(a.Job, b.Job), cmp.Compare(a.Slot, b.Slot))
 	})
-	return answer, tooLong, err
+	return answer, nil
 }
 
 // cutLeases writes down what a recall saw cut, as every call does: the store's clock went
@@ -66,15 +60,13 @@ func (b *Backend) cutLeases(ctx context.Context, jobs []string) error {
 	if len(jobs) == 0 || !b.write.used.Load() {
 		return nil
 	}
-	return b.write.transact(ctx, func(sql *writing) error {
-		p := &step{sql: sql, namespace: []byte(b.settings.namespace)}
+	return b.write.transact(ctx, func(p *step) error {
 		for _, name := range jobs {
-			s, _, err := p.load(name, nil)
-			if err != nil {
+			if err := p.load(name, nil); err != nil {
 				return err
 			}
-			s.CutLeases(s.now)
-			if err := p.save(s, name); err != nil {
+			p.CutLeases(p.now)
+			if err := p.save(); err != nil {
 				return err
 			}
 		}
@@ -90,11 +82,10 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 		return store.HistoryAnswer{}, err
 	}
 	var answer store.HistoryAnswer
-	reset := func() { answer = store.HistoryAnswer{} }
-	args := []any{[]byte(b.settings.namespace), []byte(q.Job), from.Slot, from.Attempt, q.Limit + 1}
+	args := []any{[]byte(b.namespace), []byte(q.Job), from.Slot, from.Attempt, q.Limit + 1}
 	var a store.Attempt
 	columns := append([]any{&answer.Now}, entryColumns(&a)...)
-	err = b.read.each(ctx, historyPage, args, reset, func(rows *sql.Rows) error {
+	err = b.read.each(ctx, "history", args, func(rows *sql.Rows) error {
 		a = store.Attempt{}
 		err := rows.Scan(columns...)
 		if err == nil && a.Attempt != 0 { // else the row has the store's now only

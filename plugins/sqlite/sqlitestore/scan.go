@@ -1,6 +1,7 @@
 package sqlitestore
 
 import (
+	"database/sql"
 	"encoding"
 	"fmt"
 	"strconv"
@@ -90,35 +91,27 @@ func gapsText(edges []int64) string {
 	return string(b)
 }
 
-func (n *number) Scan(v any) error {
-	i, err := integer(v, int64(*n))
-	*n = number(i)
-	return err
-}
+func (n *number) Scan(v any) error { return scanInteger(n, v) }
 
-func (c *count) Scan(v any) error {
-	i, err := integer(v, int64(*c))
-	*c = count(i)
-	return err
+func (c *count) Scan(v any) error { return scanInteger(c, v) }
+
+func scanInteger[T number | count](to *T, v any) error {
+	if i, ok := v.(int64); ok {
+		*to = T(i)
+	} else if v != nil {
+		return fmt.Errorf("it holds a %T, not a number", v)
+	}
+	return nil
 }
 
 func (f *flag) Scan(v any) error {
-	i, err := integer(v, 0)
+	var i number
+	err := i.Scan(v)
 	if err == nil && i != 0 && i != 1 {
 		err = fmt.Errorf("it holds %d, which is neither 0 nor 1", i)
 	}
 	*f = i == 1
 	return err
-}
-
-func integer(v any, null int64) (int64, error) {
-	switch v := v.(type) {
-	case nil:
-		return null, nil
-	case int64:
-		return v, nil
-	}
-	return null, fmt.Errorf("it holds a %T, not a number", v)
 }
 
 func (t *text) Scan(v any) error {
@@ -147,4 +140,28 @@ func (c *claimID) Scan(v any) error {
 		return fmt.Errorf("it holds a claim id of %d bytes", len(b))
 	}
 	return nil
+}
+
+// attemptRow reads rows that have all columns of an attempt.
+type attemptRow struct {
+	a       rules.Attempt
+	columns []any
+}
+
+func newAttemptRow() *attemptRow {
+	r := &attemptRow{}
+	r.columns = append(attemptColumns(&r.a), (*claimID)(&r.a.Claim))
+	return r
+}
+
+func (r *attemptRow) scan(rows *sql.Rows) (*rules.Attempt, error) {
+	err := rows.Scan(r.columns...)
+	if err == nil {
+		err = r.a.Check()
+	}
+	a := r.a
+	if err != nil {
+		return nil, fmt.Errorf("row of slot %d, attempt %d, is none of this plugin's: %w; restore the file from a backup", a.Slot, a.Attempt, err)
+	}
+	return &a, nil
 }

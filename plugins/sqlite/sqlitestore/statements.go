@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	sqlite3 "modernc.org/sqlite/lib"
 )
 
 // In these files each parameter that a row is compared with stands in a CAST.
@@ -30,74 +32,49 @@ func sqlText(name, now string) string {
 	return strings.ReplaceAll(string(b), "$NOW", now)
 }
 
-// statements are the prepared statements of one connection, run without a
-// deadline: interrupting one could interrupt a commit.
-type statements struct {
-	all []*sql.Stmt
-	err error
+// database is a connection, or a pool of them.
+type database interface {
+	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
+	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-func (s *statements) prepare(conn *sql.Conn, what, text string) *sql.Stmt {
-	stmt, err := conn.PrepareContext(context.Background(), text)
-	if err != nil {
-		if s.err == nil {
-			s.err = fmt.Errorf("prepare %s: %w%s", what, err, changedTables(err))
+// statements are prepared ones, by name.
+type statements map[string]*sql.Stmt
+
+func prepare(db database, names []string, text func(name string) string) (statements, error) {
+	all := statements{}
+	for _, name := range names {
+		stmt, err := db.PrepareContext(context.Background(), text(name))
+		if codeOf(err) == sqlite3.SQLITE_ERROR { // SQLite does not understand our SQL
+			err = fmt.Errorf("%w; the tables are not those of format %d, someone changed them: restore the file from a backup", err, Format)
 		}
-		return nil
+		if err != nil {
+			return nil, errors.Join(wrap("prepare "+name, err), all.close())
+		}
+		all[name] = stmt
 	}
-	s.all = append(s.all, stmt)
-	return stmt
+	return all, nil
 }
 
-// changedTables says what it means that SQLite does not understand our SQL.
-func changedTables(err error) string {
-	if codeOf(err).is(codeError) {
-		return fmt.Sprintf("; the tables are not those of format %d, someone changed them: restore the file from a backup", Format)
+// close must come before that of a connection, which would keep the file open for them.
+func (s statements) close() (err error) {
+	for _, stmt := range s {
+		err = errors.Join(err, stmt.Close())
 	}
-	return ""
+	return err
 }
 
-func (s *statements) close() error {
-	var errs []error
-	for _, stmt := range s.all {
-		errs = append(errs, stmt.Close())
+// eachRow calls row for every row of a query.
+func (s statements) eachRow(ctx context.Context, name string, args []any, row func(*sql.Rows) error) (err error) {
+	rows, err := s[name].QueryContext(ctx, args...)
+	if err != nil {
+		return err
 	}
-	return errors.Join(errs...)
-}
-
-// writing are the statements of the writer.
-type writing struct {
-	statements
-	begin, commit, rollback        *sql.Stmt
-	job, unfinished, last, byToken *sql.Stmt
-	insertJob, updateJob           *sql.Stmt
-	insertAttempt, updateAttempt   *sql.Stmt
-	trim, trimByToken, savePause   *sql.Stmt
-
-	jobRow     *jobRow // these are used again for each row
-	attemptRow *attemptRow
-}
-
-func prepareWriting(conn *sql.Conn, now string) (*writing, error) {
-	w := &writing{jobRow: newJobRow(), attemptRow: newAttemptRow()}
-	file := func(name string) *sql.Stmt { return w.prepare(conn, name+".sql", sqlText(name, now)) }
-	plain := func(text string) *sql.Stmt { return w.prepare(conn, text, text) }
-	w.begin = plain("BEGIN IMMEDIATE")
-	w.commit = plain("COMMIT")
-	w.rollback = plain("ROLLBACK")
-	w.job = file("job")
-	w.unfinished = file("unfinished_of_job")
-	w.last = file("last_attempt")
-	w.byToken = file("by_token")
-	w.insertJob = file("insert_job")
-	w.updateJob = file("update_job")
-	w.insertAttempt = file("insert_attempt")
-	w.updateAttempt = file("update_attempt")
-	w.trim = file("trim")
-	w.trimByToken = file("trim_by_token")
-	w.savePause = file("save_pause")
-	if w.err != nil {
-		return nil, errors.Join(w.err, w.close())
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for rows.Next() {
+		if err := row(rows); err != nil {
+			return err
+		}
 	}
-	return w, nil
+	return rows.Err()
 }

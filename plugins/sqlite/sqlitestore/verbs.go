@@ -1,11 +1,10 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 
-	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -53,8 +52,7 @@ func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0]
 // not fail its neighbours.
 func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, judge func(*step, *Q) (A, error)) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
-	err := b.write.transact(ctx, func(sql *writing) error {
-		p := &step{sql: sql, namespace: []byte(b.settings.namespace)}
+	err := b.write.transact(ctx, func(p *step) error {
 		for i := range qs {
 			var err error
 			results[i].Answer, err = judge(p, &qs[i])
@@ -67,67 +65,13 @@ func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, judge func(*step, 
 		}
 		return nil
 	})
-	if errors.Is(err, errHalfWritten) && len(qs) > 1 {
-		for i := range qs {
+	for i := range qs {
+		switch {
+		case errors.Is(err, errHalfWritten) && len(qs) > 1:
 			results[i] = batch(ctx, b, qs[i:i+1], judge)[0]
-		}
-		return results
-	}
-	if err != nil {
-		for i := range results {
-			if results[i].Err == nil {
-				results[i] = store.Result[A]{Err: err}
-			}
+		case err != nil:
+			results[i] = store.Result[A]{Err: cmp.Or(results[i].Err, err)}
 		}
 	}
 	return results
-}
-
-func (p *step) claim(q *store.ClaimRequest) (store.ClaimAnswer, error) {
-	s, owner, err := p.load(q.Job, q.ID[:])
-	if err != nil {
-		return store.ClaimAnswer{}, err
-	}
-	if owner != "" {
-		return store.ClaimAnswer{}, rules.UsedID(q.ID, fmt.Sprintf("for job %q", owner))
-	}
-	var ended *rules.Attempt
-	if s.Run(q.Slot) == nil {
-		if ended, err = p.lastOf(s, q.Slot); err != nil {
-			return store.ClaimAnswer{}, err
-		}
-	}
-	answer, err := s.Claim(s.now, q, ended)
-	if err != nil {
-		return store.ClaimAnswer{}, err
-	}
-	return answer, p.save(s, q.Job)
-}
-
-func (p *step) heartbeat(q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	s, _, err := p.load(q.Job, nil)
-	if err != nil {
-		return store.HeartbeatAnswer{}, err
-	}
-	return s.Heartbeat(s.now, q), p.save(s, q.Job)
-}
-
-func (p *step) finish(q *store.FinishRequest) (store.FinishAnswer, error) {
-	s, _, err := p.load(q.Job, nil)
-	if err != nil {
-		return store.FinishAnswer{}, err
-	}
-	a, err := p.byToken(s, q.Slot, q.Token)
-	if err != nil {
-		return store.FinishAnswer{}, err
-	}
-	return s.Finish(s.now, q, a), p.save(s, q.Job)
-}
-
-func (p *step) pause(q *store.PauseRequest) (store.PauseAnswer, error) {
-	s, _, err := p.load(q.Job, nil)
-	if err != nil {
-		return store.PauseAnswer{}, err
-	}
-	return s.SetPause(s.now, q), p.save(s, q.Job)
 }

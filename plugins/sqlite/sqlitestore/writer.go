@@ -2,12 +2,10 @@ package sqlitestore
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"os"
 	"sync/atomic"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -15,29 +13,21 @@ import (
 // writer owns the one connection that writes, and runs one transaction at a
 // time on it. It is safe for concurrent use.
 type writer struct {
-	location location
-	busy     time.Duration
-	now      string // SQL of the store's clock
-	turn     chan struct{}
-	look     bool        // the file is not made, and nothing in it is changed before the first transaction
-	used     atomic.Bool // it is ready for transactions, or was
+	*source
+	turn chan struct{}
+	used atomic.Bool // it is ready for transactions, or was
 
 	// Used by the holder of the turn only. conn is nil after a failure that
 	// leaves the connection's state in doubt; the next transaction reconnects.
-	db   *sql.DB
-	conn *sql.Conn
-	sql  *writing
+	conn *connection
+	step *step
 	file os.FileInfo // as it was when the connection was made
-}
-
-func newWriter(l location, set settings, now string) *writer {
-	return &writer{location: l, busy: set.busy, look: set.noCreate, now: now, turn: make(chan struct{}, 1)}
 }
 
 // transact runs judge inside one transaction that holds the write lock from its
 // first read on. An error of judge, or a ctx that is over by then, rolls all
 // back: surely not applied. A failed COMMIT is unknown.
-func (w *writer) transact(ctx context.Context, judge func(*writing) error) (err error) {
+func (w *writer) transact(ctx context.Context, judge func(*step) error) (err error) {
 	if ctx.Err() != nil {
 		return overdue(ctx)
 	}
@@ -52,21 +42,21 @@ func (w *writer) transact(ctx context.Context, judge func(*writing) error) (err 
 	}
 	committed := false
 	defer func() {
-		if !committed { // also when judge panics
-			w.rollback()
+		if !committed && w.conn.exec("ROLLBACK") != nil { // also when judge panics
+			_ = w.disconnect() // which ends the transaction too; the caller has an error to tell already
 		}
 	}()
 	if err := w.checkFile(); err != nil {
 		return err
 	}
-	if err := judge(w.sql); err != nil {
+	if err := judge(w.step); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
 	if ctx.Err() != nil {
 		return overdue(ctx)
 	}
 	// From here on nothing may interrupt: a COMMIT is not told what became of it.
-	if _, err := w.sql.commit.Exec(); err != nil {
+	if _, err := w.step.sql["COMMIT"].Exec(); err != nil {
 		return errs.Unknown("commit", err)
 	}
 	committed = true
@@ -78,17 +68,9 @@ func (w *writer) begin(ctx context.Context) error {
 		if err := w.ready(); err != nil {
 			return err
 		}
-		_, err := w.sql.begin.Exec()
+		_, err := w.step.sql["BEGIN IMMEDIATE"].Exec()
 		return err
 	})
-}
-
-// rollback ends the transaction, or the connection if that fails, which ends
-// the transaction too.
-func (w *writer) rollback() {
-	if _, err := w.sql.rollback.Exec(); err != nil {
-		_ = w.disconnect() // it is in doubt already, and the caller has an error to tell
-	}
 }
 
 // checkFile refuses to write a file that has lost its name: other processes
@@ -112,12 +94,12 @@ func (w *writer) ready() error {
 			return err
 		}
 	}
-	if w.sql != nil {
+	if w.step != nil {
 		return nil
 	}
 	err := prepareFile(w.conn)
 	if err == nil {
-		w.sql, err = prepareWriting(w.conn, w.now)
+		w.step, err = newStep(w.conn, w.namespace, w.now)
 	}
 	if err != nil {
 		return errors.Join(err, w.disconnect())
@@ -126,40 +108,40 @@ func (w *writer) ready() error {
 	return nil
 }
 
-// connect makes the connection, and at the start the file.
-func (w *writer) connect() error {
+// connect makes the connection, and at the start the file. It changes nothing: see prepareFile.
+func (w *writer) connect() (err error) {
 	mode := "rw"
 	if w.file != nil {
 		if err := w.checkFile(); err != nil {
 			return err
 		}
-	} else if !w.look {
+	} else if !w.noCreate {
 		mode = "rwc"
 	}
-	db, conn, err := connectWriter(w.location, mode)
-	if err != nil {
+	if w.conn, err = connect(&w.location, "mode="+mode+"&_synchronous=FULL"); err != nil {
 		return err
 	}
-	w.db, w.conn = db, conn
-	if w.file == nil {
-		if w.file, err = os.Stat(w.location.path); err != nil {
-			return errors.Join(err, w.disconnect())
-		}
+	if _, err = readFormat(w.conn); err == nil {
+		err = makeDurable(w.conn)
+	}
+	if err == nil && w.file == nil {
+		w.file, err = os.Stat(w.location.path)
+	}
+	if err != nil {
+		return errors.Join(err, w.disconnect())
 	}
 	return nil
 }
 
-func (w *writer) disconnect() error {
-	if w.conn == nil {
-		return nil
+func (w *writer) disconnect() (err error) {
+	if w.step != nil {
+		err = w.step.sql.close()
 	}
-	var errs []error
-	if w.sql != nil {
-		errs = append(errs, w.sql.close())
+	if w.conn != nil {
+		err = errors.Join(err, w.conn.close())
 	}
-	errs = append(errs, w.conn.Close(), w.db.Close())
-	w.db, w.conn, w.sql = nil, nil, nil
-	return errors.Join(errs...)
+	w.conn, w.step = nil, nil
+	return err
 }
 
 // close waits for the transaction under way, at most as long as ctx.

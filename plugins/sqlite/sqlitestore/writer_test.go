@@ -112,8 +112,7 @@ func TestCallOverBefore(t *testing.T) {
 func TestOverBeforeCommit(t *testing.T) {
 	b := open(t, testSettings(t))
 	ctx, cancel := context.WithCancel(t.Context())
-	err := b.write.transact(ctx, func(w *writing) error {
-		p := &step{sql: w, namespace: []byte(defaultNamespace)}
+	err := b.write.transact(ctx, func(p *step) error {
 		q := claimOf("j", time.Now().UnixMilli())
 		_, err := p.claim(&q)
 		cancel()
@@ -137,8 +136,7 @@ func TestPanicInStep(t *testing.T) {
 				t.Error("no panic")
 			}
 		}()
-		_ = b.write.transact(t.Context(), func(w *writing) error {
-			p := &step{sql: w, namespace: []byte(defaultNamespace)}
+		_ = b.write.transact(t.Context(), func(p *step) error {
 			q := claimOf("j", time.Now().UnixMilli())
 			if _, err := p.claim(&q); err != nil {
 				t.Error(err)
@@ -188,7 +186,7 @@ func TestReconnect(t *testing.T) {
 	b := open(t, testSettings(t))
 	q := claimOf("j", time.Now().UnixMilli())
 	// COMMIT inside of the step ends the transaction under the writer's feet.
-	err := b.write.transact(t.Context(), func(w *writing) error { return execute(w.commit) })
+	err := b.write.transact(t.Context(), func(*step) error { return b.write.conn.exec("COMMIT") })
 	if !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("got %v; want unknown", err)
 	}
@@ -206,7 +204,7 @@ func TestCloseWaits(t *testing.T) {
 	}
 	in, out, done := make(chan bool), make(chan bool), make(chan error)
 	go func() {
-		done <- b.write.transact(context.Background(), func(*writing) error { close(in); <-out; return nil })
+		done <- b.write.transact(context.Background(), func(*step) error { close(in); <-out; return nil })
 	}()
 	<-in
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
