@@ -2,6 +2,7 @@ package rabbitmqstore
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -191,4 +192,50 @@ func (b *book) forget() {
 			delete(b.jobs, name)
 		}
 	}
+}
+
+// states says what is known of the named jobs, or of a page of all.
+func (b *book) states(q *store.JobsRequest) (a store.JobsAnswer) {
+	names := slices.Compact(slices.Sorted(slices.Values(q.Jobs)))
+	if len(names) == 0 {
+		names, a.Next = backend.NamesAfter(slices.Sorted(maps.Keys(b.jobs)), q.Page, q.Limit)
+	}
+	for _, name := range names {
+		if j := b.jobs[name]; j != nil {
+			a.Jobs = append(a.Jobs, j.state(name))
+		}
+	}
+	return a
+}
+
+// state says what is known of the job; it has a run, or it would be forgotten.
+func (j *job) state(name string) store.JobState {
+	last := j.runs[len(j.runs)-1]
+	return store.JobState{
+		Job: name, Granted: true, Newest: last.Slot, Last: last.Attempt, Schedule: last.schedule,
+		Fingerprint: j.fingerprint, HistorySize: j.size,
+	}
+}
+
+// apply judges the entries of a record in their order.
+func (b *book) apply(now time.Duration, r *record) []answer {
+	if d := time.Duration(r.SlotTTL) * time.Millisecond; d > b.memory && d <= maxHistoryTTL {
+		b.memory = d
+	}
+	answers := make([]answer, len(r.Entries))
+	for i := range r.Entries {
+		switch e := &r.Entries[i]; e.Kind {
+		case kindClaim:
+			answers[i].claim = b.claim(now, e)
+		case kindFinish:
+			answers[i].finish = b.finish(e)
+		}
+	}
+	return answers
+}
+
+// answer is of a claim or of a finish.
+type answer struct {
+	claim  store.ClaimAnswer
+	finish store.FinishAnswer
 }

@@ -260,13 +260,13 @@ func TestLogNames(t *testing.T) {
 	seen := map[string]string{}
 	long := string(slices.Repeat([]byte("\x00"), 200))
 	for _, ns := range []string{"default", "Default", "a.b", "a=2Eb", "a/b", "", " ", "é", "😀", long, long[1:], "hashed", "log.x"} {
-		name := logName(ns)
+		name := LogName(ns)
 		if other, ok := seen[name]; ok || len(name) > 255 {
 			t.Errorf("%q and %q have the same log %q of %d bytes", ns, other, name, len(name))
 		}
 		seen[name] = ns
 	}
-	if got := logName("team-a.jobs"); got != "anarchon.log.team-a=2Ejobs" {
+	if got := LogName("team-a.jobs"); got != "anarchon.log.team-a=2Ejobs" {
 		t.Error(got)
 	}
 }

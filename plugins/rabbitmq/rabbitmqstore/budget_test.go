@@ -91,7 +91,7 @@ type publisher struct {
 func newPublisher(t testing.TB, url string, pending int) *publisher {
 	t.Helper()
 	ch, p := driver(t, url), &publisher{queue: fresh(t, url)["namespace"].(string), pending: pending}
-	p.ch, p.queue = ch, logName(p.queue)
+	p.ch, p.queue = ch, LogName(p.queue)
 	if _, err := ch.QueueDeclare(p.queue, true, false, false, false, logArgs(settings{slotTTL: defaultSlotTTL, spare: time.Minute}.keep())); err != nil {
 		t.Fatal(err)
 	}

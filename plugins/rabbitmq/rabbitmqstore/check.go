@@ -1,7 +1,6 @@
 package rabbitmqstore
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -40,12 +39,8 @@ var ageUnits = map[string]time.Duration{
 // declaredAge reads from a refused declaration how far back the log that is
 // there is kept. ok is false if that is not why it was refused.
 func declaredAge(err error) (age time.Duration, ok bool) {
-	var reply *amqp.Error
-	if !errors.As(err, &reply) || reply.Code != amqp.PreconditionFailed {
-		return 0, false
-	}
-	m := otherAge.FindStringSubmatch(reply.Reason)
-	if m == nil {
+	m := otherAge.FindStringSubmatch(replyOf(err).Reason)
+	if m == nil || replyOf(err).Code != amqp.PreconditionFailed {
 		return 0, false
 	}
 	n, err := strconv.ParseInt(m[1], 10, 64)

@@ -62,7 +62,7 @@ func (c cluster) leader(t *testing.T, asked int, namespace string) (node int) {
 			t.Fatal(err)
 		}
 		for node = 1; node <= 3; node++ {
-			if strings.Contains(out, logName(namespace)+"\t"+nodeName(node)+"\n") {
+			if strings.Contains(out, LogName(namespace)+"\t"+nodeName(node)+"\n") {
 				return true
 			}
 		}

@@ -1,6 +1,7 @@
 package rabbitmqstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,11 +25,14 @@ func (l *link) attach(ctx context.Context, node *target) (*session, error) {
 	if err != nil {
 		return nil, err
 	}
-	deliveries, err := l.open(ctx, s, node)
+	var deliveries <-chan amqp.Delivery
+	err = l.step(ctx, "open the log "+l.name+" at", node, l.patience, func(ctx context.Context) (err error) {
+		defer context.AfterFunc(ctx, func() { s.socket.Close() })()
+		deliveries, err = l.setUp(s)
+		return err
+	})
 	if err != nil {
-		s.fail(err)
-		s.end()
-		return nil, err
+		return nil, s.end(err)
 	}
 	b, left := l.book, l.last
 	resume := left.known
@@ -37,17 +41,14 @@ func (l *link) attach(ctx context.Context, node *target) (*session, error) {
 	}
 	s.watch()
 	s.wg.Go(func() {
-		l.read(s, b, resume, deliveries)
-		select {
-		case <-s.failed:
-		case <-time.After(time.Second): // for the reason, which comes another way
-			s.fail(amqp.ErrClosed)
+		if err := l.read(s, b, resume, deliveries); err != nil {
+			s.fail(err)
 		}
+		sleep(s.life, time.Second) // for the reason, which comes another way
+		s.fail(amqp.ErrClosed)
 	})
-	err = l.catchUp(ctx, s)
-	if err != nil {
-		s.fail(err)
-		s.end()
+	if err = l.catchUp(ctx, s); err != nil {
+		err = s.end(err)
 	}
 	// Also after a failure: a broker that takes no mark (an alarm, a permission) is tried
 	// every few seconds, and must not have to deliver the whole log each time.
@@ -61,52 +62,35 @@ func (l *link) attach(ctx context.Context, node *target) (*session, error) {
 	// log, unless the node that answers was behind the others. One that shows no message at
 	// all may be another log, too, or its leader hangs; then the mark that was sent will be
 	// seen the next time.
-	if errors.Is(s.err, errNoProgress) && s.newest >= 0 {
+	if errors.Is(err, errNoProgress) && s.newest >= 0 {
 		if l.last == left && s.newest < left.offset {
 			l.otherLog()
 		}
 		l.last = position{}
 	}
-	return nil, fmt.Errorf("read the log %s at %v: %w", l.name, node, explain(s.err, node, l.name))
+	return nil, fmt.Errorf("read the log %s at %v: %w", l.name, node, explain(err, node, l.name))
 }
 
 // dial connects to a node.
-func (l *link) dial(ctx context.Context, node *target) (*session, error) {
-	ctx, cancel := within(ctx, l.setUpTimeout())
+func (l *link) dial(ctx context.Context, node *target) (s *session, err error) {
+	err = l.step(ctx, "connect to", node, l.setUpTimeout(), func(ctx context.Context) (err error) {
+		s, err = dial(ctx, l.set, node)
+		return err
+	})
+	return s, err
+}
+
+// step bounds something whose only other end is that its socket is closed, and says where
+// it failed, and why.
+func (l *link) step(ctx context.Context, what string, node *target, most time.Duration, do func(context.Context) error) error {
+	silent := fmt.Errorf("no answer within %v: the node hangs, or its cluster has lost the majority of its nodes or looks for a new leader (rabbitmqctl cluster_status)", store.FormatDuration(most))
+	ctx, cancel := context.WithTimeoutCause(ctx, most, silent)
 	defer cancel()
-	s, err := dial(ctx, l.set, node)
-	if err != nil {
-		return nil, l.stepError(ctx, "connect to", node, err)
+	if err := do(ctx); err != nil {
+		// If its time was over, what the driver says of the closed socket tells nothing.
+		return fmt.Errorf("%s %v: %w", what, node, cmp.Or(context.Cause(ctx), explain(err, node, l.name)))
 	}
-	return s, nil
-}
-
-// open makes the log, looks at its ends and begins to read.
-func (l *link) open(ctx context.Context, s *session, node *target) (<-chan amqp.Delivery, error) {
-	ctx, cancel := within(ctx, l.patience)
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { s.socket.Close() })()
-	deliveries, err := l.setUp(s)
-	if err != nil {
-		return nil, l.stepError(ctx, "open the log "+l.name+" at", node, err)
-	}
-	return deliveries, nil
-}
-
-// within bounds a step whose only other end is that its socket is closed.
-func within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, most, errSilent(most))
-}
-
-// stepError says where a step failed, and why: if its time was over, what the driver
-// says of the closed socket tells nothing.
-func (l *link) stepError(ctx context.Context, step string, node *target, err error) error {
-	if ctx.Err() != nil {
-		err = context.Cause(ctx)
-	} else {
-		err = explain(err, node, l.name)
-	}
-	return fmt.Errorf("%s %v: %w", step, node, err)
+	return nil
 }
 
 // setUp makes the log, looks at its ends and begins to read.
@@ -140,7 +124,7 @@ func (l *link) resume(s *session) (<-chan amqp.Delivery, error) {
 	deliveries, err := s.consume(l.name, offset)
 	lookErr := <-looked
 	switch {
-	case isNotFound(lookErr):
+	case replyOf(lookErr).Code == amqp.NotFound:
 		l.otherLog()
 	case lookErr != nil:
 		return nil, lookErr
@@ -165,25 +149,24 @@ func (s *session) consume(log string, offset any) (deliveries <-chan amqp.Delive
 // declare makes the log if it is not there, and tells whether it was. One that
 // was made for another time is used if it carries the memory.
 func (l *link) declare(s *session) (found bool, err error) {
-	args := logArgs(l.kept)
 	err = s.onChannel(func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclarePassive(l.name, true, false, false, false, nil)
 		return err
 	})
 	found = err == nil
 	switch {
-	case !found && !isNotFound(err):
+	case !found && replyOf(err).Code != amqp.NotFound:
 		return false, err
 	case !found && !l.set.create:
 		return false, fmt.Errorf("%w: look for a slip in namespace, vhost and url, or start the service that makes it", errNoLog)
 	}
 	err = s.onChannel(func(ch *amqp.Channel) error {
-		_, err := ch.QueueDeclare(l.name, true, false, false, false, args)
+		_, err := ch.QueueDeclare(l.name, true, false, false, false, logArgs(l.kept))
 		return err
 	})
 	age, drifted := declaredAge(err)
 	if !drifted {
-		if isRefused(err) && !l.set.create {
+		if replyOf(err).Code == amqp.AccessRefused && !l.set.create {
 			l.warn("this user may look, and run no jobs: " + explain(err, &l.set.nodes[0], l.name).Error())
 			err = nil
 		}
@@ -202,17 +185,6 @@ func (l *link) declare(s *session) (found bool, err error) {
 
 // errNoLog: there is nothing to look at.
 var errNoLog = errors.New("there is no such log, and create=false forbids to make one")
-
-func isRefused(err error) bool {
-	var reply *amqp.Error
-	return errors.As(err, &reply) && reply.Code == amqp.AccessRefused
-}
-
-// isNotFound reports whether the broker has no queue of that name.
-func isNotFound(err error) bool {
-	var reply *amqp.Error
-	return errors.As(err, &reply) && reply.Code == amqp.NotFound
-}
 
 // onChannel does something on a channel of its own, which an error ends.
 func (s *session) onChannel(do func(*amqp.Channel) error) error {
@@ -279,8 +251,8 @@ func (l *link) catchUp(ctx context.Context, s *session) error {
 			}
 		case err := <-back:
 			return err
-		case <-s.failed:
-			return s.err
+		case <-s.life.Done():
+			return context.Cause(s.life)
 		case <-ctx.Done():
 			return fmt.Errorf("%w: rabbitmq: read the log %s: %w: a start reads what all instances claimed and finished in the last %v; lower historyTtl, or raise the host's StartTimeout",
 				store.ErrNotApplied, l.name, context.Cause(ctx), store.FormatDuration(l.kept))

@@ -20,67 +20,42 @@ type position struct {
 // prefetch is how many messages may be under way to us.
 const prefetch = 1000
 
-// acks acknowledges what was read: each half of the prefetch at once, and what is left
+// What was read is acknowledged: each half of the prefetch at once, and what is left
 // every ackEvery. That takes nothing out of the log; but a broker ends a channel that
 // leaves a message unacknowledged for longer than its consumer_timeout (30 min).
-type acks struct {
-	last amqp.Delivery
-	open int // how many are not acknowledged, up to last
-}
-
 const ackEvery = 5 * time.Second
-
-func (a *acks) read(d amqp.Delivery) error {
-	a.last = d
-	if a.open++; a.open < prefetch/2 {
-		return nil
-	}
-	return a.flush()
-}
-
-func (a *acks) flush() error {
-	if a.open == 0 {
-		return nil
-	}
-	a.open = 0
-	if err := a.last.Ack(true); err != nil {
-		return fmt.Errorf("acknowledge: %w", err)
-	}
-	return nil
-}
 
 // errOtherLog: the log does not go on where we left it.
 var errOtherLog = errors.New("the log is not the one that was read before: it was deleted, shortened or restored; it is read again from the start of its memory")
 
 // read is the reading goroutine of a session: it brings a book up to date. A
 // session that resumes gets the last message once more first.
-func (l *link) read(s *session, b *book, resume bool, deliveries <-chan amqp.Delivery) {
-	var acks acks
-	unseen := s.newest >= 0
-	tick := time.NewTicker(ackEvery)
-	defer tick.Stop()
+func (l *link) read(s *session, b *book, resume bool, deliveries <-chan amqp.Delivery) error {
+	var last amqp.Delivery
+	unacked, unseen, tick := 0, s.newest >= 0, time.Tick(ackEvery)
 	for {
-		var err error
+		enough := prefetch / 2
 		select {
-		case <-tick.C:
-			err = acks.flush()
+		case <-tick:
+			enough = 1
 		case d, ok := <-deliveries:
 			if !ok {
-				return
+				return nil
 			}
-			if err = l.readOne(s, b, resume, &d); err != nil {
-				break
+			if err := l.readOne(s, b, resume, &d); err != nil {
+				return err
 			}
-			resume = false
+			last, unacked, resume = d, unacked+1, false
 			if unseen && l.last.offset >= s.newest {
 				unseen = false
 				close(s.seen)
 			}
-			err = acks.read(d)
 		}
-		if err != nil {
-			s.fail(err)
-			return
+		if unacked >= enough {
+			unacked = 0
+			if err := last.Ack(true); err != nil {
+				return fmt.Errorf("acknowledge: %w", err)
+			}
 		}
 	}
 }
@@ -147,23 +122,6 @@ func (s *session) landed(r *record) *flight {
 	f := s.flights[r.Seq]
 	delete(s.flights, r.Seq)
 	return f
-}
-
-// apply judges the entries of a record in their order.
-func (b *book) apply(now time.Duration, r *record) []answer {
-	if d := time.Duration(r.SlotTTL) * time.Millisecond; d > b.memory && d <= maxHistoryTTL {
-		b.memory = d
-	}
-	answers := make([]answer, len(r.Entries))
-	for i := range r.Entries {
-		switch e := &r.Entries[i]; e.Kind {
-		case kindClaim:
-			answers[i].claim = b.claim(now, e)
-		case kindFinish:
-			answers[i].finish = b.finish(e)
-		}
-	}
-	return answers
 }
 
 // foreign says once that somebody else writes to the log.

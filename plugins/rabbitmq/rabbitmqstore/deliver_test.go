@@ -40,7 +40,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		l := &link{name: "q", log: slog.New(slog.DiscardHandler), now: func() time.Duration { return time.Since(start) }}
-		s := &session{writer: "w", failed: make(chan struct{}), newest: -1}
+		s := newSession()
 		deliveries := make(chan amqp.Delivery)
 		var a acked
 		go l.read(s, newBook(time.Minute, time.Hour), false, deliveries)
@@ -77,7 +77,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 // record does not follow later.
 func TestWhatWaitsIsNeverSent(t *testing.T) {
 	l := &link{name: "q", now: func() time.Duration { return 0 }}
-	s := &session{failed: make(chan struct{}), flights: map[uint64]*flight{}} // to publish on it panics
+	s := newSession() // to publish on it panics
 	s.sending.Lock()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Millisecond, errTimeout)
 	defer cancel()

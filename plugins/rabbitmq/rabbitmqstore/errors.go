@@ -1,13 +1,13 @@
 package rabbitmqstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
@@ -15,30 +15,28 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// notApplied classes an error of something that surely left no trace in the
-// log.
-func notApplied(err error) error {
+// classed gives an error a class, unless it has one: [store.ErrNotApplied] for what surely left
+// no trace in the log, [store.ErrUnknown] for a record that was sent and did not come back.
+func classed(class, err error) error {
 	if backend.Classed(err) {
 		return err
 	}
-	return fmt.Errorf("%w: rabbitmq: %w", store.ErrNotApplied, err)
+	return fmt.Errorf("%w: rabbitmq: %w", class, err)
 }
 
-// unknown classes an error of a record that was sent and did not come back.
-func unknown(err error) error {
-	if backend.Classed(err) {
-		return err
-	}
-	return fmt.Errorf("%w: rabbitmq: %w", store.ErrUnknown, err)
+// replyOf is what the broker said in an error; it is empty if that is none of the broker's.
+func replyOf(err error) *amqp.Error {
+	reply, _ := errors.AsType[*amqp.Error](err)
+	return cmp.Or(reply, &amqp.Error{})
+}
+
+// lacksReplica: the node that we are connected to does not hold the log, or not yet.
+func lacksReplica(e *amqp.Error) bool {
+	return e.Code == amqp.PreconditionFailed && strings.Contains(e.Reason, "running replica")
 }
 
 // errTimeout: a record that was sent did not come back within callTimeout.
 var errTimeout = errors.New("the broker did not deliver the record back within callTimeout; look at its load and alarms, or raise callTimeout")
-
-// errSilent is why a session did not begin in time.
-func errSilent(most time.Duration) error {
-	return fmt.Errorf("no answer within %v: the node hangs, or its cluster has lost the majority of its nodes or looks for a new leader (rabbitmqctl cluster_status)", store.FormatDuration(most))
-}
 
 // errBlocked is why nothing is sent while the broker blocks publishers.
 func errBlocked(reason string) error {
@@ -55,19 +53,7 @@ func explain(err error, t *target, queue string) error {
 }
 
 func hintOf(err error, t *target, queue string) string {
-	var reply *amqp.Error
-	if errors.As(err, &reply) {
-		if hint := hintOfReply(reply, t, queue); hint != "" {
-			return hint
-		}
-		if reply.Code == amqp.FrameError { // the driver's word for the end of a connection within a handshake
-			err = io.EOF
-		}
-	}
-	return backend.ConnectHint(err, t.tls != nil)
-}
-
-func hintOfReply(e *amqp.Error, t *target, queue string) string {
+	e := replyOf(err)
 	refused := e.Code == amqp.AccessRefused || e.Code == amqp.NotAllowed
 	switch text := e.Reason; {
 	case strings.Contains(text, "vhost") && strings.Contains(text, "not found"):
@@ -92,8 +78,10 @@ func hintOfReply(e *amqp.Error, t *target, queue string) string {
 		return fmt.Sprintf("the broker fails to open the queue %q; its log says why. If it says stream_not_found, the broker was killed within moments of its first stream and forgot that; stop all instances and delete the queue, which forgets its claims", queue)
 	case e.Code == amqp.ResourceLocked:
 		return fmt.Sprintf("a queue %q that belongs to another connection alone is there, made by someone else; choose another namespace", queue)
+	case e.Code == amqp.FrameError: // the driver's word for the end of a connection within a handshake
+		err = io.EOF
 	}
-	return ""
+	return backend.ConnectHint(err, t.tls != nil)
 }
 
 // mayNotRunYet reports whether the broker knows the log and can't read it: it has not
@@ -103,13 +91,7 @@ func mayNotRunYet(err error) bool {
 	if errors.As(err, &nodes) {
 		return slices.ContainsFunc(nodes, mayNotRunYet)
 	}
-	var reply *amqp.Error
-	return errors.As(err, &reply) && (reply.Code == amqp.InternalError || lacksReplica(reply))
-}
-
-// lacksReplica: the node that we are connected to does not hold the log, or not yet.
-func lacksReplica(e *amqp.Error) bool {
-	return e.Code == amqp.PreconditionFailed && strings.Contains(e.Reason, "running replica")
+	return replyOf(err).Code == amqp.InternalError || lacksReplica(replyOf(err))
 }
 
 func loginHint(t *target) string {

@@ -123,7 +123,7 @@ func TestRestarts(t *testing.T) {
 	check(open(t, o))
 
 	ch := driver(t, urlOf(c))
-	if _, err := ch.QueueDelete(logName(o["namespace"].(string)), false, false, false); err != nil {
+	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
 		t.Fatal(err)
 	}
 	if a := insist(t, stays, claimOf("j", 3)); a.Verdict != store.VerdictWon {
@@ -158,7 +158,7 @@ func anotherLog(t *testing.T, before, after int64) {
 	p.swallows.Store(true)
 	p.cut()
 	ch := driver(t, url)
-	if _, err := ch.QueueDelete(logName(o["namespace"].(string)), false, false, false); err != nil {
+	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
 		t.Fatal(err)
 	}
 	there := open(t, o)

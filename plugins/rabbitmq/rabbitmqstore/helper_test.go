@@ -133,7 +133,7 @@ func fresh(t testing.TB, url string) options {
 		}
 		defer conn.Close()
 		if ch, err := conn.Channel(); err == nil {
-			_, _ = ch.QueueDelete(logName(ns), false, false, false)
+			_, _ = ch.QueueDelete(LogName(ns), false, false, false)
 		}
 	})
 	return options{"url": url, "namespace": ns, "callTimeout": "10s"} // for a busy machine

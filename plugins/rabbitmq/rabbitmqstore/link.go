@@ -51,7 +51,7 @@ var errClosed = errors.New("the backend is closed")
 func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error) {
 	start := time.Now()
 	l := &link{
-		set: set, log: log, name: logName(set.namespace), kept: set.keep(),
+		set: set, log: log, name: LogName(set.namespace), kept: set.keep(),
 		now:  func() time.Duration { return time.Since(start) },
 		book: newBook(set.slotTTL, set.keep()), changed: make(chan struct{}),
 		node:     rand.IntN(len(set.nodes)), // so that instances spread over a cluster
@@ -66,7 +66,7 @@ func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error
 		s, err = l.connect(ctx)
 	}
 	if err != nil {
-		return nil, notApplied(err)
+		return nil, classed(store.ErrNotApplied, err)
 	}
 	life, stop := context.WithCancelCause(context.Background())
 	l.stop = stop
@@ -98,20 +98,19 @@ func (l *link) keep(life context.Context, s *session) {
 		if s != nil {
 			began := l.now()
 			l.tend(life, s)
-			l.use(nil, s.err)
-			s.end()
-			if life.Err() != nil || l.over(s.err) {
+			why := context.Cause(s.life)
+			l.use(nil, why)
+			s.end(why)
+			if life.Err() != nil || l.over(why) {
 				return
 			}
-			l.log.Warn("the connection to RabbitMQ ended; claims in flight are unknown, and it is made again", "queue", l.name, "error", s.err)
+			l.log.Warn("the connection to RabbitMQ ended; claims in flight are unknown, and it is made again", "queue", l.name, "error", why)
 			if l.now()-began > 2*mostPause {
 				pause = firstPause
 			}
 		}
-		select {
-		case <-life.Done():
+		if !sleep(life, pause/2+rand.N(pause/2)) {
 			return
-		case <-time.After(pause/2 + rand.N(pause/2)):
 		}
 		pause = min(2*pause, mostPause)
 		var err error
@@ -148,17 +147,8 @@ func (l *link) markEvery() time.Duration {
 // ends.
 func (l *link) tend(life context.Context, s *session) {
 	s.wg.Go(func() { l.watchReach(s) })
-	tick := time.NewTicker(l.markEvery())
-	defer tick.Stop()
-	for {
-		select {
-		case <-life.Done():
-			s.fail(errClosed)
-			return
-		case <-s.failed:
-			return
-		case <-tick.C:
-		}
+	defer context.AfterFunc(life, func() { s.fail(errClosed) })()
+	for sleep(s.life, l.markEvery()) {
 		l.mu.Lock()
 		idle := l.now()-l.book.horizon >= l.markEvery()
 		l.mu.Unlock()
@@ -166,9 +156,17 @@ func (l *link) tend(life context.Context, s *session) {
 			// The error concerns the session, which says so itself.
 			_, _ = l.ask(life, nil)
 		}
-		l.mu.Lock()
-		l.book.forget()
-		l.mu.Unlock()
+		l.withBook((*book).forget)
+	}
+}
+
+// sleep reports whether so much time passed before ctx was over.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 

@@ -68,15 +68,8 @@ func judgeReach(oldest *amqp.Delivery, now time.Time, memory time.Duration, queu
 // watchReach looks at the log from time to time, until the session ends. The broker may
 // take any time to answer, so nothing else waits for it.
 func (l *link) watchReach(s *session) {
-	tick := time.NewTicker(l.markEvery())
-	defer tick.Stop()
-	for {
-		select {
-		case <-s.failed:
-			return
-		case <-tick.C:
-			l.checkReach(s)
-		}
+	for sleep(s.life, l.markEvery()) {
+		l.checkReach(s)
 	}
 }
 

@@ -49,9 +49,9 @@ func TestOnlyLooks(t *testing.T) {
 	url := brokerURL(t)
 	o := fresh(t, url).with("historyTtl", "1s").with("slotTtl", "2m")
 	look := o.with("create", false)
-	name := logName(o["namespace"].(string))
+	name := LogName(o["namespace"].(string))
 	refuse(t, look, store.ErrNotApplied, "create=false", name)
-	if _, err := driver(t, url).QueueDeclarePassive(name, true, false, false, false, nil); !isNotFound(err) {
+	if _, err := driver(t, url).QueueDeclarePassive(name, true, false, false, false, nil); replyOf(err).Code != amqp.NotFound {
 		t.Fatalf("a program that only looks made a queue: %v", err)
 	}
 
@@ -129,7 +129,7 @@ func TestPasswordIsChanged(t *testing.T) {
 		b.link.mu.Unlock()
 		ctl(t, c, "change_password", user, "two")
 		ctl(t, c, "close_all_user_connections", user, "the password was changed")
-		<-s.failed
+		<-s.life.Done()
 		secret.Change("two")
 	})
 }

@@ -81,7 +81,7 @@ func TestNamespaces(t *testing.T) {
 	for _, ns := range []string{base, base + "/j", base + "=2F", base + "\x00", base + "😀"} {
 		o := fresh(t, url)
 		o["namespace"] = ns
-		t.Cleanup(func() { driver(t, url).QueueDelete(logName(ns), false, false, false) })
+		t.Cleanup(func() { driver(t, url).QueueDelete(LogName(ns), false, false, false) })
 		b := open(t, o)
 		for _, job := range []string{"j", "/j", "j/j", "J", "j\x00"} {
 			mustClaim(t, b, claimOf(job, 1), store.VerdictWon)

@@ -97,18 +97,12 @@ var errForeign = errors.New("not a record of anarchon")
 // decode reads a record of this or a newer format. Of a newer one only the
 // format is told.
 func decode(b []byte) (*record, error) {
-	var head struct {
-		Format int    `json:"format"`
-		Writer string `json:"writer"`
-	}
-	if err := json.Unmarshal(b, &head); err != nil || head.Format < 1 || head.Writer == "" {
-		return nil, errForeign
-	}
-	if head.Format > Format {
-		return &record{Format: head.Format}, nil
-	}
 	r := new(record)
-	if err := json.Unmarshal(b, r); err != nil {
+	err := json.Unmarshal(b, r) // which goes on after a field of another type
+	switch {
+	case r.Writer != "" && r.Format > Format:
+		return &record{Format: r.Format}, nil
+	case err != nil || r.Format < 1 || r.Writer == "":
 		return nil, errForeign
 	}
 	return r, nil

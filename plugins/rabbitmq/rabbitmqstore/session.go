@@ -1,10 +1,10 @@
 package rabbitmqstore
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net"
@@ -32,14 +32,19 @@ type session struct {
 	blocked atomic.Pointer[string] // why the broker takes no publishes; nil: it does
 
 	mu       sync.Mutex
-	flights  map[uint64]*flight // sent and not back, by seq
-	newest   int64              // a message near the end of the log, as it was found; -1 if it was empty
-	seen     chan struct{}      // closed when that was read
-	progress atomic.Int64       // when the last message was read
-	failed   chan struct{}      // closed at the end, which err tells
-	once     sync.Once
-	err      error
+	flights  map[uint64]*flight      // sent and not back, by seq
+	newest   int64                   // a message near the end of the log, as it was found; -1 if it was empty
+	seen     chan struct{}           // closed when that was read
+	progress atomic.Int64            // when the last message was read
+	life     context.Context         // its cause says why the session ended
+	fail     context.CancelCauseFunc // the first reason counts
 	wg       sync.WaitGroup
+}
+
+func newSession() *session {
+	s := &session{writer: rand.Text(), flights: map[uint64]*flight{}, newest: -1, seen: make(chan struct{})}
+	s.life, s.fail = context.WithCancelCause(context.Background())
+	return s
 }
 
 // heartbeat finds a dead connection within three of it. Calls have their own,
@@ -81,13 +86,8 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	if err != nil {
 		return nil, heard.cause(err)
 	}
-	var nonce [12]byte
-	rand.Read(nonce[:])
-	s = &session{
-		writer: hex.EncodeToString(nonce[:]), conn: conn, socket: raw,
-		product: fmt.Sprint(conn.Properties["product"], " ", conn.Properties["version"]),
-		flights: map[uint64]*flight{}, failed: make(chan struct{}), newest: -1, seen: make(chan struct{}),
-	}
+	s = newSession()
+	s.conn, s.socket, s.product = conn, raw, fmt.Sprint(conn.Properties["product"], " ", conn.Properties["version"])
 	s.out, err = conn.Channel()
 	return s, err
 }
@@ -133,20 +133,14 @@ func (c *hearingConn) cause(err error) error {
 	return *ended
 }
 
-// fail ends the session. The first reason counts.
-func (s *session) fail(err error) {
-	s.once.Do(func() {
-		s.err = err
-		close(s.failed)
-	})
-}
-
-// end closes the connection after the session failed, and waits for its goroutines. It
-// takes a second at most if the broker does not answer.
-func (s *session) end() {
+// end closes the connection, waits for the session's goroutines, and returns the first reason
+// for its end. It takes a second at most if the broker does not answer.
+func (s *session) end(why error) error {
+	s.fail(why)
 	_ = s.conn.CloseDeadline(time.Now().Add(time.Second)) // a goodbye; the socket is closed anyway
 	s.socket.Close()
 	s.wg.Wait()
+	return context.Cause(s.life)
 }
 
 // watch turns what the broker says beside deliveries into the session's state.
@@ -166,26 +160,15 @@ func (s *session) watch() {
 		}
 	})
 	s.wg.Go(func() {
-		var err error
+		var said *amqp.Error
 		select {
-		case e := <-closed:
-			err = closeError(e)
-		case e := <-outClosed:
-			err = closeError(e)
-		case e := <-inClosed:
-			err = closeError(e)
+		case said = <-closed:
+		case said = <-outClosed:
+		case said = <-inClosed:
 		case <-cancelled:
-			err = errCancelled
-		case <-s.failed:
-			return
+			s.fail(errCancelled)
+		case <-s.life.Done():
 		}
-		s.fail(err)
+		s.fail(cmp.Or(said, amqp.ErrClosed))
 	})
-}
-
-func closeError(e *amqp.Error) error {
-	if e == nil {
-		return amqp.ErrClosed
-	}
-	return e
 }

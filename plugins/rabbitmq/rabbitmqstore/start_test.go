@@ -70,18 +70,18 @@ func TestBadStarts(t *testing.T) {
 		as := o.with("username", user).with("password", "s3cret")
 		refuse(t, as, store.ErrNotApplied, "set_permissions", user)
 		ctl(t, c, "set_permissions", user, "", ".*", ".*")
-		refuse(t, as, store.ErrNotApplied, "configure", logName(o["namespace"].(string)))
+		refuse(t, as, store.ErrNotApplied, "configure", LogName(o["namespace"].(string)))
 		ctl(t, c, "set_permissions", user, ".*", "^anarchon", ".*")
 		refuse(t, as, store.ErrNotApplied, "write", "amq.default")
 		ctl(t, c, "set_permissions", user, ".*", ".*", "")
-		refuse(t, as, store.ErrNotApplied, "read", logName(o["namespace"].(string)))
+		refuse(t, as, store.ErrNotApplied, "read", LogName(o["namespace"].(string)))
 		// What the errors advise suffices.
 		ctl(t, c, "set_permissions", user, `^anarchon\.`, `^(anarchon\.|amq\.default$)`, `^anarchon\.`)
 		mustClaim(t, open(t, as), claimOf("j", 1), store.VerdictWon)
 	})
 	t.Run("queue of somebody else", func(t *testing.T) {
 		o, ch := fresh(t, url), driver(t, url)
-		name := logName(o["namespace"].(string))
+		name := LogName(o["namespace"].(string))
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "classic"}); err != nil {
 			t.Fatal(err)
 		}
@@ -97,7 +97,7 @@ func TestBadStarts(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		// A policy cuts whole files only, which are large; this log has small ones.
 		o, ch := fresh(t, url), driver(t, url)
-		name := logName(o["namespace"].(string))
+		name := LogName(o["namespace"].(string))
 		ctl(t, c, "set_policy", "short", "^"+regexp.QuoteMeta(name)+"$", `{"max-length-bytes":100000,"stream-max-segment-size-bytes":50000}`, "--apply-to", "streams")
 		defer ctl(t, c, "clear_policy", "short")
 		b := open(t, o)
@@ -162,7 +162,7 @@ func TestFormats(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
 	o, ch := fresh(t, url), driver(t, url)
-	name := logName(o["namespace"].(string))
+	name := LogName(o["namespace"].(string))
 	publish := func(body string) {
 		t.Helper()
 		if err := ch.Publish("", name, false, false, amqp.Publishing{Body: []byte(body)}); err != nil {

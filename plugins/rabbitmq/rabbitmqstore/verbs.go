@@ -22,41 +22,27 @@ func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0]
 
 // ClaimBatch judges claims in order. Those of one batch go into one message.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return batch(ctx, b.link, qs, verb[store.ClaimRequest, store.ClaimAnswer]{
-		now:    (*book).claimNow,
-		entry:  claimEntry,
-		answer: func(a answer) store.ClaimAnswer { return a.claim },
-	})
+	return batch(ctx, b.link, qs, (*book).claimNow, claimEntry, func(a answer) store.ClaimAnswer { return a.claim })
 }
 
 // FinishBatch ends runs in order. Those of one batch go into one message.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return batch(ctx, b.link, qs, verb[store.FinishRequest, store.FinishAnswer]{
-		now:    (*book).finishNow,
-		entry:  finishEntry,
-		answer: func(a answer) store.FinishAnswer { return a.finish },
-	})
-}
-
-// verb is what claims and finishes differ in.
-type verb[Q, A any] struct {
-	now    func(*book, *Q) (A, bool) // from what was read
-	entry  func(*Q) entry            // for the log
-	answer func(answer) A
+	return batch(ctx, b.link, qs, (*book).finishNow, finishEntry, func(a answer) store.FinishAnswer { return a.finish })
 }
 
 // mostPerCall keeps a message below the broker's limit, whatever is in it.
 const mostPerCall = 500
 
-func batch[Q, A any](ctx context.Context, l *link, qs []Q, v verb[Q, A]) []store.Result[A] {
+// batch answers requests from what was read, if known can, and writes the rest to the log.
+func batch[Q, A any](ctx context.Context, l *link, qs []Q, known func(*book, *Q) (A, bool), entryOf func(*Q) entry, pick func(answer) A) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
 	var entries []entry
 	var places []int // of the entries among the requests
 	l.withBook(func(b *book) {
 		for i := range qs {
 			var done bool
-			if results[i].Answer, done = v.now(b, &qs[i]); !done {
-				entries, places = append(entries, v.entry(&qs[i])), append(places, i)
+			if results[i].Answer, done = known(b, &qs[i]); !done {
+				entries, places = append(entries, entryOf(&qs[i])), append(places, i)
 			}
 		}
 	})
@@ -66,7 +52,7 @@ func batch[Q, A any](ctx context.Context, l *link, qs []Q, v verb[Q, A]) []store
 			if err != nil {
 				results[i].Err = err
 			} else {
-				results[i].Answer = v.answer(answers[k])
+				results[i].Answer = pick(answers[k])
 			}
 		}
 		entries = entries[len(part):]
@@ -86,5 +72,16 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	}
 	var a store.HistoryAnswer
 	b.link.withBook(func(b *book) { a = b.list(q.Job, from, q.Limit) })
+	return a, nil
+}
+
+// Jobs recalls what is remembered of jobs. As [Backend.History] it reads up to a mark of
+// its own first.
+func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	if _, err := b.link.ask(ctx, nil); err != nil {
+		return store.JobsAnswer{}, err
+	}
+	var a store.JobsAnswer
+	b.link.withBook(func(b *book) { a = b.states(&q) })
 	return a, nil
 }

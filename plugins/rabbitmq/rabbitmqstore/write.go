@@ -27,19 +27,13 @@ const (
 	flightGivenUp              // it will not be sent
 )
 
-// answer is of a claim or of a finish.
-type answer struct {
-	claim  store.ClaimAnswer
-	finish store.FinishAnswer
-}
-
 var errCancelled = errors.New("the log was deleted or its leader is gone")
 
 // send writes entries as one record, and waits until it was read again and they are judged.
 // Without entries it is a mark.
 func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer, error) {
 	if why := s.blocked.Load(); why != nil {
-		return nil, notApplied(errBlocked(*why))
+		return nil, classed(store.ErrNotApplied, errBlocked(*why))
 	}
 	f := &flight{entries: len(entries), done: make(chan []answer, 1)}
 	go l.publish(s, f, entries) // a broker that takes nothing more must not hold the caller
@@ -47,8 +41,8 @@ func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer,
 	select {
 	case answers := <-f.done:
 		return answers, nil
-	case <-s.failed:
-		why = s.err
+	case <-s.life.Done():
+		why = context.Cause(s.life)
 	case <-ctx.Done():
 		why = context.Cause(ctx)
 		if reason := s.blocked.Load(); reason != nil {
@@ -58,13 +52,13 @@ func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer,
 		}
 	}
 	if f.state.CompareAndSwap(flightWaiting, flightGivenUp) {
-		return nil, notApplied(why)
+		return nil, classed(store.ErrNotApplied, why)
 	}
 	select {
 	case answers := <-f.done: // at the last moment
 		return answers, nil
 	default:
-		return nil, unknown(why)
+		return nil, classed(store.ErrUnknown, why)
 	}
 }
 

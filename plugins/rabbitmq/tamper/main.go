@@ -25,38 +25,33 @@ type options struct{ URL, Namespace string }
 // write more.
 type log struct {
 	conn *amqp.Connection
+	ch   *amqp.Channel
 	name string
 }
 
 func open(_ context.Context, o options) (tamper.Store, error) {
 	conn, err := amqp.Dial(o.URL)
-	return log{conn, rabbitmqstore.LogName(o.Namespace)}, err
+	if err != nil {
+		return nil, err
+	}
+	ch, err := conn.Channel()
+	return log{conn, ch, rabbitmqstore.LogName(o.Namespace)}, err
 }
 
 func (l log) Close() error { return l.conn.Close() }
 
 func (l log) Clear(context.Context) error {
-	ch, err := l.conn.Channel()
-	if err != nil {
-		return err
-	}
-	defer ch.Close()
-	_, err = ch.QueueDelete(l.name, false, false, false) // also one that is not there
+	_, err := l.ch.QueueDelete(l.name, false, false, false) // also one that is not there
 	return err
 }
 
 // write appends messages and waits until the broker has them.
 func (l log) write(ctx context.Context, bodies ...string) error {
-	ch, err := l.conn.Channel()
-	if err != nil {
-		return err
-	}
-	defer ch.Close()
-	if err := ch.Confirm(false); err != nil {
+	if err := l.ch.Confirm(false); err != nil {
 		return err
 	}
 	for _, body := range bodies {
-		c, err := ch.PublishWithDeferredConfirmWithContext(ctx, "", l.name, true, false, amqp.Publishing{Body: []byte(body), DeliveryMode: amqp.Persistent})
+		c, err := l.ch.PublishWithDeferredConfirmWithContext(ctx, "", l.name, true, false, amqp.Publishing{Body: []byte(body), DeliveryMode: amqp.Persistent})
 		if err != nil {
 			return err
 		}
@@ -69,15 +64,10 @@ func (l log) write(ctx context.Context, bodies ...string) error {
 
 // Dump reads the log from its first message to the one that is its last now.
 func (l log) Dump(ctx context.Context) (lines []string, err error) {
-	ch, err := l.conn.Channel()
-	if err != nil {
+	if err := l.ch.Qos(100, 0, false); err != nil {
 		return nil, err
 	}
-	defer ch.Close()
-	if err := ch.Qos(100, 0, false); err != nil {
-		return nil, err
-	}
-	in, err := ch.ConsumeWithContext(ctx, l.name, "", false, false, false, false, amqp.Table{"x-stream-offset": "first"})
+	in, err := l.ch.ConsumeWithContext(ctx, l.name, "", false, false, false, false, amqp.Table{"x-stream-offset": "first"})
 	if err != nil {
 		return nil, err
 	}
