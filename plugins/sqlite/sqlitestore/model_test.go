@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,7 +25,7 @@ func TestAgainstModel(t *testing.T) {
 	kinds := map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			if err := compare(t, uint64(seed), steps, 0, kinds); err != nil {
+			if err := compare(t, uint64(seed), steps, []model.Fault{model.NoFault}, kinds)[model.NoFault]; err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -47,8 +48,10 @@ type walk struct {
 	r      *rand.Rand
 	clock  *clock
 	set    [2]settings
-	stores [2]*Backend // two namespaces of one file
-	models [2]*model.Store
+	stores [2]*Backend                  // two namespaces of one file
+	models map[model.Fault]*model.Store // those that have answered the same so far
+	found  map[model.Fault]error        // the first difference of the others
+	where  string
 	ids    []store.ClaimID // both use them: namespaces don't see each other's
 	tokens []store.Token
 	seen   [2][]store.UnfinishedRun
@@ -63,25 +66,39 @@ var (
 	walkSizes     = []int{1, 1, 2, 3, 100}
 )
 
-func compare(t testing.TB, seed uint64, steps int, fault model.Fault, kinds map[string]int) error {
-	w := &walk{t: t, kinds: kinds, r: rand.New(rand.NewPCG(seed, 7))}
+// compare walks beside a model for each fault, and returns where they differ from the store.
+func compare(t testing.TB, seed uint64, steps int, faults []model.Fault, kinds map[string]int) map[model.Fault]error {
+	w := &walk{t: t, kinds: kinds, r: rand.New(rand.NewPCG(seed, 7)), models: map[model.Fault]*model.Store{}, found: map[model.Fault]error{}}
 	set := fastSettings(t)
 	w.clock = newClock(t, set.path, noon)
-	m := model.New(model.Options{Now: func() time.Time { return store.Time(w.clock.now) }, Namespace: "one", Fault: fault})
+	for _, fault := range faults {
+		w.models[fault] = model.New(model.Options{Now: func() time.Time { return store.Time(w.clock.now) }, Fault: fault})
+	}
 	for i, ns := range []string{"one", "two"} {
 		set.namespace = ns
-		w.set[i], w.stores[i], w.models[i] = set, open(t, set, w.clock.use), m.Namespace(ns)
+		w.set[i], w.stores[i] = set, open(t, set, w.clock.use)
 	}
 	for range 4 {
 		w.ids = append(w.ids, store.NewClaimID())
 	}
 	for i := range steps {
+		w.where = fmt.Sprintf("seed %d, step %d", seed, i)
 		if err := w.step(); err != nil {
-			return fmt.Errorf("seed %d, step %d: %w", seed, i, err)
+			t.Fatalf("%s: %v", w.where, err)
 		}
 	}
 	checkFile(t, w.clock.db)
-	return nil
+	return w.found
+}
+
+// expect holds an answer of a namespace's store against each model that is left.
+func (w *walk) expect(i int, differs func(*model.Store) error) {
+	for fault, m := range w.models {
+		if err := differs(m.Namespace(w.set[i].namespace)); err != nil {
+			w.found[fault] = fmt.Errorf("%s: %w", w.where, err)
+			delete(w.models, fault)
+		}
+	}
 }
 
 func pick[T any](r *rand.Rand, all []T) T { return all[r.IntN(len(all))] }
@@ -136,11 +153,14 @@ func ask[Q, A any](w *walk, i int, make func() Q, got func(*Backend, context.Con
 	}
 	results := got(w.stores[i], w.t.Context(), qs)
 	for k, q := range qs {
-		a, err := want(w.models[i], w.t.Context(), q)
-		if !reflect.DeepEqual(results[k].Answer, a) || !sameError(results[k].Err, err) {
-			return fmt.Errorf("item %d of %d: %+v\n got %+v, %v\nwant %+v, %v", k, size, q, results[k].Answer, results[k].Err, a, err)
-		}
-		w.note(a)
+		w.expect(i, func(m *model.Store) error {
+			a, err := want(m, w.t.Context(), q)
+			if !reflect.DeepEqual(results[k].Answer, a) || !sameError(results[k].Err, err) {
+				return fmt.Errorf("item %d of %d: %+v\n got %+v, %v\nwant %+v, %v", k, size, q, results[k].Answer, results[k].Err, a, err)
+			}
+			return nil
+		})
+		w.note(results[k].Answer)
 	}
 	return nil
 }
@@ -267,10 +287,13 @@ func (w *walk) unfinished(i int) error {
 		q.Jobs = []string{w.job(), w.job(), "never heard of"}
 	}
 	got, err1 := w.stores[i].Unfinished(w.t.Context(), q)
-	want, err2 := w.models[i].Unfinished(w.t.Context(), q)
-	if !reflect.DeepEqual(got, want) || err1 != nil || err2 != nil {
-		return fmt.Errorf("unfinished %q\n got %+v, %v\nwant %+v, %v", q.Jobs, got, err1, want, err2)
-	}
+	w.expect(i, func(m *model.Store) error {
+		want, err2 := m.Unfinished(w.t.Context(), q)
+		if !reflect.DeepEqual(got, want) || err1 != nil || err2 != nil {
+			return fmt.Errorf("unfinished %q\n got %+v, %v\nwant %+v, %v", q.Jobs, got, err1, want, err2)
+		}
+		return nil
+	})
 	w.seen[i] = got.Runs
 	return nil
 }
@@ -305,10 +328,13 @@ func (w *walk) recallJobs(i int) error {
 	}
 	for {
 		got, err1 := w.stores[i].Jobs(w.t.Context(), q)
-		want, err2 := w.models[i].Jobs(w.t.Context(), q)
-		if !reflect.DeepEqual(got, want) || err1 != nil || err2 != nil {
-			return fmt.Errorf("jobs %+v\n got %+v, %v\nwant %+v, %v", q, got, err1, want, err2)
-		}
+		w.expect(i, func(m *model.Store) error {
+			want, err2 := m.Jobs(w.t.Context(), q)
+			if !reflect.DeepEqual(got, want) || err1 != nil || err2 != nil {
+				return fmt.Errorf("jobs %+v\n got %+v, %v\nwant %+v, %v", q, got, err1, want, err2)
+			}
+			return nil
+		})
 		w.kinds["jobs"] += len(got.Jobs)
 		if got.Next == "" {
 			return nil
@@ -323,18 +349,20 @@ func (w *walk) history(i int) error {
 	if w.r.IntN(20) == 0 {
 		q.Page = "no page of anybody"
 	}
-	p := q
 	for {
 		got, err1 := w.stores[i].History(w.t.Context(), q)
-		want, err2 := w.models[i].History(w.t.Context(), p)
-		same := reflect.DeepEqual(got.Attempts, want.Attempts) && got.Now == want.Now && (got.Next == "") == (want.Next == "")
-		if !same || !sameError(err1, err2) {
-			return fmt.Errorf("history %+v\n got %+v, %v\nwant %+v, %v", q, got, err1, want, err2)
-		}
+		w.expect(i, func(m *model.Store) error {
+			want, err2 := m.History(w.t.Context(), q)
+			same := reflect.DeepEqual(got.Attempts, want.Attempts) && got.Now == want.Now && got.Next == want.Next
+			if !same || !sameError(err1, err2) {
+				return fmt.Errorf("history %+v\n got %+v, %v\nwant %+v, %v", q, got, err1, want, err2)
+			}
+			return nil
+		})
 		if got.Next == "" {
 			return nil
 		}
-		q.Page, p.Page = got.Next, want.Next
+		q.Page = got.Next
 	}
 }
 
@@ -342,20 +370,17 @@ func (w *walk) history(i int) error {
 // one rule bent, it must find a difference.
 func TestWalkFindsFaults(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long: one set of walks per fault")
+		t.Skip("long: walks until each fault was found")
 	}
-	for _, fault := range model.Faults(store.KindLease) {
-		if fault == model.FaultClaimNotAtomic || fault == model.FaultInvalidAccepted {
-			continue // needs callers at the same time, or is the SDK's affair: see multiprocess_test.go
-		}
-		t.Run(fault.String(), func(t *testing.T) {
-			var err error
-			for seed := uint64(0); err == nil && seed < 60; seed++ {
-				err = compare(t, seed, 300, fault, map[string]int{})
-			}
-			if err == nil {
-				t.Error("no difference found")
-			}
-		})
+	unseen := slices.DeleteFunc(model.Faults(store.KindLease), func(f model.Fault) bool {
+		// These need callers at the same time, or are the SDK's affair: see multiprocess_test.go.
+		return f == model.FaultClaimNotAtomic || f == model.FaultInvalidAccepted
+	})
+	for seed := uint64(0); len(unseen) > 0 && seed < 60; seed++ {
+		found := compare(t, seed, 300, unseen, map[string]int{})
+		unseen = slices.DeleteFunc(unseen, func(f model.Fault) bool { return found[f] != nil })
+	}
+	if len(unseen) > 0 {
+		t.Errorf("no difference found with the faults %v", unseen)
 	}
 }

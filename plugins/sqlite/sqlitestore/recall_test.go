@@ -60,7 +60,7 @@ func TestHistoryPagesUnderWrites(t *testing.T) {
 // TestHistorySizes: the largest history and the largest page, and a size that
 // shrinks.
 func TestHistorySizes(t *testing.T) {
-	set := testSettings(t)
+	set := fastSettings(t)
 	c := newClock(t, set.path, noon)
 	b := open(t, set, c.use)
 	size := store.MaxHistory
@@ -89,8 +89,8 @@ func TestHistorySizes(t *testing.T) {
 			}
 		}
 	}
-	for i := 0; i < runs; i += 50 { // few unfinished at a time: each claim looks at all of them
-		claim(i, 50, size)
+	for i := 0; i < runs; i += 5 { // few unfinished at a time: each claim looks at all of them
+		claim(i, 5, size)
 	}
 	h := history(t, b, "j")
 	if len(h) != size || h[0].Slot != noon+int64(runs)-1 || h[len(h)-1].Slot != noon+int64(runs-size) {
