@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
@@ -78,6 +77,7 @@ func TestPluginWithASlowStoreIsLeftAlone(t *testing.T) {
 			t.Errorf("claim: %v; want unknown", err)
 		}
 	}
+	c.spec.CallTimeout = patience
 	if _, err := c.Describe(t.Context()); err != nil || c.PID() != pid {
 		t.Errorf("pid %d after %d, %v", c.PID(), pid, err)
 	}
@@ -137,7 +137,7 @@ func TestClose(t *testing.T) {
 					_, err := c.Claim(context.Background(), claim(test.job))
 					answered <- err
 				}()
-				for { // until the call is on its way
+				for len(answered) == 0 { // until the call is on its way, or back already
 					c.claims.mu.Lock()
 					flying := c.claims.flying
 					c.claims.mu.Unlock()

@@ -63,9 +63,6 @@ func open(t testing.TB, p storekit.Plugin) *storekit.Client {
 		p.Logger = testLogger(t)
 	}
 	c, err := storekit.Open(context.Background(), p)
-	if err != nil && strings.Contains(err.Error(), "CGO_ENABLED=1") {
-		t.Skip(err)
-	}
 	if err != nil {
 		t.Fatal(err)
 	}
