@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // Ask is what a person asks of an instance at a time.
@@ -19,9 +20,7 @@ type Ask struct {
 
 // perform waits for its time, asks, and tells what came of it.
 func (a Ask) perform(ctx context.Context, s *core.Scheduler, w *writer) {
-	select {
-	case <-time.After(time.Until(time.UnixMilli(a.At))):
-	case <-ctx.Done():
+	if wait.For(ctx, time.Until(time.UnixMilli(a.At))) != nil {
 		return
 	}
 	by := core.By{Who: "operator of " + w.instance, Why: "a play"}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // Job is a job that only takes time.
@@ -115,16 +116,9 @@ func (j Job) run(ctx context.Context, run core.Run, w *writer) error {
 	}
 	defer tell("returned", nil)
 	defer context.AfterFunc(ctx, func() { tell("cancelled", context.Cause(ctx)) })()
-	timer := time.NewTimer(j.Takes)
-	defer timer.Stop()
-	cancelled := ctx.Done()
 	if j.Ignores {
-		cancelled = nil
-	}
-	select {
-	case <-timer.C:
+		time.Sleep(j.Takes)
 		return nil
-	case <-cancelled:
-		return context.Cause(ctx)
 	}
+	return wait.For(ctx, j.Takes)
 }

@@ -56,12 +56,8 @@ func (w *writer) write(l Line) {
 	if l.Instance = w.instance; l.At.IsZero() {
 		l.At = time.Now()
 	}
-	b, err := json.Marshal(l)
-	if err != nil {
-		return // a Line has nothing that JSON can't hold
-	}
 	// Whoever reads may be gone; the instance goes on all the same.
-	_, _ = w.out.Write(append(b, '\n'))
+	_ = json.NewEncoder(w.out).Encode(l)
 }
 
 // event tells a core event.

@@ -1,0 +1,7 @@
+//go:build !unix
+
+package hostprog
+
+import "syscall"
+
+var ownGroup *syscall.SysProcAttr

@@ -1,0 +1,58 @@
+package hostprog
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Words says an event for people, with its slot written so. It is "" for calls to the store,
+// and for what is not worth a line.
+func (l Line) Words(slot string) string {
+	left := store.FormatDuration(l.Left.Round(100 * time.Millisecond))
+	switch l.What {
+	case "ready":
+		return "is up and waits"
+	case "stopped":
+		return "has stopped"
+	case "started":
+		return fmt.Sprintf("RUNS %s, attempt %d%s", slot, l.Attempt, pick(l.Reason == "scheduled" || l.Reason == "", "", " ("+l.Reason+")"))
+	case "succeeded":
+		return "done " + slot
+	case "failed":
+		return "FAILED " + slot + ": " + l.Error
+	case "interrupted":
+		return pick(l.Handed, "hands "+slot+" over", slot+" is interrupted")
+	case "lost":
+		return "LOST " + slot + " to another instance: its handler is cancelled"
+	case "unconfirmed", "confirmed", "unrecorded", "stuck":
+		return slot + " is " + l.What
+	case "skipped":
+		return "skips " + slot + ": " + l.Reason + pick(l.Reason == "overlap" && l.Holder != "", ", "+NameOf(l.Holder)+" still runs", "")
+	case "backup":
+		return fmt.Sprintf("waits as backup of %s for %s, lease left %s", NameOf(l.Holder), slot, left)
+	case "asked":
+		return fmt.Sprintf("a person has asked it: %s of %s%s", l.Reason, l.Job, pick(l.Error == "", "", ", and hears "+l.Error))
+	case "plugin":
+		return pick(l.PID == 0, "its plugin is down", "")
+	case "storeerror":
+		return "the store fails: " + l.Error
+	case "storeback":
+		return "the store answers again"
+	case "clockskew":
+		return fmt.Sprintf("the store's clock differs by %+.1f s", l.Left.Seconds())
+	case "clockjump", "paused":
+		return l.What + " " + left
+	}
+	return ""
+}
+
+// NameOf is the instance in a holder's name, without what tells its starts apart.
+func NameOf(holder string) string {
+	if i := strings.LastIndexByte(holder, '-'); i > 0 {
+		return holder[:i]
+	}
+	return holder
+}
