@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strings"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -25,16 +24,19 @@ const chaosJobs = 50
 func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed uint64) (*ChaosResult, error) {
 	c := &chaos{rng: rand.New(rand.NewPCG(seed, 0)), length: length}
 	c.hosts = lanes[:3+c.rng.IntN(3)]
-	set := func(_ string, h *hostprog.Config) { h.History = store.MaxHistory }
+	s := &Scenario{
+		Jobs: c.jobs, Breaks: pick(st.server != nil, BreaksLink, BreaksNothing),
+		Host: func(_ string, h *hostprog.Config, _ Timing) { h.History = store.MaxHistory },
+	}
 	var err error
-	if c.Play, err = st.open(ctx, c.jobs(), t, set, st.server != nil, 3*time.Second); err != nil {
+	if c.Play, err = st.open(ctx, s, t, 3*time.Second); err != nil {
 		return nil, err
 	}
 	err = c.rage()
 	late, endErr := c.calm()
 	r := &ChaosResult{Backend: st.Name, Seed: seed, Length: length, Hosts: len(c.hosts)}
 	r.Record, r.Err = c.Play.end()
-	r.judge(c.Play, late)
+	r.judge(c.dir, late)
 	return r, errors.Join(err, endErr, c.Play.close())
 }
 
@@ -55,7 +57,7 @@ type undoing struct {
 
 // jobs are due every 1 to 10 seconds, and end before a lease does, so that after two
 // leases without new slots nothing runs.
-func (c *chaos) jobs() []hostprog.Job {
+func (c *chaos) jobs(Timing) []hostprog.Job {
 	var jobs []hostprog.Job
 	for i := range chaosJobs {
 		every := time.Duration(1+c.rng.IntN(10)) * time.Second
@@ -80,20 +82,16 @@ func (c *chaos) rage() error {
 			return err
 		}
 	}
-	if err := c.sleep(c.zero); err != nil {
+	if err := c.sleep(c.rec.Zero); err != nil {
 		return err
 	}
-	c.store = c.zero.Add(10 * time.Second)
+	c.store = c.rec.Zero.Add(10 * time.Second)
 	next := time.Now()
-	for end := c.zero.Add(c.length); time.Now().Before(end); {
+	for end := c.rec.Zero.Add(c.length); time.Now().Before(end); {
 		now := time.Now()
-		for i := 0; i < len(c.undo); i++ {
-			if u := c.undo[i]; now.After(u.at) {
-				c.undo = append(c.undo[:i], c.undo[i+1:]...)
-				i--
-				if err := u.do(); err != nil {
-					return err
-				}
+		for ; len(c.undo) > 0 && now.After(c.undo[0].at); c.undo = c.undo[1:] {
+			if err := c.undo[0].do(); err != nil {
+				return err
 			}
 		}
 		if now.After(next) {
@@ -111,12 +109,13 @@ func (c *chaos) rage() error {
 
 func (c *chaos) later(after time.Duration, do func() error) {
 	c.undo = append(c.undo, undoing{time.Now().Add(after), do})
+	slices.SortFunc(c.undo, func(a, b undoing) int { return a.at.Compare(b.at) })
 }
 
 // strike does something to an instance, or to the store. One that is dead is started.
 func (c *chaos) strike(lane string) error {
 	h := c.Play.hosts[lane]
-	if h.isGone(0) {
+	if h.IsGone(0) {
 		return c.start(lane)
 	}
 	if h.frozen {
@@ -126,38 +125,21 @@ func (c *chaos) strike(lane string) error {
 	case n < 20:
 		return c.kill(h)
 	case n < 45:
-		c.later(c.between(200*time.Millisecond, 2*c.timing.Lease), func() error { return c.thawIfThere(h) })
+		c.later(c.between(200*time.Millisecond, 2*c.rec.Timing.Lease), func() error { return c.thaw(h) })
 		return c.freeze(h)
 	case n < 60:
 		return c.stop(h)
 	case n < 72:
 		_ = killPlugin(lane).Do(c.Play) // it may just have died
 	case n < 87 && c.proxies[lane] != nil:
-		c.later(c.between(200*time.Millisecond, 2*c.timing.Lease), func() error { return mend(lane).Do(c.Play) })
+		c.later(c.between(200*time.Millisecond, 2*c.rec.Timing.Lease), func() error { return mend(lane).Do(c.Play) })
 		return cut(lane).Do(c.Play)
 	case n < 92 && c.stage.server != nil && time.Now().After(c.store):
-		return c.restartStore()
+		err := c.perform(script(storeDown(), after(c.between(0, c.rec.Timing.Lease)), storeUp()))
+		c.store = time.Now().Add(20 * time.Second)
+		return err
 	}
 	return nil
-}
-
-func (c *chaos) restartStore() error {
-	if err := storeDown().Do(c.Play); err != nil {
-		return err
-	}
-	if err := c.sleep(time.Now().Add(c.between(0, c.timing.Lease))); err != nil {
-		return err
-	}
-	err := storeUp().Do(c.Play)
-	c.store = time.Now().Add(20 * time.Second)
-	return err
-}
-
-func (c *chaos) thawIfThere(h *host) error {
-	if h.isGone(0) {
-		return nil
-	}
-	return c.thaw(h)
 }
 
 // calm mends everything, stops all, starts one, and waits two leases, and the margin
@@ -167,46 +149,22 @@ func (c *chaos) calm() (late []store.UnfinishedRun, err error) {
 	for _, u := range c.undo {
 		errs = append(errs, u.do())
 	}
-	for _, lane := range c.hosts {
-		if h := c.Play.hosts[lane]; h != nil && !h.isGone(0) {
-			errs = append(errs, c.stop(h))
-		}
-	}
-	for _, lane := range c.hosts {
-		if h := c.Play.hosts[lane]; h != nil && !h.isGone(c.timing.Stop+patience) {
-			errs = append(errs, fmt.Errorf("%s does not stop\n%s", h.name, h.words), c.kill(h))
-		}
-	}
-	if err := errors.Join(errs...); err != nil {
+	if err := errors.Join(append(errs, c.stopAll())...); err != nil {
 		return nil, err
 	}
 	if err := start("A").Do(c.Play); err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	for until := time.Now().Add(2 * c.timing.Lease); ; until = time.Now().Add(200 * time.Millisecond) {
-		if err := c.sleep(until); err != nil || c.kind != store.KindLease {
+	for until := time.Now().Add(2 * c.rec.Timing.Lease); ; until = time.Now().Add(200 * time.Millisecond) {
+		if err := c.sleep(until); err != nil || c.stage.Kind != store.KindLease {
 			return nil, err
 		}
 		if late, err = c.unfinished(); err != nil {
 			return nil, err
 		}
-		if len(late) == 0 || time.Since(began) > 2*c.timing.Lease+c.timing.Margin {
+		if len(late) == 0 || time.Since(began) > 2*c.rec.Timing.Lease+c.rec.Timing.Margin {
 			return late, nil
 		}
 	}
-}
-
-// sockets are the directories of plugins' sockets that are left in the play's own.
-func (p *Play) sockets() (left []string) {
-	entries, err := os.ReadDir(p.dir)
-	if err != nil {
-		return []string{err.Error()}
-	}
-	for _, e := range entries {
-		if strings.HasPrefix(e.Name(), "anarchon") {
-			left = append(left, e.Name())
-		}
-	}
-	return left
 }

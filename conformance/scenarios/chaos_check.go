@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -52,39 +53,47 @@ func (k grantKey) in(r *Record) string {
 }
 
 // judge holds the record against the rules. late are the runs that were unfinished
-// two leases after the only instance had started.
-func (r *ChaosResult) judge(p *Play, late []store.UnfinishedRun) {
+// two leases after the only instance had started; dir is the play's own.
+func (r *ChaosResult) judge(dir string, late []store.UnfinishedRun) {
 	r.Acts, r.Fates = map[string]int{}, map[string]int{}
 	for _, a := range r.Record.Acts {
 		r.Acts[a.What]++
 	}
-	for _, attempts := range r.Record.History {
+	history := map[grantKey]store.Attempt{}
+	for job, attempts := range r.Record.History {
 		for _, a := range attempts {
+			k := grantKey{job, a.Slot, a.Attempt}
+			if _, twice := history[k]; twice {
+				r.violation("%s is in the history twice", k.in(r.Record))
+			}
+			history[k] = a
 			r.Attempts++
-			if a.HandedOver {
-				r.HandedOver++
-			}
-			if a.Reason == store.ReasonTakeover {
-				r.TakenOver++
-			}
+			r.HandedOver += pick(a.HandedOver, 1, 0)
+			r.TakenOver += pick(a.Reason == store.ReasonTakeover, 1, 0)
 		}
 	}
-	r.oneWinner()
+	r.oneWinner(history)
 	r.tokensRise()
-	r.outcomesStand()
+	r.outcomesStand(history)
 	if r.Record.Store.Kind == store.KindLease {
 		holds := r.Record.holds()
 		if err := r.Record.checkNeverEarly(holds); err != nil {
 			r.violation("%v", err)
 		}
-		r.neverTwoLeases(p.jobs, holds)
+		r.neverTwoLeases(r.Record.Jobs, holds)
 	}
-	r.everySlot(p.jobs, p.zero.Add(r.Length))
+	r.everySlot(history, r.Record.Jobs, r.Record.Zero.Add(r.Length))
 	for _, u := range late {
 		r.violation("%s, slot %s is still running two leases after the last start, held by %s", u.Job, r.Record.slot(u.Slot), u.Holder)
 	}
-	for _, dir := range p.sockets() {
-		r.violation("a socket was left: %s", dir)
+	left, err := os.ReadDir(dir)
+	if err != nil {
+		r.violation("%v", err)
+	}
+	for _, e := range left {
+		if strings.HasPrefix(e.Name(), "anarchon") {
+			r.violation("a socket was left: %s", e.Name())
+		}
 	}
 	r.endedByItself()
 }
@@ -94,7 +103,7 @@ func (r *ChaosResult) violation(format string, args ...any) {
 }
 
 // oneWinner: an attempt is granted to one instance, and the history says the same.
-func (r *ChaosResult) oneWinner() {
+func (r *ChaosResult) oneWinner(history map[grantKey]store.Attempt) {
 	won := map[grantKey]hostprog.Line{}
 	for _, l := range r.Record.Lines {
 		if l.What != "claim" || l.Answer != "won" {
@@ -105,19 +114,11 @@ func (r *ChaosResult) oneWinner() {
 			r.violation("%s has two winners, %s and %s", k.in(r.Record), other.Instance, l.Instance)
 		}
 		won[k] = l
-	}
-	for job, attempts := range r.Record.History {
-		for _, a := range attempts {
-			k := grantKey{job, a.Slot, a.Attempt}
-			l, told := won[k]
-			if name, _, _ := strings.Cut(a.Instance, "-"); told && name != l.Instance {
-				r.violation("%s was won by %s; history says %s", k.in(r.Record), l.Instance, a.Instance)
-			}
-			delete(won, k)
+		if a, known := history[k]; !known {
+			r.violation("%s was won by %s; history does not know it", k.in(r.Record), l.Instance)
+		} else if hostprog.NameOf(a.Instance) != l.Instance {
+			r.violation("%s was won by %s; history says %s", k.in(r.Record), l.Instance, a.Instance)
 		}
-	}
-	for k, l := range won {
-		r.violation("%s was won by %s; history does not know it", k.in(r.Record), l.Instance)
 	}
 }
 
@@ -178,21 +179,16 @@ func (r *ChaosResult) tokensRise() {
 }
 
 // outcomesStand: what an instance says was recorded is in the history.
-func (r *ChaosResult) outcomesStand() {
-	status := map[grantKey]store.Status{}
-	for job, attempts := range r.Record.History {
-		for _, a := range attempts {
-			k := grantKey{job, a.Slot, a.Attempt}
-			status[k] = a.Status
-			if a.Status == store.StatusRunning && r.Record.Store.Kind == store.KindLease {
-				r.violation("%s is still running at the end", k.in(r.Record))
-			}
+func (r *ChaosResult) outcomesStand(history map[grantKey]store.Attempt) {
+	for k, a := range history {
+		if a.Status == store.StatusRunning && r.Record.Store.Kind == store.KindLease {
+			r.violation("%s is still running at the end", k.in(r.Record))
 		}
 	}
 	for _, l := range r.Record.Lines {
 		k := grantKey{l.Job, l.Slot, l.Attempt}
-		if l.What == "succeeded" && !l.Unproven && status[k] != store.StatusSuccess {
-			r.violation("%s succeeded and was recorded, says %s; history says %v", k.in(r.Record), l.Instance, status[k])
+		if l.What == "succeeded" && !l.Unproven && history[k].Status != store.StatusSuccess {
+			r.violation("%s succeeded and was recorded, says %s; history says %v", k.in(r.Record), l.Instance, history[k].Status)
 		}
 	}
 }
@@ -219,12 +215,10 @@ func (r *ChaosResult) neverTwoLeases(jobs []hostprog.Job, holds []hold) {
 
 // everySlot: each slot that fell due was run, or an instance said why not, or no
 // instance was up long enough to say anything.
-func (r *ChaosResult) everySlot(jobs []hostprog.Job, end time.Time) {
+func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostprog.Job, end time.Time) {
 	fate := map[runKey]string{}
-	for job, attempts := range r.Record.History {
-		for _, a := range attempts {
-			fate[runKey{job, a.Slot}] = "ran"
-		}
+	for k := range history {
+		fate[runKey{k.job, k.slot}] = "ran"
 	}
 	every := map[string]int64{}
 	for _, j := range jobs {
@@ -271,27 +265,21 @@ type upTime struct {
 
 func (r *Record) upTimes() []upTime {
 	var all []upTime
-	for _, l := range r.Lines {
-		if l.What != "ready" {
-			continue
-		}
-		lane, from := laneOf(l.Instance), l.At
+	for _, l := range r.of("ready", "") {
+		last := Act{At: l.At}
 		for _, a := range r.Acts { // by time
-			if a.Lane != lane || a.At.Before(from) {
+			if a.Lane != laneOf(l.Instance) || a.At.Before(last.At) {
 				continue
 			}
-			all = append(all, upTime{l.Instance, from, a.At})
-			if from = a.At; a.What == "kill -9" || a.What == "SIGTERM" || a.What == "ended" {
+			if last.What != "SIGSTOP" { // while it was frozen it was not up
+				all = append(all, upTime{l.Instance, last.At, a.At})
+			}
+			if last = a; a.What == "kill -9" || a.What == "SIGTERM" || a.What == "ended" {
 				break
 			}
 		}
 	}
-	// While it was frozen it was not up.
-	return slices.DeleteFunc(all, func(u upTime) bool {
-		return slices.ContainsFunc(r.Acts, func(a Act) bool {
-			return a.Lane == laneOf(u.instance) && a.What == "SIGSTOP" && a.At.Equal(u.from)
-		})
-	})
+	return all
 }
 
 // endedByItself: an instance that was up ends only when it is killed or stopped.
@@ -306,10 +294,7 @@ func (r *ChaosResult) endedByItself() {
 		case "kill -9", "SIGTERM":
 			asked[a.Lane] = true
 		case "ended":
-			name := a.Lane
-			if n := started[a.Lane]; n > 1 {
-				name = fmt.Sprintf("%s.%d", a.Lane, n)
-			}
+			name := (&host{lane: a.Lane, starts: started[a.Lane]}).name()
 			wasUp := slices.ContainsFunc(r.Record.Lines, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == name })
 			if wasUp && !asked[a.Lane] {
 				r.violation("%s ended by itself at %s", name, r.Record.since(a.At))

@@ -90,6 +90,7 @@ func TestChaosIsJudged(t *testing.T) {
 			r.Lines = append(r.Lines[:4], append([]hostprog.Line{l}, r.Lines[4:]...)...)
 		}},
 		{name: "history names another winner", want: "history says B-1", bend: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
+		{name: "an attempt that history has twice", want: "in the history twice", bend: func(r *Record) { r.History["j"] = append(r.History["j"], r.History["j"][0]) }},
 		{name: "a win that history lost", want: "history does not know it", bend: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
 		{name: "a token that does not rise", want: "got token 10", bend: func(r *Record) {
 			line(r, 10_100, "claim").Token = 10
@@ -141,8 +142,8 @@ func TestChaosIsJudged(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			r := &ChaosResult{Record: calmRecord(), Length: 21 * time.Second}
 			c.bend(r.Record)
-			p := &Play{zero: zero, dir: t.TempDir(), jobs: []hostprog.Job{{Name: "j", Every: 10 * time.Second, First: zero.UnixMilli(), Count: 10, Overlap: "skip"}}}
-			r.judge(p, c.late)
+			r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second, First: zero.UnixMilli(), Count: 10, Overlap: "skip"}}
+			r.judge(t.TempDir(), c.late)
 			got := strings.Join(r.Violations, "\n")
 			if c.want == "" && got != "" || !strings.Contains(got, c.want) {
 				t.Errorf("violations %q; want one with %q", got, c.want)

@@ -17,6 +17,7 @@ var (
 
 // TestChaos breaks things at random on a backend without a server and on one with.
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	length, names := *chaosFor, []string{"sqlite", "redis"}
 	if testing.Short() {
 		length, names = length/4, names[:1]

@@ -16,7 +16,7 @@ const skewed = 20 * time.Second
 // slot is due, so that it is the runner.
 func clockOff(id int, name, title string, by time.Duration) *Scenario {
 	ahead := by > 0
-	s := &Scenario{
+	return &Scenario{
 		ID: id, Name: name, Title: title,
 		Lead: pick(ahead, skewed+5*time.Second, 3*time.Second),
 		Jobs: func(t Timing) []hostprog.Job { return once(2*t.Lease + 2*t.takeover()) },
@@ -35,18 +35,13 @@ func clockOff(id int, name, title string, by time.Duration) *Scenario {
 			{"the runner learns that its clock is off", toldOfSkew},
 			{pick(ahead, "it does not start before the slot: the store's clock decides", "it starts late, by its own clock"), startOf(by)},
 			{"while it renews, nobody takes over: a lease is judged by the store's clock", noneBeforeKill},
-			startedWithin(job, 2, "kill -9", Timing.takeover, "lease + 2 heartbeats"),
+			takenOverAfter("kill -9"),
 			neverEarly(),
 			logMatches(job),
 		},
-		ClaimOnly: []Expectation{
-			{pick(ahead, "where the store has a clock it does not start before the slot; else it starts 20 s early", "it starts late, by its own clock"), startOf(by)},
-			starts(job, 1),
-			history(job, first+"running"),
-			logMatches(job),
-		},
+		ClaimOnly: ranOnce("running",
+			Expectation{pick(ahead, "where the store has a clock it does not start before the slot; else it starts 20 s early", "it starts late, by its own clock"), startOf(by)}),
 	}
-	return s
 }
 
 func toldOfSkew(r *Record) (string, error) {

@@ -83,7 +83,7 @@ func runNowPaused() *Scenario {
 				awaitRun(job, 2, "backup"), awaitLine("backup", "succeeded", job), awaitSlot("skipped", job, lastSlot), after(2*time.Second))
 		},
 		Lease: []Expectation{
-			startedWithin(job, 2, "kill -9", Timing.takeover, "lease + 2 heartbeats"),
+			takenOverAfter("kill -9"),
 			neverEarly(),
 			history(job, "-1s #1 scheduled interrupted", "-1s #2 takeover success"),
 			skips(job, lastSlot, "paused"),
@@ -141,7 +141,7 @@ func asks(what func(lane string, first int64) []hostprog.Ask) func(string, *host
 func awaitAsked(n int) Step {
 	return Step{Says: fmt.Sprintf("wait until %d people have their answer", n), Do: func(p *Play) error {
 		seen := 0
-		l, err := p.await("an answer", max(time.Until(p.zero), 0)+2*patience, func(l hostprog.Line) bool {
+		l, err := p.await(max(time.Until(p.rec.Zero), 0)+2*patience, nil, func(l hostprog.Line) bool {
 			if l.What == "asked" {
 				seen++
 			}

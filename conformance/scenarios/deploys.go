@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -29,14 +30,7 @@ func rollingDeploy() *Scenario {
 		},
 		Lease: []Expectation{
 			startedWithin(job, 2, "kill -9", Timing.takeover, "the old lease + 2 heartbeats"),
-			{"attempt 3 begins within the new lease + 2 heartbeats of the second kill -9", func(r *Record) (string, error) {
-				for _, l := range r.of("started", job) {
-					if l.Attempt == 3 {
-						return within(l.At.Sub(r.act("kill -9", 2).At), newLease(r.Timing)+2*r.Timing.Heartbeat, r.Timing.Margin)
-					}
-				}
-				return "", fmt.Errorf("there was no attempt 3")
-			}},
+			startedWithin(job, 3, "kill -9", func(t Timing) time.Duration { return newLease(t) + 2*t.Heartbeat }, "the new lease + 2 heartbeats"),
 			neverEarly(),
 			logMatches(job),
 		},
@@ -63,10 +57,7 @@ func hundredJobs() *Scenario {
 			var first, last time.Time
 			for _, s := range r.runs("") {
 				per[s.Instance]++
-				if first.IsZero() {
-					first = s.At
-				}
-				last = s.At
+				first, last = cmp.Or(first, s.At), s.At
 			}
 			// What is asked for at the jitter's end or after it goes to who wakes first.
 			if late := first.Sub(r.Zero); late > jitter/3 {
@@ -92,19 +83,9 @@ func hundredJobs() *Scenario {
 		// take a hundred claims is no failure here.
 		Host: func(_ string, c *hostprog.Config, _ Timing) { c.Jitter, c.Lease, c.Heartbeat = jitter, 0, 0 },
 		Script: func(Timing) []Step {
-			return script(startBefore("A", "B", "C"), allSucceeded(hundred))
+			return script(startBefore("A", "B", "C"), awaitTimes(hundred, "100 runs have succeeded", func(l hostprog.Line) bool { return l.What == "succeeded" }))
 		},
 		Lease:     expect,
 		ClaimOnly: expect,
 	}
-}
-
-func allSucceeded(n int) Step {
-	seen := 0
-	return await(fmt.Sprintf("%d runs have succeeded", n), func(_ *Play, l hostprog.Line) bool {
-		if l.What == "succeeded" {
-			seen++
-		}
-		return seen == n
-	})
 }

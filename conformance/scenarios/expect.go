@@ -49,7 +49,7 @@ func logMatches(job string) Expectation {
 		}
 		for _, a := range r.History[job] {
 			k := grantKey{job, a.Slot, a.Attempt}
-			name, _, _ := strings.Cut(a.Instance, "-")
+			name := hostprog.NameOf(a.Instance)
 			if ran[k] != name {
 				return "", fmt.Errorf("history says that %s had attempt %d of %s, the instances say %q", name, a.Attempt, r.slot(a.Slot), ran[k])
 			}
@@ -62,27 +62,46 @@ func logMatches(job string) Expectation {
 	}}
 }
 
-// startedWithin: an attempt begins no later than so long after an act.
+// startedWithin: attempt 2 begins no later than so long after the first act of a kind, attempt 3
+// after the second. The bound has a margin.
 func startedWithin(job string, attempt int, act string, bound func(Timing) time.Duration, rule string) Expectation {
-	return Expectation{fmt.Sprintf("attempt %d begins within %s of the %s", attempt, rule, act), func(r *Record) (string, error) {
-		a := r.act(act, 1)
-		for _, s := range r.of("started", job) {
-			if s.Attempt == attempt && !a.At.IsZero() {
-				took := s.At.Sub(a.At)
-				return within(took, bound(r.Timing), r.Timing.Margin)
-			}
+	return Expectation{fmt.Sprintf("attempt %d begins within %s of the %s", attempt, rule, pick(attempt == 3, "second ", "")+act), func(r *Record) (string, error) {
+		took, err := r.untilStart(job, attempt, act)
+		if err != nil {
+			return "", err
 		}
-		return "", fmt.Errorf("no attempt %d was started after a %s", attempt, act)
+		most := bound(r.Timing)
+		if took > most+r.Timing.Margin {
+			err = fmt.Errorf("it took %.2f s; the bound is %v, and the margin %v", took.Seconds(), most, r.Timing.Margin)
+		}
+		return fmt.Sprintf("%.2f s, bound %v", took.Seconds(), most), err
 	}}
 }
 
-// within judges an upper bound, which has a margin.
-func within(took, bound, margin time.Duration) (string, error) {
-	figure := fmt.Sprintf("%.2f s, bound %v", took.Seconds(), bound)
-	if took > bound+margin {
-		return figure, fmt.Errorf("it took %.2f s; the bound is %v, and the margin %v", took.Seconds(), bound, margin)
+// untilStart is how long it took from the act that ended the attempt before until this one began.
+func (r *Record) untilStart(job string, attempt int, act string) (time.Duration, error) {
+	a := r.act(act, attempt-1)
+	for _, s := range r.of("started", job) {
+		if s.Attempt == attempt && !a.At.IsZero() {
+			return s.At.Sub(a.At), nil
+		}
 	}
-	return figure, nil
+	return 0, fmt.Errorf("no attempt %d was started after a %s", attempt, act)
+}
+
+// takenOverAfter: a backup begins in time after an act that ends the runner's renewals.
+func takenOverAfter(act string) Expectation {
+	return startedWithin(job, 2, act, Timing.takeover, "lease + 2 heartbeats")
+}
+
+// ranAgain: beside what is given, the run was interrupted, and a backup did it after the lease.
+func ranAgain(more ...Expectation) []Expectation {
+	return append(more, neverEarly(), history(job, first+"interrupted", takenBy+"success"), logMatches(job), nothingOpen())
+}
+
+// ranOnce: beside what is given, the run had one attempt, which history has with that status.
+func ranOnce(status string, more ...Expectation) []Expectation {
+	return append(more, starts(job, 1), history(job, first+status), logMatches(job))
 }
 
 // neverEarly: a run is taken over only when the lease of the attempt before it is

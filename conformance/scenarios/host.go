@@ -1,97 +1,176 @@
 package scenarios
 
 import (
-	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os/exec"
+	"os"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/hostprog"
-	"github.com/anarchon-go/anarchon/internal/tail"
+	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
 // host is an instance's process.
 type host struct {
+	*hostprog.Process
 	lane   string // "A"
-	name   string // "A"; "A.2" for its second start
-	cmd    *exec.Cmd
-	input  io.WriteCloser // its end makes the process stop
-	words  *tail.Buffer   // the last ones of its log
-	gone   chan struct{}  // closed when the process has ended
+	starts int    // of its lane, with this one
 	frozen bool
 }
 
-// startHost starts an instance. said is called for each of its lines, in order.
-func startHost(cmd *exec.Cmd, c hostConfig, said func(hostprog.Line)) (*host, error) {
-	told, err := json.Marshal(c)
-	if err != nil {
-		return nil, err
-	}
-	h := &host{lane: laneOf(c.Name), name: c.Name, cmd: cmd, words: &tail.Buffer{Keep: 4 << 10}, gone: make(chan struct{})}
-	// A group of its own: Ctrl-C is for whoever plays.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Stderr = h.words
-	if h.input, err = cmd.StdinPipe(); err != nil {
-		return nil, err
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := cmd.Start(); err != nil {
-		return nil, fmt.Errorf("instance %s does not start: %w", c.Name, err)
-	}
-	go func() {
-		defer close(h.gone)
-		lines := bufio.NewScanner(out)
-		lines.Buffer(nil, 1<<20)
-		for lines.Scan() {
-			if l, err := hostprog.ParseLine(lines.Bytes()); err == nil {
-				said(l)
-			}
-		}
-		_ = cmd.Wait()
-	}()
-	if _, err := h.input.Write(append(told, '\n')); err != nil {
-		_ = cmd.Process.Kill()
-		<-h.gone
-		return nil, fmt.Errorf("instance %s ended at once: %w\n%s", c.Name, err, h.words)
-	}
-	return h, nil
+// name is "A", and "A.2" for its second start.
+func (h *host) name() string {
+	return pick(h.starts > 1, fmt.Sprintf("%s.%d", h.lane, h.starts), h.lane)
 }
 
-// signal sends a signal. A process that has just ended needs none.
-func (h *host) signal(s syscall.Signal) error {
-	if err := syscall.Kill(h.cmd.Process.Pid, s); !errors.Is(err, syscall.ESRCH) {
-		return err
-	}
-	return nil
-}
-
-// isGone reports whether the process has ended, and waits for it so long.
-func (h *host) isGone(within time.Duration) bool {
-	select {
-	case <-h.gone:
-		return true
-	default:
-	}
-	select {
-	case <-h.gone:
-		return true
-	case <-time.After(within):
-		return false
-	}
-}
+// lanes are the names that instances have.
+var lanes = []string{"A", "B", "C", "D", "E"}
 
 // laneOf is an instance's name without what tells its starts apart: ".2", and the
 // time that the store's holders end with.
 func laneOf(instance string) string {
-	lane, _, _ := strings.Cut(instance, "-")
-	lane, _, _ = strings.Cut(lane, ".")
+	lane, _, _ := strings.Cut(hostprog.NameOf(instance), ".")
 	return lane
+}
+
+// start starts an instance, again if its lane had one.
+func (p *Play) start(lane string) error {
+	h := &host{lane: lane, starts: 1}
+	if before := p.hosts[lane]; before != nil {
+		if !before.IsGone(0) {
+			return fmt.Errorf("%s runs already", lane)
+		}
+		h.starts += before.starts
+	}
+	plugin, t := p.plugin(lane), p.rec.Timing
+	c := hostConfig{Path: plugin.Path, Options: plugin.Config, Config: hostprog.Config{
+		Name: h.name(), Jobs: p.rec.Jobs, Lease: t.Lease, Heartbeat: t.Heartbeat, Jitter: t.Jitter, Stop: t.Stop,
+	}}
+	if p.scenario.Host != nil {
+		p.scenario.Host(lane, &c.Config, t)
+	}
+	cmd := p.stage.host()
+	cmd.Env = append(cmd.Environ(), "RUNTIME_DIRECTORY="+p.dir)
+	p.did(lane, "start")
+	var err error
+	if h.Process, err = hostprog.Start(cmd, p.said, func(error) { p.did(lane, "ended") }); err != nil {
+		return fmt.Errorf("instance %s does not start: %w", c.Name, err)
+	}
+	p.hosts[lane] = h
+	if err := json.NewEncoder(h.Input).Encode(c); err != nil {
+		return errors.Join(p.kill(h), fmt.Errorf("instance %s ended at once: %w\n%s", c.Name, err, h.Log))
+	}
+	return nil
+}
+
+// alive are the instances whose processes have not ended.
+func (p *Play) alive() (hosts []*host) {
+	for _, lane := range lanes {
+		if h := p.hosts[lane]; h != nil && !h.IsGone(0) {
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
+// signal sends a signal, and notes the act. A process that has just ended needs none.
+func (p *Play) signal(s syscall.Signal, act string, hosts ...*host) error {
+	for _, h := range hosts {
+		p.did(h.lane, act)
+		if err := h.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
+			return err
+		}
+	}
+	return nil
+}
+
+// ended waits for the end of instances. One that takes longer is killed.
+func ended(within time.Duration, hosts ...*host) (err error) {
+	for _, h := range hosts {
+		if !h.IsGone(within) {
+			err = errors.Join(err, fmt.Errorf("%s did not end within %v\n%s", h.name(), within, h.Log), h.Kill())
+			<-h.Gone
+		}
+	}
+	return err
+}
+
+// kill ends an instance as kill -9 does.
+func (p *Play) kill(h *host) error {
+	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", h), ended(patience, h))
+}
+
+func (p *Play) killAll() error {
+	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", p.alive()...), ended(patience, p.alive()...))
+}
+
+// stop asks an instance to stop gracefully.
+func (p *Play) stop(h *host) error { return p.signal(syscall.SIGTERM, "SIGTERM", h) }
+
+// stopAll asks all, and waits until they have stopped.
+func (p *Play) stopAll() (err error) {
+	for _, h := range p.alive() {
+		err = errors.Join(err, p.thaw(h), p.stop(h))
+	}
+	return errors.Join(err, ended(p.rec.Timing.Stop+patience, p.alive()...))
+}
+
+// pluginOf returns the process id of an instance's plugin, 0 if none is known.
+func (p *Play) pluginOf(h *host) (pid int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, l := range p.rec.Lines {
+		if l.What == "plugin" && l.Instance == h.name() {
+			pid = l.PID
+		}
+	}
+	return pid
+}
+
+// freeze stops an instance and its plugin, as a machine that is suspended.
+func (p *Play) freeze(h *host) error {
+	p.did(h.lane, "SIGSTOP")
+	h.frozen = true
+	err := sigstop.Freeze(h.Pid)
+	if pid := p.pluginOf(h); pid != 0 {
+		_ = sigstop.Freeze(pid) // it may just have died
+	}
+	return err
+}
+
+// thaw lets a frozen instance go on.
+func (p *Play) thaw(h *host) error {
+	if !h.frozen || h.IsGone(0) {
+		return nil
+	}
+	p.did(h.lane, "SIGCONT")
+	h.frozen = false
+	if pid := p.pluginOf(h); pid != 0 {
+		_ = sigstop.Thaw(pid)
+	}
+	return sigstop.Thaw(h.Pid)
+}
+
+// orphans finds the plugins that outlived their instances, which have all ended.
+func (p *Play) orphans() error {
+	deadline := time.Now().Add(patience)
+	for _, l := range p.rec.of("plugin", "") {
+		for l.PID != 0 && sigstop.Alive(l.PID) && p.isPlugin(l.PID) {
+			if time.Now().After(deadline) {
+				return fmt.Errorf("the plugin of %s, process %d, outlived it", l.Instance, l.PID)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// isPlugin reports whether a process is one of the plugin's program, where the system
+// tells: process ids are used again.
+func (p *Play) isPlugin(pid int) bool {
+	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
+	return err != nil || exe == p.plugin("").Path
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -45,12 +44,7 @@ func hostMain() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	ctx, cancel := context.WithCancel(ctx)
-	go func() { // whoever started this process is gone
-		defer cancel()
-		_, _ = io.Copy(io.Discard, in)
-	}()
 	c.Plugin = storekit.Plugin{Path: c.Path, Config: c.Options}
 	c.Log = os.Stderr
-	return hostprog.Run(ctx, os.Stdout, c.Config)
+	return hostprog.Run(hostprog.UntilEOF(ctx, in), os.Stdout, c.Config)
 }

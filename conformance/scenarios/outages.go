@@ -25,11 +25,9 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 				on(store.KindLease, awaitRefused("runner", job)),
 				awaitLine("", "succeeded", job))
 		},
-		Lease: []Expectation{
-			startedWithin(job, 2, "cut", Timing.takeover, "lease + 2 heartbeats"),
-			neverEarly(),
-			tells("runner", "unconfirmed", job, "the runner says that its lease is over without an answer", nil),
-		},
+		Lease: ranAgain(
+			takenOverAfter("cut"),
+			tells("runner", "unconfirmed", job, "the runner says that its lease is over without an answer", nil)),
 	}
 	if cancels {
 		s.Lease = append(s.Lease,
@@ -38,12 +36,8 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 	} else {
 		s.Lease = append(s.Lease,
 			tells("runner", "cancelled", job, "it goes on, until it learns that the run is lost", causeIs(core.ErrLost)))
-		s.ClaimOnly = []Expectation{starts(job, 1), history(job, first+"success"), logMatches(job)}
+		s.ClaimOnly = ranOnce("success")
 	}
-	s.Lease = append(s.Lease,
-		history(job, first+"interrupted", takenBy+"success"),
-		logMatches(job),
-		nothingOpen())
 	return s
 }
 
@@ -80,7 +74,7 @@ func storeRestarts() *Scenario {
 			logMatches(job),
 			nothingOpen(),
 		},
-		ClaimOnly: []Expectation{starts(job, 1), history(job, first+"success"), logMatches(job)},
+		ClaimOnly: ranOnce("success"),
 	}
 }
 
@@ -140,14 +134,8 @@ func pluginKilled() *Scenario {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat),
 				killPlugin("runner"), awaitLine("runner", "succeeded", job))
 		},
-		Lease: []Expectation{
-			{"the host starts the plugin again", pluginAgain},
-			starts(job, 1), history(job, first+"success"), logMatches(job), nothingOpen(),
-		},
-		ClaimOnly: []Expectation{
-			{"the host starts the plugin again", pluginAgain},
-			starts(job, 1), history(job, first+"success"), logMatches(job),
-		},
+		Lease:     ranOnce("success", Expectation{"the host starts the plugin again", pluginAgain}, nothingOpen()),
+		ClaimOnly: ranOnce("success", Expectation{"the host starts the plugin again", pluginAgain}),
 	}
 }
 

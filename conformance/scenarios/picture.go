@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"math"
@@ -9,7 +10,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
 // The measures of a picture, in pixels.
@@ -46,16 +46,14 @@ func Picture(r *Result) string {
 
 	fmt.Fprintf(&p.b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %.0f %.0f" role="img" font-family="system-ui, sans-serif" font-size="11">`, picWidth, height)
 	title := fmt.Sprintf("%d. %s: %v backend (%s)", r.Scenario.ID, r.Scenario.Title, r.Kind, r.Backend)
-	var words strings.Builder
-	r.Record.Timeline(&words)
-	fmt.Fprintf(&p.b, "<title>%s</title><desc>%s</desc>%s", html.EscapeString(title), html.EscapeString(words.String()), picStyle)
+	fmt.Fprintf(&p.b, "<title>%s</title><desc>%s</desc>%s", html.EscapeString(title), html.EscapeString(p.timeline()), picStyle)
 	fmt.Fprintf(&p.b, `<rect class="ground" width="%.0f" height="%.0f"/>`, picWidth, height)
 	p.text(picLeft, 20, "head", title)
 	p.axis(height)
 	for _, lane := range p.lanes {
-		p.lane(lane)
+		p.text(12, p.y[lane]+17, "name", lane)
 	}
-	p.bands()
+	p.spans()
 	p.leases()
 	for _, s := range runs {
 		p.run(s)
@@ -76,10 +74,8 @@ func (p *picture) frame() {
 			p.from = l.At.Add(-time.Second)
 		}
 	}
-	for _, a := range p.Acts {
-		if a.What == "down" && a.At.Add(-time.Second).Before(p.from) {
-			p.from = a.At.Add(-time.Second)
-		}
+	if down := p.act("down", 1); down.What != "" && down.At.Add(-time.Second).Before(p.from) {
+		p.from = down.At.Add(-time.Second)
 	}
 }
 
@@ -108,8 +104,8 @@ func (p *picture) layout() []placed {
 		lane := s.lane()
 		all = append(all, placed{s, freeRow(ends, lane, s.At, s.end)})
 	}
-	if p.drawsLeases() {
-		for _, h := range p.holds() {
+	if holds := p.holds(); p.Store.Kind == store.KindLease && len(holds) <= 12 { // more can't be told apart
+		for _, h := range holds {
 			p.held = append(p.held, freeRow(ends, "store", h.from, h.to))
 		}
 	}
@@ -131,11 +127,6 @@ func freeRow(ends map[string][]time.Time, lane string, from, to time.Time) int {
 	}
 	ends[lane][row] = to
 	return row
-}
-
-// drawsLeases: so many that they can be told apart, and there are any.
-func (p *picture) drawsLeases() bool {
-	return p.Store.Kind == store.KindLease && len(p.holds()) <= 12
 }
 
 func (p *picture) text(x, y float64, class, text string) {
@@ -174,47 +165,22 @@ func (p *picture) axis(height float64) {
 	}
 }
 
-// lane draws the line on which an instance lives, while its process does.
-func (p *picture) lane(lane string) {
-	y := p.y[lane] + p.tall[lane] + 4
-	p.text(12, p.y[lane]+17, "name", lane)
-	if lane == "store" {
-		return
-	}
-	var since time.Time
-	for _, a := range p.Acts {
-		if a.Lane != lane {
-			continue
-		}
-		if a.What == "start" {
-			since = a.At
-		} else if a.What == "ended" && !since.IsZero() {
-			if a.At.After(p.from) && since.Before(p.to) {
-				p.line(p.x(since), y, p.x(a.At), y, "life")
-			}
-			since = time.Time{}
-		}
-	}
-}
-
-// bands shade the times in which an instance was frozen or cut off, or the store down.
-func (p *picture) bands() {
-	until := map[string]string{"SIGSTOP": "SIGCONT", "cut": "mended", "down": "up"}
-	words := map[string]string{"SIGSTOP": "frozen", "cut": "cut off", "down": "down"}
+// spans draws what lasts from one act to another: the line on which an instance lives, and a
+// shade while it was frozen or cut off, or the store down.
+func (p *picture) spans() {
+	until := map[string]string{"start": "ended", "SIGSTOP": "SIGCONT", "cut": "mended", "down": "up"}
+	shades := map[string]string{"SIGSTOP": "frozen", "cut": "cut off", "down": "down"}
 	for i, a := range p.Acts {
-		ends, ok := until[a.What]
-		if !ok {
-			continue
+		end, top, tall := p.to, p.y[a.Lane], p.tall[a.Lane]
+		if n := slices.IndexFunc(p.Acts[i:], func(b Act) bool { return b.Lane == a.Lane && b.What == until[a.What] }); n >= 0 {
+			end = p.Acts[i+n].At
 		}
-		end := p.to
-		for _, b := range p.Acts[i:] {
-			if b.Lane == a.Lane && b.What == ends {
-				end = b.At
-				break
-			}
+		if shade := shades[a.What]; shade != "" {
+			p.rect(p.x(a.At), p.x(end), top-6, tall+14, "band", shade)
+			p.text(p.x(a.At)+4, top+tall+20, "act", shade)
+		} else if a.What == "start" && end.After(p.from) && a.At.Before(p.to) {
+			p.line(p.x(a.At), top+tall+4, p.x(end), top+tall+4, "life")
 		}
-		p.rect(p.x(a.At), p.x(end), p.y[a.Lane]-6, p.tall[a.Lane]+14, "band", words[a.What])
-		p.text(p.x(a.At)+4, p.y[a.Lane]+p.tall[a.Lane]+20, "act", words[a.What])
 	}
 }
 
@@ -274,24 +240,17 @@ func (p *picture) calls() {
 		lane := laneOf(l.Instance)
 		x, y := p.x(l.At), p.y[lane]+p.tall[lane]+4
 		class := pick(l.Error != "", "mute", pick(l.Answer == "lost", "no", "yes"))
+		tip := html.EscapeString(fmt.Sprintf("%s: %s of %s %s: %s, at %s", l.Instance, l.What, l.Job, p.slot(l.Slot), cmp.Or(l.Answer, "no answer"), p.since(l.At)))
 		switch l.What {
 		case "heartbeat":
-			fmt.Fprintf(&p.b, `<circle cx="%.1f" cy="%.1f" r="2" class="%s"><title>%s</title></circle>`, x, y, class, html.EscapeString(p.callTip(l)))
+			fmt.Fprintf(&p.b, `<circle cx="%.1f" cy="%.1f" r="2" class="%s"><title>%s</title></circle>`, x, y, class, tip)
 		case "claim":
 			if l.Error == "" && l.Answer != "won" {
 				class = "other"
 			}
-			fmt.Fprintf(&p.b, `<path d="M%.1f %.1fl4 7h-8z" class="%s"><title>%s</title></path>`, x, y, class, html.EscapeString(p.callTip(l)))
+			fmt.Fprintf(&p.b, `<path d="M%.1f %.1fl4 7h-8z" class="%s"><title>%s</title></path>`, x, y, class, tip)
 		}
 	}
-}
-
-func (p *picture) callTip(l hostprog.Line) string {
-	answer := l.Answer
-	if l.Error != "" {
-		answer = "no answer"
-	}
-	return fmt.Sprintf("%s: %s of %s %s: %s, at %s", l.Instance, l.What, l.Job, p.slot(l.Slot), answer, p.since(l.At))
 }
 
 // marks names what was done to instances, and what they say that matters.

@@ -95,39 +95,28 @@ func (r run) lane() string { return laneOf(r.Instance) }
 // runs returns the executions of all jobs, or of one, by their beginning.
 func (r *Record) runs(job string) []run {
 	var runs []run
-	for _, l := range r.Lines {
-		switch l.What {
-		case "started":
-			if job == "" || l.Job == job {
-				runs = append(runs, run{Line: l})
+	for i, started := range r.Lines {
+		if started.What != "started" || job != "" && started.Job != job {
+			continue
+		}
+		s := run{Line: started}
+		for _, l := range r.Lines[i:] {
+			if !s.same(l) || s.how != "" {
+				continue
 			}
-		case "returned":
-			for i := range runs {
-				if s := &runs[i]; s.same(l) && s.end.IsZero() {
-					s.end = l.At
-				}
-			}
-		case "succeeded", "failed", "interrupted", "lost", "unrecorded", "stuck":
-			for i := range runs {
-				if s := &runs[i]; s.same(l) && s.how == "" {
-					s.how, s.handed = l.What, l.Handed
-					if s.end.IsZero() {
-						s.end = l.At
-					}
-				}
+			switch l.What {
+			case "returned":
+				s.end = l.At
+			case "succeeded", "failed", "interrupted", "lost", "unrecorded", "stuck":
+				s.end, s.how, s.handed = cmp.Or(s.end, l.At), l.What, l.Handed
 			}
 		}
-	}
-	for i := range runs { // those that nobody told the end of: their instance died
-		s := &runs[i]
-		for _, a := range r.Acts {
+		for _, a := range r.Acts { // if nobody told its end, its instance died
 			if s.how == "" && a.Lane == s.lane() && a.At.After(s.At) && (a.What == "kill -9" || a.What == "ended") {
-				s.how = a.What
-				if s.end.IsZero() {
-					s.end = a.At
-				}
+				s.end, s.how = cmp.Or(s.end, a.At), a.What
 			}
 		}
+		runs = append(runs, s)
 	}
 	return runs
 }
@@ -149,7 +138,6 @@ func (r *Record) holds() []hold {
 		slot  int64
 		token int64
 	}
-	lease := make(map[key]time.Duration)
 	holds := make(map[key]*hold)
 	for _, l := range r.Lines {
 		k := key{l.Job, l.Slot, l.Token}
@@ -158,11 +146,10 @@ func (r *Record) holds() []hold {
 			if holds[k] == nil {
 				sent := l.At.Add(-l.Took)
 				holds[k] = &hold{Line: l, from: l.At, to: sent.Add(l.Left)}
-				lease[k] = l.Left
 			}
 		case holds[k] == nil:
 		case l.What == "heartbeat" && l.Answer == "renewed":
-			if h, to := holds[k], l.At.Add(lease[k]-l.Took); to.After(h.to) && !h.released {
+			if h, to := holds[k], l.At.Add(holds[k].Left-l.Took); to.After(h.to) && !h.released {
 				h.to = to
 			}
 		case l.What == "finish" && l.Answer != "lost":

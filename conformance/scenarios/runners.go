@@ -62,14 +62,8 @@ func runnerKilled() *Scenario {
 				on(store.KindLease, awaitLine("", "succeeded", job)),
 				on(store.KindClaimOnly, after(t.over())))
 		},
-		Lease: []Expectation{
-			startedWithin(job, 2, "kill -9", Timing.takeover, "lease + 2 heartbeats"),
-			neverEarly(),
-			history(job, first+"interrupted", takenBy+"success"),
-			logMatches(job),
-			nothingOpen(),
-		},
-		ClaimOnly: []Expectation{starts(job, 1), history(job, first+"running"), logMatches(job)},
+		Lease:     ranAgain(takenOverAfter("kill -9")),
+		ClaimOnly: ranOnce("running"),
 	}
 }
 
@@ -88,18 +82,13 @@ func runnerFrozen() *Scenario {
 				on(store.KindLease, awaitLine("runner", "lost", job), staleFinish(job, 1, "finish")),
 				awaitLine("", "succeeded", job))
 		},
-		Lease: []Expectation{
-			startedWithin(job, 2, "SIGSTOP", Timing.takeover, "lease + 2 heartbeats"),
-			neverEarly(),
+		Lease: ranAgain(
+			takenOverAfter("SIGSTOP"),
 			tells("runner", "heartbeat", job, "on waking, the old runner's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
 			tells("runner", "lost", job, "it says that the run is lost", nil),
 			tells("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrLost", causeIs(core.ErrLost)),
-			probed("finish", "lost", "its finish is refused"),
-			history(job, first+"interrupted", takenBy+"success"),
-			logMatches(job),
-			nothingOpen(),
-		},
-		ClaimOnly: []Expectation{starts(job, 1), silent("lost", job, "nobody notices"), history(job, first+"success"), logMatches(job)},
+			probed("finish", "lost", "its finish is refused")),
+		ClaimOnly: ranOnce("success", silent("lost", job, "nobody notices")),
 	}
 }
 
@@ -113,14 +102,8 @@ func anotherRestarts() *Scenario {
 				on(store.KindLease, awaitLine("other", "backup", job)),
 				awaitLine("runner", "succeeded", job))
 		},
-		Lease: []Expectation{
-			starts(job, 1),
-			tells("other", "backup", job, "the restarted instance becomes a backup", nil),
-			history(job, first+"success"),
-			logMatches(job),
-			nothingOpen(),
-		},
-		ClaimOnly: []Expectation{starts(job, 1), history(job, first+"success"), logMatches(job)},
+		Lease:     ranOnce("success", tells("other", "backup", job, "the restarted instance becomes a backup", nil), nothingOpen()),
+		ClaimOnly: ranOnce("success"),
 	}
 }
 
@@ -142,12 +125,8 @@ func runnerStops() *Scenario {
 			logMatches(job),
 			nothingOpen(),
 		},
-		ClaimOnly: []Expectation{
-			tells("runner", "interrupted", job, "it is recorded as interrupted", func(l hostprog.Line) bool { return !l.Handed }),
-			starts(job, 1),
-			history(job, first+"interrupted"),
-			logMatches(job),
-		},
+		ClaimOnly: ranOnce("interrupted",
+			tells("runner", "interrupted", job, "it is recorded as interrupted", func(l hostprog.Line) bool { return !l.Handed })),
 	}
 }
 
@@ -169,14 +148,14 @@ func allRestart() *Scenario {
 				on(store.KindClaimOnly, after(t.over())))
 		},
 		Lease: []Expectation{
-			startedWithin(job, 2, "kill -9", Timing.takeover, "lease + 2 heartbeats"),
+			takenOverAfter("kill -9"),
 			{"up before the lease is over, they watch it", watchedAfterRestart},
 			neverEarly(),
 			history(job, first+"interrupted", takenBy+"interrupted, handed over", caughtUp+"success"),
 			logMatches(job),
 			nothingOpen(),
 		},
-		ClaimOnly: []Expectation{starts(job, 1), history(job, first+"running"), logMatches(job)},
+		ClaimOnly: ranOnce("running"),
 	}
 }
 
@@ -240,7 +219,7 @@ func dayMissed() *Scenario {
 // were missed.
 func ranADayAgo(day int) Step {
 	return Step{Says: "a day ago it ran", Kind: store.KindLease, Do: func(p *Play) error {
-		j := p.jobs[0]
+		j := p.rec.Jobs[0]
 		ans, err := p.probe.Claim(p.ctx, store.ClaimRequest{
 			Job: j.Name, Slot: j.First, ID: store.NewClaimID(), Instance: "yesterday", Reason: store.ReasonScheduled,
 			Lease: time.Second, MaxLate: 48 * time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
@@ -269,17 +248,9 @@ func ignoresContext() *Scenario {
 				on(store.KindLease, awaitRun(job, 2, "backup"), awaitLine("", "succeeded", job)),
 				on(store.KindClaimOnly, after(t.over())))
 		},
-		Lease: []Expectation{
+		Lease: ranAgain(
 			tells("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil),
-			startedWithin(job, 2, "SIGTERM", func(t Timing) time.Duration { return t.Stop + t.takeover() }, "stop timeout + lease + 2 heartbeats"),
-			neverEarly(),
-			history(job, first+"interrupted", takenBy+"success"),
-			logMatches(job),
-			nothingOpen(),
-		},
-		ClaimOnly: []Expectation{
-			tells("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil),
-			starts(job, 1), history(job, first+"running"), logMatches(job),
-		},
+			startedWithin(job, 2, "SIGTERM", func(t Timing) time.Duration { return t.Stop + t.takeover() }, "stop timeout + lease + 2 heartbeats")),
+		ClaimOnly: ranOnce("running", tells("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil)),
 	}
 }

@@ -12,11 +12,12 @@ var backends = []string{"sqlite", "redis", "postgres", "mysql", "nats", "nats/le
 
 // atOncePlays is how many plays are performed at once. Each has three instances with
 // a plugin each, which mostly wait.
-const atOncePlays = 10
+const atOncePlays = 20
 
 // TestScenarios plays every scenario on every backend. With -short, or where no server can
 // be started, on SQLite only.
 func TestScenarios(t *testing.T) {
+	t.Parallel()
 	servers := !testing.Short() && t.Run("servers", func(t *testing.T) { containers.Need(t) }) && containers.Answers(t.Context()) == nil
 	var all []Options
 	for _, b := range backends {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os/exec"
 	"slices"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
 // Stage is a backend to play on: a plugin, and its servers in containers.
@@ -21,7 +21,7 @@ type Stage struct {
 	Kind store.Kind
 
 	plugin *subject.Plugin
-	server *containers.Container // nil: none of ours
+	server *containers.Container // nil: not exactly one of ours
 	host   func() *exec.Cmd
 }
 
@@ -41,7 +41,10 @@ func Open(ctx context.Context, o Options) (*Stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	st := &Stage{Name: plugin.About().Plugin, plugin: plugin, server: serverOf(plugin.Containers()), host: o.Host}
+	st := &Stage{Name: plugin.About().Plugin, plugin: plugin, host: o.Host}
+	if all := slices.Collect(maps.Values(plugin.Containers())); len(all) == 1 {
+		st.server = all[0]
+	}
 	if v := plugin.About().Variant; v != "default" {
 		st.Name += " " + v
 	}
@@ -59,17 +62,6 @@ func Open(ctx context.Context, o Options) (*Stage, error) {
 
 // Close removes the servers.
 func (st *Stage) Close() error { return st.plugin.Close() }
-
-// serverOf is the container of the store, nil if there is not exactly one of ours.
-func serverOf(all map[string]*containers.Container) *containers.Container {
-	if len(all) != 1 {
-		return nil
-	}
-	for _, c := range all {
-		return c
-	}
-	return nil
-}
 
 // Result is what became of a scenario on a backend.
 type Result struct {
@@ -91,13 +83,15 @@ type Judged struct {
 }
 
 // OK reports whether all expectations hold, or the scenario does not apply.
-func (r *Result) OK() bool {
+func (r *Result) OK() bool { return r.faults() == nil }
+
+// faults joins those of the play and of its expectations.
+func (r *Result) faults() error {
+	err := r.Err
 	for _, j := range r.Judged {
-		if j.Err != nil {
-			return false
-		}
+		err = errors.Join(err, j.Err)
 	}
-	return r.Err == nil
+	return err
 }
 
 // applies returns why a scenario does not apply to the backend, or "".
@@ -145,16 +139,10 @@ func (r *Result) judge(all []Expectation) {
 }
 
 // tooSlow: the play proves nothing.
-func (r *Result) tooSlow() bool {
-	return errors.Is(r.Err, errTooSlow) || slices.ContainsFunc(r.Judged, func(j Judged) bool { return errors.Is(j.Err, errTooSlow) })
-}
+func (r *Result) tooSlow() bool { return errors.Is(r.faults(), errTooSlow) }
 
 func (st *Stage) play(ctx context.Context, s *Scenario, t Timing, lead time.Duration) (*Record, error) {
-	var set func(string, *hostprog.Config)
-	if s.Host != nil {
-		set = func(lane string, c *hostprog.Config) { s.Host(lane, c, t) }
-	}
-	p, err := st.open(ctx, s.Jobs(t), t, set, s.Breaks == BreaksLink, lead)
+	p, err := st.open(ctx, s, t, lead)
 	if err != nil {
 		return nil, err
 	}
@@ -165,7 +153,7 @@ func (st *Stage) play(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 
 func (p *Play) perform(steps []Step) error {
 	for _, step := range steps {
-		if step.Kind != 0 && step.Kind != p.kind {
+		if step.Kind != 0 && step.Kind != p.stage.Kind {
 			continue
 		}
 		if err := step.Do(p); err != nil {

@@ -21,32 +21,13 @@ func start(lanes ...string) Step {
 			}
 		}
 		for _, lane := range lanes {
-			if err := p.awaitUp(p.hosts[lane]); err != nil {
-				return err
+			h := p.hosts[lane]
+			if _, err := p.await(2*patience, h.Gone, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == h.name() }); err != nil {
+				return fmt.Errorf("%s is not up: %w; it said\n%s", h.name(), err, h.Log)
 			}
 		}
 		return nil
 	}}
-}
-
-// awaitUp waits until an instance is up. That it ended instead is an error.
-func (p *Play) awaitUp(h *host) error {
-	ctx, cancel := context.WithCancelCause(p.ctx)
-	defer cancel(nil)
-	go func() {
-		select {
-		case <-h.gone:
-			cancel(fmt.Errorf("%s ended", h.name))
-		case <-ctx.Done():
-		}
-	}()
-	_, err := p.awaitIn(ctx, h.name+" is up", 2*patience, func(l hostprog.Line) bool {
-		return l.What == "ready" && l.Instance == h.name
-	})
-	if err != nil {
-		return fmt.Errorf("%w; it said\n%s", err, h.words)
-	}
-	return nil
 }
 
 // startBefore is start, in time for the slot at time zero.
@@ -56,27 +37,39 @@ func startBefore(lanes ...string) Step { return startEarly(0, lanes...) }
 // time zero.
 func startEarly(by time.Duration, lanes ...string) Step {
 	s := start(lanes...)
-	do := s.Do
-	s.Do = func(p *Play) error {
-		if err := do(p); err != nil {
+	return Step{Says: s.Says, Do: func(p *Play) error {
+		if err := s.Do(p); err != nil {
 			return fmt.Errorf("%w: the instances are not up: %w", errTooSlow, err)
 		}
-		if time.Until(p.zero.Add(-by)) < 300*time.Millisecond {
+		if time.Until(p.rec.Zero.Add(-by)) < 300*time.Millisecond {
 			return fmt.Errorf("%w: the instances were not up in time", errTooSlow)
 		}
 		return nil
-	}
-	return s
+	}}
 }
 
 // await waits until an instance says a line that matches; it may have done so before. The
 // bound is for a play that hangs.
 func await(says string, match func(*Play, hostprog.Line) bool) Step {
 	return Step{Says: "wait until " + says, Do: func(p *Play) error {
-		within := max(time.Until(p.zero), 0) + skewed + p.timing.over() + p.longest() + 2*patience
-		_, err := p.await(says, within, func(l hostprog.Line) bool { return match(p, l) })
+		var longest time.Duration
+		for _, j := range p.rec.Jobs {
+			longest = max(longest, j.Takes)
+		}
+		within := max(time.Until(p.rec.Zero), 0) + skewed + p.rec.Timing.over() + longest + 2*patience
+		_, err := p.await(within, nil, func(l hostprog.Line) bool { return match(p, l) })
 		return err
 	}}
+}
+
+// awaitTimes waits for so many lines that match.
+func awaitTimes(n int, says string, match func(hostprog.Line) bool) Step {
+	return await(says, func(_ *Play, l hostprog.Line) bool {
+		if match(l) {
+			n--
+		}
+		return n == 0
+	})
 }
 
 // awaitRun waits until an attempt of a job begins; who runs it gets the role.
@@ -84,7 +77,7 @@ func awaitRun(job string, attempt int, role string) Step {
 	return await(fmt.Sprintf("attempt %d of %s begins: its instance is the %s", attempt, job, role), func(p *Play, l hostprog.Line) bool {
 		begins := l.What == "started" && l.Job == job && l.Attempt == attempt
 		if begins {
-			p.cast(role, l.Instance)
+			p.rec.Roles[role] = l.Instance
 		}
 		return begins
 	})
@@ -93,20 +86,14 @@ func awaitRun(job string, attempt int, role string) Step {
 // another gives the role to an instance that is up and does not have the other one.
 func another(role, than string) Step {
 	return Step{Says: "the " + role + " is an instance that is not the " + than, Do: func(p *Play) error {
-		for _, lane := range lanes {
-			if h := p.hosts[lane]; h != nil && !h.isGone(0) && h.name != p.rec.Roles[than] {
-				p.cast(role, h.name)
+		for _, h := range p.alive() {
+			if h.name() != p.rec.Roles[than] {
+				p.rec.Roles[role] = h.name()
 				return nil
 			}
 		}
 		return fmt.Errorf("no instance but the %s is up", than)
 	}}
-}
-
-func (p *Play) cast(role, name string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.rec.Roles[role] = name
 }
 
 // awaitLine waits until somebody of a role (any if empty) says so about a job.
@@ -116,24 +103,12 @@ func awaitLine(role, what, job string) Step {
 	})
 }
 
-// longest is how long the longest run of a job lasts.
-func (p *Play) longest() (most time.Duration) {
-	for _, j := range p.jobs {
-		most = max(most, j.Takes)
-	}
-	return most
-}
-
 // awaitRenewed waits until the store has renewed the leases of a job so often. Right after
 // that the runner's plugin does nothing: it can be frozen without a lock in its hands for
 // which all others would wait.
 func awaitRenewed(job string, times int) Step {
-	n := 0
-	return await(fmt.Sprintf("the lease of %s was renewed %d times", job, times), func(_ *Play, l hostprog.Line) bool {
-		if l.What == "heartbeat" && l.Job == job && l.Answer == "renewed" {
-			n++
-		}
-		return n == times
+	return awaitTimes(times, fmt.Sprintf("the lease of %s was renewed %d times", job, times), func(l hostprog.Line) bool {
+		return l.What == "heartbeat" && l.Job == job && l.Answer == "renewed"
 	})
 }
 
@@ -167,26 +142,26 @@ func after(d time.Duration) Step {
 
 // at waits until a time, counted from time zero.
 func at(d time.Duration) Step {
-	return Step{Says: fmt.Sprintf("it becomes %+gs", d.Seconds()), Do: func(p *Play) error { return p.sleep(p.zero.Add(d)) }}
+	return Step{Says: fmt.Sprintf("it becomes %+gs", d.Seconds()), Do: func(p *Play) error { return p.sleep(p.rec.Zero.Add(d)) }}
 }
 
 // sooner is for a play that shows nothing unless it came this far before a time, counted
 // from time zero.
 func sooner(than time.Duration) Step {
 	return Step{Says: fmt.Sprintf("it is not %+gs yet", than.Seconds()), Do: func(p *Play) error {
-		if late := time.Since(p.zero.Add(than)); late > 0 {
+		if late := time.Since(p.rec.Zero.Add(than)); late > 0 {
 			return fmt.Errorf("%w: it is %v too late", errTooSlow, late)
 		}
 		return nil
 	}}
 }
 
-// onRole does something to the instance of a role.
+// onRole does something to the instance of a role; a lane's name is a role too.
 func onRole(says, role string, do func(*Play, *host) error) Step {
 	return Step{Says: says + " the " + role, Do: func(p *Play) error {
-		h, err := p.role(role)
-		if err != nil {
-			return err
+		h := p.hosts[laneOf(cmp.Or(p.rec.Roles[role], role))]
+		if h == nil {
+			return fmt.Errorf("there is no %s", role)
 		}
 		return do(p, h)
 	}}
@@ -198,60 +173,26 @@ func thaw(role string) Step   { return onRole("thaw (SIGCONT)", role, (*Play).th
 func stop(role string) Step   { return onRole("stop (SIGTERM)", role, (*Play).stop) }
 
 func awaitGone(role string) Step {
-	return onRole("wait for the end of", role, func(p *Play, h *host) error {
-		if !h.isGone(p.timing.Stop + patience) {
-			return fmt.Errorf("%s has not stopped", h.name)
-		}
-		return nil
-	})
+	return onRole("wait for the end of", role, func(p *Play, h *host) error { return ended(p.rec.Timing.Stop+patience, h) })
 }
 
 func restart(role string) Step {
 	return onRole("start again", role, func(p *Play, h *host) error {
-		p.cast(role, fmt.Sprintf("%s.%d", h.lane, p.starts[h.lane]+1))
-		return start(h.lane).Do(p)
+		err := start(h.lane).Do(p)
+		p.rec.Roles[role] = p.hosts[h.lane].name()
+		return err
 	})
 }
 
-func killAll() Step {
-	return Step{Says: "kill -9 all", Do: func(p *Play) error {
-		for _, h := range p.hosts {
-			p.did(h.lane, "kill -9")
-			if err := h.signal(syscall.SIGKILL); err != nil {
-				return err
-			}
-		}
-		for _, h := range p.hosts {
-			if !h.isGone(patience) {
-				return fmt.Errorf("%s is still there", h.name)
-			}
-		}
-		return nil
-	}}
-}
-
-func stopAll() Step {
-	return Step{Says: "stop all (SIGTERM)", Do: func(p *Play) error {
-		for _, h := range p.hosts {
-			if err := p.stop(h); err != nil {
-				return err
-			}
-		}
-		for _, h := range p.hosts {
-			if !h.isGone(p.timing.Stop + patience) {
-				return fmt.Errorf("%s has not stopped", h.name)
-			}
-		}
-		return nil
-	}}
-}
+func killAll() Step { return Step{Says: "kill -9 all", Do: (*Play).killAll} }
+func stopAll() Step { return Step{Says: "stop all (SIGTERM)", Do: (*Play).stopAll} }
 
 // killPlugin kills the plugin of the instance of a role.
 func killPlugin(role string) Step {
 	return onRole("kill -9 the plugin of", role, func(p *Play, h *host) error {
 		pid := p.pluginOf(h)
 		if pid == 0 {
-			return fmt.Errorf("the plugin of %s is not known", h.name)
+			return fmt.Errorf("the plugin of %s is not known", h.name())
 		}
 		p.did(h.lane, "kill -9 plugin")
 		return syscall.Kill(pid, syscall.SIGKILL)
@@ -292,7 +233,7 @@ func storeUp() Step {
 // staleFinish sends a finish with the token of an attempt that was taken over.
 func staleFinish(job string, attempt int, probe string) Step {
 	return Step{Says: fmt.Sprintf("a finish with the token of attempt %d is sent", attempt), Kind: store.KindLease, Do: func(p *Play) error {
-		l, err := p.await("the grant of attempt", patience, func(l hostprog.Line) bool {
+		l, err := p.await(patience, nil, func(l hostprog.Line) bool {
 			return l.What == "claim" && l.Answer == "won" && l.Job == job && l.Attempt == attempt
 		})
 		if err != nil {
@@ -300,7 +241,7 @@ func staleFinish(job string, attempt int, probe string) Step {
 		}
 		return p.ask(func(ctx context.Context) error {
 			ans, err := p.probe.Finish(ctx, store.FinishRequest{Job: job, Slot: l.Slot, Token: store.Token(l.Token), Outcome: store.OutcomeSuccess})
-			p.probed(probe, pick(ans.Recorded, "recorded", "lost"))
+			p.rec.Probes[probe] = pick(ans.Recorded, "recorded", "lost")
 			return err
 		})
 	}}
@@ -311,20 +252,11 @@ func staleFinish(job string, attempt int, probe string) Step {
 func countAttempts(job, probe string) Step {
 	return Step{Says: "the store is asked how many attempts count", Kind: store.KindLease, Do: func(p *Play) error {
 		runs, err := p.unfinished()
-		if err != nil {
-			return err
-		}
 		for _, r := range runs {
-			p.probed(probe, fmt.Sprintf("attempt %d, %d counted", r.Attempt, r.Counted))
+			p.rec.Probes[probe] = fmt.Sprintf("attempt %d, %d counted", r.Attempt, r.Counted)
 		}
-		return nil
+		return err
 	}}
-}
-
-func (p *Play) probed(name, answer string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.rec.Probes[name] = answer
 }
 
 // on restricts steps to one kind of backend.

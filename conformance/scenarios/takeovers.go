@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
@@ -66,11 +67,8 @@ func (st *Stage) goesOn(ctx context.Context, t Timing, end func(role string) Ste
 	})
 	var took []time.Duration
 	for _, r := range records {
-		for _, l := range r.of("started", job) {
-			if l.Attempt == 2 {
-				took = append(took, l.At.Sub(r.act(act, 1).At))
-			}
-		}
+		d, never := r.untilStart(job, 2, act)
+		took, err = append(took, d), errors.Join(err, never)
 	}
 	slices.Sort(took)
 	return took, err
@@ -82,31 +80,18 @@ func (st *Stage) repeat(ctx context.Context, t Timing, times, most int, s *Scena
 	if st.Kind != store.KindLease {
 		return nil, fmt.Errorf("%s is a claim-only backend: nobody takes a run over", st.Name)
 	}
-	var (
-		mu      sync.Mutex
-		records []*Record
-		errs    []error
-		wg      sync.WaitGroup
-		slots   = make(chan struct{}, most)
-	)
-	for range times {
-		wg.Go(func() {
-			slots <- struct{}{}
-			defer func() { <-slots }()
+	var plays errgroup.Group
+	plays.SetLimit(most)
+	records, faults := make([]*Record, times), make([]error, times)
+	for i := range times {
+		plays.Go(func() error {
 			r := st.Play(ctx, s, t)
-			err := r.Err
-			for _, j := range r.Judged {
-				err = errors.Join(err, j.Err)
+			if faults[i] = r.faults(); faults[i] == nil {
+				records[i] = r.Record
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				errs = append(errs, err)
-				return
-			}
-			records = append(records, r.Record)
+			return nil
 		})
 	}
-	wg.Wait()
-	return records, errors.Join(errs...)
+	_ = plays.Wait()
+	return slices.DeleteFunc(records, func(r *Record) bool { return r == nil }), errors.Join(faults...)
 }

@@ -57,11 +57,18 @@ func verdict(r *Result) string {
 	}
 }
 
-// byScenario sorts results by scenario, lease backends first.
-func byScenario(results []*Result) []*Result {
-	return slices.SortedStableFunc(slices.Values(results), func(a, b *Result) int {
+// byScenario returns the results of each scenario, those of lease backends first.
+func byScenario(results []*Result) (rows [][]*Result) {
+	sorted := slices.SortedStableFunc(slices.Values(results), func(a, b *Result) int {
 		return cmp.Or(a.Scenario.ID-b.Scenario.ID, cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Backend, b.Backend))
 	})
+	for i, r := range sorted {
+		if i == 0 || sorted[i-1].Scenario.ID != r.Scenario.ID {
+			rows = append(rows, nil)
+		}
+		rows[len(rows)-1] = append(rows[len(rows)-1], r)
+	}
+	return rows
 }
 
 // Table writes the results side by side: a line per scenario, a column for each kind
@@ -69,47 +76,23 @@ func byScenario(results []*Result) []*Result {
 func Table(w io.Writer, results []*Result) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer t.Flush()
-	kinds := kindsOf(results)
+	kinds := slices.DeleteFunc([]store.Kind{store.KindLease, store.KindClaimOnly}, func(k store.Kind) bool {
+		return !slices.ContainsFunc(results, func(r *Result) bool { return r.Kind == k })
+	})
 	fmt.Fprint(t, "\tscenario")
 	for _, k := range kinds {
 		fmt.Fprintf(t, "\t%v", k)
 	}
 	fmt.Fprintln(t)
-	for _, s := range scenariosOf(results) {
-		fmt.Fprintf(t, "%d\t%s", s.ID, s.Title)
+	for _, row := range byScenario(results) {
+		cells := map[store.Kind][]string{}
+		for _, r := range row {
+			cells[r.Kind] = append(cells[r.Kind], r.Backend+" "+pick(r.NA != "", "n/a", pick(r.OK(), "ok", "FAULT")))
+		}
+		fmt.Fprintf(t, "%d\t%s", row[0].Scenario.ID, row[0].Scenario.Title)
 		for _, k := range kinds {
-			var cells []string
-			for _, r := range byScenario(results) {
-				if r.Scenario.ID == s.ID && r.Kind == k {
-					cells = append(cells, r.Backend+" "+map[bool]string{true: "ok", false: "FAULT"}[r.OK()])
-					if r.NA != "" {
-						cells[len(cells)-1] = r.Backend + " n/a"
-					}
-				}
-			}
-			fmt.Fprintf(t, "\t%s", strings.Join(cells, ", "))
+			fmt.Fprintf(t, "\t%s", strings.Join(cells[k], ", "))
 		}
 		fmt.Fprintln(t)
 	}
-}
-
-func kindsOf(results []*Result) []store.Kind {
-	var kinds []store.Kind
-	for _, r := range results {
-		if !slices.Contains(kinds, r.Kind) {
-			kinds = append(kinds, r.Kind)
-		}
-	}
-	slices.Sort(kinds)
-	return kinds
-}
-
-func scenariosOf(results []*Result) []*Scenario {
-	var all []*Scenario
-	for _, r := range byScenario(results) {
-		if len(all) == 0 || all[len(all)-1].ID != r.Scenario.ID {
-			all = append(all, r.Scenario)
-		}
-	}
-	return all
 }

@@ -75,11 +75,7 @@ func Certify(ctx context.Context, p Probe, d store.Description, short *Short, jo
 // or makes a finding of an error that is one: a store that is full, or that nobody new
 // can open, is no store for these jobs.
 func (r Report) or(err error) (Report, error) {
-	var (
-		start *StartError
-		full  *FullError
-	)
-	if errors.As(err, &start) || errors.As(err, &full) {
+	if errors.As(err, new(*StartError)) || errors.As(err, new(*FullError)) {
 		r.Lies = append(r.Lies, err.Error())
 		return r, nil
 	}

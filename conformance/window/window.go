@@ -7,15 +7,15 @@
 package window
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wait"
@@ -122,7 +122,7 @@ const launch = time.Second
 func (p Probe) ByAge(ctx context.Context, ages []time.Duration) ([]Sample, error) {
 	samples := make([]Sample, len(ages))
 	base := time.Now().UnixMilli()
-	first := make([]span, len(ages))
+	first := make([]call, len(ages))
 	for i := range ages {
 		var err error
 		if first[i], err = p.run(ctx, p.job("age", i), base); err != nil {
@@ -176,14 +176,11 @@ func (p Probe) ByCount(ctx context.Context, counts []int) ([]Sample, error) {
 func (p Probe) many(ctx context.Context, job string, base int64, n int) error {
 	const atOnce = 16
 	for from := 1; from <= n; from += atOnce {
-		to := min(from+atOnce-1, n)
-		errs := make([]error, to-from+1)
-		var wg sync.WaitGroup
-		for slot := from; slot <= to; slot++ {
-			wg.Go(func() { _, errs[slot-from] = p.tryRun(ctx, job, base+int64(slot)) })
+		var some errgroup.Group
+		for slot := from; slot <= min(from+atOnce-1, n); slot++ {
+			some.Go(func() error { _, err := p.tryRun(ctx, job, base+int64(slot)); return err })
 		}
-		wg.Wait()
-		if err := cmp.Or(errs...); err != nil {
+		if err := some.Wait(); err != nil {
 			return err
 		}
 	}
@@ -205,38 +202,36 @@ func (p Probe) sleep(ctx context.Context, until time.Time) error {
 	return wait.For(ctx, time.Until(until))
 }
 
-// span is when a call was sent and answered.
-type span struct{ sent, returned time.Time }
-
-// run claims a slot, which must be granted, and finishes it.
-func (p Probe) run(ctx context.Context, job string, slot int64) (span, error) {
-	won, err := p.tryRun(ctx, job, slot)
-	if err == nil && won.verdict != store.VerdictWon {
-		err = fmt.Errorf("the first claim of job %q, slot %d, is answered %v; want won: is the namespace in use?", job, slot, won.verdict)
-	}
-	return won.span, err
+// call is when a claim was sent and answered, and how.
+type call struct {
+	sent, returned time.Time
+	store.ClaimAnswer
 }
 
-type outcome struct {
-	span
-	verdict store.Verdict
+// run claims a slot, which must be granted, and finishes it.
+func (p Probe) run(ctx context.Context, job string, slot int64) (call, error) {
+	won, err := p.tryRun(ctx, job, slot)
+	if err == nil && won.Verdict != store.VerdictWon {
+		err = fmt.Errorf("the first claim of job %q, slot %d, is answered %v; want won: is the namespace in use?", job, slot, won.Verdict)
+	}
+	return won, err
 }
 
 // tryRun claims a slot, and finishes it if it is granted.
-func (p Probe) tryRun(ctx context.Context, job string, slot int64) (outcome, error) {
-	ans, at, err := p.claim(ctx, job, slot)
-	if err != nil || ans.Verdict != store.VerdictWon {
-		return outcome{at, ans.Verdict}, err
+func (p Probe) tryRun(ctx context.Context, job string, slot int64) (call, error) {
+	c, err := p.claim(ctx, job, slot)
+	if err != nil || c.Verdict != store.VerdictWon {
+		return c, err
 	}
-	_, err = p.Store.Finish(ctx, store.FinishRequest{Job: job, Slot: slot, Token: ans.Token, Outcome: store.OutcomeSuccess})
+	_, err = p.Store.Finish(ctx, store.FinishRequest{Job: job, Slot: slot, Token: c.Token, Outcome: store.OutcomeSuccess})
 	if err != nil {
 		err = fmt.Errorf("finish of job %q, slot %d: %w", job, slot, err)
 	}
-	return outcome{at, ans.Verdict}, err
+	return c, err
 }
 
 // again claims a slot for the second time, when it is due.
-func (p Probe) again(ctx context.Context, job string, slot int64, first span, due time.Time) (Sample, error) {
+func (p Probe) again(ctx context.Context, job string, slot int64, first call, due time.Time) (Sample, error) {
 	if p.Fresh != nil {
 		if err := p.sleep(ctx, due.Add(-launch)); err != nil {
 			return Sample{}, err
@@ -254,27 +249,27 @@ func (p Probe) again(ctx context.Context, job string, slot int64, first span, du
 	if err := p.sleep(ctx, due); err != nil {
 		return Sample{}, err
 	}
-	ans, at, err := p.claim(ctx, job, slot)
+	c, err := p.claim(ctx, job, slot)
 	return Sample{
-		Remembered: ans.Verdict != store.VerdictWon,
-		Verdict:    ans.Verdict,
-		AtLeast:    at.sent.Sub(first.returned),
-		AtMost:     at.returned.Sub(first.sent),
+		Remembered: c.Verdict != store.VerdictWon,
+		Verdict:    c.Verdict,
+		AtLeast:    c.sent.Sub(first.returned),
+		AtMost:     c.returned.Sub(first.sent),
 	}, err
 }
 
 // tries is how often a claim without an answer is sent, with the same claim id.
 const tries = 5
 
-func (p Probe) claim(ctx context.Context, job string, slot int64) (ans store.ClaimAnswer, at span, err error) {
+func (p Probe) claim(ctx context.Context, job string, slot int64) (c call, err error) {
 	req := store.ClaimRequest{
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: p.Claimant, Reason: store.ReasonScheduled,
 		Lease: time.Minute, MaxEarly: time.Hour, MaxLate: 24 * time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 1,
 	}
-	at.sent = time.Now()
+	c.sent = time.Now()
 	for range tries {
-		ans, err = p.Store.Claim(ctx, req)
-		at.returned = time.Now()
+		c.ClaimAnswer, err = p.Store.Claim(ctx, req)
+		c.returned = time.Now()
 		if err == nil || ctx.Err() != nil {
 			break
 		}
@@ -282,7 +277,7 @@ func (p Probe) claim(ctx context.Context, job string, slot int64) (ans store.Cla
 	if err != nil {
 		err = fmt.Errorf("claim of job %q, slot %d: %w", job, slot, err)
 	}
-	return ans, at, err
+	return c, err
 }
 
 // Bounds are what samples say of a memory.
