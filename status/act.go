@@ -1,17 +1,20 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // act does what a form asks for, and shows what came of it.
@@ -40,7 +43,7 @@ func (h *handler) act(w http.ResponseWriter, r *http.Request, who Visitor, query
 	h.watcher.again()
 	h.pasts.forget(job)
 	if err != nil {
-		h.askAgain(w, r, who, query, statusOf(err), refusal(err))
+		h.ask(w, r, who, query, statusOf(err), refusal(err))
 		return
 	}
 	w.Header().Set("Location", link("job", job, "done", do)) // relative: a proxy may have cut the path
@@ -62,9 +65,9 @@ func (h *handler) do(ctx context.Context, do, job string, by core.By, form url.V
 		}
 		return nil
 	case "pause":
-		length, err := pauseLength(form.Get("for"))
-		if err != nil {
-			return fmt.Errorf("%w: %w", store.ErrInvalid, err)
+		length, err := time.ParseDuration(cmp.Or(form.Get("for"), "0"))
+		if text := form.Get("for"); err != nil || length < time.Second && text != "" && text != "0" {
+			return fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 until somebody resumes", store.ErrInvalid, strings.TrimSpace(text))
 		}
 		if job == "" {
 			return h.service.PauseAll(ctx, length, by)
@@ -135,10 +138,52 @@ func refusal(err error) string {
 	return "Nothing was changed: " + text
 }
 
-// saidOf says what a click has done.
-func saidOf(query url.Values) *said {
-	if a, known := actions[query.Get("done")]; known {
-		return &said{isFine, a.done}
+// runNow begins a run here if this instance has the job; else it hands one over to an
+// instance that has it, which takes it within seconds.
+func (h *handler) runNow(ctx context.Context, job string, slot int64, by core.By) error {
+	if slices.ContainsFunc(h.service.Jobs(), func(j core.JobStatus) bool { return j.Name == job }) {
+		return h.service.RunNow(ctx, job, slot, by)
 	}
-	return nil
+	s := h.service.Store()
+	ans, err := store.Jobs(ctx, s, store.JobsRequest{Jobs: []string{job}})
+	if err != nil {
+		return err
+	}
+	if len(ans.Jobs) == 0 {
+		return fmt.Errorf("%w: %q", core.ErrUnknownJob, job)
+	}
+	req := ans.Jobs[0].ByHand(job, slot, 0, by.String())
+	req.MaxLate = clickHolds
+	got, err := overview.HandOver(ctx, s, req)
+	var older *overview.OlderSlot
+	switch {
+	case errors.As(err, &older) && !older.Planned:
+		return fmt.Errorf("%w: %w; to end it, stop it", core.ErrRefused, err)
+	case older != nil:
+		return fmt.Errorf("%w: %w", core.ErrRefused, err)
+	case err != nil:
+		return err
+	case got.Verdict == store.VerdictWon, got.Verdict == store.VerdictFinished, got.Verdict == store.VerdictRunning:
+		return nil // or the click before was
+	case got.Verdict == store.VerdictOverlap:
+		return fmt.Errorf("%w: %s holds a run of it for %s", core.ErrRefused, got.Holder, span(got.Left))
+	}
+	return fmt.Errorf("%w: the store says that it is %v; open the page anew, and ask again", core.ErrRefused, got.Verdict)
+}
+
+// clickHolds is how old a page may be from which somebody runs a job.
+const clickHolds = 5 * time.Minute
+
+// may refuses what a visitor may not do.
+func (h *handler) may(w http.ResponseWriter, r *http.Request, who Visitor, do, job string) bool {
+	a, known := actions[do]
+	switch {
+	case !known, job == "" && !a.all:
+		h.fail(w, r, who, http.StatusNotFound, "There is nothing like that to do.")
+	case !who.can(a.right):
+		h.fail(w, r, who, http.StatusForbidden, "You may look, but not do that. The service decides who may: status.Options.Visitor.")
+	default:
+		return true
+	}
+	return false
 }

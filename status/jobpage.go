@@ -19,8 +19,7 @@ const (
 
 // one reads a job for its own page. The error is the store's; what was known before comes
 // with it.
-func (h *handler) one(r *http.Request, name string, depth int) (*row, known, store.Description, error) {
-	d := h.watcher.description()
+func (h *handler) one(r *http.Request, name string, d store.Description, depth int) (*row, known, error) {
 	k, err := h.pasts.story(r.Context(), name, d, depth)
 	now := time.Now().UnixMilli()
 	if !k.read.IsZero() {
@@ -33,32 +32,24 @@ func (h *handler) one(r *http.Request, name string, depth int) (*row, known, sto
 			one.here = &j
 		}
 	}
-	if lease := d.Kind == store.KindLease; !one.Granted && len(k.attempts) > 0 {
-		one = h.byHistory(*one, k.attempts, lease)
-	} else {
-		h.mu.Lock()
-		h.plan(one, lease)
-		h.mu.Unlock()
-	}
+	one = h.withHistory(*one, k.attempts, d.Kind == store.KindLease)
 	one.Holes = one.holes(k.attempts, d.Kind == store.KindLease)
 	one.stranger = err == nil && d.History && one.here == nil && !one.Granted && one.Pause.From == 0
-	return one, k, d, err
+	return one, k, err
 }
 
 func (h *handler) job(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
 	l, _ := h.look(r)
 	number, _ := strconv.Atoi(query.Get("slots"))
 	number = max(slotsOfPage, min(number, mostOfPage))
-	one, k, d, err := h.one(r, query.Get("job"), number)
+	one, k, err := h.one(r, query.Get("job"), l.desc, number)
 	if err != nil {
 		l.err = err
 	}
 	p := h.base(who, query, l)
-	p.Job, p.Leases = one, d.Kind == store.KindLease
+	p.Job, p.Leases = one, l.desc.Kind == store.KindLease
 	slots := overview.Slots(k.attempts, one.Holes)
-	if len(slots) > number {
-		slots = slots[:number]
-	}
+	slots = slots[:min(len(slots), number)]
 	if (len(slots) == number || len(k.attempts) == number) && number < mostOfPage {
 		p.After = link("job", one.Name(), "slots", strconv.Itoa(min(number*4, mostOfPage)))
 	}
@@ -68,7 +59,7 @@ func (h *handler) job(w http.ResponseWriter, r *http.Request, who Visitor, query
 	p.Local = localOf(one.here, p.Leases && one.past != nil, one.Paused())
 	p.Usual = usual(k.attempts)
 	p.Nothing = "No run of it is known. It appears here once the job was due."
-	if !d.History {
+	if !l.desc.History {
 		p.Nothing = "This store keeps no history; the logs of the instances have it."
 	}
 	code := http.StatusOK
@@ -80,7 +71,7 @@ func (h *handler) job(w http.ResponseWriter, r *http.Request, who Visitor, query
 		}
 	}
 	p.Acts = actsOn(one, p.Leases, who)
-	p.Said = saidOf(query)
+	p.Said = actions[query.Get("done")].done
 	p.json = jsonOfJob(p, l, slots)
 	h.answer(w, r, code, p)
 }

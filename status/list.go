@@ -90,7 +90,7 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request, who Visitor, quer
 		o.Here = o.Value == f.Order
 		p.Orders = append(p.Orders, o)
 	}
-	p.Acts = actsOnAll(rows, h.watcher.description().Kind == store.KindLease, who)
+	p.Acts = actsOnAll(rows, l.desc.Kind == store.KindLease, who)
 	p.Nothing = "No job is like that."
 	if len(rows) == 0 {
 		p.Nothing = "No job is known in this store and namespace yet. It appears here once it was due."
@@ -149,12 +149,7 @@ func (p *page) panels(rows []*row) {
 		}
 	}
 	p.Soon, _ = some(filter{Order: "next"})
-	for i, r := range p.Soon {
-		if len(r.Next) == 0 {
-			p.Soon = p.Soon[:i]
-			break
-		}
-	}
+	p.Soon = slices.DeleteFunc(p.Soon, func(r *row) bool { return len(r.Next) == 0 })
 }
 
 // strip is a picture of a job's last runs: a bar for each, as high as it took long.
@@ -166,7 +161,7 @@ type strip struct {
 type bar struct{ Class, Title string }
 
 func (p *page) strips(h *handler, r *http.Request, shown []*row, l look) {
-	d := h.watcher.description()
+	d := l.desc
 	var ask []*store.JobState
 	mute := errors.Is(l.err, store.ErrUnsupported) // it tells of a job by its history alone
 	for _, r := range shown {
@@ -177,7 +172,7 @@ func (p *page) strips(h *handler, r *http.Request, shown []*row, l look) {
 	attempts := h.pasts.strips(r.Context(), ask, 2*barsOfStrip)
 	for _, r := range shown {
 		if past := attempts[r.Name()]; mute && len(past) > 0 {
-			r = h.byHistory(*r, past, d.Kind == store.KindLease)
+			r = h.withHistory(*r, past, d.Kind == store.KindLease)
 		}
 		one := listRow{row: r}
 		if a := r.Last; a.EndedAt != 0 && a.StartedAt != 0 && r.When == a.EndedAt {

@@ -17,7 +17,7 @@ type page struct {
 	Visitor           Visitor
 	Store             *storeView
 	Error             string
-	Said              *said
+	Said              string // the answer to a click
 	json              any
 
 	listView
@@ -31,10 +31,7 @@ type page struct {
 }
 
 // Changes reports whether the visitor may change anything.
-func (p *page) Changes() bool { return p.Visitor.Name != "" && p.Visitor.May&^Look != 0 }
-
-// said is the answer to a click.
-type said struct{ Kind, Text string }
+func (p *page) Changes() bool { return p.Visitor.can(^Look) }
 
 // choice is a link, or a line of a select.
 type choice struct {
@@ -63,7 +60,7 @@ func (h *handler) base(who Visitor, query url.Values, l look) *page {
 }
 
 func (h *handler) storeView(l look) *storeView {
-	d := h.watcher.description()
+	d := l.desc
 	v := &storeView{Product: d.Product, Warnings: d.Warnings}
 	if l.err != nil && !errors.Is(l.err, store.ErrUnsupported) {
 		v.Error = l.err.Error()

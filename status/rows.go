@@ -32,7 +32,7 @@ func (h *handler) look(r *http.Request) (look, []*row) {
 // rowsOf makes the rows of all jobs that the store or this instance has.
 func (h *handler) rowsOf(now int64, here map[string]*core.JobStatus) []*row {
 	h.watcher.mu.Lock()
-	lease := h.watcher.desc.Kind == store.KindLease
+	lease := h.watcher.seen.desc.Kind == store.KindLease
 	rows := make([]*row, 0, len(h.watcher.jobs)+len(here))
 	for name, state := range h.watcher.jobs {
 		rows = append(rows, &row{Job: overview.Job{JobState: state, Now: now}, here: here[name]})
@@ -76,9 +76,11 @@ func (h *handler) plan(r *row, lease bool) {
 	r.judge(lease)
 }
 
-// byHistory is a row of a job of which the store tells no more than its history.
-func (h *handler) byHistory(r row, attempts []store.Attempt, lease bool) *row {
-	r.Granted, r.Last, r.Newest = true, attempts[0], attempts[0].Slot
+// withHistory plans a row; where the store tells no more of the job than its history, by that.
+func (h *handler) withHistory(r row, attempts []store.Attempt, lease bool) *row {
+	if !r.Granted && len(attempts) > 0 {
+		r.Granted, r.Last, r.Newest = true, attempts[0], attempts[0].Slot
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.plan(&r, lease)

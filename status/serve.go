@@ -17,6 +17,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/prose"
 )
 
 //go:embed page
@@ -51,7 +52,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"after":     func(prefix, s string) string { return strings.TrimPrefix(s, prefix) },
 	"asset":     func(name string) string { return "?asset=" + name + "&v=" + assets[name].tag },
 	"class":     className,
-	"clip":      clip,
+	"clip":      prose.Clip,
 	"forever":   func(at int64) bool { return at == store.Forever },
 	"laneAt":    func(n int) int { return 4 + 14*n },
 	"lanesHigh": func(l []lane) int { return 4 + 14*len(l) },
@@ -69,13 +70,6 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 func timeTag(ms int64) template.HTML {
 	at := store.Time(ms)
 	return template.HTML(at.Format(`<time datetime="2006-01-02T15:04:05.000Z">2006-01-02 15:04:05 UTC</time>`)) // digits alone
-}
-
-func clip(s string, most int) string {
-	if r := []rune(s); len(r) > most {
-		return string(r[:most-1]) + "…"
-	}
-	return s
 }
 
 // policy allows the page's own files and nothing else: no script or style of a job's text, no
@@ -107,24 +101,19 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	switch r.Method {
-	case http.MethodGet, http.MethodHead:
-	case http.MethodPost:
+	switch {
+	case r.Method == http.MethodPost:
 		if err := h.guard.Check(r); err != nil {
 			h.opts.Logger.Warn("status page: refused a form of another site", "visitor", who.Name, "error", err)
 			h.fail(w, r, who, http.StatusForbidden, "This form came from another site, and nothing was changed. Open the page anew, and ask from there. If that does not help, a proxy before the service changes the header Host: let it pass that on as it came.")
 			return
 		}
 		h.act(w, r, who, query)
-		return
-	default:
+	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		head.Set("Allow", "GET, HEAD, POST")
 		h.fail(w, r, who, http.StatusMethodNotAllowed, "This page takes GET and POST.")
-		return
-	}
-	switch {
 	case query.Get("do") != "":
-		h.ask(w, r, who, query)
+		h.ask(w, r, who, query, http.StatusOK, "")
 	case query.Get("job") != "":
 		h.job(w, r, who, query)
 	default:

@@ -40,6 +40,9 @@ type Visitor struct {
 	May  Rights
 }
 
+// can reports whether the visitor may make one of these changes.
+func (v Visitor) can(r Rights) bool { return v.Name != "" && v.May&r != 0 }
+
 // Rights are what a visitor may do, added up: status.Look | status.Run.
 type Rights uint8
 
@@ -72,9 +75,7 @@ type handler struct {
 // to see a store, and to change what is in it.
 func New(s *core.Scheduler, o Options) http.Handler {
 	o.Title = cmp.Or(o.Title, "Jobs")
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
+	o.Logger = cmp.Or(o.Logger, slog.Default())
 	if o.Visitor == nil {
 		o.Visitor = func(*http.Request) Visitor { return Visitor{May: Look} }
 	}

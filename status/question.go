@@ -1,14 +1,15 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/prose"
 )
 
 // question says what a click will do before it is made.
@@ -22,6 +23,11 @@ type question struct {
 	Lengths                    []choice
 	AsksWhy, NeedsWhy          bool
 	Why, Example, Action, Back string
+}
+
+// say adds an effect.
+func (q *question) say(at int64, format string, args ...any) {
+	q.Does = append(q.Does, effect{fmt.Sprintf(format, args...), at})
 }
 
 // effect is one thing that a click does, or leaves as it is; with the time it is about.
@@ -45,7 +51,7 @@ var actions = map[string]struct {
 // actsOn lists what a visitor can do to a job as it is.
 func actsOn(j *row, leases bool, who Visitor) (acts []choice) {
 	add := func(do, text string, possible bool) {
-		if possible && leases && who.Name != "" && who.May&actions[do].right != 0 {
+		if possible && leases && who.can(actions[do].right) {
 			acts = append(acts, choice{Do: do, Text: text, Link: link("job", j.Name(), "do", do)})
 		}
 	}
@@ -58,7 +64,7 @@ func actsOn(j *row, leases bool, who Visitor) (acts []choice) {
 
 // actsOnAll lists what a visitor can do to all jobs.
 func actsOnAll(rows []*row, leases bool, who Visitor) (acts []choice) {
-	if len(rows) == 0 || !leases || who.Name == "" || who.May&Pause == 0 {
+	if len(rows) == 0 || !leases || !who.can(Pause) {
 		return nil
 	}
 	acts = append(acts, choice{Do: "pause", Text: "Pause all…", Link: link("do", "pause")})
@@ -71,28 +77,22 @@ func actsOnAll(rows []*row, leases bool, who Visitor) (acts []choice) {
 // askAbout makes the question before a job is changed.
 func askAbout(do string, j *row) *question {
 	q := &question{Do: do, Job: j.Name(), Action: link("job", j.Name(), "do", do), Back: link("job", j.Name()), AsksWhy: true}
-	name := clip(j.Name(), 80)
-	say := func(at int64, format string, args ...any) {
-		q.Does = append(q.Does, effect{fmt.Sprintf(format, args...), at})
-	}
+	name := prose.Clip(j.Name(), 80)
 	if j.stranger {
-		q.Impossible, q.Refused = true, "Neither the store nor this instance knows a job of this name."
+		q.Refused = "Neither the store nor this instance knows a job of this name."
 	}
 	for _, r := range j.Running {
 		holder, _ := runner(r.Holder)
 		switch {
 		case do == "stop":
-			say(r.Slot, "%s is told at its next heartbeat: the context of its handler is cancelled. The run is recorded as interrupted, and nobody takes it over. It is the run of", holder)
+			q.say(r.Slot, "%s is told at its next heartbeat: the context of its handler is cancelled. The run is recorded as interrupted, and nobody takes it over. It is the run of", holder)
 		case do == "pause" && r.Left > 0:
-			say(0, "%s runs it at the moment, and goes on.", holder)
+			q.say(0, "%s runs it at the moment, and goes on.", holder)
 		case do == "run" && r.Left == 0 && j.Paused() && !r.ByHand:
-			q.Impossible = true
 			q.Refused = "A run of it broke off, and waits for the end of the pause. Resume the job, or stop that run."
 		case do == "run" && r.Left == 0:
-			q.Impossible = true
 			q.Refused = "A run of it waits for an instance to take it over, and goes first. To end that run, stop it."
 		case do == "run" && j.Overlap != store.OverlapAllow:
-			q.Impossible = true
 			q.Refused = fmt.Sprintf("It runs already: %s holds the lease, for %s unless it renews it. Wait until it is done, or stop it.", holder, span(r.Left))
 		}
 	}
@@ -100,57 +100,57 @@ func askAbout(do string, j *row) *question {
 	case "run":
 		q.Question, q.Button, q.Example = "Run "+name+" now?", "Run it now", "the report of this morning was empty"
 		q.Slot = j.Now
-		if q.Impossible {
+		if q.Refused != "" {
 			break
 		}
 		if j.here != nil {
-			say(0, "It begins at once, on the instance that shows this page.")
+			q.say(0, "It begins at once, on the instance that shows this page.")
 		} else {
-			say(0, "An instance that has the job takes the run within seconds.")
+			q.say(0, "An instance that has the job takes the run within seconds.")
 		}
 		if j.Paused() {
-			say(0, "The job is %s. It runs this once, and stays paused.", j.Pause.String())
+			q.say(0, "The job is %s. It runs this once, and stays paused.", j.Pause.String())
 		} else if len(j.Next) > 0 {
-			say(j.Next[0], "Its next planned slot stays:")
+			q.say(j.Next[0], "Its next planned slot stays:")
 			if j.schedule != nil {
 				// No claim comes later: jitter is under half the gap, and under max late.
 				q.SkipNext = j.Next[0]
 				q.SkipUntil = j.Next[0] + min(j.schedule.MinGap()/2, time.Minute+store.LateTolerance).Milliseconds()
 			}
 		}
-		say(0, "Clicking twice runs it once.")
+		q.say(0, "Clicking twice runs it once.")
 	case "pause":
 		q.Question, q.Button, q.NeedsWhy, q.Example = "Pause "+name+"?", "Pause it", true, "the mail relay is down"
 		if j.Paused() {
-			say(0, "It is %s. The new pause takes the place of that one.", j.Pause.String())
+			q.say(0, "It is %s. The new pause takes the place of that one.", j.Pause.String())
 		}
-		say(0, "No run of it begins, on no instance, and none that crashed is taken over.")
+		q.say(0, "No run of it begins, on no instance, and none that crashed is taken over.")
 		if len(j.Next) > 0 {
-			say(j.Next[0], "Slots that fall due meanwhile are skipped, and never caught up. The next is")
+			q.say(j.Next[0], "Slots that fall due meanwhile are skipped, and never caught up. The next is")
 		}
-		say(0, "Restarts and deploys don't end the pause.")
-		q.Lengths = lengths()
+		q.say(0, "Restarts and deploys don't end the pause.")
+		q.Lengths = lengths
 	case "resume":
 		q.Question, q.Button, q.AsksWhy = "End the pause of "+name+"?", "Resume it", false
 		if !j.Paused() {
-			q.Impossible, q.Refused = true, "It is not paused."
+			q.Refused = "It is not paused."
 			break
 		}
-		say(0, "It is %s.", j.Pause.String())
+		q.say(0, "It is %s.", j.Pause.String())
 		if j.schedule != nil {
 			if at := j.schedule.Next(store.Time(j.Now)); !at.IsZero() {
-				say(at.UnixMilli(), "It runs again from its next slot on:")
+				q.say(at.UnixMilli(), "It runs again from its next slot on:")
 			}
 		}
-		say(j.Pause.From, "What fell due in the pause is not caught up. It was paused at")
+		q.say(j.Pause.From, "What fell due in the pause is not caught up. It was paused at")
 	case "stop":
 		q.Question, q.Button, q.Example = "Stop "+name+"?", "Stop it", "it fills the disk"
 		if len(j.Running) == 0 {
-			q.Impossible, q.Refused = true, "No run of it is under way."
+			q.Refused = "No run of it is under way."
 			break
 		}
 		if len(j.Next) > 0 {
-			say(j.Next[0], "The job itself goes on. Its next slot is")
+			q.say(j.Next[0], "The job itself goes on. Its next slot is")
 		}
 	}
 	return q
@@ -172,26 +172,24 @@ func askAboutAll(do string, rows []*row) *question {
 		}
 	}
 	if do == "pause" {
-		q.Question, q.Button, q.AsksWhy, q.NeedsWhy, q.Example, q.Lengths = "Pause all jobs?", "Pause all", true, true, "moving the database", lengths()
-		q.Does = append(q.Does,
-			effect{Text: fmt.Sprintf("No run begins any more, of %s, on no instance.", number(len(rows)-paused-forAll, "job", "jobs"))},
-			effect{Text: fmt.Sprintf("What runs goes on: %s.", number(running, "run", "runs"))})
+		q.Question, q.Button, q.AsksWhy, q.NeedsWhy, q.Example, q.Lengths = "Pause all jobs?", "Pause all", true, true, "moving the database", lengths
+		q.say(0, "No run begins any more, of %s, on no instance.", number(len(rows)-paused-forAll, "job", "jobs"))
+		q.say(0, "What runs goes on: %s.", number(running, "run", "runs"))
 		if paused > 0 {
-			q.Does = append(q.Does, effect{Text: fmt.Sprintf("%s paused by name, and left so, also when you resume all.", number(paused, "job is", "jobs are"))})
+			q.say(0, "%s paused by name, and left so, also when you resume all.", number(paused, "job is", "jobs are"))
 		}
 		if forAll > 0 {
-			q.Does = append(q.Does, effect{Text: fmt.Sprintf("%s paused with all others before, and left so until that pause ends.", number(forAll, "job was", "jobs were"))})
+			q.say(0, "%s paused with all others before, and left so until that pause ends.", number(forAll, "job was", "jobs were"))
 		}
 		return q
 	}
 	q.Question, q.Button = "Let all jobs go on?", "Resume all"
 	if forAll == 0 {
-		q.Impossible, q.Refused = true, "No pause of all jobs stands. Jobs that were paused one by one are resumed one by one."
+		q.Refused = "No pause of all jobs stands. Jobs that were paused one by one are resumed one by one."
 		return q
 	}
-	q.Does = append(q.Does,
-		effect{Text: fmt.Sprintf("%s again from the next slot on. What fell due in the pause is not caught up.", number(forAll, "job runs", "jobs run"))},
-		effect{Text: fmt.Sprintf("%s paused by name, and left so.", number(paused, "job was", "jobs were"))})
+	q.say(0, "%s again from the next slot on. What fell due in the pause is not caught up.", number(forAll, "job runs", "jobs run"))
+	q.say(0, "%s paused by name, and left so.", number(paused, "job was", "jobs were"))
 	return q
 }
 
@@ -202,20 +200,13 @@ func number(n int, one, many string) string {
 	return fmt.Sprint(n, " ", many)
 }
 
-func lengths() []choice {
-	return []choice{
-		{Value: "15m", Text: "15 minutes"}, {Value: "1h", Text: "1 hour", Here: true}, {Value: "4h", Text: "4 hours"}, {Value: "24h", Text: "1 day"},
-		{Value: "168h", Text: "1 week"}, {Value: "0", Text: "until somebody resumes"},
-	}
+var lengths = []choice{
+	{Value: "15m", Text: "15 minutes"}, {Value: "1h", Text: "1 hour", Here: true}, {Value: "4h", Text: "4 hours"}, {Value: "24h", Text: "1 day"},
+	{Value: "168h", Text: "1 week"}, {Value: "0", Text: "until somebody resumes"},
 }
 
-// ask shows what a click will do.
-func (h *handler) ask(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
-	h.askAgain(w, r, who, query, http.StatusOK, "")
-}
-
-// askAgain asks, and says why the last click did nothing, if it did not.
-func (h *handler) askAgain(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values, status int, refused string) {
+// ask shows what a click will do, and says why the last click did nothing, if it did not.
+func (h *handler) ask(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values, status int, refused string) {
 	do, job := query.Get("do"), query.Get("job")
 	if !h.may(w, r, who, do, job) {
 		return
@@ -225,7 +216,7 @@ func (h *handler) askAgain(w http.ResponseWriter, r *http.Request, who Visitor, 
 	if job == "" {
 		p.Ask = askAboutAll(do, rows)
 	} else {
-		one, _, _, err := h.one(r, job, slotsOfPage)
+		one, _, err := h.one(r, job, l.desc, slotsOfPage)
 		if err != nil {
 			l.err = err
 			p.Store = h.storeView(l)
@@ -235,36 +226,9 @@ func (h *handler) askAgain(w http.ResponseWriter, r *http.Request, who Visitor, 
 			p.Ask.SkipNext = 0
 		}
 	}
-	if refused != "" {
-		p.Ask.Refused = refused
-	}
+	p.Ask.Impossible = p.Ask.Refused != ""
+	p.Ask.Refused = cmp.Or(refused, p.Ask.Refused)
 	p.Ask.Why = r.PostFormValue("why")
 	p.json = map[string]any{"question": p.Ask.Question, "possible": !p.Ask.Impossible, "refused": p.Ask.Refused, "does": p.Ask.Does}
 	h.answer(w, r, status, p)
-}
-
-// may refuses what a visitor may not do.
-func (h *handler) may(w http.ResponseWriter, r *http.Request, who Visitor, do, job string) bool {
-	a, known := actions[do]
-	switch {
-	case !known, job == "" && !a.all:
-		h.fail(w, r, who, http.StatusNotFound, "There is nothing like that to do.")
-	case who.May&a.right == 0 || who.Name == "":
-		h.fail(w, r, who, http.StatusForbidden, "You may look, but not do that. The service decides who may: status.Options.Visitor.")
-	default:
-		return true
-	}
-	return false
-}
-
-// pauseLength reads how long a pause shall be; 0 is for good.
-func pauseLength(text string) (time.Duration, error) {
-	if text == "0" || text == "" {
-		return 0, nil
-	}
-	d, err := time.ParseDuration(text)
-	if err != nil || d < time.Second {
-		return 0, fmt.Errorf("the length is %q; it must be at least 1s, such as 2h, or 0 until somebody resumes", strings.TrimSpace(text))
-	}
-	return d, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -30,7 +31,6 @@ type watcher struct {
 	store store.Store
 
 	mu      sync.Mutex
-	desc    store.Description // zero until the store has described itself
 	jobs    map[string]store.JobState
 	round   map[string]bool // the jobs of the round of all that is under way
 	page    string          // where it goes on
@@ -43,7 +43,8 @@ type watcher struct {
 
 // look is what one look at the store found.
 type look struct {
-	at      time.Time // of this machine, when the store answered last; zero if it never did
+	desc    store.Description // zero until the store has described itself
+	at      time.Time         // of this machine, when the store answered last; zero if it never did
 	skew    time.Duration
 	changes int   // rises when the jobs may have changed
 	err     error // of the last look: then what is known is older
@@ -57,7 +58,7 @@ func newWatcher(s store.Store) *watcher {
 }
 
 // fresh lets a look begin if it is time for one, and waits for it: only a moment if there
-// is something to show. due names jobs that may have changed; it is called with w locked.
+// is something to show. due names jobs that may have changed since they were read.
 func (w *watcher) fresh(ctx context.Context, due func() []string) look {
 	w.mu.Lock()
 	if w.looking == nil && time.Since(w.begun) >= pace {
@@ -84,13 +85,6 @@ func (w *watcher) fresh(ctx context.Context, due func() []string) look {
 	return w.seen
 }
 
-// description is what the store said of itself; zero if it never did.
-func (w *watcher) description() store.Description {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.desc
-}
-
 // again lets the next look begin at once: somebody has changed something through the page.
 func (w *watcher) again() {
 	w.mu.Lock()
@@ -114,13 +108,13 @@ func (w *watcher) look(ctx context.Context, done chan struct{}, due func() []str
 
 // read asks the store once; for all jobs the first time.
 func (w *watcher) read(ctx context.Context, names []string) error {
-	if w.desc.Kind == 0 {
+	if w.seen.desc.Kind == 0 {
 		d, err := w.store.Describe(ctx)
 		if err != nil {
 			return err
 		}
 		w.mu.Lock()
-		w.desc = d
+		w.seen.desc = d
 		w.mu.Unlock()
 	}
 	for {
@@ -166,11 +160,7 @@ func (w *watcher) keep(ans store.JobsAnswer, named bool, sent, got time.Time) er
 		w.page = ans.Next
 		return nil
 	}
-	for name := range w.jobs {
-		if !w.round[name] { // the store has forgotten it
-			delete(w.jobs, name)
-		}
-	}
+	maps.DeleteFunc(w.jobs, func(name string, _ store.JobState) bool { return !w.round[name] }) // the store has forgotten them
 	w.page, w.whole = "", true
 	clear(w.round)
 	return nil
