@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,17 +14,10 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/window"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
 func certifyCommand() *cobra.Command {
-	var (
-		where    storeFlags
-		jobsPath string
-		remove   string
-		asJSON   bool
-		c        certification
-	)
+	var c certification
 	cmd := &cobra.Command{
 		Use:   "certify",
 		Short: "Measure how long a store remembers its runs, and judge jobs by it",
@@ -46,47 +40,34 @@ Exit code 0: the store keeps what it declares and every job may run on it; 1: no
 		Example: `  anarchon certify -plugin nats -config url=nats://localhost:4222 -jobs jobs.yaml
   anarchon certify -plugin redis -config url=redis://localhost:6379 -config strategy=script -full`,
 		Args: cli.NoArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if c.scaled < 2*time.Second {
-				return cli.Usage(fmt.Errorf("-scaled is %v; it must be at least 2s, so that a slow machine can't be taken for a store that forgets", c.scaled))
-			}
-			if jobsPath != "" {
-				var err error
-				if c.jobs, err = jobsfile.ReadFile(jobsPath); err != nil {
-					return cli.Usage(err)
-				}
-			}
-			c.progress = cmd.ErrOrStderr()
-			return withPlugin(cmd.Context(), where.plugin, where.config, func(ctx context.Context, p storekit.Plugin) error {
-				if remove != "" {
-					return removeNamed(ctx, cmd.OutOrStdout(), p, remove)
-				}
-				if err := c.run(ctx, p); err != nil {
-					return noAnswer(err)
-				}
-				var err error
-				if asJSON {
-					err = printJSON(cmd.OutOrStdout(), c.json())
-				} else {
-					err = c.print(cmd.OutOrStdout())
-				}
-				return errors.Join(err, c.verdict())
-			})
-		},
 	}
-	where.add(cmd)
+	c.add(cmd)
 	f := cmd.Flags()
-	f.StringVar(&jobsPath, "jobs", "", "a YAML file with jobs to judge")
 	f.BoolVar(&c.full, "full", false, "measure the memory as configured, however long it takes")
 	f.DurationVar(&c.scaled, "scaled", 6*time.Second, "without -full: the shorter memory to measure instead, at least 2s")
-	f.StringVar(&remove, "remove", "", "measure nothing, and remove a namespace that an earlier certify left behind")
-	f.BoolVar(&asJSON, "json", false, "print JSON")
-	return cmd
+	remove := f.String("remove", "", "measure nothing, and remove a namespace that an earlier certify left behind")
+	return reporting(cmd, func(ctx context.Context, _ []string) (report, error) {
+		if c.scaled < 2*time.Second {
+			return nil, cli.Usagef("-scaled is %v; it must be at least 2s, so that a slow machine can't be taken for a store that forgets", c.scaled)
+		}
+		p, err := c.find(ctx)
+		if err != nil {
+			return nil, noAnswer(err)
+		}
+		if *remove != "" {
+			return nil, removeNamed(ctx, cmd.OutOrStdout(), p, *remove)
+		}
+		c.progress = cmd.ErrOrStderr()
+		if err := c.run(ctx, p); err != nil {
+			return nil, noAnswer(err)
+		}
+		return &c, c.verdict()
+	})
 }
 
 // certification is one run of certify.
 type certification struct {
-	jobs     []jobsfile.Job
+	judgeFlags
 	full     bool
 	scaled   time.Duration
 	progress io.Writer
@@ -94,37 +75,32 @@ type certification struct {
 	own       *ownNamespaces
 	product   string
 	inService *store.Description // the store of the service as it is; nil if it is not there yet
-	windows   []storekit.Option  // the options that set how long the store remembers
-	counts    []storekit.Option  // and how many runs
+	windows   []string           // the options that set how long the store remembers
+	counts    []string           // and how many runs
+	judgedBy  store.Memory       // what the jobs were held against
 	advice    []string
 	took      time.Duration
 	window.Report
 }
 
 // run measures and judges, and removes what it wrote, also when it is stopped.
-func (c *certification) run(ctx context.Context, p storekit.Plugin) (err error) {
+func (c *certification) run(ctx context.Context, p inspected) error {
 	begin := time.Now()
-	found, err := storekit.Inspect(ctx, p)
+	c.own = newOwnNamespaces(p)
+	defer c.own.removeAll(ctx, c.progress)
+	cantStart, err := c.lookAtService(ctx, p)
 	if err != nil {
 		return err
 	}
-	c.own = newOwnNamespaces(p, found)
-	defer func() { c.own.removeAll(ctx, c.progress) }()
-	cantStart, err := c.lookAtService(ctx, p, found)
+	mine, err := c.own.open(ctx, p, "")
 	if err != nil {
-		return err
-	}
-	mine, err := c.own.open(ctx, p.Config, "")
-	if err != nil {
-		return openRemedy(err, p.Config, found, doesNotCreate)
+		return p.remedy(err, doesNotCreate)
 	}
 	defer mine.Close()
 	fmt.Fprintln(c.progress, c.own.words())
 	c.product = mine.about.Product
-	judged := mine.about
-	if c.inService != nil {
-		judged = *c.inService
-	}
+	judged := *cmp.Or(c.inService, &mine.about)
+	c.judgedBy = judged.Memory
 	if cantStart != nil {
 		c.Report = window.Report{
 			Declared: judged.Memory, Measured: judged.Memory, Jobs: jobsfile.Judge(c.jobs, judged),
@@ -132,12 +108,12 @@ func (c *certification) run(ctx context.Context, p storekit.Plugin) (err error) 
 		}
 		return nil
 	}
-	if err := c.findOptions(ctx, found, mine); err != nil {
+	if err := c.findOptions(ctx, mine); err != nil {
 		return err
 	}
 	var short *window.Short
 	if !c.full && mine.about.Memory.Window > c.scaled {
-		brief, err := c.shorter(ctx, mine)
+		brief, err := c.shorter(ctx, p)
 		if err != nil {
 			return err
 		}
@@ -149,7 +125,7 @@ func (c *certification) run(ctx context.Context, p storekit.Plugin) (err error) 
 	}
 	c.Jobs = jobsfile.Judge(c.jobs, judged)
 	if len(c.Lies) == 0 {
-		c.advice = c.advise(ctx, p, judged)
+		c.advice = c.advise(ctx, p)
 	}
 	c.took = time.Since(begin)
 	return nil
@@ -157,24 +133,21 @@ func (c *certification) run(ctx context.Context, p storekit.Plugin) (err error) 
 
 // lookAtService looks at the store of the service, if it is there and can be looked at
 // without making it, and says why an instance can't start on it.
-func (c *certification) lookAtService(ctx context.Context, p storekit.Plugin, found storekit.Inspection) (cantStart, err error) {
-	if !hasOption(found, "namespace") || !hasOption(found, "create") {
+func (c *certification) lookAtService(ctx context.Context, p inspected) (cantStart, err error) {
+	if !p.has("namespace") || !p.has("create") {
 		return nil, nil
 	}
-	given := p.Config
-	p.Config = with(given, "create", "false")
-	d, err := describe(ctx, p)
+	d, err := p.with("create", "false").describe(ctx)
 	switch {
 	case isNotThere(err):
 		return nil, nil
 	case ctx.Err() != nil, errors.Is(err, store.ErrInvalid):
-		return nil, openRemedy(err, given, found, doesNotCreate)
+		return nil, p.remedy(err, doesNotCreate)
 	case err != nil:
 		return err, nil // if nothing else can be opened either, that is told instead
 	}
 	c.inService = &d
-	p.Config = given // it is there, so that an instance that starts makes nothing
-	_, cantStart = describe(ctx, p)
+	_, cantStart = p.describe(ctx) // it is there, so that an instance that starts makes nothing
 	return cantStart, nil
 }
 
@@ -182,7 +155,7 @@ func (c *certification) probe(o *opened) window.Probe {
 	return window.Probe{
 		Store: o, Prefix: c.own.prefix, Claimant: c.own.prefix,
 		Progress: func(text string) { fmt.Fprintln(c.progress, text) },
-		Fresh:    func(ctx context.Context) (window.Fresh, error) { return c.own.openAs(ctx, o.config) },
+		Fresh:    func(ctx context.Context) (window.Fresh, error) { return o.plugin.open(ctx) },
 	}
 }
 

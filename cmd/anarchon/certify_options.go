@@ -14,39 +14,34 @@ import (
 )
 
 // findOptions finds the options that set the store's memory.
-func (c *certification) findOptions(ctx context.Context, found storekit.Inspection, o *opened) (err error) {
-	m := o.about.Memory
-	c.windows, err = c.thatSet(ctx, found, o, storekit.TypeDuration, m.Window.String(), func(n store.Memory) bool { return n.Window != m.Window })
+func (c *certification) findOptions(ctx context.Context, o *opened) (err error) {
+	c.windows, err = thatSet(ctx, c.own, o, storekit.TypeDuration, time.ParseDuration, func(m store.Memory) time.Duration { return m.Window })
 	if err != nil {
 		return err
 	}
-	c.counts, err = c.thatSet(ctx, found, o, storekit.TypeInt, strconv.Itoa(m.Runs), func(n store.Memory) bool { return n.Runs != m.Runs })
+	c.counts, err = thatSet(ctx, c.own, o, storekit.TypeInt, strconv.Atoi, func(m store.Memory) int { return m.Runs })
 	return err
 }
 
-// thatSet returns the options of the type that have the value of the store's memory and,
-// if there are several, of these the ones that change it.
-func (c *certification) thatSet(ctx context.Context, found storekit.Inspection, o *opened, kind storekit.OptionType, value string, changed func(store.Memory) bool) ([]storekit.Option, error) {
-	var like []storekit.Option
-	for _, option := range found.Options {
-		has := option.Default
-		if v, given := o.config[option.Name]; given {
-			has = fmt.Sprint(v)
-		}
-		if option.Type == kind && has != "" && has != "0" && same(kind, has, value) {
-			like = append(like, option)
+// thatSet returns the options of the type that have the value of a bound of the store's memory
+// and, if there are several, of these the ones that change it.
+func thatSet[T int | time.Duration](ctx context.Context, own *ownNamespaces, o *opened, kind storekit.OptionType, parse func(string) (T, error), bound func(store.Memory) T) ([]string, error) {
+	value := bound(o.about.Memory)
+	var like, sure []string
+	for _, option := range o.plugin.found.Options {
+		if has, err := parse(o.plugin.value(option.Name)); option.Type == kind && err == nil && has != 0 && has == value {
+			like = append(like, option.Name)
 		}
 	}
 	if len(like) < 2 {
 		return like, nil
 	}
-	var sure []storekit.Option
 	for i, option := range like {
-		other, err := c.own.open(ctx, with(o.config, option.Name, half(kind, value)), fmt.Sprintf("-%s%d", kind, i))
+		other, err := own.open(ctx, o.plugin.with(option, fmt.Sprint(value/2)), fmt.Sprintf("-%s%d", kind, i))
 		if err != nil {
-			return nil, fmt.Errorf("with another value of the option %q: %w", option.Name, err)
+			return nil, fmt.Errorf("with another value of the option %q: %w", option, err)
 		}
-		if changed(other.about.Memory) {
+		if bound(other.about.Memory) != value {
 			sure = append(sure, option)
 		}
 		if err := other.Close(); err != nil {
@@ -56,44 +51,17 @@ func (c *certification) thatSet(ctx context.Context, found storekit.Inspection, 
 	return sure, nil
 }
 
-func same(kind storekit.OptionType, a, b string) bool {
-	if kind != storekit.TypeDuration {
-		return a == b
-	}
-	x, err := time.ParseDuration(a)
-	y, err2 := time.ParseDuration(b)
-	return err == nil && err2 == nil && x == y
-}
-
-func half(kind storekit.OptionType, value string) string {
-	if kind == storekit.TypeDuration {
-		d, _ := time.ParseDuration(value)
-		return (d / 2).String()
-	}
-	n, _ := strconv.Atoi(value)
-	return strconv.Itoa(n / 2)
-}
-
-func names(options []storekit.Option) []string {
-	out := []string{}
-	for _, o := range options {
-		out = append(out, o.Name)
-	}
-	return out
-}
-
 // shorter opens the plugin with a shorter memory.
-func (c *certification) shorter(ctx context.Context, o *opened) (*opened, error) {
+func (c *certification) shorter(ctx context.Context, p inspected) (*opened, error) {
 	const instead = "; measure the real one by -full"
 	if len(c.windows) == 0 {
 		return nil, errors.New("no option of the plugin sets how long it remembers, so a shorter memory can't be measured" + instead)
 	}
-	config := o.config
 	for _, option := range c.windows {
-		config = with(config, option.Name, c.scaled.String())
+		p = p.with(option, c.scaled.String())
 	}
-	brief, err := c.own.open(ctx, config, "-short")
-	options := strings.Join(names(c.windows), ", ")
+	brief, err := c.own.open(ctx, p, "-short")
+	options := strings.Join(c.windows, ", ")
 	if err != nil {
 		return nil, fmt.Errorf("with a memory of %v (%s): %w%s, or another one by -scaled", c.scaled, options, err, instead)
 	}
@@ -105,13 +73,13 @@ func (c *certification) shorter(ctx context.Context, o *opened) (*opened, error)
 
 // advise says with which options all jobs could run, and what must be done before: it was
 // tried, so that who follows it gets a yes.
-func (c *certification) advise(ctx context.Context, p storekit.Plugin, d store.Description) []string {
-	window, runs := lacking(c.Jobs, d.Memory)
-	config, flags := p.Config, []string{}
-	set := func(options []storekit.Option, value string) {
+func (c *certification) advise(ctx context.Context, p inspected) []string {
+	window, runs := lacking(c.Jobs, c.judgedBy)
+	var flags []string
+	set := func(options []string, value string) {
 		for _, o := range options {
-			config = with(config, o.Name, value)
-			flags = append(flags, o.Name+"="+value)
+			p = p.with(o, value)
+			flags = append(flags, o+"="+value)
 		}
 	}
 	if window > 0 {
@@ -123,7 +91,7 @@ func (c *certification) advise(ctx context.Context, p storekit.Plugin, d store.D
 	if len(flags) == 0 {
 		return nil
 	}
-	tried, err := c.own.open(ctx, config, "-advice")
+	tried, err := c.own.open(ctx, p, "-advice")
 	if err != nil {
 		return []string{fmt.Sprintf("with %s, which they need, the store can't be used: shorten max late instead (%v)", strings.Join(flags, " and "), err)}
 	}
@@ -133,8 +101,7 @@ func (c *certification) advise(ctx context.Context, p storekit.Plugin, d store.D
 	}
 	lines := []string{fmt.Sprintf("the store's memory suffices for all jobs with %s, set on every instance", strings.Join(flags, " and "))}
 	if c.inService != nil {
-		p.Config = with(config, "create", "false")
-		there, err := describe(ctx, p)
+		there, err := p.with("create", "false").describe(ctx)
 		if err != nil {
 			there.Warnings = []string{cantStartHere + err.Error()}
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -26,6 +26,7 @@ func TestCertify(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits 5 s for a store to forget")
 	}
+	t.Parallel()
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
@@ -40,13 +41,13 @@ func TestCertify(t *testing.T) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
-	if code != exitFailed || !strings.Contains(errs, "not certified: 1 of 2 jobs") {
+	if code != cli.ExitFailed || !strings.Contains(errs, "not certified: 1 of 2 jobs") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 	if t.Failed() {
 		t.Logf("%s", out)
 	}
-	if code, _, errs := said(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != exitUsage || !strings.Contains(errs, "at least 2s") {
+	if code, _, errs := said(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != cli.ExitUsage || !strings.Contains(errs, "at least 2s") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
@@ -85,9 +86,11 @@ func TestCertifyInService(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server and waits for it to forget: without -short only")
 	}
-	plugin := filepath.Join(t.TempDir(), "anarchon-plugin-nats")
-	if out, err := exec.Command("go", "build", "-o", plugin, "../../plugins/nats").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
+	t.Parallel()
+	containers.Need(t)
+	plugin, err := built("anarchon-plugin-nats", "../../plugins/nats")()
+	if err != nil {
+		t.Fatal(err)
 	}
 	c, err := containers.Start(t.Context(), containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js"}, Ready: "Server is ready"})
 	if err != nil {
@@ -126,11 +129,11 @@ func TestCertifyInService(t *testing.T) {
 	code, out, errs := said(t, args...)
 	option := regexp.MustCompile(`suffices for all jobs with (duplicateWindow=\S+),`).FindStringSubmatch(out)
 	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)"`).FindStringSubmatch(out)
-	if code != exitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that begin with shop-certify-") {
+	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that begin with shop-certify-") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	args = append(args, "-config", option[1])
-	if code, out, _ := said(t, args...); code != exitFailed || !strings.Contains(out, "can't start on the store as it is") {
+	if code, out, _ := said(t, args...); code != cli.ExitFailed || !strings.Contains(out, "can't start on the store as it is") {
 		t.Errorf("half of the advice: exit code %d\n%s", code, out)
 	}
 	stream, err := js.Stream(t.Context(), edit[1])
@@ -149,7 +152,7 @@ func TestCertifyInService(t *testing.T) {
 		Certified bool
 		Namespace string
 	}
-	if err := json.Unmarshal([]byte(out), &report); err != nil || code != exitOK || !report.Certified || report.Namespace != "shop" {
+	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitOK || !report.Certified || report.Namespace != "shop" {
 		t.Errorf("after all of the advice: exit code %d, %v\n%s%s", code, err, out, errs)
 	}
 	if got := streams(); !slices.Equal(got, want) {
@@ -158,7 +161,7 @@ func TestCertifyInService(t *testing.T) {
 
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Second)
 	defer stop()
-	if code, _, errs := saidUntil(ctx, t, append(args, "-full")...); code != exitSilent {
+	if code, _, errs := saidUntil(ctx, t, append(args, "-full")...); code != cli.ExitSilent {
 		t.Errorf("stopped: exit code %d: %s", code, errs)
 	}
 	if got := streams(); !slices.Equal(got, want) {
@@ -172,10 +175,10 @@ func TestCertifyRemoves(t *testing.T) {
 	look := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "n"}
 	_, before, _ := said(t, look...)
 	args := []string{"certify", "-plugin", plugin, "-config", "path=" + path, "-remove"}
-	if code, _, errs := said(t, append(args, "default")...); code != exitUsage || !strings.Contains(errs, "others may be a service's") {
+	if code, _, errs := said(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "others may be a service's") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, out, errs := said(t, append(args, "default-certify-0123")...); code != exitOK || !strings.Contains(out, "is removed") {
+	if code, out, errs := said(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "is removed") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 	if _, after, _ := said(t, look...); after != before {
@@ -186,7 +189,7 @@ func TestCertifyRemoves(t *testing.T) {
 // TestLackingRight: who lets a user into the service's namespace only is told where certify
 // writes; another failure is left as it is.
 func TestLackingRight(t *testing.T) {
-	n := newOwnNamespaces(storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}})
+	n := newOwnNamespaces(inspected{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}})
 	err := n.rightsRemedy(errors.New("redis: rights: NOPERM No permissions to access a key"))
 	if !strings.Contains(err.Error(), "namespaces that begin with shop-certify-, and needs there the rights") {
 		t.Errorf("got %v", err)

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // TestConform: a good plugin passes what is asked of it, and its certificate is verified
@@ -17,7 +19,7 @@ func TestConform(t *testing.T) {
 	dir := t.TempDir()
 	config := "path=" + filepath.Join(dir, "jobs.db")
 	code, out, errs := said(t, "conform", plugin, "-config", config, "-report", dir, "-seed", "7", "-run", "^(claim/one-winner|linear/shared)$")
-	if code != exitOK || !strings.Contains(out, "PARTIAL: plugin sqlite") || !strings.Contains(errs, "linear/shared") {
+	if code != cli.ExitOK || !strings.Contains(out, "PARTIAL: plugin sqlite") || !strings.Contains(errs, "linear/shared") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	certificate := filepath.Join(dir, "conformance.json")
@@ -26,10 +28,10 @@ func TestConform(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if code, out, errs := said(t, "conform", "verify", certificate); code != exitOK || !strings.Contains(out, "legal") {
+	if code, out, errs := said(t, "conform", "verify", certificate); code != cli.ExitOK || !strings.Contains(out, "legal") {
 		t.Errorf("verify: exit code %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := said(t, "conform", "compare", certificate, certificate); code != exitOK || strings.Count(out, "| sqlite ") != 2 {
+	if code, out, errs := said(t, "conform", "compare", certificate, certificate); code != cli.ExitOK || strings.Count(out, "| sqlite ") != 2 {
 		t.Errorf("compare: exit code %d\n%s%s", code, out, errs)
 	}
 
@@ -46,7 +48,7 @@ func TestConform(t *testing.T) {
 	if err := os.WriteFile(history, []byte(forged), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs := said(t, "conform", "verify", certificate); code != exitFailed || !strings.Contains(errs, "linear/shared passed, and its history breaks the rules") {
+	if code, out, errs := said(t, "conform", "verify", certificate); code != cli.ExitFailed || !strings.Contains(errs, "linear/shared passed, and its history breaks the rules") {
 		t.Errorf("verify of a forged history: exit code %d\n%.2000s\n%s", code, out, errs)
 	}
 }
@@ -59,7 +61,7 @@ func TestConformWithoutSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errs := said(t, "conform", plugin)
-	if code != exitUsage || !strings.Contains(errs, "conformance.yaml, which is not there") || !strings.Contains(errs, "-config") {
+	if code != cli.ExitUsage || !strings.Contains(errs, "conformance.yaml, which is not there") || !strings.Contains(errs, "-config") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
@@ -69,7 +71,7 @@ func TestConformWithoutSettings(t *testing.T) {
 func TestConformSelectsNothing(t *testing.T) {
 	config := "path=" + filepath.Join(t.TempDir(), "jobs.db")
 	code, out, errs := said(t, "conform", "sqlite", "-config", config, "-run", "^clame/")
-	if code != exitUsage || out != "" || !strings.Contains(errs, "finds no check") {
+	if code != cli.ExitUsage || out != "" || !strings.Contains(errs, "finds no check") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }
@@ -78,7 +80,7 @@ func TestConformSelectsNothing(t *testing.T) {
 // conform.
 func TestConformFindsFaults(t *testing.T) {
 	code, out, errs := said(t, "conform", "../../conformance/testdata/islands", "-variant", "good", "-run", "^claim/one-winner$")
-	if code != exitFailed || !strings.Contains(out, "FAIL") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "again:  anarchon conform") {
+	if code != cli.ExitFailed || !strings.Contains(out, "FAIL") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "again:  anarchon conform") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }
@@ -95,11 +97,11 @@ func TestConformBadInput(t *testing.T) {
 		"tried":                                {"conform", "./no/such/plugin"},
 		"-config gives the option \"a\" twice": {"conform", "x", "-config", "a=1", "-config", "a=2"},
 	} {
-		if code, _, errs := said(t, args...); code != exitUsage || !strings.Contains(errs, want) {
+		if code, _, errs := said(t, args...); code != cli.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit code %d, %s", args, code, errs)
 		}
 	}
-	if code, out, _ := said(t, "conform", "-explain", "claim/follows"); code != exitOK || !strings.Contains(out, "R-CLAIM-7") {
+	if code, out, _ := said(t, "conform", "-explain", "claim/follows"); code != cli.ExitOK || !strings.Contains(out, "R-CLAIM-7") {
 		t.Errorf("exit code %d, %s", code, out)
 	}
 }
@@ -120,7 +122,7 @@ func TestBackendsPageIsCurrent(t *testing.T) {
 		pages += string(page)
 	}
 	code, out, errs := said(t, append([]string{"conform", "compare"}, certificates...)...)
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}
 	for line := range strings.Lines(out) {

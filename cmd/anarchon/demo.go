@@ -1,8 +1,8 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
@@ -92,7 +91,7 @@ type demo struct {
 
 func (d *demo) run(ctx context.Context) error {
 	if d.length < demoLeast {
-		return cli.Usage(fmt.Errorf("-for is %v; it must be at least %v: no takeover is seen before", d.length, demoLeast))
+		return cli.Usagef("-for is %v; it must be at least %v: no takeover is seen before", d.length, demoLeast)
 	}
 	fmt.Print(demoStory, "\n")
 	dir, err := os.MkdirTemp("", "anarchon-demo-")
@@ -100,65 +99,37 @@ func (d *demo) run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	if d.db == "" {
-		d.db = filepath.Join(dir, "demo.db")
-	}
-	plugin, err := cli.Plugin(ctx, d.plugin)
+	db := cmp.Or(d.db, filepath.Join(dir, "demo.db"))
+	path, err := cli.Plugin(ctx, d.plugin)
 	if err != nil {
 		return err
 	}
-	plugin.Config = map[string]any{"path": d.db}
-	if err := tryStore(ctx, plugin); err != nil {
+	s, err := inspected{Plugin: storekit.Plugin{Path: path}}.with("path", db).open(ctx)
+	if err != nil {
 		return err // once, and not by each instance
 	}
+	defer s.Close()
 
-	show := newPlainView(os.Stdout)
-	if !d.plain && term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stdin.Fd())) {
-		show = newLiveView()
+	stage := &stage{
+		view: view{out: os.Stdout, live: !d.plain && isTerminal(os.Stdout) && os.Getenv("TERM") != "dumb"},
+		args: []string{
+			"demo", "instance", "--json", "--lifeline", "--plugin", path, "--config", "path=" + db,
+			"--lease", demoLease.String(), "--heartbeat", demoHeartbeat.String(),
+		},
 	}
-	stage := &stage{demo: d, plugin: plugin, view: show, scene: newScene(), jobs: plot(time.Now())}
-	err = stage.play(ctx)
-	show.close()
-	if err != nil {
+	history := runsOptions{limit: 12, loc: time.Local}
+	for _, j := range plot(time.Now()) {
+		stage.args = append(stage.args, "--job", j.String())
+		history.jobs = append(history.jobs, j.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.length)
+	defer cancel()
+	if err := stage.play(ctx); err != nil {
 		return err
 	}
-	fmt.Println()
-	if err := printWhatIsLeft(context.WithoutCancel(ctx), plugin); err != nil {
+	if err := history.show(context.WithoutCancel(ctx), os.Stdout, s.Client, s.about); err != nil {
 		return err
 	}
 	fmt.Println()
 	return stage.verdict(os.Stdout)
 }
-
-// tryStore opens the store and closes it again.
-func tryStore(ctx context.Context, p storekit.Plugin) error {
-	plugin, err := storekit.Open(ctx, p)
-	if err != nil {
-		return err
-	}
-	return plugin.Close()
-}
-
-// printWhatIsLeft shows what the store remembers at the end.
-func printWhatIsLeft(ctx context.Context, p storekit.Plugin) error {
-	plugin, err := storekit.Open(ctx, p)
-	if err != nil {
-		return err
-	}
-	defer plugin.Close()
-	desc, err := plugin.Describe(ctx)
-	if err != nil {
-		return err
-	}
-	return runsOptions{jobs: jobNames(demoJobs), limit: 12, loc: time.Local}.show(ctx, os.Stdout, plugin, desc)
-}
-
-func jobNames(jobs []hostprog.Job) []string {
-	names := make([]string, len(jobs))
-	for i, j := range jobs {
-		names[i] = j.Name
-	}
-	return names
-}
-
-var errNoTakeover = errors.New("the killed runner's run was not taken over in time")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -18,8 +17,7 @@ import (
 func instanceCommand() *cobra.Command {
 	var (
 		c        hostprog.Config
-		plugin   string
-		config   []string
+		where    storeFlags
 		jobs     []string
 		lifeline bool
 		lines    bool
@@ -44,30 +42,26 @@ a log; 2>FILE keeps them apart.`,
 			if len(c.Jobs) == 0 {
 				c.Jobs = demoJobs
 			}
-			var err error
-			if c.Plugin, err = cli.Plugin(cmd.Context(), plugin); err != nil {
-				return err
-			}
-			if c.Plugin.Config, err = cli.ParseConfig(config); err != nil {
-				return err
-			}
 			ctx := cmd.Context()
-			if lifeline {
-				ctx = untilEOF(ctx, os.Stdin)
+			p, err := where.find(ctx)
+			if err != nil {
+				return err
 			}
-			c.Log = os.Stderr
+			if lifeline {
+				ctx = hostprog.UntilEOF(ctx, os.Stdin)
+			}
+			c.Plugin, c.Log = p.Plugin, os.Stderr
 			out := io.Writer(os.Stdout)
 			if !lines {
 				fmt.Fprintf(os.Stderr, "instance %s is process %d: try kill -9, -STOP, -CONT or -TERM on it\n", c.Name, os.Getpid())
-				out = newSpoken(os.Stdout)
+				out = spoken{os.Stdout}
 			}
 			return hostprog.Run(ctx, out, c)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.Name, "name", "A", "the instance's name")
-	f.StringVar(&plugin, "plugin", "sqlite", "the plugin: a name or a path")
-	f.StringArrayVar(&config, "config", nil, "an option of the plugin, key=value; repeatable")
+	where.add(cmd)
 	f.StringArrayVar(&jobs, "job", nil, "a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; repeatable; default: the demo's")
 	f.DurationVar(&c.Lease, "lease", 6*time.Second, "lease of a run")
 	f.DurationVar(&c.Heartbeat, "heartbeat", time.Second, "time between renewals")
@@ -78,31 +72,15 @@ a log; 2>FILE keeps them apart.`,
 	return cmd
 }
 
-// untilEOF returns a context that is done when r ends: whoever started this
-// process is gone.
-func untilEOF(ctx context.Context, r io.Reader) context.Context {
-	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		defer cancel()
-		_, _ = io.Copy(io.Discard, r)
-	}()
-	return ctx
-}
-
 // spoken turns an instance's lines into sentences.
-type spoken struct {
-	out   io.Writer
-	scene *scene
-}
+type spoken struct{ out io.Writer }
 
-func newSpoken(out io.Writer) *spoken { return &spoken{out: out, scene: newScene()} }
-
-func (s *spoken) Write(b []byte) (int, error) {
+func (s spoken) Write(b []byte) (int, error) {
 	l, err := hostprog.ParseLine(b)
 	if err != nil {
 		return 0, err
 	}
-	if text := s.scene.take(l); text != "" {
+	if text := narrate(l); text != "" {
 		fmt.Fprintln(s.out, text)
 	}
 	return len(b), nil

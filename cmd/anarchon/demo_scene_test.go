@@ -29,9 +29,8 @@ func TestSceneTellsAStory(t *testing.T) {
 		{hostprog.Line{What: "lost", Instance: "A", Job: "report", Attempt: 1}, "LOST 10:00:00 to another instance: its handler is cancelled"},
 		{hostprog.Line{What: "interrupted", Instance: "B", Job: "report", Handed: true}, "hands 10:00:00 over"},
 	} {
-		s := newScene()
 		c.line.At, c.line.Slot = at, slot
-		got := s.take(c.line)
+		got := narrate(c.line)
 		if c.want == "" && got != "" || !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s by %s: %q, want it to end with %q", c.line.What, c.line.Instance, got, c.want)
 		}
@@ -39,14 +38,14 @@ func TestSceneTellsAStory(t *testing.T) {
 }
 
 func TestLaneStatus(t *testing.T) {
-	s := newScene()
+	var s lane
 	at := time.Now()
 	slot := at.UnixMilli()
 	take := func(what string, attempt int) {
 		s.take(hostprog.Line{At: at, What: what, Instance: "A", Job: "report", Slot: slot, Attempt: attempt, Holder: "B-1"})
 	}
 	now := at.Add(1200 * time.Millisecond)
-	status := func() string { return s.lane("A").status(now) }
+	status := func() string { return s.status(now) }
 	if got := status(); got != "starting" {
 		t.Errorf("before it is up: %q", got)
 	}

@@ -1,111 +1,49 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"os"
 	"strings"
-	"time"
 
-	tea "github.com/charmbracelet/bubbletea"
-	"github.com/charmbracelet/lipgloss"
+	"golang.org/x/term"
+
+	"github.com/anarchon-go/anarchon/internal/prose"
 )
 
-// view shows the demo: sentences as they come, and what each instance does now.
-type view interface {
-	say(line string)
-	lanes(text string)
-	interrupted() <-chan struct{} // closed when the user wants to stop
-	close()
+// view shows the demo: sentences as they come and, on a terminal, below them what each instance
+// does now.
+type view struct {
+	out   io.Writer
+	live  bool
+	lanes []string // as they stand on the screen
 }
 
-// plainView prints sentences only.
-type plainView struct{ out io.Writer }
+// colours are those of sentences with these words, as a terminal numbers them.
+var colours = map[string]string{"RUNS": "32", "TAKES OVER": "1;36", "kill -9": "1;31", "LOST": "1;31", "FAILED": "31", "skips": "33"}
 
-func newPlainView(out io.Writer) view             { return &plainView{out} }
-func (v *plainView) say(line string)              { fmt.Fprintln(v.out, line) }
-func (v *plainView) lanes(string)                 {}
-func (v *plainView) interrupted() <-chan struct{} { return nil }
-func (v *plainView) close()                       {}
-
-// liveView keeps the instances' lanes below the sentences.
-type liveView struct {
-	program *tea.Program
-	stop    chan struct{}
-	done    chan struct{}
-}
-
-func newLiveView() view {
-	v := &liveView{stop: make(chan struct{}), done: make(chan struct{})}
-	v.program = tea.NewProgram(screen{stop: v.stop}, tea.WithoutSignalHandler())
-	go func() {
-		defer close(v.done)
-		// Without a screen the demo goes on; its end is printed all the same.
-		_, _ = v.program.Run()
-	}()
-	return v
-}
-
-func (v *liveView) say(line string)              { v.program.Println(colour(line)) }
-func (v *liveView) lanes(text string)            { v.program.Send(lanesMsg(text)) }
-func (v *liveView) interrupted() <-chan struct{} { return v.stop }
-
-func (v *liveView) close() {
-	v.program.Quit()
-	select {
-	case <-v.done:
-	case <-time.After(2 * time.Second):
-		v.program.Kill()
-	}
-}
-
-type lanesMsg string
-
-// screen is the part that is redrawn.
-type screen struct {
-	text    string
-	stop    chan struct{}
-	stopped bool
-}
-
-func (s screen) Init() tea.Cmd { return nil }
-
-func (s screen) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
-	switch msg := msg.(type) {
-	case lanesMsg:
-		s.text = string(msg)
-	case tea.KeyMsg:
-		if k := msg.String(); (k == "ctrl+c" || k == "q") && !s.stopped {
-			s.stopped = true
-			close(s.stop)
+func (v *view) say(line string) {
+	for word, colour := range colours {
+		if v.live && os.Getenv("NO_COLOR") == "" && strings.Contains(line, word) {
+			line = "\x1b[" + colour + "m" + line + "\x1b[m"
 		}
 	}
-	return s, nil
+	v.draw(line+"\n", v.lanes)
 }
 
-func (s screen) View() string {
-	if s.text == "" {
-		return ""
-	}
-	return "\n" + s.text + faint.Render("Ctrl-C stops") + "\n"
-}
-
-var (
-	faint  = lipgloss.NewStyle().Faint(true)
-	strong = map[string]lipgloss.Style{
-		"RUNS":       lipgloss.NewStyle().Foreground(lipgloss.Color("2")),
-		"TAKES OVER": lipgloss.NewStyle().Bold(true).Foreground(lipgloss.Color("6")),
-		"kill -9":    lipgloss.NewStyle().Bold(true).Foreground(lipgloss.Color("1")),
-		"LOST":       lipgloss.NewStyle().Bold(true).Foreground(lipgloss.Color("1")),
-		"FAILED":     lipgloss.NewStyle().Foreground(lipgloss.Color("1")),
-		"skips":      lipgloss.NewStyle().Foreground(lipgloss.Color("3")),
-	}
-)
-
-func colour(line string) string {
-	for word, style := range strong {
-		if strings.Contains(line, word) {
-			return style.Render(line)
+// draw writes a text where the lanes stood, and these below it. The cursor waits above them:
+// Ctrl-C makes a terminal drop what it has not shown, and that must cost no sentence.
+func (v *view) draw(text string, lanes []string) {
+	if v.live {
+		const lineUp, eraseBelow = "\x1b[A", "\r\x1b[J"
+		text = eraseBelow + text
+		width, _, _ := term.GetSize(int(os.Stdout.Fd()))
+		for _, line := range lanes {
+			text += prose.Clip(line, cmp.Or(width, 80)) + "\n" // one that wraps would not be erased
 		}
+		text += strings.Repeat(lineUp, len(lanes))
+		v.lanes = lanes
 	}
-	return line
+	fmt.Fprint(v.out, text)
 }

@@ -157,6 +157,11 @@ func TestShownCommandsRun(t *testing.T) {
 	if err := os.WriteFile("jobs.yaml", []byte("jobs:\n- {name: n, schedule: every 5m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	s := open(t, plugin, path)
+	if _, err := s.Claim(t.Context(), due("invoices/nightly")); err != nil { // something to follow
+		t.Fatal(err)
+	}
+	s.Close()
 	db, err := os.ReadFile("jobs.db") // it was closed, so it is whole
 	if err == nil {
 		err = os.WriteFile("quickstart.db", db, 0o600)
@@ -175,15 +180,17 @@ func TestShownCommandsRun(t *testing.T) {
 				continue
 			}
 			ran++
-			limit := time.Minute
-			if slices.Contains(words, "-follow") {
-				limit = 5 * time.Second // until it is told to stop
-			}
-			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			code, out, errs := saidUntil(ctx, t, words...)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			out := lineWriter{each: func(string, int) {
+				if slices.Contains(words, "-follow") {
+					cancel() // it goes on until it is told to stop
+				}
+			}}
+			var errs strings.Builder
+			code := cli.Run(ctx, rootCommand(), words, &out, &errs)
 			cancel()
-			if code != exitOK {
-				t.Errorf("%s: %s: exit code %d\n%s%s", s.where, strings.TrimSpace(line), code, out, errs)
+			if code != cli.ExitOK {
+				t.Errorf("%s: %s: exit code %d\n%s%s", s.where, strings.TrimSpace(line), code, out.lines, &errs)
 			}
 		}
 	}

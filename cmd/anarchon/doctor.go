@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -13,15 +12,10 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
 func doctorCommand() *cobra.Command {
-	var (
-		where    storeFlags
-		jobsPath string
-		asJSON   bool
-	)
+	var flags judgeFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Is this store, so configured, safe, and for these jobs?",
@@ -38,35 +32,20 @@ Exit code 0: fit; 1: a job can't run there, no instance can start, or there is n
 		Example: `  anarchon doctor -plugin postgres -config url=@/run/secrets/db -jobs jobs.yaml
   anarchon doctor -config path=jobs.db`,
 		Args: cli.NoArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			var jobs []jobsfile.Job
-			if jobsPath != "" {
-				var err error
-				if jobs, err = jobsfile.ReadFile(jobsPath); err != nil {
-					return cli.Usage(err)
-				}
-			}
-			var r examination
-			err := where.open(cmd.Context(), func(ctx context.Context, plugin *storekit.Client, d store.Description) (err error) {
-				r, err = examine(ctx, plugin, d, jobs)
-				return err
-			})
-			if err != nil {
-				return noAnswer(err)
-			}
-			if asJSON {
-				err = printJSON(cmd.OutOrStdout(), r)
-			} else {
-				err = r.print(cmd.OutOrStdout())
-			}
-			return errors.Join(err, r.verdict())
-		},
 	}
-	where.add(cmd)
-	f := cmd.Flags()
-	f.StringVar(&jobsPath, "jobs", "", "a YAML file with jobs to judge")
-	f.BoolVar(&asJSON, "json", false, "print JSON")
-	return cmd
+	flags.add(cmd)
+	return reporting(cmd, func(ctx context.Context, _ []string) (report, error) {
+		s, err := flags.open(ctx)
+		if err != nil {
+			return nil, noAnswer(err)
+		}
+		defer s.Close()
+		r, err := examine(ctx, s.Client, s.about, flags.jobs)
+		if err != nil {
+			return nil, noAnswer(err)
+		}
+		return r, r.verdict()
+	})
 }
 
 // examination is what doctor found.
@@ -96,11 +75,9 @@ func examine(ctx context.Context, plugin store.Store, d store.Description, jobs 
 		took := time.Since(sent)
 		r.RoundTrip = took.Seconds()
 		if ans.Now != 0 {
-			ahead := time.UnixMilli(ans.Now).Sub(sent.Add(took / 2)).Seconds()
-			r.ClockAhead = &ahead
+			r.ClockAhead = new(time.UnixMilli(ans.Now).Sub(sent.Add(took / 2)).Seconds())
 		}
-		n := len(ans.Runs)
-		r.Store.Unfinished = &n
+		r.Store.Unfinished = new(len(ans.Runs))
 		for _, u := range ans.Runs {
 			if u.Left == 0 {
 				r.Abandoned = append(r.Abandoned, fmt.Sprintf("%s, slot %s, attempt %d, last held by %s", plain(u.Job), when(u.Slot, time.UTC), u.Attempt, plain(u.Holder)))
@@ -160,57 +137,42 @@ func (r examination) verdict() error {
 	return refusedJobs("", r.Jobs)
 }
 
-func (r examination) print(out io.Writer) error {
-	t := newTable(out)
-	r.Store.print(t)
+func (r examination) print(out io.Writer) {
+	t := r.Store.table()
 	if r.ClockAhead != nil {
 		side := "ahead of"
 		ahead := time.Duration(*r.ClockAhead * float64(time.Second)).Round(time.Millisecond)
 		if ahead < 0 {
 			side, ahead = "behind", -ahead
 		}
-		fmt.Fprintf(t, "  store's clock\t%v %s this machine's (a call took %v)\n", store.FormatDuration(ahead), side, time.Duration(r.RoundTrip*float64(time.Second)).Round(10*time.Microsecond))
+		t.row("  store's clock", fmt.Sprintf("%v %s this machine's (a call took %v)", store.FormatDuration(ahead), side, time.Duration(r.RoundTrip*float64(time.Second)).Round(10*time.Microsecond)))
 		if ahead > time.Second {
-			fmt.Fprintf(t, "  warning\tclocks more than a second apart shift who wins, and more than 10 s cost runs: see that NTP runs on both\n")
+			t.row("  warning", "clocks more than a second apart shift who wins, and more than 10 s cost runs: see that NTP runs on both")
 		}
 	}
 	if r.ClockBack != nil {
-		fmt.Fprintf(t, "  warning\t%v\n", r.ClockBack)
+		t.row("  warning", r.ClockBack)
 	}
 	for _, a := range r.Abandoned {
-		fmt.Fprintf(t, "  waits for a takeover\t%s\n", a)
+		t.row("  waits for a takeover", a)
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
+	t.print(out)
 	if len(r.Abandoned) > 0 {
 		fmt.Fprintln(out, "\nAn instance that knows the job takes such a run over within a lease. If none does,\nthe job was renamed or removed, or no instance runs. To end the run: anarchon close JOB")
 	}
 	if len(r.Jobs) == 0 {
-		if len(r.CantStart) > 0 {
-			return nil // which the verdict says
+		if len(r.CantStart) == 0 { // which the verdict says
+			fmt.Fprintln(out, "\nThe store can be used. With -jobs FILE your jobs are judged as well.")
 		}
-		_, err := fmt.Fprintln(out, "\nThe store can be used. With -jobs FILE your jobs are judged as well.")
-		return err
+		return
 	}
 	fmt.Fprintln(out)
-	t = newTable(out)
-	fmt.Fprintln(t, "job\tschedule\tsmallest gap\tmust be remembered\tverdict\t")
+	t = newTable("job", "schedule", "smallest gap", "must be remembered", "verdict")
 	for _, j := range r.Jobs {
-		verdict := "ok"
-		switch {
-		case !j.OK:
-			verdict = "REFUSED"
-		case len(j.Warnings) > 0:
-			verdict = "ok, with a warning"
-		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t\n", cell(j.Name, 50), cell(j.Schedule, 40), seconds(j.Gap), seconds(j.Need), verdict)
+		t.row(cell(j.Name, 50), cell(j.Schedule, 40), seconds(j.Gap), seconds(j.Need), j.word("ok"))
 	}
-	if err := t.Flush(); err != nil {
-		return err
-	}
+	t.print(out)
 	for _, j := range r.Jobs {
 		j.printFindings(out, nil)
 	}
-	return nil
 }

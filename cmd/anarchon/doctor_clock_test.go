@@ -30,9 +30,7 @@ func TestClockWentBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		var out bytes.Buffer
-		if err := r.print(&out); err != nil {
-			t.Fatal(err)
-		}
+		r.print(&out)
 		if got := strings.Contains(out.String(), "went back"); got != (c.want != "") || !strings.Contains(out.String(), c.want) {
 			t.Errorf("at %s:\n%s", c.now, &out)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // TestClockFault: a store whose clock is too far from this machine's runs none of a job's
@@ -61,7 +62,7 @@ func TestDoctor(t *testing.T) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
-	if code != exitFailed || !strings.Contains(errs, "1 of 2 jobs can't run on this store: bad") {
+	if code != cli.ExitFailed || !strings.Contains(errs, "1 of 2 jobs can't run on this store: bad") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 	if t.Failed() {
@@ -69,11 +70,11 @@ func TestDoctor(t *testing.T) {
 	}
 
 	write("jobs:\n- {name: good, schedule: every 5m}\n")
-	if code, out, errs := said(t, append(args, "-json")...); code != exitOK || !json.Valid([]byte(out)) {
+	if code, out, errs := said(t, append(args, "-json")...); code != cli.ExitOK || !json.Valid([]byte(out)) {
 		t.Errorf("exit code %d, %s%s", code, out, errs)
 	}
 	write("jobs:\n- {name: good, shedule: every 5m}\n")
-	if code, _, errs := said(t, args...); code != exitUsage || !strings.Contains(errs, `did you mean "schedule"?`) {
+	if code, _, errs := said(t, args...); code != cli.ExitUsage || !strings.Contains(errs, `did you mean "schedule"?`) {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

@@ -24,6 +24,7 @@ func TestInstalled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the module once more, as a version: without -short only")
 	}
+	t.Parallel()
 	v, env := publish(t)
 	t.Run("command", func(t *testing.T) {
 		bin, empty, cache := t.TempDir(), t.TempDir(), t.TempDir()

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // aJobsFile shows, in the help of the commands that judge jobs, how a file of jobs looks.
@@ -20,6 +23,34 @@ max-attempts, history-size and stop-timeout as well, as core.Timing has them:
       schedule: 30 2 * * *   # or: every 5m
       zone: Europe/Athens    # default: UTC
 `
+
+// judgeFlags are those of the commands that judge a store, and jobs by it.
+type judgeFlags struct {
+	storeFlags
+	jobs []jobsfile.Job
+}
+
+func (j *judgeFlags) add(cmd *cobra.Command) {
+	j.storeFlags.add(cmd)
+	path := cmd.Flags().String("jobs", "", "a YAML file with jobs to judge")
+	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+		if *path == "" {
+			return nil
+		}
+		if j.jobs, err = jobsfile.ReadFile(*path); err != nil {
+			return cli.Usage(err)
+		}
+		return nil
+	}
+}
+
+// noAnswer marks an error that is no judgement of the store. That no store is there is one.
+func noAnswer(err error) error {
+	if isNotThere(err) {
+		return err
+	}
+	return cli.Silent{Err: err}
+}
 
 // jobVerdict is the judgement of one job, as doctor and certify tell it.
 type jobVerdict struct {
@@ -43,6 +74,17 @@ func verdictOf(j jobsfile.Judgement) jobVerdict {
 		v.Faults = append(v.Faults, f.Error())
 	}
 	return v
+}
+
+// word is the verdict for a table; good is that of a job that may run.
+func (v jobVerdict) word(good string) string {
+	switch {
+	case !v.OK:
+		return "REFUSED"
+	case len(v.Warnings) > 0:
+		return good + ", with a warning"
+	}
+	return good
 }
 
 // printFindings prints a line for each fault and warning. If help is not nil, it names

@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
+	"runtime"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -40,5 +43,19 @@ func runKit(args []string) int {
 		err = become(file, args)
 	}
 	fmt.Fprintln(os.Stderr, "anarchon:", err)
-	return exitFailed
+	return cli.ExitFailed
+}
+
+// become runs another program in place of this one. It returns only if it can't.
+func become(file string, args []string) error {
+	cmd := exec.Command(file, args...)
+	if runtime.GOOS != "windows" {
+		return syscall.Exec(file, cmd.Args, os.Environ())
+	}
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	err := cmd.Run()
+	if cmd.ProcessState != nil {
+		os.Exit(cmd.ProcessState.ExitCode())
+	}
+	return err
 }

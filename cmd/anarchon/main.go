@@ -2,12 +2,7 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"io"
 	"os"
-	"os/signal"
-	"syscall"
 	_ "time/tzdata" // for machines without time zone data, such as small images
 
 	"github.com/spf13/cobra"
@@ -20,10 +15,7 @@ func main() {
 	if isForKit(os.Args[1:]) {
 		os.Exit(runKit(os.Args[1:]))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
-	os.Exit(runTo(ctx, os.Args[1:], os.Stdout, os.Stderr))
+	cli.Main(rootCommand())
 }
 
 // rootCommand is the command with all that are below it.
@@ -46,14 +38,9 @@ was not reached.`,
 	root.AddCommand(&cobra.Command{
 		Use: "version", Hidden: true,
 		RunE: func(*cobra.Command, []string) error {
-			return cli.Usage(errors.New("version is a flag: anarchon --version"))
+			return cli.Usagef("version is a flag: anarchon --version")
 		},
 	})
 	cli.Finish(root)
 	return root
-}
-
-// runTo runs a command line, writes to out and errs, and returns the exit code.
-func runTo(ctx context.Context, args []string, out, errs io.Writer) int {
-	return exitCode(cli.Run(ctx, rootCommand(), args, out, errs))
 }

@@ -33,12 +33,7 @@ func newBackendCommand() *cobra.Command {
 file, and the test that proves it. Change how it reads and writes records into what your
 store needs; docs/writing-a-backend.md says how, and what to look up first.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return cli.Usage(fmt.Errorf("%d arguments; give the new backend's name, such as mysql", len(args)))
-			}
-			return nil
-		},
+		Args:    cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return newBackend(cmd.OutOrStdout(), args[0], checkout)
 		},
@@ -49,7 +44,7 @@ store needs; docs/writing-a-backend.md says how, and what to look up first.`,
 
 func newBackend(out io.Writer, name, checkout string) error {
 	if !regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`).MatchString(name) {
-		return cli.Usage(fmt.Errorf("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and begin with a letter: it becomes a folder, a program and an option's value", name))
+		return cli.Usagef("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and begin with a letter: it becomes a folder, a program and an option's value", name)
 	}
 	files, err := moduleFiles(name, checkout)
 	if err != nil {
@@ -100,7 +95,7 @@ func moduleFiles(name, checkout string) (map[string]string, error) {
 	for _, file := range []string{"go.mod", "go.sum"} {
 		text, err := os.ReadFile(filepath.Join(dir, "examples", exampleBackend, file))
 		if err != nil {
-			return nil, cli.Usage(fmt.Errorf("-anarchon is %q; it must be the root of a checkout of anarchon: %w", checkout, err))
+			return nil, cli.Usagef("-anarchon is %q; it must be the root of a checkout of anarchon: %w", checkout, err)
 		}
 		files[file] = string(text)
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // TestNewBackendIsTheExample: what new-backend writes is examples/mybackend, which is
@@ -36,7 +38,7 @@ func TestNewBackend(t *testing.T) {
 	t.Chdir(t.TempDir())
 	command := func(args ...string) (code int, out string) {
 		var b bytes.Buffer
-		code = runTo(t.Context(), append([]string{"new-backend"}, args...), &b, &b)
+		code = cli.Run(t.Context(), rootCommand(), append([]string{"new-backend"}, args...), &b, &b)
 		return code, b.String()
 	}
 	if code, out := command("mysql", "-anarchon", root); code != 0 || !strings.Contains(out, "go test") || strings.Contains(out, "go get") {

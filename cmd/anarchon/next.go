@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"sort"
 	"strings"
 	"time"
 
@@ -32,22 +33,17 @@ happens to the slots.`,
 		Example: `  anarchon next "30 2 * * *" -tz Europe/Athens -n 5
   anarchon next "30 3 * * *" -tz Europe/Athens -from 2027-03-27
   anarchon next "every 90s"`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return cli.Usage(fmt.Errorf("%d arguments; give one expression, in quotes", len(args)))
-			}
-			return nil
-		},
+		Args: cli.One("give one expression, in quotes"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if number < 1 || number > 10_000 {
-				return cli.Usage(fmt.Errorf("-n is %d; it must be 1 to 10000", number))
+				return cli.Usagef("-n is %d; it must be 1 to 10000", number)
 			}
 			loc, err := jobsfile.Zone(zone)
 			if err != nil {
-				return cli.Usage(fmt.Errorf("-tz: %w", err))
+				return cli.Usagef("-tz: %w", err)
 			}
 			if inside := jobsfile.ZoneIn(args[0]); inside != "" {
-				return cli.Usage(fmt.Errorf("the time zone is no part of the expression; leave it out there, and add -tz %s", inside))
+				return cli.Usagef("the time zone is no part of the expression; leave it out there, and add -tz %s", inside)
 			}
 			s, err := jobsfile.Schedule(args[0], loc)
 			if err != nil {
@@ -63,7 +59,8 @@ happens to the slots.`,
 			if asJSON {
 				return printJSON(cmd.OutOrStdout(), slots)
 			}
-			return printSlots(cmd.OutOrStdout(), s, at, slots, loc)
+			printSlots(cmd.OutOrStdout(), s, at, slots, loc)
+			return nil
 		},
 	}
 	f := cmd.Flags()
@@ -81,7 +78,7 @@ func startOf(from string, loc *time.Location) (time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, from)
 	if err != nil {
-		return at, cli.Usage(fmt.Errorf("-from is %q; it must be a day such as 2027-03-27, or a time such as 2027-03-27T00:00:00Z (RFC 3339)", from))
+		return at, cli.Usagef("-from is %q; it must be a day such as 2027-03-27, or a time such as 2027-03-27T00:00:00Z (RFC 3339)", from)
 	}
 	return at, nil
 }
@@ -98,74 +95,52 @@ func beginOf(day time.Time, loc *time.Location) time.Time {
 	}
 }
 
-// clockChange is a moment at which a zone's clock jumps.
-type clockChange struct {
-	at   time.Time     // what the clock shows from then on
-	was  time.Time     // the same moment as the clock showed it up to then
-	jump time.Duration // how far the clock jumps; negative: back
-}
-
-// changesBetween finds the clock changes of a zone in (from, to]. Halving finds
-// where, which needs no more than hours between two changes.
-func changesBetween(from, to time.Time, loc *time.Location) (changes []clockChange) {
-	const stride = 12 * time.Hour
-	offset := func(t time.Time) (string, int) { return t.In(loc).Zone() }
-	for t := from; t.Before(to); t = t.Add(stride) {
-		end := t.Add(stride)
-		if end.After(to) {
-			end = to
-		}
-		name, a := offset(t)
-		if _, b := offset(end); a == b {
+// changesBetween tells the clock changes of a zone in (from, to]. Halving finds where, which
+// needs no more than hours between two changes.
+func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
+	const stride, layout = 12 * 60 * 60, "15:04:05 MST"
+	zone := func(second int64) (string, int) { return time.Unix(second, 0).In(loc).Zone() }
+	for t := from.Unix(); t < to.Unix(); t += stride {
+		span := min(stride, to.Unix()-t)
+		name, before := zone(t)
+		_, after := zone(t + span)
+		if before == after {
 			continue
 		}
-		low, high := t.Unix(), end.Unix()
-		for high-low > 1 {
-			mid := (low + high) / 2
-			if _, o := offset(time.Unix(mid, 0)); o == a {
-				low = mid
-			} else {
-				high = mid
-			}
+		n := sort.Search(int(span), func(n int) bool {
+			_, offset := zone(t + int64(n))
+			return offset != before
+		})
+		at := time.Unix(t+int64(n), 0).In(loc)
+		way, between := "forward", "don't exist"
+		if after < before {
+			way, between = "back", "come twice"
 		}
-		at := time.Unix(high, 0).In(loc)
-		_, b := offset(at)
-		changes = append(changes, clockChange{at: at, was: at.In(time.FixedZone(name, a)), jump: time.Duration(b-a) * time.Second})
+		changes = append(changes, fmt.Sprintf("%s: the clock goes %s: %s becomes %s, and the times in between %s",
+			at.Format(time.DateOnly), way, at.In(time.FixedZone(name, before)).Format(layout), at.Format(layout), between))
 	}
 	return changes
 }
 
-func (c clockChange) String() string {
-	const layout = "15:04:05 MST"
-	change := fmt.Sprintf("%s becomes %s, and the times in between", c.was.Format(layout), c.at.Format(layout))
-	if c.jump < 0 {
-		return "the clock goes back: " + change + " come twice"
-	}
-	return "the clock goes forward: " + change + " don't exist"
-}
-
 // printSlots shows slots and, where they fall, the clock changes between them, from
 // the slot before on, so that it is seen what a change does to the distance.
-func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Time, loc *time.Location) error {
+func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Time, loc *time.Location) {
 	fmt.Fprintf(out, "%v; smallest gap %v; after %s\n", s, store.FormatDuration(s.MinGap()), from.In(loc).Format(slotLayout))
 	if eitherDay(s) {
 		fmt.Fprintln(out, "Both day fields are in use: a day counts if either names it. The first Monday of a month is written MON#1.")
 	}
 	if len(slots) == 0 {
-		_, err := fmt.Fprintln(out, "No slot comes after that.")
-		return err
+		fmt.Fprintln(out, "No slot comes after that.")
+		return
 	}
-	row := func(slot, utc, gap string) error {
+	row := func(slot, utc, gap string) {
 		line := fmt.Sprintf("  %-28s  %-20s  %s", slot, utc, gap)
 		if loc == time.UTC { // the second column would repeat the first
 			line = fmt.Sprintf("  %-28s  %s", slot, gap)
 		}
-		_, err := fmt.Fprintln(out, strings.TrimRight(line, " "))
-		return err
+		fmt.Fprintln(out, strings.TrimRight(line, " "))
 	}
-	if err := row("slot", "in UTC", "after the one before"); err != nil {
-		return err
-	}
+	row("slot", "in UTC", "after the one before")
 	last := from
 	for i, slot := range slots {
 		// Decades may lie between two slots; all their changes would bury them.
@@ -175,18 +150,15 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 			changes = nil
 		}
 		for _, c := range changes {
-			fmt.Fprintf(out, "  %s: %v\n", c.at.Format(time.DateOnly), c)
+			fmt.Fprintf(out, "  %s\n", c)
 		}
 		gap := ""
 		if i > 0 {
 			gap = store.FormatDuration(slot.Sub(slots[i-1]))
 		}
-		if err := row(slot.In(loc).Format(slotLayout), slot.UTC().Format("2006-01-02 15:04:05Z"), gap); err != nil {
-			return err
-		}
+		row(slot.In(loc).Format(slotLayout), slot.UTC().Format("2006-01-02 15:04:05Z"), gap)
 		last = slot
 	}
-	return nil
 }
 
 // eitherDay tells an expression with both day fields in use, which many take for "both must

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 func TestNext(t *testing.T) {
@@ -16,16 +18,16 @@ func TestNext(t *testing.T) {
   Sun 2027-03-28 04:00:00 EEST  2027-03-28 01:00:00Z  23h30m
 `
 	code, out, errs := said(t, "next", "30 3 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27T00:00:00Z", "-n2")
-	if code != exitOK || out != spring {
+	if code != cli.ExitOK || out != spring {
 		t.Errorf("exit code %d, %s, got\n%s\nwant\n%s", code, errs, out, spring)
 	}
 	code, out, errs = said(t, "next", "0 0 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27", "-n1")
-	if code != exitOK || !strings.Contains(out, "Sat 2027-03-27 00:00:00 EET") {
+	if code != cli.ExitOK || !strings.Contains(out, "Sat 2027-03-27 00:00:00 EET") {
 		t.Errorf("from a day on, in its zone: exit code %d, %s%s", code, out, errs)
 	}
 	code, out, _ = said(t, "next", "every 90s", "-from", "2027-03-27T00:00:01Z", "-n", "2", "-json")
 	var slots []time.Time
-	if err := json.Unmarshal([]byte(out), &slots); code != exitOK || err != nil || len(slots) != 2 || slots[1].Sub(slots[0]) != 90*time.Second {
+	if err := json.Unmarshal([]byte(out), &slots); code != cli.ExitOK || err != nil || len(slots) != 2 || slots[1].Sub(slots[0]) != 90*time.Second {
 		t.Errorf("exit code %d, %v, %s", code, err, out)
 	}
 	for _, c := range []struct{ args, want string }{
@@ -37,7 +39,7 @@ func TestNext(t *testing.T) {
 		{"0 12 * * *|-tz|Pacific/Apia|-from|2011-12-30", "2011-12-31 00:00:00"},
 	} {
 		code, out, errs := said(t, append([]string{"next", "-n1"}, strings.Split(c.args, "|")...)...)
-		if lines := strings.Split(out, "\n"); code != exitOK || !strings.Contains(lines[max(0, len(lines)-2)], c.want) {
+		if lines := strings.Split(out, "\n"); code != cli.ExitOK || !strings.Contains(lines[max(0, len(lines)-2)], c.want) {
 			t.Errorf("%s: exit code %d, want %s, got\n%s%s", c.args, code, c.want, out, errs)
 		}
 	}
@@ -51,7 +53,7 @@ func TestNext(t *testing.T) {
 		"30 3 * * * Europe/Athens":     "add -tz Europe/Athens", // as next itself shows a schedule
 		"*/90 * * * *":                 "every 90m",
 	} {
-		if code, _, errs := said(t, "next", expr); code != exitUsage || !strings.Contains(errs, want) {
+		if code, _, errs := said(t, "next", expr); code != cli.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %s", expr, code, errs)
 		}
 	}
@@ -59,7 +61,7 @@ func TestNext(t *testing.T) {
 		{"next"}, {"next", "30", "2", "*"}, {"next", "61 * * * *"}, {"next", "0 2 * * *", "-tz", "Mars"}, {"next", "0 2 * * *", "-tz", "Local"},
 		{"next", "0 2 * * *", "-n0"}, {"next", "0 2 * * *", "-from", "yesterday"}, {"next", "0 2 30 2 *"},
 	} {
-		if code, _, errs := said(t, bad...); code != exitUsage || errs == "" {
+		if code, _, errs := said(t, bad...); code != cli.ExitUsage || errs == "" {
 			t.Errorf("%q: exit code %d, %q", bad, code, errs)
 		}
 	}

@@ -1,50 +1,79 @@
 package main
 
 import (
-	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
 	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/prose"
 )
 
-// table aligns cells that end in tabs, two spaces apart. No line of it ends in spaces,
-// which would wrap on a narrow terminal.
+// table aligns cells, two spaces apart.
 type table struct {
-	*tabwriter.Writer
-	text *bytes.Buffer
-	out  io.Writer
+	rows  []string
+	notes []string // of each row
 }
 
-func newTable(out io.Writer) *table {
-	var text bytes.Buffer
-	return &table{tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0), &text, out}
+// newTable begins a table with its first row.
+func newTable(cells ...any) *table {
+	t := &table{}
+	t.row(cells...)
+	return t
 }
 
-// Flush writes what there is. The table can be used again.
-func (t *table) Flush() error { return t.flushWith(func(io.Writer, int) {}) }
+func (t *table) row(cells ...any) {
+	// A cell may have several lines.
+	for line := range strings.Lines(fmt.Sprintf(strings.Repeat("%v\t", len(cells)-1)+"%v\n", cells...)) {
+		t.rows, t.notes = append(t.rows, line), append(t.notes, "")
+	}
+}
 
-// flushWith lets notes write below each row after the heading what would, as a column, make
-// all wide.
-func (t *table) flushWith(notes func(out io.Writer, row int)) error {
-	if err := t.Writer.Flush(); err != nil {
+// note writes below the last row what would, as a column, make all wide.
+func (t *table) note(format string, args ...any) {
+	t.notes[len(t.notes)-1] += "    " + fmt.Sprintf(format, args...) + "\n"
+}
+
+// print lets no line end in spaces, which would wrap on a narrow terminal.
+func (t *table) print(out io.Writer) {
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprint(w, strings.Join(t.rows, ""))
+	w.Flush()
+	for i, line := range strings.SplitN(text.String(), "\n", len(t.rows)) {
+		fmt.Fprint(out, strings.TrimRight(line, " \n"), "\n", t.notes[i])
+	}
+}
+
+// report is what a command found.
+type report interface{ print(io.Writer) }
+
+// reporting makes a command print what it finds, in words or with -json as JSON. A report
+// may come with an error: its verdict.
+func reporting(cmd *cobra.Command, find func(ctx context.Context, args []string) (report, error)) *cobra.Command {
+	asJSON := cmd.Flags().Bool("json", false, "print JSON")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		r, err := find(cmd.Context(), args)
+		switch {
+		case r == nil:
+		case *asJSON:
+			return errors.Join(printJSON(cmd.OutOrStdout(), r), err)
+		default:
+			r.print(cmd.OutOrStdout())
+		}
 		return err
 	}
-	var all bytes.Buffer
-	for i, line := range slices.Collect(bytes.Lines(t.text.Bytes())) {
-		fmt.Fprintf(&all, "%s\n", bytes.TrimRight(line, " \n"))
-		if i > 0 {
-			notes(&all, i-1)
-		}
-	}
-	t.text.Reset()
-	_, err := all.WriteTo(t.out)
-	return err
+	return cmd
 }
 
 func printJSON(out io.Writer, v any) error {
@@ -58,6 +87,16 @@ func printLine(out io.Writer, key string, v any) error {
 	return json.NewEncoder(out).Encode(map[string]any{key: v})
 }
 
+// printLines writes such a line for each item.
+func printLines[T, J any](out io.Writer, key string, items []T, asJSON func(T) J) error {
+	for _, item := range items {
+		if err := printLine(out, key, asJSON(item)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // plain makes a text that somebody else wrote fit for a terminal and for one cell of
 // a table: what can't be printed as it is gets quoted.
 func plain(s string) string {
@@ -68,13 +107,7 @@ func plain(s string) string {
 }
 
 // cell is plain, shortened.
-func cell(s string, most int) string {
-	r := []rune(s)
-	if len(r) <= most {
-		return plain(s)
-	}
-	return plain(string(r[:most-1])) + "…"
-}
+func cell(s string, most int) string { return plain(prose.Clip(s, most)) }
 
 // instanceCell is an instance's name for a table. Of a long one the middle is left out:
 // it ends in what tells it from its neighbours.
@@ -97,4 +130,32 @@ func when(ms int64, loc *time.Location) string {
 		return time.UnixMilli(ms).In(loc).Format("2006-01-02 15:04:05.000")
 	}
 	return time.UnixMilli(ms).In(loc).Format(time.DateTime)
+}
+
+// zoneFlag makes the flag -tz, for the time zone in which times are shown.
+func zoneFlag(cmd *cobra.Command, loc **time.Location) {
+	*loc = time.Local
+	cmd.Flags().Func("tz", "the time `zone` in which times are shown, e.g. Europe/Athens or UTC; default: this machine's", func(name string) (err error) {
+		if name == "" {
+			*loc = time.Local
+		} else if *loc, err = jobsfile.Zone(name); err != nil {
+			return fmt.Errorf("-tz: %w", err)
+		}
+		return nil
+	})
+}
+
+// zoneName is a zone's name, for this machine's what it is called now.
+func zoneName(loc *time.Location) string {
+	if loc == time.Local {
+		name, _ := time.Now().Zone()
+		return name
+	}
+	return loc.String()
+}
+
+func tenths(d time.Duration) string { return store.FormatDuration(d.Round(100 * time.Millisecond)) }
+
+func seconds(s float64) string {
+	return store.FormatDuration(time.Duration(s * float64(time.Second)).Round(10 * time.Millisecond))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -64,59 +65,49 @@ func forEach(n int, ask func(i int) error) error {
 
 func (o runsOptions) printOverview(out io.Writer, views []overview.Job) error {
 	if o.json {
-		for i := range views {
-			if err := printLine(out, "job", views[i].JSON()); err != nil {
-				return err
-			}
-		}
-		return nil
+		return printLines(out, "job", views, func(v overview.Job) any { return v.JSON() })
 	}
 	if len(views) == 0 {
 		_, err := fmt.Fprintln(out, "No job is known in this store and namespace.")
 		return err
 	}
 	fmt.Fprintf(out, "Jobs (times in %s):\n", zoneName(o.loc))
-	t := newTable(out)
-	fmt.Fprintln(t, "  job\tschedule\tlast slot\tstatus\tnext slot")
+	t := newTable("  job", "schedule", "last slot", "status", "next slot")
+	puzzles := false
 	for i := range views {
 		v := &views[i]
-		fmt.Fprintf(t, "  %s\t%s\t%s\t%s\t%s\n", cell(v.Job, 40), scheduleText(v), when(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
+		t.row("  "+cell(v.Job, 40), cmp.Or(cell(v.Schedule, 40), "not known"), when(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
+		o.addNotes(t, v)
+		puzzles = puzzles || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
 	}
-	puzzles := false
-	err := t.flushWith(func(out io.Writer, i int) {
-		o.printNotes(out, &views[i])
-		puzzles = puzzles || slices.ContainsFunc(views[i].Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
-	})
-	if err != nil {
-		return err
-	}
+	t.print(out)
 	if puzzles {
 		fmt.Fprintln(out, `Slots that nobody ran are counted by the schedule of the last run. Missed: no instance asked
 in time, as none was alive, or as its log says. Not known: the schedule may have been another
 one then, or a run was broken off.`)
 	}
-	_, err = fmt.Fprintln(out, "Name jobs to see their history: anarchon runs … JOB")
+	_, err := fmt.Fprintln(out, "Name jobs to see their history: anarchon runs … JOB")
 	return err
 }
 
-// printNotes tells what has no place in a job's row.
-func (o runsOptions) printNotes(out io.Writer, v *overview.Job) {
+// addNotes tells what has no place in a job's row.
+func (o runsOptions) addNotes(t *table, v *overview.Job) {
 	if v.Last.Error != "" {
-		fmt.Fprintf(out, "    error: %s\n", cell(v.Last.Error, 100))
+		t.note("error: %s", cell(v.Last.Error, 100))
 	}
 	if v.Paused() {
-		fmt.Fprintf(out, "    %s\n", pauseText(v.Pause, o.loc))
+		t.note("%s", pauseText(v.Pause, o.loc))
 	}
 	const most = 3
 	for i, h := range v.Holes {
 		if i == most {
-			fmt.Fprintf(out, "    and %d times more; -overview -json has them all\n", len(v.Holes)-most)
+			t.note("and %d times more; -overview -json has them all", len(v.Holes)-most)
 			break
 		}
 		if h.Slots == 1 {
-			fmt.Fprintf(out, "    nobody ran %s: %s\n", when(h.First, o.loc), h.Why)
+			t.note("nobody ran %s: %s", when(h.First, o.loc), h.Why)
 		} else {
-			fmt.Fprintf(out, "    nobody ran %s to %s, %d slots: %s\n", when(h.First, o.loc), when(h.Last, o.loc), h.Slots, h.Why)
+			t.note("nobody ran %s to %s, %d slots: %s", when(h.First, o.loc), when(h.Last, o.loc), h.Slots, h.Why)
 		}
 	}
 }
@@ -128,13 +119,6 @@ func pauseText(p store.Pause, loc *time.Location) string {
 		until = "until " + when(p.Until, loc)
 	}
 	return cell(p.String(), 200) + " (" + until + ")"
-}
-
-func scheduleText(v *overview.Job) string {
-	if v.Schedule == "" {
-		return "not known"
-	}
-	return cell(v.Schedule, 40)
 }
 
 func nextText(v *overview.Job, loc *time.Location) string {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -149,7 +150,7 @@ func TestOverviewOfAStoreThatCantTell(t *testing.T) {
 		var out bytes.Buffer
 		o := runsOptions{limit: 20, loc: time.UTC, only: c.only, json: c.json}
 		err := o.show(t.Context(), &out, s, store.Description{Kind: c.kind, History: true, Product: "X 1"})
-		if out.String() != c.out || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) || c.usage != (exitCode(err) == exitUsage) {
+		if out.String() != c.out || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) || c.usage != (cli.ExitCode(err) == cli.ExitUsage) {
 			t.Errorf("%s: %v, %q", name, err, &out)
 		}
 	}
@@ -200,17 +201,17 @@ func TestOverviewOfSQLite(t *testing.T) {
 	plugin, path := filled(t, time.Minute)
 	args := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "-tz", "UTC"}
 	code, out, errs := said(t, args...)
-	if code != exitOK || !strings.Contains(out, "Unfinished runs (times in UTC):") || !strings.Contains(out, "\nJobs (times in UTC):\n") || !strings.Contains(out, "  n    not known  ") {
+	if code != cli.ExitOK || !strings.Contains(out, "Unfinished runs (times in UTC):") || !strings.Contains(out, "\nJobs (times in UTC):\n") || !strings.Contains(out, "  n    not known  ") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 	for _, c := range []struct{ flag, kind string }{{"-json", "unfinished"}, {"-overview", "job"}} {
 		code, out, errs := said(t, append(args, "-json", c.flag)...)
 		var line map[string]any
-		if err := json.Unmarshal([]byte(out), &line); code != exitOK || err != nil || len(line) != 1 || line[c.kind] == nil {
+		if err := json.Unmarshal([]byte(out), &line); code != cli.ExitOK || err != nil || len(line) != 1 || line[c.kind] == nil {
 			t.Errorf("%s: exit code %d, %v: %s%s", c.flag, code, err, out, errs)
 		}
 	}
-	if code, _, errs := said(t, append(args, "-follow", "-overview")...); code != exitUsage {
+	if code, _, errs := said(t, append(args, "-follow", "-overview")...); code != cli.ExitUsage {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }

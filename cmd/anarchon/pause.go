@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -12,23 +11,14 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/nearest"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// pauseOptions say which jobs are paused, or go on.
-type pauseOptions struct {
-	changeFlags
-	jobs  []string
-	all   bool
-	span  time.Duration // 0: for good
-	why   string
-	named string // who asks
-}
-
 func pauseCommand() *cobra.Command {
-	var o pauseOptions
+	var (
+		o    operator
+		span time.Duration
+	)
 	cmd := &cobra.Command{
 		Use:   "pause JOB …",
 		Short: "Pause jobs: no run of them begins, on no instance",
@@ -42,27 +32,26 @@ Instances whose plugin is of version 0.1 don't know pauses. Where the last run o
 points to one, it is named.`,
 		Example: `  anarchon pause -config path=jobs.db invoices/nightly -for 2h -why "the mail relay is down"
   anarchon pause -config path=jobs.db -all -why "moving the database"`,
-		Args: jobArguments(&o.all),
-		RunE: func(cmd *cobra.Command, jobs []string) error {
+		Args: o.someJobs,
+		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if o.why == "" {
-				return cli.Usage(errors.New(`say why: -why "…"; whoever finds the job paused reads it`))
+				return cli.Usagef(`say why: -why "…"; whoever finds the job paused reads it`)
 			}
-			if o.span < time.Second && cmd.Flags().Changed("for") {
-				return cli.Usage(fmt.Errorf("-for is %v; it must be at least 1s; without it the pause stands until somebody ends it", o.span))
+			if span < time.Second && cmd.Flags().Changed("for") {
+				return cli.Usagef("-for is %v; it must be at least 1s; without it the pause stands until somebody ends it", span)
 			}
-			return o.run(cmd, jobs, o.pause)
+			return nil
 		},
 	}
-	o.add(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&o.all, "all", false, "all jobs of the store")
-	f.DurationVar(&o.span, "for", 0, "how long, such as 2h; default: until somebody ends it")
+	f.DurationVar(&span, "for", 0, "how long, such as 2h; default: until somebody ends it")
 	f.StringVar(&o.why, "why", "", "the reason, at most 500 bytes; required")
-	return cmd
+	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.pause(ctx, jobs, span) })
 }
 
 func resumeCommand() *cobra.Command {
-	var o pauseOptions
+	var o operator
 	cmd := &cobra.Command{
 		Use:   "resume JOB …",
 		Short: "End the pause of jobs",
@@ -71,117 +60,56 @@ func resumeCommand() *cobra.Command {
 With -all it ends what pause -all began; jobs that somebody paused by name stay paused.`,
 		Example: `  anarchon resume -config path=jobs.db invoices/nightly
   anarchon resume -config path=jobs.db -all`,
-		Args: jobArguments(&o.all),
-		RunE: func(cmd *cobra.Command, jobs []string) error { return o.run(cmd, jobs, o.resume) },
+		Args: o.someJobs,
 	}
-	o.add(cmd)
 	cmd.Flags().BoolVar(&o.all, "all", false, "all jobs that pause -all has paused")
-	return cmd
+	return o.command(cmd, o.resume)
 }
 
-// run opens the store, and lets do change it.
-func (o *pauseOptions) run(cmd *cobra.Command, jobs []string, do func(context.Context, *cobra.Command, store.Store) error) (err error) {
-	o.jobs = jobs
-	if o.named, err = o.who(len(store.ForAll)); err != nil {
-		return err
-	}
-	return o.where.open(cmd.Context(), func(ctx context.Context, plugin *storekit.Client, d store.Description) error {
-		err := do(ctx, cmd, plugin)
-		if errors.Is(err, store.ErrUnsupported) {
-			return fmt.Errorf("this backend (%s), or this version of its plugin, can't pause jobs: %w", d.Product, err)
-		}
-		return err
-	})
-}
-
-func (o *pauseOptions) pause(ctx context.Context, cmd *cobra.Command, s store.Store) error {
-	states, now, err := overview.Jobs(ctx, s, o.jobs)
+// pause pauses jobs for so long; 0 is for good.
+func (o *operator) pause(ctx context.Context, names []string, span time.Duration) error {
+	states, now, err := overview.Jobs(ctx, o.store, names)
 	if err != nil {
 		return err
 	}
-	jobs, by := slices.Compact(slices.Sorted(slices.Values(o.jobs))), o.named
-	if o.all {
-		by += store.ForAll
-		for _, job := range states {
-			if !job.Pause.Stands(now) {
-				jobs = append(jobs, job.Job)
-			}
-		}
-		if len(jobs) == 0 {
-			return o.nothing(cmd, "No job is left to pause: all that the store knows are paused, or it knows none.")
-		}
-	}
-	until := store.Forever
-	span := "until somebody resumes them"
-	if o.span > 0 {
-		until, span = min(now+o.span.Milliseconds(), store.Forever), "for "+store.FormatDuration(o.span)
-	}
-	question := fmt.Sprintf("Pause %s %s?", jobList(jobs), span)
-	if err := o.doubt(ctx, cmd, s, unknownOf(jobs, states)); err != nil {
-		return err
-	}
-	if err := o.agreed(cmd, question); err != nil {
-		return err
-	}
-	if err := o.set(ctx, cmd.OutOrStdout(), s, jobs, store.PauseRequest{Until: until, By: by, Why: o.why}); err != nil {
-		return err
-	}
-	warnOfOld(cmd.ErrOrStderr(), jobs, states)
-	return nil
-}
-
-// unknownOf returns the jobs that a store never heard of: maybe a slip.
-func unknownOf(jobs []string, states []store.JobState) (unknown []string) {
-	for _, job := range jobs {
-		if !slices.ContainsFunc(states, func(s store.JobState) bool { return s.Job == job }) {
-			unknown = append(unknown, job)
-		}
-	}
-	return unknown
-}
-
-// doubt asks if the names of jobs are right that the store does not know. What looks like a
-// slip is refused where nobody can answer: a script must not take the wrong job for paused.
-func (c *changeFlags) doubt(ctx context.Context, cmd *cobra.Command, s store.Store, unknown []string) error {
-	if len(unknown) == 0 {
-		return nil
-	}
-	question, slip := "is that right?", false
-	if all, _, err := overview.Jobs(ctx, s, nil); err == nil { // else there is nothing to compare with
-		var known []string
-		for _, job := range all {
-			if job.Job != unknown[0] { // it may be paused, and never have run
-				known = append(known, job.Job)
-			}
-		}
-		if near := nearest.Word(unknown[0], known); near != "" {
-			question, slip = "did you mean "+plain(near)+"?", true
-		}
-	}
-	text := fmt.Sprintf("the store never saw a run of %s; %s", jobList(unknown), question)
-	if slip && !c.yes && !isTerminal(cmd.InOrStdin()) {
-		return cli.Usage(fmt.Errorf("%s If the name is right, add -yes", text))
-	}
-	fmt.Fprintln(cmd.ErrOrStderr(), "anarchon:", text)
-	return nil
-}
-
-// warnOfOld names instances that may not heed a pause.
-func warnOfOld(errs io.Writer, jobs []string, states []store.JobState) {
-	var old []string
+	jobs := slices.Compact(slices.Sorted(slices.Values(names)))
+	unknown := slices.Clone(jobs) // to the store: maybe a slip
+	var old []string              // instances that may not heed a pause
 	for _, s := range states {
+		if o.all {
+			if s.Pause.Stands(now) {
+				continue
+			}
+			jobs = append(jobs, s.Job)
+		}
+		unknown = slices.DeleteFunc(unknown, func(job string) bool { return job == s.Job })
 		// Since it knows pauses, a plugin keeps the schedule with the run.
-		if s.Last.Attempt != 0 && s.Schedule == "" && slices.Contains(jobs, s.Job) && !slices.Contains(old, s.Last.Instance) {
+		if s.Last.Attempt != 0 && s.Schedule == "" && !slices.Contains(old, s.Last.Instance) {
 			old = append(old, s.Last.Instance)
 		}
 	}
-	if len(old) > 0 {
-		fmt.Fprintf(errs, "anarchon: a plugin of version 0.1 does not heed a pause, and these instances may have one: %s. Update them.\n", jobList(old))
+	if len(jobs) == 0 {
+		return o.tell("No job is left to pause: all that the store knows are paused, or it knows none.", "", nil)
 	}
+	req, howLong := store.PauseRequest{Until: store.Forever, By: o.by, Why: o.why}, "until somebody resumes them"
+	if span > 0 {
+		req.Until, howLong = min(now+span.Milliseconds(), store.Forever), "for "+store.FormatDuration(span)
+	}
+	if o.all {
+		req.By += store.ForAll
+	}
+	if err := o.doubt(ctx, unknown); err != nil {
+		return err
+	}
+	err = o.setPause(ctx, fmt.Sprintf("Pause %s %s?", jobList(jobs), howLong), jobs, req)
+	if err == nil && len(old) > 0 {
+		o.warn("a plugin of version 0.1 does not heed a pause, and these instances may have one: %s. Update them.", jobList(old))
+	}
+	return err
 }
 
-func (o *pauseOptions) resume(ctx context.Context, cmd *cobra.Command, s store.Store) error {
-	states, now, err := overview.Jobs(ctx, s, o.jobs)
+func (o *operator) resume(ctx context.Context, names []string) error {
+	states, now, err := overview.Jobs(ctx, o.store, names)
 	if err != nil {
 		return err
 	}
@@ -196,32 +124,25 @@ func (o *pauseOptions) resume(ctx context.Context, cmd *cobra.Command, s store.S
 		}
 	}
 	if len(kept) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "anarchon: paused by name, and left so: %s\n", jobList(kept))
+		o.warn("paused by name, and left so: %s", jobList(kept))
 	}
 	if len(jobs) == 0 {
-		return o.nothing(cmd, "No such job is paused.")
+		return o.tell("No such job is paused.", "", nil)
 	}
-	if err := o.agreed(cmd, fmt.Sprintf("End the pause of %s?", jobList(jobs))); err != nil {
+	return o.setPause(ctx, fmt.Sprintf("End the pause of %s?", jobList(jobs)), jobs, store.PauseRequest{By: o.by})
+}
+
+// setPause asks for the same of each job, if the question is answered with yes, and tells of
+// those that it was done to.
+func (o *operator) setPause(ctx context.Context, question string, jobs []string, req store.PauseRequest) error {
+	if err := o.agreed(question); err != nil {
 		return err
 	}
-	return o.set(ctx, cmd.OutOrStdout(), s, jobs, store.PauseRequest{By: o.named})
-}
-
-func (o *pauseOptions) nothing(cmd *cobra.Command, text string) error {
-	if o.json {
-		return nil
-	}
-	_, err := fmt.Fprintln(cmd.OutOrStdout(), text)
-	return err
-}
-
-// set asks for the same of each job, and tells of those that it was done to.
-func (o *pauseOptions) set(ctx context.Context, out io.Writer, s store.Store, jobs []string, req store.PauseRequest) error {
 	answers := make([]store.PauseAnswer, len(jobs))
 	err := forEach(len(jobs), func(i int) error {
 		req := req
 		req.Job = jobs[i]
-		ans, err := store.SetPause(ctx, s, req)
+		ans, err := store.SetPause(ctx, o.store, req)
 		if err != nil {
 			return fmt.Errorf("%s: %w", plain(req.Job), err)
 		}
@@ -229,11 +150,8 @@ func (o *pauseOptions) set(ctx context.Context, out io.Writer, s store.Store, jo
 		return nil
 	})
 	for i, ans := range answers {
-		if ans == (store.PauseAnswer{}) {
-			continue
-		}
-		if err := o.print(out, jobs[i], ans); err != nil {
-			return err
+		if ans != (store.PauseAnswer{}) {
+			err = errors.Join(err, o.tellPause(jobs[i], ans.Pause))
 		}
 	}
 	if err != nil && len(jobs) > 1 {
@@ -242,20 +160,14 @@ func (o *pauseOptions) set(ctx context.Context, out io.Writer, s store.Store, jo
 	return err
 }
 
-func (o *pauseOptions) print(out io.Writer, job string, ans store.PauseAnswer) error {
-	stands := ans.Pause.By != ""
-	if o.json {
-		line := struct {
-			Job    string              `json:"job"`
-			Paused bool                `json:"paused"`
-			Pause  *overview.PauseJSON `json:"pause"` // the one that stands, or stood
-		}{job, stands, overview.JSONOfPause(ans.Pause)}
-		return printLine(out, "pause", line)
-	}
-	text := "goes on"
+func (o *operator) tellPause(job string, p store.Pause) error {
+	stands, text := p.By != "", "goes on"
 	if stands {
-		text = pauseText(ans.Pause, o.loc)
+		text = pauseText(p, o.loc)
 	}
-	_, err := fmt.Fprintf(out, "%s: %s\n", plain(job), text)
-	return err
+	return o.tell(plain(job)+": "+text, "pause", struct {
+		Job    string              `json:"job"`
+		Paused bool                `json:"paused"`
+		Pause  *overview.PauseJSON `json:"pause"` // the one that stands, or stood
+	}{job, stands, overview.JSONOfPause(p)})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -109,7 +110,7 @@ func TestPauseBadInput(t *testing.T) {
 		"pause n -why w -config path":    "not key=value",
 		"resume n -plugin no-such-thing": "no-such-thing",
 	} {
-		if code, out, errs := said(t, strings.Fields(line)...); code == exitOK || out != "" || !strings.Contains(errs, want) {
+		if code, out, errs := said(t, strings.Fields(line)...); code == cli.ExitOK || out != "" || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %s%s", line, code, out, errs)
 		}
 	}
@@ -119,8 +120,8 @@ var tooLong = strings.Repeat("x", 201)
 
 // TestPauseElsewhere: a backend that can't pause says so, once.
 func TestPauseElsewhere(t *testing.T) {
-	o := pauseOptions{jobs: []string{"a", "b"}}
-	err := o.set(t.Context(), io.Discard, firstRelease{newPast(t).Store}, o.jobs, store.PauseRequest{By: "kim", Until: store.Forever})
+	o, _, _ := kim(t, firstRelease{newPast(t).Store})
+	err := o.setPause(t.Context(), "Pause?", []string{"a", "b"}, store.PauseRequest{By: "kim", Until: store.Forever})
 	if err == nil || strings.Count(err.Error(), "not supported") != 1 {
 		t.Error(err)
 	}
@@ -144,7 +145,7 @@ func TestAsk(t *testing.T) {
 		var errs strings.Builder
 		cmd.SetErr(&errs)
 		cmd.SetIn(strings.NewReader(c.answer))
-		err := (&changeFlags{yes: c.yes}).agreed(cmd, "Sure?")
+		err := (&operator{cmd: cmd, yes: c.yes}).agreed("Sure?")
 		if (err == nil) != c.agreed || (errs.String() == "Sure? [y/N] ") != c.asked {
 			t.Errorf("%+v: %v, %q", c, err, &errs)
 		}

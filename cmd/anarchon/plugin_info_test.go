@@ -4,35 +4,32 @@ import (
 	"bytes"
 	"encoding/json"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
-
-// The plugin of these tests is this binary: nothing needs to be built.
-func TestMain(m *testing.M) {
-	storekit.Embed(sqlitestore.New)
-	kitCommands = kit.Commands
-	code := m.Run()
-	if builtPlugin != "" {
-		_ = os.RemoveAll(filepath.Dir(builtPlugin))
-	}
-	os.Exit(code)
-}
 
 func testPlugin(config map[string]any) storekit.Plugin {
 	return storekit.Plugin{Name: "sqlite", Config: config, Logger: slog.New(slog.DiscardHandler)}
 }
 
+func inspectedPlugin(t *testing.T, config map[string]any) inspected {
+	t.Helper()
+	found, err := storekit.Inspect(t.Context(), testPlugin(config))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return inspected{testPlugin(config), found}
+}
+
 func TestPluginInfo(t *testing.T) {
-	r, err := inspect(t.Context(), testPlugin(nil))
+	r, err := inspect(t.Context(), inspectedPlugin(t, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +37,7 @@ func TestPluginInfo(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	var out bytes.Buffer
-	if err := r.print(&out); err != nil {
-		t.Fatal(err)
-	}
+	r.print(&out)
 	for _, want := range []string{"sqlite " + sqlitestore.Version, "plugin protocol 1", r.SHA256, "namespace", "path (string, required)", "give -config"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it does not say %q:\n%s", want, &out)
@@ -51,17 +46,12 @@ func TestPluginInfo(t *testing.T) {
 }
 
 func TestPluginInfoOfAStore(t *testing.T) {
-	r, err := inspect(t.Context(), testPlugin(map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db"), "create": "true"}))
+	r, err := inspect(t.Context(), inspectedPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db"), "create": "true"}))
 	if err != nil {
-		if strings.Contains(err.Error(), "CGO_ENABLED=1") {
-			t.Skip(err)
-		}
 		t.Fatal(err)
 	}
 	var text, raw bytes.Buffer
-	if err := r.print(&text); err != nil {
-		t.Fatal(err)
-	}
+	r.print(&text)
 	for _, want := range []string{"SQLite 3.", "lease", "for ever", "synchronous", "unfinished runs"} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("it does not say %q:\n%s", want, &text)
@@ -91,11 +81,8 @@ func TestPluginInfoOfAStore(t *testing.T) {
 
 func TestPluginBench(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jobs.db")
-	r, err := benchPlugin(t.Context(), testPlugin(map[string]any{"path": file, "create": "true"}), time.Second, 8)
+	r, err := benchPlugin(t.Context(), inspectedPlugin(t, map[string]any{"path": file, "create": "true"}), time.Second, 8)
 	if err != nil {
-		if strings.Contains(err.Error(), "CGO_ENABLED=1") {
-			t.Skip(err)
-		}
 		t.Fatal(err)
 	}
 	if r.Plugin != "sqlite" || r.Start <= 0 || len(r.Parts) != 2 || r.Parts[0].Callers != 1 || r.Parts[1].Callers != 8 {
@@ -112,8 +99,8 @@ func TestPluginBench(t *testing.T) {
 		}
 	}
 	var out bytes.Buffer
-	if err := r.print(&out); err != nil || strings.Count(out.String(), "heartbeat") != 2 {
-		t.Errorf("%v\n%s", err, &out)
+	if r.print(&out); strings.Count(out.String(), "heartbeat") != 2 {
+		t.Error(&out)
 	}
 	// The service's own namespace is as it was; the other one has the records.
 	for namespace, want := range map[string]bool{"default": false, benchNamespace: true} {
@@ -129,19 +116,27 @@ func TestPluginBench(t *testing.T) {
 	}
 }
 
+// TestBenchOfASlowStore: where the first run takes all of the time there are figures all the same.
+func TestBenchOfASlowStore(t *testing.T) {
+	r, err := benchPlugin(t.Context(), inspectedPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")}), 0, 2)
+	if err != nil || len(r.Parts[0].Verbs) != 3 || len(r.Parts[1].Verbs) != 3 {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
 func TestPluginUsage(t *testing.T) {
 	for args, want := range map[string]int{
-		"plugin info":                         exitUsage,
-		"plugin info a b":                     exitUsage,
-		"plugin info ./no/such/plugin":        exitUsage,
-		"plugin info sqlite -config nonsense": exitUsage,
-		"plugin bench":                        exitUsage,
-		"plugin bench sqlite -for 1ms":        exitUsage,
-		"plugin bench sqlite -callers 0":      exitUsage,
-		"plugin bench ./no/such/plugin -json": exitUsage,
-		"plugin --help":                       exitOK,
+		"plugin info":                         cli.ExitUsage,
+		"plugin info a b":                     cli.ExitUsage,
+		"plugin info ./no/such/plugin":        cli.ExitUsage,
+		"plugin info sqlite -config nonsense": cli.ExitUsage,
+		"plugin bench":                        cli.ExitUsage,
+		"plugin bench sqlite -for 1ms":        cli.ExitUsage,
+		"plugin bench sqlite -callers 0":      cli.ExitUsage,
+		"plugin bench ./no/such/plugin -json": cli.ExitUsage,
+		"plugin --help":                       cli.ExitOK,
 	} {
-		if got := runTo(t.Context(), strings.Fields(args), t.Output(), t.Output()); got != want {
+		if got := cli.Run(t.Context(), rootCommand(), strings.Fields(args), t.Output(), t.Output()); got != want {
 			t.Errorf("anarchon %s: exit code %d, want %d", args, got, want)
 		}
 	}

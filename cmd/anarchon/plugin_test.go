@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // TestPluginNotFound: who has no checkout and no built plugin is told what the command
@@ -17,7 +19,7 @@ func TestPluginNotFound(t *testing.T) {
 		"demo", "demo instance -config path=jobs.db", "conform sqlite", "scenarios -plugin sqlite",
 	} {
 		code, _, errs := said(t, strings.Fields(args)...)
-		if code != exitUsage {
+		if code != cli.ExitUsage {
 			t.Errorf("%s: exit code %d", args, code)
 		}
 		for _, want := range []string{

@@ -12,7 +12,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // runsOptions say what runs shows, and how.
@@ -29,7 +28,6 @@ type runsOptions struct {
 func runsCommand() *cobra.Command {
 	var (
 		where storeFlags
-		zone  zoneFlag
 		opts  runsOptions
 	)
 	cmd := &cobra.Command{
@@ -51,33 +49,28 @@ With -follow it goes on, and shows each attempt when it begins and when it ends.
   anarchon runs -config path=jobs.db invoices/nightly
   anarchon runs -plugin postgres -config url=@/run/secrets/db -json -n 1000 invoices/nightly
   anarchon runs -config path=jobs.db -follow invoices/nightly`,
+		Args: jobNames,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
 			if opts.limit < 1 || opts.limit > store.MaxHistory {
-				return cli.Usage(fmt.Errorf("-n is %d; it must be 1 to %d", opts.limit, store.MaxHistory))
+				return cli.Usagef("-n is %d; it must be 1 to %d", opts.limit, store.MaxHistory)
 			}
 			if opts.pause < 100*time.Millisecond {
-				return cli.Usage(fmt.Errorf("-every is %v; it must be at least 100ms", opts.pause))
+				return cli.Usagef("-every is %v; it must be at least 100ms", opts.pause)
 			}
 			if opts.only && opts.follow {
-				return cli.Usage(errors.New("-overview and -follow exclude each other"))
+				return cli.Usagef("-overview and -follow exclude each other")
 			}
-			for _, j := range jobs {
-				if err := store.CheckName("job", j); err != nil {
-					return cli.Usage(err)
-				}
-			}
-			var err error
-			if opts.loc, err = zone.location(); err != nil {
+			s, err := where.open(cmd.Context())
+			if err != nil {
 				return err
 			}
+			defer s.Close()
 			opts.jobs = jobs
-			return where.open(cmd.Context(), func(ctx context.Context, plugin *storekit.Client, d store.Description) error {
-				return opts.show(ctx, cmd.OutOrStdout(), plugin, d)
-			})
+			return opts.show(cmd.Context(), cmd.OutOrStdout(), s.Client, s.about)
 		},
 	}
 	where.add(cmd)
-	zone.add(cmd)
+	zoneFlag(cmd, &opts.loc)
 	f := cmd.Flags()
 	f.IntVarP(&opts.limit, "number", "n", 20, "attempts to show of each job, newest first, at most 10000")
 	f.BoolVar(&opts.json, "json", false, "print a JSON object per line")
@@ -130,7 +123,7 @@ func (o runsOptions) showAll(ctx context.Context, out io.Writer, s store.Store, 
 	lease := d.Kind == store.KindLease
 	switch {
 	case o.json && !lease:
-		return cli.Usage(errors.New("a claim-only backend does not list unfinished runs; name the jobs whose history you want, or give -overview"))
+		return cli.Usagef("a claim-only backend does not list unfinished runs; name the jobs whose history you want, or give -overview")
 	case o.json:
 		return nil
 	case lease:
@@ -156,20 +149,14 @@ func (o runsOptions) showJobs(ctx context.Context, out io.Writer, s store.Store,
 
 func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) error {
 	if o.json {
-		for _, r := range runs {
-			if err := printLine(out, "unfinished", overview.JSONOfUnfinished(r)); err != nil {
-				return err
-			}
-		}
-		return nil
+		return printLines(out, "unfinished", runs, overview.JSONOfUnfinished)
 	}
 	if len(runs) == 0 {
 		_, err := fmt.Fprintln(out, "No unfinished runs.")
 		return err
 	}
 	fmt.Fprintf(out, "Unfinished runs (times in %s):\n", zoneName(o.loc))
-	t := newTable(out)
-	fmt.Fprintln(t, "  job\tslot\tattempt\tholder\tlease left")
+	t := newTable("  job", "slot", "attempt", "holder", "lease left")
 	waits := false
 	for _, r := range runs {
 		left := "handed over"
@@ -180,42 +167,35 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) 
 			left = tenths(r.Left)
 		}
 		waits = waits || r.Left == 0
-		fmt.Fprintf(t, "  %s\t%s\t%d\t%s\t%s\n", cell(r.Job, 60), when(r.Slot, o.loc), r.Attempt, instanceCell(r.Holder), left)
+		t.row("  "+cell(r.Job, 60), when(r.Slot, o.loc), r.Attempt, instanceCell(r.Holder), left)
 	}
-	if err := t.Flush(); err != nil || !waits {
-		return err
+	t.print(out)
+	if waits {
+		fmt.Fprintln(out, "A run without a lease is taken over by the next instance that knows its job; if none does: anarchon close")
 	}
-	_, err := fmt.Fprintln(out, "A run without a lease is taken over by the next instance that knows its job; if none does: anarchon close")
-	return err
+	return nil
 }
 
 // printHistory has no room for another column (TestRunsFit): what else is known of an
 // attempt stands below its row, or in -json alone.
 func (o runsOptions) printHistory(out io.Writer, job string, attempts []store.Attempt) error {
 	if o.json {
-		for _, a := range attempts {
-			if err := printLine(out, "attempt", overview.JSONOfAttempt(job, a)); err != nil {
-				return err
-			}
-		}
-		return nil
+		return printLines(out, "attempt", attempts, func(a store.Attempt) any { return overview.JSONOfAttempt(job, a) })
 	}
 	if len(attempts) == 0 {
 		_, err := fmt.Fprintf(out, "%s: no run of it is known in this store and namespace; is the name right?\n", plain(job))
 		return err
 	}
 	fmt.Fprintf(out, "%s, newest first (times in %s):\n", plain(job), zoneName(o.loc))
-	t := newTable(out)
-	fmt.Fprintln(t, "  slot\tattempt\tinstance\treason\tstatus\tbegan\ttook")
+	t := newTable("  slot", "attempt", "instance", "reason", "status", "began", "took")
 	for _, a := range attempts {
-		fmt.Fprintf(t, "  %s\t%d\t%s\t%s\t%s\t%s\t%s\n", when(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), reasonText(a), overview.StatusOf(a),
-			beganText(a), tookText(a))
-	}
-	return t.flushWith(func(out io.Writer, i int) {
-		if attempts[i].Error != "" {
-			fmt.Fprintf(out, "    error: %s\n", cell(attempts[i].Error, 100))
+		t.row("  "+when(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), reasonText(a), overview.StatusOf(a), beganText(a), tookText(a))
+		if a.Error != "" {
+			t.note("error: %s", cell(a.Error, 100))
 		}
-	})
+	}
+	t.print(out)
+	return nil
 }
 
 func reasonText(a store.Attempt) string {

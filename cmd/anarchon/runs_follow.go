@@ -2,38 +2,35 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// attemptKey names an attempt in a store.
-type attemptKey struct {
-	job     string
+// shownAs is an attempt of a job in the status in which it was shown.
+type shownAs struct {
 	slot    int64
 	attempt int
+	status  store.Status
 }
 
 // watch shows each attempt when it begins and when it ends, until ctx is done. Without
 // names it watches the jobs that have unfinished runs, from when it sees the first.
 func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
 	if len(o.jobs) == 0 && d.Kind != store.KindLease {
-		return cli.Usage(errors.New("a claim-only backend does not list unfinished runs; name the jobs to follow"))
+		return cli.Usagef("a claim-only backend does not list unfinished runs; name the jobs to follow")
 	}
-	jobs := slices.Clone(o.jobs)
-	seen := map[attemptKey]store.Status{}
-	tick := time.NewTicker(o.pause)
-	defer tick.Stop()
+	seen := map[string]map[shownAs]bool{}
 	worked, failing := false, false
 	for {
-		err := o.look(ctx, out, s, d, &jobs, seen)
+		err := o.look(ctx, out, s, seen)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -43,59 +40,46 @@ func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d 
 			fmt.Fprintln(os.Stderr, "anarchon: still trying:", err)
 		}
 		failing, worked = err != nil, true
-		select {
-		case <-ctx.Done():
+		if wait.For(ctx, o.pause) != nil {
 			return nil
-		case <-tick.C:
 		}
 	}
 }
 
-// look shows what changed since the look before, oldest first.
-func (o runsOptions) look(ctx context.Context, out io.Writer, s store.Store, d store.Description, jobs *[]string, seen map[attemptKey]store.Status) error {
-	if len(o.jobs) == 0 {
+// look shows what changed since the look before, oldest first. Of each job only what it read
+// last is kept in seen, so that a follower that runs for months does not grow.
+func (o runsOptions) look(ctx context.Context, out io.Writer, s store.Store, seen map[string]map[shownAs]bool) error {
+	jobs := o.jobs
+	if len(jobs) == 0 {
 		ans, err := s.Unfinished(ctx, store.UnfinishedRequest{})
 		if err != nil {
 			return fmt.Errorf("unfinished runs: %w", err)
 		}
 		for _, r := range ans.Runs {
-			if !slices.Contains(*jobs, r.Job) {
-				*jobs = append(*jobs, r.Job)
+			if seen[r.Job] == nil {
+				seen[r.Job] = map[shownAs]bool{}
 			}
 		}
+		jobs = slices.Sorted(maps.Keys(seen))
 	}
-	for _, job := range *jobs {
+	for _, job := range jobs {
 		attempts, err := overview.History(ctx, s, job, o.limit)
 		if err != nil {
 			return err
 		}
+		read := map[shownAs]bool{}
 		for _, a := range slices.Backward(attempts) {
-			key := attemptKey{job, a.Slot, a.Attempt}
-			if seen[key] == a.Status {
+			as := shownAs{a.Slot, a.Attempt, a.Status}
+			if read[as] = true; seen[job][as] {
 				continue
 			}
-			seen[key] = a.Status
 			if err := o.printChange(out, job, a); err != nil {
 				return err
 			}
 		}
-		forget(seen, job, attempts, o.limit)
+		seen[job] = read
 	}
 	return nil
-}
-
-// forget drops what is older than what was read, so that a follower that runs for
-// months does not grow.
-func forget(seen map[attemptKey]store.Status, job string, read []store.Attempt, limit int) {
-	if len(read) < limit {
-		return
-	}
-	oldest := read[len(read)-1].Slot
-	for key := range seen {
-		if key.job == job && key.slot < oldest {
-			delete(seen, key)
-		}
-	}
 }
 
 func (o runsOptions) printChange(out io.Writer, job string, a store.Attempt) error {

@@ -13,12 +13,13 @@ import (
 	"unicode/utf8"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 func TestRuns(t *testing.T) {
 	plugin, path := filled(t, time.Minute)
 	code, out, _ := said(t, "runs", "-plugin", plugin, "-config", "path="+path, "-tz", "UTC", "n", "none")
-	if code != exitOK {
+	if code != cli.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	for _, want := range []string{
@@ -82,7 +83,7 @@ func TestRunsOfNothing(t *testing.T) {
 		want bool
 	}{{nil, true}, {[]string{"n"}, false}, {[]string{"-json"}, false}} {
 		code, out, errs := said(t, append(slices.Clone(args), c.more...)...)
-		if code != exitOK || strings.Contains(out, hint) != c.want {
+		if code != cli.ExitOK || strings.Contains(out, hint) != c.want {
 			t.Errorf("%q: exit code %d, %s%s", c.more, code, out, errs)
 		}
 	}
@@ -105,7 +106,7 @@ func TestRunsJSON(t *testing.T) {
 			}
 		}
 	}
-	if code != exitOK || strings.Join(kinds, " ") != "unfinished attempt attempt" {
+	if code != cli.ExitOK || strings.Join(kinds, " ") != "unfinished attempt attempt" {
 		t.Errorf("exit code %d, lines %q", code, kinds)
 	}
 }
@@ -122,7 +123,7 @@ func TestRunsFollow(t *testing.T) {
 		}
 	}
 	var errs bytes.Buffer
-	if code := runTo(ctx, []string{"runs", "-follow", "-every", "100ms", "-plugin", plugin, "-config", "path=" + path}, &out, &errs); code != exitOK {
+	if code := cli.Run(ctx, rootCommand(), []string{"runs", "-follow", "-every", "100ms", "-plugin", plugin, "-config", "path=" + path}, &out, &errs); code != cli.ExitOK {
 		t.Errorf("exit code %d: %s", code, errs.String())
 	}
 	if len(out.lines) != 3 || !strings.Contains(out.lines[0], "failed after") || !strings.Contains(out.lines[2], "running") {

@@ -1,46 +1,135 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// storeFlags are those of the commands that look into a store.
+// storeFlags are those of the commands that open a store.
 type storeFlags struct {
 	plugin string
-	config []string
+	config cli.Config
+	env    []string
 }
 
 func (s *storeFlags) add(cmd *cobra.Command) {
-	f := cmd.Flags()
-	f.StringVar(&s.plugin, "plugin", "sqlite", "the plugin: a name, or a path, also of a service that carries its plugin")
-	f.StringArrayVar(&s.config, "config", nil, "an option of the plugin, key=value, or key=@file; repeatable")
+	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin: a name, or a path, also of a service that carries its plugin")
+	s.addOptions(cmd)
 }
 
-// lookOnly is the configuration with which a plugin does not make a store that is not
-// there, where it has the option to (create) and the user does not say otherwise: a
-// slip in a path must not make a database.
-func lookOnly(config map[string]any, found storekit.Inspection) map[string]any {
-	if !createIsOurs(config, found) {
-		return config
+// addOptions is add for a command whose argument is the plugin.
+func (s *storeFlags) addOptions(cmd *cobra.Command) {
+	s.config.Add(cmd)
+	cmd.Flags().StringArrayVar(&s.env, "env", nil, "pass a variable on to the plugin, `NAME` or NAME=value, such as the one by which a service chooses its backend; repeatable")
+}
+
+// find finds the plugin, builds it if need be, and asks it what it is.
+func (s *storeFlags) find(ctx context.Context) (p inspected, err error) {
+	if p.Path, err = cli.Plugin(ctx, s.plugin); err != nil {
+		return p, err
 	}
-	return with(config, "create", "false")
+	p.Config, p.Env = s.config.Values(), s.env
+	p.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	p.found, err = storekit.Inspect(ctx, p.Plugin)
+	return p, err
 }
 
-// createIsOurs tells if lookOnly sets the option create: the plugin has it, and the user
-// did not give it.
-func createIsOurs(config map[string]any, found storekit.Inspection) bool {
-	_, given := config["create"]
-	return !given && hasOption(found, "create")
+// open opens the store, and makes none.
+func (s *storeFlags) open(ctx context.Context) (*opened, error) {
+	p, err := s.find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return p.look(ctx)
+}
+
+// inspected is a plugin with its configuration, and what it says of itself.
+type inspected struct {
+	storekit.Plugin
+	found storekit.Inspection
+}
+
+func (p inspected) has(option string) bool {
+	return slices.ContainsFunc(p.found.Options, func(o storekit.Option) bool { return o.Name == option })
+}
+
+// leaves tells if the plugin has an option that the configuration leaves out.
+func (p inspected) leaves(option string) bool { return p.has(option) && p.Config[option] == nil }
+
+// value is that of an option, as given or by default.
+func (p inspected) value(option string) string {
+	if v, given := p.Config[option]; given {
+		return fmt.Sprint(v)
+	}
+	for _, o := range p.found.Options {
+		if o.Name == option {
+			return o.Default
+		}
+	}
+	return ""
+}
+
+// with returns the plugin with another value of an option.
+func (p inspected) with(option, value string) inspected {
+	p.Config = maps.Collect(maps.All(p.Config))
+	p.Config[option] = value
+	return p
+}
+
+// withDefault is with, where the plugin has the option and the user does not say otherwise.
+func (p inspected) withDefault(option, value string) inspected {
+	if p.leaves(option) {
+		return p.with(option, value)
+	}
+	return p
+}
+
+// opened is a store that has said what it is.
+type opened struct {
+	*storekit.Client
+	plugin inspected
+	about  store.Description
+}
+
+func (p inspected) open(ctx context.Context) (*opened, error) {
+	client, err := storekit.Open(ctx, p.Plugin)
+	if err != nil {
+		return nil, err
+	}
+	about, err := client.Describe(ctx)
+	if err != nil {
+		client.Close()
+		return nil, err
+	}
+	return &opened{client, p, about}, nil
+}
+
+// look opens the store, and makes none: a slip in a path must not make a database.
+func (p inspected) look(ctx context.Context) (*opened, error) {
+	o, err := p.withDefault("create", "false").open(ctx)
+	return o, p.remedy(err, onlyLooks)
+}
+
+// describe opens the store for a moment, and returns what it is.
+func (p inspected) describe(ctx context.Context) (store.Description, error) {
+	o, err := p.open(ctx)
+	if err != nil {
+		return store.Description{}, err
+	}
+	defer o.Close()
+	return o.about, nil
 }
 
 // What commands say of a store that is not there.
@@ -49,23 +138,21 @@ const (
 	doesNotCreate = "this command does not create a store; add -config create=true"
 )
 
-// openRemedy adds to why a plugin did not open its store what to change on the command
-// line: the required options that config lacks, and what to know, in the words given, of
-// a store that create=false forbids to make, if the command said so and not the user.
-func openRemedy(err error, config map[string]any, found storekit.Inspection, noStore string) error {
-	if err == nil {
-		return nil
-	}
+// remedy adds to why a plugin did not open its store what to change on the command line: the
+// required options that it lacks, and what to know, in the words given, of a store that
+// create=false forbids to make, if the command said so and not the user.
+func (p inspected) remedy(err error, noStore string) error {
+	placeholders := map[string]string{"path": "FILE", "url": "URL"}
 	var lacking []string
-	for _, o := range found.Options {
-		if _, given := config[o.Name]; o.Required && !given {
-			lacking = append(lacking, "-config "+o.Name+"="+placeholder(o.Name))
+	for _, o := range p.found.Options {
+		if o.Required && p.leaves(o.Name) {
+			lacking = append(lacking, "-config "+o.Name+"="+cmp.Or(placeholders[o.Name], "…"))
 		}
 	}
 	switch {
-	case len(lacking) > 0:
+	case err != nil && len(lacking) > 0:
 		return fmt.Errorf("%w\ngive %s", err, strings.Join(lacking, " "))
-	case createIsOurs(config, found) && isNotThere(err):
+	case p.leaves("create") && isNotThere(err):
 		return fmt.Errorf("%w\n%s", err, noStore)
 	}
 	return err
@@ -73,85 +160,3 @@ func openRemedy(err error, config map[string]any, found storekit.Inspection, noS
 
 // isNotThere tells that a store was not opened since it is not there and create=false.
 func isNotThere(err error) bool { return err != nil && strings.Contains(err.Error(), "create=false") }
-
-// placeholder stands for an option's value.
-func placeholder(option string) string {
-	switch option {
-	case "path":
-		return "FILE"
-	case "url":
-		return "URL"
-	}
-	return "…"
-}
-
-// open opens the store to look into it and gives it to use.
-func (s *storeFlags) open(ctx context.Context, use func(context.Context, *storekit.Client, store.Description) error) error {
-	return withPlugin(ctx, s.plugin, s.config, func(ctx context.Context, p storekit.Plugin) error {
-		found, err := storekit.Inspect(ctx, p)
-		if err != nil {
-			return err
-		}
-		o, err := openToLook(ctx, p, found)
-		if err != nil {
-			return err
-		}
-		defer o.Close()
-		return use(ctx, o.Client, o.about)
-	})
-}
-
-// opened is a store that has said what it is.
-type opened struct {
-	*storekit.Client
-	config map[string]any
-	about  store.Description
-}
-
-func openStore(ctx context.Context, p storekit.Plugin) (*opened, error) {
-	plugin, err := storekit.Open(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	o := &opened{Client: plugin, config: p.Config}
-	if o.about, err = plugin.Describe(ctx); err != nil {
-		plugin.Close()
-		return nil, err
-	}
-	return o, nil
-}
-
-// openToLook opens a store, and makes none.
-func openToLook(ctx context.Context, p storekit.Plugin, found storekit.Inspection) (*opened, error) {
-	given := p.Config
-	p.Config = lookOnly(given, found)
-	o, err := openStore(ctx, p)
-	return o, openRemedy(err, given, found, onlyLooks)
-}
-
-// zoneFlag is the time zone in which times are shown.
-type zoneFlag struct{ name string }
-
-func (z *zoneFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&z.name, "tz", "", "the time zone in which times are shown, e.g. Europe/Athens or UTC; default: this machine's")
-}
-
-func (z *zoneFlag) location() (*time.Location, error) {
-	if z.name == "" {
-		return time.Local, nil
-	}
-	loc, err := jobsfile.Zone(z.name)
-	if err != nil {
-		return nil, cli.Usage(fmt.Errorf("-tz: %w", err))
-	}
-	return loc, nil
-}
-
-// zoneName is a zone's name, for this machine's what it is called now.
-func zoneName(loc *time.Location) string {
-	if loc == time.Local {
-		name, _ := time.Now().Zone()
-		return name
-	}
-	return loc.String()
-}

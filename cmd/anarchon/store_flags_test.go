@@ -3,34 +3,16 @@ package main
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/storekit"
 )
-
-var builtPlugin string // what sqlitePlugin built, if it did
-
-// sqlitePlugin is the built plugin, once for all tests of this package.
-var sqlitePlugin = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "anarchon-cmd-test-")
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "anarchon-plugin-sqlite")
-	if out, err := exec.Command("go", "build", "-o", path, "../../plugins/sqlite").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	builtPlugin = path
-	return path, nil
-})
 
 // filled is a database in which the job "n" has ran twice, once with a nasty error,
 // and once more without an end; its lease is as long as said.
@@ -75,7 +57,7 @@ func said(t *testing.T, args ...string) (code int, out, errs string) {
 func saidUntil(ctx context.Context, t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
 	var o, e bytes.Buffer
-	code = runTo(ctx, args, &o, &e)
+	code = cli.Run(ctx, rootCommand(), args, &o, &e)
 	return code, o.String(), e.String()
 }
 
@@ -104,13 +86,13 @@ func TestLookingMakesNothing(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "slip.db")
 		args := append(strings.Fields(command), plugin, "-config", "path="+path)
 		code, _, errs := said(t, args...)
-		if code != exitFailed || !strings.Contains(errs, "there is no such file") || !strings.HasSuffix(errs, "\n"+remedy+"\n") {
+		if code != cli.ExitFailed || !strings.Contains(errs, "there is no such file") || !strings.HasSuffix(errs, "\n"+remedy+"\n") {
 			t.Errorf("%s: exit code %d, %s", command, code, errs)
 		}
 		if strings.Contains(errs, "all that is written") {
 			t.Errorf("%s says where it writes, and writes nothing: %s", command, errs)
 		}
-		if code, _, errs = said(t, append(args, "-config", "create=false")...); code != exitFailed || strings.Contains(errs, remedy) {
+		if code, _, errs = said(t, append(args, "-config", "create=false")...); code != cli.ExitFailed || strings.Contains(errs, remedy) {
 			t.Errorf("%s, create=false by the user: exit code %d, %s", command, code, errs)
 		}
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
@@ -127,8 +109,25 @@ func TestLackingOption(t *testing.T) {
 	}
 	for _, command := range []string{"runs -plugin", "doctor -plugin", "certify -plugin", "plugin info -config busyTimeout=1s"} {
 		code, _, errs := said(t, append(strings.Fields(command), plugin)...)
-		if code != exitUsage || !strings.Contains(errs, `option "path" is required`) || !strings.HasSuffix(errs, "\ngive -config path=FILE\n") {
+		if code != cli.ExitUsage || !strings.Contains(errs, `option "path" is required`) || !strings.HasSuffix(errs, "\ngive -config path=FILE\n") {
 			t.Errorf("%s: exit code %d, %s", command, code, errs)
 		}
+	}
+}
+
+// TestServiceChoosesBackend: a service gets the variables that -env names, and no others.
+func TestServiceChoosesBackend(t *testing.T) {
+	service, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(envBackend, "inherited")
+	for flags, want := range map[string]string{"": "sqlite ", "-env " + envBackend: "inherited ", "-env " + envBackend + "=given": "given "} {
+		if _, out, errs := said(t, append([]string{"plugin", "info", service}, strings.Fields(flags)...)...); !strings.HasPrefix(out, want) {
+			t.Errorf("%q: want the plugin %s\n%s%s", flags, want, out, errs)
+		}
+	}
+	if _, _, errs := said(t, "runs", "-plugin", service, "-env", envBackend, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "jobs.db")); errs != "" {
+		t.Errorf("runs: %s", errs)
 	}
 }

@@ -12,10 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/status"
-	"github.com/anarchon-go/anarchon/storekit"
 )
 
 func uiCommand() *cobra.Command {
@@ -38,8 +36,7 @@ ssh -L 8080:127.0.0.1:8080 HOST. A service can have the page beside its own: see
   anarchon ui -plugin postgres -config url=@/run/secrets/db -port 9000 -change`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			who := changeFlags{by: by}
-			name, err := who.who(len(store.ForAll))
+			name, err := whoAsks(by)
 			if err != nil {
 				return err
 			}
@@ -47,21 +44,22 @@ ssh -L 8080:127.0.0.1:8080 HOST. A service can have the page beside its own: see
 			if change {
 				visitor.May = status.All
 			}
-			return where.open(cmd.Context(), func(ctx context.Context, plugin *storekit.Client, d store.Description) error {
-				s, err := core.New(plugin, core.Options{}) // it has no jobs, and does not run: it looks, and changes marks in the store
-				if err != nil {
-					return err
-				}
-				page := status.New(s, status.Options{Title: d.Product, Visitor: func(*http.Request) status.Visitor { return visitor }})
-				l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
-				if err != nil {
-					return fmt.Errorf("%w; choose another port: -port, 0 for any that is free", err)
-				}
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "http://%s/ shows the jobs, until Ctrl-C\n", l.Addr()); err != nil {
-					return errors.Join(err, l.Close())
-				}
-				return serve(ctx, l, onlyHere(page))
-			})
+			plugin, err := where.open(cmd.Context())
+			if err != nil {
+				return err
+			}
+			defer plugin.Close()
+			s, err := core.New(plugin.Client, core.Options{}) // it has no jobs, and does not run: it looks, and changes marks in the store
+			if err != nil {
+				return err
+			}
+			page := status.New(s, status.Options{Title: plugin.about.Product, Visitor: func(*http.Request) status.Visitor { return visitor }})
+			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
+			if err != nil {
+				return fmt.Errorf("%w; choose another port: -port, 0 for any that is free", err)
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "http://%s/ shows the jobs, until Ctrl-C\n", l.Addr())
+			return serve(cmd.Context(), l, onlyHere(page))
 		},
 	}
 	where.add(cmd)

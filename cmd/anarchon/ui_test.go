@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // TestUI: the page shows a store to this machine alone, and changes it only if asked to.
@@ -24,7 +26,7 @@ func TestUI(t *testing.T) {
 		if change {
 			args = append(args, "-change")
 		}
-		go func() { ended <- runTo(ctx, args, &out, &errs) }()
+		go func() { ended <- cli.Run(ctx, rootCommand(), args, &out, &errs) }()
 		var page string
 		select {
 		case page = <-at:
@@ -64,7 +66,7 @@ func TestUI(t *testing.T) {
 			t.Errorf("%d, want %d\n%s", code, want, text)
 		}
 		cancel()
-		if code := <-ended; code != exitOK {
+		if code := <-ended; code != cli.ExitOK {
 			t.Errorf("exit code %d: %s", code, &errs)
 		}
 	}

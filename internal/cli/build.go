@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/fnv"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,60 +14,53 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/nearest"
 	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Plugin returns the plugin that a user named: a path, or a name. One that is not found
-// where storekit looks is built from the command's own source.
-func Plugin(ctx context.Context, named string) (storekit.Plugin, error) {
+// Plugin returns the file of the plugin that a user named: a path, or a name. One that is not
+// found where storekit looks is built from the command's own source.
+func Plugin(ctx context.Context, named string) (string, error) {
 	if strings.ContainsRune(named, filepath.Separator) {
 		if why := Unfit(named); why != "" {
-			return storekit.Plugin{}, Usage(fmt.Errorf("plugin %s: %s", named, why))
+			return "", Usagef("plugin %s: %s", named, why)
 		}
-		return storekit.Plugin{Path: named}, nil
+		return named, nil
 	}
-	file, missing := PluginFile(named)
-	if missing == nil {
-		return storekit.Plugin{Path: file}, nil
+	if file, err := PluginFile(named); err == nil {
+		return file, nil
 	}
-	from, err := findSource(ctx)
-	if err != nil {
-		return storekit.Plugin{}, err
-	}
-	if from == nil {
-		return storekit.Plugin{}, missing
-	}
-	if from.plugin(named) == "" {
-		if near := nearest.Word(named, from.plugins()); near != "" {
-			return storekit.Plugin{}, Usage(fmt.Errorf("plugin %q is not found; did you mean %q?", named, near))
-		}
-		return storekit.Plugin{}, missing
-	}
-	file, err = build(ctx, from, storekit.BinaryPrefix+named, "plugins/"+named)
-	return storekit.Plugin{Path: file}, err
-}
-
-// PluginSource returns the folder with the source of the plugin that a user named, where the
-// command's own source is there and has it, and else the file of the built plugin.
-func PluginSource(ctx context.Context, named string) (string, error) {
 	from, err := findSource(ctx)
 	if err != nil {
 		return "", err
 	}
-	if from != nil {
-		if dir := from.plugin(named); dir != "" {
-			return dir, nil
-		}
+	if known := from.plugins(); !slices.Contains(known, named) {
+		return PluginFile(named, known...)
 	}
-	return PluginFile(named)
+	return build(ctx, from, storekit.BinaryPrefix+named, "plugins/"+named)
+}
+
+// PluginSource returns the folder with the source of the plugin that a user named, which has its
+// variants beside it, where the command's own source has it, and else the file of the built
+// plugin. A path is left as it is.
+func PluginSource(ctx context.Context, named string) (string, error) {
+	if strings.ContainsRune(named, filepath.Separator) {
+		return named, nil
+	}
+	from, err := findSource(ctx)
+	if err != nil {
+		return "", err
+	}
+	if known := from.plugins(); !slices.Contains(known, named) {
+		return PluginFile(named, known...)
+	}
+	return filepath.Join(from.root, "plugins", named), nil
 }
 
 // Program returns another program of the command: a built one beside it, or one built from
 // the command's own source, the folder.
 func Program(ctx context.Context, name, folder string) (string, error) {
-	file, tried := inPlaces(places(), name)
+	file, tried := inPlaces(name)
 	if file != "" {
 		theirs, ok := version.Fits(file)
 		if ok {
@@ -91,17 +85,12 @@ type source struct {
 	cache   string // the directory for what is built from it
 }
 
-// plugin is the folder of a plugin, "" if there is none.
-func (s *source) plugin(name string) string {
-	if dir := filepath.Join(s.root, "plugins", name); name != "" && isDir(dir) {
-		return dir
-	}
-	return ""
-}
-
-// plugins are the names of all.
+// plugins are the names of all that the source has, if there is one.
 func (s *source) plugins() (names []string) {
-	found, _ := filepath.Glob(filepath.Join(s.root, "plugins", "*", "main.go"))
+	if s == nil {
+		return nil
+	}
+	found, _ := fs.Glob(os.DirFS(s.root), "plugins/*/main.go")
 	for _, f := range found {
 		names = append(names, filepath.Base(filepath.Dir(f)))
 	}

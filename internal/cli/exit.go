@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -13,6 +14,7 @@ const (
 	ExitOK     = 0
 	ExitFailed = 1 // the answer is no, or the command failed
 	ExitUsage  = 2 // a flag, an argument, a file that is named, or an option of the plugin is missing or wrong
+	ExitSilent = 3 // doctor and certify only: no answer; the store was not reached, say
 )
 
 // usageError is a fault of the command line.
@@ -23,6 +25,15 @@ func (usageError) Usage()          {}
 
 // Usage marks an error as a fault of the command line.
 func Usage(err error) error { return usageError{err} }
+
+// Usagef makes a fault of the command line.
+func Usagef(format string, args ...any) error { return Usage(fmt.Errorf(format, args...)) }
+
+// Silent is why a command that judges a store can't.
+type Silent struct{ Err error }
+
+func (e Silent) Error() string { return e.Err.Error() }
+func (e Silent) Unwrap() error { return e.Err }
 
 // ExitCode is that of a command that ended with err. An error with a method Usage is a fault
 // of the command line.
@@ -35,6 +46,8 @@ func ExitCode(err error) int {
 		errors.Is(err, store.ErrInvalid), // the plugin's word for its options
 		strings.HasPrefix(err.Error(), "unknown command"):
 		return ExitUsage
+	case errors.As(err, new(Silent)):
+		return ExitSilent
 	}
 	return ExitFailed
 }

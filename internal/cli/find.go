@@ -1,13 +1,13 @@
 package cli
 
 import (
-	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 
 	"github.com/anarchon-go/anarchon/internal/nearest"
 	"github.com/anarchon-go/anarchon/internal/version"
@@ -16,20 +16,25 @@ import (
 
 // PluginFile returns the file of the built plugin of that name, where storekit looks for it
 // too. Its error is in the words of the command line: storekit's own is for whoever writes a
-// service.
-func PluginFile(named string) (string, error) {
-	dirs := places()
-	file, tried := inPlaces(dirs, storekit.BinaryPrefix+named, named)
+// service. Known are more names that may have been meant.
+func PluginFile(named string, known ...string) (string, error) {
+	file, tried := inPlaces(storekit.BinaryPrefix+named, named)
 	if file != "" {
 		return file, nil
 	}
-	if near := nearest.Word(named, builtPlugins(dirs)); near != "" && near != named {
-		return "", Usage(fmt.Errorf("plugin %q is not found; did you mean %q?", named, near))
+	for _, d := range places() {
+		files, _ := filepath.Glob(filepath.Join(d, storekit.BinaryPrefix+"*"))
+		for _, f := range files {
+			known = append(known, strings.TrimPrefix(filepath.Base(f), storekit.BinaryPrefix))
+		}
 	}
-	return "", Usage(fmt.Errorf("plugin %q is not found; looked for\n%s\n"+
+	if near := nearest.Word(named, known); near != "" && near != named {
+		return "", Usagef("plugin %q is not found; did you mean %q?", named, near)
+	}
+	return "", Usagef("plugin %q is not found; looked for\n%s\n"+
 		"give -plugin PATH (plugin and conform take PATH as their argument), put %s%s beside anarchon, "+
 		"set $ANARCHON_PLUGIN_DIR to the directory where it is, or run inside a checkout of anarchon, where the plugin is built from its source",
-		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named))
+		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named)
 }
 
 // places are the directories with the plugins, and whatever else belongs to the command.
@@ -43,8 +48,8 @@ func places() []string {
 
 // inPlaces returns the first fit file with one of the names, or "" and what was tried: the
 // first name everywhere, the others where they are there and unfit.
-func inPlaces(dirs []string, names ...string) (file string, tried []string) {
-	for _, d := range dirs {
+func inPlaces(names ...string) (file string, tried []string) {
+	for _, d := range places() {
 		for i, name := range names {
 			file, err := filepath.Abs(filepath.Join(d, name))
 			if err != nil {
@@ -61,18 +66,6 @@ func inPlaces(dirs []string, names ...string) (file string, tried []string) {
 		}
 	}
 	return "", tried
-}
-
-// builtPlugins are the names of the plugins in the directories.
-func builtPlugins(dirs []string) []string {
-	var names []string
-	for _, d := range dirs {
-		files, _ := filepath.Glob(filepath.Join(d, storekit.BinaryPrefix+"*"))
-		for _, f := range files {
-			names = append(names, strings.TrimPrefix(filepath.Base(f), storekit.BinaryPrefix))
-		}
-	}
-	return names
 }
 
 // Unfit says why a file can't be a program, "" if it can.
@@ -97,12 +90,6 @@ func Exists(path string) bool {
 	return err == nil
 }
 
-// isDir tells if a directory is there.
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
 // ModuleRoot returns the root of anarchon's own module at or above the working
 // directory, or "" if it is elsewhere.
 func ModuleRoot() (string, error) {
@@ -112,7 +99,7 @@ func ModuleRoot() (string, error) {
 	}
 	for {
 		b, err := os.ReadFile(filepath.Join(dir, "go.mod"))
-		if err == nil && moduleOf(b) == version.Module {
+		if err == nil && modfile.ModulePath(b) == version.Module {
 			return dir, nil
 		}
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -124,14 +111,4 @@ func ModuleRoot() (string, error) {
 		}
 		dir = parent
 	}
-}
-
-func moduleOf(gomod []byte) string {
-	lines := bufio.NewScanner(bytes.NewReader(gomod))
-	for lines.Scan() {
-		if name, ok := strings.CutPrefix(strings.TrimSpace(lines.Text()), "module "); ok {
-			return strings.TrimSpace(name)
-		}
-	}
-	return ""
 }

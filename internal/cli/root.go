@@ -3,12 +3,16 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/signal"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -31,20 +35,47 @@ func Finish(root *cobra.Command) {
 		}
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		return Usage(fmt.Errorf("%w; see: %s --help", flagError(err), c.CommandPath()))
+		return Usagef("%w; see: %s --help", flagError(err), c.CommandPath())
 	})
 }
 
-// Run runs a command line, writes to out and errs, also the error, and returns it.
-func Run(ctx context.Context, root *cobra.Command, args []string, out, errs io.Writer) error {
+// Main runs the program's command line until it is done or told to stop, and exits.
+func Main(root *cobra.Command) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
+	os.Exit(Run(ctx, root, os.Args[1:], os.Stdout, os.Stderr))
+}
+
+// Run runs a command line, writes to out and errs, also the error, and returns the exit code.
+// Commands need not look if they could write: when out fails, they are stopped, and fail.
+func Run(ctx context.Context, root *cobra.Command, args []string, out, errs io.Writer) int {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	w := &output{to: out, stop: stop}
 	root.SetArgs(LongFlags(args))
-	root.SetOut(out)
+	root.SetOut(w)
 	root.SetErr(errs)
 	err := root.ExecuteContext(ctx)
-	if err != nil {
+	if err = cmp.Or(w.err, err); err != nil {
 		fmt.Fprintln(errs, "anarchon:", err)
 	}
-	return err
+	return ExitCode(err)
+}
+
+// output keeps the error of a write.
+type output struct {
+	to   io.Writer
+	stop func()
+	err  error
+}
+
+func (o *output) Write(b []byte) (int, error) {
+	n, err := o.to.Write(b)
+	if err != nil {
+		o.err = err
+		o.stop()
+	}
+	return n, err
 }
 
 // strictHelp lets the help command fail for what is no command.
@@ -56,7 +87,7 @@ func strictHelp(help *cobra.Command) {
 		case err != nil:
 			return err
 		case len(rest) > 0:
-			return Usage(fmt.Errorf("unknown command %q for %q", rest[0], about.CommandPath()))
+			return Usagef("unknown command %q for %q", rest[0], about.CommandPath())
 		}
 		return about.Help()
 	}
@@ -75,9 +106,9 @@ func Group(cmd *cobra.Command) *cobra.Command {
 			known = append(known, c.Name())
 		}
 		if near := nearest.Word(args[0], known); near != "" {
-			return Usage(fmt.Errorf("unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), near))
+			return Usagef("unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), near)
 		}
-		return Usage(fmt.Errorf("unknown command %q for %q; known are %s", args[0], cmd.CommandPath(), strings.Join(known, ", ")))
+		return Usagef("unknown command %q for %q; known are %s", args[0], cmd.CommandPath(), strings.Join(known, ", "))
 	}
 	return cmd
 }
@@ -89,33 +120,50 @@ func NoArguments(cmd *cobra.Command, args []string) error {
 	case len(args) == 0:
 		return nil
 	case strings.Contains(args[0], "=") && cmd.Flags().Lookup("config") != nil:
-		return Usage(fmt.Errorf("%q belongs to no flag; did you mean -config %s?", args[0], args[0]))
+		return Usagef("%q belongs to no flag; did you mean -config %s?", args[0], args[0])
 	}
-	return Usage(fmt.Errorf("%q belongs to no flag; see: %s --help", args[0], cmd.CommandPath()))
+	return Usagef("%q belongs to no flag; see: %s --help", args[0], cmd.CommandPath())
+}
+
+// One wants one argument; what says which.
+func One(what string) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) != 1 {
+			return Usagef("%d arguments; %s", len(args), what)
+		}
+		return nil
+	}
 }
 
 // OnePlugin wants the name or the path of a plugin as the one argument.
-func OnePlugin(_ *cobra.Command, args []string) error {
-	if len(args) != 1 {
-		return Usage(fmt.Errorf("%d arguments; name one plugin, or give its path", len(args)))
-	}
-	return nil
+var OnePlugin = One("name one plugin, or give its path")
+
+// Config are the options of a plugin, as the command line gives them.
+type Config map[string]string
+
+// Add makes the flag -config.
+func (c *Config) Add(cmd *cobra.Command) {
+	*c = Config{}
+	cmd.Flags().Func("config", "an option of the plugin, `key=value`, or key=@file; repeatable", func(pair string) error {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok || key == "" {
+			return fmt.Errorf("-config %q is not key=value", pair)
+		}
+		if _, twice := (*c)[key]; twice {
+			return fmt.Errorf("-config gives the option %q twice", key)
+		}
+		(*c)[key] = value
+		return nil
+	})
 }
 
-// ParseConfig turns key=value pairs into a plugin's configuration.
-func ParseConfig(pairs []string) (map[string]any, error) {
-	config := make(map[string]any, len(pairs))
-	for _, p := range pairs {
-		key, value, ok := strings.Cut(p, "=")
-		if !ok || key == "" {
-			return nil, Usage(fmt.Errorf("-config %q is not key=value", p))
-		}
-		if _, twice := config[key]; twice {
-			return nil, Usage(fmt.Errorf("-config gives the option %q twice", key))
-		}
-		config[key] = value
+// Values are the options as storekit takes them.
+func (c Config) Values() map[string]any {
+	values := make(map[string]any, len(c))
+	for key, value := range c {
+		values[key] = value
 	}
-	return config, nil
+	return values
 }
 
 // flagError says which values a flag takes, where the error would say what Go's parser did.
@@ -123,6 +171,9 @@ func flagError(err error) error {
 	var wrong *pflag.InvalidValueError
 	if !errors.As(err, &wrong) {
 		return err
+	}
+	if wrong.GetFlag().Value.Type() == "func" {
+		return wrong.Unwrap() // it says so itself, and repeats no secret
 	}
 	rule, ok := map[string]string{
 		"int": "a whole number", "uint64": "a whole number from 0", "duration": "a duration with its unit, such as 30s or 5m", "bool": "true or false",

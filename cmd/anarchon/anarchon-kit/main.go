@@ -3,10 +3,6 @@
 package main
 
 import (
-	"context"
-	"os"
-	"os/signal"
-	"syscall"
 	_ "time/tzdata" // for machines without time zone data, such as small images
 
 	"github.com/spf13/cobra"
@@ -17,9 +13,6 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
 	root := &cobra.Command{
 		Use:     "anarchon",
 		Long:    "anarchon-kit is the part of anarchon that judges plugins and sets databases up.",
@@ -29,5 +22,5 @@ func main() {
 		root.AddCommand(command())
 	}
 	cli.Finish(root)
-	os.Exit(cli.ExitCode(cli.Run(ctx, root, os.Args[1:], os.Stdout, os.Stderr)))
+	cli.Main(root)
 }

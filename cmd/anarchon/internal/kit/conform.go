@@ -28,7 +28,7 @@ import (
 type conformOptions struct {
 	path    string
 	variant string
-	config  []string
+	config  cli.Config
 	report  string
 	only    string
 	seed    uint64
@@ -55,7 +55,7 @@ says PARTIAL); 1: the plugin does not conform, or could not be judged.`,
   anarchon conform -explain R-CLAIM-7`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && (o.explain == "" || len(args) != 0) {
-				return cli.Usage(fmt.Errorf("%d arguments; name one plugin, by its directory, its file or its name", len(args)))
+				return cli.Usagef("%d arguments; name one plugin, by its directory, its file or its name", len(args))
 			}
 			return nil
 		},
@@ -69,7 +69,7 @@ says PARTIAL); 1: the plugin does not conform, or could not be judged.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.variant, "variant", "", "the variant of the plugin's conformance.yaml; default: the only one, or \"default\"")
-	f.StringArrayVar(&o.config, "config", nil, "an option of the plugin, key=value; repeatable")
+	o.config.Add(cmd)
 	f.StringVar(&o.report, "report", "", "write the certificate, an HTML page and JUnit into this directory")
 	f.StringVar(&o.only, "run", "", "run only checks whose name this regular expression finds, e.g. '^lease/'; the verdict is then partial")
 	f.Uint64Var(&o.seed, "seed", 0, "repeat the random draws of an earlier run; 0 draws a seed")
@@ -81,18 +81,10 @@ says PARTIAL); 1: the plugin does not conform, or could not be judged.`,
 func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 	only, err := regexp.Compile(o.only)
 	if err != nil {
-		return cli.Usage(fmt.Errorf("-run: %w", err))
-	}
-	config, err := cli.ParseConfig(o.config)
-	if err != nil {
-		return err
-	}
-	options := map[string]string{}
-	for k, v := range config {
-		options[k] = fmt.Sprint(v)
+		return cli.Usagef("-run: %w", err)
 	}
 	if !cli.Exists(o.path) {
-		if o.path, err = pluginPath(ctx, o.path); err != nil {
+		if o.path, err = cli.PluginSource(ctx, o.path); err != nil {
 			return err
 		}
 	}
@@ -106,7 +98,7 @@ func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 	fmt.Fprintf(errs, "conformance of %s, seed %d: finding, building and opening the plugin\n", o.path, o.seed)
 	words := &tail.Buffer{Keep: 16 << 10}
 	about := subject.Options{
-		Path: o.path, Variant: o.variant, Config: options,
+		Path: o.path, Variant: o.variant, Config: o.config,
 		Logger: slog.New(slog.NewTextHandler(words, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
 	p, err := subject.Load(ctx, about)
@@ -122,7 +114,7 @@ func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 	selected := func(c kit.Check) bool { return only.MatchString(c.ID) }
 	if !slices.ContainsFunc(s.Checks(), selected) {
 		_, err := s.Close()
-		return errors.Join(cli.Usage(fmt.Errorf("-run %q finds no check that applies to this plugin; their names are in docs/internals/conformance-matrix.md, as %q", o.only, s.Checks()[0].ID)), err)
+		return errors.Join(cli.Usagef("-run %q finds no check that applies to this plugin; their names are in docs/internals/conformance-matrix.md, as %q", o.only, s.Checks()[0].ID), err)
 	}
 	s.RunAll(ctx, session.AtOnce(), selected, func(res kit.Result) {
 		if ctx.Err() != nil && res.Outcome.Bad() {
@@ -164,7 +156,9 @@ func explain(out io.Writer, what string) error {
 		}
 		return nil
 	}
+	var known []string
 	for _, c := range all {
+		known = append(known, c.ID)
 		if c.ID == what {
 			explainCheck(out, c)
 			for _, id := range c.Promises {
@@ -174,17 +168,13 @@ func explain(out io.Writer, what string) error {
 			return nil
 		}
 	}
-	known := []string{}
 	for _, p := range promise.List() {
 		known = append(known, p.ID)
 	}
-	for _, c := range all {
-		known = append(known, c.ID)
-	}
 	if near := nearest.Word(what, known); near != "" {
-		return cli.Usage(fmt.Errorf("%q is neither a promise nor a check; did you mean %s?", what, near))
+		return cli.Usagef("%q is neither a promise nor a check; did you mean %s?", what, near)
 	}
-	return cli.Usage(fmt.Errorf("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md has all", what))
+	return cli.Usagef("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md has all", what)
 }
 
 func explainCheck(out io.Writer, c kit.Check) {

@@ -30,23 +30,16 @@ Exit code 0: every history follows the rules, and what a certificate says agrees
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var faults []error
 			for _, path := range args {
-				var err error
 				if strings.HasSuffix(path, ".json") {
-					err = verifyCertificate(cmd.OutOrStdout(), path)
+					faults = append(faults, verifyCertificate(cmd.OutOrStdout(), path))
 				} else {
-					_, err = verifyHistory(cmd.OutOrStdout(), path)
-				}
-				if err != nil {
-					faults = append(faults, err)
+					faults = append(faults, verifyHistory(cmd.OutOrStdout(), path))
 				}
 			}
 			return errors.Join(faults...)
 		},
 	}
 }
-
-// isHistory tells a saved history by its name.
-func isHistory(name string) bool { return strings.HasSuffix(name, ".jsonl") }
 
 func verifyCertificate(out io.Writer, path string) error {
 	c, err := report.ReadCertificate(path)
@@ -57,11 +50,11 @@ func verifyCertificate(out io.Writer, path string) error {
 	histories, faults := 0, []error{}
 	for _, k := range c.Checks {
 		for _, name := range k.Files {
-			if !isHistory(name) {
+			if !strings.HasSuffix(name, ".jsonl") { // no history
 				continue
 			}
 			histories++
-			legal, err := verifyHistory(out, filepath.Join(filepath.Dir(path), filepath.Base(name)))
+			err := verifyHistory(out, filepath.Join(filepath.Dir(path), filepath.Base(name)))
 			switch {
 			case errors.Is(err, errIllegal):
 				if k.Outcome == "pass" {
@@ -69,7 +62,7 @@ func verifyCertificate(out io.Writer, path string) error {
 				}
 			case err != nil:
 				faults = append(faults, err)
-			case legal && k.Outcome == "fail":
+			case k.Outcome == "fail":
 				fmt.Fprintf(out, "  %s failed, and its history follows the rules: it failed for another reason: %s\n", k.ID, k.Reason)
 			}
 		}
@@ -85,25 +78,25 @@ func verifyCertificate(out io.Writer, path string) error {
 
 var errIllegal = errors.New("the history breaks the rules")
 
-func verifyHistory(out io.Writer, path string) (legal bool, err error) {
+func verifyHistory(out io.Writer, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return false, err
+		return err
 	}
 	defer f.Close()
 	_, j, err := history.JudgeFile(f)
 	if err != nil {
-		return false, fmt.Errorf("%s: %w", path, err)
+		return fmt.Errorf("%s: %w", path, err)
 	}
 	fmt.Fprintf(out, "  %s: %v, %d calls of %d jobs\n", path, j.Verdict, j.Ops, j.Jobs)
 	switch j.Verdict {
 	case history.Legal:
-		return true, nil
+		return nil
 	case history.Illegal:
 		fmt.Fprintf(out, "%s\n%s", j.Reason, history.Ladder(j.Culprit))
-		return false, fmt.Errorf("%s: %w", path, errIllegal)
+		return fmt.Errorf("%s: %w", path, errIllegal)
 	}
-	return false, fmt.Errorf("%s: it can't be told if the history follows the rules: %s", path, j.Reason)
+	return fmt.Errorf("%s: it can't be told if the history follows the rules: %s", path, j.Reason)
 }
 
 func conformCompareCommand() *cobra.Command {
@@ -131,7 +124,7 @@ func conformCompareCommand() *cobra.Command {
 func files(what string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, names []string) error {
 		if len(names) == 0 {
-			return cli.Usage(errors.New("no file; name " + what))
+			return cli.Usagef("no file; name %s", what)
 		}
 		return nil
 	}
@@ -154,7 +147,7 @@ func readyFor(flag, dir string) error {
 		return nil
 	}
 	if err := report.Ready(dir); err != nil {
-		return cli.Usage(fmt.Errorf("-%s: %w", flag, err))
+		return cli.Usagef("-%s: %w", flag, err)
 	}
 	return nil
 }

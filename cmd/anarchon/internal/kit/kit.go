@@ -1,13 +1,10 @@
 // Package kit has the commands that need what the others don't: the conformance suite, a
-// library for containers, PostgreSQL's driver. They are a program of their own, anarchon-kit,
+// library for containers, the drivers of databases. They are a program of their own, anarchon-kit,
 // so that whoever only looks at a store downloads and compiles none of it.
 package kit
 
 import (
-	"context"
 	"errors"
-	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -27,13 +24,4 @@ func choice(err error) error {
 		return cli.Usage(err)
 	}
 	return err
-}
-
-// pluginPath is where a plugin lies that may be given by its name: its source, which has its
-// variants beside it, or a built one.
-func pluginPath(ctx context.Context, named string) (string, error) {
-	if strings.ContainsRune(named, filepath.Separator) {
-		return named, nil
-	}
-	return cli.PluginSource(ctx, named)
 }

@@ -3,6 +3,7 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,18 +22,20 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/scenarios"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
 // scenarioFlags are what the user of the scenarios command asked for.
 type scenarioFlags struct {
-	plugins, variants, config []string
-	all, real                 bool
-	only                      string
-	report                    string
-	pictures                  string
-	parallel, takeovers       int
-	chaos                     time.Duration
-	seed                      uint64
+	plugins, variants   []string
+	config              cli.Config
+	all, real           bool
+	only                string
+	report              string
+	pictures            string
+	parallel, takeovers int
+	chaos               time.Duration
+	seed                uint64
 }
 
 func scenariosCommand() *cobra.Command {
@@ -45,7 +48,8 @@ and restarts them by a script, and judges their event logs and the store's histo
 who ran which attempt when. Lease and claim-only backends are shown side by side.
 
 A plugin's directory may name the servers that it needs (conformance.yaml); they are
-started in containers. Scenarios that kill or cut off the store need such a server.`,
+started in containers, unless -config names them. Scenarios that kill or cut off the
+store need such a container.`,
 		Example: `  anarchon scenarios -plugin sqlite
   anarchon scenarios -plugin redis -variant default -variant stream-id -only 2,3
   anarchon scenarios -all -report report/
@@ -58,7 +62,7 @@ started in containers. Scenarios that kill or cut off the store need such a serv
 	fl.StringArrayVar(&f.plugins, "plugin", nil, "a plugin: a directory with its source, a binary, or a name; repeatable; default: sqlite")
 	fl.BoolVar(&f.all, "all", false, "all plugins of this module, in their default variants")
 	fl.StringArrayVar(&f.variants, "variant", nil, "a variant of the plugins' conformance.yaml; repeatable")
-	fl.StringArrayVar(&f.config, "config", nil, "an option of the plugin, key=value; repeatable; a server that it names is not started")
+	f.config.Add(cmd)
 	fl.StringVar(&f.only, "only", "", "the numbers of scenarios to play, e.g. 1,3; default: all")
 	fl.StringVar(&f.report, "report", "", "write a page (index.html) and pictures into this directory")
 	fl.StringVar(&f.pictures, "pictures", "", "write the pictures only into this directory")
@@ -111,15 +115,15 @@ func (f *scenarioFlags) check() error {
 	plays := f.chaos == 0 && f.takeovers == 0
 	switch {
 	case f.parallel < 1:
-		return cli.Usage(fmt.Errorf("-parallel is %d; it must be at least 1", f.parallel))
+		return cli.Usagef("-parallel is %d; it must be at least 1", f.parallel)
 	case f.chaos < 0:
-		return cli.Usage(fmt.Errorf("-chaos is %v; it must be more than 0, e.g. 10m", f.chaos))
+		return cli.Usagef("-chaos is %v; it must be more than 0, e.g. 10m", f.chaos)
 	case f.takeovers < 0:
-		return cli.Usage(fmt.Errorf("-takeovers is %d; it must be at least 1", f.takeovers))
+		return cli.Usagef("-takeovers is %d; it must be at least 1", f.takeovers)
 	case f.chaos > 0 && f.takeovers > 0:
-		return cli.Usage(errors.New("-chaos and -takeovers exclude each other: one disturbs what the other measures"))
+		return cli.Usagef("-chaos and -takeovers exclude each other: one disturbs what the other measures")
 	case !plays && (f.only != "" || f.report != "" || f.pictures != ""):
-		return cli.Usage(errors.New("-only, -report and -pictures are about scenarios; -chaos and -takeovers play none, and print what they find"))
+		return cli.Usagef("-only, -report and -pictures are about scenarios; -chaos and -takeovers play none, and print what they find")
 	}
 	return errors.Join(readyFor("report", f.report), readyFor("pictures", f.pictures))
 }
@@ -139,7 +143,7 @@ func (f *scenarioFlags) play(ctx context.Context, out io.Writer, stages []*scena
 	if f.pictures != "" {
 		errs = append(errs, scenarios.Pictures(f.pictures, results))
 	}
-	if failed := countFailed(results); failed > 0 {
+	if failed := len(slices.DeleteFunc(slices.Clone(results), (*scenarios.Result).OK)); failed > 0 {
 		errs = append(errs, fmt.Errorf("%d of %d plays failed", failed, len(results)))
 	}
 	return errors.Join(errs...)
@@ -191,10 +195,7 @@ func spread(sorted []time.Duration, text func(time.Duration) string) string {
 
 // runChaos rages on all stages at once: they have nothing in common but the machine.
 func (f *scenarioFlags) runChaos(ctx context.Context, out io.Writer, stages []*scenarios.Stage, t scenarios.Timing) error {
-	seed := f.seed
-	if seed == 0 {
-		seed = uint64(rand.Uint32())
-	}
+	seed := cmp.Or(f.seed, uint64(rand.Uint32()))
 	var (
 		wg   sync.WaitGroup
 		mu   sync.Mutex
@@ -221,15 +222,6 @@ func (f *scenarioFlags) runChaos(ctx context.Context, out io.Writer, stages []*s
 	return errors.Join(errs...)
 }
 
-func countFailed(results []*scenarios.Result) (n int) {
-	for _, r := range results {
-		if !r.OK() {
-			n++
-		}
-	}
-	return n
-}
-
 // stages are what to play on, as the flags say.
 func (f *scenarioFlags) stages(ctx context.Context) ([]scenarios.Options, error) {
 	plugins := f.plugins
@@ -239,9 +231,9 @@ func (f *scenarioFlags) stages(ctx context.Context) ([]scenarios.Options, error)
 	}
 	switch {
 	case f.all && len(plugins) > 0:
-		return nil, cli.Usage(errors.New("-all and -plugin exclude each other"))
+		return nil, cli.Usagef("-all and -plugin exclude each other")
 	case f.all && root == "":
-		return nil, cli.Usage(errors.New("-all needs anarchon's own module as the working directory; name plugins with -plugin"))
+		return nil, cli.Usagef("-all needs anarchon's own module as the working directory; name plugins with -plugin")
 	case f.all:
 		dirs, err := filepath.Glob(filepath.Join(root, "plugins", "*", "conformance.yaml"))
 		if err != nil {
@@ -253,38 +245,22 @@ func (f *scenarioFlags) stages(ctx context.Context) ([]scenarios.Options, error)
 	case len(plugins) == 0:
 		plugins = []string{"sqlite"}
 	}
-	pairs, err := cli.ParseConfig(f.config)
-	if err != nil {
-		return nil, err
-	}
-	config := make(map[string]string, len(pairs))
-	for name, value := range pairs {
-		config[name] = value.(string)
-	}
 	variants := f.variants
 	if len(variants) == 0 {
 		variants = []string{""}
 	}
+	host := func() *exec.Cmd { return hostprog.Self("scenarios", "host") }
 	var all []scenarios.Options
 	for _, p := range plugins {
-		path, err := pluginPath(ctx, p)
+		path, err := cli.PluginSource(ctx, p)
 		if err != nil {
 			return nil, err
 		}
 		for _, v := range variants {
-			all = append(all, scenarios.Options{Path: path, Variant: v, Config: config, Host: scenarioHost})
+			all = append(all, scenarios.Options{Path: path, Variant: v, Config: f.config, Host: host})
 		}
 	}
 	return all, nil
-}
-
-// scenarioHost is the command of an instance: this program.
-func scenarioHost() *exec.Cmd {
-	self, err := os.Executable()
-	if err != nil {
-		self = os.Args[0]
-	}
-	return exec.Command(self, "scenarios", "host")
 }
 
 func chooseScenarios(only string) ([]*scenarios.Scenario, error) {
@@ -297,7 +273,7 @@ func chooseScenarios(only string) ([]*scenarios.Scenario, error) {
 		n, err := strconv.Atoi(strings.TrimSpace(text))
 		i := slices.IndexFunc(all, func(s *scenarios.Scenario) bool { return s.ID == n })
 		if err != nil || i < 0 {
-			return nil, cli.Usage(fmt.Errorf("-only: %q is no scenario; they are numbered 1 to %d", text, len(all)))
+			return nil, cli.Usagef("-only: %q is no scenario; they are numbered 1 to %d", text, len(all))
 		}
 		chosen = append(chosen, all[i])
 	}

@@ -35,7 +35,7 @@ func TestScenarioStages(t *testing.T) {
 	if err != nil || len(options) < 5 {
 		t.Fatalf("-all: %d plugins, %v", len(options), err)
 	}
-	f = scenarioFlags{plugins: []string{"redis", "./mine"}, variants: []string{"a", "b"}, config: []string{"url=x"}}
+	f = scenarioFlags{plugins: []string{"redis", "./mine"}, variants: []string{"a", "b"}, config: map[string]string{"url": "x"}}
 	if options, err = f.stages(t.Context()); err != nil || len(options) != 4 {
 		t.Fatalf("%d stages, %v", len(options), err)
 	}

@@ -2,9 +2,7 @@ package kit
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -25,46 +23,32 @@ func storeCommand() *cobra.Command {
 	return cmd
 }
 
-// setters are the plugins whose set-up may need rights that a service has not.
-var setters = map[string]struct {
-	options func() []storekit.Option
-	// sql makes what the plugin needs, and grants it to a role if one is named.
-	sql func(cfg storekit.Config, role string) (string, error)
-	// run does that, and says what it made.
-	run func(ctx context.Context, cfg storekit.Config, role string) (made string, err error)
-	// grants are the statements that give a role what a service needs.
-	grants func(cfg storekit.Config, role string) (string, error)
-}{
+// setter sets up the store of a plugin, which may need rights that a service has not.
+type setter struct {
+	info  func() storekit.Info
+	place string // the option that names what is made
+	made  string // says that it is, with its name for %q
+	// sql makes it, and grants it to a role if one is named; grants are those statements alone.
+	sql, grants func(place, role string) (string, error)
+	run         func(ctx context.Context, cfg storekit.Config, role string) error
+}
+
+var setters = map[string]setter{
 	"postgres": {
-		options: func() []storekit.Option { return postgresstore.Info().Options },
-		sql: func(cfg storekit.Config, role string) (string, error) {
-			return postgresstore.SetupSQL(cfg.String("schema"), role)
-		},
-		run: func(ctx context.Context, cfg storekit.Config, role string) (string, error) {
-			return fmt.Sprintf("Schema %q is set up: plugin postgres %s, format %d.", cfg.String("schema"), postgresstore.Version, postgresstore.Format),
-				postgresstore.Setup(ctx, cfg, role)
-		},
-		grants: func(cfg storekit.Config, role string) (string, error) {
-			return postgresstore.GrantsSQL(cfg.String("schema"), role)
-		},
+		info: postgresstore.Info, place: "schema", sql: postgresstore.SetupSQL, run: postgresstore.Setup,
+		made:   fmt.Sprintf("Schema %%q is set up: plugin postgres %s, format %d.", postgresstore.Version, postgresstore.Format),
+		grants: postgresstore.GrantsSQL,
 	},
 	"mysql": {
-		options: func() []storekit.Option { return mysqlstore.Info().Options },
-		sql: func(cfg storekit.Config, role string) (string, error) {
-			return mysqlstore.SetupSQL(cfg.String("table"), role)
-		},
-		run: func(ctx context.Context, cfg storekit.Config, role string) (string, error) {
-			return fmt.Sprintf("Table %q is set up: plugin mysql %s.", cfg.String("table"), mysqlstore.Version), mysqlstore.Setup(ctx, cfg, role)
-		},
-		grants: func(cfg storekit.Config, role string) (string, error) {
-			return mysqlstore.GrantSQL(cfg.String("table"), role) + ";", nil
-		},
+		info: mysqlstore.Info, place: "table", sql: mysqlstore.SetupSQL, run: mysqlstore.Setup,
+		made:   "Table %q is set up: plugin mysql " + mysqlstore.Version + ".",
+		grants: func(table, role string) (string, error) { return mysqlstore.GrantSQL(table, role) + ";", nil },
 	},
 }
 
 func storeSetupCommand() *cobra.Command {
 	var (
-		config    []string
+		config    cli.Config
 		role      string
 		run, echo bool
 	)
@@ -84,35 +68,29 @@ The other plugins make what they need at their first start.`,
 		Args: cli.OnePlugin,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if run && echo {
-				return cli.Usage(errors.New("-print and -run exclude each other"))
+				return cli.Usagef("-print and -run exclude each other")
 			}
 			s, known := setters[args[0]]
 			if !known {
 				return nothingToSetUp(args[0])
 			}
-			values, err := cli.ParseConfig(config)
-			if err != nil {
-				return err
-			}
-			for _, o := range s.options() {
+			values := config.Values()
+			for _, o := range s.info().Options {
 				if o.Required && !run && values[o.Name] == nil {
 					values[o.Name] = "-" // which server it is does not matter to the script
 				}
 			}
-			cfg, err := storekit.ReadConfig(s.options(), values)
+			cfg, err := storekit.ReadConfig(s.info().Options, values)
 			if err != nil {
 				return cli.Usage(err)
 			}
+			place := cfg.String(s.place)
 			if !run {
-				script, err := s.sql(cfg, role)
-				if err != nil {
-					return err
-				}
-				_, err = io.WriteString(cmd.OutOrStdout(), script)
+				script, err := s.sql(place, role)
+				fmt.Fprint(cmd.OutOrStdout(), script)
 				return err
 			}
-			made, err := s.run(cmd.Context(), cfg, role)
-			if err != nil {
+			if err := s.run(cmd.Context(), cfg, role); err != nil {
 				return err
 			}
 			heading := fmt.Sprintf("Granted to %q:", role)
@@ -120,19 +98,19 @@ The other plugins make what they need at their first start.`,
 				heading = "A role that does not own it needs (-role NAME grants it):"
 				role = "NAME"
 			}
-			grants, err := s.grants(cfg, role)
+			grants, err := s.grants(place, role)
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s\n  %s\n", made, heading, strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  "))
-			return err
+			fmt.Fprintf(cmd.OutOrStdout(), s.made+"\n%s\n  %s\n", place, heading, strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  "))
+			return nil
 		},
 	}
 	f := cmd.Flags()
 	f.BoolVar(&echo, "print", false, "print the SQL (the default); of -config only schema or table counts")
 	f.BoolVar(&run, "run", false, "run it")
 	f.StringVar(&role, "role", "", "a role, or user, that shall be able to use what is made; it must exist")
-	f.StringArrayVar(&config, "config", nil, "an option of the plugin, key=value; repeatable; @FILE as the value reads it from a file")
+	config.Add(cmd)
 	return cmd
 }
 
@@ -143,7 +121,7 @@ var selfMade = []string{"nats", "rabbitmq", "redis", "sqlite"}
 // nothingToSetUp refuses a plugin that has no set-up of its own.
 func nothingToSetUp(plugin string) error {
 	if slices.Contains(selfMade, plugin) {
-		return cli.Usage(fmt.Errorf("plugin %s has nothing to set up: it makes what it needs at its first start", plugin))
+		return cli.Usagef("plugin %s has nothing to set up: it makes what it needs at its first start", plugin)
 	}
-	return cli.Usage(fmt.Errorf("store setup knows no plugin %q; it is for mysql and postgres", plugin))
+	return cli.Usagef("store setup knows no plugin %q; it is for mysql and postgres", plugin)
 }

@@ -40,14 +40,14 @@ func instance(t *testing.T, s store.Store, h core.Handler) {
 	})
 }
 
-// saying is a command that says what it says into out and errs.
-func saying(t *testing.T) (cmd *cobra.Command, out, errs *strings.Builder) {
-	cmd, out, errs = &cobra.Command{}, &strings.Builder{}, &strings.Builder{}
+// kim is an operator of a store, who is answered in out and errs.
+func kim(t *testing.T, s store.Store) (o *operator, out, errs *strings.Builder) {
+	cmd, out, errs := &cobra.Command{}, &strings.Builder{}, &strings.Builder{}
 	cmd.SetContext(t.Context())
 	cmd.SetIn(strings.NewReader(""))
 	cmd.SetOut(out)
 	cmd.SetErr(errs)
-	return cmd, out, errs
+	return &operator{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
 }
 
 // TestTriggerAndStop: an instance takes a run by hand, also of a paused job, which stays
@@ -64,21 +64,20 @@ func TestTriggerAndStop(t *testing.T) {
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	o := triggerOptions{changeFlags: changeFlags{loc: time.UTC}, named: "kim", patience: time.Minute}
-	cmd, out, errs := saying(t)
-	if err := o.trigger(t.Context(), cmd, s, "n"); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
+	o, out, errs := kim(t, s)
+	if err := o.trigger(t.Context(), "n"); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
 		!strings.HasPrefix(errs.String(), "anarchon: the store never saw a run of n; is that right?\nanarchon: the run is handed over") {
 		t.Fatalf("%v, %s%s", err, out, errs)
 	}
 	if run := <-began; run.Attempt != 2 {
 		t.Errorf("%+v", run)
 	}
-	if err := o.trigger(t.Context(), cmd, s, "n"); err == nil || !strings.Contains(err.Error(), "n runs already: host-a holds its slot") {
+	if err := o.trigger(t.Context(), "n"); err == nil || !strings.Contains(err.Error(), "n runs already: host-a holds its slot") {
 		t.Errorf("a second one: %v", err)
 	}
-	stop := endOptions{changeFlags: changeFlags{loc: time.UTC}, held: true, named: "kim", why: "too slow"}
-	cmd, out, errs = saying(t)
-	if err := stop.end(t.Context(), cmd, s, []string{"n"}); err != nil || untimed(out.String()) != "n, slot T: stopped; host-a hears of it at its next heartbeat\n" {
+	o, out, errs = kim(t, s)
+	o.why = "too slow"
+	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || untimed(out.String()) != "n, slot T: stopped; host-a hears of it at its next heartbeat\n" {
 		t.Errorf("%v, %s%s", err, out, errs)
 	}
 	if err := <-cause; !errors.Is(err, core.ErrLost) {
@@ -111,12 +110,12 @@ func TestTriggerForNobody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := triggerOptions{changeFlags: changeFlags{loc: time.UTC}, named: "kim"}
+	o, _, _ := kim(t, s)
 	run, err := begin(t, s, "n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := o.taken(t.Context(), s, run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed: is one alive that has the job n") {
+	if _, err := o.taken(t.Context(), run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed: is one alive that has the job n") {
 		t.Error(err)
 	}
 	after, _, err := overview.State(t.Context(), s, "n")
@@ -165,9 +164,8 @@ func TestCloseKeepsHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	cmd, _, _ := saying(t)
-	o := endOptions{changeFlags: changeFlags{loc: time.UTC}, named: "kim"}
-	if err := o.end(t.Context(), cmd, firstRelease{s}, []string{"n"}); err != nil {
+	o, _, _ := kim(t, firstRelease{s})
+	if err := o.end(t.Context(), closing, []string{"n"}); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := overview.History(t.Context(), s, "n", 1000); err != nil || len(got) != runs+1 {
@@ -185,19 +183,16 @@ func TestClose(t *testing.T) {
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "old", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	trigger := triggerOptions{changeFlags: changeFlags{loc: time.UTC}, named: "kim"}
-	cmd, _, _ := saying(t)
-	if err := trigger.trigger(t.Context(), cmd, s, "old"); err == nil || !strings.Contains(err.Error(), "waits for an instance to take it over, and goes first; to end it: anarchon close") {
+	o, _, _ := kim(t, s)
+	if err := o.trigger(t.Context(), "old"); err == nil || !strings.Contains(err.Error(), "waits for an instance to take it over, and goes first; to end it: anarchon close") {
 		t.Errorf("before: %v", err)
 	}
-	cmd, _, errs := saying(t)
-	stop := endOptions{changeFlags: changeFlags{loc: time.UTC}, held: true, named: "kim"}
-	if err := stop.end(t.Context(), cmd, s, []string{"old"}); err == nil || err.Error() != "no run of old is there to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
+	o, _, errs := kim(t, s)
+	if err := o.end(t.Context(), stopping, []string{"old"}); err == nil || err.Error() != "no run of old is there to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
 		t.Errorf("stop: %v, %s", err, errs)
 	}
-	cmd, out, _ := saying(t)
-	o := endOptions{changeFlags: changeFlags{loc: time.UTC}, named: "kim"}
-	if err := o.end(t.Context(), cmd, s, []string{"old"}); err != nil || untimed(out.String()) != "old, slot T: closed\n" {
+	o, out, _ := kim(t, s)
+	if err := o.end(t.Context(), closing, []string{"old"}); err != nil || untimed(out.String()) != "old, slot T: closed\n" {
 		t.Errorf("%v, %s", err, out)
 	}
 	if _, err := begin(t, s, "old"); err != nil {
@@ -212,12 +207,12 @@ func TestTriggerAndClose(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd, _, _ := saying(t)
-	if err := (&endOptions{changeFlags: changeFlags{loc: time.UTC}, named: "kim"}).end(t.Context(), cmd, s, []string{"old"}); err != nil {
+	o, _, _ := kim(t, s)
+	if err := o.end(t.Context(), closing, []string{"old"}); err != nil {
 		t.Fatal(err)
 	}
-	o := triggerOptions{changeFlags: changeFlags{loc: time.UTC}, named: "lee"}
-	if run, err := o.taken(t.Context(), s, run, time.Minute); err == nil || !strings.Contains(err.Error(), "somebody closed it") {
+	o.by = "lee"
+	if run, err := o.taken(t.Context(), run, time.Minute); err == nil || !strings.Contains(err.Error(), "somebody closed it") {
 		t.Errorf("%+v, %v", run, err)
 	}
 }
@@ -256,9 +251,8 @@ func TestStopUnheard(t *testing.T) {
 	if ans, err := s.Claim(t.Context(), due("n")); err != nil || ans.Verdict != store.VerdictWon {
 		t.Fatal(ans, err)
 	}
-	cmd, out, _ := saying(t)
-	o := endOptions{changeFlags: changeFlags{loc: time.UTC}, held: true, named: "kim"}
-	if err := o.end(t.Context(), cmd, &lossy{s, 2}, []string{"n"}); err != nil || !strings.Contains(out.String(), "stopped") {
+	o, out, _ := kim(t, &lossy{s, 2})
+	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || !strings.Contains(out.String(), "stopped") {
 		t.Errorf("%v, %s", err, out)
 	}
 }
