@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/prose"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // question says what a click will do before it is made.
@@ -77,7 +77,7 @@ func actsOnAll(rows []*row, leases bool, who Visitor) (acts []choice) {
 // askAbout makes the question before a job is changed.
 func askAbout(do string, j *row) *question {
 	q := &question{Do: do, Job: j.Name(), Action: link("job", j.Name(), "do", do), Back: link("job", j.Name()), AsksWhy: true}
-	name := prose.Clip(j.Name(), 80)
+	name := overview.Clip(j.Name(), 80)
 	if j.stranger {
 		q.Refused = "Neither the store nor this instance knows a job of this name."
 	}

@@ -17,7 +17,6 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/prose"
 )
 
 //go:embed page
@@ -52,7 +51,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"after":     func(prefix, s string) string { return strings.TrimPrefix(s, prefix) },
 	"asset":     func(name string) string { return "?asset=" + name + "&v=" + assets[name].tag },
 	"class":     className,
-	"clip":      prose.Clip,
+	"clip":      overview.Clip,
 	"forever":   func(at int64) bool { return at == store.Forever },
 	"laneAt":    func(n int) int { return 4 + 14*n },
 	"lanesHigh": func(l []lane) int { return 4 + 14*len(l) },

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/anarchon-go/anarchon/internal/prose"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // view shows the demo: sentences as they come and, on a terminal, below them what each instance
@@ -40,7 +40,7 @@ func (v *view) draw(text string, lanes []string) {
 		text = eraseBelow + text
 		width, _, _ := term.GetSize(int(os.Stdout.Fd()))
 		for _, line := range lanes {
-			text += prose.Clip(line, cmp.Or(width, 80)) + "\n" // one that wraps would not be erased
+			text += overview.Clip(line, cmp.Or(width, 80)) + "\n" // one that wraps would not be erased
 		}
 		text += strings.Repeat(lineUp, len(lanes))
 		v.lanes = lanes

@@ -16,7 +16,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/prose"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // table aligns cells, two spaces apart.
@@ -107,7 +107,7 @@ func plain(s string) string {
 }
 
 // cell is plain, shortened.
-func cell(s string, most int) string { return plain(prose.Clip(s, most)) }
+func cell(s string, most int) string { return plain(overview.Clip(s, most)) }
 
 // instanceCell is an instance's name for a table. Of a long one the middle is left out:
 // it ends in what tells it from its neighbours.

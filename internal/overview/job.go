@@ -67,3 +67,11 @@ func Depth(s core.Schedule, atLeast int) int {
 	aDay := int(24 * time.Hour / max(s.MinGap(), time.Second))
 	return max(atLeast, min(aDay, MostSlots))
 }
+
+// Clip shortens a text to so many characters.
+func Clip(s string, most int) string {
+	if r := []rune(s); len(r) > most {
+		return string(r[:most-1]) + "…"
+	}
+	return s
+}

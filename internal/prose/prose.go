@@ -32,11 +32,3 @@ func Item(w io.Writer, head, text string) {
 		fmt.Fprintln(w, indent+line)
 	}
 }
-
-// Clip shortens a text to so many characters.
-func Clip(s string, most int) string {
-	if r := []rune(s); len(r) > most {
-		return string(r[:most-1]) + "…"
-	}
-	return s
-}
