@@ -54,7 +54,7 @@ func TestBadStarts(t *testing.T) {
 	closed.Close()
 
 	t.Run("connection", func(t *testing.T) {
-		refuse(t, o.with("url", "amqp://no-such-host.invalid"), store.ErrNotApplied, "resolver")
+		refuse(t, o.with("url", "amqp://no..such.host"), store.ErrNotApplied, "resolver") // no name server is asked for an empty label
 		refuse(t, o.with("url", "amqp://"+closed.Addr().String()), store.ErrNotApplied, "nothing listens there")
 		refuse(t, o.with("url", "amqps://"+c.Addr()), store.ErrNotApplied, "TLS")
 	})
