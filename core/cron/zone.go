@@ -28,8 +28,12 @@ func (g segment) instant(civil int64) int64 { return max(civil-g.offset, g.start
 // asking the location each time is several times slower where its rules come from the footer of the zone file.
 type zone struct {
 	segments []segment
-	horizon  int64 // from here on the table repeats every 400 years
+	horizon  int64    // from here on the table repeats every 400 years
+	index    []uint32 // the segment in which each stretch of 1<<indexShift seconds since 1970 begins
 }
+
+// indexShift makes stretches of 194 days: few have more than one clock change.
+const indexShift = 24
 
 // The table reaches from the beginning of time to repeatUntil. Explicit transitions of the tz database end before repeatFrom
 // (the last are Morocco's, in 2087); from there on zones follow a yearly rule, and the Gregorian calendar, weekdays included,
@@ -103,6 +107,11 @@ func newZone(loc *time.Location) *zone {
 	if z.segments[len(z.segments)-1].end != forever {
 		z.horizon = repeatUntil
 	}
+	for i, g := range z.segments[:len(z.segments)-1] {
+		for int64(len(z.index))<<indexShift < g.end {
+			z.index = append(z.index, uint32(i))
+		}
+	}
 	return z
 }
 
@@ -131,16 +140,16 @@ func (z *zone) at(unix int64) segment {
 		g.start, g.end, g.from = g.start+shift, g.end+shift, g.from+shift
 		return g
 	}
-	lo, hi := 0, len(z.segments) // invariant: segments[lo].start <= unix < segments[hi].start
-	for hi-lo > 1 {
-		mid := int(uint(lo+hi) / 2)
-		if z.segments[mid].start <= unix {
-			lo = mid
-		} else {
-			hi = mid
-		}
+	i := len(z.segments) - 1
+	if unix < 0 {
+		i = 0
+	} else if stretch := unix >> indexShift; stretch < int64(len(z.index)) {
+		i = int(z.index[stretch])
 	}
-	return z.segments[lo]
+	for unix >= z.segments[i].end {
+		i++
+	}
+	return z.segments[i]
 }
 
 // instant maps a civil second to the real time at which a fixed job runs. The segment near is where to look first.
