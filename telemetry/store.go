@@ -18,7 +18,7 @@ func (t *Telemetry) Store(s store.Store) store.Store {
 	if s == nil {
 		return nil // core.New says it better
 	}
-	return &wrap.Store{To: s, By: newMeasured(t).call}
+	return wrap.Observe(s, newMeasured(t).answered)
 }
 
 // measured times the calls of a store.
@@ -75,9 +75,7 @@ func (m *measured) timed(ctx context.Context, operation string, sent time.Time, 
 	m.t.m.operation.Record(ctx, time.Since(sent).Seconds(), metric.WithAttributeSet(attribute.NewSet(attrs...)))
 }
 
-func (m *measured) call(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
-	sent := time.Now()
-	a, err := call(ctx)
+func (m *measured) answered(ctx context.Context, sent time.Time, request, a any, err error) {
 	switch q := request.(type) {
 	case store.ClaimRequest:
 		m.timed(ctx, "claim", sent, err)
@@ -101,7 +99,6 @@ func (m *measured) call(ctx context.Context, request any, call func(context.Cont
 	case store.HistoryRequest:
 		m.timed(ctx, "history", sent, err)
 	}
-	return a, err
 }
 
 func (m *measured) claimed(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {

@@ -1,0 +1,40 @@
+package wrap
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// batching takes claims in batches, and nothing else.
+type batching struct{ store.Store }
+
+func (b *batching) Batches() store.Batches {
+	return store.Batches{Of: b, Claim: func(context.Context, []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+		return []store.Result[store.ClaimAnswer]{{Answer: store.ClaimAnswer{Token: 7}}, {Err: store.ErrUnknown}}
+	}}
+}
+
+func TestObserveKeepsBatches(t *testing.T) {
+	var seen []string
+	see := func(_ context.Context, _ time.Time, q, a any, err error) {
+		seen = append(seen, fmt.Sprintf("%s %d %t", q.(store.ClaimRequest).Job, a.(store.ClaimAnswer).Token, err != nil))
+	}
+	s := Observe(&batching{}, see)
+	b := s.(store.Batcher).Batches()
+	if b.Of != s || b.Claim == nil || b.Finish != nil {
+		t.Fatalf("batches are %+v; want its own, of claims only", b)
+	}
+	results := b.Claim(t.Context(), []store.ClaimRequest{{Job: "a"}, {Job: "b"}})
+	if want := []string{"a 7 false", "b 0 true"}; len(results) != 2 || !slices.Equal(seen, want) {
+		t.Errorf("%d results, seen %q; want %q", len(results), seen, want)
+	}
+	embeds := &struct{ *batching }{&batching{}}
+	if b := Observe(embeds, see).(store.Batcher).Batches(); b.Claim != nil {
+		t.Error("batches that a store only inherits would pass its own Claim by")
+	}
+}
