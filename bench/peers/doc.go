@@ -2,7 +2,7 @@
 // prints what came of it as the tables of docs/internals/benchmarks.md.
 //
 // The work: so many jobs are due at once, on three instances, each a process of its own. A handler notes when it was started and
-// sleeps. After a slot to warm up, some slots are measured: how often each (job, slot) ran, how long after the slot it started, and
+// sleeps. After two slots to warm up, some slots are measured: how often each (job, slot) ran, how long after the slot it started, and
 // what that cost the store and the instances. Each subject has a fresh server, the same for all. A second part lets many jobs wait in
 // one process, and measures what one more of them takes.
 //

@@ -10,7 +10,7 @@ import (
 const (
 	instances = 3
 	// before is how long before a slot the figures are taken.
-	before = 400 * time.Millisecond
+	before = 800 * time.Millisecond
 	// warming is how many slots may pass until jobs run: until a leader is elected, and the like.
 	warming = 10
 )
@@ -53,14 +53,13 @@ func measure(ctx context.Context, i int, w work) (r result, err error) {
 	if err := g.warm(w); err != nil {
 		return r, err
 	}
-	// The last answer was taken before a slot, and so are both of these.
-	load0, usage0, err := g.look(ctx, s)
+	// One more slot passes: the one that ran may have been caught up, on few connections.
+	first := time.Now().Add(before).Round(w.period).Add(w.period)
+	load0, usage0, err := g.lookBefore(ctx, s, first)
 	if err != nil {
 		return r, err
 	}
-	first := time.Now().Truncate(w.period).Add(w.period)
-	sleepUntil(first.Add(time.Duration(w.slots)*w.period - before))
-	load1, usage1, err := g.look(ctx, s)
+	load1, usage1, err := g.lookBefore(ctx, s, first.Add(time.Duration(w.slots)*w.period))
 	if err != nil {
 		return r, err
 	}
@@ -109,8 +108,9 @@ func (g group) warm(w work) error {
 	return fmt.Errorf("in %d slots there was none at which most jobs ran", warming)
 }
 
-// look takes the figures.
-func (g group) look(ctx context.Context, s *server) (l load, u usage, err error) {
+// lookBefore takes the figures shortly before a slot.
+func (g group) lookBefore(ctx context.Context, s *server, slot time.Time) (l load, u usage, err error) {
+	sleepUntil(slot.Add(-before))
 	for _, p := range g {
 		for _, pid := range p.pids {
 			one, err := used(pid)
@@ -120,7 +120,9 @@ func (g group) look(ctx context.Context, s *server) (l load, u usage, err error)
 			u = u.plus(one)
 		}
 	}
-	l, err = s.load(ctx)
+	if l, err = s.load(ctx); err == nil && time.Now().After(slot) {
+		err = fmt.Errorf("taking the figures lasted into the next slot, longer than %v; measure on an idle machine", before)
+	}
 	return l, u, err
 }
 

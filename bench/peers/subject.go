@@ -49,6 +49,7 @@ var subjects = []subject{
 // waiters are asked what a waiting job takes.
 var waiters = []subject{
 	{"anarchon", "redis", shortWork, anarchon{}.start},
+	{"anarchon, in process", "redis", shortWork, anarchon{within: true}.start},
 	{"robfig/cron", "", shortWork, startRobfig},
 	{"netresearch/go-cron", "", shortWork, startNetresearch},
 	{"gocron", "", shortWork, gocronLocker{}.start},
