@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -23,10 +24,19 @@ func batchesOf(s store.Store) (own store.Batches) {
 // mostInBatch: the first answers of a long turn need not wait for its last.
 const mostInBatch = 64
 
-// batch are calls of one verb and one group that the store takes at once.
+// batch are questions of one verb and one group that the store takes at once; and once they
+// have their answers, the machine's input.
 type batch[S, Q, A any] struct {
-	ask   func(context.Context, []Q) []store.Result[A]
-	calls []*call[S, Q, A]
+	driver *driver
+	group  *callGroup
+	verb   *verb[S, Q, A]
+	ask    func(context.Context, []Q) []store.Result[A]
+	about  []S
+	reqs   []Q
+
+	answered atomic.Bool // then each has its result, or all have err
+	results  []store.Result[A]
+	err      error
 }
 
 // sendAmong is [send] for a verb that the store may have for many requests.
@@ -37,24 +47,22 @@ func sendAmong[S, Q, A any](d *driver, many func(context.Context, []Q) []store.R
 	}
 	g := d.turn.of(timeout)
 	b, _ := g.filling[v].(*batch[S, Q, A])
-	if b == nil || len(b.calls) == mostInBatch {
-		b = &batch[S, Q, A]{ask: many}
+	if b == nil || len(b.reqs) == mostInBatch {
+		room := min(d.undone, mostInBatch)
+		b = &batch[S, Q, A]{driver: d, group: g, verb: v, ask: many, about: make([]S, 0, room), reqs: make([]Q, 0, room)}
 		g.filling[v] = b
 		g.add(d, b)
 	}
-	b.calls = append(b.calls, &call[S, Q, A]{driver: d, group: g, verb: v, about: about, req: req})
+	b.about, b.reqs = append(b.about, about), append(b.reqs, req)
 }
 
 func (b *batch[S, Q, A]) run() {
-	first := b.calls[0]
-	defer first.driver.calls.Done()
-	defer first.group.release()
-	reqs := make([]Q, len(b.calls))
-	for i, c := range b.calls {
-		reqs[i] = c.req
-	}
+	defer b.driver.calls.Done()
+	defer b.group.release()
+	reqs := b.reqs
+	b.reqs = nil // the group's timer keeps the batch for a while, also once it is stopped
 	answerOf(func() ([]store.Result[A], error) {
-		results := b.ask(first.group.ctx, reqs)
+		results := b.ask(b.group.ctx, reqs)
 		if len(results) != len(reqs) {
 			return nil, fmt.Errorf("the store gave %d results for %d requests", len(results), len(reqs))
 		}
@@ -67,19 +75,22 @@ func (b *batch[S, Q, A]) run() {
 	}, b.answer)
 }
 
-// answer gives each call its result, or all of them the error.
 func (b *batch[S, Q, A]) answer(results []store.Result[A], err error) {
-	answered := make([]input, 0, len(b.calls))
-	for i, c := range b.calls {
-		r := store.Result[A]{Err: err}
-		if err == nil {
-			r = results[i]
-		}
-		if c.take(r.Answer, r.Err) {
-			answered = append(answered, c)
-		}
+	if b.answered.CompareAndSwap(false, true) {
+		b.results, b.err = results, err
+		b.driver.inbox.put(b)
 	}
-	b.calls[0].driver.inbox.put(answered...)
 }
 
 func (b *batch[S, Q, A]) abandon() { b.answer(nil, errStoreHangs) }
+
+func (b *batch[S, Q, A]) apply(m *machine, now instant) {
+	for i, about := range b.about {
+		r := store.Result[A]{Err: b.err}
+		if b.err == nil {
+			r = b.results[i]
+		}
+		b.verb.tell(m, now, about, r.Answer, r.Err)
+	}
+	b.about, b.results = nil, nil
+}

@@ -57,18 +57,10 @@ func (c *call[S, Q, A]) run() {
 }
 
 func (c *call[S, Q, A]) answer(ans A, err error) {
-	if c.take(ans, err) {
+	if c.answered.CompareAndSwap(false, true) {
+		c.ans, c.err = ans, err
 		c.driver.inbox.put(c)
 	}
-}
-
-// take keeps an answer, and reports whether it is the first.
-func (c *call[S, Q, A]) take(ans A, err error) bool {
-	first := c.answered.CompareAndSwap(false, true)
-	if first {
-		c.ans, c.err = ans, err
-	}
-	return first
 }
 
 // abandon gives up a call that outlived its deadline.

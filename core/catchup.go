@@ -12,6 +12,14 @@ import (
 // or skipped: enough for the newest runs with all their attempts.
 const catchUpHistory = 20
 
+// historyLimit is how many attempts a doHistory asks for.
+func (j *job) historyLimit() int {
+	if j.past.buried {
+		return store.MaxHistory
+	}
+	return catchUpHistory
+}
+
 // catchUp looks, after a sweep, for slots that nobody ran: at start, when a job
 // was added, and after the store was unreachable. Only the newest past slot of a
 // job is caught up, however many were missed.
@@ -40,6 +48,10 @@ func (m *machine) judgeMissed(now instant, j *job, unfinished []*store.Unfinishe
 		return
 	}
 	if slot == noSlot || state != nil && m.plannedOtherwise(now, j, slot, state) {
+		return
+	}
+	if state != nil && state.Granted && state.Newest == slot { // as at most starts: no history need be read
+		j.noteGranted(slot)
 		return
 	}
 	if u := skippedBy(j, slot, unfinished); u != nil {
@@ -148,6 +160,15 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 	defer m.askHistories(now)
 	if m.stopping || j.removed {
 		return
+	}
+	if err == nil {
+		whole := j.past.buried
+		j.past.buried = len(ans.Attempts) >= catchUpHistory && ans.Attempts[catchUpHistory/2].Slot > now.ms()
+		if j.past.buried && !whole {
+			j.judging = true
+			m.histories.join(j)
+			return
+		}
 	}
 	if c := j.checked(); c != nil {
 		m.historyOf(now, c, ans, err)

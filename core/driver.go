@@ -16,6 +16,7 @@ type driver struct {
 	calls  sync.WaitGroup  // calls to the store that have not ended
 	told   []Event         // of this turn
 	turn   callGroups      // the calls of this turn so far
+	undone int             // actions of this turn, with the one that is being done
 }
 
 // loop feeds the machine and does what it says, until a graceful stop is over. It
@@ -46,8 +47,9 @@ func (d *driver) loop(ctx context.Context) []Run {
 		}
 		d.m.tick(d.now())
 		actions := d.m.take()
-		for _, a := range actions {
-			d.do(a)
+		for i := range actions {
+			d.undone = len(actions) - i
+			d.do(&actions[i])
 		}
 		clear(actions) // or the list, which is reused, would keep what they were about
 		d.turn.begin(base)
@@ -93,7 +95,7 @@ func (d *driver) setHealth(err error) {
 
 // do does one action. Nothing here blocks: calls and handlers run on other goroutines,
 // and what they need of a run is read now.
-func (d *driver) do(a action) {
+func (d *driver) do(a *action) {
 	switch a.kind {
 	case doClaim:
 		sendAmong(d, d.many.Claim, a.timeout, &claims, a.claim, d.m.claimRequest(a.claim))
@@ -104,7 +106,7 @@ func (d *driver) do(a action) {
 	case doRecall:
 		send(d, a.timeout, &recalls, struct{}{}, store.UnfinishedRequest{Jobs: a.names})
 	case doHistory:
-		send(d, a.timeout, &histories, a.job, store.HistoryRequest{Job: a.job.spec.Name, Limit: catchUpHistory})
+		send(d, a.timeout, &histories, a.job, store.HistoryRequest{Job: a.job.spec.Name, Limit: a.job.historyLimit()})
 	case doJobs:
 		send(d, a.timeout, &jobStates, a.lookup, store.JobsRequest{Jobs: a.lookup.names()})
 	case doLookUp:

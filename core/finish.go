@@ -88,6 +88,9 @@ func (m *machine) sendFinish(now instant, a *attempt, outcome store.Outcome, res
 	a.outcome, a.result = outcome, result
 	a.stuckAt, a.timeoutAt = 0, 0
 	a.finishUntil = now.mono + int64(a.job.spec.Timing.StopTimeout)
+	if m.stopping && a.quiet { // it was not waited for any more, and must not hold the stop up anew
+		a.finishUntil = now.mono
+	}
 	m.askFinish(now, a)
 	a.look(m, now)
 }

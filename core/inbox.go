@@ -26,9 +26,9 @@ const mostKept = 4096
 
 func (b *inbox) init() { b.signal = make(chan struct{}, 1) }
 
-func (b *inbox) put(in ...input) {
+func (b *inbox) put(in input) {
 	b.mu.Lock()
-	b.inputs = append(b.inputs, in...)
+	b.inputs = append(b.inputs, in)
 	b.mu.Unlock()
 	select {
 	case b.signal <- struct{}{}:

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -21,7 +22,7 @@ import (
 // instance has to do with a run: claim.go with verdict.go, attempt.go with finish.go, standby.go),
 // byhand.go (runs that a person asks for), jobstatus.go (what it is asked of its jobs),
 // admission.go (how much is asked at once), recall.go (what the store says is unfinished),
-// catchup.go, stop.go, health.go (the store's answers, the clocks).
+// catchup.go, stop.go, health.go (the store's answers), clocks.go.
 type machine struct {
 	machineConfig
 
@@ -188,3 +189,29 @@ func (m *machine) wake(now instant) time.Duration {
 
 // full: MaxRuns handlers run, or may begin.
 func (m *machine) full() bool { return m.maxRuns > 0 && m.occupied+len(m.handlers) >= m.maxRuns }
+
+// jobNames returns the names of all jobs in order: nothing that an instance does
+// may depend on a map's order.
+func (m *machine) jobNames() []string {
+	names := make([]string, 0, m.jobs.len())
+	for j := range m.jobs.all() {
+		names = append(names, j.spec.Name)
+	}
+	slices.Sort(names)
+	return names
+}
+
+// running returns the attempts whose handlers run, in order.
+func (m *machine) running() []*attempt {
+	if len(m.handlers) == 0 {
+		return nil
+	}
+	all := make([]*attempt, 0, len(m.handlers))
+	for a := range m.handlers {
+		all = append(all, a)
+	}
+	slices.SortFunc(all, func(a, b *attempt) int {
+		return cmp.Or(cmp.Compare(a.job.spec.Name, b.job.spec.Name), cmp.Compare(a.slot, b.slot), cmp.Compare(a.number, b.number))
+	})
+	return all
+}

@@ -35,11 +35,13 @@ var mutants = []mutant{
 		"bool", "false", ruleTimeout},
 	{"stuck-handler-is-renewed", "attempt.go", "if a.quiet = ⟦true⟧; a.lost {",
 		"bool", "false", ruleStuck},
+	{"stuck-handler-holds-the-stop-up", "finish.go", "if ⟦m.stopping && a.quiet⟧ {",
+		"bool", "false", "TestScripts/stop-stuck-returns"},
 	{"timed-out-is-taken-over", "attempt.go", "if !a.lost && ⟦errors.Is(a.cause, ErrTimeout)⟧ {",
 		"bool", "false", "TestScripts/timeout-ignored"},
 	{"finishing-is-not-renewed", "attempt.go", "return ⟦m.leases() && !a.quiet && !a.lost⟧",
 		"bool", "m.leases() && !a.quiet && !a.lost && a.phase != finishing", "TestSimulationCases/finish-does-not-get-through"},
-	{"jump-leaves-leases-alone", "health.go", "⟦for _, a := range m.running() {\n\t\ta.look(m, now)\n\t}⟧\n}",
+	{"jump-leaves-leases-alone", "clocks.go", "⟦for _, a := range m.running() {\n\t\ta.look(m, now)\n\t}⟧\n}",
 		"", "", ruleUnheard},
 
 	// Claims.
@@ -103,9 +105,11 @@ var mutants = []mutant{
 		"bool", "false", ruleLate},
 	{"lateness-wraps-around", "slot.go", "by := ⟦max(-far, min(nowMs, far)) - max(-far, min(slot, far))⟧",
 		"int64", "nowMs - slot", "TestScripts/before-1970"},
-	{"clock-set-forward-is-ignored", "health.go", "⟦m.giveUpSooner(now)⟧",
+	{"runs-ahead-hide-the-history", "catchup.go", "if ⟦j.past.buried && !whole⟧ {",
+		"bool", "false", "TestScripts/catch-up-under-runs-ahead"},
+	{"clock-set-forward-is-ignored", "clocks.go", "⟦m.giveUpSooner(now)⟧",
 		"", "", "TestScripts/early-and-a-clock-set-forward"},
-	{"clock-that-went-back-is-ignored", "health.go", "⟦m.replan(now)⟧",
+	{"clock-that-went-back-is-ignored", "clocks.go", "⟦m.replan(now)⟧",
 		"", "", "TestScripts/wall-jumps-back"},
 
 	// Takeovers.
@@ -228,16 +232,16 @@ var mutants = []mutant{
 	{"broken-schedule-is-asked-again", "slot.go", "if ⟦j.broken⟧ {",
 		"bool", "false", "TestScripts/schedule-breaks"},
 
-	{"changed-schedule-is-a-mismatch", "health.go", "if ⟦!j.won⟧ || theirs",
+	{"changed-schedule-is-a-mismatch", "verdict.go", "if ⟦!j.won⟧ || theirs",
 		"bool", "false", "TestScripts/schedule-mismatch"},
 
 	// The store's clock.
-	{"skew-is-healthy", "health.go", "c.off = ⟦clockError(by)⟧",
+	{"skew-is-healthy", "clocks.go", "c.off = ⟦clockError(by)⟧",
 		"clockError", "0", "TestScripts/alone-and-far-ahead"},
-	{"skew-stays-for-ever", "health.go", "!m.outOfReach(high):\n\t\t⟦c.off = 0⟧",
+	{"skew-stays-for-ever", "clocks.go", "!m.outOfReach(high):\n\t\t⟦c.off = 0⟧",
 		"", "", "TestScripts/alone-and-far-ahead"},
-	{"clock-that-was-set-stays-wrong", "health.go", "⟦c.off = 0⟧ // it may",
+	{"clock-that-was-set-stays-wrong", "clocks.go", "⟦c.off = 0⟧ // it may",
 		"", "", "TestScripts/claim-only-clock"},
-	{"skew-is-not-told", "health.go", "if ⟦level > c.skew⟧ {",
+	{"skew-is-not-told", "clocks.go", "if ⟦level > c.skew⟧ {",
 		"bool", "false", ruleSkew},
 }

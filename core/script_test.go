@@ -260,7 +260,11 @@ func (s *script) act(a action) {
 		s.say("recall %s", names)
 	case doHistory:
 		c.what = "history"
-		s.say("history %s", a.job.spec.Name)
+		if a.job.historyLimit() > catchUpHistory {
+			s.say("history %s, whole", a.job.spec.Name)
+		} else {
+			s.say("history %s", a.job.spec.Name)
+		}
 	case doJobs:
 		c.what = "jobs"
 		s.say("jobs %s", strings.Join(a.lookup.names(), " "))

@@ -53,9 +53,9 @@ func (p *simProcess) do(a action) {
 			return func(m *machine, now instant) { p.recallAnswered(m, now, store.UnfinishedAnswer{}, err) }
 		})
 	case doHistory:
-		j := a.job
+		j, limit := a.job, a.job.historyLimit()
 		p.call("history", j.spec.Name, a.timeout, func(*simCall) simReply {
-			ans, err := w.store.history(j.spec.Name)
+			ans, err := w.store.history(j.spec.Name, limit)
 			return func(m *machine, now instant) { p.historyAnswered(m, now, j, ans, err) }
 		}, func(err error) simReply {
 			return func(m *machine, now instant) { p.historyAnswered(m, now, j, store.HistoryAnswer{}, err) }
@@ -69,7 +69,7 @@ func (p *simProcess) do(a action) {
 		})
 	case doLookUp:
 		p.call("history", r.job.spec.Name, a.timeout, func(*simCall) simReply {
-			ans, err := w.store.history(r.job.spec.Name)
+			ans, err := w.store.history(r.job.spec.Name, catchUpHistory)
 			return func(m *machine, now instant) { m.lookedUp(now, r, ans, err) }
 		}, func(err error) simReply {
 			return func(m *machine, now instant) { m.lookedUp(now, r, store.HistoryAnswer{}, err) }

@@ -95,13 +95,14 @@ func (p *simProcess) returned(h *simHandler) {
 	case h.cause != nil:
 		out = store.OutcomeInterrupted
 	}
-	p.watch.ended[h.r] = simEnded{out, p.node.mono()}
+	p.watch.ended[h.r] = simEnded{out, p.node.mono(), h.stuck && p.stopping}
 }
 
 // simEnded is a run whose handler returned, or never started.
 type simEnded struct {
 	outcome store.Outcome
 	at      int64 // monotonic, of its first finish
+	once    bool  // a stop had given its handler up: the finish is not repeated
 }
 
 func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
@@ -113,7 +114,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	}
 	e, ok := p.watch.ended[r]
 	if !ok { // its handler never started
-		p.watch.ended[r] = simEnded{req.Outcome, p.node.mono()}
+		p.watch.ended[r] = simEnded{outcome: req.Outcome, at: p.node.mono()}
 	} else if e.outcome != req.Outcome {
 		p.fail(ruleOutcome, r, "finishes it as %v; its handler's return means %v", req.Outcome, e.outcome)
 	}
@@ -126,7 +127,7 @@ func (p *simProcess) unrecorded(e *Unrecorded) {
 	}
 	for r, ended := range p.watch.ended {
 		if r.slot == e.Run.Slot && r.job.spec.Name == e.Run.Job && r.number == e.Run.Attempt {
-			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout {
+			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout && !ended.once {
 				p.fail(ruleRepeat, r, "gives its finish up after %v; the stop timeout is %v", tried, r.job.spec.Timing.StopTimeout)
 			}
 		}

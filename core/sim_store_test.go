@@ -161,12 +161,12 @@ func (s *simStore) unfinished(names []string) (store.UnfinishedAnswer, error) {
 	return ans, err
 }
 
-func (s *simStore) history(job string) (store.HistoryAnswer, error) {
-	ans, err := s.model.History(simContext, store.HistoryRequest{Job: job, Limit: catchUpHistory})
+func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
+	ans, err := s.model.History(simContext, store.HistoryRequest{Job: job, Limit: limit})
 	if err != nil {
 		s.w.fail(ruleValid, s.w.now, job, 0, "history: %v", err)
 	}
-	s.ledgerOf(job).remembered(ans.Attempts, catchUpHistory)
+	s.ledgerOf(job).remembered(ans.Attempts, limit)
 	return ans, err
 }
 

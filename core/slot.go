@@ -65,6 +65,7 @@ func (m *machine) termsOf(j Job, gap time.Duration) *terms {
 type past struct {
 	missed  int64   // newest slot skipped because the store could not be asked
 	asked   instant // when its history was
+	buried  bool    // under runs from when the clocks were ahead: it is read whole
 	warned  string  // the fingerprint of another schedule that was told
 	skipped Event   // the last [Skipped], or nil
 	paused  *pause  // the one that the store told of, or nil

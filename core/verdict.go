@@ -113,3 +113,16 @@ func (m *machine) tooEarly(now instant, c *claim, by time.Duration) {
 	jitter := time.Duration(m.jitter(c.job, c.slot))
 	m.retryIn(now, c, min(by+jitter, late(latest, now.ms())))
 }
+
+// noteFingerprint compares this instance's schedule with that of the instance
+// that claimed before it. Before a grant of ours that one may have ended: the schedule was
+// changed, and this is the new version.
+func (m *machine) noteFingerprint(j *job, theirs string) {
+	if !j.won || theirs == "" || j.past != nil && theirs == j.past.warned {
+		return
+	}
+	if ours := j.fingerprint(); theirs != ours {
+		j.remember().warned = theirs
+		m.tell(ScheduleMismatch{Job: j.spec.Name, Ours: ours, Theirs: theirs})
+	}
+}

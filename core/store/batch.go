@@ -9,8 +9,8 @@ type Batcher interface {
 }
 
 // Batches are the writes of a store for many requests at once. Each function gives a result
-// for each request, in their order, as the verb would have given it. They are safe for
-// concurrent use; for one that is nil the verb is called.
+// for each request, in their order, as the verb would have given it; the results are then the
+// caller's. They are safe for concurrent use; for one that is nil the verb is called.
 type Batches struct {
 	// Of is the store whose verbs these are. Core uses them for that store only: a type that
 	// embeds it inherits its method Batches, and must not have its own Claim passed by.
