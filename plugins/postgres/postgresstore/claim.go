@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -23,7 +24,7 @@ func (b *Backend) askClaims(ctx context.Context, qs []store.ClaimRequest) ([]sto
 		}
 		return s.sql.claim, args
 	}
-	return askAll(ctx, b, b.claims, qs, call, scanClaim)
+	return askAll(ctx, b, b.claims, qs, call, claimScanner())
 }
 
 // claimArgs makes one array per field, as claim_v2 wants it; claim_v1 does not know the last two.
@@ -44,29 +45,31 @@ func claimArgs(namespace []byte, qs []store.ClaimRequest) []any {
 	return []any{namespace, jobs, slots, ids, after, instances, reasons, leases, early, late, overlaps, attempts, sizes, fingerprints, schedules, byHand}
 }
 
-func scanClaim(rows pgx.Rows, qs []store.ClaimRequest) (int, store.Result[store.ClaimAnswer], error) {
-	var a store.ClaimAnswer
-	var verdict, status, misuse string
-	var holder, fingerprint []byte
-	var left, by int64
-	var item int
-	err := rows.Scan(&verdict, &a.Attempt, &a.Token, &left, &holder, &a.Slot, &status, &by, &fingerprint, &a.Now, &misuse, &item)
-	if err != nil || item < 1 || item > len(qs) {
-		return item, store.Result[store.ClaimAnswer]{}, err
+// claimScanner returns what reads the rows of one call, all into the same variables.
+func claimScanner() func(pgx.Rows, []store.ClaimRequest) (int, store.Result[store.ClaimAnswer], error) {
+	var verdict, status, misuse, holder, fingerprint pgtype.DriverBytes
+	var token, left, slot, by, now int64
+	var attempt, item int
+	row := []any{&verdict, &attempt, &token, &left, &holder, &slot, &status, &by, &fingerprint, &now, &misuse, &item}
+	return func(rows pgx.Rows, qs []store.ClaimRequest) (_ int, r store.Result[store.ClaimAnswer], err error) {
+		if err := rows.Scan(row...); err != nil || item < 1 || item > len(qs) {
+			return item, r, err
+		}
+		q, a := &qs[item-1], &r.Answer
+		if len(misuse) > 0 {
+			r.Err = misusedID(q.ID, string(misuse), string(holder), slot)
+			return item, r, nil
+		}
+		*a = store.ClaimAnswer{
+			Attempt: attempt, Token: store.Token(token), Left: rules.Span(left), Holder: string(holder),
+			Slot: slot, By: rules.Span(by), Fingerprint: string(fingerprint), Now: now,
+		}
+		if err = a.Verdict.UnmarshalText(verdict); err == nil && len(status) > 0 {
+			err = a.Status.UnmarshalText(status)
+		}
+		a.Paused = a.Verdict == store.VerdictOverlap && a.Slot == q.Slot // no run is in its own way
+		return item, r, err
 	}
-	q := &qs[item-1]
-	if misuse != "" {
-		return item, store.Result[store.ClaimAnswer]{Err: misusedID(q.ID, misuse, string(holder), a.Slot)}, nil
-	}
-	a.Left, a.By, a.Holder, a.Fingerprint = rules.Span(left), rules.Span(by), string(holder), string(fingerprint)
-	if err := a.Verdict.UnmarshalText([]byte(verdict)); err != nil {
-		return item, store.Result[store.ClaimAnswer]{}, err
-	}
-	a.Paused = a.Verdict == store.VerdictOverlap && a.Slot == q.Slot // no run is in its own way
-	if status != "" {
-		err = a.Status.UnmarshalText([]byte(status))
-	}
-	return item, store.Result[store.ClaimAnswer]{Answer: a}, err
 }
 
 // misusedID refuses an id that an unfinished run holds for another wish.

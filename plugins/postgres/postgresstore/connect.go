@@ -15,6 +15,9 @@ import (
 // before another is made.
 const pingTimeout = 2 * time.Second
 
+// fewStatements are more than the plugin has.
+const fewStatements = 32
+
 // newPool makes a pool that connects when it is first asked. idle connections
 // are kept ready.
 func newPool(base *pgxpool.Config, set settings, size, idle int) (*pgxpool.Pool, error) {
@@ -50,6 +53,9 @@ func (s settings) complete(c *pgx.ConnConfig) {
 	if several(c) {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
+	// The driver makes room for 512 of each on every connection.
+	c.StatementCacheCapacity = min(c.StatementCacheCapacity, fewStatements)
+	c.DescriptionCacheCapacity = min(c.DescriptionCacheCapacity, fewStatements)
 	c.OnNotice = noteWarning
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "anarchon"

@@ -78,3 +78,45 @@ func TestBatchesAtOnce(t *testing.T) {
 	}
 	checkTables(newAdmin(t, set))
 }
+
+// TestLosersTakeNoLocks: but they wait for a step that has one, and see what it did.
+func TestLosersTakeNoLocks(t *testing.T) {
+	set := testSettings(t)
+	b, a := open(t, set), newAdmin(t, set)
+	slot := time.Now().UnixMilli()
+	claim := func(verdict store.Verdict, holder string) {
+		for i, r := range b.ClaimBatch(t.Context(), claims(2*fewest, slot)) {
+			if r.Err != nil || r.Answer.Verdict != verdict || holder != "" && r.Answer.Holder != holder {
+				t.Errorf("item %d: %+v; want %v %s", i, r, verdict, holder)
+			}
+		}
+	}
+	claim(store.VerdictWon, "")
+	const lockers = "SELECT string_agg(xmax::text, ' ' ORDER BY id) FROM job"
+	before := get[string](a, lockers)
+	claim(store.VerdictRunning, "")
+	if after := get[string](a, lockers); after != before {
+		t.Errorf("the jobs were last locked by %s, and by %s before the losers came", after, before)
+	}
+
+	step, err := a.pool.Begin(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer step.Rollback(t.Context())
+	if _, err := step.Exec(t.Context(), "SELECT FROM job FOR UPDATE; UPDATE attempt SET instance = 'next'"); err != nil {
+		t.Fatal(err)
+	}
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		claim(store.VerdictRunning, "next")
+	}()
+	await(t, "the claims to wait", func() bool {
+		return t.Failed() || get[bool](a, "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE $1 = ANY (pg_blocking_pids(pid)))", step.Conn().PgConn().PID())
+	})
+	if err := step.Commit(t.Context()); err != nil {
+		t.Error(err)
+	}
+	<-answered
+}
