@@ -26,44 +26,26 @@ type pool struct {
 func newPool(s *settings, dialer *dialer, key string) *pool {
 	p := &pool{key: key, turns: make(chan struct{}, s.poolSize), explain: s.explainRight}
 	t := &s.target
-	// What all clients have in common:
-	//   - the dialer logs in and chooses the database;
-	//   - RESP2 is enough, and spares every batch a look for push messages;
-	//   - no retries: the second try of a claim would say "taken";
-	//   - a deadline of the caller bounds the call;
-	//   - pipelines share the pool, since there is nothing else;
-	//   - the pool is never waited for: see acquire.
-	const protocol, noRetries, onePool = 2, -1, -1
+	all := redis.UniversalOptions{
+		Addrs: t.addrs, MasterName: t.sentinelMaster,
+		Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1, // it logs in and chooses the database
+		Protocol: 2, DisableIdentity: true, // RESP2 spares every batch a look for push messages
+		MaxRetries:  -1, // the second try of a claim would say "taken"
+		ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
+		PoolSize: s.poolSize, PoolTimeout: s.callTimeout, // never waited for: see acquire
+		PipelinePoolSize:         -1, // pipelines share it, since there is nothing else
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
+	}
 	switch {
 	case t.cluster:
-		p.cluster = redis.NewClusterClient(&redis.ClusterOptions{
-			Addrs:  t.addrs,
-			Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1,
-			Protocol: protocol, MaxRetries: noRetries, DisableRoutingPolicies: true, DisableIdentity: true,
-			ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
-			PoolSize: s.poolSize, PipelinePoolSize: onePool, PoolTimeout: s.callTimeout,
-			MaintNotificationsConfig:   noMaintenance(),
-			ClusterStateReloadInterval: 10 * time.Second,
-			OnConnect:                  isNode,
-		})
+		o := all.Cluster()
+		o.DisableRoutingPolicies, o.ClusterStateReloadInterval, o.OnConnect = true, 10*time.Second, isNode
+		p.cluster = redis.NewClusterClient(o)
 	case t.sentinelMaster != "":
-		p.single = redis.NewFailoverClient(&redis.FailoverOptions{
-			MasterName: t.sentinelMaster, SentinelAddrs: t.addrs,
-			Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1,
-			Protocol: protocol, MaxRetries: noRetries, DisableIdentity: true,
-			ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
-			PoolSize: s.poolSize, PipelinePoolSize: onePool, PoolTimeout: s.callTimeout,
-		})
+		p.single = redis.NewFailoverClient(all.Failover())
 		p.single.AddHook(dialHook{}) // the Sentinels are asked within a dial
 	default:
-		p.single = redis.NewClient(&redis.Options{
-			Addr:   t.addrs[0],
-			Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1,
-			Protocol: protocol, MaxRetries: noRetries, DisableIdentity: true,
-			ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
-			PoolSize: s.poolSize, PipelinePoolSize: onePool, PoolTimeout: s.callTimeout,
-			MaintNotificationsConfig: noMaintenance(),
-		})
+		p.single = redis.NewClient(all.Simple())
 	}
 	return p
 }
@@ -95,10 +77,6 @@ func (dialHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook { return n
 
 func (dialHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
 	return next
-}
-
-func noMaintenance() *maintnotifications.Config {
-	return &maintnotifications.Config{Mode: maintnotifications.ModeDisabled}
 }
 
 // acquire waits for a free connection, and returns the client to use it with.

@@ -28,10 +28,7 @@ func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0]
 // back for all of them.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	confirm := b.confirm.ask()
-	results := batch(ctx, b, b.pools.claims, b.strategy.claim, qs, confirm, b.strategy.claimStep,
-		func(q *store.ClaimRequest, s *script, words []string) (store.ClaimAnswer, error) {
-			return claimAnswer(q, s, words)
-		})
+	results := batch(ctx, b, b.pools.claims, b.strategy.claim, qs, confirm, b.strategy.claimStep, claimAnswer)
 	if confirm != nil {
 		grants := 0
 		for i := range results {
@@ -95,4 +92,33 @@ func batch[Q, A any](
 		i++
 	}
 	return results
+}
+
+var _ store.Pauser = (*Backend)(nil)
+
+// Pause pauses a job, or ends its pause.
+func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
+	if b.strategy.pause == nil {
+		return store.PauseAnswer{}, store.ErrUnsupported
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
+	defer cancel()
+	words, err := b.pools.duties.one(ctx, b.strategy.pauseCall(&q))
+	if err != nil {
+		return store.PauseAnswer{}, err
+	}
+	d := decoder{words: words}
+	a := store.PauseAnswer{Now: d.number()}
+	if d.more() {
+		a.Pause = d.pause()
+	}
+	if d.err != nil {
+		return store.PauseAnswer{}, strange(b.strategy.pause, words)
+	}
+	return a, nil
+}
+
+// pause reads a pause as it is stored.
+func (d *decoder) pause() store.Pause {
+	return store.Pause{From: d.number(), Until: d.number(), By: d.name(), Why: d.marked()}
 }
