@@ -1,6 +1,7 @@
 package core
 
 import (
+	"log/slog"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -8,7 +9,7 @@ import (
 
 // Event is something that happened in this instance. The concrete types are
 // those of this file; use a type switch. Later versions may add types.
-type Event interface{ event() }
+type Event interface{ level() slog.Level }
 
 // Added: this instance has the job now; whether it ever runs it is open. It is for those who
 // count: a counter that first appears with its first fault shows no increase.
@@ -214,29 +215,3 @@ type Warning struct {
 // EventsDropped: the callback was so slow that events had to be dropped before
 // this one.
 type EventsDropped struct{ Count int }
-
-func (Added) event()            {}
-func (Started) event()          {}
-func (Succeeded) event()        {}
-func (Failed) event()           {}
-func (Interrupted) event()      {}
-func (Lost) event()             {}
-func (Unconfirmed) event()      {}
-func (Confirmed) event()        {}
-func (Unrecorded) event()       {}
-func (Stuck) event()            {}
-func (Standby) event()          {}
-func (Skipped) event()          {}
-func (Missed) event()           {}
-func (ClockJump) event()        {}
-func (ClockSkew) event()        {}
-func (StoreClockBack) event()   {}
-func (Paused) event()           {}
-func (StoreFailed) event()      {}
-func (StoreBack) event()        {}
-func (ScheduleMismatch) event() {}
-func (ScheduleBroken) event()   {}
-func (Warning) event()          {}
-func (schedulerRuns) event()    {}
-func (schedulerStopped) event() {}
-func (EventsDropped) event()    {}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -12,48 +13,65 @@ import (
 // logEvent writes an event as a line, unless the logger does not want it.
 func logEvent(log *slog.Logger, e Event) {
 	ctx := context.Background()
-	if level := level(e); log.Enabled(ctx, level) {
+	if level := e.level(); log.Enabled(ctx, level) {
 		msg, attrs := line(e)
-		log.LogAttrs(ctx, level, msg, attrs...)
+		log.LogAttrs(ctx, level, msg, slices.DeleteFunc(attrs, func(a slog.Attr) bool { return a.Key == "" })...)
 	}
 }
 
-// level: what is lost or odd is a warning, what failed an error. What the rules
-// ask for is no reason to wake anybody.
-func level(e Event) slog.Level {
-	switch e := e.(type) {
-	case Added, Standby:
-		return slog.LevelDebug
-	case Interrupted, Lost, Unconfirmed, Missed, ClockJump, StoreClockBack, Paused, ScheduleMismatch, Warning:
-		return slog.LevelWarn
-	case Failed, Unrecorded, Stuck, StoreFailed, ScheduleBroken, EventsDropped:
+// What is lost or odd is a warning, what failed an error. What the rules ask for is no reason
+// to wake anybody.
+
+func (Added) level() slog.Level            { return slog.LevelDebug }
+func (Standby) level() slog.Level          { return slog.LevelDebug }
+func (Started) level() slog.Level          { return slog.LevelInfo }
+func (Succeeded) level() slog.Level        { return slog.LevelInfo }
+func (Confirmed) level() slog.Level        { return slog.LevelInfo }
+func (StoreBack) level() slog.Level        { return slog.LevelInfo }
+func (schedulerRuns) level() slog.Level    { return slog.LevelInfo }
+func (schedulerStopped) level() slog.Level { return slog.LevelInfo }
+func (Interrupted) level() slog.Level      { return slog.LevelWarn }
+func (Lost) level() slog.Level             { return slog.LevelWarn }
+func (Unconfirmed) level() slog.Level      { return slog.LevelWarn }
+func (Missed) level() slog.Level           { return slog.LevelWarn }
+func (ClockJump) level() slog.Level        { return slog.LevelWarn }
+func (StoreClockBack) level() slog.Level   { return slog.LevelWarn }
+func (Paused) level() slog.Level           { return slog.LevelWarn }
+func (ScheduleMismatch) level() slog.Level { return slog.LevelWarn }
+func (Warning) level() slog.Level          { return slog.LevelWarn }
+func (Failed) level() slog.Level           { return slog.LevelError }
+func (Unrecorded) level() slog.Level       { return slog.LevelError }
+func (Stuck) level() slog.Level            { return slog.LevelError }
+func (StoreFailed) level() slog.Level      { return slog.LevelError }
+func (ScheduleBroken) level() slog.Level   { return slog.LevelError }
+func (EventsDropped) level() slog.Level    { return slog.LevelError }
+
+func (e ClockSkew) level() slog.Level {
+	if e.Severe {
 		return slog.LevelError
-	case ClockSkew:
-		if e.Severe {
+	}
+	return slog.LevelWarn
+}
+
+func (e Skipped) level() slog.Level {
+	switch e.Reason {
+	case SkipEarly:
+		if e.Err != nil { // a clock is wrong, and no slot runs here
 			return slog.LevelError
 		}
-		return slog.LevelWarn
-	case Skipped:
-		switch e.Reason {
-		case SkipEarly:
-			if e.Err != nil { // a clock is wrong, and no slot runs here
-				return slog.LevelError
-			}
-		case SkipOverlap, SkipPaused, SkipSuperseded, SkipStopped, SkipRemoved:
-			return slog.LevelInfo
-		}
-		return slog.LevelWarn
+	case SkipOverlap, SkipPaused, SkipSuperseded, SkipStopped, SkipRemoved:
+		return slog.LevelInfo
 	}
-	return slog.LevelInfo
+	return slog.LevelWarn
 }
 
 // line says what happened, with what is known of it.
 func line(e Event) (msg string, attrs []slog.Attr) {
 	switch e := e.(type) {
 	case Added:
-		return "job added", jobAttr(e.Job)
+		return "job added", []slog.Attr{textAttr("job", e.Job)}
 	case Started:
-		return "run started", runAttrs(e.Run, lateAttr(e), byAttr(e.Run))
+		return "run started", runAttrs(e.Run, lateAttr(e), textAttr("by", e.Run.By))
 	case Succeeded:
 		return "run succeeded", runAttrs(e.Run, took(e.Took), unproven(e.Unproven))
 	case Failed:
@@ -73,13 +91,10 @@ func line(e Event) (msg string, attrs []slog.Attr) {
 	case Standby:
 		return "backup: another instance has the run", slotAttrs(e.Job, e.Slot, slog.String("holder", e.Holder), slog.Duration("left", e.Left))
 	case Skipped:
-		return "slot skipped", slotAttrs(e.Job, e.Slot, skippedAttrs(e)...)
+		return "slot skipped", slotAttrs(e.Job, e.Slot, slog.String("why", string(e.Reason)), lastAttr(e.Slot, e.Last),
+			when(e.By != 0, slog.Duration("by", e.By)), textAttr("holder", e.Holder), errAttr(e.Err))
 	case Missed:
-		attrs := slotAttrs(e.Job, e.First)
-		if e.Last != e.First {
-			attrs = append(attrs, slog.String("to", slotText(e.Last)))
-		}
-		return "slots were missed: no instance was there, and they are too old to catch up", attrs
+		return "slots were missed: no instance was there, and they are too old to catch up", slotAttrs(e.Job, e.First, lastAttr(e.First, e.Last))
 	case ClockJump:
 		return "the wall clock jumped, or the machine was suspended", []slog.Attr{slog.Duration("by", e.By)}
 	case ClockSkew:
@@ -107,7 +122,7 @@ func line(e Event) (msg string, attrs []slog.Attr) {
 	case schedulerStopped:
 		return "scheduler stopped", []slog.Attr{slog.Int("stuck", e.stuck)}
 	case Warning:
-		return e.Text, jobAttr(e.Job)
+		return e.Text, []slog.Attr{textAttr("job", e.Job)}
 	case EventsDropped:
 		return "events were dropped: the callback is too slow", []slog.Attr{slog.Int("count", e.Count)}
 	}
@@ -115,36 +130,29 @@ func line(e Event) (msg string, attrs []slog.Attr) {
 }
 
 func runAttrs(r Run, more ...slog.Attr) []slog.Attr {
-	return present(append([]slog.Attr{
+	return append([]slog.Attr{
 		slog.String("job", r.Job), slog.String("slot", slotText(r.Slot)), slog.Int("attempt", r.Attempt),
 		slog.Int64("token", int64(r.Token)), slog.String("reason", r.Reason.String()),
-	}, more...))
+	}, more...)
 }
 
 func slotAttrs(job string, slot int64, more ...slog.Attr) []slog.Attr {
-	return present(append([]slog.Attr{slog.String("job", job), slog.String("slot", slotText(slot))}, more...))
+	return append([]slog.Attr{slog.String("job", job), slog.String("slot", slotText(slot))}, more...)
 }
 
-func skippedAttrs(e Skipped) []slog.Attr {
-	attrs := []slog.Attr{slog.String("why", string(e.Reason))}
-	if e.Last != e.Slot {
-		attrs = append(attrs, slog.String("to", slotText(e.Last)))
+// when returns the attribute, or one that has nothing to say.
+func when(is bool, a slog.Attr) slog.Attr {
+	if !is {
+		return slog.Attr{}
 	}
-	if e.By != 0 {
-		attrs = append(attrs, slog.Duration("by", e.By))
-	}
-	if e.Holder != "" {
-		attrs = append(attrs, slog.String("holder", e.Holder))
-	}
-	return append(attrs, errAttr(e.Err))
+	return a
 }
 
-func jobAttr(job string) []slog.Attr {
-	if job == "" {
-		return nil
-	}
-	return []slog.Attr{slog.String("job", job)}
+func lastAttr(first, last int64) slog.Attr {
+	return when(last != first, slog.String("to", slotText(last)))
 }
+func textAttr(key, text string) slog.Attr { return when(text != "", slog.String(key, text)) }
+func unproven(is bool) slog.Attr          { return when(is, slog.Bool("unproven", true)) }
 
 // took is for people: nobody reads the nanoseconds of a second.
 func took(d time.Duration) slog.Attr {
@@ -157,24 +165,7 @@ func took(d time.Duration) slog.Attr {
 
 // lateAttr says of a catch-up how late it is: of other runs the settings do.
 func lateAttr(e Started) slog.Attr {
-	if e.Run.Reason != store.ReasonCatchUp {
-		return slog.Attr{}
-	}
-	return slog.Duration("late", e.At.Sub(e.Run.ScheduledAt).Round(time.Millisecond))
-}
-
-func byAttr(r Run) slog.Attr {
-	if r.By == "" {
-		return slog.Attr{}
-	}
-	return slog.String("by", r.By)
-}
-
-func unproven(is bool) slog.Attr {
-	if !is {
-		return slog.Attr{}
-	}
-	return slog.Bool("unproven", true)
+	return when(e.Run.Reason == store.ReasonCatchUp, slog.Duration("late", e.At.Sub(e.Run.ScheduledAt).Round(time.Millisecond)))
 }
 
 func errAttr(err error) slog.Attr {
@@ -182,17 +173,6 @@ func errAttr(err error) slog.Attr {
 		return slog.Attr{}
 	}
 	return slog.String("err", err.Error())
-}
-
-// present leaves out the attributes that have nothing to say.
-func present(attrs []slog.Attr) []slog.Attr {
-	kept := attrs[:0]
-	for _, a := range attrs {
-		if a.Key != "" {
-			kept = append(kept, a)
-		}
-	}
-	return kept
 }
 
 func slotText(slot int64) string {

@@ -3,6 +3,7 @@ package core
 import (
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"time"
 	"unicode/utf8"
 
@@ -104,6 +105,12 @@ func fingerprint(s Schedule) string {
 	return fmt.Sprintf("%s#%016x", cut(text, 40), fnv64(text))
 }
 
+func fnv64(s string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(s))
+	return h.Sum64()
+}
+
 // scheduleText is what a claim says of the schedule; nothing, if it says more of itself
 // than a claim can.
 func scheduleText(s Schedule) string {
@@ -130,13 +137,4 @@ func cut(s string, n int) string {
 		n--
 	}
 	return s[:n]
-}
-
-// fnv64 is FNV-1a.
-func fnv64(s string) uint64 {
-	h := uint64(14695981039346656037)
-	for i := range len(s) {
-		h = (h ^ uint64(s[i])) * 1099511628211
-	}
-	return h
 }

@@ -3,9 +3,9 @@ package core
 // The mutants of the machine, by what they are about.
 var mutants = []mutant{
 	// Clocks and leases.
-	{"wall-clock-for-leases", "instant.go", "time.Duration(⟦max(t.mono-u.mono, t.wall-u.wall, 0)⟧)",
+	{"wall-clock-for-leases", "clocks.go", "time.Duration(⟦max(t.mono-u.mono, t.wall-u.wall, 0)⟧)",
 		"int64", "max(t.wall-u.wall, 0)", "TestScripts/clock-set-back-in-a-lease"},
-	{"monotonic-clock-for-leases", "instant.go", "time.Duration(⟦max(t.mono-u.mono, t.wall-u.wall, 0)⟧)",
+	{"monotonic-clock-for-leases", "clocks.go", "time.Duration(⟦max(t.mono-u.mono, t.wall-u.wall, 0)⟧)",
 		"int64", "max(t.mono-u.mono, 0)", ruleUnheard},
 	{"lease-counted-from-the-answer", "attempt.go", "leaseFrom: ⟦c.sent⟧, leaseLen: ",
 		"instant", "now", ruleBelief},

@@ -128,13 +128,19 @@ func mutantRule() string {
 	return ""
 }
 
-// tryMutant runs scripts, cases and simulation with a mutant switched on.
+// tryMutant runs what must catch a mutant, with the mutant switched on; all scripts, cases and the
+// simulation for one that is asked for by name, and for none.
 func tryMutant(t *testing.T, binary string, i int) *caught {
-	seeds := 128 // it stops at the first that breaks the rule
-	if i == len(mutants) || strings.HasPrefix(mutants[i].by, "Test") {
+	seeds, run := 128, "^TestSimulation$" // it stops at the first that breaks the rule
+	if i == len(mutants) {
 		seeds = 16
+	} else if by := mutants[i].by; strings.HasPrefix(by, "Test") {
+		seeds, run = 16, regexp.QuoteMeta(by)+"$"
 	}
-	cmd := exec.CommandContext(t.Context(), binary, "-test.run=^(TestScripts|TestSimulation|TestSimulationCases)$", "-test.timeout=2m",
+	if i == len(mutants) || *mutantNamed != "" {
+		run = "^(TestScripts|TestSimulation|TestSimulationCases)$"
+	}
+	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=2m",
 		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // the seeds in their order: it is always the same ones that fail
 	out, err := cmd.CombinedOutput()
