@@ -37,7 +37,7 @@ func exploreRules(r *kit.Run) {
 		rec := record.NewRecorder(fmt.Sprintf("a script, %s", r.Description().Product), r.Description().Kind)
 		p := &player{r: r, job: r.Job(fmt.Sprintf("s%d", script)), lease: r.Lease() / 10, last: map[int]int{}}
 		for _, c := range clients {
-			p.stores = append(p.stores, rec.Store(c.Name(), asStore{c}))
+			p.stores = append(p.stores, rec.Store(c.Name(), c.Store()))
 		}
 		for n := range 5 + r.IntN(26) {
 			p.must(p.step(n))

@@ -53,7 +53,7 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 	kind := r.Description().Kind
 	var stores []store.Store
 	for _, c := range r.Open(processes) {
-		stores = append(stores, asStore{c})
+		stores = append(stores, c.Store())
 	}
 	for round := 1; ; round++ {
 		h := traffics(r, stores, cutOff, round)
@@ -156,34 +156,4 @@ func attachFile(r *kit.Run, name string, write func(*bytes.Buffer) error) {
 		r.Inconclusive("writing %s: %v", name, err)
 	}
 	r.Attach(name, b.Bytes())
-}
-
-// asStore is a client as a store, for what works with stores.
-type asStore struct{ c *kit.Client }
-
-func (s asStore) Describe(context.Context) (store.Description, error) { return s.c.Describe(), nil }
-
-func (s asStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	a, err := s.c.TryClaimContext(ctx, req)
-	return a.ClaimAnswer, err
-}
-
-func (s asStore) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	a, err := s.c.TryHeartbeatContext(ctx, req)
-	return a.HeartbeatAnswer, err
-}
-
-func (s asStore) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
-	a, err := s.c.TryFinishContext(ctx, req)
-	return a.FinishAnswer, err
-}
-
-func (s asStore) Unfinished(_ context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	a, err := s.c.TryUnfinished(req.Jobs...)
-	return a.UnfinishedAnswer, err
-}
-
-func (s asStore) History(_ context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	a, err := s.c.TryHistory(req)
-	return a.HistoryAnswer, err
 }

@@ -2,6 +2,7 @@ package checks
 
 import (
 	"strings"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
@@ -85,7 +86,7 @@ func pauseStops(r *kit.Run) {
 
 	timed := r.Ask(job, 2, "b")
 	a := p[0].Pause(pausing(job, p[0].Unfinished(job).Now+r.Lease().Milliseconds()))
-	end := a.Returned.Add(msSpan(a.Pause.Until-a.Now) + kit.Slack)
+	end := time.Now().Add(msSpan(a.Pause.Until-a.Now) + kit.Slack)
 	if got := p[1].Claim(timed); got.Verdict != store.VerdictWon || got.Now < a.Pause.Until { // a slow machine may be late for it
 		p[1].Want(timed, got, store.VerdictOverlap)
 		r.SleepUntil(end)

@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,21 +10,100 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/core/store"
 )
+
+// call makes one call of a check, within ctx and the time that a call may take. It writes the
+// call down, and ends the check if there is no answer in time, or one that no store may give.
+func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) (A, error), req Q) (A, Span, error) {
+	r, request := c.run, any(req)
+	verb, needed := r.verbOf(request)
+	if why := r.suite.silence.of(verb); why != "" {
+		r.Inconclusive("%s through %s was not made: %s", show(request), c.name, why)
+	}
+	bound, cancel := context.WithTimeoutCause(ctx, r.suite.CallLimit, errCallLimit)
+	defer cancel()
+	span := Span{Called: time.Now()}
+	r.trace.makes(verb, span.Called)
+	a, err := bounded(bound, func() (A, error) { return do(bound, req) })
+	span.Returned = time.Now()
+	outcome := cmp.Or[any](err, a)
+	r.trace.returned(verb, traced{span, c.name, request, outcome})
+
+	switch {
+	case errors.Is(err, errHang):
+		if !over(ctx) {
+			r.suite.silence.unheard(verb, span)
+		}
+		r.unanswered("%s through %s: %v%s", show(request), c.name, err, r.trace.pace(verb))
+	case errors.Is(err, errPanic):
+		r.unanswered("%s through %s: %v", show(request), c.name, err)
+	case err != nil && r.ctx.Err() != nil:
+		r.unanswered("%v, in %s through %s: %v%s", context.Cause(r.ctx), show(request), c.name, err, r.trace.pace(verb))
+	case errors.Is(err, context.DeadlineExceeded) && !over(ctx):
+		r.suite.silence.unheard(verb, span)
+		r.unanswered("%s through %s was not answered in %v: %v%s", show(request), c.name, span.took(), err, r.trace.pace(verb))
+	case err == nil || !over(ctx): // an error in time is an answer
+		r.suite.silence.heard(verb)
+	}
+	if needed && errors.Is(err, store.ErrUnsupported) {
+		r.Blame(strings.ToUpper(verb[:1]) + verb[1:] + " is not implemented yet: the plugin answers that it does not have this verb (storekit.Unimplemented does, for all that a backend has not written)")
+	}
+	if fault := checkAnswer(request, outcome, r.Leases()); fault != "" {
+		r.Blame("the answer is wrong by itself, whatever this check is about")
+		r.Fatalf("an answer of %s that no store may give: %s", c.name, fault)
+	}
+	return a, span, err
+}
+
+// verbOf names the verb of a request, and says whether the subject must serve it.
+func (r *Run) verbOf(request any) (verb string, needed bool) {
+	switch q := request.(type) {
+	case store.ClaimRequest:
+		return "claim", true
+	case store.HeartbeatRequest:
+		return "heartbeat", r.Leases()
+	case store.FinishRequest:
+		return "finish", r.Leases() || q.Outcome != store.OutcomeReleased
+	case store.UnfinishedRequest:
+		return "unfinished", r.Leases()
+	case store.HistoryRequest:
+		return "history", r.Leases() || r.Description().History
+	case store.JobsRequest:
+		return "recall of jobs", false
+	case store.PauseRequest:
+		return "pause", false
+	}
+	return "describe", false
+}
+
+// over reports whether the caller's own context ended the call. On a machine that is
+// overloaded the answer "deadline exceeded" of the other side may be here before the
+// timer of the context has fired.
+func over(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return ctx.Err() != nil || limited && !time.Now().Before(deadline)
+}
+
+// errCallLimit says that a call took longer than any call may.
+var errCallLimit = errors.New("the call took longer than any call may")
 
 // keptCalls is how many calls a failure shows.
 const keptCalls = 14
 
 // trace remembers the last calls of a check. It is safe for concurrent use.
 type trace struct {
-	start time.Time
-
 	mu    sync.Mutex
-	lines []string // the last ones
+	calls []traced // the last ones
 	n     int      // calls seen
 	paces map[string]*pace
+}
+
+// traced is a call that has returned. It is put into words only if the check fails.
+type traced struct {
+	Span
+	process          string
+	request, outcome any // the answer, or the error
 }
 
 // pace is how fast the calls of one verb are answered.
@@ -36,59 +116,23 @@ type pace struct {
 func (t *trace) makes(verb string, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.paces == nil {
-		t.paces = map[string]*pace{}
-	}
 	if t.paces[verb] == nil {
 		t.paces[verb] = &pace{first: at}
 	}
 	t.paces[verb].made++
 }
 
-func (t *trace) answered(verb string, span Span) {
+func (t *trace) returned(verb string, c traced) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p := t.paces[verb]
-	p.answered++
-	p.last, p.slowest = span.Returned, max(p.slowest, span.Returned.Sub(span.Called))
-}
-
-// pace says how far a check had come with its calls of a verb, where there were many.
-func (t *trace) pace(verb string) string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch p := t.paces[verb]; {
-	case p.made == 1:
-		return ""
-	case p.answered == 0:
-		return fmt.Sprintf("\nnone of %d calls of %s was answered by then", p.made, verb)
-	default:
-		each := p.last.Sub(p.first) / time.Duration(p.answered)
-		return fmt.Sprintf("\n%d of %d calls of %s were answered by then, one every %v, the slowest after %v", p.answered, p.made, verb, each.Round(10*time.Microsecond), Wait(p.slowest))
-	}
-}
-
-func (t *trace) add(process, what, answer string, span Span) {
-	line := fmt.Sprintf("[%8.2f .. %8.2f ms] %s %s -> %s",
-		ms(span.Called.Sub(t.start)), ms(span.Returned.Sub(t.start)), process, what, answer)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.lines = append(t.lines, line)
-	t.lines = t.lines[max(0, len(t.lines)-keptCalls):]
+	t.calls = append(t.calls[max(0, len(t.calls)+1-keptCalls):], c)
 	t.n++
-}
-
-// last returns the calls kept, in the order in which they returned.
-func (t *trace) last() []string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.n <= keptCalls {
-		return append([]string(nil), t.lines...)
+	if _, failed := c.outcome.(error); !failed {
+		p := t.paces[verb]
+		p.answered++
+		p.last, p.slowest = c.Returned, max(p.slowest, c.Returned.Sub(c.Called))
 	}
-	return append([]string{fmt.Sprintf("… %d calls before", t.n-keptCalls)}, t.lines...)
 }
-
-func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
 // silence knows the verbs that a subject does not answer any more, so that not every check
 // waits for them as long as a call may take. One call without an answer proves little: a
@@ -145,104 +189,122 @@ var errPanic = errors.New("the call panicked")
 // bounded calls f and returns within grace of the end of ctx, whatever f does. A
 // panic of f becomes an error. After errHang the call is left behind.
 func bounded[A any](ctx context.Context, f func() (A, error)) (A, error) {
-	type result struct {
-		answer A
-		err    error
-	}
-	ch := make(chan result, 1)
+	ch := make(chan store.Result[A], 1)
 	go func() {
-		var res result
+		var res store.Result[A]
 		defer func() {
 			if p := recover(); p != nil {
-				res.err = fmt.Errorf("%w: %v\n%s", errPanic, p, debug.Stack())
+				res.Err = fmt.Errorf("%w: %v\n%s", errPanic, p, debug.Stack())
 			}
 			ch <- res
 		}()
-		res.answer, res.err = f()
+		res.Answer, res.Err = f()
 	}()
 
 	select {
 	case res := <-ch:
-		return res.answer, res.err
+		return res.Answer, res.Err
 	case <-ctx.Done():
 	}
 	select {
 	case res := <-ch:
-		return res.answer, res.err
+		return res.Answer, res.Err
 	case <-time.After(grace):
 		var none A
 		return none, fmt.Errorf("%w %v ago: %w", errHang, grace, context.Cause(ctx))
 	}
 }
 
-// The texts of calls and answers in a failure. They leave out what is as ever.
-
-func showClaim(q store.ClaimRequest) string { return ofJob(q.Job, history.Op{Claim: &q}) }
-
-func showHeartbeat(q store.HeartbeatRequest) string { return ofJob(q.Job, history.Op{Heartbeat: &q}) }
-
-func showFinish(q store.FinishRequest) string { return ofJob(q.Job, history.Op{Finish: &q}) }
-
-// ofJob tells a request in the words of package history, with its job: a check has several.
-func ofJob(job string, o history.Op) string {
-	verb, rest, _ := strings.Cut(o.Request(), " ")
-	return verb + " " + jobEnd(job) + "/" + rest
-}
-
-func showHistory(q store.HistoryRequest) string {
-	s := fmt.Sprintf("history of %s limit %d", jobEnd(q.Job), q.Limit)
-	if q.Page != "" {
-		s += fmt.Sprintf(" page %q", clip(q.Page))
+// checkAnswer holds an answer against what is true of every one, whatever was asked before. It
+// returns what is wrong, or "", and so do the functions below.
+func checkAnswer(request, answer any, leases bool) string {
+	switch a := answer.(type) {
+	case store.ClaimAnswer:
+		if rule := checkClaimed(request.(store.ClaimRequest), a, leases); rule != "" {
+			return rule + "; it says " + show(a)
+		}
+	case store.UnfinishedAnswer:
+		return checkListed(a)
+	case store.HistoryAnswer:
+		return checkPage(request.(store.HistoryRequest), a)
+	case store.JobsAnswer:
+		return checkJobs(a)
 	}
-	return s
+	return ""
 }
 
-func showClaimed(a store.ClaimAnswer) string {
-	return (&history.Op{Class: history.Answered, Claim: &store.ClaimRequest{}, Claimed: a}).Answer()
-}
-
-func showRenewal(a store.HeartbeatAnswer) string {
-	return (&history.Op{Class: history.Answered, Heartbeat: &store.HeartbeatRequest{}, Beaten: a}).Answer()
-}
-
-func showFinished(a store.FinishAnswer) string {
-	return (&history.Op{Class: history.Answered, Finish: &store.FinishRequest{}, Finished: a}).Answer()
-}
-
-func showListed(a store.UnfinishedAnswer) string {
-	return fmt.Sprintf("%d runs", len(a.Runs)) + showNow(a.Now)
-}
-
-func showPage(a store.HistoryAnswer) string {
-	s := fmt.Sprintf("%d attempts", len(a.Attempts))
-	if a.Next != "" {
-		s += ", more at " + fmt.Sprintf("%q", clip(a.Next))
+func checkClaimed(q store.ClaimRequest, a store.ClaimAnswer, leases bool) string {
+	switch v := a.Verdict; {
+	case v < store.VerdictWon || v > store.VerdictEarly:
+		return fmt.Sprintf("verdict %d is none of the protocol's", v)
+	case v == store.VerdictWon && (a.Attempt < 1 || a.Token < 0 || a.Left < 0 || a.Left > store.MaxLease):
+		return fmt.Sprintf("won means an attempt from 1, a token that is not negative, and lease left from 0 to %v", store.MaxLease)
+	case v == store.VerdictRunning && (a.Attempt < 0 || a.Left < 0 || a.Left > 0 && a.Holder == ""):
+		return "running names the attempt and, of a live lease, the holder and what is left"
+	case v == store.VerdictOverlap && ((a.Slot == q.Slot) != a.Paused || a.Holder == "" || a.Left < 0):
+		return "overlap names another slot, its holder and its lease left, or a pause and the slot that was asked for"
+	case v == store.VerdictFinished && (a.Status > store.StatusInterrupted || leases && a.Status == store.StatusRunning):
+		return "finished says how the run ended, or nothing"
+	case v == store.VerdictSuperseded && a.Slot <= q.Slot:
+		return "superseded names a newer slot"
+	case v == store.VerdictExhausted && a.Attempt < 1:
+		return "exhausted says how many attempts counted"
+	case (v == store.VerdictLate || v == store.VerdictEarly) && a.By <= 0:
+		return v.String() + " says by how much"
+	case a.Now < 0:
+		return fmt.Sprintf("its now is %d", a.Now)
+	case !leases && (v == store.VerdictRunning || v == store.VerdictOverlap || v == store.VerdictExhausted):
+		return "a claim-only store answered what only a lease store can"
 	}
-	return s + showNow(a.Now)
+	return ""
 }
 
-func showNow(now int64) string {
-	if now == 0 {
-		return ""
+func checkListed(a store.UnfinishedAnswer) string {
+	for i, r := range a.Runs {
+		switch {
+		case r.Attempt < 1 || r.Counted < 0 || r.Counted > r.Attempt || r.Left < 0 || r.Newest < r.Slot || r.Job == "" || r.Holder == "":
+			return fmt.Sprintf("unfinished run %s: job, holder and attempt must be there, counted from 0 to the attempt, left not negative, newest not below the slot; it says %+v", showRun(r.Job, r.Slot), r)
+		case !r.Open && r.Left != 0:
+			return fmt.Sprintf("unfinished run %s was handed over, so no lease is left; it says %v", showRun(r.Job, r.Slot), r.Left)
+		case i > 0 && (a.Runs[i-1].Job > r.Job || a.Runs[i-1].Job == r.Job && a.Runs[i-1].Slot >= r.Slot):
+			return fmt.Sprintf("unfinished runs come by job and slot, each once; %s comes after %s", showRun(r.Job, r.Slot), showRun(a.Runs[i-1].Job, a.Runs[i-1].Slot))
+		}
 	}
-	return " @ " + store.Time(now).Format("15:04:05.000")
+	return ""
 }
 
-func showRun(job string, slot int64) string { return fmt.Sprintf("%s/%d", jobEnd(job), slot) }
-
-// jobEnd is the part of a job's name that tells the jobs of one check apart.
-func jobEnd(job string) string {
-	return fmt.Sprintf("%q", clip(job[strings.LastIndexByte(job, ' ')+1:]))
-}
-
-func clip(s string) string {
-	const most = 40
-	runes := []rune(s)
-	if len(runes) <= most {
-		return s
+func checkPage(q store.HistoryRequest, a store.HistoryAnswer) string {
+	if len(a.Attempts) > q.Limit {
+		return fmt.Sprintf("a page of %d attempts was asked for; it has %d", q.Limit, len(a.Attempts))
 	}
-	return string(runes[:most]) + "…"
+	for i, t := range a.Attempts {
+		switch {
+		case t.Attempt < 1 || t.Status < store.StatusRunning || t.Status > store.StatusInterrupted || t.Token < 0:
+			return fmt.Sprintf("an attempt of the history is %+v", t)
+		case t.Status == store.StatusRunning && (t.EndedAt != 0 || t.HandedOver), t.HandedOver && t.Status != store.StatusInterrupted:
+			return fmt.Sprintf("an attempt that is running has no end, and one handed over reads interrupted; it says %+v", t)
+		case i > 0 && !newer(a.Attempts[i-1], t):
+			return fmt.Sprintf("history comes newest first, by slot and attempt; %d/%d comes after %d/%d", t.Slot, t.Attempt, a.Attempts[i-1].Slot, a.Attempts[i-1].Attempt)
+		}
+	}
+	return ""
 }
 
-// Wait describes a stretch of time for a message, in whole milliseconds.
-func Wait(d time.Duration) string { return store.FormatDuration(d.Round(time.Millisecond)) }
+func newer(a, b store.Attempt) bool {
+	return a.Slot > b.Slot || a.Slot == b.Slot && a.Attempt > b.Attempt
+}
+
+// checkJobs is what holds of every recall of jobs.
+func checkJobs(a store.JobsAnswer) string {
+	for i, j := range a.Jobs {
+		switch {
+		case j.Job == "":
+			return fmt.Sprintf("a job without a name: %+v", j)
+		case !j.Granted && (j.Newest != 0 || j.Unfinished || j.Last != (store.Attempt{})):
+			return fmt.Sprintf("job %s was never granted, and has a slot: %+v", jobEnd(j.Job), j)
+		case i > 0 && a.Jobs[i-1].Job >= j.Job:
+			return fmt.Sprintf("jobs come by name, each once; %s comes after %s", jobEnd(j.Job), jobEnd(a.Jobs[i-1].Job))
+		}
+	}
+	return ""
+}

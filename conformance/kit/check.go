@@ -2,6 +2,7 @@ package kit
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,34 +46,15 @@ const (
 	NeedPauses                        // the backend can pause jobs; to freeze the store is [NeedPause]
 )
 
-var needNames = []struct {
-	need Needs
-	name string
-}{
-	{NeedHistory, "history"},
-	{NeedKill, "kill"},
-	{NeedFreeze, "freeze"},
-	{NeedHost, "host"},
-	{NeedLink, "link"},
-	{NeedPause, "pause"},
-	{NeedCrash, "crash"},
-	{NeedFresh, "fresh"},
-	{NeedTamper, "tamper"},
-	{NeedSkew, "skew"},
-	{NeedDamage, "damage"},
-	{NeedSpace, "space"},
-	{NeedConnections, "connections"},
-	{NeedClock, "clock"},
-	{NeedJobs, "jobs"},
-	{NeedPauses, "pauses"},
-}
+// needNames are in the order of the needs.
+var needNames = []string{"history", "kill", "freeze", "host", "link", "pause", "crash", "fresh", "tamper", "skew", "damage", "space", "connections", "clock", "jobs", "pauses"}
 
 // String returns the name of a need, or of several.
 func (n Needs) String() string {
 	var names []string
-	for _, x := range needNames {
-		if n&x.need != 0 {
-			names = append(names, x.name)
+	for i, name := range needNames {
+		if n&(1<<i) != 0 {
+			names = append(names, name)
 		}
 	}
 	return strings.Join(names, ", ")
@@ -80,14 +62,10 @@ func (n Needs) String() string {
 
 // ParseNeed returns the need of that name.
 func ParseNeed(name string) (Needs, error) {
-	var known []string
-	for _, x := range needNames {
-		if x.name == name {
-			return x.need, nil
-		}
-		known = append(known, x.name)
+	if i := slices.Index(needNames, name); i >= 0 {
+		return 1 << i, nil
 	}
-	return 0, fmt.Errorf("kit: unknown need %q; known are %q", name, known)
+	return 0, fmt.Errorf("kit: unknown need %q; known are %q", name, needNames)
 }
 
 // Family is the part of the id before the slash.
@@ -154,6 +132,13 @@ type Result struct {
 	Took      time.Duration
 }
 
+// File is something that a check leaves for whoever looks into its outcome. The
+// report writes it beside its own files.
+type File struct {
+	Name string // unique in a run, fit for a file system
+	Data []byte
+}
+
 // Figure is one measured value.
 type Figure struct {
 	Name  string `json:"name"`
@@ -172,15 +157,15 @@ func (r Result) Text() string {
 	}
 	fmt.Fprintf(&b, "  check:  %s\n", r.Check.Says)
 	fmt.Fprintf(&b, "  saw:    %s\n", indent(r.Reason))
-	for i, call := range r.Calls {
-		head := "        "
-		if i == 0 {
-			head = "  calls:"
-		}
-		fmt.Fprintf(&b, "%s %s\n", head, call)
+	if len(r.Calls) > 0 {
+		fmt.Fprintf(&b, "  calls: %s\n", strings.Join(r.Calls, "\n         "))
 	}
-	if len(r.Files) > 0 {
-		fmt.Fprintf(&b, "  files:  %s, in the report's directory (-report DIR)\n", r.filesText())
+	var files []string
+	for _, f := range r.Files {
+		files = append(files, f.Name)
+	}
+	if len(files) > 0 {
+		fmt.Fprintf(&b, "  files:  %s, in the report's directory (-report DIR)\n", strings.Join(files, ", "))
 	}
 	switch {
 	case r.Cause != "":

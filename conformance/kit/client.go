@@ -3,10 +3,11 @@ package kit
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // Client calls one process of the subject for a check. Each call is bounded in
@@ -73,13 +74,7 @@ func (c *Client) TryClaim(req store.ClaimRequest) (Claimed, error) {
 // TryClaimContext is TryClaim within a context of the check's own; its end is no
 // fault of the subject.
 func (c *Client) TryClaimContext(ctx context.Context, req store.ClaimRequest) (Claimed, error) {
-	a, span, err := call(ctx, c, "claim", func() string { return showClaim(req) }, showClaimed, func(ctx context.Context) (store.ClaimAnswer, error) {
-		return c.process.Claim(ctx, req)
-	})
-	c.has("Claim", true, err)
-	if err == nil {
-		c.reject(checkClaimed(req, a, c.run.Leases()))
-	}
+	a, span, err := call(ctx, c, c.process.Claim, req)
 	return Claimed{a, span}, err
 }
 
@@ -95,10 +90,7 @@ func (c *Client) TryHeartbeat(req store.HeartbeatRequest) (Renewal, error) {
 
 // TryHeartbeatContext is TryHeartbeat within a context of the check's own.
 func (c *Client) TryHeartbeatContext(ctx context.Context, req store.HeartbeatRequest) (Renewal, error) {
-	a, span, err := call(ctx, c, "heartbeat", func() string { return showHeartbeat(req) }, showRenewal, func(ctx context.Context) (store.HeartbeatAnswer, error) {
-		return c.process.Heartbeat(ctx, req)
-	})
-	c.has("Heartbeat", c.run.Leases(), err)
+	a, span, err := call(ctx, c, c.process.Heartbeat, req)
 	return Renewal{a, span}, err
 }
 
@@ -114,10 +106,7 @@ func (c *Client) TryFinish(req store.FinishRequest) (Finished, error) {
 
 // TryFinishContext is TryFinish within a context of the check's own.
 func (c *Client) TryFinishContext(ctx context.Context, req store.FinishRequest) (Finished, error) {
-	a, span, err := call(ctx, c, "finish", func() string { return showFinish(req) }, showFinished, func(ctx context.Context) (store.FinishAnswer, error) {
-		return c.process.Finish(ctx, req)
-	})
-	c.has("Finish", c.run.Leases() || req.Outcome != store.OutcomeReleased, err)
+	a, span, err := call(ctx, c, c.process.Finish, req)
 	return Finished{a, span}, err
 }
 
@@ -128,13 +117,7 @@ func (c *Client) Finish(req store.FinishRequest) Finished {
 
 // TryUnfinished recalls unfinished runs and returns the error.
 func (c *Client) TryUnfinished(jobs ...string) (Listed, error) {
-	a, span, err := call(c.run.ctx, c, "recall", func() string { return fmt.Sprintf("unfinished of %d jobs", len(jobs)) }, showListed, func(ctx context.Context) (store.UnfinishedAnswer, error) {
-		return c.process.Unfinished(ctx, store.UnfinishedRequest{Jobs: jobs})
-	})
-	c.has("Unfinished", c.run.Leases(), err)
-	if err == nil {
-		c.reject(checkListed(a))
-	}
+	a, span, err := call(c.run.ctx, c, c.process.Unfinished, store.UnfinishedRequest{Jobs: jobs})
 	return Listed{a, span}, err
 }
 
@@ -145,13 +128,7 @@ func (c *Client) Unfinished(jobs ...string) Listed {
 
 // TryHistory reads a page of history and returns the error.
 func (c *Client) TryHistory(req store.HistoryRequest) (Page, error) {
-	a, span, err := call(c.run.ctx, c, "history", func() string { return showHistory(req) }, showPage, func(ctx context.Context) (store.HistoryAnswer, error) {
-		return c.process.History(ctx, req)
-	})
-	c.has("History", c.run.Leases() || c.run.Description().History, err)
-	if err == nil {
-		c.reject(checkPage(req, a))
-	}
+	a, span, err := call(c.run.ctx, c, c.process.History, req)
 	return Page{a, span}, err
 }
 
@@ -167,17 +144,15 @@ func (c *Client) History(job string) []store.Attempt {
 
 // Describe asks the process to describe the store.
 func (c *Client) Describe() store.Description {
-	return insist(c, "describe", func() (store.Description, error) {
-		d, _, err := call(c.run.ctx, c, "describe", func() string { return "describe" }, func(d store.Description) string { return d.Product }, c.process.Describe)
-		return d, err
-	})
+	return insist(c, "describe", func() (store.Description, error) { return c.Store().Describe(c.run.ctx) })
 }
 
-// has remembers that the subject does not have a verb that it needs.
-func (c *Client) has(verb string, needed bool, err error) {
-	if needed && errors.Is(err, store.ErrUnsupported) {
-		c.run.lacksVerb(verb)
-	}
+// Store is the client for what works with stores. Its calls are like those of the Try methods.
+func (c *Client) Store() store.Store {
+	return &wrap.Store{To: c.process, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
+		a, _, err := call(ctx, c, func(ctx context.Context, _ any) (any, error) { return do(ctx) }, request)
+		return a, err
+	}}
 }
 
 // insist asks until there is an answer, as long as the error says that nothing
@@ -199,104 +174,11 @@ func insist[A any](c *Client, verb string, ask func() (A, error)) A {
 	}
 }
 
-// reject ends the check on an answer that no store may give.
-func (c *Client) reject(fault string) {
-	if fault != "" {
-		c.run.Blame("the answer is wrong by itself, whatever this check is about")
-		c.run.Fatalf("an answer of %s that no store may give: %s", c.name, fault)
-	}
-}
-
-// call makes one call of a check, within the check's context and the time that
-// a call may take.
-func call[A any](ctx context.Context, c *Client, verb string, what func() string, show func(A) string, f func(ctx context.Context) (A, error)) (A, Span, error) {
-	r := c.run
-	if why := r.suite.silence.of(verb); why != "" {
-		r.Inconclusive("%s through %s was not made: %s", what(), c.name, why)
-	}
-	limit := r.suite.CallLimit
-	bound, cancel := context.WithTimeoutCause(ctx, limit, errCallLimit)
-	defer cancel()
-	span := Span{Called: time.Now()}
-	r.trace.makes(verb, span.Called)
-	a, err := bounded(bound, func() (A, error) { return f(bound) })
-	span.Returned = time.Now()
-
-	answer := ""
-	if err != nil {
-		answer = "error: " + err.Error()
-	} else {
-		answer = show(a)
-	}
-	r.trace.add(c.name, what(), answer, span)
-
-	switch {
-	case err == nil:
-		r.trace.answered(verb, span)
-		r.suite.silence.heard(verb)
-	case errors.Is(err, errHang):
-		if !over(ctx) {
-			r.suite.silence.unheard(verb, span)
-		}
-		r.unanswered("%s through %s: %v%s", what(), c.name, err, r.trace.pace(verb))
-	case errors.Is(err, errPanic):
-		r.unanswered("%s through %s: %v", what(), c.name, err)
-	case r.ctx.Err() != nil:
-		r.unanswered("%v, in %s through %s: %v%s", context.Cause(r.ctx), what(), c.name, err, r.trace.pace(verb))
-	case errors.Is(err, context.DeadlineExceeded) && !over(ctx):
-		r.suite.silence.unheard(verb, span)
-		r.unanswered("%s through %s was not answered in %v: %v%s", what(), c.name, span.took(), err, r.trace.pace(verb))
-	case !over(ctx): // an error in time is an answer
-		r.suite.silence.heard(verb)
-	}
-	return a, span, err
-}
-
-// over reports whether the caller's own context ended the call. On a machine that is
-// overloaded the answer "deadline exceeded" of the other side may be here before the
-// timer of the context has fired.
-func over(ctx context.Context) bool {
-	deadline, limited := ctx.Deadline()
-	return ctx.Err() != nil || limited && !time.Now().Before(deadline)
-}
-
-// errCallLimit says that a call took longer than any call may.
-var errCallLimit = errors.New("the call took longer than any call may")
-
 // Calls that a backend need not have: the check must say [NeedJobs] or [NeedPauses].
 
-// Recalled is the answer to a recall of jobs.
-type Recalled struct {
-	store.JobsAnswer
-	Span
-}
-
-// Paused is the answer to a pause.
-type Paused struct {
-	store.PauseAnswer
-	Span
-}
-
-// TryJobs recalls jobs and returns the error.
-func (c *Client) TryJobs(req store.JobsRequest) (Recalled, error) {
-	what := func() string {
-		return fmt.Sprintf("recall of %d jobs by name, limit %d, page %q", len(req.Jobs), req.Limit, clip(req.Page))
-	}
-	show := func(a store.JobsAnswer) string {
-		return fmt.Sprintf("%d jobs, next %q", len(a.Jobs), clip(a.Next)) + showNow(a.Now)
-	}
-	a, span, err := call(c.run.ctx, c, "recall of jobs", what, show, func(ctx context.Context) (store.JobsAnswer, error) {
-		return store.Jobs(ctx, c.process, req)
-	})
-	if err == nil {
-		c.reject(checkJobs(a))
-	}
-	return Recalled{a, span}, err
-}
-
 // Jobs recalls jobs.
-func (c *Client) Jobs(req store.JobsRequest) Recalled {
-	return insist(c, "recall of jobs", func() (Recalled, error) { return c.TryJobs(req) })
+func (c *Client) Jobs(req store.JobsRequest) store.JobsAnswer {
+	return insist(c, "recall of jobs", func() (store.JobsAnswer, error) { return store.Jobs(c.run.ctx, c.Store(), req) })
 }
 
 // Job recalls one job; the zero state if the store does not know it.
@@ -311,34 +193,101 @@ func (c *Client) Job(name string) store.JobState {
 	return a.Jobs[0]
 }
 
-// TryPause pauses a job, or ends its pause, and returns the error.
-func (c *Client) TryPause(req store.PauseRequest) (Paused, error) {
-	what := func() string { return fmt.Sprintf("pause %s until %d by %s", jobEnd(req.Job), req.Until, clip(req.By)) }
-	show := func(a store.PauseAnswer) string {
-		return fmt.Sprintf("%v, from %d until %d", a.Pause, a.Pause.From, a.Pause.Until) + showNow(a.Now)
-	}
-	a, span, err := call(c.run.ctx, c, "pause", what, show, func(ctx context.Context) (store.PauseAnswer, error) {
-		return store.SetPause(ctx, c.process, req)
-	})
-	return Paused{a, span}, err
-}
-
 // Pause pauses a job, or ends its pause.
-func (c *Client) Pause(req store.PauseRequest) Paused {
-	return insist(c, "pause", func() (Paused, error) { return c.TryPause(req) })
+func (c *Client) Pause(req store.PauseRequest) store.PauseAnswer {
+	return insist(c, "pause", func() (store.PauseAnswer, error) { return store.SetPause(c.run.ctx, c.Store(), req) })
 }
 
-// checkJobs is what holds of every recall of jobs.
-func checkJobs(a store.JobsAnswer) string {
-	for i, j := range a.Jobs {
-		switch {
-		case j.Job == "":
-			return fmt.Sprintf("a job without a name: %+v", j)
-		case !j.Granted && (j.Newest != 0 || j.Unfinished || j.Last != (store.Attempt{})):
-			return fmt.Sprintf("job %s was never granted, and has a slot: %+v", jobEnd(j.Job), j)
-		case i > 0 && a.Jobs[i-1].Job >= j.Job:
-			return fmt.Sprintf("jobs come by name, each once; %s comes after %s", jobEnd(j.Job), jobEnd(a.Jobs[i-1].Job))
-		}
-	}
-	return ""
+// Slack is what a time seen from here may differ from the store's: its clock
+// counts milliseconds, and its rate is not quite ours.
+const Slack = 10 * time.Millisecond
+
+// Grant is a won attempt.
+type Grant struct {
+	Claimed
+	Req store.ClaimRequest
 }
+
+// Win claims and must win: the attempt after the one that the claim follows.
+func (c *Client) Win(req store.ClaimRequest) Grant {
+	a := c.Claim(req)
+	c.Want(req, a, store.VerdictWon)
+	if a.Attempt != req.After+1 {
+		c.run.Fatalf("%s through %s: want attempt %d, got %s", show(req), c.name, req.After+1, show(a.ClaimAnswer))
+	}
+	return Grant{a, req}
+}
+
+// Refused claims and must get one of these verdicts.
+func (c *Client) Refused(req store.ClaimRequest, verdicts ...store.Verdict) Claimed {
+	a := c.Claim(req)
+	c.Want(req, a, verdicts...)
+	return a
+}
+
+// Want ends the check if the answer's verdict is none of these.
+func (c *Client) Want(req store.ClaimRequest, a Claimed, verdicts ...store.Verdict) {
+	if !slices.Contains(verdicts, a.Verdict) {
+		c.run.Fatalf("%s through %s: want %v, got %s", show(req), c.name, verdicts, show(a.ClaimAnswer))
+	}
+}
+
+// Renew renews the grant's lease, which must be answered so.
+func (c *Client) Renew(g Grant, lease time.Duration) Grant {
+	req := g.Beat(lease)
+	a := c.Heartbeat(req)
+	if !a.Renewed {
+		c.run.Fatalf("%s through %s: want renewed, got lost", show(req), c.name)
+	}
+	g.Req.Lease, g.Span, g.Now = lease, a.Span, a.Now
+	return g
+}
+
+// Record ends the grant's attempt, which must be recorded.
+func (c *Client) Record(g Grant, o store.Outcome, text string) Finished {
+	req := g.End(o, text)
+	a := c.Finish(req)
+	if !a.Recorded {
+		c.run.Fatalf("%s through %s: want recorded, got lost", show(req), c.name)
+	}
+	return a
+}
+
+// BeatLost sends a heartbeat that must be refused.
+func (c *Client) BeatLost(req store.HeartbeatRequest, why string) {
+	if a := c.Heartbeat(req); a.Renewed {
+		c.run.Fatalf("%s through %s, %s: want lost, got renewed", show(req), c.name, why)
+	}
+}
+
+// FinishLost sends a finish that must be refused.
+func (c *Client) FinishLost(req store.FinishRequest, why string) {
+	if a := c.Finish(req); a.Recorded {
+		c.run.Fatalf("%s through %s, %s: want lost, got recorded", show(req), c.name, why)
+	}
+}
+
+// Next returns a claim of the attempt after this one, by another instance.
+func (g Grant) Next(instance string) store.ClaimRequest {
+	req := g.Req
+	req.ID, req.Instance, req.After, req.Reason = store.NewClaimID(), instance, g.Attempt, store.ReasonTakeover
+	return req
+}
+
+// Beat returns a heartbeat of this attempt.
+func (g Grant) Beat(lease time.Duration) store.HeartbeatRequest {
+	return store.HeartbeatRequest{Job: g.Req.Job, Slot: g.Req.Slot, Token: g.Token, Lease: lease}
+}
+
+// End returns a finish of this attempt.
+func (g Grant) End(o store.Outcome, text string) store.FinishRequest {
+	return store.FinishRequest{Job: g.Req.Job, Slot: g.Req.Slot, Token: g.Token, Outcome: o, Error: text, ID: g.Req.ID}
+}
+
+// HoldsUntil is the earliest moment at which the lease can be over, as seen from
+// here: whoever was granted the run before it was granted it too early.
+func (g Grant) HoldsUntil() time.Time { return g.Called.Add(g.Req.Lease - Slack) }
+
+// OverBy is the latest moment at which the lease can end, as seen from here:
+// whoever asks later must not be refused because of it.
+func (g Grant) OverBy() time.Time { return g.Returned.Add(g.Req.Lease + Slack) }

@@ -16,7 +16,7 @@
 //     right store. Use a long lease wherever none has to end.
 //   - Own state only: other checks run beside this one in the same store.
 //   - Wait with [Run.Sleep] and friends, never for a fixed number of polls; draw
-//     from [Run.Rand] only, so that the seed repeats it.
+//     from [Run.IntN] only, so that the seed repeats it.
 //   - A check proves something only if a store that breaks its rule fails it.
 //     Add that store to package mutants.
 //

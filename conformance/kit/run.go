@@ -26,35 +26,15 @@ type Run struct {
 	check Check
 	trace trace
 	tag   string // makes the names of this run of the check its own
-	began time.Time
-	seed  uint64
 
-	mu      sync.Mutex
-	rand    *rand.Rand
-	outcome Outcome // 0 while undecided
-	reason  string
-	blind   bool   // the check could not see what it had to see
-	lacks   Needs  // what the subject does not have
-	shown   bool   // the reason shows the calls that matter
-	cause   string // what the evidence points to
-	figures []Figure
-	files   []File
-	pooled  []Process // to give back
-	opened  int       // by Open, of which each has a number
-	own     []Process // to close
-	killed  map[Process]bool
-	undo    []func() // what must be done before anything is closed, last first
-}
-
-func newRun(ctx context.Context, s *Suite, c Check, seed uint64) *Run {
-	now := time.Now()
-	return &Run{
-		ctx: ctx, suite: s, check: c, began: now, seed: s.Seed,
-		trace:  trace{start: now},
-		tag:    s.nextTag(c.ID),
-		rand:   rand.New(rand.NewPCG(seed, seed>>32)),
-		killed: map[Process]bool{},
-	}
+	mu     sync.Mutex
+	rand   *rand.Rand
+	result Result    // so far; its outcome is 0 while undecided
+	shown  bool      // the reason shows the calls that matter
+	pooled []Process // to give back
+	opened int       // by Open, of which each has a number
+	own    []Process // to close
+	undo   []func()  // what must be done before anything is closed, last first
 }
 
 // Context ends with the check's limit.
@@ -80,12 +60,26 @@ func (r *Run) Job(name string) string {
 // Namespace returns a namespace that no other check and no other run uses, of
 // lower case letters, digits and underscores.
 func (r *Run) Namespace(name string) string {
-	return fmt.Sprintf("conf_%s_%x_%s", r.tag, uint32(hash(r.check.ID)), name)
+	return fmt.Sprintf("conf_%s_%s", r.tag, name)
 }
 
 // Slot returns the i-th slot of every job, a whole second, in the past: the
 // requests of [Run.Ask] are never too late or too early for it.
 func (r *Run) Slot(i int) int64 { return r.suite.base + int64(i)*1000 }
+
+// Long is the lease of attempts that must not run out within a check.
+const Long = 10 * time.Minute
+
+// Ask returns a claim of a job's i-th slot ([Run.Slot]): a first attempt, by an
+// instance of that name, with a fresh id, a long lease, overlap skip, bounds
+// that never make it late or early, three attempts and a history of 100.
+func (r *Run) Ask(job string, i int, instance string) store.ClaimRequest {
+	return store.ClaimRequest{
+		Job: job, Slot: r.Slot(i), ID: store.NewClaimID(), Instance: instance, Reason: store.ReasonScheduled,
+		Lease: Long, MaxEarly: 30 * 24 * time.Hour, MaxLate: 30 * 24 * time.Hour,
+		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
+	}
+}
 
 // IntN draws a number from 0 to n-1. The seed repeats it, as long as the check
 // draws from one goroutine.
@@ -98,9 +92,7 @@ func (r *Run) IntN(n int) int {
 // Open opens n independent processes onto the store.
 func (r *Run) Open(n int) []*Client {
 	procs, err := r.suite.pool.take(r.ctx, n)
-	if err != nil {
-		r.Inconclusive("opening %d processes: %v", n, err)
-	}
+	r.must(err, "opening %d processes", n)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.pooled = append(r.pooled, procs...)
@@ -141,16 +133,6 @@ func (r *Run) keep(name string) func(Process, error) (*Client, error) {
 	}
 }
 
-// Kill ends a client's process as kill -9 does. The check must say [NeedKill].
-func (r *Run) Kill(c *Client) {
-	r.mu.Lock()
-	r.killed[c.process] = true
-	r.mu.Unlock()
-	if err := c.process.(Killer).Kill(); err != nil {
-		r.Inconclusive("killing the plugin of %s: %v", c.name, err)
-	}
-}
-
 // Parallel calls f for 0 to n-1, each in its own goroutine, all let go at once,
 // and returns when all have returned. If one ended the check, so does Parallel.
 func (r *Run) Parallel(n int, f func(i int)) {
@@ -166,7 +148,7 @@ func (r *Run) Parallel(n int, f func(i int)) {
 	close(start)
 	wg.Wait()
 	r.mu.Lock()
-	over := r.outcome != 0
+	over := r.result.Outcome != 0
 	r.mu.Unlock()
 	if over {
 		runtime.Goexit()
@@ -194,7 +176,7 @@ func (r *Run) SleepUntil(t time.Time) { r.Sleep(time.Until(t)) }
 func (r *Run) Figure(name, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.figures = append(r.figures, Figure{name, fmt.Sprintf(format, args...)})
+	r.result.Figures = append(r.result.Figures, Figure{name, fmt.Sprintf(format, args...)})
 }
 
 // Fatalf ends the check: the subject broke the rule.
@@ -207,9 +189,16 @@ func (r *Run) Fatalf(format string, args ...any) {
 // and that says nothing about the subject.
 func (r *Run) Inconclusive(format string, args ...any) {
 	r.mu.Lock()
-	r.blind = r.blind || r.outcome == 0 && r.ctx.Err() == nil
+	r.result.Disturbed = r.result.Disturbed || r.result.Outcome == 0 && r.ctx.Err() == nil
 	r.mu.Unlock()
 	r.unanswered(format, args...)
+}
+
+// must is Inconclusive if what the check needed to have done could not be.
+func (r *Run) must(err error, doing string, args ...any) {
+	if err != nil {
+		r.Inconclusive("%s: %v", fmt.Sprintf(doing, args...), err)
+	}
 }
 
 // unanswered is Inconclusive for what the subject did, or did not do: it would again.
@@ -232,12 +221,7 @@ func (r *Run) ShowsCalls() {
 func (r *Run) Blame(cause string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.cause = cmp.Or(r.cause, cause)
-}
-
-// lacksVerb says that the subject does not have a verb that its kind needs.
-func (r *Run) lacksVerb(verb string) {
-	r.Blame(verb + " is not implemented yet: the plugin answers that it does not have this verb (storekit.Unimplemented does, for all that a backend has not written)")
+	r.result.Cause = cmp.Or(r.result.Cause, cause)
 }
 
 // end decides the check; the first decision stays. What is seen after the
@@ -245,14 +229,14 @@ func (r *Run) lacksVerb(verb string) {
 func (r *Run) end(o Outcome, reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.outcome != 0 {
+	if r.result.Outcome != 0 {
 		return
 	}
 	if o == Fail && r.ctx.Err() != nil {
 		o = Error
 		reason = fmt.Sprintf("%v; then: %s", context.Cause(r.ctx), reason)
 	}
-	r.outcome, r.reason = o, reason
+	r.result.Outcome, r.result.Reason = o, reason
 }
 
 // atEnd has f called when the check is over, before its processes are closed.
@@ -263,72 +247,42 @@ func (r *Run) atEnd(f func()) {
 }
 
 // close takes the result and gives the processes back.
-func (r *Run) close() Result {
+func (r *Run) close(began time.Time) Result {
 	r.mu.Lock()
 	undo := r.undo
 	r.mu.Unlock()
 	for _, f := range slices.Backward(undo) {
 		f()
 	}
+	if r.ctx.Err() != nil { // a call that was cut off may have looked like a right refusal
+		r.end(Error, context.Cause(r.ctx).Error())
+	}
+	r.end(Pass, "")
 	r.mu.Lock()
-	switch {
-	case r.outcome != 0:
-	case r.ctx.Err() != nil: // a call that was cut off may have looked like a right refusal
-		r.outcome, r.reason = Error, context.Cause(r.ctx).Error()
-	default:
-		r.outcome = Pass
-	}
-	res := Result{
-		Check: r.check, Outcome: r.outcome, Lacks: r.lacks, Reason: r.reason, Figures: r.figures, Files: r.files,
-		Seed: r.seed, Took: time.Since(r.began), Disturbed: r.blind && r.outcome == Error,
-	}
-	drop := r.own
-	var killed []Process
-	for _, p := range r.pooled {
-		switch {
-		case r.killed[p]:
-			killed = append(killed, p)
-		case r.outcome.Bad():
-			drop = append(drop, p)
-		default:
-			r.suite.pool.put(p)
-		}
-	}
-	if res.Outcome == Fail {
-		res.Cause = r.cause
-	}
-	shown := r.shown
+	res, shown, pooled, drop := r.result, r.shown, r.pooled, r.own
 	r.mu.Unlock()
 
-	if res.Outcome.Bad() && !shown {
-		res.Calls = r.trace.last()
+	res.Took, res.Disturbed = time.Since(began), res.Disturbed && res.Outcome == Error
+	if res.Outcome != Fail {
+		res.Cause = ""
 	}
-	closeAll(killed) // it has nothing left to close well
+	if res.Outcome.Bad() && !shown {
+		res.Calls = r.trace.last(began)
+	}
+	if res.Outcome.Bad() {
+		drop = slices.Concat(drop, pooled)
+	} else {
+		r.suite.pool.put(pooled...)
+	}
 	if err := closeAll(drop); err != nil && res.Outcome == Pass {
 		res.Outcome, res.Reason = Error, fmt.Sprintf("closing the check's processes: %v", err)
 	}
 	return res
 }
 
-// File is something that a check leaves for whoever looks into its outcome. The
-// report writes it beside its own files.
-type File struct {
-	Name string // unique in a run, fit for a file system
-	Data []byte
-}
-
 // Attach adds a file to the check's result; name is its kind, e.g. "history.html".
 func (r *Run) Attach(name string, data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.files = append(r.files, File{fmt.Sprintf("%s.%s", strings.ReplaceAll(r.check.ID, "/", "."), name), data})
-}
-
-// filesText names the files of a result.
-func (r Result) filesText() string {
-	var names []string
-	for _, f := range r.Files {
-		names = append(names, f.Name)
-	}
-	return strings.Join(names, ", ")
+	r.result.Files = append(r.result.Files, File{fmt.Sprintf("%s.%s", strings.ReplaceAll(r.check.ID, "/", "."), name), data})
 }

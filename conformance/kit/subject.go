@@ -176,7 +176,7 @@ type Scarce interface {
 }
 
 // Tamperer is a [Subject] into whose store a later version can be made to have
-// written. It works on stores that nobody else uses; see [Run.Fresh].
+// written. It works on stores that nobody else uses; see [Run.OpenFresh].
 type Tamperer interface {
 	// OpenFresh opens a store that is set up anew the first time that its name, of
 	// lower case letters, digits and underscores, is used.

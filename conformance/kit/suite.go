@@ -1,14 +1,18 @@
 package kit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // Defaults of a [Suite].
@@ -29,42 +33,20 @@ type Suite struct {
 	CallLimit time.Duration // after which a call counts as hanging; 0 means DefaultCallLimit
 
 	description store.Description
-	skew        time.Duration   // of the store's clock, ahead of this machine's; 0 if it has none
-	optional    map[Needs]error // what became of a call that a plugin need not have
+	skew        time.Duration    // of the store's clock, ahead of this machine's; 0 if it has none
+	lacking     map[Needs]string // why the store does not have what it can be asked about; "" if it has
 	pool        pool
 	silence     silence
-	tag         string // makes this run's job names its own
-	base        int64  // the first slot that checks use
-
-	mu   sync.Mutex
-	runs map[string]int // of each check
-}
-
-// nextTag returns what makes the names of a check's next run its own.
-func (s *Suite) nextTag(check string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.runs == nil {
-		s.runs = map[string]int{}
-	}
-	s.runs[check]++
-	if n := s.runs[check]; n > 1 {
-		return fmt.Sprintf("%s_%d", s.tag, n)
-	}
-	return s.tag
+	tag         string       // makes this run's job names its own
+	base        int64        // the first slot that checks use
+	runs        atomic.Int64 // of checks, each of which has a number
 }
 
 // Start opens the subject a first time and asks it to describe itself.
 func (s *Suite) Start(ctx context.Context) (store.Description, error) {
-	if s.Lease == 0 {
-		s.Lease = DefaultLease
-	}
-	if s.Age == 0 {
-		s.Age = DefaultAge
-	}
-	if s.CallLimit == 0 {
-		s.CallLimit = DefaultCallLimit
-	}
+	s.Lease = cmp.Or(s.Lease, DefaultLease)
+	s.Age = cmp.Or(s.Age, DefaultAge)
+	s.CallLimit = cmp.Or(s.CallLimit, DefaultCallLimit)
 	s.pool.subject = s.Subject
 	now := time.Now()
 	s.tag = fmt.Sprintf("%x", uint64(now.UnixNano())^s.Seed)
@@ -82,23 +64,34 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 		return store.Description{}, fmt.Errorf("asking the subject to describe itself: %w", err)
 	}
 	s.description = d
-	s.measureSkew(ctx, procs[0])
-	s.measureOptional(ctx, procs[0])
+	s.probe(ctx, procs[0])
 	s.pool.put(procs[0])
 	return d, nil
 }
 
-// measureSkew asks the history of a job that never ran for the store's now. If
-// there is no answer the checks will say so.
-func (s *Suite) measureSkew(ctx context.Context, p Process) {
-	if s.description.Clock != store.ClockStore || !s.description.History {
-		return
+// probe asks the store for its now, and for the calls that a plugin need not have, about a job
+// that never ran: ending its pause changes nothing. If there is no answer the checks will say so.
+func (s *Suite) probe(ctx context.Context, p Process) {
+	job := "conformance probe " + s.tag
+	asked := &wrap.Store{To: p, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
+		return bounded(ctx, func() (any, error) { return do(ctx) })
+	}}
+	s.lacking = map[Needs]string{NeedHistory: "", NeedSkew: "", NeedJobs: "", NeedPauses: ""}
+	if !s.description.History {
+		s.lacking[NeedHistory] = "the plugin declares no history"
+	} else if s.description.Clock == store.ClockStore {
+		if a, err := asked.History(ctx, store.HistoryRequest{Job: job, Limit: 1}); err == nil && a.Now > 0 {
+			s.skew = time.Until(store.Time(a.Now)).Round(time.Second)
+		}
 	}
-	a, err := bounded(ctx, func() (store.HistoryAnswer, error) {
-		return p.History(ctx, store.HistoryRequest{Job: "conformance clock " + s.tag, Limit: 1})
-	})
-	if err == nil && a.Now > 0 {
-		s.skew = time.Until(store.Time(a.Now)).Round(time.Second)
+	if s.skew.Abs() < leastSkew {
+		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so nobody can tell by which a plugin judges", store.FormatDuration(leastSkew))
+	}
+	if _, err := asked.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
+		s.lacking[NeedJobs] = "the plugin does not recall jobs; it need not"
+	}
+	if _, err := asked.Pause(ctx, store.PauseRequest{Job: job, By: "conformance"}); errors.Is(err, store.ErrUnsupported) {
+		s.lacking[NeedPauses] = "the plugin does not pause jobs; it need not"
 	}
 }
 
@@ -108,29 +101,28 @@ func (s *Suite) Close() error { return s.pool.close() }
 // Run runs one check and returns within its limit and a little grace, whatever
 // the subject does; a [Preparer] has its time before. It is safe for concurrent use.
 func (s *Suite) Run(ctx context.Context, c Check) Result {
-	if p, ok := s.Subject.(Preparer); ok {
-		if _, why := s.lacks(c); why == "" {
-			p.Prepare(ctx, c.Needs)
-		}
+	if need, why := s.lacks(c); why != "" {
+		return Result{Check: c, Outcome: Skip, Lacks: need, Reason: why, Seed: s.Seed}
 	}
-	limit := c.Limit
-	if limit == 0 {
-		limit = DefaultLimit
+	if p, ok := s.Subject.(Preparer); ok && c.Needs != 0 {
+		p.Prepare(ctx, c.Needs)
 	}
+	limit := cmp.Or(c.Limit, DefaultLimit)
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the check took longer than its limit of %v", limit))
 	defer cancel()
 
-	seed := s.Seed ^ hash(c.ID)
-	r := newRun(ctx, s, c, seed)
+	began, seed := time.Now(), s.Seed^hash(c.ID)
+	r := &Run{
+		ctx: ctx, suite: s, check: c,
+		trace:  trace{paces: map[string]*pace{}},
+		tag:    fmt.Sprintf("%s_%d", s.tag, s.runs.Add(1)),
+		rand:   rand.New(rand.NewPCG(seed, seed>>32)),
+		result: Result{Check: c, Seed: s.Seed},
+	}
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		defer r.endIfPanicked()
-		if need, why := s.lacks(c); why != "" {
-			r.lacks = need
-			r.end(Skip, why)
-			return
-		}
 		c.Do(r)
 	}()
 
@@ -145,42 +137,27 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 			r.end(Error, "the check has not returned: "+context.Cause(ctx).Error())
 		}
 	}
-	return r.close()
+	return r.close(began)
 }
 
 // lacks says what the subject does not have of a check's needs, and why.
 func (s *Suite) lacks(c Check) (Needs, string) {
-	for _, n := range needNames {
-		if c.Needs&n.need == 0 {
-			continue
+	lacker, tells := s.Subject.(Lacker)
+	for i := range needNames {
+		need := c.Needs & (1 << i)
+		why, probed := s.lacking[need]
+		switch {
+		case need == 0 || probed:
+		case tells:
+			why = lacker.Lacks(need)
+		default:
+			why = "not covered: the subject can't have that done to it"
 		}
-		if why := s.lacking(n.need); why != "" {
-			return n.need, why
+		if why != "" {
+			return need, why
 		}
 	}
 	return 0, ""
-}
-
-func (s *Suite) lacking(need Needs) string {
-	l, tells := s.Subject.(Lacker)
-	switch need {
-	case NeedHistory:
-		if !s.description.History {
-			return "the plugin declares no history"
-		}
-	case NeedSkew:
-		if s.skew.Abs() < leastSkew {
-			return fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so nobody can tell by which a plugin judges", store.FormatDuration(leastSkew))
-		}
-	case NeedJobs, NeedPauses:
-		return s.lackingOptional(need)
-	default:
-		if tells {
-			return l.Lacks(need)
-		}
-		return "not covered: the subject can't have that done to it"
-	}
-	return ""
 }
 
 // leastSkew is how far clocks must be apart to tell by which of them a plugin
@@ -191,34 +168,6 @@ func hash(s string) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(s))
 	return h.Sum64()
-}
-
-// What a plugin need not have is asked for at the start, and the checks of it are
-// skipped where it is missing.
-
-// measureOptional notes which optional calls the subject does not have. Ending the pause
-// of a job that has none changes nothing.
-func (s *Suite) measureOptional(ctx context.Context, p Process) {
-	job := "conformance optional " + s.tag
-	s.optional = map[Needs]error{}
-	_, s.optional[NeedJobs] = bounded(ctx, func() (store.JobsAnswer, error) {
-		return store.Jobs(ctx, p, store.JobsRequest{Jobs: []string{job}})
-	})
-	_, s.optional[NeedPauses] = bounded(ctx, func() (store.PauseAnswer, error) {
-		return store.SetPause(ctx, p, store.PauseRequest{Job: job, By: "conformance"})
-	})
-}
-
-// lackingOptional says why a check of an optional call is skipped. Any other error than
-// that it is not there, the checks will tell.
-func (s *Suite) lackingOptional(need Needs) string {
-	if !errors.Is(s.optional[need], store.ErrUnsupported) {
-		return ""
-	}
-	if need == NeedJobs {
-		return "the plugin does not recall jobs; it need not"
-	}
-	return "the plugin does not pause jobs; it need not"
 }
 
 // closeLimit bounds the closing of one process.
@@ -260,11 +209,11 @@ func (p *pool) take(ctx context.Context, n int) ([]Process, error) {
 	return nil, err
 }
 
-// put takes a process back that works.
-func (p *pool) put(proc Process) {
+// put takes processes back that work.
+func (p *pool) put(procs ...Process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.idle = append(p.idle, proc)
+	p.idle = append(p.idle, procs...)
 }
 
 // close closes the processes that nobody has.

@@ -15,9 +15,7 @@ import (
 func (r *Run) OpenLinked() (*Client, Link) {
 	p, link, err := r.suite.Subject.(Linker).OpenLinked(r.ctx, "")
 	c, err := r.keep("linked")(p, err)
-	if err != nil {
-		r.Inconclusive("opening a process over a link of its own: %v", err)
-	}
+	r.must(err, "opening a process over a link of its own")
 	r.atEnd(link.Mend)
 	return c, link
 }
@@ -25,9 +23,7 @@ func (r *Run) OpenLinked() (*Client, Link) {
 // OpenOwn opens a process that no other check gets afterwards.
 func (r *Run) OpenOwn(name string) *Client {
 	c, err := r.keep(name)(open(r.ctx, r.suite.Subject, ""))
-	if err != nil {
-		r.Inconclusive("opening a process: %v", err)
-	}
+	r.must(err, "opening a process")
 	return c
 }
 
@@ -41,21 +37,30 @@ func (r *Run) TryOpen(ctx context.Context) error {
 // Close closes a client's process before the check is over. It must be one that
 // the check has for itself.
 func (r *Run) Close(c *Client) {
+	r.forget(c)
+	r.must(closeAll([]Process{c.process}), "closing the plugin of %s", c.name)
+}
+
+// Kill ends a client's process as kill -9 does. The check must say [NeedKill].
+func (r *Run) Kill(c *Client) {
+	r.forget(c)
+	r.atEnd(func() { closeAll([]Process{c.process}) }) // it has nothing left to close well
+	r.must(c.process.(Killer).Kill(), "killing the plugin of %s", c.name)
+}
+
+// forget leaves the closing of a client's process to the caller.
+func (r *Run) forget(c *Client) {
 	r.mu.Lock()
-	r.own = slices.DeleteFunc(r.own, func(p Process) bool { return p == c.process })
-	r.mu.Unlock()
-	if err := closeAll([]Process{c.process}); err != nil {
-		r.Inconclusive("closing the plugin of %s: %v", c.name, err)
-	}
+	defer r.mu.Unlock()
+	its := func(p Process) bool { return p == c.process }
+	r.own, r.pooled = slices.DeleteFunc(r.own, its), slices.DeleteFunc(r.pooled, its)
 }
 
 // Freeze stops a client's process as SIGSTOP does, until the returned function is
 // called, or the check is over. The check must say [NeedFreeze].
 func (r *Run) Freeze(c *Client) (thaw func()) {
 	f := c.process.(Freezer)
-	if err := f.Freeze(); err != nil {
-		r.Inconclusive("stopping the plugin of %s: %v", c.name, err)
-	}
+	r.must(f.Freeze(), "stopping the plugin of %s", c.name)
 	// A plugin that was killed meanwhile is as good as one that goes on.
 	thaw = sync.OnceFunc(func() { _ = f.Thaw() })
 	r.atEnd(thaw)
@@ -67,14 +72,13 @@ func (r *Run) Freeze(c *Client) (thaw func()) {
 func (r *Run) StartHost(req store.ClaimRequest) (Host, Grant) {
 	called := time.Now()
 	h, err := r.suite.Subject.(Hoster).StartHost(r.ctx, "", req)
-	if err != nil {
-		r.Inconclusive("starting a host: %v", err)
-	}
+	r.must(err, "starting a host")
 	r.atEnd(func() { _ = h.Close() })
 	a := Claimed{h.Claimed(), Span{called, time.Now()}}
-	r.trace.add("host", showClaim(req), showClaimed(a.ClaimAnswer), a.Span)
+	r.trace.makes("claim", called)
+	r.trace.returned("claim", traced{a.Span, "host", req, a.ClaimAnswer})
 	if a.Verdict != store.VerdictWon {
-		r.Fatalf("%s through a host's plugin: want won, got %s", showClaim(req), showClaimed(a.ClaimAnswer))
+		r.Fatalf("%s through a host's plugin: want won, got %s", show(req), show(a.ClaimAnswer))
 	}
 	return h, Grant{a, req}
 }
@@ -99,9 +103,7 @@ func (r *Run) OpenSmall(n int) []*Client {
 	for i := range clients {
 		var err error
 		clients[i], err = r.keep(fmt.Sprintf("p%d", i+1))(bounded(r.ctx, func() (Process, error) { return r.suite.Subject.(Scarce).OpenSmall(r.ctx) }))
-		if err != nil {
-			r.Inconclusive("opening the store that is to be filled: %v", err)
-		}
+		r.must(err, "opening the store that is to be filled")
 	}
 	return clients
 }
@@ -117,9 +119,7 @@ func (r *Run) Exhaust(what Needs) (giveBack func()) {
 	ctx, cancel := within()
 	defer cancel()
 	back, err := r.suite.Subject.(Scarce).Exhaust(ctx, what)
-	if err != nil {
-		r.Inconclusive("using up what the store has of %v: %v", what, err)
-	}
+	r.must(err, "using up what the store has of %v", what)
 	giveBack = sync.OnceFunc(func() {
 		ctx, cancel := within()
 		defer cancel()
@@ -151,9 +151,7 @@ func (r *Run) TryOpenFresh(name string) (*Client, error) {
 // check must say [NeedTamper].
 func (r *Run) Tamper(name string, what Tampering) []string {
 	lines, err := r.suite.Subject.(Tamperer).Tamper(r.ctx, r.Namespace(name), what)
-	if err != nil {
-		r.Inconclusive("tampering with the store (%s): %v", what, err)
-	}
+	r.must(err, "tampering with the store (%s)", what)
 	return lines
 }
 
