@@ -1,117 +1,79 @@
 package mutants
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// Bends of calls that go together. A collector makes batches as a host does: of
-// the calls that come within a millisecond.
-
-type collector[Q, A any] struct {
-	serve func(reqs []Q) []store.Result[A]
-
-	mu      sync.Mutex
-	waiting []pending[Q, A]
-}
-
-type pending[Q, A any] struct {
-	req    Q
-	answer chan store.Result[A]
-}
-
-func (c *collector[Q, A]) call(req Q) (any, error) {
-	p := pending[Q, A]{req, make(chan store.Result[A], 1)}
-	c.mu.Lock()
-	c.waiting = append(c.waiting, p)
-	if len(c.waiting) == 1 {
-		go c.flush()
-	}
-	c.mu.Unlock()
-	r := <-p.answer
-	return r.Answer, r.Err
-}
-
-func (c *collector[Q, A]) flush() {
-	time.Sleep(time.Millisecond)
-	c.mu.Lock()
-	batch := c.waiting
-	c.waiting = nil
-	c.mu.Unlock()
-	reqs := make([]Q, len(batch))
-	for i, p := range batch {
-		reqs[i] = p.req
-	}
-	for i, r := range c.serve(reqs) {
-		batch[i].answer <- r
-	}
-}
-
-// each serves the items of a batch in order.
-func each[Q, A any](reqs []Q, serve func(context.Context, Q) (A, error)) []store.Result[A] {
-	results := make([]store.Result[A], len(reqs))
-	for i, req := range reqs {
-		results[i].Answer, results[i].Err = serve(context.Background(), req)
-	}
-	return results
-}
-
-// together bends the requests of one type that come at once.
-func together[Q, A any](serve func(good store.Store, reqs []Q) []store.Result[A]) bend {
-	return func(good store.Store) store.Store {
-		lane := &collector[Q, A]{serve: func(reqs []Q) []store.Result[A] { return serve(good, reqs) }}
-		return &wrap.Store{To: good, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
-			if q, ok := request.(Q); ok {
-				return lane.call(q)
+// batchBends mix up calls that go together.
+var batchBends = []bent{
+	{"batch-shifted", "of claims that go together, each gets the answer to another", lease, "R-BATCH-1", "batch/many-at-once",
+		together(func(batch []*claim) {
+			first := batch[0].req
+			for i, c := range batch[1:] {
+				batch[i].req = c.req
 			}
-			return call(ctx)
-		}}
+			batch[len(batch)-1].req = first
+			sendAll(batch)
+		})},
+	{"batch-all-or-nothing", "of claims that go together, one that is invalid fails all", lease, "R-BATCH-1", "batch/bad-neighbour",
+		together(func(batch []*claim) {
+			sendAll(batch)
+			if slices.ContainsFunc(batch, func(c *claim) bool { return errors.Is(c.err, store.ErrInvalid) }) {
+				for _, c := range batch {
+					c.fail(store.ErrInvalid, "one of the batch is")
+				}
+			}
+		})},
+	{"batch-equal-fails", "of two equal claims that go together, the second fails", lease, "R-BATCH-1", "batch/many-at-once",
+		together(func(batch []*claim) {
+			for i, c := range batch {
+				if c.send(); slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req }) {
+					c.fail(store.ErrUnknown, "the record is there twice")
+				}
+			}
+		})},
+	{"batch-one-lease", "of heartbeats that go together, all get the lease of the first", lease, "R-BATCH-1", "batch/finishes",
+		together(func(batch []*heartbeat) {
+			for _, c := range batch {
+				c.req.Lease = batch[0].req.Lease
+				c.send()
+			}
+		})},
+	{"batch-one-outcome", "of finishes that go together, all get the outcome of the first", lease, "R-BATCH-1", "batch/finishes",
+		together(func(batch []*finish) {
+			for _, c := range batch {
+				c.req.Outcome = batch[0].req.Outcome
+				c.send()
+			}
+		})},
+}
+
+func sendAll(batch []*claim) {
+	for _, c := range batch {
+		c.send()
 	}
 }
 
-func shifted(good store.Store, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	results := each(reqs, good.Claim)
-	return append(results[1:], results[0])
-}
-
-func allOrNothing(good store.Store, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	results := each(reqs, good.Claim)
-	for _, r := range results {
-		if errors.Is(r.Err, store.ErrInvalid) {
-			return slices.Repeat([]store.Result[store.ClaimAnswer]{{Err: r.Err}}, len(reqs))
-		}
+// together serves batches as a host makes them: of the calls of a process that come within a
+// millisecond. Whoever has waited for so long serves all that wait.
+func together[Q, A any](serve func([]*call[Q, A])) bend {
+	return func(r *rig) {
+		waiting := map[*process][]*call[Q, A]{}
+		r.with(instead(func(c *call[Q, A]) {
+			r.mu.Lock()
+			waiting[c.by] = append(waiting[c.by], c)
+			r.mu.Unlock()
+			time.Sleep(time.Millisecond)
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if slices.Contains(waiting[c.by], c) {
+				serve(waiting[c.by])
+				delete(waiting, c.by)
+			}
+		}))
 	}
-	return results
-}
-
-// equalFails writes a batch in one statement, which may not name a record twice.
-func equalFails(good store.Store, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	results := each(reqs, good.Claim)
-	for i, req := range reqs {
-		if slices.Contains(reqs[:i], req) {
-			results[i] = store.Result[store.ClaimAnswer]{Err: fmt.Errorf("%w: the record is there twice", store.ErrUnknown)}
-		}
-	}
-	return results
-}
-
-func oneLease(good store.Store, reqs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	for i := range reqs {
-		reqs[i].Lease = reqs[0].Lease
-	}
-	return each(reqs, good.Heartbeat)
-}
-
-func oneOutcome(good store.Store, reqs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	for i := range reqs {
-		reqs[i].Outcome = reqs[0].Outcome
-	}
-	return each(reqs, good.Finish)
 }

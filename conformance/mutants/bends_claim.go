@@ -1,168 +1,179 @@
 package mutants
 
 import (
-	"context"
-	"sync"
+	"cmp"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Bends of claims.
+// claimBends grant, or renew, what they must not.
+var claimBends = []bent{
+	// In two steps.
+	{"takeover-not-atomic", "second attempts are granted in two steps", lease, "R-CLAIM-1", "claim/one-winner-takeover",
+		takeoverNotAtomic(false)},
+	{"crashed-takeover-not-atomic", "a run whose lease ran out is granted in two steps, one that was handed over in one", lease, "R-CLAIM-1", "claim/one-winner-takeover",
+		takeoverNotAtomic(true)},
+	{"taken-won-in-two-steps", "a claim-only store looks if a slot is free, and takes it a millisecond later for all who looked", claimOnly, "R-CLAIM-1", "linear/shared",
+		instead(func(c *claim) {
+			free := !c.granted(c.req.Job, c.req.Slot)
+			time.Sleep(time.Millisecond)
+			if c.send(); free && c.answer.Verdict == store.VerdictFinished {
+				win(c)
+			}
+		})},
+	{"heartbeat-in-two-steps", "a heartbeat looks if its token is current, and says so ten milliseconds later", lease, "R-TOKEN-3", "linear/shared",
+		instead(func(c *heartbeat) {
+			was := current(c)
+			time.Sleep(10 * time.Millisecond)
+			c.send()
+			c.answer.Renewed = was
+		})},
 
-// forgetsAfterLease grants a taken slot again once its claim's lease is over.
-func forgetsAfterLease() bend {
-	var mu sync.Mutex
-	ends := map[run]time.Time{}
-	return asked(func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		a, err := good.Claim(ctx, req)
-		k := run{req.Job, req.Slot}
-		switch {
-		case err != nil:
-		case a.Verdict == store.VerdictWon && ends[k].IsZero():
-			ends[k] = time.Now().Add(req.Lease)
-		case a.Verdict == store.VerdictFinished && !ends[k].IsZero() && time.Now().After(ends[k]):
-			a.Verdict, a.Attempt, a.Token = store.VerdictWon, 1, store.Token(a.Now)
-		}
-		return a, err
-	})
+	// By another rule.
+	{"won-from-cache", "a plugin answers a claim that it has won before from its memory", lease, "R-CLAIM-2", "retry/after-takeover",
+		func(r *rig) {
+			won := map[wish]store.ClaimAnswer{}
+			r.with(after(func(c *claim) {
+				if a, again := won[wish{c.by, c.req.ID}]; again {
+					c.answer = a
+				} else if c.answer.Verdict == store.VerdictWon {
+					won[wish{c.by, c.req.ID}] = c.answer
+				}
+			}))
+		}},
+	{"copy-wins-again", "a claim is granted again whenever the run is free, for it says that it follows the attempt that it itself was", lease, "R-CLAIM-7", "claim/copy-arrives-late",
+		followsLast(func(c *claim) bool { return c.answer.Holder == c.req.Instance })},
+	{"after-ignored-when-released", "a run that was handed over is granted to a claim that follows another attempt", lease, "R-CLAIM-7", "explore/rules",
+		followsLast(func(c *claim) bool { return c.answer.Attempt > 0 && !c.run(c.req.Job, c.req.Slot).Open })},
+	{"early-claim-recorded", "a claim that is too early is refused, and recorded all the same", lease, "R-LATE-2", "late/no-record",
+		on(store.VerdictEarly, func(c *claim) {
+			c.req.MaxEarly = store.MaxBound
+			c.good.Claim(c.ctx, c.req)
+		})},
+	{"release-forgives", "a hand-over forgives the crashes before it: a run that kills its runners is started for ever", lease, "R-CLAIM-10", "attempt/release-not-counted",
+		wonAnyway(store.VerdictExhausted, func(c *claim) bool {
+			return c.answer.Attempt > 1 && slices.ContainsFunc(c.attempts(c.req.Job), func(a store.Attempt) bool { return a.HandedOver })
+		})},
+	{"renewed-holder-stays", "a runner that has renewed its run can end it after a takeover, too", lease, "R-TOKEN-3", "fence/taken-over",
+		func(r *rig) {
+			renewed := map[store.Token]bool{}
+			r.with(after(func(c *heartbeat) {
+				c.answer.Renewed = c.answer.Renewed || renewed[c.req.Token]
+				renewed[c.req.Token] = c.answer.Renewed
+			}))
+		}},
+
+	// In another order.
+	{"late-before-superseded", "whether a claim is late is asked before whether a newer slot was granted", lease, "R-CLAIM-6", "claim/order",
+		on(store.VerdictSuperseded, func(c *claim) {
+			if by := store.Time(c.answer.Now).Sub(store.Time(c.req.Slot)); by > c.req.MaxLate+store.LateTolerance {
+				c.answer = store.ClaimAnswer{Verdict: store.VerdictLate, By: by, Now: c.answer.Now}
+			}
+		})},
+	{"overlap-before-late", "whether another run is in the way is asked before whether a claim is late or early", lease, "R-LATE-2", "claim/order",
+		after(func(c *claim) {
+			for _, r := range c.runs(c.req.Job) {
+				if v := c.answer.Verdict; r.Left > 0 && (v == store.VerdictLate || v == store.VerdictEarly) {
+					c.answer = store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: r.Slot, Holder: r.Holder, Left: r.Left, Now: c.answer.Now}
+				}
+			}
+		})},
+	{"exhausted-before-overlap", "whether a run is exhausted is asked before whether another one is in the way", lease, "R-OVERLAP-1", "claim/order",
+		on(store.VerdictOverlap, func(c *claim) {
+			if r := c.run(c.req.Job, c.req.Slot); r.Left == 0 && r.Counted >= c.req.MaxAttempts {
+				c.answer = store.ClaimAnswer{Verdict: store.VerdictExhausted, Attempt: r.Counted, Now: c.answer.Now}
+			}
+		})},
+
+	// In numbers greater than one tries by hand.
+	{"holder-cut", "a holder's name is cut to 64 bytes", lease, "R-NAME-1", "names/instances",
+		after(func(c *claim) { c.answer.Holder = c.answer.Holder[:min(len(c.answer.Holder), 64)] })},
+	{"attempts-as-text", "a run's last attempt is looked for in the order of text, where 9 comes after 10", lease, "R-CLAIM-8", "attempt/numbers",
+		after(func(c *claim) { c.answer.Attempt = min(c.answer.Attempt, 10) })},
+	{"lease-32-bits", "a lease is counted in 32 bits of milliseconds, which are 24 days", lease, "R-LEASE-1", "errors/claim-bounds",
+		instead(func(c *claim) {
+			asked := c.req.Lease
+			if asked <= store.MaxLease && asked.Milliseconds() > math.MaxInt32 {
+				c.req.Lease = time.Millisecond // it ended long ago
+			}
+			if c.send(); c.answer.Verdict == store.VerdictWon && c.req.Lease != asked {
+				c.answer.Left = asked
+			}
+		})},
+	{"overlap-last-few", "only the last few runs can be in the way, not an older one that runs longer than all of them", lease, "R-OVERLAP-1", "overlap/older-still-runs",
+		wonAnyway(store.VerdictOverlap, func(c *claim) bool { return c.req.Slot-c.answer.Slot > 10_000 })}, // the suite's slots are a second apart
+
+	// Since they forget.
+	{"old-slots-granted-again", "a sweeper forgets what has a slot of more than a day ago", lease, "R-MEMORY-1", "memory/age",
+		wonAnyway(store.VerdictFinished, func(c *claim) bool { return old(c.req.Slot) })},
+	{"forgets-after-lease", "a claim-only store remembers a slot for as long as the claim's lease", claimOnly, "R-MEMORY-1", "taken/stays",
+		func(r *rig) {
+			ends := map[run]time.Time{}
+			r.with(on(store.VerdictWon, func(c *claim) { ends[runOf(c)] = cmp.Or(ends[runOf(c)], time.Now().Add(c.req.Lease)) }))
+			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return !ends[runOf(c)].IsZero() && time.Now().After(ends[runOf(c)]) }))
+		}},
+	{"taken-memory-in-bytes", "a claim-only store remembers taken slots in 16 KiB, error texts and all", claimOnly, "R-MEMORY-1", "memory/granted-slots",
+		func(r *rig) {
+			size := map[string]int{} // by job
+			r.with(after(func(c *finish) { size[c.req.Job] += len(c.req.Error) }))
+			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return size[c.req.Job] > 16<<10 }))
+		}},
+	{"thousand-runs", "a job's last run is forgotten when a thousand runs of others have ended since", both, "R-MEMORY-3", "memory/other-job",
+		func(r *rig) {
+			ended, last := 0, map[string]int{} // runs of all jobs; how many there were at the job's last
+			r.with(after(func(c *finish) {
+				ended++
+				last[c.req.Job] = ended
+			}))
+			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return ended-last[c.req.Job] > 1000 }))
+		}},
+	{"thousand-jobs", "a job is forgotten when a thousand others came after it", lease, "R-MEMORY-3", "recall/many",
+		func(r *rig) {
+			number := map[string]int{} // of each job, from 1, as they came
+			r.with(after(func(c *claim) { number[c.req.Job] = cmp.Or(number[c.req.Job], len(number)+1) }))
+			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return len(number)-number[c.req.Job] >= 1000 }))
+		}},
 }
 
-// claims answers claims by a function.
-type claims struct {
-	store.Store
-	claim func(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error)
+// wish is a claim id as one process knows it.
+type wish struct {
+	by *process
+	id store.ClaimID
 }
 
-func (s claims) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	return s.claim(ctx, req)
+func runOf(c *claim) run { return run{c.req.Job, c.req.Slot} }
+
+func old(slot int64) bool { return time.Since(store.Time(slot)) > 24*time.Hour }
+
+// current reports whether a heartbeat's token is that of an open attempt.
+func current(c *heartbeat) bool {
+	r := c.run(c.req.Job, c.req.Slot)
+	return r.Open && r.Token == c.req.Token
 }
 
 // takeoverNotAtomic looks if a later attempt is free, and grants it a
 // millisecond later to all who looked. crashed: only if a lease ran out before it.
 func takeoverNotAtomic(crashed bool) bend {
-	return asked(func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		if req.After == 0 {
-			return good.Claim(ctx, req)
-		}
-		u, err := good.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{req.Job}})
-		if err != nil {
-			return store.ClaimAnswer{}, err
-		}
-		free := false
-		for _, run := range u.Runs {
-			free = free || run.Slot == req.Slot && run.Left == 0 && run.Attempt == req.After && (run.Open || !crashed)
-		}
+	return instead(func(c *claim) {
+		r := c.run(c.req.Job, c.req.Slot)
+		free := c.req.After > 0 && r.Attempt == c.req.After && r.Left == 0 && (r.Open || !crashed)
 		time.Sleep(time.Millisecond)
-		a, err := good.Claim(ctx, req)
-		if free && err == nil && a.Verdict == store.VerdictRunning {
-			return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: a.Attempt, Token: store.Token(a.Now), Left: a.Left, Now: a.Now}, nil
+		if c.send(); free && c.answer.Verdict == store.VerdictRunning {
+			win(c)
 		}
-		return a, err
 	})
 }
 
-// wonFromCache remembers in the plugin what it has won, until it ends it.
-func wonFromCache(good store.Store) store.Store {
-	var mu sync.Mutex
-	won := map[store.ClaimID]store.ClaimAnswer{}
-	return claims{good, func(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if a, ok := won[req.ID]; ok {
-			return a, nil
+// followsLast takes a claim of a run without a lease to follow whatever attempt is its last,
+// where so says so.
+func followsLast(so func(*claim) bool) bend {
+	return on(store.VerdictRunning, func(c *claim) {
+		if c.answer.Left == 0 && so(c) {
+			c.req.After = c.answer.Attempt
+			c.send()
 		}
-		a, err := good.Claim(ctx, req)
-		if err == nil && a.Verdict == store.VerdictWon {
-			won[req.ID] = a
-		}
-		return a, err
-	}}
-}
-
-// copyWinsAgain follows whatever attempt is the last when the instance is the
-// same.
-func copyWinsAgain(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	a, err := good.Claim(ctx, req)
-	if err == nil && a.Verdict == store.VerdictRunning && a.Left == 0 && a.Holder == req.Instance {
-		req.After = a.Attempt
-		return good.Claim(ctx, req)
-	}
-	return a, err
-}
-
-// earlyRecorded leaves the record of a claim that it refuses.
-func earlyRecorded(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	a, err := good.Claim(ctx, req)
-	if err == nil && a.Verdict == store.VerdictEarly {
-		req.MaxEarly = store.MaxBound
-		good.Claim(ctx, req)
-	}
-	return a, err
-}
-
-// renewer renews, for a process, what it holds: in the background, or at each of
-// its calls.
-type renewer struct {
-	store.Store
-	background bool
-	life       context.Context
-	stop       context.CancelFunc
-
-	mu   sync.Mutex
-	held map[store.Token]store.HeartbeatRequest
-}
-
-func newRenewer(good store.Store, background bool) *renewer {
-	life, stop := context.WithCancel(context.Background())
-	return &renewer{Store: good, background: background, life: life, stop: stop, held: map[store.Token]store.HeartbeatRequest{}}
-}
-
-// End tells that the process has ended.
-func (r *renewer) End() { r.stop() }
-
-func (r *renewer) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	r.touch(ctx)
-	a, err := r.Store.Claim(ctx, req)
-	if err == nil && a.Verdict == store.VerdictWon {
-		beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Lease: req.Lease}
-		r.mu.Lock()
-		r.held[a.Token] = beat
-		r.mu.Unlock()
-		if r.background {
-			go r.renew(beat)
-		}
-	}
-	return a, err
-}
-
-func (r *renewer) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	r.touch(ctx)
-	return r.Store.Heartbeat(ctx, req)
-}
-
-// touch renews all that the process holds.
-func (r *renewer) touch(ctx context.Context) {
-	if r.background {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for token, beat := range r.held {
-		if a, err := r.Store.Heartbeat(ctx, beat); err != nil || !a.Renewed {
-			delete(r.held, token)
-		}
-	}
-}
-
-// renew renews one attempt until it is lost or the process ends.
-func (r *renewer) renew(beat store.HeartbeatRequest) {
-	for wait.For(r.life, beat.Lease/3) == nil {
-		if a, err := r.Store.Heartbeat(r.life, beat); err != nil || !a.Renewed {
-			return
-		}
-	}
+	})
 }

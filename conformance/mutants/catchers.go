@@ -168,9 +168,7 @@ var claimOnlyCatchers = map[model.Fault]string{
 // reason.
 func Uncovered(kind store.Kind) map[model.Fault]string { return uncovered[kind] }
 
-const (
-	notPromised = "the rule binds lease stores only"
-)
+const notPromised = "the rule binds lease stores only"
 
 var uncovered = map[store.Kind]map[model.Fault]string{
 	store.KindClaimOnly: {

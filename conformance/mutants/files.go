@@ -9,13 +9,14 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // files are stores by name, each with a format and with fields that a later
 // version wrote. The rules are the model's, which has neither.
 type files struct {
-	make func() *model.Store
-	bend fileBend
+	options model.Options
+	bend    fileBend
 
 	mu     sync.Mutex
 	byName map[string]*file
@@ -45,12 +46,7 @@ type file struct {
 	blank   store.Store // what damageUnclaimed takes for the damaged records
 }
 
-func newFiles(kind store.Kind, s Setting) *files {
-	return &files{
-		make:   func() *model.Store { return model.New(options(kind, model.NoFault, s)) },
-		byName: map[string]*file{},
-	}
-}
+func (b fileBend) bend(r *rig) { r.Fresh.(*files).bend = b }
 
 // Open opens a store, which is new the first time.
 func (f *files) Open(name string) (store.Store, error) {
@@ -58,7 +54,7 @@ func (f *files) Open(name string) (store.Store, error) {
 	defer f.mu.Unlock()
 	x := f.byName[name]
 	if x == nil || f.bend == setUpInTwoSteps {
-		x = &file{Store: f.make(), format: 1, jobs: map[string]bool{}}
+		x = &file{Store: model.New(f.options), format: 1, jobs: map[string]bool{}}
 		f.byName[name] = x
 	}
 	if x.format > 1 && f.bend != openNewer {
@@ -67,7 +63,7 @@ func (f *files) Open(name string) (store.Store, error) {
 		}
 		return nil, fmt.Errorf("%w: it has format %d, this plugin knows 1", store.ErrStoreFormat, x.format)
 	}
-	return fileView{x, f}, nil
+	return &wrap.Store{To: x.Store, By: f.serve(x)}, nil
 }
 
 // Tamper changes a store past its rules.
@@ -81,9 +77,9 @@ func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 		return nil, nil
 	case kit.Damage:
 		if f.bend == damageIsNone {
-			x.Store = f.make()
+			x.Store = model.New(f.options)
 		} else {
-			x.damaged, x.jobs, x.blank = x.jobs, map[string]bool{}, f.make()
+			x.damaged, x.jobs, x.blank = x.jobs, map[string]bool{}, model.New(f.options)
 		}
 		return []string{"all records"}, nil
 	case kit.Unknown:
@@ -93,49 +89,28 @@ func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 	return slices.Concat([]string{fmt.Sprintf("format %d", x.format), fmt.Sprintf("touched %d", x.touched)}, x.unknown), nil
 }
 
-type fileView struct {
-	*file
-	all *files
-}
-
-// read says whether a job's record can be read; a claim notes that there is one.
-func (v fileView) read(job string, claims bool) error {
-	v.all.mu.Lock()
-	defer v.all.mu.Unlock()
-	if v.damaged[job] {
-		return fmt.Errorf("%w: the record of %q can't be read", store.ErrNotApplied, job)
-	}
-	if claims {
-		v.jobs[job] = true
-	}
-	return nil
-}
-
-func (v fileView) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	if err := v.read(req.Job, true); err != nil {
-		if v.all.bend == damageUnclaimed {
-			return v.blank.Claim(ctx, req)
+// serve refuses to write a job whose record can't be read; a claim notes that there is one.
+func (f *files) serve(x *file) wrap.Func {
+	return func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		var job string
+		switch q := request.(type) {
+		case store.ClaimRequest:
+			if x.damaged[q.Job] && f.bend == damageUnclaimed {
+				return x.blank.Claim(ctx, q)
+			}
+			job, x.jobs[q.Job] = q.Job, true
+		case store.HeartbeatRequest:
+			job = q.Job
+		case store.FinishRequest:
+			if job = q.Job; f.bend == dropUnknown {
+				x.unknown = nil
+			}
 		}
-		return store.ClaimAnswer{}, err
+		if x.damaged[job] {
+			return nil, fmt.Errorf("%w: the record of %q can't be read", store.ErrNotApplied, job)
+		}
+		return do(ctx)
 	}
-	return v.file.Store.Claim(ctx, req)
-}
-
-func (v fileView) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	if err := v.read(req.Job, false); err != nil {
-		return store.HeartbeatAnswer{}, err
-	}
-	return v.file.Store.Heartbeat(ctx, req)
-}
-
-func (v fileView) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
-	if err := v.read(req.Job, false); err != nil {
-		return store.FinishAnswer{}, err
-	}
-	if v.all.bend == dropUnknown {
-		v.all.mu.Lock()
-		v.unknown = nil
-		v.all.mu.Unlock()
-	}
-	return v.file.Store.Finish(ctx, req)
 }

@@ -4,17 +4,15 @@
 //
 // Most are the faults of package model; catchers.go names the check for each. The
 // others bend what is around the rules: what a store declares, what it does when its
-// process dies, what becomes of calls that go together. A wrong answer is the shortest
-// to write: a line of bends, in bends.go.
+// process dies, what becomes of calls that go together. Each is an entry of a table in
+// a file bends_*.go, made of what bend.go offers.
 package mutants
 
 import (
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -42,7 +40,7 @@ type Setting struct {
 // List returns all mutants.
 func List() []Mutant {
 	var list []Mutant
-	for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
+	for _, kind := range both {
 		for _, f := range model.Faults(kind) {
 			check, ok := catcher(kind, f)
 			if !ok {
@@ -54,29 +52,21 @@ func List() []Mutant {
 			})
 		}
 	}
-	return slices.Concat(list, bends(), faultBends(), scarceBends())
+	for _, b := range slices.Concat(declaredBends, claimBends, recallBends, batchBends, processBends, serverBends) {
+		for _, kind := range b.kinds {
+			list = append(list, Mutant{
+				Name: b.name, Says: b.says, Kind: kind, Breaks: b.breaks, Check: b.check,
+				Open: func(s Setting) kit.Subject { return build(kind, s, b.bend) },
+			})
+		}
+	}
+	return list
 }
 
 // Model returns the model as a subject, with a fault or [model.NoFault].
 func Model(kind store.Kind, f model.Fault, s Setting) kit.Subject {
-	var ahead atomic.Int64
-	ahead.Store(int64(s.Skew))
-	o := options(kind, f, s)
-	o.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
-	all := model.New(o)
-	return &subject.Memory{
-		Name:    "model",
-		Lag:     s.Lag,
-		Process: func(namespace string) store.Store { return all.Namespace(namespace) },
-		Clock:   func(by time.Duration) { ahead.Store(int64(by)) },
-		Fresh:   newFiles(kind, s),
-	}
+	return build(kind, s, fault(f))
 }
 
-func options(kind store.Kind, f model.Fault, s Setting) model.Options {
-	o := model.Options{Fault: f, Now: func() time.Time { return time.Now().Add(s.Skew) }}
-	if kind == store.KindClaimOnly {
-		o.ClaimOnly = &s.ClaimOnly
-	}
-	return o
-}
+// TestSkew is how far ahead the clock is of the stores that some mutants need.
+const TestSkew = time.Hour

@@ -1,0 +1,141 @@
+package mutants
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
+)
+
+// processBends show when a caller gives up or keeps still, or a process is stopped or killed.
+var processBends = []bent{
+	{"cut-off-not-applied", "a claim that was cut off is called not applied, and was", lease, "R-ERROR-3", "errors/cut-off",
+		instead(func(c *claim) { cutOffNotApplied(c) })},
+	{"taken-cut-off-not-applied", "a claim that was cut off is called not applied, and was", claimOnly, "R-ERROR-3", "linear/cut-off",
+		instead(func(c *claim) { cutOffNotApplied(c) })},
+	{"cut-off-finish-not-applied", "a finish that was cut off is called not applied, and was", lease, "R-ERROR-3", "linear/cut-off",
+		instead(func(c *finish) { cutOffNotApplied(c) })},
+	{"cancelled-invalid", "a claim whose caller has gone is called invalid", lease, "R-ERROR-3", "errors/cancelled",
+		after(func(c *claim) {
+			if c.ctx.Err() != nil {
+				c.fail(store.ErrInvalid, "its caller has gone")
+			}
+		})},
+
+	{"renews-in-background", "a plugin renews what its host holds", lease, "R-LEASE-6", "lease/idle-host",
+		on(store.VerdictWon, func(c *claim) {
+			go func() {
+				for !c.by.ended.Load() && renew(c) {
+					time.Sleep(c.req.Lease / 3)
+				}
+			}()
+		})},
+	{"any-call-renews", "any call of a process renews all that it holds", lease, "R-LEASE-6", "lease/nothing-else-renews",
+		func(r *rig) {
+			var held []*claim
+			touch := func(p *process) {
+				held = slices.DeleteFunc(held, func(c *claim) bool { return c.by == p && !renew(c) })
+			}
+			r.with(on(store.VerdictWon, func(c *claim) { held = append(held, c) }))
+			r.with(after(func(c *claim) { touch(c.by) }), after(func(c *heartbeat) { touch(c.by) }))
+		}},
+	{"renewed-from-memory", "a plugin that has renewed once answers heartbeats from its memory", lease, "R-TOKEN-3", "freeze/holder",
+		inPlugin(func(r *rig) {
+			winner := map[store.Token]*process{}
+			r.with(on(store.VerdictWon, func(c *claim) { winner[c.answer.Token] = c.by }))
+			r.with(after(func(c *heartbeat) { c.answer.Renewed = c.answer.Renewed || winner[c.req.Token] == c.by }))
+		})},
+	{"stopped-keeps-lock", "a process that is stopped while it claims keeps a lock, and nobody else can claim", lease, "R-ERROR-4", "freeze/mid-claim",
+		instead(func(c *claim) {
+			if c.by.rig.frozen.Load() > 0 {
+				c.fail(store.ErrNotApplied, "the store is locked by another process")
+				return
+			}
+			c.send()
+		})},
+
+	{"orphan", "a plugin outlives its host", lease, "R-ERROR-4", "kill/host",
+		func(r *rig) { r.Orphans = true }},
+	{"orphan", "a plugin outlives its host", claimOnly, "R-ERROR-4", "kill/host-taken",
+		func(r *rig) { r.Orphans = true }},
+	{"lease-of-session", "the leases of a process end with it", lease, "R-ERROR-4", "kill/holder",
+		on(store.VerdictWon, func(c *claim) {
+			c.by.atEnd = append(c.by.atEnd, func() { release(c.good, runOf(c), c.answer.Token) })
+		})},
+	{"claim-in-two-steps", "the claim id is written in a second step, which a killed process does not come to", lease, "R-ERROR-4", "kill/mid-claim",
+		func(r *rig) {
+			var written sync.Map // by which id the store knows a claim
+			r.with(instead(func(c *claim) {
+				id := c.req.ID
+				c.req.ID = store.NewClaimID()
+				if known, again := written.Load(id); again {
+					c.req.ID = known.(store.ClaimID)
+				}
+				if c.send(); wait.For(c.ctx, 2*time.Millisecond) != nil {
+					c.fail(store.ErrUnknown, "it was cut off")
+					return
+				}
+				written.Store(id, c.req.ID)
+			}))
+		}},
+	{"claims-before-writing", "a plugin answers a claim, and writes it ten milliseconds later", both, "R-CLAIM-1", "kill/answered",
+		func(r *rig) {
+			lost := map[run]bool{}
+			r.with(after(func(c *claim) {
+				if lost[runOf(c)] {
+					delete(lost, runOf(c))
+					win(c)
+				}
+				if at := time.Now(); c.answer.Verdict == store.VerdictWon {
+					c.by.atEnd = append(c.by.atEnd, func() { lost[runOf(c)] = time.Since(at) < unwrittenFor })
+				}
+			}))
+		}},
+	{"finishes-before-writing", "a plugin answers a finish, and writes it ten milliseconds later", both, "R-FINISH-1", "kill/answered",
+		instead(func(c *finish) {
+			sendLater(*c)
+			c.answer = store.FinishAnswer{Recorded: true, Now: time.Now().UnixMilli()}
+		})},
+	{"renews-before-writing", "a plugin answers a heartbeat, and writes it ten milliseconds later", lease, "R-LEASE-1", "kill/answered",
+		instead(func(c *heartbeat) {
+			sendLater(*c)
+			c.answer = store.HeartbeatAnswer{Renewed: current(c), Now: time.Now().UnixMilli()}
+		})},
+}
+
+// cutOffNotApplied takes the time of its caller's patience for the time within
+// which a call takes effect.
+func cutOffNotApplied[Q, A any](c *call[Q, A]) {
+	patience := c.ctx
+	c.ctx = context.WithoutCancel(patience)
+	if c.send(); c.err == nil && wait.For(patience, 3*time.Millisecond) != nil {
+		c.fail(store.ErrNotApplied, "it was cut off")
+	}
+}
+
+// renew renews what a claim has won, and reports whether it could.
+func renew(c *claim) bool {
+	a, _ := c.good.Heartbeat(context.Background(), store.HeartbeatRequest{Job: c.req.Job, Slot: c.req.Slot, Token: c.answer.Token, Lease: c.req.Lease})
+	return a.Renewed
+}
+
+// release hands a run over.
+func release(s store.Store, r run, token store.Token) {
+	s.Finish(context.Background(), store.FinishRequest{Job: r.job, Slot: r.slot, Token: token, Outcome: store.OutcomeReleased})
+}
+
+// unwrittenFor is how long after its answer a plugin writes that answers first.
+const unwrittenFor = 10 * time.Millisecond
+
+// sendLater sends what was answered already, unless the process has ended by then.
+func sendLater[Q, A any](c call[Q, A]) {
+	c.ctx = context.WithoutCancel(c.ctx)
+	time.AfterFunc(unwrittenFor, func() {
+		if !c.by.ended.Load() {
+			c.send()
+		}
+	})
+}
