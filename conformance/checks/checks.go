@@ -1,5 +1,6 @@
 // Package checks holds the conformance checks, in files that begin with the name
-// of their family: claim/order is in claim_order.go. The rules that they judge by
+// of their family: server/full is in server_scarce.go. What they share is in steps.go (what is
+// asked), expect.go (what must be answered) and unanswered.go. The rules that they judge by
 // are the promises of package promise; how to write one is in package kit.
 package checks
 
@@ -7,17 +8,26 @@ import (
 	"slices"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/promise"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // All returns every check, family by family.
 func All() []kit.Check {
 	return slices.Concat(
-		describe(), claim(), order(), taken(), retry(), fence(), lease(), overlap(), late(), finish(),
-		attempts(), memory(), history(), recall(), jobs(), pause(), names(), invalid(), unknown(), batch(), kill(),
-		linear(), explore(),
-		freeze(), killHosts(), link(), clock(), format(), server(), scarce(),
+		describeChecks, claimChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, lateChecks, finishChecks,
+		attemptChecks, memoryChecks, historyChecks, recallChecks, pauseChecks, nameChecks, errorChecks, batchChecks, killChecks,
+		linearChecks, exploreChecks,
+		freezeChecks, linkChecks, linkStateChecks, clockChecks, formatChecks, serverChecks, scarceChecks,
 	)
+}
+
+// only says of all these checks which backends they judge.
+func only(kind promise.Applies, family []kit.Check) []kit.Check {
+	for i := range family {
+		family[i].Applies = kind
+	}
+	return family
 }
 
 // For returns the checks that judge backends of a kind.

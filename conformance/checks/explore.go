@@ -7,54 +7,51 @@ import (
 	"time"
 	"unicode/utf8"
 
-	record "github.com/anarchon-go/anarchon/conformance/history"
+	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// explore: scripts and names that nobody thought of, drawn at random.
-func explore() []kit.Check {
-	return []kit.Check{{
-		ID:       "explore/rules",
-		Promises: []string{"R-CLAIM-2", "R-CLAIM-1", "R-CLAIM-7", "R-CLAIM-10", "R-OVERLAP-1", "R-TOKEN-3", "R-FINISH-1"},
-		Says:     "thirty random scripts of claims, repeats, renewals, ends, recalls and pauses, one call after the other: each answer is the one that the rules give",
-		Causes:   "a rule that holds alone and not together with another; see the script",
-		Limit:    4 * time.Minute,
-		Do:       exploreRules,
-	}, {
-		ID:       "explore/names",
-		Promises: []string{"R-NAME-1"},
-		Says:     "sixty random sets of job names, each set of names that differ by very little: all names work, and are different jobs",
-		Causes:   "names that are joined, escaped, folded, normalised, trimmed or cut on their way into a key",
-		Limit:    4 * time.Minute,
-		Do:       exploreNames,
-	}}
-}
-
-func exploreRules(r *kit.Run) {
-	clients := r.Open(2)
-	for script := range 30 {
-		rec := record.NewRecorder(fmt.Sprintf("a script, %s", r.Description().Product), r.Description().Kind)
-		p := &player{r: r, job: r.Job(fmt.Sprintf("s%d", script)), lease: r.Lease() / 10, last: map[int]int{}}
-		for _, c := range clients {
-			p.stores = append(p.stores, rec.Store(c.Name(), c.Store()))
+// exploreChecks: scripts and names that nobody thought of, drawn at random.
+var exploreChecks = []kit.Check{{
+	ID:       "explore/rules",
+	Promises: []string{"R-CLAIM-2", "R-CLAIM-1", "R-CLAIM-7", "R-CLAIM-10", "R-OVERLAP-1", "R-TOKEN-3", "R-FINISH-1"},
+	Says:     "thirty random scripts of claims, repeats, renewals, ends, recalls and pauses, one call after the other: each answer is the one that the rules give",
+	Causes:   "a rule that holds alone and not together with another; see the script",
+	Limit:    4 * time.Minute,
+	Do: func(r *kit.Run) {
+		clients := r.Open(2)
+		for script := range 30 {
+			rec := history.NewRecorder(fmt.Sprintf("a script, %s", r.Description().Product), r.Description().Kind)
+			p := &player{r: r, job: r.Job(fmt.Sprintf("s%d", script)), lease: r.Lease() / 10, last: map[int]int{}}
+			for _, c := range clients {
+				p.stores = append(p.stores, rec.Store(c.Name(), c.Store()))
+			}
+			for n := range 5 + r.IntN(26) {
+				p.must(p.step(n))
+			}
+			p.must(p.recall(p.stores[0]))
+			p.must(p.history(p.stores[0]))
+			h := rec.History()
+			h.InTurn()
+			if j := history.Judge(h, 0); j.Verdict != history.Legal {
+				conclude(r, h, j)
+			}
 		}
-		for n := range 5 + r.IntN(26) {
-			p.must(p.step(n))
+	},
+}, {
+	ID:       "explore/names",
+	Promises: []string{"R-NAME-1"},
+	Says:     "sixty random sets of job names, each set of names that differ by very little: all names work, and are different jobs",
+	Causes:   "names that are joined, escaped, folded, normalised, trimmed or cut on their way into a key",
+	Limit:    4 * time.Minute,
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		for set := range 60 {
+			tellApart(r, p, claimEach(r, p, drawNames(r, r.Job(fmt.Sprintf("%d|", set)))))
 		}
-		p.must(p.recall(p.stores[0]))
-		p.must(p.history(p.stores[0]))
-		h := rec.History()
-		h.InTurn()
-		j := record.Judge(h, 0)
-		if j.Verdict == record.Unknown {
-			r.Inconclusive("the calls could not be judged: %s", j.Reason)
-		}
-		if j.Verdict == record.Illegal {
-			illegal(r, h, j)
-		}
-	}
-}
+	},
+}}
 
 // player plays a script, one call after the other.
 type player struct {
@@ -68,7 +65,7 @@ type player struct {
 }
 
 func (p *player) must(err error) {
-	if record.ClassOf(err) == record.Invalid {
+	if history.ClassOf(err) == history.Invalid {
 		p.r.Fatalf("a request that breaks no rule was answered with an error that says so: %v", err)
 	}
 }
@@ -146,13 +143,6 @@ var awkward = []string{
 	"a", "b", "A", "0", "00", "1", " ", "  ", "\t", "\n", "\r\n", "\x00", "\x01", "\x7f", "/", "//", "\\", ":", "::", ".", "..", "*", ">", "#", "%", "%2F", "%41",
 	"_", "-", "$", "$JS", "{", "}", "{a}", "[", "]", "'", "''", "\"", "`", ";", "--", "+", "&", "=", "?", "|", ",", "~", "^", "@", "é", "e\u0301", "ß", "ss", "İ", "i", "ı",
 	"Ω", "\u2126", "ﬁ", "fi", "\u200d", "\u00a0", "\ufeff", "\ufffd", "\u202e", "日本", "🙂", "👩\u200d👩\u200d👧", "\U0010ffff", "null", "NULL", "0x1", "1e3", "true",
-}
-
-func exploreNames(r *kit.Run) {
-	p := r.Open(2)
-	for set := range 60 {
-		tellApart(r, p, claimEach(r, p, drawNames(r, r.Job(fmt.Sprintf("%d|", set)))))
-	}
 }
 
 // drawNames draws a name and others that differ from it by very little.

@@ -4,35 +4,34 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
 
-	record "github.com/anarchon-go/anarchon/conformance/history"
+	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/conformance/history/traffic"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// linear: what many processes saw is judged as a whole. The directed checks look for
+// linearChecks: what many processes saw is judged as a whole. The directed checks look for
 // the faults that one can think of; these find what comes of everything at once.
-func linear() []kit.Check {
-	return []kit.Check{{
-		ID:       "linear/shared",
-		Promises: []string{"R-CLAIM-1", "R-CLAIM-2", "R-TOKEN-1", "R-TOKEN-3", "R-LEASE-1", "R-LEASE-2", "R-HISTORY-3"},
-		Says:     "six processes with two instances each claim, renew, freeze, hand over, take over and end runs of the same jobs, answers go unheard and claims arrive twice: there is an order of all calls in which the rules give every answer that was given",
-		Causes:   "steps that are not atomic: what is read before the lock, or written after it; see the calls, and the files",
-		Limit:    linearLimit,
-		Do:       func(r *kit.Run) { linearCheck(r, 0) },
-	}, {
-		ID:       "linear/cut-off",
-		Promises: []string{"R-ERROR-3", "R-CLAIM-1", "R-CLAIM-2", "R-FINISH-1"},
-		Says:     "the same, and callers cut some calls off after 0 to 3 ms: a call without an answer did its work once or not at all, one that was said not to have been applied did nothing",
-		Causes:   "a call that is cut off is half done, or done twice; an error after the write that says not applied; steps that are not atomic",
-		Limit:    linearLimit,
-		Do:       func(r *kit.Run) { linearCheck(r, 3*time.Millisecond) },
-	}}
-}
+var linearChecks = []kit.Check{{
+	ID:       "linear/shared",
+	Promises: []string{"R-CLAIM-1", "R-CLAIM-2", "R-TOKEN-1", "R-TOKEN-3", "R-LEASE-1", "R-LEASE-2", "R-HISTORY-3"},
+	Says:     "six processes with two instances each claim, renew, freeze, hand over, take over and end runs of the same jobs, answers go unheard and claims arrive twice: there is an order of all calls in which the rules give every answer that was given",
+	Causes:   "steps that are not atomic: what is read before the lock, or written after it; see the calls, and the files",
+	Limit:    linearLimit,
+	Do:       func(r *kit.Run) { linearCheck(r, 0) },
+}, {
+	ID:       "linear/cut-off",
+	Promises: []string{"R-ERROR-3", "R-CLAIM-1", "R-CLAIM-2", "R-FINISH-1"},
+	Says:     "the same, and callers cut some calls off after 0 to 3 ms: a call without an answer did its work once or not at all, one that was said not to have been applied did nothing",
+	Causes:   "a call that is cut off is half done, or done twice; an error after the write that says not applied; steps that are not atomic",
+	Limit:    linearLimit,
+	Do:       func(r *kit.Run) { linearCheck(r, 3*time.Millisecond) },
+}}
 
 const (
 	linearTurn  = 2500 * time.Millisecond // after which it is looked at what has happened
@@ -57,17 +56,17 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 	}
 	for round := 1; ; round++ {
 		h := traffics(r, stores, cutOff, round)
-		lacks := h.Stats().Lacks(kind)
 		began := time.Now()
-		j := record.Judge(h, 0)
-		if j.Verdict == record.Unknown && round < linearRounds {
+		j := history.Judge(h, 0)
+		if j.Verdict == history.Unknown && round < linearRounds {
 			r.Figure("not judged", "%d calls: %s", len(h.Ops), j.Reason)
 			continue
 		}
-		r.Figure("calls", "%v", h.Stats())
+		stats := h.Stats()
+		r.Figure("calls", "%v", stats)
 		r.Figure("judged", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(began)))
 		conclude(r, h, j)
-		if len(lacks) > 0 { // a history that is illegal is proof however short it is
+		if lacks := stats.Lacks(kind); len(lacks) > 0 { // a history that is illegal is proof however short it is
 			r.Inconclusive("within %v too little happened to prove anything: %s", linearMost, strings.Join(lacks, ", "))
 		}
 		return
@@ -75,9 +74,9 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 }
 
 // traffics lets the traffic run until enough has happened, or time is up.
-func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int) *record.History {
+func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int) *history.History {
 	kind := r.Description().Kind
-	rec := record.NewRecorder(fmt.Sprintf("%v store, %s", kind, r.Description().Product), kind)
+	rec := history.NewRecorder(fmt.Sprintf("%v store, %s", kind, r.Description().Product), kind)
 	lease := r.Lease() / 4
 	lacks := []string{"anything"}
 	for turn := 0; (turn < linearTurns || len(lacks) > 0) && rec.Elapsed() < linearMost; turn++ {
@@ -113,7 +112,7 @@ func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int)
 }
 
 // usualCall is how long half of the calls take at most.
-func usualCall(h *record.History) time.Duration {
+func usualCall(h *history.History) time.Duration {
 	var took []time.Duration
 	for _, o := range h.Ops {
 		took = append(took, o.Return-o.Call)
@@ -125,32 +124,25 @@ func usualCall(h *record.History) time.Duration {
 	return took[len(took)/2]
 }
 
-// conclude ends the check if no order of the calls follows the rules, or if that can't be
-// told.
-func conclude(r *kit.Run, h *record.History, j record.Judgement) {
-	if j.Verdict == record.Illegal {
-		illegal(r, h, j)
+// conclude ends the check if no order of a job's calls follows the rules, or if that can't be
+// told. What is left of such calls is shown, and attached as a page.
+func conclude(r *kit.Run, h *history.History, j history.Judgement) {
+	attachFile(r, "history.jsonl", h.Write) // to be judged again
+	switch j.Verdict {
+	case history.Unknown:
+		r.Inconclusive("the calls could not be judged: %s", j.Reason)
+	case history.Illegal:
+		least, steps := history.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))
+		attachFile(r, "least.jsonl", least.Write)
+		attachFile(r, "least.html", func(w io.Writer) error { return history.HTML(w, least) })
+		r.ShowsCalls()
+		r.Blame(history.Evidence(h, j.Job))
+		r.Fatalf("%s. What is left of them (%s), and can't be explained either:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(least)+history.Turn(least))
 	}
-	attachFile(r, "history.jsonl", func(b *bytes.Buffer) error { return h.Write(b) }) // to be judged again
-	if j.Verdict == record.Unknown {
-		r.Inconclusive("the calls could not be judged, %d times in a row: %s", linearRounds, j.Reason)
-	}
-}
-
-// illegal ends the check: no order of a job's calls follows the rules. What is left of them
-// is shown, and attached as a page.
-func illegal(r *kit.Run, h *record.History, j record.Judgement) {
-	least, steps := record.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))
-	attachFile(r, "history.jsonl", func(b *bytes.Buffer) error { return h.Write(b) })
-	attachFile(r, "least.jsonl", func(b *bytes.Buffer) error { return least.Write(b) })
-	attachFile(r, "least.html", func(b *bytes.Buffer) error { return record.HTML(b, least) })
-	r.ShowsCalls()
-	r.Blame(record.Evidence(h, j.Job))
-	r.Fatalf("%s. What is left of them (%s), and can't be explained either:\n%s", j.Reason, strings.Join(steps, "; "), record.Ladder(least)+record.Turn(least))
 }
 
 // attachFile leaves a file in the report's directory.
-func attachFile(r *kit.Run, name string, write func(*bytes.Buffer) error) {
+func attachFile(r *kit.Run, name string, write func(io.Writer) error) {
 	var b bytes.Buffer
 	if err := write(&b); err != nil {
 		r.Inconclusive("writing %s: %v", name, err)

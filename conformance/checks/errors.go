@@ -1,0 +1,227 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/promise"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// errorChecks: requests that break a rule of the protocol, and calls that were cut off.
+var errorChecks = []kit.Check{{
+	ID:       "errors/claim-bounds",
+	Promises: []string{"R-ERROR-1"},
+	Says:     "a claim with one field just outside its bounds is invalid, the error names the field, nothing is written, and the same claim just within them is granted, with a lease of its whole length",
+	Causes:   "a bound is not checked, or only by the store's own error; the error is of another class; a month in milliseconds overflows 32 bits",
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		job := r.Job("j")
+		good := r.Ask(job, 0, "a")
+		wantRefused(r, "a claim", good, badClaims(), func(c *store.ClaimRequest) *string { return &c.Job }, p[0].TryClaim)
+		if r.Description().History {
+			wantUntouched(r, p[1], job, nil, "an invalid claim")
+		}
+		// The same id and all: nothing of it was kept.
+		good.Lease, good.MaxEarly, good.MaxLate = store.MaxLease, store.MaxBound, store.MaxBound
+		good.MaxAttempts, good.HistorySize, good.Fingerprint = store.MaxAttemptsCap, store.MaxHistory, strings.Repeat("x", store.MaxFingerprint)
+		g := p[1].Win(good)
+		if r.Leases() {
+			wantRunning(r, p[0], g.Next("b"), g)
+		}
+		p[0].Record(g, store.OutcomeSuccess, "")
+	},
+}, {
+	ID:       "errors/finish-bounds",
+	Promises: []string{"R-ERROR-1"},
+	Says:     "a finish with one field outside its bounds is invalid, names the field, and leaves the attempt open",
+	Causes:   "an unknown outcome is recorded as interrupted",
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		good := g.End(store.OutcomeSuccess, "")
+		wantRefused(r, "a finish", good, []bad[store.FinishRequest]{
+			{"slot", func(f *store.FinishRequest) { f.Slot = store.MaxSlot + 1 }},
+			{"token", func(f *store.FinishRequest) { f.Token = -1 }},
+			{"outcome", func(f *store.FinishRequest) { f.Outcome = 0 }},
+			{"outcome", func(f *store.FinishRequest) { f.Outcome = 5 }},
+		}, func(f *store.FinishRequest) *string { return &f.Job }, p[0].TryFinish)
+		p[1].Refused(another(r, g, "b"), takenAs(r))
+		p[1].Record(g, store.OutcomeSuccess, "")
+	},
+}, {
+	ID:       "errors/heartbeat-bounds",
+	Promises: []string{"R-ERROR-1"},
+	Says:     "a heartbeat with one field outside its bounds is invalid, names the field, and renews nothing",
+	Causes:   "a lease of 0 ends the lease; a month in milliseconds overflows 32 bits",
+	Applies:  promise.Lease,
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
+		good := g.Beat(store.MaxLease)
+		wantRefused(r, "a heartbeat", good, []bad[store.HeartbeatRequest]{
+			{"slot", func(h *store.HeartbeatRequest) { h.Slot = store.MaxSlot + 1 }},
+			{"token", func(h *store.HeartbeatRequest) { h.Token = -1 }},
+			{"lease", func(h *store.HeartbeatRequest) { h.Lease = 0 }},
+			{"lease", func(h *store.HeartbeatRequest) { h.Lease = store.MaxLease + time.Millisecond }},
+		}, func(h *store.HeartbeatRequest) *string { return &h.Job }, p[0].TryHeartbeat)
+		wantRunning(r, p[1], g.Next("b"), g)
+
+		g = p[0].Renew(g, store.MaxLease)
+		wantRunning(r, p[1], g.Next("b"), g)
+	},
+}, {
+	ID:       "errors/recall-bounds",
+	Promises: []string{"R-ERROR-1"},
+	Says:     "a history of 0 or of 10 001 attempts, and a recall of a job without a name, are invalid and name the field",
+	Causes:   "0 means all",
+	Do: func(r *kit.Run) {
+		c := r.Open(1)[0]
+		for _, limit := range []int{0, -1, store.MaxHistory + 1} {
+			_, err := c.TryHistory(store.HistoryRequest{Job: r.Job("j"), Limit: limit})
+			wantInvalid(r, "a history with a bad limit", "limit", err)
+		}
+		for _, name := range badNames {
+			_, err := c.TryHistory(store.HistoryRequest{Job: name, Limit: 1})
+			wantInvalid(r, "the history of a job with a bad name", "job", err)
+			if r.Leases() {
+				_, err = c.TryUnfinished(r.Job("j"), name)
+				wantInvalid(r, "recall of a job with a bad name", "job", err)
+			}
+		}
+	},
+}, {
+	ID:       "errors/unknown-run",
+	Promises: []string{"R-TOKEN-3", "R-FINISH-3"},
+	Says:     "heartbeat and finish of a job, or of a slot, that was never granted are lost, and leave nothing behind",
+	Causes:   "not found is an error; the write creates the record",
+	Applies:  promise.Lease,
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		for _, known := range []bool{false, true} {
+			job := r.Job("unknown")
+			var before []store.Attempt
+			if known {
+				job = r.Job("known")
+				p[0].Win(r.Ask(job, 5, "a"))
+				before = p[0].History(job)
+			}
+			ghost := kit.Grant{Req: r.Ask(job, 6, "ghost")}
+			for _, ghost.Token = range []store.Token{0, 1, 1 << 40} {
+				p[0].BeatLost(ghost.Beat(kit.Long), "of a run that was never granted")
+				for _, o := range allOutcomes {
+					p[1].FinishLost(ghost.End(o, "ghost"), "of a run that was never granted")
+				}
+			}
+			wantUntouched(r, p[1], job, before, "a call for a run that was never granted")
+			p[1].Refused(ghost.Req, map[bool]store.Verdict{false: store.VerdictWon, true: store.VerdictOverlap}[known])
+		}
+	},
+}, {
+	ID:       "errors/cut-off",
+	Promises: []string{"R-ERROR-3", "R-CLAIM-2"},
+	Says:     "claims are cut off by their caller after 0 to 5 ms: each is answered, or an error says unknown, or surely not applied and then nothing was; asked again with the same claim id it is won, once",
+	Causes:   "an error after the write says not applied; a cut-off call is called invalid; the half-done step is left locked",
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		t := tries{when: "that was cut off by its caller"}
+		for n := range 30 {
+			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
+			ctx, cancel := r.Within(time.Duration(r.IntN(5000)) * time.Microsecond)
+			a, err := p[0].TryClaimContext(ctx, req)
+			cancel()
+			t.all = append(t.all, try{req, a, err})
+		}
+		t.judge(r, p[1])
+	},
+}, {
+	ID:       "errors/cancelled",
+	Promises: []string{"R-ERROR-3"},
+	Says:     "a claim whose context is over before it begins fails within two seconds, and leaves the store free for others",
+	Causes:   "the context is not handed on; the lock is not given back",
+	Do: func(r *kit.Run) {
+		p := r.Open(2)
+		ctx, cancel := context.WithCancel(r.Context())
+		cancel()
+		for n := range 5 {
+			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
+			start := time.Now()
+			_, err := p[0].TryClaimContext(ctx, req)
+			if took := time.Since(start); took > 2*time.Second {
+				r.Fatalf("a claim whose context was over returned after %v", kit.Wait(took))
+			}
+			if err != nil && errors.Is(err, store.ErrInvalid) {
+				r.Fatalf("a claim whose context was over is called invalid: %v", err)
+			}
+			p[0].Win(req)
+			p[1].Refused(kit.Grant{Req: req}.Next("b"), takenAs(r))
+		}
+	},
+}}
+
+// wantInvalid fails unless err is invalid and names the field.
+func wantInvalid(r *kit.Run, what, field string, err error) {
+	switch {
+	case !errors.Is(err, store.ErrInvalid):
+		r.Fatalf("%s: want the error invalid, got %v", what, err)
+	case !strings.Contains(err.Error(), field):
+		r.Fatalf("%s: the error must name the field %q; it is %q", what, field, err)
+	}
+}
+
+// bad is a fault of a request: the field, and how it comes to be wrong.
+type bad[Q any] struct {
+	field string
+	set   func(*Q)
+}
+
+// wantRefused sends a good request with one fault at a time; each must be invalid, and say why.
+func wantRefused[Q, A any](r *kit.Run, what string, good Q, faults []bad[Q], job func(*Q) *string, send func(Q) (A, error)) {
+	for _, name := range badNames {
+		faults = append(faults, bad[Q]{"job", func(q *Q) { *job(q) = name }})
+	}
+	for _, fault := range faults {
+		req := good
+		fault.set(&req)
+		_, err := send(req)
+		wantInvalid(r, what+" with a bad "+fault.field, fault.field, err)
+	}
+}
+
+func badClaims() []bad[store.ClaimRequest] {
+	type q = *store.ClaimRequest
+	return []bad[store.ClaimRequest]{
+		{"slot", func(c q) { c.Slot = store.MinSlot - 1 }},
+		{"slot", func(c q) { c.Slot = store.MaxSlot + 1 }},
+		{"claim id", func(c q) { c.ID = store.ClaimID{} }},
+		{"after", func(c q) { c.After = -1 }},
+		{"instance", func(c q) { c.Instance = "" }},
+		{"instance", func(c q) { c.Instance = strings.Repeat("x", store.MaxNameBytes+1) }},
+		{"instance", func(c q) { c.Instance = "\xff" }},
+		{"reason", func(c q) { c.Reason = 0 }},
+		{"reason", func(c q) { c.Reason = 99 }},
+		{"lease", func(c q) { c.Lease = 0 }},
+		{"lease", func(c q) { c.Lease = time.Millisecond - 1 }},
+		{"lease", func(c q) { c.Lease = -time.Second }},
+		{"lease", func(c q) { c.Lease = store.MaxLease + time.Millisecond }},
+		{"max early", func(c q) { c.MaxEarly = -time.Millisecond }},
+		{"max early", func(c q) { c.MaxEarly = store.MaxBound + time.Millisecond }},
+		{"max late", func(c q) { c.MaxLate = -time.Millisecond }},
+		{"max late", func(c q) { c.MaxLate = store.MaxBound + time.Millisecond }},
+		{"overlap", func(c q) { c.Overlap = 0 }},
+		{"overlap", func(c q) { c.Overlap = 3 }},
+		{"max attempts", func(c q) { c.MaxAttempts = 0 }},
+		{"max attempts", func(c q) { c.MaxAttempts = store.MaxAttemptsCap + 1 }},
+		{"history size", func(c q) { c.HistorySize = 0 }},
+		{"history size", func(c q) { c.HistorySize = store.MaxHistory + 1 }},
+		{"fingerprint", func(c q) { c.Fingerprint = strings.Repeat("x", store.MaxFingerprint+1) }},
+		{"fingerprint", func(c q) { c.Fingerprint = "\xff" }},
+	}
+}
+
+// badNames are no names, and each is invalid.
+var badNames = []string{"", strings.Repeat("x", store.MaxNameBytes+1), strings.Repeat("x", 100_000), "\xff", "a\xc3", strings.Repeat("é", store.MaxNameBytes/2) + "x"}
