@@ -13,12 +13,12 @@ import (
 
 // built builds, once, a plugin of testdata with its settings beside it.
 func built(name string) func() (string, error) {
-	return sync.OnceValues(func() (string, error) {
-		dir, err := os.MkdirTemp("", name)
-		if err != nil {
+	var dir string
+	afterTests = append(afterTests, func() { os.RemoveAll(dir) })
+	return sync.OnceValues(func() (_ string, err error) {
+		if dir, err = os.MkdirTemp("", name); err != nil {
 			return "", err
 		}
-		afterTests = append(afterTests, func() { os.RemoveAll(dir) })
 		source := filepath.Join("testdata", name)
 		binary, err := subject.Build(context.Background(), source, dir)
 		if err != nil {

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"slices"
-	"time"
+	"path/filepath"
+	"syscall"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/link"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
@@ -30,7 +28,7 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 		return p.lacksServer(need)
 	case kit.NeedClock:
 		switch {
-		case len(p.servers.specs) == 0:
+		case len(p.specs) == 0:
 			return "not covered: the store has this machine's clock, which is not the suite's to set"
 		case len(p.named) != 1:
 			return notStarted
@@ -73,7 +71,7 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		return ""
 	}
 	switch addr, none := serverOf(p.config, p.variant.Server); {
-	case addr == "" && none == "" && len(p.servers.specs) == 0:
+	case addr == "" && none == "" && len(p.specs) == 0:
 		return noServer
 	case need != kit.NeedLink:
 		return notStarted
@@ -97,22 +95,21 @@ func (p *Plugin) OpenLinked(ctx context.Context, namespace string) (kit.Process,
 	if err != nil {
 		return nil, nil, err
 	}
-	p.mu.Lock()
-	p.links = append(p.links, way)
-	p.mu.Unlock()
-	c, err := p.openOver(ctx, p.Launch(namespace, nil).Config, map[string]string{addr: way.Addr()})
-	if err != nil {
-		return nil, nil, err
-	}
-	return process{c}, way, nil
+	p.atClose(way.Close)
+	c, err := p.open(ctx, p.Launch(namespace, nil).Config, map[string]string{addr: way.Addr()})
+	return c, way, err
 }
 
-func (p *Plugin) closeLinks() error {
-	var errs []error
-	for _, l := range p.links {
-		errs = append(errs, l.Close())
+// Kill ends the plugin's process as kill -9 does. The client would start it
+// again at the next call; the caller makes none.
+func (p process) Kill() error { return p.running(kill) }
+
+func kill(pid int) error {
+	proc, err := os.FindProcess(pid)
+	if err != nil {
+		return err
 	}
-	return errors.Join(errs...)
+	return proc.Kill()
 }
 
 // Freeze stops the plugin's process as SIGSTOP does.
@@ -130,96 +127,55 @@ func (p process) running(do func(pid int) error) error {
 	return do(pid)
 }
 
-// Server is the server that the plugin's options name.
-func (p *Plugin) Server() kit.Server { return server{p.named[0]} }
+// smallName stands, in the options of a store that is to be filled, for a directory
+// on a small file system.
+const smallName = "small"
 
-// SetClock runs the command that the settings name.
-func (p *Plugin) SetClock(ctx context.Context, ahead time.Duration) error {
-	c := p.named[0]
-	_, err := c.Exec(ctx, append(slices.Clone(c.Spec().Clock), fmt.Sprintf("%+d", int(ahead.Seconds())))...)
-	return err
-}
+// smallSize is enough for a store with some hundred runs, in bytes.
+const smallSize = 8 << 20
 
-type server struct{ *containers.Container }
-
-func (s server) Crash(ctx context.Context) error { return s.Kill(ctx) }
-
-// freshName stands, in the options of a fresh store, for its name.
-const freshName = "fresh"
-
-// fresh are the options of a store that is set up anew.
-func (p *Plugin) fresh(name string) map[string]any {
-	config := p.in("")
-	if len(p.variant.Fresh) == 0 {
-		return p.in(name)
+// makeSmall makes the small file system. It is gone when the plugin is closed.
+func (p *Plugin) makeSmall() (string, error) {
+	dir := filepath.Join(p.tmp, smallName)
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return "", err
 	}
-	values := map[string]string{freshName: name, tmpName: p.data}
-	for option, value := range expandAll(p.variant.Fresh, values) {
-		config = with(config, option, value)
+	if err := mountMemory(dir, smallSize); err != nil {
+		return "", fmt.Errorf("mounting %s: %w", dir, err)
 	}
-	return config
+	p.atClose(func() error { return unmount(dir) })
+	return dir, nil
 }
 
-// OpenFresh opens a store that is set up when it is first opened.
-func (p *Plugin) OpenFresh(ctx context.Context, name string) (kit.Process, error) {
-	config := p.fresh(name)
-	if p.foreign && len(p.variant.Fresh) > 0 {
-		p.mu.Lock()
-		p.made[storeOf(p.variant, config)] = true
-		p.mu.Unlock()
+// OpenSmall starts one more process, on the store that can be filled: the server's,
+// or one on a small file system.
+func (p *Plugin) OpenSmall(ctx context.Context) (kit.Process, error) {
+	if len(p.variant.Small) == 0 {
+		return p.Open(ctx, "")
 	}
-	return p.open(ctx, config)
-}
-
-// workDirVariable tells the program the directory in which the plugin runs, to which
-// options that are relative paths refer.
-const workDirVariable = "ANARCHON_PLUGIN_WORKDIR"
-
-// Tamper runs the program that the settings name, with what it is to do as its
-// last argument and the plugin's options as JSON on its standard input. Its output
-// is what it says, line by line.
-func (p *Plugin) Tamper(ctx context.Context, name string, what kit.Tampering) ([]string, error) {
-	return p.runTamper(ctx, p.fresh(name), what)
-}
-
-func (p *Plugin) runTamper(ctx context.Context, config map[string]any, what kit.Tampering) ([]string, error) {
-	command, err := p.tamperCommand(ctx)
+	dir, err := p.small()
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, command[0], append(slices.Clone(command[1:]), string(what))...)
-	cmd.Dir = p.dir
-	here, err := os.Getwd()
+	return p.open(ctx, with(p.in(p.own), expand(p.variant.Small, map[string]string{smallName: dir, tmpName: p.data})), nil)
+}
+
+// Exhaust uses up the server's space or connections, or what is left of the small
+// file system.
+func (p *Plugin) Exhaust(ctx context.Context, what kit.Needs) (func(context.Context) error, error) {
+	switch {
+	case what == kit.NeedConnections:
+		return p.named[0].Exhaust(ctx, p.named[0].Spec().Connections)
+	case len(p.variant.Small) == 0:
+		return p.named[0].Exhaust(ctx, p.named[0].Spec().Space)
+	}
+	dir, err := p.small()
 	if err != nil {
 		return nil, err
 	}
-	cmd.Env = append(os.Environ(), workDirVariable+"="+here)
-	return runWithOptions(cmd, config)
-}
-
-// prepareLimit bounds how long a program may take to build, on a slow machine too.
-const prepareLimit = 5 * time.Minute
-
-// Prepare builds the program that changes the store.
-func (p *Plugin) Prepare(ctx context.Context, needs kit.Needs) {
-	if needs&(kit.NeedTamper|kit.NeedDamage) == 0 {
-		return
+	fill := filepath.Join(dir, "fill")
+	if err := os.WriteFile(fill, make([]byte, smallSize+1), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		return nil, errors.Join(fmt.Errorf("filling a small file system ended with: %w", err), os.Remove(fill))
 	}
-	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
-	defer cancel()
-	_, _ = p.tamperCommand(ctx) // whoever uses it is told the error
-}
-
-// tamperCommand is the settings' command; a directory is built, once.
-func (p *Plugin) tamperCommand(ctx context.Context) ([]string, error) {
-	p.building.Lock()
-	defer p.building.Unlock()
-	if p.tamper == nil {
-		command, err := buildCommand(ctx, p.dir, p.tmp, p.variant.Tamper)
-		if err != nil {
-			return nil, fmt.Errorf("the program that changes the store: %w", err)
-		}
-		p.tamper = command
-	}
-	return p.tamper, nil
+	return func(context.Context) error { return os.Remove(fill) }, nil
 }

@@ -1,7 +1,6 @@
 package subject
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"encoding/gob"
@@ -28,7 +27,11 @@ const hostVariable = "ANARCHON_CONFORMANCE_HOST"
 
 func init() {
 	if os.Getenv(hostVariable) == "1" {
-		os.Exit(hostMain(os.Stdin, os.Stdout))
+		if err := hostMain(); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		os.Exit(0)
 	}
 }
 
@@ -44,45 +47,32 @@ type hostTask struct {
 type hostWord struct {
 	Answer store.ClaimAnswer
 	PID    int // of the plugin
-	Error  string
 }
 
 // hostMain opens the plugin, claims, says so, and waits for its input to end.
-func hostMain(in io.Reader, out io.Writer) int {
+func hostMain() error {
 	var task hostTask
-	lines := bufio.NewReader(in)
-	line, err := lines.ReadBytes('\n')
-	if err == nil {
-		err = json.Unmarshal(line, &task)
+	if err := json.NewDecoder(os.Stdin).Decode(&task); err != nil {
+		return err
 	}
-	word, c := hostWord{}, (*storekit.Client)(nil)
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	if err == nil {
-		c, err = storekit.Open(ctx, storekit.Plugin{Path: task.Path, Config: task.Config})
-	}
-	if err == nil {
-		defer c.Close()
-		word.PID = c.PID()
-		word.Answer, err = c.Claim(ctx, task.Claim)
-	}
+	c, err := storekit.Open(ctx, storekit.Plugin{Path: task.Path, Config: task.Config})
 	if err != nil {
-		word.Error = err.Error()
+		return err
 	}
-	if err := gob.NewEncoder(out).Encode(word); err != nil || word.Error != "" {
-		return 1
+	defer c.Close()
+	a, err := c.Claim(ctx, task.Claim)
+	if err != nil {
+		return err
 	}
-	_, _ = io.Copy(io.Discard, lines)
-	return 0
+	defer io.Copy(io.Discard, os.Stdin)
+	return gob.NewEncoder(os.Stdout).Encode(hostWord{a, c.PID()})
 }
 
 // StartHost starts a process that opens the plugin and claims.
 func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (kit.Host, error) {
 	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	task, err := json.Marshal(hostTask{p.binary, p.Launch(namespace, nil).Config, req})
 	if err != nil {
 		return nil, err
 	}
@@ -102,12 +92,9 @@ func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.Clai
 	if err := h.cmd.Start(); err != nil {
 		return nil, err
 	}
-	_, err = h.input.Write(append(task, '\n'))
+	err = json.NewEncoder(h.input).Encode(hostTask{p.binary, p.Launch(namespace, nil).Config, req})
 	if err == nil {
 		err = gob.NewDecoder(out).Decode(&h.word)
-	}
-	if err == nil && h.word.Error != "" {
-		err = errors.New(h.word.Error)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("the host: %w", err), h.Close(), errors.New(strings.TrimSpace(h.words.String())))
@@ -155,10 +142,7 @@ func (h *hostProcess) Close() error {
 // process runs, none is killed: its number may be another's by now.
 func (h *hostProcess) killOrphan() {
 	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", h.word.PID))
-	if err != nil || exe != h.plugin || h.word.PID <= 0 {
-		return
-	}
-	if p, err := os.FindProcess(h.word.PID); err == nil {
-		_ = p.Kill()
+	if err == nil && exe == h.plugin {
+		_ = kill(h.word.PID)
 	}
 }

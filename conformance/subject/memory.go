@@ -2,6 +2,8 @@ package subject
 
 import (
 	"context"
+	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -38,7 +40,12 @@ type Memory struct {
 	// Fresh are stores that can be tampered with; nil: there are none.
 	Fresh FreshStores
 
-	server memoryServer
+	// The server, which is none: it can be paused and killed like one.
+	paused  gate
+	down    atomic.Bool
+	full    atomic.Bool                   // it writes nothing more
+	crowded atomic.Bool                   // it accepts no connection more
+	ahead   atomic.Pointer[time.Duration] // its clock when it is started again; nil: as it is
 }
 
 // FreshStores are stores by name, made when they are first opened.
@@ -65,16 +72,15 @@ func (m *Memory) Lacks(need kit.Needs) string {
 
 // Open opens the store once more.
 func (m *Memory) Open(_ context.Context, namespace string) (kit.Process, error) {
-	if err := m.server.accept(); err != nil {
+	if err := m.accept(); err != nil {
 		return nil, err
 	}
 	return m.open(m.Process(namespace)), nil
 }
 
 func (m *Memory) open(s store.Store) *local {
-	life, end := context.WithCancelCause(context.Background())
-	l := &local{server: &m.server, store: s, lag: m.Lag, life: life, end: end}
-	l.link = newMemoryLink(l.connections, m.server.accept)
+	l := &local{server: m, store: s, mended: make(chan struct{})}
+	l.life, l.end = context.WithCancelCause(context.Background())
 	var behind store.Store = &wrap.Store{To: s, By: l.over}
 	if m.Front != nil {
 		behind = m.Front(behind)
@@ -86,7 +92,7 @@ func (m *Memory) open(s store.Store) *local {
 // OpenLinked opens the store once more, over a link.
 func (m *Memory) OpenLinked(_ context.Context, namespace string) (kit.Process, kit.Link, error) {
 	l := m.open(m.Process(namespace))
-	return l, l.link, nil
+	return l, l, nil
 }
 
 // OpenFresh opens a store of its own.
@@ -104,16 +110,84 @@ func (m *Memory) Tamper(_ context.Context, name string, what kit.Tampering) ([]s
 }
 
 // Server is the store, as a process.
-func (m *Memory) Server() kit.Server {
-	m.server.crash = m.Crash
-	return &m.server
+func (m *Memory) Server() kit.Server { return memoryServer{m} }
+
+type memoryServer struct{ m *Memory }
+
+// Pause keeps all calls waiting.
+func (s memoryServer) Pause(context.Context) error {
+	s.m.paused.shut()
+	return nil
+}
+
+// Resume lets them happen.
+func (s memoryServer) Resume(context.Context) error {
+	s.m.paused.open()
+	return nil
+}
+
+// Crash refuses all calls.
+func (s memoryServer) Crash(context.Context) error {
+	s.m.down.Store(true)
+	if s.m.Crash != nil {
+		s.m.Crash()
+	}
+	return nil
+}
+
+// Again serves again.
+func (s memoryServer) Again(context.Context) error {
+	if ahead := s.m.ahead.Swap(nil); ahead != nil {
+		s.m.Clock(*ahead)
+	}
+	s.m.down.Store(false)
+	return nil
+}
+
+// accept says whether a connection more is accepted.
+func (m *Memory) accept() error {
+	if m.crowded.Load() {
+		return fmt.Errorf("%w: the server has no connection left", store.ErrNotApplied)
+	}
+	return nil
+}
+
+// serve lets a call happen in the server: when it goes on, if it is paused, also
+// if the caller has gone by then. One that is full serves nothing that writes.
+func (m *Memory) serve(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+	if m.down.Load() {
+		return nil, fmt.Errorf("%w: the server is down", store.ErrNotApplied)
+	}
+	if err := m.paused.pass(ctx); err != nil {
+		go m.serve(context.WithoutCancel(ctx), request, call)
+		return nil, err
+	}
+	if err := sleep(ctx, m.lag(), store.ErrNotApplied); err != nil {
+		return nil, err
+	}
+	switch request.(type) {
+	case store.ClaimRequest, store.HeartbeatRequest, store.FinishRequest, store.PauseRequest:
+		if m.full.Load() {
+			return nil, fmt.Errorf("%w: the server is full", store.ErrNotApplied)
+		}
+	}
+	a, err := call(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return a, sleep(ctx, m.lag(), store.ErrUnknown)
+}
+
+func (m *Memory) lag() time.Duration {
+	if m.Lag == nil {
+		return 0
+	}
+	return m.Lag()
 }
 
 // SetClock sets the clock that the store has when it serves again.
 func (m *Memory) SetClock(_ context.Context, ahead time.Duration) error {
-	m.server.mu.Lock()
-	defer m.server.mu.Unlock()
-	m.server.again = func() { m.Clock(ahead) }
+	m.ahead.Store(&ahead)
 	return nil
 }
 
@@ -122,12 +196,16 @@ func (m *Memory) OpenSmall(ctx context.Context) (kit.Process, error) { return m.
 
 // Exhaust makes the server refuse to write, or to accept connections.
 func (m *Memory) Exhaust(_ context.Context, what kit.Needs) (func(context.Context) error, error) {
+	lacks := &m.crowded
+	if what == kit.NeedSpace {
+		lacks = &m.full
+	}
 	if what == kit.NeedSpace && m.Full != nil {
 		m.Full()
-		return func(context.Context) error { return nil }, nil
+	} else {
+		lacks.Store(true)
 	}
-	m.server.lack(what, true)
-	return func(context.Context) error { m.server.lack(what, false); return nil }, nil
+	return func(context.Context) error { lacks.Store(false); return nil }, nil
 }
 
 // StartHost starts a host that is none: a process whose plugin can outlive it.

@@ -1,12 +1,11 @@
 package subject
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -18,7 +17,6 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/kit"
-	"github.com/anarchon-go/anarchon/conformance/link"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -43,24 +41,25 @@ type Plugin struct {
 	namespace bool // the plugin has that option
 	own       string
 	tmp, data string
-	servers   servers
+	specs     map[string]containers.Spec
+	running   map[string]*containers.Container
+	network   *containers.Network     // once there is a container
 	named     []*containers.Container // those that the options name
 	logger    *slog.Logger
 	foreign   bool // the store is one that the user named
 
 	mu      sync.Mutex
-	dropped int   // lines of the plugins' logs
-	pids    []int // of all plugins that were started
-	links   []*link.Proxy
-	opened  map[string]map[string]any // all configurations that were opened, by their text
-	made    map[string]bool           // stores that were not there before
+	dropped int              // lines of the plugins' logs
+	pids    []int            // of all plugins that were started
+	undo    []func() error   // what Close does, last first
+	opened  []map[string]any // the configurations that were opened of a foreign store
+	made    map[string]bool  // stores that were not there before
 
 	building sync.Mutex // held while the program that changes the store is built, which takes its time
 	tamper   []string
 
 	small   func() (string, error)     // the small file system, which is made once
 	reached func() (addr, none string) // the server that the options name, asked once
-	mounted string                     // where, if it is there
 }
 
 // Load finds a plugin, builds it if it is a directory, and starts it once to ask
@@ -91,12 +90,11 @@ func Load(ctx context.Context, o Options) (_ *Plugin, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plugin{dir: dir, binary: path, variant: variant, tmp: tmp, logger: o.Logger}
-	p.small, p.reached = sync.OnceValues(p.makeSmall), sync.OnceValues(p.reach)
-	p.servers = servers{specs: settings.Containers, running: map[string]*containers.Container{}}
-	if p.logger == nil {
-		p.logger = slog.New(slog.DiscardHandler)
+	p := &Plugin{
+		dir: dir, binary: path, variant: variant, tmp: tmp, logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
+		specs: settings.Containers, running: map[string]*containers.Container{},
 	}
+	p.small, p.reached = sync.OnceValues(p.makeSmall), sync.OnceValues(p.reach)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, p.Close())
@@ -115,22 +113,17 @@ func Load(ctx context.Context, o Options) (_ *Plugin, err error) {
 			return nil, err
 		}
 	}
-	config := maps.Clone(variant.Config)
-	if config == nil {
-		config = map[string]any{}
+	config, values := with(variant.Config, o.Config), map[string]string{tmpName: p.data}
+	for _, server := range placeholders(config) {
+		if values[server] == "" {
+			c, err := p.start(ctx, server, nil)
+			if err != nil {
+				return nil, err
+			}
+			values[server], p.named = c.Addr(), append(p.named, c)
+		}
 	}
-	for option, value := range o.Config {
-		config[option] = value
-	}
-	values, err := p.servers.start(ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		p.named = append(p.named, p.servers.running[name])
-	}
-	values[tmpName] = p.data
-	p.config = expandAll(config, values)
+	p.config = expand(config, values)
 	if p.foreign = len(o.Config) > 0 && len(p.named) == 0; p.foreign {
 		p.lookBefore(ctx)
 	}
@@ -158,22 +151,22 @@ func (p *Plugin) ask(ctx context.Context, variant string) error {
 	} else if err != nil {
 		return err
 	}
-	hash, err := hashFile(p.binary)
+	file, err := os.ReadFile(p.binary)
 	if err != nil {
 		return err
 	}
-	p.about = kit.About{Plugin: info.Name, Version: info.Version, Variant: variant, Hash: hash}
+	p.about = kit.About{Plugin: info.Name, Version: info.Version, Variant: variant, Hash: fmt.Sprintf("sha256:%x", sha256.Sum256(file))}
 	p.namespace = hasNamespace(info)
 	return nil
 }
 
 // info starts the plugin in a namespace, or in none, and asks what it is.
 func (p *Plugin) info(ctx context.Context, namespace string) (storekit.Info, error) {
-	c, err := p.openOver(ctx, p.in(namespace), nil)
+	c, err := p.open(ctx, p.in(namespace), nil)
 	if err != nil {
 		return storekit.Info{}, err
 	}
-	return c.Info(), c.Close()
+	return c.(process).Info(), c.Close(ctx)
 }
 
 func hasNamespace(info storekit.Info) bool {
@@ -185,30 +178,19 @@ func (p *Plugin) in(namespace string) map[string]any {
 	if namespace == "" {
 		return p.config
 	}
-	return with(p.config, namespaceOption, namespace)
+	return with(p.config, map[string]string{namespaceOption: namespace})
 }
 
-// with is a configuration with one option set.
-func with(config map[string]any, option string, value any) map[string]any {
-	config = maps.Clone(config)
-	config[option] = value
+// with is a configuration with some options set.
+func with[V any](config map[string]any, options map[string]V) map[string]any {
+	config = maps.Collect(maps.All(config))
+	for option, value := range options {
+		config[option] = value
+	}
 	return config
 }
 
 const namespaceOption = "namespace"
-
-func hashFile(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	h := sha256.New()
-	if _, err := io.Copy(h, f); err != nil {
-		return "", err
-	}
-	return "sha256:" + hex.EncodeToString(h.Sum(nil)), nil
-}
 
 // Kind is what the plugin must declare to be, 0 if its settings leave it open.
 func (p *Plugin) Kind() store.Kind { return p.variant.Kind }
@@ -223,24 +205,22 @@ func (p *Plugin) Open(ctx context.Context, namespace string) (kit.Process, error
 	} else if !p.namespace {
 		return nil, kit.ErrNoNamespace
 	}
-	return p.open(ctx, p.in(namespace))
+	return p.open(ctx, p.in(namespace), nil)
 }
 
-func (p *Plugin) open(ctx context.Context, config map[string]any) (kit.Process, error) {
-	c, err := p.openOver(ctx, config, nil)
+// open starts a process, with other addresses in the place of some, which are gone when what
+// was written is cleared.
+func (p *Plugin) open(ctx context.Context, config map[string]any, instead map[string]string) (kit.Process, error) {
+	if p.foreign {
+		p.remember(config)
+	}
+	launch := p.launch(config, instead)
+	launch.OnEvent = p.note
+	c, err := storekit.Open(ctx, launch)
 	if err != nil {
 		return nil, err
 	}
 	return process{c}, nil
-}
-
-// openOver is open with other addresses in the place of some, which are gone when what was
-// written is cleared.
-func (p *Plugin) openOver(ctx context.Context, config map[string]any, instead map[string]string) (*storekit.Client, error) {
-	p.remember(config)
-	config = replaceAll(config, instead)
-	// Until it has said its name, errors call it by its file's.
-	return storekit.Open(ctx, storekit.Plugin{Name: p.about.Plugin, Path: p.binary, Config: config, Logger: p.logger, CloseTimeout: closeTimeout, OnEvent: p.note})
 }
 
 // note keeps what is wrong with a plugin although its answers are right.
@@ -258,7 +238,9 @@ func (p *Plugin) note(e storekit.Event) {
 // Complaints are what is wrong with the plugin although its answers may be right,
 // once all its processes are closed.
 func (p *Plugin) Complaints() (all []string) {
-	all = p.clear()
+	if p.foreign {
+		all = p.clear()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.dropped > 0 {
@@ -277,36 +259,23 @@ func (p *Plugin) Complaints() (all []string) {
 
 // Close removes the temporary directory, the proxies and the containers. Processes
 // must be closed before.
-func (p *Plugin) Close() error {
-	errs := []error{p.closeLinks(), p.servers.remove()}
-	if p.mounted != "" {
-		errs = append(errs, unmount(p.mounted))
+func (p *Plugin) Close() (err error) {
+	for _, undo := range slices.Backward(p.undo) {
+		err = errors.Join(err, undo())
 	}
-	return errors.Join(append(errs, os.RemoveAll(p.tmp))...)
+	return errors.Join(err, os.RemoveAll(p.tmp))
+}
+
+func (p *Plugin) atClose(undo func() error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.undo = append(p.undo, undo)
 }
 
 // process is one running plugin.
 type process struct{ *storekit.Client }
 
-func (p process) Close(context.Context) error {
-	err := p.Client.Close()
-	if err != nil {
-		return fmt.Errorf("closing a plugin: %w", err)
-	}
-	return nil
-}
-
-// Kill ends the plugin's process as kill -9 does. The client would start it
-// again at the next call; the caller makes none.
-func (p process) Kill() error {
-	return p.running(func(pid int) error {
-		proc, err := os.FindProcess(pid)
-		if err != nil {
-			return err
-		}
-		return proc.Kill()
-	})
-}
+func (p process) Close(context.Context) error { return p.Client.Close() }
 
 // Launch says how a process of another program opens the plugin, in a namespace.
 // In the texts of the configuration, what instead names is replaced: [Plugin.Data]
@@ -315,32 +284,30 @@ func (p *Plugin) Launch(namespace string, instead map[string]string) storekit.Pl
 	if namespace == "" || !p.namespace {
 		namespace = p.own
 	}
-	return storekit.Plugin{Name: p.about.Plugin, Path: p.binary, Config: replaceAll(p.in(namespace), instead), Logger: p.logger, CloseTimeout: closeTimeout}
+	return p.launch(p.in(namespace), instead)
 }
 
 // closeTimeout is what a plugin has to end in: more than a host gives by default, so that
 // one on a busy machine is not taken for one that does not end.
 const closeTimeout = 12 * time.Second
 
-// replaceAll replaces what instead names in the texts of a configuration.
-func replaceAll(config map[string]any, instead map[string]string) map[string]any {
-	config = maps.Clone(config)
-	for option, value := range config {
-		config[option] = mapTexts(value, func(text string) string {
-			for old, by := range instead {
-				text = strings.ReplaceAll(text, old, by)
-			}
-			return text
-		})
-	}
-	return config
+// launch replaces what instead names in the texts of a configuration. Until the plugin has said
+// its name, errors call it by its file's.
+func (p *Plugin) launch(config map[string]any, instead map[string]string) storekit.Plugin {
+	config = mapTexts(config, func(text string) string {
+		for old, by := range instead {
+			text = strings.ReplaceAll(text, old, by)
+		}
+		return text
+	}).(map[string]any)
+	return storekit.Plugin{Name: p.about.Plugin, Path: p.binary, Config: config, Logger: p.logger, CloseTimeout: closeTimeout}
 }
 
 // Data is the directory that ${tmp} stands for.
 func (p *Plugin) Data() string { return p.data }
 
 // Containers are the servers that were started for the plugin, by name.
-func (p *Plugin) Containers() map[string]*containers.Container { return maps.Clone(p.servers.running) }
+func (p *Plugin) Containers() map[string]*containers.Container { return maps.Clone(p.running) }
 
 // Again is the command that repeats one check of a run, with its random draws. Of
 // options it has the names only: a value may be a secret.

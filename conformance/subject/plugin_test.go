@@ -62,9 +62,8 @@ func TestOut(t *testing.T) {
 	write(t, root, "go.mod", "module m\n")
 	t.Chdir(root)
 	got, err := Out("report")
-	typed, ok := whereTyped()
 	want := filepath.Join(root, "report")
-	if ok {
+	for _, typed := range whereTyped() {
 		want = filepath.Join(typed, "report")
 	}
 	if err != nil || got != want {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -173,9 +174,7 @@ func (s Settings) Pick(name string) (string, Variant, error) {
 	if name == "" {
 		name = defaultVariant
 		if len(s.Variants) == 1 {
-			for only := range s.Variants {
-				name = only
-			}
+			name = slices.Collect(maps.Keys(s.Variants))[0]
 		}
 	}
 	v, ok := s.Variants[name]
@@ -183,4 +182,92 @@ func (s Settings) Pick(name string) (string, Variant, error) {
 		return "", Variant{}, choiceError("there is no variant %q; known are %s", name, strings.Join(slices.Sorted(maps.Keys(s.Variants)), ", "))
 	}
 	return name, v, nil
+}
+
+const ipSuffix = ".ip"
+
+// checkContainer says what is wrong with one of the servers of a settings file.
+func (s Settings) checkContainer(name string, spec containers.Spec) error {
+	if name == tmpName || strings.ContainsAny(name, ".${}") {
+		return fmt.Errorf("a container can't be called %q", name)
+	}
+	if spec.Image == "" || spec.Port < 1 || spec.Port > 65535 {
+		return fmt.Errorf("container %q needs an image and a port from 1 to 65535", name)
+	}
+	for _, x := range []containers.Shortage{spec.Space, spec.Connections} {
+		commands := len(x.Take) > 0 && len(x.Give) > 0
+		if !x.None() && commands == (x.Idle > 0) || !commands && len(x.Take)+len(x.Give) > 0 {
+			return fmt.Errorf("container %q: a shortage needs the commands take and give, or a number of idle connections", name)
+		}
+	}
+	for _, value := range spec.Env {
+		for _, p := range placeholders(value) {
+			other, ok := strings.CutSuffix(p, ipSuffix)
+			if _, there := s.Containers[other]; !ok || !there || other == name {
+				return fmt.Errorf("container %q: unknown placeholder in %q; write ${NAME.ip} for another container's address", name, value)
+			}
+		}
+	}
+	return nil
+}
+
+// placeholder is ${name} in a value of the settings file.
+var placeholder = regexp.MustCompile(`\$\{([^}]*)\}?`)
+
+const tmpName = "tmp"
+
+// checkPlaceholders refuses what looks like a placeholder in options and is none.
+func (s Settings) checkPlaceholders(options map[string]any, more ...string) error {
+	known := append(append(slices.Sorted(maps.Keys(s.Containers)), tmpName), more...)
+	for _, name := range placeholders(options) {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("unknown placeholder %q; known are %s", "${"+name+"}", strings.Join(known, ", "))
+		}
+	}
+	return nil
+}
+
+// placeholders returns the names of the placeholders in a value, in order.
+func placeholders(x any) []string {
+	var names []string
+	mapTexts(x, func(text string) string {
+		for _, m := range placeholder.FindAllStringSubmatch(text, -1) {
+			names = append(names, m[1])
+		}
+		return text
+	})
+	return names
+}
+
+// expand replaces the placeholders in a value by what they stand for.
+func expand[T any](x T, values map[string]string) T {
+	return mapTexts(x, func(text string) string {
+		return placeholder.ReplaceAllStringFunc(text, func(m string) string {
+			if v, ok := values[placeholder.FindStringSubmatch(m)[1]]; ok {
+				return v
+			}
+			return m
+		})
+	}).(T)
+}
+
+// mapTexts is a configuration, or the value of an option, with each text in it changed.
+func mapTexts(x any, change func(string) string) any {
+	switch x := x.(type) {
+	case string:
+		return change(x)
+	case []any:
+		list := make([]any, len(x))
+		for i, e := range x {
+			list[i] = mapTexts(e, change)
+		}
+		return list
+	case map[string]any:
+		config := map[string]any{}
+		for _, option := range slices.Sorted(maps.Keys(x)) {
+			config[option] = mapTexts(x[option], change)
+		}
+		return config
+	}
+	return x
 }

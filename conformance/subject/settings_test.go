@@ -32,7 +32,7 @@ variants:
 		t.Errorf("%s, %+v, %v", name, v, err)
 	}
 	want := map[string]any{"path": "/t/a//t", "size": 3, "fast": true, "hosts": []any{"/tx", "b"}}
-	if got := expandAll(v.Config, map[string]string{tmpName: "/t"}); !reflect.DeepEqual(got, want) {
+	if got := expand(v.Config, map[string]string{tmpName: "/t"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v; want %v", got, want)
 	}
 	if name, v, err = s.Pick("bare"); err != nil || name != "bare" || v.Kind != 0 || len(v.Config) != 0 {
@@ -92,7 +92,7 @@ containers:
 	if got := s.Containers["cache"]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	got := expandAll(s.Variants["default"].Config, map[string]string{"cache": "127.0.0.1:1", tmpName: "/t"})
+	got := expand(s.Variants["default"].Config, map[string]string{"cache": "127.0.0.1:1", tmpName: "/t"})
 	if want := map[string]any{"url": "redis://127.0.0.1:1/0", "hosts": []any{"127.0.0.1:1", "/t"}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -100,11 +100,11 @@ containers:
 
 // TestServersThatNeedEachOther end in an error, not in a hang.
 func TestServersThatNeedEachOther(t *testing.T) {
-	s := servers{running: map[string]*containers.Container{}, specs: map[string]containers.Spec{
+	s := Plugin{running: map[string]*containers.Container{}, specs: map[string]containers.Spec{
 		"a": {Image: "x", Port: 1, Env: map[string]string{"H": "${b.ip}"}},
 		"b": {Image: "x", Port: 1, Env: map[string]string{"H": "${a.ip}"}},
 	}}
-	if _, err := s.start(t.Context(), map[string]any{"url": "${a}"}); err == nil || !strings.Contains(err.Error(), "need each other") {
+	if _, err := s.start(t.Context(), "a", nil); err == nil || !strings.Contains(err.Error(), "need each other") {
 		t.Errorf("error %v", err)
 	}
 }
@@ -144,7 +144,7 @@ func FuzzParseSettings(f *testing.F) {
 			if _, v, err := s.Pick(name); err != nil {
 				t.Errorf("variant %q is there and not found: %v", name, err)
 			} else {
-				expandAll(v.Config, map[string]string{tmpName: "/tmp"})
+				expand(v.Config, map[string]string{tmpName: "/tmp"})
 			}
 		}
 	})

@@ -1,9 +1,12 @@
 package subject
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,7 +45,7 @@ func candidates(path string) []string {
 		return []string{filepath.Clean(path)}
 	}
 	var list []string
-	for _, base := range bases() {
+	for _, base := range append(whereTyped(), upToModule()...) {
 		if p := filepath.Join(base, path); !slices.Contains(list, p) {
 			list = append(list, p)
 		}
@@ -50,50 +53,29 @@ func candidates(path string) []string {
 	return list
 }
 
-// bases are the directories that a relative path may count from.
-func bases() []string {
-	var list []string
-	if typed, ok := whereTyped(); ok {
-		list = append(list, typed)
-	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return list
-	}
-	if _, inModule := moduleRoot(dir); !inModule {
-		return append(list, dir)
-	}
-	for {
-		list = append(list, dir)
-		if isFile(filepath.Join(dir, "go.mod")) || dir == filepath.Dir(dir) {
-			return list
-		}
-		dir = filepath.Dir(dir)
-	}
-}
-
 // whereTyped is the directory in which the go command runs, if this is a test
 // that it started and the system tells.
-func whereTyped() (string, bool) {
-	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", os.Getppid()))
-	if err != nil || filepath.Base(exe) != "go" {
-		return "", false
-	}
+func whereTyped() []string {
+	exe, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", os.Getppid()))
 	dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", os.Getppid()))
-	return dir, err == nil
+	if err != nil || filepath.Base(exe) != "go" {
+		return nil
+	}
+	return []string{dir}
 }
 
-// moduleRoot is the nearest directory upwards that has a go.mod.
-func moduleRoot(dir string) (string, bool) {
-	for {
-		if isFile(filepath.Join(dir, "go.mod")) {
-			return dir, true
-		}
-		if dir == filepath.Dir(dir) {
-			return "", false
-		}
-		dir = filepath.Dir(dir)
+// upToModule is the working directory, and within a module those above it up to its root.
+func upToModule() (dirs []string) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return nil
 	}
+	for ; !slices.Contains(dirs, dir); dir = filepath.Dir(dir) {
+		if dirs = append(dirs, dir); isFile(filepath.Join(dir, "go.mod")) {
+			return dirs
+		}
+	}
+	return dirs[:1]
 }
 
 func isFile(path string) bool {
@@ -105,18 +87,29 @@ func isFile(path string) bool {
 // a relative one counts from where the command was typed, or else from the
 // module's root.
 func Out(path string) (string, error) {
-	if filepath.IsAbs(path) {
-		return path, nil
+	bases := append(upToModule(), whereTyped()...)
+	if filepath.IsAbs(path) || len(bases) == 0 {
+		return filepath.Abs(path)
 	}
-	if typed, ok := whereTyped(); ok {
-		return filepath.Join(typed, path), nil
+	return filepath.Join(bases[len(bases)-1], path), nil
+}
+
+// Build compiles the main package in dir and returns the binary's path, inside
+// into. The error holds what the compiler said.
+func Build(ctx context.Context, dir, into string) (string, error) {
+	binary := filepath.Join(into, "anarchon-plugin-"+filepath.Base(dir))
+	// go build links each time. go run keeps what it has linked in the build cache, and here
+	// hands it to cp in place of running it.
+	cmd := exec.CommandContext(ctx, "go", "run", "-exec", "cp -f", ".", binary)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	switch {
+	case ctx.Err() != nil:
+		return "", fmt.Errorf("go build in %s was cut off: %w\n%s", dir, context.Cause(ctx), out)
+	case bytes.Contains(out, []byte("is not a main package")):
+		return "", fmt.Errorf("go build in %s made no program; the directory must hold a package main", dir)
+	case err != nil:
+		return "", fmt.Errorf("go build in %s: %w\n%s", dir, err, bytes.TrimRight(out, "\n"))
 	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return "", err
-	}
-	if root, ok := moduleRoot(dir); ok {
-		dir = root
-	}
-	return filepath.Join(dir, path), nil
+	return binary, nil
 }
