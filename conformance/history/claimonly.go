@@ -137,36 +137,29 @@ func readTaken(t taken, o *Op) []any {
 // byRun splits a job's calls into those about each of its runs.
 func byRun(ops []*Op) [][]*Op {
 	smallest := store.MaxHistory // of the sizes of history that were asked for
-	of := map[int64][]*Op{}
-	var slots []int64
 	for _, o := range ops {
-		slot, one := o.Slot()
-		if one && of[slot] == nil {
-			slots = append(slots, slot)
-		}
-		if one {
-			of[slot] = append(of[slot], o)
-		}
 		if o.Claim != nil {
 			smallest = min(smallest, o.Claim.HistorySize)
 		}
 	}
+	slots := slotsOf(ops)
+	parts := make([][]*Op, len(slots))
 	for _, o := range ops {
+		if slot, one := o.Slot(); one {
+			n, _ := slices.BinarySearch(slots, slot)
+			parts[n] = append(parts[n], o)
+		}
 		if o.History == nil || o.Class != Answered || o.History.Page != "" {
 			continue
 		}
-		for _, slot := range slots {
+		for n, slot := range slots {
 			c := *o
 			c.run = onRun{proven: o.Page.Next == "" && len(slots) <= smallest}
 			if i := slices.IndexFunc(o.Page.Attempts, func(a store.Attempt) bool { return a.Slot == slot }); i >= 0 {
 				c.run.attempt = &o.Page.Attempts[i]
 			}
-			of[slot] = append(of[slot], &c)
+			parts[n] = append(parts[n], &c)
 		}
-	}
-	parts := make([][]*Op, 0, len(slots))
-	for _, slot := range slots {
-		parts = append(parts, of[slot])
 	}
 	return parts
 }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,18 +11,8 @@ import (
 // Evidence says what the calls of one job, of an illegal history, show of the cause; it is
 // empty where they point to none. h is the history as it was recorded.
 func Evidence(h *History, job string) string {
-	var ops []*Op
-	for _, o := range h.Ops {
-		if slices.Contains(o.Jobs(), job) {
-			ops = append(ops, o)
-		}
-	}
-	for _, found := range []func([]*Op) string{grantedTwice, calledNotApplied, olderThanItsNews} {
-		if cause := found(ops); cause != "" {
-			return cause
-		}
-	}
-	return ""
+	ops := h.byJob()[job]
+	return cmp.Or(grantedTwice(ops), calledNotApplied(ops), olderThanItsNews(ops))
 }
 
 // grantedTwice looks for two wishes that got the same attempt.

@@ -1,13 +1,15 @@
 package history
 
-import "time"
+import (
+	"time"
+)
 
 // Reductions returns what the steps of [Minimise] make of each job's history, taken
 // as far as they go without looking if the rest is illegal.
 func Reductions(h *History, cuts int) map[string][]*History {
 	all := map[string][]*History{}
 	for _, of := range h.byJob() {
-		ops, err := resolve(h.Kind, of.ops)
+		ops, err := resolve(h.Kind, of)
 		if err != nil {
 			continue
 		}

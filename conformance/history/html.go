@@ -66,8 +66,7 @@ const (
 )
 
 func newDrawing(h *History) *drawing {
-	ops := slices.Clone(h.Ops)
-	slices.SortStableFunc(ops, byCall)
+	ops := h.inOrder()
 	d := &drawing{About: h.About, Kind: h.Kind}
 	if len(ops) == 0 {
 		d.Width, d.Height = columnWidth, headHeight
@@ -122,17 +121,6 @@ func drawLease(l leaseBar, x int, s scale) drawnLease {
 		X: x, Width: barWidth, Y: from, Height: max(3, to-from), TextX: x + barWidth/2, TextY: from + 12, Attempt: l.attempt,
 		Says: fmt.Sprintf("attempt %d of %s, token %d", l.attempt, clip(l.holder), l.token),
 	}
-}
-
-func slotsOf(ops []*Op) []int64 {
-	var slots []int64
-	for _, o := range ops {
-		if slot, one := o.Slot(); one {
-			slots = append(slots, slot)
-		}
-	}
-	slices.Sort(slots)
-	return slices.Compact(slots)
 }
 
 // scale gives moments a place: each moment at which a call began or returned has a

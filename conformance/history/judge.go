@@ -1,8 +1,10 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -59,25 +61,22 @@ func Judge(h *History, steps int) Judgement {
 		j.Verdict, j.Reason = Unknown, err.Error()
 		return j
 	}
-	for _, of := range h.byJob() {
+	jobs := h.byJob()
+	for _, job := range slices.Sorted(maps.Keys(jobs)) {
 		j.Jobs++
-		resolved, err := resolve(h.Kind, of.ops)
-		if err != nil {
-			if j.Verdict == Legal {
-				j.Verdict, j.Reason = Unknown, fmt.Sprintf("job %q: %v", of.job, err)
+		resolved, err := resolve(h.Kind, jobs[job])
+		if err == nil {
+			switch v, stuck := search(h.Kind, resolved, steps); v {
+			case Illegal:
+				j.Verdict, j.Culprit, j.Job, j.Stuck = Illegal, h.with(resolved), job, stuck
+				j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", job, len(resolved))
+				return j
+			case Unknown:
+				err = fmt.Errorf("its %d calls have too many orders to be judged in %d steps", len(resolved), cmp.Or(steps, DefaultSteps))
 			}
-			continue
 		}
-		v, stuck := search(h.Kind, resolved, steps)
-		switch v {
-		case Illegal:
-			j.Verdict, j.Culprit, j.Job, j.Stuck = Illegal, h.with(resolved), of.job, stuck
-			j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", of.job, len(resolved))
-			return j
-		case Unknown:
-			if j.Verdict == Legal {
-				j.Verdict, j.Reason = Unknown, fmt.Sprintf("job %q: its %d calls have too many orders to be judged in %d steps", of.job, len(resolved), limit(steps))
-			}
+		if err != nil && j.Verdict == Legal {
+			j.Verdict, j.Reason = Unknown, fmt.Sprintf("job %q: %v", job, err)
 		}
 	}
 	return j
@@ -90,13 +89,6 @@ func JudgeFile(r io.Reader) (*History, Judgement, error) {
 		return nil, Judgement{}, err
 	}
 	return h, Judge(h, 0), nil
-}
-
-func limit(steps int) int {
-	if steps == 0 {
-		return DefaultSteps
-	}
-	return steps
 }
 
 // judgeable says what a history lacks.
@@ -159,7 +151,7 @@ type budget struct{ left atomic.Int64 }
 
 func newBudget(steps int) *budget {
 	b := &budget{}
-	b.left.Store(int64(limit(steps)))
+	b.left.Store(int64(cmp.Or(steps, DefaultSteps)))
 	return b
 }
 

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,8 +14,7 @@ import (
 // what came of it, on the right; a line above says what the marks mean. Times count in
 // milliseconds from the first call.
 func Ladder(h *History) string {
-	ops := slices.Clone(h.Ops)
-	slices.SortStableFunc(ops, byCall)
+	ops := h.inOrder()
 	if len(ops) == 0 {
 		return "no calls\n"
 	}
@@ -37,7 +37,7 @@ func Ladder(h *History) string {
 			if c == o.Process {
 				mark = o.mark()
 			}
-			b.WriteString(mark + strings.Repeat(" ", width(c)-utf8.RuneCountInString(mark)+1))
+			fmt.Fprintf(&b, "%-*s ", width(c), mark)
 		}
 		fmt.Fprintf(&b, " %s -> %s\n", o.Request(), o.Answer())
 	}
@@ -56,17 +56,10 @@ func (o *Op) returned(begin time.Duration) string {
 func processes(ops []*Op) []string {
 	var names []string
 	for _, o := range ops {
-		if !slices.Contains(names, o.Process) {
-			names = append(names, o.Process)
-		}
+		names = append(names, o.Process)
 	}
-	slices.SortFunc(names, func(a, b string) int {
-		if len(a) != len(b) {
-			return len(a) - len(b)
-		}
-		return strings.Compare(a, b)
-	})
-	return names
+	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
+	return slices.Compact(names)
 }
 
 func width(column string) int { return max(2, utf8.RuneCountInString(column)) }

@@ -3,6 +3,7 @@ package history
 import (
 	"fmt"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -34,8 +35,7 @@ func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
 		v, _ := search(h.Kind, ops, steps)
 		return v == Illegal
 	}}
-	m.ops = slices.Clone(h.Ops)
-	slices.SortStableFunc(m.ops, byCall)
+	m.ops = h.inOrder()
 	m.cut()
 	m.idle()
 	return h.with(m.ops), m.steps
@@ -64,16 +64,8 @@ func (m *minimiser) cut() {
 	}
 	slices.Sort(returns)
 	returns = slices.Compact(returns)
-	low, high := 0, len(returns)-1 // the whole is illegal
-	for low < high {
-		middle := (low + high) / 2
-		if m.illegal(cutAt(m.ops, returns[middle])) {
-			high = middle
-		} else {
-			low = middle + 1
-		}
-	}
-	if high >= 0 && high < len(returns)-1 {
+	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) }) // the whole is illegal
+	if high < len(returns)-1 {
 		m.left(fmt.Sprintf("cut at %.2f ms", millis(returns[high])), cutAt(m.ops, returns[high]))
 	}
 }
@@ -99,33 +91,22 @@ func cutAt(ops []*Op, end time.Duration) []*Op {
 
 // idle leaves out calls that changed nothing, as many at once as it can.
 func (m *minimiser) idle() {
-	before := m.ops
 	idle := map[*Op]bool{} // of all calls: of fewer it would be no less
 	for _, o := range m.ops {
 		idle[o] = m.changesNothing(o)
 	}
-	for size := len(m.ops); size >= 1; size /= 2 {
-		for from := 0; from < len(m.ops); {
-			to := min(from+size, len(m.ops))
-			rest := slices.Clone(m.ops[:from])
-			for _, o := range m.ops[from:to] {
-				if !idle[o] {
-					rest = append(rest, o)
-				}
+	ops := m.ops
+	for size := len(ops); size >= 1; size /= 2 {
+		for from := 0; from < len(ops); {
+			to := min(from+size, len(ops))
+			kept := slices.DeleteFunc(slices.Clone(ops[from:to]), func(o *Op) bool { return idle[o] })
+			if rest := slices.Concat(ops[:from], kept, ops[to:]); len(rest) < len(ops) && m.illegal(rest) {
+				ops, to = rest, from+len(kept)
 			}
-			kept := len(rest) - from
-			rest = append(rest, m.ops[to:]...)
-			if len(rest) < len(m.ops) && m.illegal(rest) {
-				m.ops = rest
-				from += kept
-			} else {
-				from = to
-			}
+			from = to
 		}
 	}
-	after := m.ops
-	m.ops = before
-	m.left("readings and refusals without effect", after)
+	m.left("readings and refusals without effect", ops)
 }
 
 // changesNothing reports whether a call surely left the store as it was, in every
@@ -154,37 +135,43 @@ func (m *minimiser) changesNothing(o *Op) bool {
 	return false
 }
 
-// cutsLeases reports whether the call may come after a grant or a renewal with a
+// cutsLeases reports whether an answered call may come after a grant or a renewal with a
 // later now, and so cut that lease to its length.
 func (m *minimiser) cutsLeases(o *Op) bool {
 	return slices.ContainsFunc(m.ops, func(p *Op) bool {
-		return p != o && p.Call <= o.Return && (p.won() || p.Heartbeat != nil && p.Beaten.Renewed) && slices.ContainsFunc(o.times(), func(at int64) bool { return at < p.Now() })
+		return p != o && p.Call <= o.Return && (p.won() || p.Heartbeat != nil && p.Beaten.Renewed) && o.Now() < p.Now()
 	})
-}
-
-// times are when the call can have taken effect, on the store's clock.
-func (o *Op) times() []int64 {
-	if o.Class == Answered {
-		return []int64{o.Now()}
-	}
-	var times []int64
-	for _, e := range o.Maybe {
-		times = append(times, e.At)
-	}
-	return times
 }
 
 // sameKeeping reports whether all claims ask for the same history size, so that none
 // changes it.
 func (m *minimiser) sameKeeping() bool {
-	size := 0
+	sizes := map[int]bool{}
 	for _, o := range m.ops {
 		if o.Claim != nil {
-			if size != 0 && o.Claim.HistorySize != size {
-				return false
-			}
-			size = o.Claim.HistorySize
+			sizes[o.Claim.HistorySize] = true
 		}
 	}
-	return true
+	return len(sizes) <= 1
+}
+
+// Turn says up to which answer an illegal history of one job, as [Minimise] leaves it,
+// still follows the rules, in the words and times of [Ladder]; empty, if that can't be
+// told. The fault need not be in that answer: it is the first that shows it.
+func Turn(h *History) string {
+	ops := h.inOrder()
+	var last *Op
+	for _, o := range ops {
+		if o.Class == Answered && !o.InFlight && (last == nil || o.Return > last.Return) {
+			last = o
+		}
+	}
+	if last == nil {
+		return ""
+	}
+	if v, _ := search(h.Kind, cutAt(ops, last.Return-1), DefaultSteps/4); v != Legal {
+		return ""
+	}
+	begin := ops[0].Call
+	return fmt.Sprintf("Up to the answer that %s got at %s ms (%s, called at %.2f ms) there is an order that follows the rules; with it there is none.", last.Process, last.returned(begin), last.mark(), millis(last.Call-begin))
 }

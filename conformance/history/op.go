@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"time"
 
@@ -83,7 +84,7 @@ func ClassOf(err error) Class {
 		return Answered
 	case store.IsUnknown(err):
 		return Lost
-	case isInvalid(err):
+	case errors.Is(err, store.ErrInvalid):
 		return Invalid
 	}
 	return NotApplied
@@ -165,28 +166,20 @@ func (h *History) InTurn() {
 // with returns a history of the same store with other calls.
 func (h *History) with(ops []*Op) *History { return &History{About: h.About, Kind: h.Kind, Ops: ops} }
 
-// byJob returns the history of each job by itself, in the order of their names. A
+// inOrder returns the calls as they were made, and leaves the history as it is.
+func (h *History) inOrder() []*Op { return slices.SortedStableFunc(slices.Values(h.Ops), byCall) }
+
+// byJob returns the calls of each job, in order. A
 // recall of several jobs is in each of theirs, with what it says of that job; one of
 // all jobs, by no name, is left out: it may be of jobs that are not in here.
-func (h *History) byJob() []jobHistory {
+func (h *History) byJob() map[string][]*Op {
 	ops := map[string][]*Op{}
-	for _, o := range h.Ops {
+	for _, o := range h.inOrder() {
 		for _, job := range o.Jobs() {
 			ops[job] = append(ops[job], o.about(job))
 		}
 	}
-	var list []jobHistory
-	for job, of := range ops {
-		slices.SortStableFunc(of, byCall)
-		list = append(list, jobHistory{job, of})
-	}
-	slices.SortFunc(list, func(a, b jobHistory) int { return cmp.Compare(a.job, b.job) })
-	return list
-}
-
-type jobHistory struct {
-	job string
-	ops []*Op
+	return ops
 }
 
 // about returns what the call says of one job.
@@ -198,4 +191,15 @@ func (o *Op) about(job string) *Op {
 	c.Unfinished = &store.UnfinishedRequest{Jobs: []string{job}}
 	c.Listed.Runs = slices.DeleteFunc(slices.Clone(o.Listed.Runs), func(r store.UnfinishedRun) bool { return r.Job != job })
 	return &c
+}
+
+func slotsOf(ops []*Op) []int64 {
+	var slots []int64
+	for _, o := range ops {
+		if slot, one := o.Slot(); one {
+			slots = append(slots, slot)
+		}
+	}
+	slices.Sort(slots)
+	return slices.Compact(slots)
 }

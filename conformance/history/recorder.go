@@ -2,15 +2,12 @@ package history
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
-
-func isInvalid(err error) bool { return errors.Is(err, store.ErrInvalid) }
 
 // Recorder writes down the calls that go through its stores. It is safe for
 // concurrent use.
@@ -33,9 +30,7 @@ func (r *Recorder) Elapsed() time.Duration { return time.Since(r.begin) }
 func (r *Recorder) History() *History {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h := r.h.with(append([]*Op(nil), r.h.Ops...))
-	h.Sort()
-	return h
+	return r.h.with(r.h.inOrder())
 }
 
 // Store returns a view of s whose calls are written down as those of process. The

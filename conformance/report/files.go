@@ -97,10 +97,8 @@ func (r *Report) JUnit() ([]byte, error) {
 	all := junitSuites{Name: "conformance of " + r.Subject.Plugin + ", variant " + r.Subject.Variant}
 	for _, f := range r.families() {
 		suite := junitSuite{Name: f.name, Time: fmt.Sprintf("%.3f", f.took.Seconds())}
-		for _, res := range r.Results {
-			if res.Check.Family() == f.name {
-				suite.add(res)
-			}
+		for _, res := range f.results {
+			suite.add(res)
 		}
 		all.Suites = append(all.Suites, suite)
 	}

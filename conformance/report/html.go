@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"html/template"
 	"strings"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
@@ -69,21 +70,13 @@ func (r *Report) HTML() ([]byte, error) {
 		}
 		p.Bad = append(p.Bad, bad)
 	}
-	longest := 0.0
+	longest := time.Nanosecond
 	for _, f := range r.families() {
-		longest = max(longest, f.took.Seconds())
-		others := 0
-		for o, n := range f.count {
-			if o != kit.Pass {
-				others += n
-			}
-		}
-		p.Families = append(p.Families, family{Name: f.name, Passed: f.count[kit.Pass], Others: others, Seconds: f.took.Seconds()})
+		longest = max(longest, f.took)
 	}
-	for i, f := range p.Families {
-		if longest > 0 {
-			p.Families[i].Width = int(100 * f.Seconds / longest)
-		}
+	for _, f := range r.families() {
+		passed := f.count(kit.Pass)
+		p.Families = append(p.Families, family{Name: f.name, Passed: passed, Others: len(f.results) - passed, Seconds: f.took.Seconds(), Width: int(100 * f.took / longest)})
 	}
 	var b bytes.Buffer
 	if err := pageTemplate.Execute(&b, p); err != nil {

@@ -29,7 +29,7 @@ type Report struct {
 func (r *Report) Line() string {
 	v := r.Verdict
 	line := fmt.Sprintf("%s: plugin %s %s on %s, %v, variant %s, seed %d: %d of %d expected checks passed in %v",
-		v.Word(), r.Subject.Plugin, r.Subject.Version, orUnknown(r.Description.Product), r.Description.Kind, r.Subject.Variant, r.Seed,
+		v.Word(), r.Subject.Plugin, r.Subject.Version, cmp.Or(r.Description.Product, "an unnamed store"), r.Description.Kind, r.Subject.Variant, r.Seed,
 		v.Passed, v.Expected, store.FormatDuration(r.Took.Round(100*time.Millisecond)))
 	if len(v.NotCovered) > 0 {
 		line += "; NOT COVERED: " + strings.Join(v.NotCovered, ", ")
@@ -40,13 +40,6 @@ func (r *Report) Line() string {
 	return line
 }
 
-func orUnknown(product string) string {
-	if product == "" {
-		return "an unnamed store"
-	}
-	return product
-}
-
 // Table is one line per family, where the time went, and the verdict: what was wrong, and
 // the line.
 func (r *Report) Table() string {
@@ -54,10 +47,10 @@ func (r *Report) Table() string {
 	fmt.Fprintf(&b, "%-10s %5s %5s %5s %5s %5s %9s\n", "family", "pass", "skip", "off", "fail", "error", "time")
 	total := row{name: "all"}
 	for _, f := range r.families() {
-		if !f.unselected() {
+		if f.count(kit.Disabled) < len(f.results) { // a check of it was asked for
 			f.write(&b)
 		}
-		total.add(f)
+		total.add(f.results...)
 	}
 	total.write(&b)
 	b.WriteString(r.slowest())
@@ -69,10 +62,26 @@ func (r *Report) Table() string {
 	return b.String()
 }
 
+// row is some results, summed up.
 type row struct {
-	name  string
-	count map[kit.Outcome]int
-	took  time.Duration
+	name    string
+	results []kit.Result
+	took    time.Duration
+}
+
+func (t *row) add(results ...kit.Result) {
+	for _, res := range results {
+		t.results, t.took = append(t.results, res), t.took+res.Took
+	}
+}
+
+func (t *row) count(o kit.Outcome) (n int) {
+	for _, res := range t.results {
+		if res.Outcome == o {
+			n++
+		}
+	}
+	return n
 }
 
 // families sums the results up, in the order in which families first appear.
@@ -82,38 +91,17 @@ func (r *Report) families() []row {
 		i := slices.IndexFunc(rows, func(f row) bool { return f.name == res.Check.Family() })
 		if i < 0 {
 			i = len(rows)
-			rows = append(rows, row{name: res.Check.Family(), count: map[kit.Outcome]int{}})
+			rows = append(rows, row{name: res.Check.Family()})
 		}
-		rows[i].count[res.Outcome]++
-		rows[i].took += res.Took
+		rows[i].add(res)
 	}
 	return rows
-}
-
-// unselected tells a family of which no check was asked for.
-func (t *row) unselected() bool {
-	for o, n := range t.count {
-		if o != kit.Disabled && n > 0 {
-			return false
-		}
-	}
-	return true
-}
-
-func (t *row) add(f row) {
-	if t.count == nil {
-		t.count = map[kit.Outcome]int{}
-	}
-	for o, n := range f.count {
-		t.count[o] += n
-	}
-	t.took += f.took
 }
 
 func (t *row) write(b *strings.Builder) {
 	fmt.Fprintf(b, "%-10s", t.name)
 	for _, o := range kit.Outcomes() {
-		fmt.Fprintf(b, " %5s", blank(t.count[o]))
+		fmt.Fprintf(b, " %5s", blank(t.count(o)))
 	}
 	fmt.Fprintf(b, " %8.1fs\n", t.took.Seconds())
 }
