@@ -82,7 +82,7 @@ func (m *machine) granted(now instant, c *claim, ans store.ClaimAnswer) {
 	switch {
 	case m.stopping:
 		m.giveBack(now, a, ErrStopped)
-	case a.job.removed:
+	case a.job.removed():
 		m.giveBack(now, a, errRemoved)
 	case c.told && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTake(now, &a.run):
 		m.sendFinish(now, a, store.OutcomeInterrupted, errNewer) // what is due goes first, and this stays skipped
@@ -276,7 +276,7 @@ func (m *machine) confirmed(now instant, a *attempt) {
 	switch {
 	case m.stopping:
 		m.giveBack(now, a, ErrStopped)
-	case a.job.removed:
+	case a.job.removed():
 		m.giveBack(now, a, errRemoved)
 	case a.leaseLeft(now) < a.job.spec.Timing.Heartbeat:
 		m.beat(now, a) // this answer was slow too

@@ -27,7 +27,9 @@ func (m *machine) catchUp(now instant, unfinished []store.UnfinishedRun) {
 	of := m.unfinishedOfFresh(unfinished)
 	fresh := m.fresh()
 	for _, j := range fresh {
-		j.fresh, j.ahead = false, false
+		if j.fresh = false; j.ahead() {
+			j.past.ahead = false
+		}
 	}
 	if m.tellsJobs {
 		m.askStates(now, fresh, of)
@@ -56,7 +58,7 @@ func (m *machine) judgeMissed(now instant, j *job, unfinished []*store.Unfinishe
 	}
 	if u := skippedBy(j, slot, unfinished); u != nil {
 		if u.End != 0 && u.End-u.Left.Milliseconds() < slot { // the answer is older than the slot: the run may end in time
-			j.fresh, j.ahead = true, true
+			j.fresh, j.remember().ahead = true, true
 			return
 		}
 		m.passOver(j, slot, u.Holder)
@@ -77,7 +79,7 @@ func (m *machine) askHistories(now instant) {
 		if !ok {
 			return
 		}
-		if m.stopping || j.removed || m.missedSlot(now, j) == noSlot && j.checked() == nil { // while it waited
+		if m.stopping || j.removed() || m.missedSlot(now, j) == noSlot && j.checked() == nil { // while it waited
 			j.judging = false
 			continue
 		}
@@ -158,7 +160,7 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 	m.histories.flying--
 	j.judging = false
 	defer m.askHistories(now)
-	if m.stopping || j.removed {
+	if m.stopping || j.removed() {
 		return
 	}
 	if err == nil {
@@ -191,7 +193,7 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 	switch {
 	case slot == noSlot:
 	case ans.Now != 0 && ans.Now < slot: // the answer is older than the slot
-		j.fresh, j.ahead = true, true
+		j.fresh, j.remember().ahead = true, true
 	case !unfinishedAt(slot, older, false):
 		m.askForMissed(now, j, slot)
 	case older[0].Slot < slot:

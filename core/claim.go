@@ -117,7 +117,7 @@ func (m *machine) sendClaim(now instant, c *claim) {
 // for each other only: a part of it may be away, and they keep their places for as long as a
 // call may take.
 func (m *machine) lineOf(j *job) *admission[*claim] {
-	if j.silent {
+	if j.silent() {
 		return &m.silent
 	}
 	return &m.claims
@@ -217,7 +217,9 @@ func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, er
 		m.claims.answered(late)
 		m.silent.answered(late)
 	}
-	c.job.silent = err != nil
+	if silent := err != nil; silent != c.job.silent() {
+		c.job.remember().silent = silent
+	}
 	defer m.callUp(now)
 	if c.ended {
 		return
@@ -255,7 +257,7 @@ func (m *machine) claimFailed(now instant, c *claim, err error) {
 	case c.hand != nil && !c.unknown: // whoever asked can ask again
 		m.skip(c, SkipUnreachable, 0)
 		m.end(c)
-	case c.given || c.job.removed:
+	case c.given || c.job.removed():
 		m.giveUp(now, c)
 	default:
 		m.retry(now, c)
@@ -294,7 +296,7 @@ func (m *machine) giveUp(now instant, c *claim) {
 	switch {
 	case c.unknown:
 		reason = SkipUnknown
-	case c.job.removed:
+	case c.job.removed():
 		reason = SkipRemoved
 	case c.state == crowded || c.state == checking:
 		reason = SkipCapacity
@@ -308,10 +310,10 @@ func (m *machine) giveUp(now instant, c *claim) {
 	m.skip(c, reason, 0)
 	if c.hand == nil && (reason == SkipUnreachable || reason == SkipUnknown) {
 		c.job.remember().missed = max(c.job.missed(), c.slot)
-		c.job.ahead = false
+		c.job.past.ahead = false
 		c.job.fresh = c.job.spec.Timing.CatchUp > 0 // by the next sweep that is answered
 	}
-	if c.unknown && m.leases() && !c.job.removed {
+	if c.unknown && m.leases() && !c.job.removed() {
 		m.keep(now, c)
 		return
 	}

@@ -76,8 +76,7 @@ func (m *machine) replan(now instant) {
 		if j.slot != noSlot && j.slot <= now.ms() {
 			continue // due, in its jitter
 		}
-		j.slot = noSlot
-		m.plan(j, after)
+		m.plan(j, m.next(j, after))
 	}
 }
 

@@ -66,7 +66,7 @@ func (m *machine) jobsAnswered(now instant, l *lookup, ans store.JobsAnswer, err
 	for _, j := range l.jobs {
 		j.judging = false
 		switch {
-		case m.stopping || j.removed:
+		case m.stopping || j.removed():
 		case err != nil:
 			j.fresh = true // the store's return is a reason to look again
 		default:

@@ -119,7 +119,7 @@ func (m *machine) jobStatus(now instant) ([]JobStatus, []Schedule) {
 			j.past.tell(now, &status)
 		}
 		var schedule Schedule
-		if j.broken {
+		if j.broken() {
 			status.Schedule = j.text()
 		} else {
 			schedule = j.spec.Schedule

@@ -12,23 +12,18 @@ import (
 type job struct {
 	// What is looked at for each slot comes first, and together: with many jobs
 	// reading a job from memory is most of the work.
-	at        int32 // ticket of machine.slots
-	fresh     bool  // catch-up is to be looked at
-	ahead     bool  // and that only because the store's clock had not reached the slot
-	judging   bool  // the history is asked whether a slot was missed
-	removed   bool
-	broken    bool    // its schedule panicked: no more slots are planned
-	silent    bool    // the store did not answer its last claim
-	looked    bool    // whether slots were missed before it was added
-	won       bool    // it was granted a run: the store knows our fingerprint
-	slot      int64   // the next slot, Unix milliseconds
-	following int64   // the one after it; noSlot if there is none
-	listed    *[]part // see parts
+	at      int32   // ticket of machine.slots
+	fresh   bool    // catch-up is to be looked at
+	judging bool    // the history is asked whether a slot was missed
+	looked  bool    // whether slots were missed before it was added
+	won     bool    // it was granted a run: the store knows our fingerprint
+	slot    int64   // the next slot, Unix milliseconds
+	listed  *[]part // see parts
+	past    *past   // nil: nothing
 
 	spec    spec
 	added   int64 // when it was added, Unix milliseconds
 	granted int64 // newest slot known to have been granted, here or elsewhere, or skipped beside one that was held
-	past    *past // nil: nothing
 }
 
 // spec is a [Job], checked, with all defaults filled in.
@@ -63,6 +58,10 @@ func (m *machine) termsOf(j Job, gap time.Duration) *terms {
 
 // past is what a job has once something happened to it.
 type past struct {
+	removed bool
+	broken  bool    // its schedule panicked: no more slots are planned
+	silent  bool    // the store did not answer its last claim
+	ahead   bool    // it is fresh only because the store's clock had not reached the slot
 	missed  int64   // newest slot skipped because the store could not be asked
 	asked   instant // when its history was
 	buried  bool    // under runs from when the clocks were ahead: it is read whole
@@ -78,6 +77,11 @@ func (j *job) remember() *past {
 	}
 	return j.past
 }
+
+func (j *job) removed() bool { return j.past != nil && j.past.removed }
+func (j *job) broken() bool  { return j.past != nil && j.past.broken }
+func (j *job) silent() bool  { return j.past != nil && j.past.silent }
+func (j *job) ahead() bool   { return j.past != nil && j.past.ahead }
 
 func (j *job) missed() int64 {
 	if j.past == nil {
@@ -125,7 +129,7 @@ func (m *machine) add(now instant, j *job, spec Job) {
 		m.setAside(j, panicked)
 	}
 	m.recall.addJob(&j.spec.Timing)
-	m.plan(j, now.ms())
+	m.plan(j, m.next(j, now.ms()))
 	if m.leases() {
 		m.recall.sweepNow(now)
 	}
@@ -138,7 +142,7 @@ func (m *machine) remove(now instant, name string) {
 	if j == nil {
 		return
 	}
-	j.removed = true
+	j.remember().removed = true
 	m.recall.removeJob(&j.spec.Timing)
 	m.letGo(now, j, SkipRemoved)
 }
@@ -167,31 +171,28 @@ func (m *machine) skipDue(now instant, j *job, reason SkipReason) {
 	if slot == noSlot || slot > ms || j.find(slot) != nil {
 		return
 	}
-	if j.following != noSlot && j.following <= ms {
-		last = max(m.prev(j, ms), j.following)
+	if following := m.next(j, slot); following != noSlot && following <= ms {
+		last = max(m.prev(j, ms), following)
 	}
 	m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: last, Reason: reason})
 }
 
-// plan sets the job's timer for its first slot after the given one.
-func (m *machine) plan(j *job, after int64) {
-	if j.following > after && j.slot == after {
-		j.slot = j.following // the usual step: computed before
-	} else {
-		j.slot = m.next(j, after)
-	}
-	if j.slot == noSlot {
+// plan sets the job's timer for a slot, or for none.
+func (m *machine) plan(j *job, slot int64) {
+	if j.slot = slot; slot == noSlot {
 		m.slots.remove(j)
 		return
 	}
-	if j.following = m.next(j, j.slot); j.broken {
+	following := m.next(j, slot)
+	if j.broken() {
+		j.slot = noSlot
 		return
 	}
 	delay := m.jitter(j, j.slot)
-	if j.following != noSlot {
+	if following != noSlot {
 		// Where a clock change makes a gap smaller than the nominal one, the
 		// jitter windows of two slots must still not meet.
-		delay = min(delay, (wallMs(j.following)-wallMs(j.slot)-1)/2)
+		delay = min(delay, (wallMs(following)-wallMs(j.slot)-1)/2)
 	}
 	due := wallMs(j.slot) + delay
 	if due < wallMs(j.slot) {
@@ -234,7 +235,7 @@ func (m *machine) prev(j *job, at int64) int64 {
 
 // ask asks a job's schedule, which may panic. The zero time is no slot.
 func (m *machine) ask(j *job, method func(Schedule, time.Time) time.Time, t time.Time) (slot time.Time) {
-	if j.broken {
+	if j.broken() {
 		return time.Time{}
 	}
 	defer func() {
@@ -249,8 +250,7 @@ func (m *machine) ask(j *job, method func(Schedule, time.Time) time.Time, t time
 // setAside plans a job no more. What it has under way goes on, and so do the other
 // jobs: one bad schedule must not take them down.
 func (m *machine) setAside(j *job, panicked string) {
-	j.broken, j.fresh = true, false
-	j.slot, j.following = noSlot, noSlot
+	j.remember().broken, j.fresh, j.slot = true, false, noSlot
 	m.slots.remove(j)
 	m.tell(ScheduleBroken{Job: j.spec.Name, Panic: panicked})
 }
@@ -258,7 +258,8 @@ func (m *machine) setAside(j *job, panicked string) {
 // slotDue: a slot's jitter is over. Only the newest slot that is due is claimed:
 // a stale run after a newer one helps nobody.
 func (m *machine) slotDue(now instant, j *job) {
-	slot, following, ms := j.slot, j.following, now.ms()
+	slot, ms := j.slot, now.ms()
+	following := m.next(j, slot)
 	if following != noSlot && ms >= following {
 		newest := max(m.prev(j, ms), following)
 		reason := SkipSuperseded
@@ -266,10 +267,10 @@ func (m *machine) slotDue(now instant, j *job) {
 			reason = SkipLate
 		}
 		m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: max(m.prev(j, newest-1), slot), Reason: reason, By: late(ms, slot)})
-		slot = newest
+		slot, following = newest, m.next(j, newest)
 	}
 	m.giveUpBefore(now, j, slot)
-	m.plan(j, slot)
+	m.plan(j, following)
 	if by := late(ms, slot); by > j.spec.Timing.MaxLate {
 		m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipLate, By: by})
 		return

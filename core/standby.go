@@ -36,7 +36,7 @@ func (b *standby) count(m *machine, by int) {
 // standBy ends a claim whose run another instance has.
 func (m *machine) standBy(now instant, c *claim, number int, holder string, left time.Duration) {
 	m.replyAll(c, nil) // it has its run
-	if m.stopping || c.job.removed || !m.leases() {
+	if m.stopping || c.job.removed() || !m.leases() {
 		m.end(c)
 		return
 	}
@@ -56,7 +56,7 @@ func (m *machine) keep(now instant, c *claim) {
 
 // watch watches a slot of a job, unless this instance has something else to do with it: nil.
 func (m *machine) watch(now instant, j *job, slot int64, number int, holder string, left time.Duration) *standby {
-	if m.stopping || j.removed || !m.leases() || !isSlot(slot) {
+	if m.stopping || j.removed() || !m.leases() || !isSlot(slot) {
 		return nil
 	}
 	p := j.find(slot)
@@ -163,7 +163,7 @@ func (m *machine) stillRuns(r *run) bool {
 // have been missed, until the store has told; then the store decides.
 func (m *machine) mayTake(now instant, r *run) bool {
 	j := r.job
-	if (j.judging || j.fresh && !j.ahead) && m.missedSlot(now, j) > r.slot {
+	if (j.judging || j.fresh && !j.ahead()) && m.missedSlot(now, j) > r.slot {
 		return false
 	}
 	if ms := now.ms(); j.slot != noSlot && j.slot <= ms && m.prev(j, ms) > r.slot {
@@ -191,7 +191,7 @@ func (m *machine) giveWay(now instant, c *claim) {
 
 // watchAgain goes back to watching after a claim that was not settled.
 func (m *machine) watchAgain(now instant, c *claim) {
-	if m.stopping || c.job.removed {
+	if m.stopping || c.job.removed() {
 		m.end(c)
 		return
 	}

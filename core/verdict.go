@@ -21,7 +21,7 @@ func (m *machine) refused(now instant, c *claim, ans store.ClaimAnswer) {
 		}
 		m.standBy(now, c, ans.Attempt, ans.Holder, left)
 	case store.VerdictOverlap:
-		goesOn := !m.stopping && !j.removed && !c.given
+		goesOn := !m.stopping && !j.removed() && !c.given
 		if goesOn && m.isUs(ans.Holder) && ans.Slot < c.slot && givenUp(j.find(ans.Slot)) {
 			m.watch(now, j, ans.Slot, 0, ans.Holder, ans.Left)
 			c.tries, c.lastErr = 0, errInTheWay
@@ -101,7 +101,7 @@ func (m *machine) claimRefused(now instant, c *claim) {
 func (m *machine) tooEarly(now instant, c *claim, by time.Duration) {
 	by = max(by, 100*time.Millisecond) // never in a tight loop; it is at least half a second
 	latest := c.slot + c.job.spec.Timing.MaxLate.Milliseconds()
-	if tooFar := now.ms()+by.Milliseconds() > latest; tooFar || m.stopping || c.job.removed || c.hand != nil {
+	if tooFar := now.ms()+by.Milliseconds() > latest; tooFar || m.stopping || c.job.removed() || c.hand != nil {
 		if tooFar {
 			c.lastErr = clockError(-by - late(now.ms(), c.slot))
 		}

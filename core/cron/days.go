@@ -11,11 +11,13 @@ import (
 // included, depends only on how long a month is (28 to 31 days) and on which weekday it begins, so 28 masks say it all.
 type dayTable [4][7]uint32
 
-// A calendar is the days of a schedule, and where they are counted.
+// A calendar is what many schedules have in common: their days, where these are counted, and the like.
 type calendar struct {
-	days dayTable
-	loc  *time.Location
-	zone *zone
+	days    dayTable
+	loc     *time.Location
+	zone    *zone
+	seconds uint64 // bits 0 to 59
+	minGap  time.Duration
 }
 
 // calendars holds those that are in use: most schedules have one of a few.

@@ -8,7 +8,12 @@ import (
 // MinGap gives the smallest time between two consecutive firings, as the calendar has it: clock changes are ignored, so around one
 // of them two firings may be closer. It is exact over the whole 400-year cycle of the calendar ("0 0 29 2 *" gives 1461 days)
 // and costs nothing: Parse has computed it.
-func (s *Schedule) MinGap() time.Duration { return time.Duration(s.minGap) * time.Second }
+func (s *Schedule) MinGap() time.Duration {
+	if s.calendar == nil {
+		return 0
+	}
+	return s.minGap
+}
 
 // nominalGap computes MinGap. Two consecutive firings are neighbours in exactly one of four ways: in the same minute, in the same
 // hour, on the same day, or from the last of a day to the first of the next day that fires. In each way the smallest gap is
@@ -27,10 +32,10 @@ func (s *Schedule) nominalGap() time.Duration {
 	if n := closest(uint64(s.hours)); n > 0 {
 		gap = min(gap, n*3600-spanMinutes)
 	}
-	if between := secondsPerDay - (s.lastTime() - int(s.firstTime)); gap > between {
+	if between := secondsPerDay - (s.lastTime() - s.firstTime()); gap > between {
 		// Only then can the step from day to day be the smallest, as no two days are closer than one.
-		if days := s.closestDays(); gap == none || int64(days)*secondsPerDay-int64(s.lastTime()-int(s.firstTime)) < int64(gap) {
-			return time.Duration(int64(days)*secondsPerDay-int64(s.lastTime()-int(s.firstTime))) * time.Second
+		if days := s.closestDays(); gap == none || int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime()) < int64(gap) {
+			return time.Duration(int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime())) * time.Second
 		}
 	}
 	return time.Duration(gap) * time.Second

@@ -109,7 +109,7 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 		// A day that the month does not have is in no mask, so later may be one too many.
 		if rest := s.daysOf(year, month, first) >> later; rest != 0 {
 			day = first + later - 1 + bits.TrailingZeros32(rest)
-			civil := int64(day)*secondsPerDay + int64(s.firstTime)
+			civil := int64(day)*secondsPerDay + int64(s.firstTime())
 			return civil, civil <= limit
 		}
 		if ahead := s.months >> (month + 1); ahead != 0 {
@@ -175,7 +175,7 @@ func (s *Schedule) timeFrom(second int) (int, bool) {
 		}
 	}
 	if rest := s.hours >> (h + 1); rest != 0 {
-		return (h+1+bits.TrailingZeros32(rest))*3600 + int(s.firstTime)%3600, true
+		return (h+1+bits.TrailingZeros32(rest))*3600 + s.firstTime()%3600, true
 	}
 	return 0, false
 }

@@ -10,13 +10,11 @@ import (
 // A Schedule is a parsed expression in a time zone. It never changes and is safe for concurrent use; it must not be copied.
 // [Parse] makes it. The zero value never fires.
 type Schedule struct {
-	seconds, minutes uint64 // bits 0 to 59
-	hours            uint32 // bits 0 to 23
-	months           uint16 // bits 1 to 12
-	fixed            bool
-	minGap           int32 // seconds
-	firstTime        int32 // seconds of the day of its first firing
-	*calendar              // nil in the zero Schedule
+	minutes   uint64 // bits 0 to 59
+	hours     uint32 // bits 0 to 23
+	months    uint16 // bits 1 to 12
+	fixed     bool
+	*calendar // nil in the zero Schedule
 
 	expr string // in normal form
 
@@ -49,7 +47,8 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 				"choose another hour, or name hours and minutes without * and /: such a job makes up for skipped times")
 		}
 	}
-	s.minGap = int32(s.nominalGap() / time.Second)
+	s.minGap = s.nominalGap()
+	s.calendar = s.calendar.shared()
 	return s, nil
 }
 
@@ -80,11 +79,9 @@ func (s *Schedule) compile(fields *fieldItems, loc *time.Location) {
 			s.fixed = s.fixed && it.kind != kindAny && it.step == 0
 		}
 	}
-	s.seconds = setOf(fieldSecond, fields[fieldSecond])
 	s.minutes = setOf(fieldMinute, fields[fieldMinute])
 	s.hours = uint32(setOf(fieldHour, fields[fieldHour]))
 	s.months = uint16(setOf(fieldMonth, fields[fieldMonth]))
-	s.firstTime = int32(bits.TrailingZeros32(s.hours)*3600 + bits.TrailingZeros64(s.minutes)*60 + bits.TrailingZeros64(s.seconds))
 
 	rule := dayRule{
 		anyDom: fields[fieldDom][0] == item{kind: kindAny},
@@ -97,7 +94,12 @@ func (s *Schedule) compile(fields *fieldItems, loc *time.Location) {
 			rule.add(it)
 		}
 	}
-	s.calendar = calendar{rule.table(), loc, zoneOf(loc)}.shared()
+	s.calendar = &calendar{days: rule.table(), loc: loc, zone: zoneOf(loc), seconds: setOf(fieldSecond, fields[fieldSecond])}
+}
+
+// firstTime is the second of the day of the first firing.
+func (s *Schedule) firstTime() int {
+	return bits.TrailingZeros32(s.hours)*3600 + bits.TrailingZeros64(s.minutes)*60 + bits.TrailingZeros64(s.seconds)
 }
 
 // lastTime is the second of the day of the last firing.
