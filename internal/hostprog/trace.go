@@ -10,9 +10,7 @@ import (
 
 // traced tells each claim, heartbeat and finish with its answer.
 func traced(s store.Store, w *writer) store.Store {
-	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
-		sent := time.Now()
-		a, err := call(ctx)
+	return wrap.Observe(s, func(_ context.Context, sent time.Time, request, a any, err error) {
 		var l Line
 		switch q := request.(type) {
 		case store.ClaimRequest:
@@ -23,7 +21,7 @@ func traced(s store.Store, w *writer) store.Store {
 		case store.FinishRequest:
 			l = Line{What: "finish", Job: q.Job, Slot: q.Slot, Token: int64(q.Token), Reason: q.Outcome.String(), Answer: pick(a.(store.FinishAnswer).Recorded, "recorded", "lost")}
 		default:
-			return a, err
+			return
 		}
 		if err != nil {
 			l.Answer = ""
@@ -33,8 +31,7 @@ func traced(s store.Store, w *writer) store.Store {
 		l.At = time.Now()
 		l.Took = l.At.Sub(sent)
 		w.write(l)
-		return a, err
-	}}
+	})
 }
 
 func pick(yes bool, a, b string) string {
