@@ -34,7 +34,7 @@ import (
 //
 // Who names the program's file as a plugin, as `anarchon runs -plugin ./service` does,
 // gets the plugin in it, of several the one that is embedded first. The service in it
-// does not start.
+// does not start; a variable by which it chooses is given with -env.
 //
 // What it costs: the driver and its dependencies are linked into the service.
 func Embed(factory Factory) {
