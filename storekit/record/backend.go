@@ -28,6 +28,9 @@ var (
 	_ storekit.ClaimBatcher     = (*backend)(nil)
 	_ storekit.HeartbeatBatcher = (*backend)(nil)
 	_ storekit.FinishBatcher    = (*backend)(nil)
+	_ storekit.Remover          = (*backend)(nil)
+	_ store.JobsRecaller        = (*backend)(nil)
+	_ store.Pauser              = (*backend)(nil)
 )
 
 func (b *backend) Info() storekit.Info {
@@ -76,17 +79,12 @@ func (b *backend) prepare(ctx context.Context) error {
 			return notApplied(fmt.Errorf("writing the store's format: %w", err))
 		}
 	}
-	text := index(found)[formatKey]
-	n, err := strconv.Atoi(string(text))
-	if err == nil {
-		err = checkFormat(n)
-	} else {
-		err = fmt.Errorf("it is %.20q", text)
+	text := string(index(found)[formatKey])
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 1 {
+		return damaged(formatKey, fmt.Errorf("it is %.20q, and must be a number from 1", text))
 	}
-	if err != nil && !errors.Is(err, store.ErrStoreFormat) {
-		err = damaged(formatKey, err)
-	}
-	return err
+	return checkFormat(n)
 }
 
 // Describe says what the store can do, as observed at the start.
@@ -99,5 +97,3 @@ func (b *backend) Close(context.Context) error {
 	}
 	return nil
 }
-
-func quote(name string) string { return strconv.Quote(name) }

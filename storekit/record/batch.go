@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,9 +24,21 @@ const (
 type verb[Q, A any] struct {
 	name  string
 	job   func(q *Q) string
-	reads func(in space, q *Q) []Range // beside the job's record
-	lock  func(in space, q *Q) string  // beside the job's key; nil: nothing
+	trims bool                     // it often drops the oldest run, which a step reads with the job
+	slot  func(q *Q) int64         // whose end it may ask for, which a cell's question must bring along; nil: none
+	id    func(q *Q) store.ClaimID // whose record is locked and read with the job's; nil: none
 	judge func(s *step, p *page, q *Q) (A, error)
+}
+
+// keys are those of the records that decide on requests, in order.
+func (v verb[Q, A]) keys(in space, qs []Q) (keys []string) {
+	for i := range qs {
+		keys = append(keys, in.job(v.job(&qs[i])))
+		if v.id != nil {
+			keys = append(keys, in.claim(v.id(&qs[i])))
+		}
+	}
+	return unique(keys)
 }
 
 // all judges requests in order.
@@ -97,62 +110,54 @@ func sideBySide[Q, A any](qs []Q, atOnce int, job func(*Q) string, do func(own [
 	for i := range qs {
 		jobs[job(&qs[i])] = append(jobs[job(&qs[i])], i)
 	}
-	all := newSide(atOnce)
-	for _, some := range jobs {
-		all.do(func() {
-			own := make([]Q, len(some))
-			for i, n := range some {
-				own[i] = qs[n]
-			}
-			for i, r := range do(own) {
-				results[some[i]] = r
-			}
-		})
-	}
-	all.wait()
+	places := slices.Collect(maps.Values(jobs))
+	_ = each(len(places), atOnce, func(j int) error {
+		var own []Q
+		for _, n := range places[j] {
+			own = append(own, qs[n])
+		}
+		for i, r := range do(own) {
+			results[places[j][i]] = r
+		}
+		return nil
+	})
 	return results
 }
 
-// side runs functions side by side, so many at once. What panics in one panics in wait: who
-// guards the call makes an error of it, and the process goes on.
-type side struct {
-	all      sync.WaitGroup
-	places   chan bool
-	panicked atomic.Pointer[string]
-}
-
-func newSide(atOnce int) *side { return &side{places: make(chan bool, atOnce)} }
-
-func (s *side) do(f func()) {
-	s.places <- true
-	s.all.Go(func() {
+// each makes n calls side by side, so many at once. What panics in one panics here: who guards
+// the call makes an error of it, and the process goes on.
+func each(n, atOnce int, do func(i int) error) error {
+	errs := make([]error, n)
+	var taken atomic.Int64
+	var panicked atomic.Value
+	work := func() {
 		defer func() {
 			if v := recover(); v != nil {
-				text := fmt.Sprintf("%v, in %s", v, debug.Stack())
-				s.panicked.Store(&text)
+				panicked.Store(fmt.Sprintf("%v, in %s", v, debug.Stack()))
 			}
-			<-s.places
 		}()
-		f()
-	})
-}
-
-func (s *side) wait() {
-	s.all.Wait()
-	if text := s.panicked.Load(); text != nil {
-		panic(*text)
+		for i := int(taken.Add(1)); i <= n; i = int(taken.Add(1)) {
+			errs[i-1] = do(i - 1)
+		}
 	}
+	var others sync.WaitGroup
+	for range min(n, atOnce) - 1 {
+		others.Go(work)
+	}
+	work()
+	others.Wait()
+	if text := panicked.Load(); text != nil {
+		panic(text)
+	}
+	return errors.Join(errs...)
 }
 
 // settled gives the error of a step to all requests that have none of their own. What failed
 // has no answer.
 func settled[A any](results []store.Result[A], err error) []store.Result[A] {
 	for i := range results {
-		if err != nil && results[i].Err == nil {
-			results[i].Err = err
-		}
-		if results[i].Err != nil {
-			results[i] = store.Result[A]{Err: results[i].Err}
+		if err := cmp.Or(results[i].Err, err); err != nil {
+			results[i] = store.Result[A]{Err: err}
 		}
 	}
 	return results
@@ -162,21 +167,15 @@ func settled[A any](results []store.Result[A], err error) []store.Result[A] {
 // have too.
 func together[Q, A any](ctx context.Context, b *backend, qs []Q, v verb[Q, A], patience time.Duration) ([]store.Result[A], error) {
 	results := make([]store.Result[A], len(qs))
-	lock := map[string]bool{}
-	var reads []Range
-	for i := range qs {
-		if key := b.space.job(v.job(&qs[i])); !lock[key] {
-			lock[key] = true
-			reads = append(reads, one(key))
-		}
-		reads = append(reads, v.reads(b.space, &qs[i])...)
-		if v.lock != nil {
-			lock[v.lock(b.space, &qs[i])] = true
+	lock := v.keys(b.space, qs)
+	reads := make([]Range, 0, len(lock))
+	for _, key := range lock {
+		reads = append(reads, one(key))
+		if v.trims {
+			reads = append(reads, under(runPrefix(key), trimFirst))
 		}
 	}
-	err := b.step(ctx, patience, slices.Sorted(maps.Keys(lock)), reads, func(s *step) {
-		v.all(s, qs, results)
-	})
+	err := b.step(ctx, patience, lock, reads, func(s *step) { v.all(s, qs, results) })
 	return settled(results, err), err
 }
 

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -87,4 +88,23 @@ func TestPanicOfACall(t *testing.T) {
 		}
 	}()
 	b.ClaimBatch(t.Context(), []store.ClaimRequest{ask("good", noon), ask("bad", noon)})
+}
+
+// A claim id that one job gives back and another is granted in the same step is that one's.
+func TestIDChangesItsJob(t *testing.T) {
+	m := newMemory(noon)
+	b := open(t, m, "n")
+	q := ask("z", noon)
+	win(t, b, q)
+	m.now += time.Minute.Milliseconds() // its lease is over
+	q.Job = "a"
+	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{ask("z", noon+1), q}) {
+		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
+			t.Fatalf("%+v; want it won", r)
+		}
+	}
+	q.Job = "third"
+	if a, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrInvalid) {
+		t.Errorf("the id with a third job: %+v, %v; want it invalid", a, err)
+	}
 }

@@ -2,12 +2,13 @@ package record
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -27,15 +28,15 @@ const (
 
 // cellDoc is what lies under a job's key where steps are made of cells.
 type cellDoc struct {
-	Format int             `json:"cell"`
-	Job    json.RawMessage `json:"job,omitempty"` // its record, before what is asked
-	Ask    *question       `json:"ask,omitempty"`
+	Format int            `json:"cell"`
+	Job    jsontext.Value `json:"job,omitzero"` // its record, before what is asked
+	Ask    *question      `json:"ask,omitempty"`
 	// Aside are records that belong to other keys, null for one that is to be removed. They
 	// go there now and then, many at once.
-	Aside   map[string]json.RawMessage `json:"aside,omitempty"`
-	Outside bool                       `json:"outside,omitempty"` // some went
-	First   []string                   `json:"first,omitempty"`   // of the keys of runs there, so that who drops the oldest need not list all
-	Writes  []stamp                    `json:"writes,omitempty"`  // before this one: who wrote one may read it late
+	Aside   found    `json:"aside,omitempty"`
+	Outside bool     `json:"outside,omitzero"` // some went
+	First   []string `json:"first,omitempty"`  // of the keys of runs there, so that who drops the oldest need not list all
+	Writes  []stamp  `json:"writes,omitempty"` // before this one: who wrote one may read it late
 }
 
 type stamp struct {
@@ -45,10 +46,10 @@ type stamp struct {
 
 // question are requests of one verb, which count from the time of the write.
 type question struct {
-	Verb     string                     `json:"verb"`
-	Requests []json.RawMessage          `json:"requests"`
-	Read     map[string]json.RawMessage `json:"read,omitempty"`   // what they are judged by, beside what is in the cell
-	Oldest   int                        `json:"oldest,omitempty"` // there are no more runs than so many, or Read has the first of them
+	Verb     string         `json:"verb"`
+	Requests jsontext.Value `json:"requests"`        // a list
+	Read     found          `json:"read,omitempty"`  // what they are judged by, beside what is in the cell
+	Oldest   int            `json:"oldest,omitzero"` // there are no more runs than so many, or Read has the first of them
 }
 
 // open reads a cell, and does what it asks.
@@ -58,9 +59,11 @@ func (c Cell) open() (*cellDoc, error) {
 		return d, nil
 	}
 	err := strictly(c.Data, d)
-	var is struct{ Cell int }
-	if err != nil && json.Unmarshal(c.Data, &is) == nil && is.Cell > cellFormat || d.Format > cellFormat {
-		err = fmt.Errorf("%w: it has format %d of cells, and this version knows up to %d; upgrade this instance", store.ErrStoreFormat, max(is.Cell, d.Format), cellFormat)
+	if err != nil {
+		_ = unmarshal(c.Data, d) // for its format, wherever that stands
+	}
+	if d.Format > cellFormat {
+		err = fmt.Errorf("%w: it has format %d of cells, and this version knows up to %d; upgrade this instance", store.ErrStoreFormat, d.Format, cellFormat)
 	} else if err == nil && d.Format < 1 {
 		err = errors.New("it is no cell")
 	}
@@ -73,52 +76,43 @@ func (c Cell) open() (*cellDoc, error) {
 	return d, nil
 }
 
-func strictly(doc []byte, into any) error {
-	d := json.NewDecoder(bytes.NewReader(doc))
-	d.DisallowUnknownFields()
-	return d.Decode(into)
+// verbs answer what a cell asks, by their names.
+var verbs = map[string]func(s *step, requests []byte) error{
+	claims.name: claims.answer, heartbeats.name: heartbeats.answer, finishes.name: finishes.answer, pauses.name: pauses.answer,
 }
 
 // answer does what is asked, at a time.
-func (d *cellDoc) answer(key string, at int64) (err error) {
-	s := d.step(key, at)
-	switch d.Ask.Verb {
-	case claims.name:
-		err = answerAll(s, d.Ask.Requests, claims)
-	case heartbeats.name:
-		err = answerAll(s, d.Ask.Requests, heartbeats)
-	case finishes.name:
-		err = answerAll(s, d.Ask.Requests, finishes)
-	case pauses.name:
-		err = answerAll(s, d.Ask.Requests, pauses)
-	default:
-		err = fmt.Errorf("%w: it asks for %.20q, which this version does not know; upgrade this instance", store.ErrStoreFormat, d.Ask.Verb)
+func (d *cellDoc) answer(key string, at int64) error {
+	s, answer := d.step(key, at), verbs[d.Ask.Verb]
+	if answer == nil {
+		return fmt.Errorf("%w: it asks for %.20q, which this version does not know; upgrade this instance", store.ErrStoreFormat, d.Ask.Verb)
 	}
-	if err != nil {
+	if err := answer(s, d.Ask.Requests); err != nil {
 		return err
+	}
+	if d.Aside == nil {
+		d.Aside = found{}
 	}
 	for _, r := range s.write() {
 		switch {
 		case r.Key == key:
 			d.Job = r.Data
 		case len(r.Data) == 0:
-			d.put(r.Key, null)
-		case strings.HasPrefix(r.Key, "claim."):
+			d.Aside[r.Key] = null
+		case isClaim(r.Key):
 			delete(d.Aside, r.Key) // its writer writes that at once, for the other jobs
 		default:
-			d.put(r.Key, r.Data)
+			d.Aside[r.Key] = r.Data
 		}
 	}
 	d.Ask = nil
 	return nil
 }
 
-func answerAll[Q, A any](s *step, requests []json.RawMessage, v verb[Q, A]) error {
-	qs := make([]Q, len(requests))
-	for i, raw := range requests {
-		if err := strictly(raw, &qs[i]); err != nil {
-			return fmt.Errorf("%w: request %.100s: %w; upgrade this instance", store.ErrStoreFormat, raw, err)
-		}
+func (v verb[Q, A]) answer(s *step, requests []byte) error {
+	var qs []Q
+	if err := strictly(requests, &qs); err != nil {
+		return fmt.Errorf("%w: requests %.100s: %w; upgrade this instance", store.ErrStoreFormat, requests, err)
 	}
 	v.all(s, qs, make([]store.Result[A], len(qs)))
 	return nil
@@ -126,22 +120,22 @@ func answerAll[Q, A any](s *step, requests []json.RawMessage, v verb[Q, A]) erro
 
 // step is the step that answers what is asked, on nothing but the cell.
 func (d *cellDoc) step(key string, at int64) *step {
-	return &step{
-		space: spaceIn(key), now: at, final: true, asked: []Range{under(runPrefix(key), d.Ask.Oldest)},
-		read: d.found(key, d.Ask.Read), pages: map[string]*page{},
-	}
+	s := newStep(spaceIn(key), at, []Range{under(runPrefix(key), d.Ask.Oldest)}, d.found(key, d.Ask.Read))
+	s.final = true
+	return s
 }
 
+// kept returns the keys of the records aside that begin with a prefix, and are not to be removed.
+func (d *cellDoc) kept(prefix string) []string { return d.found("", nil).keys(prefix) }
+
 // found are the records in the cell, with others that were read.
-func (d *cellDoc) found(key string, others map[string]json.RawMessage) found {
+func (d *cellDoc) found(key string, others found) found {
 	f := found{}
-	for k, data := range others {
-		f[k] = data
-	}
+	maps.Copy(f, others)
 	for k, data := range d.Aside {
 		if !bytes.Equal(data, null) {
 			f[k] = data
-		} else if !strings.HasPrefix(k, "claim.") { // which may stand for another job by now
+		} else if !isClaim(k) { // which may stand for another job by now
 			delete(f, k)
 		}
 	}
@@ -175,11 +169,7 @@ func (d *cellDoc) leave(prefix string) {
 	keys, _ := d.first(prefix, firstKept)
 	if n := len(keys); n > 0 {
 		last := keys[n-1] // it stays, so what follows is known to be later
-		for k, data := range d.Aside {
-			if strings.HasPrefix(k, prefix) && !bytes.Equal(data, null) && k < last {
-				keys = append(keys, k)
-			}
-		}
+		keys = append(keys, slices.DeleteFunc(d.kept(prefix), func(k string) bool { return k >= last })...)
 	}
 	d.learn(prefix, keys)
 	d.Aside, d.Outside = nil, true
@@ -194,27 +184,4 @@ func (d *cellDoc) learn(prefix string, keys []string) {
 	}
 }
 
-func (d *cellDoc) put(key string, data []byte) {
-	if d.Aside == nil {
-		d.Aside = map[string]json.RawMessage{}
-	}
-	d.Aside[key] = data
-}
-
 var null = []byte("null")
-
-// plain writes a request without its zero fields, so that one that a later version adds is
-// met by older ones only if it is used.
-func plain(q any) json.RawMessage {
-	fields := map[string]any{}
-	for f, v := range reflect.ValueOf(q).Fields() {
-		if !v.IsZero() {
-			fields[f.Name] = v.Interface()
-		}
-	}
-	return marshal(fields)
-}
-
-func spaceIn(jobKey string) space {
-	return space(strings.Split(jobKey, ".")[1])
-}

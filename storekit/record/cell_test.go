@@ -1,10 +1,11 @@
 package record
 
 import (
-	"encoding/json"
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -12,9 +13,9 @@ import (
 // TestLeave: a cell knows the oldest runs outside it without a gap, also if several runs ended
 // that are older than some of them.
 func TestLeave(t *testing.T) {
-	d := &cellDoc{First: []string{"a", "f", "m"}, Aside: map[string]json.RawMessage{"run.f": null}}
+	d := &cellDoc{First: []string{"a", "f", "m"}, Aside: found{"run.f": null}}
 	for _, k := range []string{"b", "c", "d", "e", "g", "h", "i", "j", "k", "l", "z"} {
-		d.Aside["run."+k] = json.RawMessage("{}")
+		d.Aside["run."+k] = jsontext.Value("{}")
 	}
 	d.leave("run.")
 	if want := []string{"a", "b", "c", "d", "e", "g", "h", "i", "j", "k", "l", "m"}; !slices.Equal(d.First, want) {

@@ -3,11 +3,11 @@ package record
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 )
@@ -21,32 +21,27 @@ func (c *cells) after(ctx context.Context, read Cell, now int64) (int64, error) 
 	return c.Now(ctx)
 }
 
-// known returns those of many jobs that have a record, and the clock: a list of keys costs
-// less than a question for each.
-func (c *cells) known(ctx context.Context, in space, jobs []string) (known []string, now int64, err error) {
+// existing returns those of many single keys that have a record, and the clock: a list of all
+// costs less than a question for each.
+func (c *cells) existing(ctx context.Context, all Range, some []Range) (there []Range, now int64, err error) {
 	if now, err = c.Now(ctx); err != nil {
 		return nil, 0, err
 	}
-	keys, err := c.Keys(ctx, in.under("job"))
-	there := map[string]bool{}
-	for _, k := range keys {
-		there[k] = true
-	}
-	return slices.DeleteFunc(jobs, func(job string) bool { return !there[in.job(job)] }), now, err
+	keys, err := c.keysIn(ctx, all)
+	return slices.DeleteFunc(some, func(r Range) bool {
+		_, there := slices.BinarySearch(keys, r.From)
+		return !there
+	}), now, err
 }
 
 // written returns the time of a write. Others may have written since.
 func (c *cells) written(ctx context.Context, key string, rev uint64) (int64, error) {
-	found, err := c.Get(ctx, []string{key})
-	if err != nil {
-		return 0, err
-	}
-	now := at(found, key)
-	if now.Rev == rev {
-		return now.Time, nil
+	is, err := c.cell(ctx, key)
+	if err != nil || is.Rev == rev {
+		return is.Time, err
 	}
 	var d cellDoc
-	if err := json.Unmarshal(now.Data, &d); err != nil {
+	if err := unmarshal(is.Data, &d); err != nil {
 		return 0, err
 	}
 	for _, w := range d.Writes {
@@ -59,27 +54,17 @@ func (c *cells) written(ctx context.Context, key string, rev uint64) (int64, err
 
 // putAside writes to their own keys what a job's cell kept for them. Others may do the same
 // at the same time.
-func (c *cells) putAside(ctx context.Context, job string, aside map[string]json.RawMessage) error {
-	var ids []string
-	for k := range aside {
-		if strings.HasPrefix(k, "claim.") {
-			ids = append(ids, k)
-		}
-	}
-	found, err := c.Get(ctx, ids)
-	if err != nil {
-		return err
-	}
-	keys := slices.Collect(maps.Keys(aside))
-	return each(len(keys), func(i int) error {
+func (c *cells) putAside(ctx context.Context, job string, aside found) error {
+	keys := aside.keys("")
+	return each(len(keys), writesAtOnce, func(i int) error {
 		r, rev := Record{keys[i], aside[keys[i]]}, AnyRev
 		if bytes.Equal(r.Data, null) {
 			r.Data = nil
 		}
-		if slices.Contains(ids, r.Key) {
-			id, of := at(found, r.Key), claimDoc{}
-			if json.Unmarshal(id.Data, &of) != nil || spaceIn(job).job(of.Job) != job {
-				return nil // it is gone, or stands for another job by now
+		if isClaim(r.Key) {
+			id, err := c.cell(ctx, r.Key)
+			if of, _ := claimedFor(id.Record); err != nil || spaceIn(job).job(of) != job {
+				return err // or it is gone, or stands for another job by now
 			}
 			rev = id.Rev
 		}
@@ -93,31 +78,30 @@ func (c *cells) putAside(ctx context.Context, job string, aside map[string]json.
 // held reports whether the record of a claim id names another job, which still holds it: such
 // a record may be left behind.
 func (c *cells) held(ctx context.Context, a asking, id Cell) (bool, error) {
-	var doc claimDoc
-	if _, err := decode(id.Data, &doc); err != nil || doc.Job == "" {
-		return false, damaged(id.Key, err)
+	job, err := claimedFor(id.Record)
+	if err != nil || job == a.job {
+		return false, err
 	}
-	key := a.space.job(doc.Job)
-	if key == a.key {
-		return false, nil
-	}
-	found, err := c.Get(ctx, []string{key})
+	other, err := c.cell(ctx, a.space.job(job))
 	if err != nil {
 		return false, err
 	}
-	d, err := at(found, key).open()
+	d, err := other.open()
 	if err != nil {
 		return false, nil // a damaged record costs its own job only
 	}
-	p := load(d.found(key, nil), key, doc.Job)
+	p := load(d.found(other.Key, nil), other.Key, job)
 	return slices.ContainsFunc(p.Runs, func(r *rules.Attempt) bool { return a.space.claim(r.Claim) == id.Key }), nil
 }
 
 // fetch reads runs that ended, unless the cell has them or there can be none. Of the oldest
 // ones only the keys are asked for.
-func (c *cells) fetch(ctx context.Context, p *page, d *cellDoc, r Range, into map[string]json.RawMessage) error {
-	prefix := runPrefix(p.key)
-	if slot := slotOf(r.From, prefix); !d.Outside || r.From != prefix && (!p.Granted || slot > slotKey(p.Newest) || r.Last && len(p.read.keys(r.From)) > 0 ||
+func (c *cells) fetch(ctx context.Context, a asking, d *cellDoc, r Range, into found) error {
+	if !d.Outside {
+		return nil
+	}
+	prefix, p := runPrefix(a.key), load(d.found(a.key, into), a.key, a.job)
+	if slot := slotOf(r.From, prefix); r.From != prefix && (!p.Granted || slot > slotKey(p.Newest) || r.Last && len(p.read.keys(r.From)) > 0 ||
 		slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == slot })) {
 		return nil
 	}
@@ -136,7 +120,7 @@ func (c *cells) fetch(ctx context.Context, p *page, d *cellDoc, r Range, into ma
 	}
 	if r.From == prefix && r.Limit < allRuns { // by their slots
 		for _, k := range keys[:min(r.Limit, len(keys))] {
-			into[k] = json.RawMessage("0")
+			into[k] = jsontext.Value("0")
 		}
 		return nil
 	}
@@ -154,11 +138,11 @@ func (c *cells) fetch(ctx context.Context, p *page, d *cellDoc, r Range, into ma
 
 // intact returns JSON, which alone can go into a question: of what a stranger damaged, something
 // that is no record either.
-func intact(data []byte) json.RawMessage {
-	if json.Valid(data) {
+func intact(data []byte) jsontext.Value {
+	if jsontext.Value(data).IsValid(dialect) {
 		return data
 	}
-	return json.RawMessage(`"damaged"`)
+	return jsontext.Value(`"damaged"`)
 }
 
 // count counts the runs that ended, now that all keys outside the cell are known. A process
@@ -166,13 +150,8 @@ func intact(data []byte) json.RawMessage {
 // meanwhile; it is dropped again if it counts.
 func (d *cellDoc) count(p *page, outside []string) {
 	slots := map[string]bool{}
-	for _, k := range outside {
+	for _, k := range slices.Concat(outside, d.kept(runPrefix(p.key))) {
 		slots[slotOf(k, runPrefix(p.key))] = true
-	}
-	for k, data := range d.Aside {
-		if strings.HasPrefix(k, runPrefix(p.key)) && !bytes.Equal(data, null) {
-			slots[slotOf(k, runPrefix(p.key))] = true
-		}
 	}
 	for _, a := range p.Runs {
 		delete(slots, slotKey(a.Slot))
@@ -186,8 +165,8 @@ func (d *cellDoc) count(p *page, outside []string) {
 // evidence is what a step read and what is not in the next cell: runs that ended, and claim
 // ids of other jobs. Of most runs a token is enough. There are no more than oldest, or it has
 // the first of them.
-func (l *looked) evidence(a asking, next *cellDoc) (read map[string]json.RawMessage, oldest int) {
-	read, oldest = map[string]json.RawMessage{}, l.oldest(a.key)
+func (l *looked) evidence(a asking, next *cellDoc) (read found, oldest int) {
+	read, oldest = found{}, l.oldest(a.key)
 	for _, k := range l.read.keys("claim.") {
 		read[k] = l.read[k]
 	}

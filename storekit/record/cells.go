@@ -83,47 +83,44 @@ func (c *cells) unchanged(ctx context.Context, was Cell) error {
 	if c, ok := c.Cells.(Confirmer); ok {
 		return c.Unchanged(ctx, was.Key, was.Rev)
 	}
-	found, err := c.Get(ctx, []string{was.Key})
-	if err == nil && at(found, was.Key).Rev != was.Rev {
+	is, err := c.cell(ctx, was.Key)
+	if err == nil && is.Rev != was.Rev {
 		err = ErrChanged
 	}
 	return err
 }
 
-// getNow reads records and the clock at once, in one trip.
-func (c *cells) getNow(ctx context.Context, keys []string) (found []Cell, now int64, err error) {
-	err = each(2, func(i int) (err error) {
+// cell reads one record, which may be none.
+func (c *cells) cell(ctx context.Context, key string) (Cell, error) {
+	found, err := c.Get(ctx, []string{key})
+	if len(found) == 0 {
+		return Cell{}, err
+	}
+	return found[0], err
+}
+
+// seen are records by their keys, and the clock when they were read.
+type seen struct {
+	cells map[string]Cell
+	now   int64
+}
+
+// see reads records and the clock at once, in one trip.
+func (c *cells) see(ctx context.Context, keys []string) (*seen, error) {
+	s := &seen{cells: map[string]Cell{}}
+	err := each(2, 2, func(i int) (err error) {
 		if i == 0 {
-			found, err = c.Get(ctx, keys)
-		} else {
-			now, err = c.Now(ctx)
+			s.now, err = c.Now(ctx)
+			return err
+		}
+		found, err := c.Get(ctx, keys)
+		for _, cell := range found {
+			s.cells[cell.Key] = cell
 		}
 		return err
 	})
-	return found, now, err
-}
-
-func at(found []Cell, key string) Cell {
-	for _, c := range found {
-		if c.Key == key {
-			return c
-		}
+	if err != nil {
+		return nil, err
 	}
-	return Cell{Record: Record{Key: key}}
-}
-
-// each makes calls side by side, a few dozen at once.
-func each(n int, do func(i int) error) error {
-	if n == 0 {
-		return nil
-	}
-	errs := make([]error, n)
-	all := newSide(32)
-	for i := range n - 1 {
-		all.do(func() { errs[i] = do(i) })
-	}
-	defer all.all.Wait() // also if this panics
-	errs[n-1] = do(n - 1)
-	all.wait()
-	return errors.Join(errs...)
+	return s, nil
 }

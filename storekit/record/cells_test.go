@@ -396,6 +396,10 @@ func TestPlain(t *testing.T) {
 		if err := strictly(plain(v.Interface()), again.Interface()); err != nil || !reflect.DeepEqual(again.Interface(), q) {
 			t.Errorf("%v\ngot  %+v\nwant %+v", err, again, q)
 		}
+		older := reflect.New(v.Type()) // versions read it by encoding/json
+		if err := json.Unmarshal(plain(v.Interface()), older.Interface()); err != nil || !reflect.DeepEqual(older.Interface(), q) {
+			t.Errorf("%v\nan older version reads %+v\nwant %+v", err, older, q)
+		}
 		if got := string(plain(reflect.Zero(v.Type()).Interface())); got != "{}" {
 			t.Errorf("zero is %s", got)
 		}
@@ -420,6 +424,10 @@ func TestCellAnswersForEver(t *testing.T) {
 		d, err := Cell{Record{"job.n.j", c.Cell}, 7, int64(c.At)}.open()
 		if err != nil {
 			t.Fatal(err)
+		}
+		var again cellDoc
+		if err := strictly(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) || len(d.Job) > 0 && string(d.Job) != string(c.Job) {
+			t.Errorf("%s\nis written in other bytes, %v:\n%s\n%s", c.Cell, err, marshal(again), d.Job)
 		}
 		var got, want any
 		if len(d.Job) > 0 && json.Unmarshal(d.Job, &got) != nil || json.Unmarshal(c.Job, &want) != nil || !reflect.DeepEqual(got, want) {

@@ -1,10 +1,10 @@
 package record
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -29,7 +29,7 @@ func (c *cells) read(ctx context.Context, ranges []Range) (found []Record, now i
 	var keys []string
 	runs := map[string]Range{} // of these jobs
 	for _, r := range ranges {
-		if job := jobOf(r.From); slices.Contains(ranges, one(job)) {
+		if job := jobOf(r.From); job != r.From && slices.Contains(ranges, one(job)) {
 			runs[job] = r
 		} else if r == one(r.From) {
 			keys = append(keys, r.From)
@@ -39,11 +39,12 @@ func (c *cells) read(ctx context.Context, ranges []Range) (found []Record, now i
 			keys = append(keys, cut(some, r)...)
 		}
 	}
-	cells, now, err := c.getNow(ctx, keys)
+	s, err := c.see(ctx, keys)
 	if err != nil {
 		return nil, 0, err
 	}
-	for _, cell := range cells {
+	now = s.now
+	for _, cell := range s.cells {
 		if len(cell.Data) == 0 {
 			continue
 		}
@@ -92,15 +93,10 @@ func (c *cells) runs(ctx context.Context, d *cellDoc, r Range) (found []Record, 
 		}
 		keys = append(keys, outside...)
 	}
-	here := d.found("", nil)
-	slices.Sort(keys)
-	keys = slices.DeleteFunc(slices.Compact(keys), func(k string) bool {
-		_, aside := d.Aside[k]
-		return aside && here[k] == nil // removed
-	})
+	keys = slices.DeleteFunc(unique(keys), func(k string) bool { return bytes.Equal(d.Aside[k], null) })
 	var there []string
 	for _, k := range cut(keys, r) {
-		if data, ok := here[k]; ok {
+		if data, ok := d.Aside[k]; ok {
 			found = append(found, Record{k, data})
 		} else {
 			there = append(there, k)
@@ -118,18 +114,9 @@ func (c *cells) runs(ctx context.Context, d *cellDoc, r Range) (found []Record, 
 
 // keysIn returns the keys in a range, however many, in order.
 func (c *cells) keysIn(ctx context.Context, r Range) ([]string, error) {
-	prefix := ""
-	if to, ok := strings.CutSuffix(r.To, "/"); ok && strings.HasPrefix(r.From, to+".") {
-		prefix = to + "." // see under
-	} else {
-		for i := range min(len(r.From), len(r.To)) {
-			if r.From[i] != r.To[i] {
-				break
-			}
-			if r.From[i] == '.' {
-				prefix = r.From[:i+1]
-			}
-		}
+	prefix := r.From[:strings.LastIndexByte(r.From, '.')+1]
+	for prefix != "" && under(prefix, 0).To < r.To { // the longest one that holds the range
+		prefix = prefix[:strings.LastIndexByte(prefix[:len(prefix)-1], '.')+1]
 	}
 	keys, err := c.Keys(ctx, prefix)
 	slices.Sort(keys)
@@ -147,14 +134,6 @@ func cut(keys []string, r Range) []string {
 	return keys[:r.Limit]
 }
 
-// jobOf returns the key of the job whose runs begin with a key.
-func jobOf(runKey string) string {
-	if parts := strings.SplitN(runKey, ".", 4); len(parts) == 4 && parts[0] == "run" {
-		return "job." + parts[1] + "." + parts[2]
-	}
-	return "-"
-}
-
 // Step writes records that no claim, heartbeat or finish changes meanwhile: the store's
 // format, and what is removed or, by the conformance suite, tampered with.
 func (c *cells) Step(ctx context.Context, _ []string, ranges []Range, decide Decide) error {
@@ -166,15 +145,13 @@ func (c *cells) Step(ctx context.Context, _ []string, ranges []Range, decide Dec
 	if err != nil {
 		return err
 	}
-	err = each(len(write), func(i int) error {
+	err = each(len(write), writesAtOnce, func(i int) error {
 		r, rev := write[i], AnyRev
 		if strings.HasPrefix(r.Key, "job.") {
 			return c.putJob(ctx, r)
 		}
-		if slices.Contains(ranges, one(r.Key)) {
-			if _, there := index(found)[r.Key]; !there {
-				rev = 0 // of many who begin at once, maybe one of a newer version, the first writes
-			}
+		if slices.Contains(ranges, one(r.Key)) && index(found)[r.Key] == nil {
+			rev = 0 // of many who begin at once, maybe one of a newer version, the first writes
 		}
 		_, err := c.Set(ctx, r, rev)
 		return err
@@ -185,23 +162,13 @@ func (c *cells) Step(ctx context.Context, _ []string, ranges []Range, decide Dec
 	return err
 }
 
-// settle gives all records their own keys, as in other stores, but for the frame of a job's.
-func (c *cells) settle(ctx context.Context) error {
-	all := under("job.", math.MaxInt)
-	jobs, _, err := c.Read(ctx, []Range{all})
-	if err != nil {
-		return err
-	}
-	return c.Step(ctx, nil, nil, func([]Record, int64) ([]Record, error) { return jobs, nil })
-}
-
 // putJob writes or removes a job's record. What its cell keeps for other keys goes there.
 func (c *cells) putJob(ctx context.Context, r Record) error {
-	found, err := c.Get(ctx, []string{r.Key})
+	was, err := c.cell(ctx, r.Key)
 	if err != nil {
 		return err
 	}
-	if d, err := at(found, r.Key).open(); err == nil {
+	if d, err := was.open(); err == nil {
 		if err := c.putAside(ctx, r.Key, d.Aside); err != nil {
 			return err
 		}

@@ -1,12 +1,13 @@
 package record
 
 import (
-	"bytes"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
-	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -19,26 +20,36 @@ const Format = 1
 // jobDoc is a job's record. It is there once something was granted, or the job was paused;
 // then it has no newest slot.
 type jobDoc struct {
-	Format      int               `json:"format"`
-	Job         string            `json:"job"`
-	Newest      *ms               `json:"newest,omitempty"` // slot ever granted
-	LastToken   store.Token       `json:"lastToken,omitempty"`
-	Runs        []json.RawMessage `json:"runs"` // that go on, by slot: the last attempt of each
-	Ended       int               `json:"ended"`
-	HistorySize int               `json:"historySize,omitempty"`
-	Fingerprint string            `json:"fingerprint,omitempty"`
-	Gaps        []ms              `json:"gaps,omitempty"` // the last two: from, to, from, to; see [rules.Job.KeptGaps]
-	OlderGaps   []ms              `json:"olderGaps,omitempty"`
-	PausedFrom  ms                `json:"pausedFrom,omitzero"`
-	PausedUntil ms                `json:"pausedUntil,omitzero"`
-	PausedBy    string            `json:"pausedBy,omitempty"`
-	PausedWhy   string            `json:"pausedWhy,omitempty"`
+	Format      int          `json:"format"`
+	Job         string       `json:"job"`
+	Newest      *ms          `json:"newest,omitzero"` // slot ever granted
+	LastToken   store.Token  `json:"lastToken,omitzero"`
+	Runs        []attemptDoc `json:"runs"` // that go on, by slot: the last attempt of each
+	Ended       int          `json:"ended"`
+	HistorySize int          `json:"historySize,omitzero"`
+	Fingerprint string       `json:"fingerprint,omitzero"`
+	Gaps        []ms         `json:"gaps,omitempty"` // the last two: from, to, from, to; see [rules.Job.KeptGaps]
+	OlderGaps   []ms         `json:"olderGaps,omitempty"`
+	PausedFrom  ms           `json:"pausedFrom,omitzero"`
+	PausedUntil ms           `json:"pausedUntil,omitzero"`
+	PausedBy    string       `json:"pausedBy,omitzero"`
+	PausedWhy   string       `json:"pausedWhy,omitzero"`
+	Outcome     outcome      `json:",embed"`
+	Others      more         `json:",embed"`
+}
+
+// outcome is how the run of the newest slot ended, so that those who claim it after that need
+// not read the history. It counts while its token is the last one: a version that does not know
+// it writes it back as it was.
+type outcome struct {
+	Token  store.Token  `json:"outcomeOf,omitzero"`
+	Status store.Status `json:"outcome,omitzero"`
 }
 
 // attemptDoc is an attempt: in its job's record, or, once it is over, in its own.
 type attemptDoc struct {
-	Format int    `json:"format,omitempty"` // these two in a record of its own
-	Job    string `json:"job,omitempty"`
+	Format int    `json:"format,omitzero"` // these two in a record of its own
+	Job    string `json:"job,omitzero"`
 
 	Slot       ms            `json:"slot"`
 	Attempt    int           `json:"attempt"`
@@ -47,8 +58,8 @@ type attemptDoc struct {
 	Started    ms            `json:"started"`
 	LeaseEnd   ms            `json:"leaseEnd"`
 	Ended      ms            `json:"ended,omitzero"`
-	HandedOver bool          `json:"handedOver,omitempty"`
-	Error      string        `json:"error,omitempty"`
+	HandedOver bool          `json:"handedOver,omitzero"`
+	Error      string        `json:"error,omitzero"`
 	Reason     store.Reason  `json:"reason"`
 	Overlap    store.Overlap `json:"overlap"`
 	LeaseMS    int64         `json:"leaseMs"`
@@ -56,8 +67,9 @@ type attemptDoc struct {
 	Counted    int           `json:"counted"`
 	Token      store.Token   `json:"token"`
 	Claim      string        `json:"claim"`
-	Schedule   string        `json:"schedule,omitempty"`
-	ByHand     bool          `json:"byHand,omitempty"`
+	Schedule   string        `json:"schedule,omitzero"`
+	ByHand     bool          `json:"byHand,omitzero"`
+	Others     more          `json:",embed"`
 }
 
 // claimDoc says which job a claim id was granted for, while it must not come for another.
@@ -66,100 +78,63 @@ type claimDoc struct {
 	Job    string `json:"job"`
 }
 
+// claimedFor returns the job that the record of a claim id names.
+func claimedFor(r Record) (job string, err error) {
+	var doc claimDoc
+	if err := unmarshal(r.Data, &doc); err != nil || doc.Job == "" {
+		return "", damaged(r.Key, cmp.Or(err, errors.New("it names no job")))
+	}
+	return doc.Job, nil
+}
+
 // more are the fields of an object that a newer version wrote.
-type more map[string]json.RawMessage
+type more = jsontext.Value
 
-// allKnown reads an object, if it has no other fields and nothing follows it.
-func allKnown(doc []byte, known any) bool {
-	strict := json.NewDecoder(bytes.NewReader(doc))
-	strict.DisallowUnknownFields()
-	return strict.Decode(known) == nil && !strict.More()
+// dialect is the JSON of records. The package is Go 1.27's encoding/json/v2, which keeps unknown
+// fields by itself, and reads in one pass.
+var dialect = json.JoinOptions(
+	json.Deterministic(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
+	jsonv1.FormatByteArrayAsArray(true), jsonv1.FormatDurationAsNano(true),
+)
+
+func unmarshal(doc []byte, into any) error { return json.Unmarshal(doc, into, dialect) }
+
+// strictly reads an object that must have no other fields.
+func strictly(doc []byte, into any) error {
+	return json.Unmarshal(doc, into, dialect, json.RejectUnknownMembers(true))
 }
 
-// decodeJob reads a job's record and its runs; in one pass, unless a newer version wrote it.
-func decodeJob(raw []byte) (doc jobDoc, runs []runDoc, others more, err error) {
-	var whole struct {
-		jobDoc
-		Runs []runDoc `json:"runs"`
-	}
-	if allKnown(raw, &whole) {
-		return whole.jobDoc, whole.Runs, nil, checkFormat(whole.Format)
-	}
-	if others, err = decode(raw, &doc); err == nil {
-		err = checkFormat(doc.Format)
-	}
-	runs = make([]runDoc, len(doc.Runs))
-	for i := 0; i < len(runs) && err == nil; i++ {
-		runs[i].others, err = decode(doc.Runs[i], &runs[i].attemptDoc)
-	}
-	return doc, runs, others, err
-}
-
-// runDoc is an attempt in its job's record.
-type runDoc struct {
-	attemptDoc
-	others more
-}
-
-// decode reads an object, and returns the fields that it has besides.
-func decode(doc []byte, known any) (more, error) {
-	if allKnown(doc, known) {
-		return nil, nil
-	}
-	if err := json.Unmarshal(doc, known); err != nil {
-		return nil, err
-	}
-	var others more
-	if err := json.Unmarshal(doc, &others); err != nil {
-		return nil, err
-	}
-	for _, field := range reflect.VisibleFields(reflect.TypeOf(known).Elem()) {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		delete(others, name)
-	}
-	return others, nil
-}
-
-// encode writes an object with the fields that are not known.
-func encode(known any, others more) []byte {
-	doc := marshal(known)
-	if len(others) == 0 {
-		return doc
-	}
-	return fmt.Appendf(doc[:len(doc)-1], ",%s", marshal(others)[1:])
-}
-
-func marshal(v any) []byte {
-	var b bytes.Buffer
-	out := json.NewEncoder(&b)
-	out.SetEscapeHTML(false) // people read it
-	if err := out.Encode(v); err != nil {
+func marshal(v any, options ...json.Options) []byte {
+	doc, err := json.Marshal(v, append(options, dialect)...)
+	if err != nil {
 		panic(err) // these types can't fail, and a panic of a call costs that call
 	}
-	return bytes.TrimSpace(b.Bytes())
+	return doc
 }
 
-func encodeAttempt(a *rules.Attempt, others more, job string) []byte {
-	doc := attemptDoc{
+// plain writes a request without its zero fields, so that one that a later version adds is
+// met by older ones only if it is used.
+func plain(q any) jsontext.Value { return marshal(q, json.OmitZeroStructFields(true)) }
+
+func docOf(a *rules.Attempt, others more) attemptDoc {
+	return attemptDoc{
 		Slot: ms(a.Slot), Attempt: a.Attempt, Status: a.Status, Holder: a.Instance, Started: ms(a.StartedAt), LeaseEnd: ms(a.LeaseEnd),
 		Ended: ms(a.EndedAt), HandedOver: a.HandedOver, Error: a.Error, Reason: a.Reason, Overlap: a.Overlap,
 		LeaseMS: a.Lease, Max: a.Max, Counted: a.Counted, Token: a.Token, Claim: a.Claim.String(),
-		Schedule: a.Schedule, ByHand: a.ByHand,
+		Schedule: a.Schedule, ByHand: a.ByHand, Others: others,
 	}
-	if job != "" {
-		doc.Format, doc.Job = Format, job
-	}
-	return encode(doc, others)
 }
 
-func decodeAttempt(raw []byte) (*rules.Attempt, more, error) {
+// attempt reads the record of an attempt that is over. It is never written again.
+func (f found) attempt(key string) (a *rules.Attempt, err error) {
 	var doc attemptDoc
-	others, err := decode(raw, &doc)
-	if err != nil {
-		return nil, nil, err
+	if err = unmarshal(f[key], &doc); err == nil {
+		a, err = doc.attempt()
 	}
-	a, err := doc.attempt()
-	return a, others, err
+	if err != nil {
+		return nil, damaged(key, err)
+	}
+	return a, nil
 }
 
 func (doc *attemptDoc) attempt() (a *rules.Attempt, err error) {

@@ -9,7 +9,7 @@ import (
 // Times are written and read as package time does with their layout.
 func TestTimes(t *testing.T) {
 	for _, at := range []ms{-1, 0, 7, ms(noon), ms(noon) + 90, 253402300799999} {
-		text, _ := at.MarshalText()
+		text, _ := at.AppendText(nil)
 		var back ms
 		if err := back.UnmarshalText(text); err != nil || back != at || string(text) != store.Time(int64(at)).Format(msText) {
 			t.Errorf("%d is %s, and then %d, %v", at, text, back, err)

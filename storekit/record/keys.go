@@ -36,8 +36,23 @@ func (s space) claim(id store.ClaimID) string { return s.under("claim") + id.Str
 func runPrefix(jobKey string) string { return "run" + strings.TrimPrefix(jobKey, "job") + "." }
 
 func runKey(jobKey string, slot int64, attempt int) string {
-	return fmt.Sprintf("%s%s.%06d", runPrefix(jobKey), slotKey(slot), attempt)
+	return fmt.Sprintf("%s%06d", slotPrefix(jobKey, slot), attempt)
 }
+
+// slotPrefix begins the keys of a slot's attempts that are over.
+func slotPrefix(jobKey string, slot int64) string { return runPrefix(jobKey) + slotKey(slot) + "." }
+
+// jobOf returns the key of the job whose runs begin with a key; any other key as it is.
+func jobOf(key string) string {
+	if parts := strings.SplitN(key, ".", 4); len(parts) == 4 && parts[0] == "run" {
+		return "job." + parts[1] + "." + parts[2]
+	}
+	return key
+}
+
+func spaceIn(jobKey string) space { return space(strings.Split(jobKey, ".")[1]) }
+
+func isClaim(key string) bool { return strings.HasPrefix(key, "claim.") }
 
 func slotKey(slot int64) string { return store.Time(slot).Format(slotText) }
 
@@ -50,6 +65,7 @@ func slotOf(key, runPrefix string) string {
 // name to its beginning and a hash. Two equal signs begin the hash, and nothing else.
 func escape(name string) string {
 	var b strings.Builder
+	b.Grow(len(name))
 	for _, c := range []byte(name) {
 		switch {
 		case 'a' <= c && c <= 'z', '0' <= c && c <= '9', c == '-', c == '_', c == '/':
@@ -70,6 +86,13 @@ func under(prefix string, limit int) Range {
 	return Range{From: prefix, To: prefix[:len(prefix)-1] + "/", Limit: limit}
 }
 
+// lastUnder is the range of the last keys that begin with a prefix.
+func lastUnder(prefix string, limit int) Range {
+	r := under(prefix, limit)
+	r.Last = true
+	return r
+}
+
 // one is the range of one key.
 func one(key string) Range { return Range{From: key, To: key + "-", Limit: 1} }
 
@@ -86,11 +109,11 @@ func converted[To, From ~int64](all []From) []To {
 
 const msText = "2006-01-02T15:04:05.000Z"
 
-// MarshalText writes msText. Package time is several times as fast with RFC 3339 as with any other
+// AppendText writes msText. Package time is several times as fast with RFC 3339 as with any other
 // layout, and times are much of a record.
-func (t ms) MarshalText() ([]byte, error) {
+func (t ms) AppendText(b []byte) ([]byte, error) {
 	at := store.Time(int64(t))
-	b, n := at.AppendFormat(make([]byte, 0, len(msText)), time.RFC3339), at.Nanosecond()/1e6
+	b, n := at.AppendFormat(b, time.RFC3339), at.Nanosecond()/1e6
 	return append(b[:len(b)-1], '.', '0'+byte(n/100), '0'+byte(n/10%10), '0'+byte(n%10), 'Z'), nil
 }
 

@@ -2,18 +2,19 @@ package record
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // found are the records that a store returned, by key.
-type found map[string][]byte
+type found map[string]jsontext.Value
 
 func index(records []Record) found {
 	f := make(found, len(records))
@@ -42,6 +43,7 @@ type page struct {
 	name, key string
 	others    more                    // of the job's record
 	unknown   map[*rules.Attempt]more // of attempts
+	outcome   outcome
 	read      found
 	err       error // it can't be read; then nothing else is here
 }
@@ -65,18 +67,18 @@ func damaged(key string, err error) error {
 }
 
 func (p *page) decode(raw []byte) error {
-	doc, runs, others, err := decodeJob(raw)
-	if err != nil {
+	var doc jobDoc
+	if err := unmarshal(raw, &doc); err != nil && doc.Format <= Format {
 		return err
 	}
-	p.others = others
-	if p.name == "" {
-		p.name = doc.Job
+	if err := checkFormat(doc.Format); err != nil {
+		return err
 	}
+	p.name, p.outcome, p.others = cmp.Or(p.name, doc.Job), doc.Outcome, doc.Others
 	switch {
 	case doc.Job == "" || doc.Job != p.name || !strings.HasSuffix(p.key, "."+escape(doc.Job)):
 		return fmt.Errorf("it is of job %q", doc.Job)
-	case doc.Newest == nil && doc.LastToken == 0 && len(runs) == 0 && doc.PausedUntil != 0: // maybe ended
+	case doc.Newest == nil && doc.LastToken == 0 && len(doc.Runs) == 0 && doc.PausedUntil != 0: // maybe ended
 		doc.Newest = new(ms)
 	case doc.Newest == nil || doc.LastToken < 1 || doc.HistorySize < 1 || doc.Ended < 0 || len(doc.Gaps) > 4 || len(doc.Gaps)%2 != 0:
 		return errors.New("a job without its newest slot, its last token or the size of its history")
@@ -89,7 +91,7 @@ func (p *page) decode(raw []byte) error {
 		return err
 	}
 	p.Ended, p.HistorySize, p.Fingerprint = doc.Ended, doc.HistorySize, doc.Fingerprint
-	for _, run := range runs {
+	for _, run := range doc.Runs {
 		a, err := run.attempt()
 		if err != nil {
 			return err
@@ -97,41 +99,43 @@ func (p *page) decode(raw []byte) error {
 		if n := len(p.Runs); n > 0 && p.Runs[n-1].Slot >= a.Slot || a.Slot > p.Newest {
 			return errors.New("its runs are not in order")
 		}
-		p.Runs, p.unknown[a] = append(p.Runs, a), run.others
+		p.Runs, p.unknown[a] = append(p.Runs, a), run.Others
 	}
 	return nil
 }
 
 func (p *page) encode() []byte {
 	doc := jobDoc{
-		Format: Format, Job: p.name, LastToken: p.LastToken, Runs: make([]json.RawMessage, len(p.Runs)),
+		Format: Format, Job: p.name, LastToken: p.LastToken, Runs: make([]attemptDoc, len(p.Runs)), Others: p.others,
 		Ended: p.Ended, HistorySize: p.HistorySize, Fingerprint: p.Fingerprint,
 		PausedFrom: ms(p.Pause.From), PausedUntil: ms(p.Pause.Until), PausedBy: p.Pause.By, PausedWhy: p.Pause.Why,
 	}
 	if newest := ms(p.Newest); p.Granted {
 		doc.Newest = &newest
 	}
+	if p.outcome.Token == p.LastToken {
+		doc.Outcome = p.outcome
+	}
 	last, older := p.KeptGaps()
 	doc.Gaps, doc.OlderGaps = converted[ms](last[:min(4, 2*len(p.Gaps))]), converted[ms](older)
 	for i, a := range p.Runs {
-		doc.Runs[i] = encodeAttempt(a, p.unknown[a], "")
+		doc.Runs[i] = docOf(a, p.unknown[a])
 	}
-	return encode(doc, p.others)
+	return marshal(&doc)
 }
 
 // past returns the attempts of a slot that are over, as far as they were read, oldest
 // first. What this step itself has ended is among them, and not what it drops.
 func (s *step) past(p *page, slot int64) (past []*rules.Attempt, err error) {
 	dropped := s.trim(p)
-	for _, k := range p.read.keys(runPrefix(p.key) + slotKey(slot) + ".") {
+	for _, k := range p.read.keys(slotPrefix(p.key, slot)) {
 		if slices.Contains(dropped, k) {
 			continue
 		}
-		a, others, err := decodeAttempt(p.read[k])
+		a, err := p.read.attempt(k)
 		if err != nil {
-			return nil, damaged(k, err)
+			return nil, err
 		}
-		p.unknown[a] = others
 		past = append(past, a)
 	}
 	for _, a := range p.over() {

@@ -3,7 +3,6 @@ package record
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"strings"
 
@@ -35,24 +34,92 @@ func (b *backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (an
 	return answer, nil
 }
 
+// Jobs recalls what is known of jobs: their records, and, of those that are idle, the run of
+// the newest slot.
+func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.JobsAnswer, err error) {
+	var jobs []*page
+	answer.Now, err = b.recall(ctx, q.Jobs, func(p *page, _ int64) {
+		if len(q.Jobs) > 0 || p.name > q.Page {
+			jobs = append(jobs, p)
+		}
+	})
+	if err != nil {
+		return store.JobsAnswer{}, err
+	}
+	slices.SortFunc(jobs, func(x, y *page) int { return cmp.Compare(x.name, y.name) })
+	if len(q.Jobs) == 0 && len(jobs) > q.Limit {
+		jobs = jobs[:q.Limit]
+		answer.Next = jobs[q.Limit-1].name
+	}
+	for some := range slices.Chunk(jobs, readNamed) {
+		var idle []Range
+		for _, p := range some {
+			if slot := p.Latest(answer.Now); p.Granted && p.Run(slot) == nil {
+				idle = append(idle, one(p.key), lastUnder(slotPrefix(p.key, slot), 1))
+			}
+		}
+		ended, _, err := b.read(ctx, idle...)
+		if err != nil {
+			return store.JobsAnswer{}, err
+		}
+		for _, p := range some {
+			slot := p.Latest(answer.Now)
+			last := p.Run(slot)
+			if keys := ended.keys(slotPrefix(p.key, slot)); len(keys) > 0 {
+				last, _ = ended.attempt(keys[len(keys)-1]) // the history tells what is wrong with it
+			}
+			s := p.State(last, answer.Now)
+			s.Job = p.name
+			answer.Jobs = append(answer.Jobs, s)
+		}
+	}
+	return answer, nil
+}
+
+// read reads without a lock, if there is something to read.
+func (b *backend) read(ctx context.Context, ranges ...Range) (found, int64, error) {
+	if len(ranges) == 0 {
+		return nil, 0, nil
+	}
+	records, now, err := b.store.Read(ctx, ranges)
+	return index(records), now, notApplied(err)
+}
+
 // recall reads the records of the jobs that are named, or of all. One that can't be read
 // costs its own job only, and the log says so once.
 func (b *backend) recall(ctx context.Context, names []string, each func(p *page, now int64)) (now int64, err error) {
+	var left []Range
+	all := under(b.space.under("job"), readJobs)
+	if len(names) == 0 {
+		left = append(left, all)
+	}
+	for _, name := range unique(names) {
+		left = append(left, one(b.space.job(name)))
+	}
+	if c, ok := b.store.(*cells); ok && len(left) > readNamed {
+		if left, now, err = c.existing(ctx, all, left); err != nil {
+			return 0, notApplied(err)
+		}
+	}
 	var broken error
 	good := 0
-	read := func(ranges ...Range) (last string, n int, err error) {
-		var records []Record
-		if records, now, err = b.store.Read(ctx, ranges); err != nil {
-			return "", 0, notApplied(err)
+	for len(left) > 0 {
+		var f found
+		n := min(len(left), readNamed)
+		if f, now, err = b.read(ctx, left[:n]...); err != nil {
+			return 0, err
 		}
-		f := index(records)
-		for _, key := range slices.Sorted(maps.Keys(f)) {
-			last = key
+		keys := f.keys("")
+		if left = left[n:]; len(keys) >= readJobs { // of all there may be more
+			all.From = keys[len(keys)-1] + "-"
+			left = append(left, all)
+		}
+		for _, key := range keys {
 			p := load(f, key, "")
 			if p.err != nil {
 				broken = p.err
-				if b.isNews(p.err) {
-					b.log.Error("a job is left out of recalls: nobody takes its runs over", "error", p.err)
+				if _, told := b.told.LoadOrStore(broken.Error(), true); !told {
+					b.log.Error("a job is left out of recalls: nobody takes its runs over", "error", broken)
 				}
 				continue
 			}
@@ -60,46 +127,11 @@ func (b *backend) recall(ctx context.Context, names []string, each func(p *page,
 			p.CutLeases(now)
 			each(p, now)
 		}
-		return last, len(f), nil
-	}
-	if len(names) > 0 {
-		names = unique(names)
-		if c, ok := b.store.(*cells); ok && len(names) > readNamed {
-			if names, now, err = c.known(ctx, b.space, names); err != nil {
-				return 0, notApplied(err)
-			}
-		}
-		for some := range slices.Chunk(names, readNamed) {
-			ranges := make([]Range, len(some))
-			for i, name := range some {
-				ranges[i] = one(b.space.job(name))
-			}
-			if _, _, err := read(ranges...); err != nil {
-				return 0, err
-			}
-		}
-	} else {
-		for next := under(b.space.under("job"), readJobs); ; {
-			last, n, err := read(next)
-			if err != nil {
-				return 0, err
-			}
-			if n < readJobs {
-				break
-			}
-			next.From = last + "-"
-		}
 	}
 	if broken != nil && good == 0 {
 		return 0, broken
 	}
 	return now, nil
-}
-
-// isNews reports whether an error was not logged yet.
-func (b *backend) isNews(err error) bool {
-	_, told := b.told.LoadOrStore(err.Error(), true)
-	return !told
 }
 
 // History recalls a page of a job's attempts. The job's record is read first: what ends
@@ -110,24 +142,20 @@ func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 		return store.HistoryAnswer{}, err
 	}
 	key := b.space.job(q.Job)
-	past := under(runPrefix(key), q.Limit+1)
-	past.Last = true
+	past := lastUnder(runPrefix(key), q.Limit+1)
 	if from != rules.First {
 		past.To = runKey(key, from.Slot, from.Attempt)
 	}
-	records, now, err := b.store.Read(ctx, []Range{one(key), past})
-	if err != nil {
-		return store.HistoryAnswer{}, notApplied(err)
-	}
-	p := load(index(records), key, q.Job)
-	if p.err != nil {
-		return store.HistoryAnswer{}, p.err
+	f, now, err := b.read(ctx, one(key), past)
+	p := load(f, key, q.Job)
+	if err := cmp.Or(err, p.err); err != nil {
+		return store.HistoryAnswer{}, err
 	}
 	answer := store.HistoryAnswer{Now: now}
 	for _, k := range p.read.keys(runPrefix(key)) {
-		a, _, err := decodeAttempt(p.read[k])
+		a, err := f.attempt(k)
 		if err != nil {
-			return store.HistoryAnswer{}, damaged(k, err)
+			return store.HistoryAnswer{}, err
 		}
 		answer.Attempts = append(answer.Attempts, a.Entry)
 	}

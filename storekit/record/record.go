@@ -60,7 +60,8 @@ type Store interface {
 	// make it last. If that is nothing, or an error, nothing is written; the error is
 	// returned. Whoever locks more, up to all of the store, is right too, and slower. A key
 	// without a record need not be locked if the step fails, as an [ErrAgain], when another has
-	// written one there: before the clock was read, or before this step writes one, too.
+	// written one there: before this step writes one, too, or, unless it is a claim id's, before
+	// the clock was read.
 	//
 	// A process that is frozen or dead must not keep its lock for longer than a lease.
 	Step(ctx context.Context, lock []string, read []Range, decide Decide) error

@@ -3,7 +3,6 @@ package record
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -327,7 +326,7 @@ func TestOlderGaps(t *testing.T) {
 		run(slot)
 	}
 	var doc jobDoc
-	if err := json.Unmarshal([]byte(m.records["job.n.j"]), &doc); err != nil || len(doc.Gaps) != 4 || len(doc.OlderGaps) != 4 {
+	if err := unmarshal([]byte(m.records["job.n.j"]), &doc); err != nil || len(doc.Gaps) != 4 || len(doc.OlderGaps) != 4 {
 		t.Fatalf("%v, %s", err, m.records["job.n.j"])
 	}
 	run(noon + 26*hour) // the clock was ahead
@@ -344,4 +343,31 @@ func TestFormatOfAnother(t *testing.T) {
 		return fmt.Errorf("%w: there is one by now", ErrAgain)
 	}
 	win(t, open(t, m, "n"), ask("j", noon))
+}
+
+// A claim of a run that has just ended is told how by the job's record, in one step. What a
+// version left there that does not keep it up is not believed.
+func TestOutcome(t *testing.T) {
+	m := newMemory(noon)
+	b := open(t, m, "n")
+	steps := 0
+	m.before = func() error { steps++; return nil }
+	told := func(slot int64, inSteps int) {
+		t.Helper()
+		steps = 0
+		if a, err := b.Claim(t.Context(), ask("j", slot)); err != nil || a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess || steps != inSteps {
+			t.Errorf("%+v, %v in %d steps; want a success, in %d", a, err, steps, inSteps)
+		}
+	}
+	for n := range int64(2) {
+		q := ask("j", noon+n)
+		end(t, b, q, win(t, b, q).Token)
+		told(q.Slot, 1)
+	}
+	told(noon, 2)
+	known, _, _ := strings.Cut(m.records["job.n.j"], `,"outcomeOf"`)
+	for _, rest := range []string{`}`, fmt.Sprintf(`,"outcome":"failed","outcomeOf":%d}`, noon)} {
+		m.records["job.n.j"] = known + rest
+		told(noon+1, 2)
+	}
 }

@@ -7,8 +7,6 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-var _ storekit.Remover = (*backend)(nil)
-
 // removeAtOnce is how many records one step removes.
 const removeAtOnce = 500
 
@@ -26,7 +24,7 @@ func (b *backend) Remove(ctx context.Context, cfg storekit.Config) error {
 				for i := range left {
 					left[i].Data = nil
 				}
-				err = b.store.Step(ctx, []string{prefix + "remove"}, nil, func([]Record, int64) ([]Record, error) { return left, nil })
+				err = b.put(ctx, prefix+"remove", left...)
 			}
 			if err != nil {
 				return fmt.Errorf("records are left whose keys begin with job.%[1]s., run.%[1]s. and claim.%[1]s.: %[2]w", b.space, err)

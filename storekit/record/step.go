@@ -9,7 +9,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -21,10 +20,23 @@ type step struct {
 	now   int64
 	asked []Range
 	read  found
-	jobs  map[string]found // the same, by the key of the job
-	pages map[string]*page // by key
-	want  []Range          // it lacks these: nothing is written, and the step is done again with them
-	final bool             // it makes do with what was read
+	jobs  map[string]found         // the same, by the key of the job
+	pages map[string]*page         // by key
+	won   map[store.ClaimID]string // the job that each was granted for last in this step
+	want  []Range                  // it lacks these: nothing is written, and the step is done again with them
+	final bool                     // it makes do with what was read
+}
+
+func newStep(in space, now int64, asked []Range, read found) *step {
+	s := &step{space: in, now: now, asked: asked, read: read, jobs: map[string]found{}, pages: map[string]*page{}, won: map[store.ClaimID]string{}}
+	for k, data := range read {
+		job := jobOf(k)
+		if s.jobs[job] == nil {
+			s.jobs[job] = found{}
+		}
+		s.jobs[job][k] = data
+	}
+	return s
 }
 
 // step has the store do one step. It is done again if it read too little, or if the store
@@ -42,7 +54,7 @@ func (b *backend) step(ctx context.Context, patience time.Duration, lock []strin
 			if !bound.Stop() && s == nil {
 				return nil, ErrHeld
 			}
-			s = &step{space: b.space, now: now, asked: reads, read: index(records), pages: map[string]*page{}}
+			s = newStep(b.space, now, reads, index(records))
 			judge(s)
 			write := s.write()
 			if len(s.want) > 0 {
@@ -81,7 +93,7 @@ func (b *backend) step(ctx context.Context, patience time.Duration, lock []strin
 var errMore = errors.New("record: the step needs to read more")
 
 func notApplied(err error) error {
-	if errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
+	if err == nil || errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", store.ErrNotApplied, err)
@@ -96,28 +108,10 @@ func (s *step) has(r Range) bool {
 	return false
 }
 
-// of returns the records of a job, which need not be looked for among those of a whole batch.
-func (s *step) of(jobKey string) found {
-	if s.jobs == nil {
-		s.jobs = map[string]found{}
-		for k, data := range s.read {
-			job := k
-			if strings.HasPrefix(k, "run.") {
-				job = jobOf(k)
-			}
-			if s.jobs[job] == nil {
-				s.jobs[job] = found{}
-			}
-			s.jobs[job][k] = data
-		}
-	}
-	return s.jobs[jobKey]
-}
-
 func (s *step) page(job string) *page {
 	key := s.space.job(job)
 	if s.pages[key] == nil {
-		s.pages[key] = load(s.of(key), key, job)
+		s.pages[key] = load(s.jobs[key], key, job)
 	}
 	return s.pages[key]
 }
@@ -135,24 +129,46 @@ func (s *step) changed() (pages []*page) {
 // write returns the records that the decisions ask for. Those that decide come last.
 func (s *step) write() (write []Record) {
 	var heads []Record
+	others := make(found, 3*len(s.pages))
 	for _, p := range s.changed() {
-		others := map[string][]byte{}
 		for _, a := range p.over() {
+			doc := docOf(a, p.unknown[a])
+			doc.Format, doc.Job = Format, p.name
+			others[runKey(p.key, a.Slot, a.Attempt)] = marshal(&doc)
 			others[s.space.claim(a.Claim)] = nil
-			others[runKey(p.key, a.Slot, a.Attempt)] = encodeAttempt(a, p.unknown[a], p.name)
-		}
-		for _, a := range p.New {
-			if a.Unfinished {
-				others[s.space.claim(a.Claim)] = marshal(claimDoc{Format, p.name})
+			if a.Slot == p.Newest && !s.final { // all versions make the same of a cell
+				p.outcome = outcome{a.Token, a.Status}
 			}
 		}
 		for _, k := range s.trim(p) {
 			others[k] = nil
 		}
-		for _, k := range slices.Sorted(maps.Keys(others)) {
-			write = append(write, Record{k, others[k]})
-		}
 		heads = append(heads, Record{p.key, p.encode()})
 	}
+	for _, id := range s.granted() { // also one that another job gave back just before
+		others[id.Key] = id.Data
+	}
+	write = make([]Record, 0, len(others)+len(heads))
+	for _, k := range others.keys("") {
+		write = append(write, Record{k, others[k]})
+	}
 	return append(write, heads...)
+}
+
+// granted are the records of claim ids that a step granted: other jobs must know them from
+// then on.
+func (s *step) granted() (ids []Record) {
+	for _, p := range s.pages {
+		for _, a := range p.New {
+			if a.Unfinished {
+				ids = append(ids, Record{s.space.claim(a.Claim), marshal(&claimDoc{Format, p.name})})
+			}
+		}
+	}
+	return ids
+}
+
+// put writes records, whatever is there.
+func (b *backend) put(ctx context.Context, lock string, records ...Record) error {
+	return b.store.Step(ctx, []string{lock}, nil, func([]Record, int64) ([]Record, error) { return records, nil })
 }

@@ -2,7 +2,6 @@ package record
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -13,115 +12,57 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// cellsAtOnce is of how many jobs the requests of a batch are judged at once. They mostly
-// wait for the store.
-const cellsAtOnce = 256
+const (
+	cellsAtOnce  = 256 // jobs of a batch whose requests are judged at once; they mostly wait for the store
+	writesAtOnce = 32  // of one job
+)
 
 // asking are the requests of one verb for one job.
 type asking struct {
 	space    space
 	key, job string
-	verb     string
-	requests func() []json.RawMessage
-	claims   []string // keys of the claim ids
+	keys     []string // the job's, and those of the claim ids
 	runs     []Range  // that ended
+	question func() *question
 	judge    func(s *step)
 	known    *seen // read for the whole batch
 }
 
-// seen are records, and the clock when they were read.
-type seen struct {
-	cells map[string]Cell
-	now   int64
-}
-
 // compareAndSet judges the requests of each job in a step of its own, for a few jobs at once.
-func compareAndSet[Q, A any](ctx context.Context, c *cells, in space, qs []Q, v verb[Q, A]) []store.Result[A] {
-	known := c.know(ctx, v.keys(in, qs))
+func compareAndSet[Q, A any](ctx context.Context, c *cells, in space, qs []Q, v verb[Q, A]) (results []store.Result[A]) {
+	var known *seen
 	do := func(own []Q) []store.Result[A] {
 		answers := make([]store.Result[A], len(own))
 		job := v.job(&own[0])
-		a := asking{space: in, key: in.job(job), job: job, known: known, verb: v.name, judge: func(s *step) { v.all(s, own, answers) }}
-		a.requests = func() (all []json.RawMessage) {
-			for i := range own {
-				all = append(all, plain(own[i]))
-			}
-			return all
-		}
-		for i := range own {
-			for _, r := range v.reads(in, &own[i]) {
-				if r == one(r.From) {
-					a.claims = append(a.claims, r.From)
-				} else if r.From != runPrefix(a.key) { // the oldest ones are read if a run is to be dropped
-					a.runs = append(a.runs, r)
-				}
-			}
+		a := asking{space: in, key: in.job(job), job: job, keys: v.keys(in, own), known: known}
+		a.question = func() *question { return &question{Verb: v.name, Requests: plain(own)} }
+		a.judge = func(s *step) { v.all(s, own, answers) }
+		for i := 0; v.slot != nil && i < len(own); i++ {
+			a.runs = append(a.runs, lastUnder(slotPrefix(a.key, v.slot(&own[i])), 1))
 		}
 		return settled(answers, c.do(ctx, a))
 	}
-	if v.lock != nil {
-		jobs := map[string]string{}
+	if len(qs) == 1 || v.sharesID(qs) { // the second with an id must read what the first wrote
 		for i := range qs {
-			key, job := v.lock(in, &qs[i]), v.job(&qs[i])
-			if other, there := jobs[key]; there && other != job { // one claim id for two jobs: the first has it
-				known = nil // the second must read what the first wrote
-				var results []store.Result[A]
-				for i := range qs {
-					results = append(results, do(qs[i:i+1])...)
-				}
-				return results
-			}
-			jobs[key] = job
+			results = append(results, do(qs[i:i+1])...)
 		}
+		return results
 	}
+	known, _ = c.see(ctx, v.keys(in, qs)) // one call costs less than one for each job; if it fails, each finds out for itself
 	return sideBySide(qs, cellsAtOnce, v.job, do)
 }
 
-// keys are those of the records that requests of several jobs are judged by; for one job, none.
-func (v verb[Q, A]) keys(in space, qs []Q) (keys []string) {
-	for i := range qs {
-		keys = append(keys, in.job(v.job(&qs[i])))
-	}
-	if keys = unique(keys); len(keys) < 2 {
-		return nil
-	}
-	if v.lock != nil {
-		for i := range qs {
-			keys = append(keys, v.lock(in, &qs[i]))
+// sharesID reports whether one claim id comes for two jobs.
+func (v verb[Q, A]) sharesID(qs []Q) bool {
+	jobs := map[store.ClaimID]string{}
+	for i := 0; v.id != nil && i < len(qs); i++ {
+		id, job := v.id(&qs[i]), v.job(&qs[i])
+		if other, there := jobs[id]; there && other != job {
+			return true
 		}
+		jobs[id] = job
 	}
-	return unique(keys)
-}
-
-// know reads records and the clock in one call, which costs less than one for each job. If it
-// can't, each job finds out for itself.
-func (c *cells) know(ctx context.Context, keys []string) *seen {
-	if len(keys) == 0 {
-		return nil
-	}
-	found, now, err := c.getNow(ctx, keys)
-	if err != nil {
-		return nil
-	}
-	k := &seen{map[string]Cell{}, now}
-	for _, cell := range found {
-		k.cells[cell.Key] = cell
-	}
-	return k
-}
-
-// readFor reads the records that requests are judged by, unless they are known.
-func (c *cells) readFor(ctx context.Context, a asking) (found []Cell, now int64, err error) {
-	keys := unique(append(a.claims, a.key))
-	if a.known == nil {
-		return c.getNow(ctx, keys)
-	}
-	for _, k := range keys {
-		if cell, there := a.known.cells[k]; there {
-			found = append(found, cell)
-		}
-	}
-	return found, a.known.now, nil
+	return false
 }
 
 // do has a step done. It is tried until nobody else writes meanwhile.
@@ -156,11 +97,7 @@ func (c *cells) try(ctx context.Context, a asking) error {
 		return notApplied(err)
 	}
 	if len(l.changed()) == 0 {
-		if err := c.unchanged(ctx, l.head); err != nil && !errors.Is(err, ErrChanged) {
-			return notApplied(err)
-		} else {
-			return err
-		}
+		return notApplied(c.unchanged(ctx, l.head))
 	}
 
 	next := &cellDoc{Format: cellFormat, Job: l.cell.Job, Aside: l.cell.Aside, Outside: l.cell.Outside, First: l.cell.First}
@@ -172,7 +109,7 @@ func (c *cells) try(ctx context.Context, a asking) error {
 		}
 		next.leave(runPrefix(a.key))
 	}
-	next.Ask = &question{Verb: a.verb, Requests: a.requests()}
+	next.Ask = a.question()
 	next.Ask.Read, next.Ask.Oldest = l.evidence(a, next)
 	rev, err := c.Set(ctx, Record{a.key, marshal(next)}, l.head.Rev)
 	if err != nil {
@@ -182,7 +119,7 @@ func (c *cells) try(ctx context.Context, a asking) error {
 	// From here on it is written, whatever the class of an error.
 	ids := l.granted()
 	var at int64
-	err = each(1+len(ids), func(i int) (err error) {
+	err = each(1+len(ids), writesAtOnce, func(i int) (err error) {
 		if i < len(ids) {
 			_, err = c.Set(ctx, ids[i], AnyRev)
 		} else {
@@ -212,25 +149,28 @@ type looked struct {
 	cell *cellDoc
 }
 
-func (c *cells) look(ctx context.Context, a asking) (*looked, error) {
-	cells, now, err := c.readFor(ctx, a)
-	if err != nil {
-		return nil, err
+func (c *cells) look(ctx context.Context, a asking) (l *looked, err error) {
+	if a.known == nil {
+		if a.known, err = c.see(ctx, a.keys); err != nil {
+			return nil, err
+		}
 	}
-	l := &looked{head: at(cells, a.key)}
+	l = &looked{head: a.known.cells[a.key]}
+	l.head.Key = a.key // also if there is none
 	if l.cell, err = l.head.open(); err != nil {
 		return nil, err
 	}
-	if now, err = c.after(ctx, l.head, now); err != nil {
+	now, err := c.after(ctx, l.head, a.known.now)
+	if err != nil {
 		return nil, err
 	}
-	others := map[string]json.RawMessage{}
-	for _, cell := range cells {
-		if cell.Key != a.key && len(cell.Data) > 0 {
-			if held, err := c.held(ctx, a, cell); err != nil {
+	others := found{}
+	for _, key := range a.keys {
+		if id := a.known.cells[key]; key != a.key && len(id.Data) > 0 {
+			if held, err := c.held(ctx, a, id); err != nil {
 				return nil, err
 			} else if held {
-				others[cell.Key] = intact(cell.Data)
+				others[key] = id.Data
 			}
 		}
 	}
@@ -240,12 +180,12 @@ func (c *cells) look(ctx context.Context, a asking) (*looked, error) {
 	}
 	for more := a.runs; l.step == nil || len(more) > 0; more = l.want {
 		for _, r := range more {
-			if err := c.fetch(ctx, load(l.cell.found(a.key, others), a.key, a.job), l.cell, r, others); err != nil {
+			if err := c.fetch(ctx, a, l.cell, r, others); err != nil {
 				return nil, err
 			}
 		}
 		asked = append(asked, more...)
-		l.step = &step{space: a.space, now: now, asked: asked, read: l.cell.found(a.key, others), pages: map[string]*page{}}
+		l.step = newStep(a.space, now, asked, l.cell.found(a.key, others))
 		a.judge(l.step)
 		if p := l.page(a.job); l.oldest(a.key) == 0 && len(p.New) > 0 && p.Ended+len(p.Runs)-len(p.New) > p.HistorySize {
 			// A lease may end before the write, and its run then goes to the history.
@@ -257,17 +197,4 @@ func (c *cells) look(ctx context.Context, a asking) (*looked, error) {
 		}
 	}
 	return l, nil
-}
-
-// granted are the records of claim ids that a step granted: other jobs must know them from
-// then on.
-func (s *step) granted() (ids []Record) {
-	for _, p := range s.pages {
-		for _, a := range p.New {
-			if a.Unfinished {
-				ids = append(ids, Record{s.space.claim(a.Claim), marshal(claimDoc{Format, p.name})})
-			}
-		}
-	}
-	return ids
 }

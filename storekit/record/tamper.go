@@ -2,8 +2,10 @@ package record
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -45,8 +47,9 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		return err
 	}
 	defer b.Close(ctx)
-	if c, ok := b.store.(*cells); ok {
-		if err := c.settle(ctx); err != nil {
+	if _, ok := b.store.(*cells); ok { // a job that is written gives what its cell keeps keys of their own
+		jobs, _, err := b.store.Read(ctx, []Range{under("job.", math.MaxInt)})
+		if err := errors.Join(err, b.put(ctx, "job.", jobs...)); err != nil {
 			return err
 		}
 	}
@@ -86,8 +89,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		default:
 			continue
 		}
-		r.Data = []byte(text)
-		if err := b.store.Step(ctx, []string{r.Key}, nil, func([]Record, int64) ([]Record, error) { return []Record{r}, nil }); err != nil {
+		if err := b.put(ctx, r.Key, Record{r.Key, []byte(text)}); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package record
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/rules"
@@ -58,11 +57,13 @@ func (s *step) pastRuns(p *page) (runs []pastRun) {
 
 // tokenIn returns the token in the record of an attempt, or of what a cell keeps of one.
 func tokenIn(data []byte) (t store.Token) {
-	var doc struct{ Token store.Token }
-	if json.Unmarshal(data, &doc) == nil {
+	var doc struct {
+		Token store.Token `json:"token"`
+	}
+	if unmarshal(data, &doc) == nil {
 		return doc.Token
 	}
-	_ = json.Unmarshal(data, &t) // damaged: the first to go
+	_ = unmarshal(data, &t) // damaged: the first to go
 	return t
 }
 

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -42,59 +43,60 @@ func (b *backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 var claims = verb[store.ClaimRequest, store.ClaimAnswer]{
 	name: "claim",
 	job:  func(q *store.ClaimRequest) string { return q.Job },
-	reads: func(in space, q *store.ClaimRequest) []Range {
-		last := slotRange(in.job(q.Job), q.Slot, 1)
-		last.Last = true
-		return []Range{one(in.claim(q.ID)), last}
-	},
-	lock: func(in space, q *store.ClaimRequest) string { return in.claim(q.ID) },
+	slot: func(q *store.ClaimRequest) int64 { return q.Slot },
+	id:   func(q *store.ClaimRequest) store.ClaimID { return q.ID },
 	judge: func(s *step, p *page, q *store.ClaimRequest) (store.ClaimAnswer, error) {
-		if other, err := s.claimed(q.ID, p); err != nil || other != "" {
-			if err == nil {
-				err = rules.UsedID(q.ID, "for job "+quote(other))
-			}
+		if err := s.checkID(q.ID, p); err != nil {
 			return store.ClaimAnswer{}, err
 		}
-		var ended *rules.Attempt
-		if p.Run(q.Slot) == nil {
-			past, err := s.past(p, q.Slot)
-			if err != nil {
-				return store.ClaimAnswer{}, err
-			}
-			if len(past) > 0 {
-				ended = past[len(past)-1]
-			}
+		ended, err := s.ended(p, q.Slot)
+		if err != nil {
+			return store.ClaimAnswer{}, err
 		}
-		return p.Claim(s.now, q, ended)
+		answer, err := p.Claim(s.now, q, ended)
+		if answer.Verdict == store.VerdictWon {
+			s.won[q.ID] = p.name
+		}
+		return answer, err
 	},
 }
 
-// claimed returns the other job that a claim id is held for, if there is one.
-func (s *step) claimed(id store.ClaimID, p *page) (job string, err error) {
-	for _, other := range s.pages { // of this batch
-		if other != p && other.Holds(id) {
-			return other.name, nil
-		}
+// ended returns the last attempt of a run that ended, as far as a claim looks at it, if the history
+// has it. As a rule the job's record tells.
+func (s *step) ended(p *page, slot int64) (*rules.Attempt, error) {
+	switch {
+	case !p.Granted || slot > p.Newest || p.Run(slot) != nil:
+		return nil, nil
+	case slot == p.Newest && p.outcome.Token == p.LastToken: // by slot and by token the last to be dropped
+		return &rules.Attempt{Entry: rules.Entry{Status: p.outcome.Status}}, nil
+	case !s.has(lastUnder(slotPrefix(p.key, slot), 1)):
+		return nil, nil
 	}
-	key := s.space.claim(id)
-	raw, ok := s.read[key]
-	if !ok {
-		return "", nil
+	past, err := s.past(p, slot)
+	if len(past) == 0 {
+		return nil, err
 	}
-	var doc claimDoc
-	if _, err := decode(raw, &doc); err != nil || doc.Job == "" {
-		return "", damaged(key, err)
+	return past[len(past)-1], nil
+}
+
+// checkID refuses a claim id that is held for another job.
+func (s *step) checkID(id store.ClaimID, p *page) (err error) {
+	job := s.won[id]
+	if key := s.space.claim(id); job == "" && s.read[key] != nil {
+		job, err = claimedFor(Record{key, s.read[key]})
 	}
-	if doc.Job == p.name || s.pages[s.space.job(doc.Job)] != nil {
-		return "", nil
+	if job == "" || job == p.name {
+		return err
 	}
-	return doc.Job, nil
+	if other := s.pages[s.space.job(job)]; other != nil && !other.Holds(id) {
+		return nil // it was given back in this step
+	}
+	return rules.UsedID(id, "for job "+strconv.Quote(job))
 }
 
 var heartbeats = verb[store.HeartbeatRequest, store.HeartbeatAnswer]{
-	name:  "heartbeat",
-	job:   func(q *store.HeartbeatRequest) string { return q.Job },
-	reads: func(space, *store.HeartbeatRequest) []Range { return nil },
+	name: "heartbeat",
+	job:  func(q *store.HeartbeatRequest) string { return q.Job },
 	judge: func(s *step, p *page, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
 		return p.Heartbeat(s.now, q), nil
 	},
@@ -103,16 +105,14 @@ var heartbeats = verb[store.HeartbeatRequest, store.HeartbeatAnswer]{
 // A finish may end a run, and then the oldest is dropped. Only a stale one asks for an
 // attempt that is over.
 var finishes = verb[store.FinishRequest, store.FinishAnswer]{
-	name: "finish",
-	job:  func(q *store.FinishRequest) string { return q.Job },
-	reads: func(in space, q *store.FinishRequest) []Range {
-		return []Range{under(runPrefix(in.job(q.Job)), trimFirst)}
-	},
+	name:  "finish",
+	job:   func(q *store.FinishRequest) string { return q.Job },
+	trims: true,
 	judge: func(s *step, p *page, q *store.FinishRequest) (store.FinishAnswer, error) {
 		if a := p.Run(q.Slot); a != nil && a.Token == q.Token {
 			return p.Finish(s.now, q, a), nil
 		}
-		if !p.Granted || !s.has(slotRange(p.key, q.Slot, store.MaxHistory)) {
+		if !p.Granted || !s.has(under(slotPrefix(p.key, q.Slot), store.MaxHistory)) {
 			return p.Finish(s.now, q, nil), nil
 		}
 		past, err := s.past(p, q.Slot)
@@ -128,7 +128,16 @@ var finishes = verb[store.FinishRequest, store.FinishAnswer]{
 	},
 }
 
-// slotRange are the attempts of a slot that are over.
-func slotRange(jobKey string, slot int64, limit int) Range {
-	return under(runPrefix(jobKey)+slotKey(slot)+".", limit)
+// Pause pauses a job, or ends its pause.
+func (b *backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
+	r := batch(ctx, b, []store.PauseRequest{q}, pauses)[0]
+	return r.Answer, r.Err
+}
+
+var pauses = verb[store.PauseRequest, store.PauseAnswer]{
+	name: "pause",
+	job:  func(q *store.PauseRequest) string { return q.Job },
+	judge: func(s *step, p *page, q *store.PauseRequest) (store.PauseAnswer, error) {
+		return p.SetPause(s.now, q), nil
+	},
 }
