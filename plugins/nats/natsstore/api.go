@@ -3,9 +3,11 @@ package natsstore
 import (
 	"context"
 	"encoding/json"
-	"errors"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -29,127 +31,81 @@ func newAPI(l *link, domain string) *api {
 	return a
 }
 
-// call asks for verb of a stream, and decodes the answer. A refusal is a
-// [*jetstream.APIError].
-func (a *api) call(ctx context.Context, verb, stream string, body, answer any) error {
-	data, err := json.Marshal(body)
-	if err != nil {
-		return err
+// answer is what JetStream says, whatever it was asked.
+type answer struct {
+	Error   *jetstream.APIError
+	Stream  string // that took a message,
+	Seq     uint64 // and as which
+	Message struct {
+		Subject    string
+		Seq        uint64
+		Hdrs, Data []byte
+		Time       time.Time
 	}
-	r := a.link.ask(ctx, request{subject: a.prefix + verb + "." + stream, data: data})
+	Streams []string
+	Ts      time.Time // the rest is of a stream
+	Config  jetstream.StreamConfig
+	State   struct{ Subjects map[string]uint64 }
+	Total   int // of the subjects
+}
+
+// answered reads an answer. A refusal is a [*jetstream.APIError].
+func answered(r reply) (*answer, error) {
+	a := new(answer)
 	if r.err != nil {
-		return r.err
+		return a, r.err
 	}
-	var refusal struct{ Error *jetstream.APIError }
-	if err := json.Unmarshal(r.data, &refusal); err != nil {
-		return unknown("the answer to %s of %s is no JSON: %w", verb, stream, err)
+	if err := json.Unmarshal(r.data, a); err != nil {
+		return new(answer), unknown("the answer is no JSON of JetStream: %w", err)
 	}
-	if refusal.Error != nil {
-		return refusal.Error
+	if a.Error != nil {
+		return a, a.Error
 	}
-	if err := json.Unmarshal(r.data, answer); err != nil {
-		return unknown("the answer to %s of %s: %w", verb, stream, err)
-	}
-	return nil
+	return a, nil
 }
 
-// hasCode reports whether err is a refusal with that code.
-func hasCode(err error, code jetstream.ErrorCode) bool {
-	var e *jetstream.APIError
-	return errors.As(err, &e) && e.ErrorCode == code
-}
-
-// account is what the server says of an account's room: bytes, a limit below 1 is none.
-type account struct {
-	Memory, Storage int64
-	Limits          struct {
-		Memory  int64 `json:"max_memory"`
-		Storage int64 `json:"max_storage"`
-	}
-}
-
-// account returns how full the account is. Nobody needs the right to ask: an error says
-// nothing.
-func (a *api) account(ctx context.Context) (info account, err error) {
-	r := a.link.ask(ctx, request{subject: a.prefix + "INFO"})
-	if r.err != nil {
-		return info, r.err
-	}
-	return info, json.Unmarshal(r.data, &info)
-}
-
-// info returns a stream as it is.
-func (a *api) info(ctx context.Context, stream string) (*jetstream.StreamInfo, error) {
-	info := new(jetstream.StreamInfo)
-	return info, a.call(ctx, "STREAM.INFO", stream, struct{}{}, info)
-}
-
-func (a *api) create(ctx context.Context, cfg *jetstream.StreamConfig) (*jetstream.StreamInfo, error) {
-	info := new(jetstream.StreamInfo)
-	return info, a.call(ctx, "STREAM.CREATE", cfg.Name, cfg, info)
-}
-
-// holders names the streams that take a subject.
-func (a *api) holders(ctx context.Context, subject string) ([]string, error) {
-	var answer struct{ Streams []string }
-	r := a.link.ask(ctx, request{subject: a.prefix + "STREAM.NAMES", data: []byte(`{"subject":` + strconv.Quote(subject) + `}`)})
-	if r.err != nil {
-		return nil, r.err
-	}
-	return answer.Streams, json.Unmarshal(r.data, &answer)
-}
-
-// slots returns the slots of which a stream has messages that match the subject,
-// each with its own subject.
-func (a *api) slots(ctx context.Context, stream, subject string) (map[int64]string, error) {
-	slots := map[int64]string{}
-	return slots, a.subjects(ctx, stream, subject, func(some map[string]uint64) { addSlots(slots, some) })
-}
-
-// subjects gives the subjects that match and have messages in a stream, in parts.
-func (a *api) subjects(ctx context.Context, stream, subject string, use func(map[string]uint64)) error {
-	for offset := 0; ; {
-		var answer struct {
-			State struct{ Subjects map[string]uint64 }
-			Total int
+// call asks for something about streams, such as INFO.NAME. The body may be nil.
+func (a *api) call(ctx context.Context, what string, body any) (_ *answer, err error) {
+	r := request{subject: a.prefix + "STREAM." + what}
+	if body != nil {
+		if r.data, err = json.Marshal(body); err != nil {
+			return nil, err
 		}
-		body := struct {
-			Filter string `json:"subjects_filter"`
-			Offset int    `json:"offset"`
-		}{subject, offset}
-		if err := a.call(ctx, "STREAM.INFO", stream, body, &answer); err != nil {
-			return err
+	}
+	return answered(a.link.ask(ctx, r))
+}
+
+// room returns the bytes that the account uses of a storage, and may use; below 1: any. Nobody
+// needs the right to ask: without an answer there is no limit.
+func (a *api) room(ctx context.Context, of jetstream.StorageType) (used, limit int64) {
+	ctx, cancel := context.WithTimeout(ctx, minSetUpPatience)
+	defer cancel()
+	var account jetstream.Tier
+	_ = json.Unmarshal(a.link.ask(ctx, request{subject: a.prefix + "INFO"}).data, &account)
+	if of == jetstream.MemoryStorage {
+		return int64(account.Memory), account.Limits.MaxMemory
+	}
+	return int64(account.Store), account.Limits.MaxStore
+}
+
+// subjects returns those that match and have messages in a stream.
+func (a *api) subjects(ctx context.Context, stream, filter string) (all []string, err error) {
+	for {
+		part, err := a.call(ctx, "INFO."+stream, map[string]any{"subjects_filter": filter, "offset": len(all)})
+		if err != nil {
+			return nil, startError("look into stream "+stream, err)
 		}
-		use(answer.State.Subjects)
-		offset += len(answer.State.Subjects)
-		if len(answer.State.Subjects) == 0 || offset >= answer.Total {
-			return nil
+		all = slices.AppendSeq(all, maps.Keys(part.State.Subjects))
+		if len(part.State.Subjects) == 0 || len(all) >= part.Total {
+			return all, nil
 		}
 	}
 }
 
-// addSlots adds the slots of subjects. Of two eras the later counts: a server that makes a
-// stream just after it removed one of that name may find the old messages in it.
-func addSlots(slots map[int64]string, subjects map[string]uint64) {
-	for s := range subjects {
-		e, slot, ok := parseSubject(s)
-		if !ok {
-			continue
-		}
-		if before, _, _ := parseSubject(slots[slot]); e > before {
-			slots[slot] = s
-		}
-	}
-}
-
-// trim drops the messages that match the subject, except for the last of them.
-func (a *api) trim(ctx context.Context, stream, subject string, keep int) error {
-	body := struct {
-		Filter string `json:"filter"`
-		Keep   int    `json:"keep"`
-	}{subject, keep}
-	var answer struct{ Purged uint64 }
-	return a.call(ctx, "STREAM.PURGE", stream, body, &answer)
+// purge drops messages.
+func (a *api) purge(ctx context.Context, stream string, which jetstream.StreamPurgeRequest) error {
+	_, err := a.call(ctx, "PURGE."+stream, which)
+	return err
 }
 
 // find is one look-up of the last message on a subject.
@@ -192,7 +148,7 @@ func parseStored(data []byte, f find) (*stored, error) {
 	case a.Error != nil:
 		return nil, notApplied("read stream %s: %w%s", f.stream, a.Error, remedy(a.Error))
 	case err != nil:
-		return nil, notApplied("the answer about %q: %w", f.subject, err)
+		return nil, notApplied("the answer about %q: %w", f.subject, bare(err))
 	case m.Seq == 0:
 		return nil, notApplied("the answer about %q has neither a message nor an error", f.subject)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 
+	"github.com/nats-io/nats.go/jetstream"
+
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -27,6 +29,7 @@ var (
 	_ storekit.Backend       = (*Backend)(nil)
 	_ storekit.ClaimBatcher  = (*Backend)(nil)
 	_ storekit.FinishBatcher = (*Backend)(nil)
+	_ storekit.Remover       = (*Backend)(nil)
 	_ store.JobsRecaller     = (*Backend)(nil)
 )
 
@@ -44,45 +47,35 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	if err != nil {
 		return err
 	}
-	return b.open(ctx, set)
-}
-
-// connect is the beginning of a start: the connection, and nothing on it.
-func (b *Backend) connect(ctx context.Context, set settings) error {
-	b.settings = set
-	b.link = newLink(b.log, newDial(&b.settings))
-	b.api = newAPI(b.link, set.domain)
-	err := b.link.connectWithin(ctx)
-	if err != nil {
-		b.link.close()
-	}
-	return err
-}
-
-func (b *Backend) open(ctx context.Context, set settings) error {
 	if err := b.connect(ctx, set); err != nil {
 		return err
 	}
 	version := b.link.conn.ConnectedServerVersion()
+	var h *home
 	warning, err := checkServer(version)
 	if err == nil {
-		var h *home
-		if h, err = b.setUp(ctx); err == nil {
-			b.homes.now.Store(h)
-			b.about = describe(&b.settings, version, h)
-		}
+		h, err = b.setUp(ctx)
 	}
 	if err != nil {
 		b.link.close()
 		return err
 	}
-	if warning != "" {
+	b.homes.now.Store(h)
+	if b.about = b.describe(ctx, version, h); warning != "" {
 		b.about.Warnings = append(b.about.Warnings, warning)
 	}
 	b.trimmer = newTrimmer(b.log, func(ctx context.Context, job string, size int) error {
-		return b.api.trim(ctx, b.settings.layout.history, b.settings.layout.job(job), size)
+		return b.api.purge(ctx, set.layout.history, jetstream.StreamPurgeRequest{Subject: set.layout.job(job), Keep: uint64(size)})
 	})
 	return nil
+}
+
+// connect is the beginning of a start: the connection, and nothing on it.
+func (b *Backend) connect(ctx context.Context, set settings) (err error) {
+	b.settings = set
+	b.link, err = connect(ctx, b.log, &b.settings)
+	b.api = newAPI(b.link, set.domain)
+	return err
 }
 
 // Describe says what the store can do, as observed at the start.

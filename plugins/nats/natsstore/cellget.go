@@ -3,6 +3,7 @@ package natsstore
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"time"
 
@@ -17,9 +18,9 @@ import (
 var errMirror = errors.New("a mirror answers")
 
 // Get reads records. Where one server has the stream it is asked directly, which costs it a
-// fraction; of several, or of a stream and its mirrors, one that is behind might answer. There the stream's leader does, which
-// knows every write that was acknowledged, unless it was cut off from the others and has not
-// noticed.
+// fraction; of several, or of a stream and its mirrors, one that is behind might answer. There the
+// stream's leader does, which knows every write that was acknowledged, unless it was cut off from
+// the others and has not noticed.
 func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) {
 	if c.direct.Load() {
 		found, err := c.get(ctx, keys, c.findDirect, c.readDirect)
@@ -34,36 +35,44 @@ func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) 
 	return c.get(ctx, keys, func(subject string) request { return c.find(find{c.stream, subject}) }, readAnswer)
 }
 
-func (c *cells) get(ctx context.Context, keys []string, ask func(subject string) request, read func(reply) (records.Cell, error)) (found []records.Cell, err error) {
-	requests := make([]request, len(keys))
-	for i, key := range keys {
-		requests[i] = ask(c.root + key)
-	}
-	replies, err := c.ask(ctx, requests...)
-	for i, r := range replies {
-		cell, err := read(r)
+// askedAtOnce is how many requests wait for an answer at once. A server that has 10 000 waiting,
+// of all clients, drops them all without a word.
+const askedAtOnce = 500
+
+func (c *cells) get(ctx context.Context, keys []string, ask func(subject string) request, read func(reply) (records.Cell, error)) (all []records.Cell, err error) {
+	for some := range slices.Chunk(keys, askedAtOnce) {
+		requests := make([]request, len(some))
+		for i, key := range some {
+			requests[i] = ask(c.root + key)
+		}
+		found, err := again(ctx, c, func(ctx context.Context) (found []records.Cell, err error) {
+			for i, r := range c.link.exchange(ctx, requests) {
+				cell, err := read(r)
+				if err != nil {
+					return nil, startError("read "+some[i], err)
+				}
+				if cell.Key = some[i]; cell.Rev != 0 {
+					found = append(found, cell)
+				}
+			}
+			return found, nil
+		})
 		if err != nil {
-			return nil, startError("read "+keys[i], err)
+			return nil, err
 		}
-		if cell.Rev != 0 {
-			cell.Key = keys[i]
-			found = append(found, cell)
-		}
+		all = append(all, found...)
 	}
-	return found, err
+	return all, nil
 }
 
 // readAnswer reads what the JetStream API says of a message. The revision is 0 if there is none.
 func readAnswer(r reply) (cell records.Cell, err error) {
 	a, err := answered(r)
-	if err != nil {
-		if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
-			err = nil
-		}
-		return cell, err
+	if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
+		return cell, nil
 	}
 	cell.Data, cell.Rev, cell.Time = a.Message.Data, a.Message.Seq, a.Message.Time.UnixMilli()
-	return cell, nil
+	return cell, err
 }
 
 func (c *cells) findDirect(subject string) request {
@@ -92,4 +101,20 @@ func (c *cells) readDirect(r reply) (cell records.Cell, err error) {
 	}
 	cell.Data, cell.Rev, cell.Time = r.data, seq, at.UnixMilli()
 	return cell, nil
+}
+
+const probeKey = "=probe" // no record has it
+
+// tryDirect finds out if the stream can be read directly.
+func (c *cells) tryDirect(ctx context.Context) error {
+	if _, err := c.Now(ctx); err != nil || !c.direct.Load() {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.patience)
+	defer cancel()
+	if _, err := c.readDirect(c.link.ask(ctx, c.findDirect(c.root+probeKey))); err != nil { // the user may not, or a leaf node is between
+		c.apiOnly.Store(true)
+		c.direct.Store(false)
+	}
+	return nil
 }

@@ -60,11 +60,7 @@ func drifts(have, want *jetstream.StreamConfig) []string {
 	differ(have.MaxMsgs > 0, "max_msgs", have.MaxMsgs, noLimit)
 	differ(have.MaxBytes > 0, "max_bytes", have.MaxBytes, noLimit)
 	differ(have.MaxMsgSize > 0 && have.MaxMsgSize < minMessageSize, "max_msg_size", have.MaxMsgSize, fmt.Sprintf("%d, or %d or more", noLimit, minMessageSize))
-	perSubject := max(have.MaxMsgsPerSubject, noLimit)
-	if perSubject == 0 {
-		perSubject = noLimit
-	}
-	differ(perSubject != want.MaxMsgsPerSubject, "max_msgs_per_subject", have.MaxMsgsPerSubject, want.MaxMsgsPerSubject)
+	differ(max(have.MaxMsgsPerSubject, 0) != max(want.MaxMsgsPerSubject, 0), "max_msgs_per_subject", have.MaxMsgsPerSubject, want.MaxMsgsPerSubject)
 	differ(shorter(have, want), "max_age", store.FormatDuration(have.MaxAge), ageWanted(want))
 	differ(have.Storage != want.Storage && have.Storage != jetstream.FileStorage, "storage", have.Storage, want.Storage)
 	differ(have.Replicas < want.Replicas, "num_replicas", have.Replicas, fmt.Sprintf("%d or more, as the option replicas says", want.Replicas))
@@ -101,17 +97,12 @@ func shorter(have, want *jetstream.StreamConfig) bool {
 // change.
 func editFlags(have, want *jetstream.StreamConfig) (flags string) {
 	if shorter(have, want) {
-		flags += " --max-age=" + ageFlag(want.MaxAge)
+		flags += fmt.Sprintf(" --max-age=%ds", (want.MaxAge+time.Second-1)/time.Second) // which it takes as they are
 	}
 	if have.Replicas < want.Replicas {
 		flags += fmt.Sprintf(" --replicas=%d", want.Replicas)
 	}
 	return flags
-}
-
-// ageFlag is an age in whole seconds, which that command takes as they are.
-func ageFlag(age time.Duration) string {
-	return fmt.Sprintf("%ds", int64((age+time.Second-1)/time.Second))
 }
 
 // waitAfter: what a stream forgot before it was edited stays forgotten.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"regexp"
 	"strings"
@@ -29,36 +30,81 @@ const (
 	pingsOut     = 2
 )
 
-// connect makes the first connection.
-func (l *link) connect() error {
-	conn, err := l.dial(l)
+// connect makes the first connection of a link.
+func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err error) {
+	life, stop := context.WithCancel(context.Background())
+	l = &link{log: log, inbox: s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".", stop: stop, waiting: map[uint64]place{}}
+	first := make(chan error, 1)
+	l.kept.Go(func() { l.keep(life, s, first) })
+	select {
+	case err = <-first:
+	case <-ctx.Done(): // the attempt ends by its own timeout
+		err = notApplied("connect: %w", context.Cause(ctx))
+	}
 	if err != nil {
-		return err
+		stop()
 	}
-	return l.adopt(conn)
+	return l, err
 }
 
-// adopt subscribes to the answers on a new connection, and uses it from then on.
-func (l *link) adopt(conn *nats.Conn) error {
-	if err := l.listen(conn); err != nil {
+// keep has a connection as long as the link lives. The library mends one that breaks. A new one
+// is made after an error of the server's that it does not know, and when answers may no longer be
+// heard: the server tells nobody when they may again.
+func (l *link) keep(life context.Context, s *settings, first chan<- error) {
+	wait, err := l.dial(life, s)
+	for first <- err; err == nil; {
+		err = wait()
+		for attempts := 0; err != nil && life.Err() == nil; attempts++ {
+			l.stillDown(err)
+			l.log.Warn("the connection to NATS was ended and is being made again", "error", err)
+			if sleep(life, reconnectWait(attempts)) {
+				wait, err = l.dial(life, s)
+			}
+		}
+		if err == nil {
+			l.log.Info("connected to NATS again", "server", l.conn.ConnectedAddr())
+		}
+	}
+}
+
+// dial makes a connection on which answers are heard, and uses it from then on. wait closes it
+// when it is over, and says why. An error says what to do.
+func (l *link) dial(life context.Context, s *settings) (wait func() error, err error) {
+	t, err := s.target()
+	if err != nil {
+		return nil, err
+	}
+	use, end := context.WithCancelCause(life)
+	conn, err := nats.Connect(t.servers, l.options(s, &t, end)...)
+	if err != nil {
+		end(nil)
+		if err = notApplied("connect: %w%s", err, connectRemedy(err, t.secure)); errors.Is(err, nats.ErrNoServers) {
+			err = fmt.Errorf("%w: %w", store.ErrAway, err)
+		}
+		return nil, err
+	}
+	wait = func() error {
+		<-use.Done()
+		l.changed(conn, context.Cause(use))
 		conn.Close()
-		return err
+		return context.Cause(use)
+	}
+	answers, err := conn.Subscribe(l.inbox+"*", l.onReply)
+	if err == nil { // none must be dropped because there are many; a refusal comes before the flush is answered
+		err = errors.Join(answers.SetPendingLimits(-1, -1), conn.FlushTimeout(connectTimeout))
+	}
+	if err != nil {
+		end(fmt.Errorf("subscribe to the answers: %w", err))
+	} else if err := conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
+		l.onError(err, end) // the library tells it late
+	}
+	if use.Err() != nil {
+		return nil, asRead(wait())
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	// Of a connection that is over before it is ours onClosed takes no notice.
-	if conn.IsClosed() {
-		return notApplied("the connection ended at once: %w", cmp.Or(conn.LastError(), nats.ErrConnectionClosed))
-	}
 	l.conn, l.down = conn, nil
-	return nil
-}
-
-// uses reports whether requests go to a connection.
-func (l *link) uses(c *nats.Conn) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.conn == c
+	return wait, nil
 }
 
 // reconnectWait is the pause after so many attempts, the same for no two
@@ -70,24 +116,15 @@ func reconnectWait(attempts int) time.Duration {
 
 // close ends the connection. No request may be made any more.
 func (l *link) close() {
-	l.mu.Lock()
-	conn := l.conn
-	if !l.closed {
-		l.closed = true
-		close(l.stop)
-	}
-	l.mu.Unlock()
-	if conn != nil {
-		conn.Close()
-	}
-	l.redial.Wait()
+	l.stop()
+	l.kept.Wait()
 }
 
 // options are those of every connection. What matters: while there is no
 // connection nothing is kept to be sent later, since its sender may have given
 // up; it is made again for ever; a write that hangs ends. A server that refuses us twice
 // ends the connection, and the next one reads again who we are.
-func (l *link) options(s *settings, t *target) []nats.Option {
+func (l *link) options(s *settings, t *target, end func(why error)) []nats.Option {
 	return append([]nats.Option{
 		nats.Name("anarchon " + s.namespace),
 		nats.RetryOnFailedConnect(false),
@@ -99,124 +136,40 @@ func (l *link) options(s *settings, t *target) []nats.Option {
 		nats.ReconnectOnFlusherError(),
 		nats.PingInterval(pingInterval),
 		nats.MaxPingsOutstanding(pingsOut),
-		nats.CustomInboxPrefix(s.inboxPrefix),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.onError(err) }),
-		nats.DisconnectErrHandler(l.onDisconnect),
-		nats.ReconnectHandler(l.onReconnect),
-		nats.ClosedHandler(l.onClosed),
+		nats.NoCallbacksAfterClientClose(),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.onError(err, end) }),
+		nats.DisconnectErrHandler(func(c *nats.Conn, err error) {
+			if err != nil {
+				l.log.Warn("the connection to NATS is lost and is being made again", "error", err)
+			}
+			l.changed(c, cmp.Or(err, nats.ErrConnectionClosed))
+		}),
+		nats.ReconnectHandler(func(c *nats.Conn) {
+			l.changed(c, nil)
+			l.log.Info("connected to NATS again", "server", c.ConnectedAddr())
+		}),
+		nats.ClosedHandler(func(c *nats.Conn) { end(cmp.Or(c.LastError(), nats.ErrConnectionClosed)) }),
 	}, t.options...)
 }
 
-func (l *link) onDisconnect(c *nats.Conn, err error) {
-	if err == nil { // closed by us
-		err = nats.ErrConnectionClosed
-	} else {
-		l.log.Warn("the connection to NATS is lost and is being made again", "error", err)
-	}
-	if l.uses(c) {
-		l.disconnected(err)
-	}
-}
-
-func (l *link) onReconnect(c *nats.Conn) {
-	if l.uses(c) {
-		l.restored()
-	}
-	l.log.Info("connected to NATS again", "server", c.ConnectedAddr())
-}
-
-// onClosed is called when a connection is over for good: at our own close, and
-// after an error of the server's that the library does not know. Then a new one
-// is made.
-func (l *link) onClosed(c *nats.Conn) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed || l.conn != c {
-		return
-	}
-	l.redial.Add(1)
-	go l.dialAgain(c.LastError())
-}
-
-func (l *link) dialAgain(why error) {
-	defer l.redial.Done()
-	l.log.Warn("the connection to NATS was ended and is being made again", "error", why)
-	for attempts := 0; ; attempts++ {
-		select {
-		case <-l.stop:
-			return
-		case <-time.After(reconnectWait(attempts)):
-		}
-		conn, err := l.dial(l)
-		if err != nil {
-			l.stillDown(err)
-			l.log.Warn("connect to NATS again", "error", err)
-			continue
-		}
-		l.mu.Lock()
-		closed := l.closed
-		l.mu.Unlock()
-		if closed {
-			conn.Close()
-			return
-		}
-		if err := l.adopt(conn); err == nil {
-			l.log.Info("connected to NATS again", "server", conn.ConnectedAddr())
-			return
-		}
-	}
-}
-
-var (
-	publishDenied   = regexp.MustCompile(`(?i)violation for publish to "([^"]*)"`)
-	replyDenied     = regexp.MustCompile(`(?i)violation for publish with reply of "([^"]*)"`)
-	subscribeDenied = regexp.MustCompile(`(?i)violation for subscription to "([^"]*)"`)
-)
+var denied = regexp.MustCompile(`(?i)violation for (publish to|publish with reply of|subscription to) "([^"]*)"`)
 
 // onError is told what the server says apart from answers. A request that is not
 // permitted gets no answer but this.
-func (l *link) onError(err error) {
-	if !errors.Is(err, nats.ErrPermissionViolation) {
+func (l *link) onError(err error, end func(why error)) {
+	m := denied.FindStringSubmatch(err.Error())
+	if m == nil {
 		l.stillDown(err)
 		l.log.Warn("NATS reports an error", "error", err)
 		return
 	}
-	text := err.Error()
-	if m := publishDenied.FindStringSubmatch(text); m != nil {
-		err := notApplied("the user may not publish to %q: %w; grant it, docs/nats.md lists what the plugin needs", m[1], err)
-		l.failAll(err, func(r *request) bool { return r.subject == m[1] })
-		return
-	}
-	if m := replyDenied.FindStringSubmatch(text); m != nil {
-		l.refusedReply(m[1], notApplied("the user may not name %q as reply: %w; grant it, or set inboxPrefix to what is granted", m[1], err))
-		return
-	}
-	l.mu.Lock()
-	ours := deniesInbox(err, l.inbox)
-	if ours {
-		l.goDeafLocked(err)
-	}
-	l.mu.Unlock()
-	if ours { // what was sent was taken, perhaps
-		l.lost(unknown("the user may no longer subscribe to where answers come: %w", err))
-	}
-}
-
-// newDial returns the function that connects. An error says what to do.
-func newDial(s *settings) func(*link) (*nats.Conn, error) {
-	return func(l *link) (*nats.Conn, error) {
-		t, err := s.target()
-		if err != nil {
-			return nil, err
-		}
-		conn, err := nats.Connect(t.servers, l.options(s, &t)...)
-		if errors.Is(err, nats.ErrNoServers) {
-			return nil, fmt.Errorf("%w: %w", store.ErrAway, notApplied("connect: %w%s", err, connectRemedy(err, t.secure)))
-		}
-		if err != nil {
-			return nil, notApplied("connect: %w%s", err, connectRemedy(err, t.secure))
-		}
-		return conn, nil
+	switch subject := m[2]; strings.ToLower(m[1]) {
+	case "publish to":
+		l.deny(subject, notApplied("the user may not publish to %q: %w; grant it, docs/nats.md lists what the plugin needs", subject, err))
+	case "publish with reply of":
+		l.deny(subject, notApplied("the user may not name %q as reply: %w; grant it, or set inboxPrefix to what is granted", subject, err))
+	default:
+		end(notApplied("the user may not subscribe to %q, where answers come: %w; grant it, or set inboxPrefix to what is granted", subject, err))
 	}
 }
 
@@ -243,20 +196,11 @@ func connectRemedy(err error, secure bool) string {
 	return ""
 }
 
-// connectWithin is connect, which knows no context, within one.
-func (l *link) connectWithin(ctx context.Context) error {
-	done := make(chan error, 1)
-	go func() { done <- l.connect() }()
+// sleep waits, unless ctx is over first, and reports whether it is not.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
-	case err := <-done:
-		return err
 	case <-ctx.Done():
-		// The attempt ends by its own timeout, and what it made is closed.
-		go func() {
-			if <-done == nil {
-				l.close()
-			}
-		}()
-		return fmt.Errorf("%w: nats: connect: %w", store.ErrNotApplied, context.Cause(ctx))
+	case <-time.After(d):
 	}
+	return ctx.Err() == nil
 }

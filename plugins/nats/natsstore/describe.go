@@ -1,6 +1,7 @@
 package natsstore
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -13,17 +14,18 @@ import (
 
 // describe says what the claim-only strategy can do. It has no clock: the time of a message
 // is the server's, but the answer to a publish does not tell it.
-func describe(s *settings, version string, h *home) store.Description {
-	d := observed(s, version, h, h.claims, h.history)
+func (b *Backend) describe(ctx context.Context, version string, h *home) store.Description {
+	s, d := &b.settings, b.observe(ctx, version, h.forbidden, h.claims, h.history)
 	d.Kind, d.Memory, d.Clock = store.KindClaimOnly, store.Memory{Window: min(s.window, windowOf(h.claims.MaxAge))}, store.ClockNone
 	d.Fenced, d.History, d.Format = true, true, Format
 	d.Settings = append(d.Settings, store.Setting{Name: "duplicateWindow", Value: store.FormatDuration(s.window)})
 	return d
 }
 
-// observed is what is seen of a server and of the streams of a strategy, the deciding one
+// observe says what is seen of a server and of the streams of a strategy, the deciding one
 // first.
-func observed(s *settings, version string, h *home, streams ...*jetstream.StreamConfig) store.Description {
+func (b *Backend) observe(ctx context.Context, version string, forbidden error, streams ...*jetstream.StreamConfig) store.Description {
+	s := &b.settings
 	d := store.Description{
 		Product:  "NATS " + version,
 		Warnings: warnings(s, version, streams...),
@@ -40,28 +42,13 @@ func observed(s *settings, version string, h *home, streams ...*jetstream.Stream
 			store.Setting{Name: c.Name + " max_age", Value: ageText(c)},
 		)
 	}
-	if h.forbidden != nil {
-		d.Warnings = append(d.Warnings, "this user may look, and run no jobs: "+bare(h.forbidden).Error())
+	if forbidden != nil {
+		d.Warnings = append(d.Warnings, "this user may look, and run no jobs: "+bare(forbidden).Error())
 	}
-	used, limit := h.room.Storage, h.room.Limits.Storage
-	if streams[0].Storage == jetstream.MemoryStorage {
-		used, limit = h.room.Memory, h.room.Limits.Memory
-	}
-	if limit > 0 && used >= limit/5*4 {
+	if used, limit := b.api.room(ctx, streams[0].Storage); limit > 0 && used >= limit/5*4 {
 		d.Warnings = append(d.Warnings, fmt.Sprintf("the account uses %d of the %d bytes that it may store; when it is full no slot is granted: raise its limit, or remove streams that nobody needs", used, limit))
 	}
 	return d
-}
-
-// unlike says what a program that only looks is told of, and every other refused for.
-func unlike(s *settings, streams ...*jetstream.StreamConfig) []string {
-	var all []string
-	for _, have := range streams {
-		if err := s.check(have); err != nil {
-			all = append(all, "an instance with these options can't start here: "+bare(err).Error())
-		}
-	}
-	return all
 }
 
 func ageText(c *jetstream.StreamConfig) string {
@@ -71,8 +58,12 @@ func ageText(c *jetstream.StreamConfig) string {
 	return store.FormatDuration(c.MaxAge)
 }
 
-func warnings(s *settings, version string, streams ...*jetstream.StreamConfig) []string {
-	all := unlike(s, streams...)
+func warnings(s *settings, version string, streams ...*jetstream.StreamConfig) (all []string) {
+	for _, have := range streams {
+		if err := s.check(have); err != nil { // all but a program that only looks are refused for it
+			all = append(all, "an instance with these options can't start here: "+bare(err).Error())
+		}
+	}
 	claims, history := streams[0], streams[len(streams)-1]
 	warn := func(cond bool, text string) {
 		if cond {

@@ -26,7 +26,7 @@
 //
 // The files: subject.go, streams.go and record.go say how things are laid out,
 // decide.go and check.go decide and do no I/O; link.go carries requests, connect.go
-// keeps it connected, inbox.go listening, and api.go asks JetStream; claim.go, finish.go and history.go
+// keeps it connected, and api.go asks JetStream; claim.go, finish.go and recall.go
 // are the verbs; setup.go is the start, and home.go the start again when streams
 // are gone. See docs/nats.md for what the server must be.
 package natsstore

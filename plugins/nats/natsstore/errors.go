@@ -1,11 +1,12 @@
 package natsstore
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -52,23 +53,17 @@ func asUnknown(doing string, err error) error {
 
 // Error codes of JetStream that the client library has no name for.
 const (
-	codeClusterUnavailable  jetstream.ErrorCode = 10008
-	codeAccountResources    jetstream.ErrorCode = 10002
-	codeInsufficient        jetstream.ErrorCode = 10023
-	codeMemoryExceeded      jetstream.ErrorCode = 10028
-	codeMaximumStreams      jetstream.ErrorCode = 10027
-	codeStorageExceeded     jetstream.ErrorCode = 10047
-	codeStreamMismatch      jetstream.ErrorCode = 10060
-	codeSubjectOverlap      jetstream.ErrorCode = 10065
-	codeReplicasUnsupported jetstream.ErrorCode = 10074
-	codeStoreFailed         jetstream.ErrorCode = 10077
-	codeHeaderTooLarge      jetstream.ErrorCode = 10097
-	codeSealed              jetstream.ErrorCode = 10109
-	codeMaxBytesRequired    jetstream.ErrorCode = 10113
-	codeNoPeers             jetstream.ErrorCode = 10005
-	codeDuplicateInProcess  jetstream.ErrorCode = 10158
-	codeTooManyRequests     jetstream.ErrorCode = 10167
+	codeNoPeers            jetstream.ErrorCode = 10005
+	codeClusterUnavailable jetstream.ErrorCode = 10008
+	codeStreamMismatch     jetstream.ErrorCode = 10060
+	codeStoreFailed        jetstream.ErrorCode = 10077
 )
+
+// hasCode reports whether err is a refusal with that code.
+func hasCode(err error, code jetstream.ErrorCode) bool {
+	e, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && e.ErrorCode == code
+}
 
 // fate is what a refusal of a conditional publish says of the message.
 type fate uint8
@@ -85,26 +80,50 @@ const (
 	fateOpen
 )
 
+const (
+	accountFull   = "the account's JetStream limit is reached; raise it, or remove streams that nobody needs"
+	tooFewServers = "the cluster has too few servers that run for so many replicas; start or add servers, or lower replicas"
+)
+
+// refusals say what became of a message, and what an operator can do.
+var refusals = map[jetstream.ErrorCode]struct {
+	fate   fate
+	remedy string
+}{
+	jetstream.JSErrCodeJetStreamNotEnabled:             {fateFull, "JetStream is off; start the server with -js or a jetstream block in its configuration"},
+	jetstream.JSErrCodeJetStreamNotEnabledForAccount:   {fateFull, "this account has no JetStream; enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
+	jetstream.JSErrCodeStreamMessageExceedsMaximum:     {fateFull, ""},
+	jetstream.JSErrCodeStreamNotFound:                  {fateOpen, "the stream is gone; restarting an instance makes it anew"},
+	jetstream.JSErrCodeStreamWrongLastSequence:         {fateTaken, ""},
+	jetstream.JSErrCodeStreamWrongLastSequenceConstant: {fateInFlight, ""},
+
+	codeClusterUnavailable: {fateFull, "the cluster has no leader just now; ask again"},
+	codeNoPeers:            {fateOpen, tooFewServers},
+	codeStoreFailed:        {fateOpen, "the stream could not store it; a limit by count or size was put on the stream, or the disk failed"},
+	codeStreamMismatch:     {fateFull, "another stream took the subject; the claims stream is gone, and restarting an instance makes it anew"},
+
+	10002: {fateFull, accountFull},
+	10023: {fateFull, "the servers have no room left for JetStream; free disk or raise max_file_store"},
+	10027: {fateOpen, "the account may have no more streams; this plugin needs two per namespace"},
+	10028: {fateFull, accountFull},
+	10047: {fateFull, accountFull},
+	10065: {fateOpen, "another stream takes the subjects; give another subjectPrefix"},
+	10074: {fateOpen, tooFewServers},
+	10097: {fateFull, ""}, // the header is too large
+	10109: {fateFull, "the stream was sealed and can't be used any more; remove it, which forgets its runs, or name another streamPrefix"},
+	10113: {fateOpen, "the account wants every stream bounded in bytes, and a bounded store would forget or refuse; take max_bytes_required off the account"},
+	10158: {fateInFlight, ""}, // a duplicate is in process
+	10167: {fateFull, "the server has more messages waiting for the stream than it keeps, and dropped this one; ask again"},
+}
+
 // fateOf judges the refusal of a conditional publish.
 func fateOf(e *jetstream.APIError) fate {
-	switch e.ErrorCode {
-	case jetstream.JSErrCodeStreamWrongLastSequence:
-		return fateTaken
-	case jetstream.JSErrCodeStreamWrongLastSequenceConstant, codeDuplicateInProcess:
-		return fateInFlight
-	case codeStoreFailed:
-		// One code for every failure to store. A limit is looked at before; a
-		// disk that failed may have part of it.
-		if strings.HasPrefix(e.Description, "maximum ") || e.Description == "message too large" {
-			return fateFull
-		}
-		return fateOpen
-	case codeClusterUnavailable, codeAccountResources, codeInsufficient, codeMemoryExceeded, codeStorageExceeded,
-		codeStreamMismatch, codeHeaderTooLarge, codeSealed, codeTooManyRequests, jetstream.JSErrCodeStreamMessageExceedsMaximum,
-		jetstream.JSErrCodeJetStreamNotEnabled, jetstream.JSErrCodeJetStreamNotEnabledForAccount:
+	// One code for every failure to store. A limit is looked at before; a
+	// disk that failed may have part of it.
+	if e.ErrorCode == codeStoreFailed && (strings.HasPrefix(e.Description, "maximum ") || e.Description == "message too large") {
 		return fateFull
 	}
-	return fateOpen
+	return cmp.Or(refusals[e.ErrorCode].fate, fateOpen)
 }
 
 // refused is an error of a publish that the server refused for good.
@@ -117,48 +136,23 @@ func refused(e *jetstream.APIError) error {
 
 // remedy says what an error of JetStream means for the operator, and what to do.
 func remedy(e *jetstream.APIError) string {
-	switch e.ErrorCode {
-	case jetstream.JSErrCodeJetStreamNotEnabled:
-		return ": JetStream is off; start the server with -js or a jetstream block in its configuration"
-	case jetstream.JSErrCodeJetStreamNotEnabledForAccount:
-		return ": this account has no JetStream; enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"
-	case codeAccountResources, codeMemoryExceeded, codeStorageExceeded:
-		return ": the account's JetStream limit is reached; raise it, or remove streams that nobody needs"
-	case codeInsufficient:
-		return ": the servers have no room left for JetStream; free disk or raise max_file_store"
-	case codeMaximumStreams:
-		return ": the account may have no more streams; this plugin needs two per namespace"
-	case codeStoreFailed:
-		return ": the stream could not store it; a limit by count or size was put on the stream, or the disk failed"
-	case codeSubjectOverlap:
-		return ": another stream takes the subjects; give another subjectPrefix"
-	case codeStreamMismatch:
-		return ": another stream took the subject; the claims stream is gone, and restarting an instance makes it anew"
-	case codeReplicasUnsupported, codeNoPeers:
-		return ": the cluster has too few servers that run for so many replicas; start or add servers, or lower replicas"
-	case codeMaxBytesRequired:
-		return ": the account wants every stream bounded in bytes, and a bounded store would forget or refuse; take max_bytes_required off the account"
-	case jetstream.JSErrCodeStreamNotFound:
-		return ": the stream is gone; restarting an instance makes it anew"
-	case codeClusterUnavailable:
-		return ": the cluster has no leader just now; ask again"
-	case codeTooManyRequests:
-		return ": the server has more messages waiting for the stream than it keeps, and dropped this one; ask again"
-	case codeSealed:
-		return ": the stream was sealed and can't be used any more; remove it, which forgets its runs, or name another streamPrefix"
+	if text := refusals[e.ErrorCode].remedy; text != "" {
+		return ": " + text
 	}
 	return ""
 }
 
-// unsent reports whether the client library says that it sent nothing.
-func unsent(err error) bool {
-	for _, e := range []error{
-		nats.ErrReconnectBufExceeded, nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrMaxPayload,
-		nats.ErrBadSubject, nats.ErrHeadersNotSupported, nats.ErrInvalidConnection,
-	} {
-		if errors.Is(err, e) {
-			return true
-		}
+// startError is an error of the start, or of a reading: neither leaves anything open.
+func startError(doing string, err error) error {
+	var e *jetstream.APIError
+	switch {
+	case err == nil || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrNotApplied):
+		return err
+	case errors.As(err, &e):
+		return notApplied("%s: %w%s", doing, e, remedy(e))
+	case errors.Is(err, context.DeadlineExceeded):
+		return notApplied("%s: %w: a cluster that lost a server answers again when it has elected a leader, for which most of its servers must run", doing, bare(err))
 	}
-	return false
+	// The streams are made by whoever comes next.
+	return notApplied("%s: %w", doing, bare(err))
 }

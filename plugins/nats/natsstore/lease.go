@@ -2,12 +2,9 @@ package natsstore
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -15,8 +12,6 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	records "github.com/anarchon-go/anarchon/storekit/record"
 )
-
-func newLease(env storekit.Env) storekit.Backend { return Lease(env.Logger).New(env) }
 
 // Lease is the strategy lease, without the other one: for programs that work on its
 // records. A plugin serves [New].
@@ -53,8 +48,7 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 		b.link.close()
 		return nil, d, err
 	}
-	room, _ := b.api.account(ctx)
-	d = observed(&b.settings, version, &home{forbidden: c.forbidden, room: room}, have)
+	d = b.observe(ctx, version, c.forbidden, have)
 	d.Strategy = strategyLease
 	return records.Steps(c), d, nil
 }
@@ -68,17 +62,16 @@ func (b *Backend) setUpLease(ctx context.Context, c *cells, version string) (hav
 		return nil, notApplied("the server's max_payload is %d; the strategy lease needs %d or more for the record of a job: raise it", most, minMessageSize)
 	}
 	err = patiently(ctx, func(ctx context.Context) (err error) {
-		switch have, err = b.lookUp(ctx, c.stream); {
-		case err != nil:
-			return err
-		case have == nil && !b.settings.create:
-			return nothingThere(c.stream)
-		case have == nil:
-			if have, err = b.makeStream(ctx, b.settings.leaseConfig()); err != nil {
-				return err
-			}
+		if have, err = b.lookUp(ctx, c.stream); have == nil && err == nil {
+			have, err = b.makeStream(ctx, b.settings.leaseConfig())
 		}
-		return thereYet(c.probe(ctx, b.settings.create))
+		if err == nil {
+			c.forbidden, err = b.probe(ctx, c.root+probeKey, c.stream)
+		}
+		if err == nil {
+			err = thereYet(c.tryDirect(ctx))
+		}
+		return err
 	})
 	if err == nil {
 		err = checkLeaseServer(version, have.Replicas)
@@ -98,57 +91,4 @@ func checkLeaseServer(version string, replicas int) error {
 		return notApplied("the server is NATS %s; in a cluster the strategy lease needs 2.11 or newer, since the copies of a stream may differ after a change of leader: upgrade the servers", version)
 	}
 	return nil
-}
-
-// leaseConfig is the stream of the strategy lease: a subject for each record, and its last
-// message. If it is ever full it refuses, and does not forget. Its subjects are all of the
-// namespace's: the server then lets the two strategies not use one namespace.
-func (s *settings) leaseConfig() *jetstream.StreamConfig {
-	return &jetstream.StreamConfig{
-		Name:              s.layout.lease,
-		Description:       "anarchon: who runs what, and what became of it; do not edit",
-		Subjects:          []string{s.layout.root + ">"},
-		Retention:         jetstream.LimitsPolicy,
-		Discard:           jetstream.DiscardNew,
-		MaxMsgs:           noLimit,
-		MaxBytes:          noLimit,
-		MaxMsgsPerSubject: 1,
-		MaxMsgSize:        noLimit,
-		MaxConsumers:      noLimit,
-		Storage:           jetstream.FileStorage,
-		Replicas:          s.replicas,
-		DenyDelete:        true,
-		AllowDirect:       true,
-		Metadata:          s.metadata(roleLease),
-	}
-}
-
-// probe does what the verbs will do, in a way that changes nothing, as [Backend.probe] does.
-func (c *cells) probe(ctx context.Context, create bool) error {
-	const key = "=probe" // no record has it
-	err := c.Unchanged(ctx, key, 0)
-	if err == nil {
-		_, err = c.Set(ctx, records.Record{Key: key}, records.AnyRev)
-	}
-	if !create && errors.Is(err, nats.ErrPermissionViolation) {
-		c.forbidden, err = err, nil
-	}
-	if err != nil {
-		return startError("try a claim", err)
-	}
-	if _, err = c.Keys(ctx, key+"."); err == nil {
-		_, err = c.Get(ctx, []string{key})
-	}
-	if err == nil {
-		_, err = c.Now(ctx) // and if the stream may be read directly
-	}
-	if err == nil && c.direct.Load() {
-		soon, cancel := context.WithTimeout(ctx, c.patience)
-		defer cancel()
-		if _, err := c.readDirect(c.link.ask(soon, c.findDirect(c.root+key))); err != nil { // the user may not, or a leaf node is between
-			c.apiOnly.Store(true)
-			c.direct.Store(false)
-		}
-	}
-	return startError(fmt.Sprintf("try to read stream %s", c.stream), err)
 }

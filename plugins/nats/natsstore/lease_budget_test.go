@@ -75,7 +75,8 @@ func TestLeaseBudget(t *testing.T) {
 	for range 9 {
 		writes = append(writes, many(bare.write))
 	}
-	t.Logf("claims/s to the library that only makes the two writes: %.2f (%.0f a second)", budget.Best(rates)/budget.Best(writes), budget.Best(writes))
+	t.Logf("claims/s to the library that only makes the two writes: %.2f (%.0f a second); the library that also reads reaches %.2f of that",
+		budget.Best(rates)/budget.Best(writes), budget.Best(writes), budget.Best(bareRates)/budget.Best(writes))
 	for range 2 { // the first fills the histories
 		runs = append(runs, wholeRuns(t, plugin, callers))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -15,26 +16,19 @@ import (
 // may wait at once: what is sent together is pipelined, in its order. It never
 // sends anything twice. Safe for concurrent use.
 type link struct {
-	log    *slog.Logger
-	dial   func(*link) (*nats.Conn, error)
-	redial sync.WaitGroup
-	stop   chan struct{} // closed by close
+	log   *slog.Logger
+	inbox string // of the answers; ends in a dot
+	stop  context.CancelFunc
+	kept  sync.WaitGroup // done when the last connection is closed
 
-	mu        sync.Mutex
-	conn      *nats.Conn
-	down      error  // why there is no connection; it is being made again
-	losses    uint64 // of answers that were under way
-	lossOf    error  // what became of them the last time
-	inbox     string // of the answers; ends in a dot
-	answers   *nats.Subscription
-	deaf      error  // why no answer can come
-	refused   string // the inbox that the server let none come to
-	listening bool   // somebody tries again
-	last      uint64 // number given to a request
-	waiting   map[uint64]place
-	unsent    []*exchange // one goroutine sends them
-	sending   bool        // there is one
-	closed    bool
+	mu      sync.Mutex
+	conn    *nats.Conn
+	down    error  // why there is no connection; it is being made again
+	losses  uint64 // of connections
+	last    uint64 // number given to a request
+	inHand  uint64 // that of the one which is being sent
+	waiting map[uint64]place
+	unsent  []*exchange // while there are any, one goroutine sends the first
 }
 
 // request is a message that wants an answer.
@@ -58,9 +52,7 @@ type exchange struct {
 	requests []request
 	replies  []reply
 	ids      []uint64 // of the requests that were sent
-	sent     bool     // all of them were, and the connection was not lost meanwhile
 	open     int      // replies that are missing
-	over     bool     // nobody waits any more
 	done     chan struct{}
 }
 
@@ -68,10 +60,6 @@ type exchange struct {
 type place struct {
 	*exchange
 	i int
-}
-
-func newLink(log *slog.Logger, dial func(*link) (*nats.Conn, error)) *link {
-	return &link{log: log, dial: dial, stop: make(chan struct{}), waiting: map[uint64]place{}}
 }
 
 // exchange sends the requests in their order, and waits for all answers until
@@ -82,9 +70,7 @@ func (l *link) exchange(ctx context.Context, requests []request) []reply {
 		return x.replies
 	}
 	l.mu.Lock()
-	l.unsent = append(l.unsent, x)
-	if !l.sending {
-		l.sending = true
+	if l.unsent = append(l.unsent, x); len(l.unsent) == 1 {
 		go l.sendAll()
 	}
 	l.mu.Unlock()
@@ -102,93 +88,60 @@ func (l *link) ask(ctx context.Context, r request) reply { return l.exchange(ctx
 // sendAll sends what there is. The library may block while a server does not read; a caller
 // must not wait for that.
 func (l *link) sendAll() {
-	for {
-		l.mu.Lock()
-		some := l.unsent
-		l.unsent, l.sending = nil, len(some) > 0
-		l.mu.Unlock()
-		if len(some) == 0 {
-			return
-		}
-		for _, x := range some {
-			l.send(x)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for ; len(l.unsent) > 0; l.unsent = l.unsent[1:] {
+		// Of those that are left when nobody waits, giveUp says that they were not sent.
+		for x := l.unsent[0]; len(x.ids) < len(x.requests) && x.ctx.Err() == nil; {
+			l.sendNext(x)
 		}
 	}
+	l.unsent = nil
 }
 
-func (l *link) send(x *exchange) {
-	l.mu.Lock()
-	losses := l.losses
+// sendNext sends a request. The lock is held, but not while the library has it.
+func (l *link) sendNext(x *exchange) {
+	l.last++
+	id, r, conn, losses := l.last, x.requests[len(x.ids)], l.conn, l.losses
+	l.waiting[id] = place{x, len(x.ids)}
+	x.ids = append(x.ids, id)
+	if l.down != nil {
+		l.resolve(id, reply{err: notApplied("not sent: %w, and is being made again: %w", errConnectionLost, bare(l.down))})
+		return
+	}
+	l.inHand = id
 	l.mu.Unlock()
-	for i, r := range x.requests {
-		if x.ctx.Err() != nil {
-			return // giveUp says of the rest that it was not sent
-		}
-		l.mu.Lock()
-		if x.over {
-			l.mu.Unlock()
-			return
-		}
-		l.last++
-		id, conn := l.last, l.conn
-		x.ids = append(x.ids, id)
-		l.waiting[id] = place{x, i}
-		inbox, why := l.inbox, l.deaf
-		if l.down != nil {
-			why = notApplied("not sent: %w, and is being made again: %w", errConnectionLost, bare(l.down))
-		}
-		l.mu.Unlock()
-		if why != nil {
-			l.resolve(id, reply{err: why})
-			continue
-		}
-		m := nats.Msg{Subject: r.subject, Reply: inbox + strconv.FormatUint(id, 36), Header: r.header, Data: r.data}
-		if err := conn.PublishMsg(&m); err != nil {
-			l.resolve(id, reply{err: publishError(err)})
-		}
-	}
+	err := conn.PublishMsg(&nats.Msg{Subject: r.subject, Reply: l.replyTo(id), Header: r.header, Data: r.data})
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	x.sent = true
-	if l.losses != losses {
-		l.loseLocked(x, l.lossOf)
+	l.inHand = 0
+	if err == nil && l.losses != losses {
+		err = nats.ErrDisconnected
+	}
+	if err != nil {
+		l.resolve(id, reply{err: publishError(err)})
 	}
 }
 
-// loseLocked ends the requests of an exchange that wait for answers which can't come.
-func (l *link) loseLocked(x *exchange, err error) {
-	for _, id := range x.ids {
-		l.resolveLocked(id, reply{err: err})
-	}
-}
+func (l *link) replyTo(id uint64) string { return l.inbox + strconv.FormatUint(id, 36) }
 
-// lost ends what was sent and will not be answered. Only the sender knows of what is
-// being sent whether it was: the library tells of a loss late.
-func (l *link) lost(err error) {
+// changed notes that a connection is lost, and why, or with nil that it is there again. What was
+// sent will not be answered. Only the sender knows of what is being sent whether it was: the
+// library tells of a loss late.
+func (l *link) changed(conn *nats.Conn, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.conn != conn {
+		return
+	}
+	if l.down = why; why == nil {
+		return
+	}
 	l.losses++
-	l.lossOf = err
-	for _, p := range l.waiting {
-		if p.sent {
-			l.loseLocked(p.exchange, err)
+	for id := range l.waiting {
+		if id != l.inHand {
+			l.resolve(id, reply{err: unknown("%w, and no answer had come: %w", errConnectionLost, bare(why))})
 		}
 	}
-}
-
-// disconnected has requests refused until there is a connection again.
-func (l *link) disconnected(why error) {
-	l.mu.Lock()
-	l.down = why
-	l.mu.Unlock()
-	l.lost(unknown("%w, and no answer had come: %w", errConnectionLost, why))
-}
-
-// restored has requests sent again.
-func (l *link) restored() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.down = nil
 }
 
 // stillDown notes why the connection could not be made again.
@@ -204,28 +157,23 @@ func (l *link) stillDown(why error) {
 // new one is made by itself.
 var errConnectionLost = errors.New("the connection is lost")
 
-var errNotSent = notApplied("not sent: %w, and is being made again", errConnectionLost)
+// unsent are more errors by which the client library says that it sent nothing.
+var unsent = []error{nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrBadSubject, nats.ErrHeadersNotSupported, nats.ErrInvalidConnection}
 
 func publishError(err error) error {
 	switch {
 	case errors.Is(err, nats.ErrReconnectBufExceeded):
-		return errNotSent
+		return notApplied("not sent: %w, and is being made again", errConnectionLost)
 	case errors.Is(err, nats.ErrMaxPayload):
 		return notApplied("not sent: %w; raise the server's max_payload", err)
-	case unsent(err):
+	case slices.ContainsFunc(unsent, func(e error) bool { return errors.Is(err, e) }):
 		return notApplied("not sent: %w", err)
 	}
 	return unknown("%w, while it was sent: %w", errConnectionLost, err)
 }
 
-// resolve gives a request its reply, unless it has one or nobody waits for it.
+// resolve gives a request its reply, unless it has one or nobody waits for it. The lock is held.
 func (l *link) resolve(id uint64, r reply) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.resolveLocked(id, r)
-}
-
-func (l *link) resolveLocked(id uint64, r reply) {
 	p, ok := l.waiting[id]
 	if !ok {
 		return
@@ -233,7 +181,6 @@ func (l *link) resolveLocked(id uint64, r reply) {
 	delete(l.waiting, id)
 	p.replies[p.i] = r
 	if p.open--; p.open == 0 {
-		p.over = true
 		close(p.done)
 	}
 }
@@ -245,12 +192,11 @@ func (l *link) giveUp(x *exchange, cause error) {
 	defer l.mu.Unlock()
 	for i, id := range x.ids {
 		subject := x.requests[i].subject
-		l.resolveLocked(id, reply{err: unknown("no answer to a request on %q: %w", subject, cause)})
+		l.resolve(id, reply{err: unknown("no answer to a request on %q: %w", subject, cause)})
 	}
 	for i := len(x.ids); i < len(x.requests); i++ {
 		x.replies[i].err = notApplied("given up before it was sent: %w", cause)
 	}
-	x.over = true
 }
 
 // onReply is called by the connection for each answer.
@@ -263,16 +209,19 @@ func (l *link) onReply(m *nats.Msg) {
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
 		r = reply{err: notApplied("nobody listens on the subject: JetStream is off (start the server with -js), the stream is gone, or its cluster has no leader just now; if it is gone, restarting an instance makes it anew: %w", nats.ErrNoResponders)}
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.resolve(id, r)
 }
 
-// failAll gives every waiting request that match says yes to the error.
-func (l *link) failAll(err error, match func(r *request) bool) {
+// deny fails the requests that the server did not take because of a subject, their own or that
+// of their reply.
+func (l *link) deny(subject string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, p := range l.waiting {
-		if match(&p.requests[p.i]) {
-			l.resolveLocked(id, reply{err: err})
+		if p.requests[p.i].subject == subject || l.replyTo(id) == subject {
+			l.resolve(id, reply{err: err})
 		}
 	}
 }

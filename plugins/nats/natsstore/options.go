@@ -22,11 +22,6 @@ const (
 	storageMemory = "memory"
 )
 
-func ptr(n int64) *int64 { return &n }
-
-// millis is a bound of a duration option.
-func millis(d time.Duration) *int64 { return ptr(d.Milliseconds()) }
-
 // Info says what the plugin is. It does no I/O.
 func Info() storekit.Info {
 	return storekit.Info{
@@ -67,7 +62,7 @@ func Info() storekit.Info {
 				Help: "The start of the subjects of claims: letters, digits, - and _, with dots between parts.",
 			},
 			{
-				Name: "duplicateWindow", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(store.MaxBound),
+				Name: "duplicateWindow", Type: storekit.TypeDuration, Default: "5m", Min: new(int64(1000)), Max: new(store.MaxBound.Milliseconds()),
 				Help: "Strategy claims: how long a slot is remembered after it was granted; it must be more than jitter and max late of every job and 20 s. The default covers the scheduler's defaults.",
 			},
 			{
@@ -75,11 +70,11 @@ func Info() storekit.Info {
 				Help: "Strategy claims: where new streams lie; memory forgets every slot when the server stops, unless replicas outlive it.",
 			},
 			{
-				Name: "replicas", Type: storekit.TypeInt, Default: "1", Min: ptr(1), Max: ptr(5),
+				Name: "replicas", Type: storekit.TypeInt, Default: "1", Min: new(int64(1)), Max: new(int64(5)),
 				Help: "How many servers of a cluster hold new streams; 3 survive the loss of one.",
 			},
 			{
-				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
+				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: new(int64(10)), Max: new(time.Minute.Milliseconds()),
 				Help: "How long one verb may take, at most the caller's own deadline; the default outlasts a slow disk, not an election of a leader.",
 			},
 			{

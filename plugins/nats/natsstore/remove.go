@@ -11,8 +11,6 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-var _ storekit.Remover = (*Backend)(nil)
-
 // Remove deletes the streams of the namespace, of both strategies, also if no instance could start with
 // them, and no other program's. It is for [storekit.Remover].
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
@@ -38,12 +36,12 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 }
 
 func (b *Backend) removeStream(ctx context.Context, want *jetstream.StreamConfig) error {
-	have, err := b.api.info(ctx, want.Name)
+	have, err := b.api.call(ctx, "INFO."+want.Name, nil)
 	if err == nil {
 		err = checkOwner(&have.Config, want)
 	}
 	if err == nil {
-		err = b.api.call(ctx, "STREAM.DELETE", want.Name, struct{}{}, &struct{}{})
+		_, err = b.api.call(ctx, "DELETE."+want.Name, nil)
 	}
 	if hasCode(err, jetstream.JSErrCodeStreamNotFound) {
 		return nil

@@ -109,7 +109,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 		}
 	}
 	await(t, "the claims stream has forgotten", window+time.Minute, func() bool {
-		slots, err := b.api.slots(t.Context(), b.settings.layout.claims, b.settings.layout.job("j"))
+		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.job("j"))
 		return err == nil && len(slots) == 0
 	})
 	h := history(t, b, "j")

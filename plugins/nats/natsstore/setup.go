@@ -3,16 +3,12 @@ package natsstore
 import (
 	"context"
 	"errors"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/anarchon-go/anarchon/core/store"
 )
 
 const (
@@ -32,18 +28,17 @@ var errNotThereYet = errors.New("the stream was made, and is not there yet")
 type home struct {
 	claims, history *jetstream.StreamConfig
 	era             era
-	forbidden       error   // what a program that only looks may not do, and needs not
-	room            account // as far as it was told
+	forbidden       error // what a program that only looks may not do, and needs not
 }
 
 // setUp makes the streams that are missing, checks those that are there, and
 // tries everything that the verbs will do.
 func (b *Backend) setUp(ctx context.Context) (h *home, err error) {
 	err = patiently(ctx, func(ctx context.Context) error {
-		if h, err = b.makeHome(ctx); err != nil {
-			return err
+		if h, err = b.makeHome(ctx); err == nil {
+			h.forbidden, err = b.probe(ctx, b.settings.layout.probe(h.era), h.claims.Name, h.history.Name)
 		}
-		return thereYet(b.probe(ctx, h))
+		return err
 	})
 	return h, err
 }
@@ -58,11 +53,7 @@ func patiently(ctx context.Context, try func(context.Context) error) error {
 		err := try(attempt)
 		end()
 		silent := errors.Is(err, context.DeadlineExceeded)
-		waits := silent || inTransition(err)
-		if waits {
-			pause(ctx, 4)
-		}
-		if !waits || ctx.Err() != nil {
+		if waits := silent || inTransition(err); !waits || !sleep(ctx, 160*time.Millisecond) {
 			return err
 		}
 		if silent {
@@ -106,13 +97,7 @@ func (b *Backend) makeHome(ctx context.Context) (*home, error) {
 		}
 	}
 	switch {
-	case !s.create && (claims == nil || history == nil):
-		missing := s.layout.claims
-		if claims != nil {
-			missing = s.layout.history
-		}
-		return nil, nothingThere(missing)
-	case claims == nil && history != nil:
+	case claims == nil && history != nil && s.create:
 		// The server would go on copying where it stopped in the stream before, and
 		// leave out the first messages of a new one.
 		return nil, notApplied("stream %s is gone, and %s, which is filled from it, is there; remove that too (the history is lost with it), or restore the other", s.layout.claims, s.layout.history)
@@ -133,13 +118,9 @@ func (b *Backend) makeHome(ctx context.Context) (*home, error) {
 // errNothingThere is for who may not make what is missing.
 var errNothingThere = errors.New("create=false forbids to make one")
 
-func nothingThere(stream string) error {
-	return notApplied("there is no stream %s, and %w; look for a slip in namespace, streamPrefix and url, or start the service that makes it", stream, errNothingThere)
-}
-
 // lookUp returns a stream that is there and as it must be; nil if there is none.
 func (b *Backend) lookUp(ctx context.Context, name string) (*jetstream.StreamConfig, error) {
-	info, err := b.api.info(ctx, name)
+	info, err := b.api.call(ctx, "INFO."+name, nil)
 	switch {
 	case hasCode(err, jetstream.JSErrCodeStreamNotFound):
 		return nil, nil
@@ -179,10 +160,13 @@ func (s *settings) check(have *jetstream.StreamConfig) error {
 
 // makeStream makes a stream, unless another instance was faster.
 func (b *Backend) makeStream(ctx context.Context, want *jetstream.StreamConfig) (*jetstream.StreamConfig, error) {
+	if !b.settings.create {
+		return nil, notApplied("there is no stream %s, and %w; look for a slip in namespace, streamPrefix and url, or start the service that makes it", want.Name, errNothingThere)
+	}
 	if err := b.refuseNeighbours(ctx, want); err != nil {
 		return nil, err
 	}
-	info, err := b.api.create(ctx, want)
+	info, err := b.api.call(ctx, "CREATE."+want.Name, want)
 	switch {
 	case hasCode(err, jetstream.JSErrCodeStreamNameInUse):
 		have, err := b.lookUp(ctx, want.Name)
@@ -207,11 +191,11 @@ func (b *Backend) refuseNeighbours(ctx context.Context, want *jetstream.StreamCo
 	if len(want.Subjects) == 0 {
 		return nil
 	}
-	names, err := b.api.holders(ctx, b.settings.layout.everything())
+	holders, err := b.api.call(ctx, "NAMES", map[string]string{"subject": b.settings.layout.everything()})
 	if err != nil {
 		return startError("look for streams with the same subjects", err)
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == want.Name })
+	names := slices.DeleteFunc(holders.Streams, func(name string) bool { return name == want.Name })
 	mine, other, theirs := strategyClaims, strategyLease, b.settings.layout.lease
 	if want.Name == theirs {
 		mine, other, theirs = strategyLease, strategyClaims, b.settings.layout.claims
@@ -225,63 +209,22 @@ func (b *Backend) refuseNeighbours(ctx context.Context, want *jetstream.StreamCo
 	return nil
 }
 
-// probe does what the verbs will do, in a way that changes nothing, so that a
-// permission which is missing is named at the start and not when a run is due.
-func (b *Backend) probe(ctx context.Context, h *home) error {
-	subject := b.settings.layout.probe(h.era)
-	err := b.probeWrites(ctx, h, subject)
+// probe does what the verbs will do with the streams of a strategy, in a way that changes nothing,
+// so that a permission which is missing is named at the start and not when a run is due. They
+// publish to the first stream, purge the last, and read all. forbidden is what a program that only
+// looks may not do, and needs not.
+func (b *Backend) probe(ctx context.Context, subject string, streams ...string) (forbidden, err error) {
+	if _, err = b.api.sound(ctx, streams[0], subject); err == nil {
+		last := streams[len(streams)-1]
+		err = startError("try to trim stream "+last, b.api.purge(ctx, last, jetstream.StreamPurgeRequest{Subject: subject, Keep: 1}))
+	}
 	if !b.settings.create && errors.Is(err, nats.ErrPermissionViolation) {
-		h.forbidden, err = err, nil
+		forbidden, err = err, nil
 	}
-	if err != nil {
-		return err
-	}
-	for _, stream := range []string{h.claims.Name, h.history.Name} {
-		if _, err := b.api.slots(ctx, stream, subject); err != nil {
-			return startError("try to look into stream "+stream, err)
-		}
-		if f := b.api.last(ctx, []find{{stream, subject}})[0]; f.err != nil {
-			return startError("try to read stream "+stream, f.err)
+	for i := 0; err == nil && i < len(streams); i++ {
+		if _, err = b.api.subjects(ctx, streams[i], subject); err == nil {
+			err = b.api.last(ctx, []find{{streams[i], subject}})[0].err
 		}
 	}
-	h.room, _ = b.api.account(ctx)
-	return nil
-}
-
-func (b *Backend) probeWrites(ctx context.Context, h *home, subject string) error {
-	// No stream gets so far, so this is refused, by the stream and after all else.
-	impossible := conditional(subject, math.MaxInt64, h.claims.Name, []byte("{}"))
-	switch p := parseAck(b.link.ask(ctx, impossible)); {
-	case p.err != nil:
-		return startError("try a claim", p.err)
-	case p.refusal == nil:
-		return notApplied("try a claim: stream %s took a message that expected the sequence %d; what answers on %q is no JetStream of version %s or newer", h.claims.Name, math.MaxInt64, subject, oldestServer)
-	case fateOf(p.refusal) != fateTaken && fateOf(p.refusal) != fateInFlight:
-		return startError("try a claim", p.refusal)
-	}
-	return startError("try to trim stream "+h.history.Name, b.api.trim(ctx, h.history.Name, subject, 1))
-}
-
-// conditional is a publish that is stored only if the last message on its subject
-// has that sequence, 0 for none.
-func conditional(subject string, last uint64, stream string, data []byte) request {
-	return request{subject: subject, data: data, header: nats.Header{
-		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
-		jetstream.ExpectedStreamHeader:      {stream},
-	}}
-}
-
-// startError is an error that ends the start.
-func startError(doing string, err error) error {
-	var e *jetstream.APIError
-	switch {
-	case err == nil || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrNotApplied):
-		return err
-	case errors.As(err, &e):
-		return notApplied("%s: %w%s", doing, e, remedy(e))
-	case errors.Is(err, context.DeadlineExceeded):
-		return notApplied("%s: %w: a cluster that lost a server answers again when it has elected a leader, for which most of its servers must run", doing, bare(err))
-	}
-	// The streams are made by whoever comes next.
-	return notApplied("%s: %w", doing, bare(err))
+	return forbidden, thereYet(err)
 }

@@ -41,19 +41,13 @@ func (*chosen) Info() storekit.Info { return Info() }
 // Configure starts the strategy that is asked for. Who only looks is served by the one that
 // is there.
 func (c *chosen) Configure(ctx context.Context, cfg storekit.Config) error {
-	makers := map[string]storekit.Factory{strategyClaims: func(env storekit.Env) storekit.Backend { return newClaims(env) }, strategyLease: newLease}
-	strategy := cfg.String("strategy")
-	b := makers[strategy](c.env)
+	var b, other storekit.Backend = newClaims(c.env), Lease(c.env.Logger).New(c.env)
+	if cfg.String("strategy") == strategyLease {
+		b, other = other, b
+	}
 	err := b.Configure(ctx, cfg)
-	if errors.Is(err, errNothingThere) {
-		for _, other := range strategies {
-			if other == strategy {
-				continue
-			}
-			if there := makers[other](c.env); there.Configure(ctx, cfg) == nil {
-				b, err = there, nil
-			}
-		}
+	if errors.Is(err, errNothingThere) && other.Configure(ctx, cfg) == nil {
+		b, err = other, nil
 	}
 	if err == nil {
 		c.Backend = b

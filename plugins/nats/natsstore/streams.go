@@ -43,64 +43,54 @@ func windowOf(maxAge time.Duration) time.Duration {
 	return max(time.Millisecond, min(max(maxAge/11*10, maxAge-30*time.Second), maxAge-time.Second))
 }
 
-func (s *settings) metadata(role string) map[string]string {
-	return map[string]string{
-		metaFormat:    strconv.Itoa(Format),
-		metaNamespace: token(s.namespace),
-		metaRole:      role,
-	}
-}
-
-func (s *settings) storage() jetstream.StorageType {
-	if s.memory {
-		return jetstream.MemoryStorage
-	}
-	return jetstream.FileStorage
-}
-
-// claimsConfig is the stream that remembers. Messages leave it by age only; if
-// it is ever full it refuses, and does not forget.
-//
-// Its sequences count from 1, and tokens from its era. JetStream's first_seq would
-// do without eras, but NATS 2.10 empties a stream that has one when it restarts.
-func (s *settings) claimsConfig(e era) *jetstream.StreamConfig {
-	return &jetstream.StreamConfig{
-		Name:              s.layout.claims,
-		Description:       "anarchon: who runs which slot; do not edit",
-		Subjects:          []string{s.layout.all(e)},
+// stream is what all streams have in common: no limit but one message for a subject, and if one
+// is ever full it refuses, and does not forget.
+func (s *settings) stream(name, role, keeps string, subjects ...string) *jetstream.StreamConfig {
+	c := &jetstream.StreamConfig{
+		Name:              name,
+		Description:       "anarchon: " + keeps + "; do not edit",
+		Subjects:          subjects,
 		Retention:         jetstream.LimitsPolicy,
 		Discard:           jetstream.DiscardNew,
-		MaxAge:            s.window + margin(s.window),
-		MaxMsgs:           noLimit,
-		MaxBytes:          noLimit,
-		MaxMsgsPerSubject: noLimit,
-		MaxMsgSize:        noLimit,
-		MaxConsumers:      noLimit,
-		Storage:           s.storage(),
-		Replicas:          s.replicas,
-		DenyDelete:        true,
-		DenyPurge:         true,
-		Metadata:          s.metadata(roleClaims),
-	}
-}
-
-// historyConfig is the stream of what became of the runs: the server copies the
-// claims stream into it, and it keeps the last message of each slot.
-func (s *settings) historyConfig() *jetstream.StreamConfig {
-	return &jetstream.StreamConfig{
-		Name:              s.layout.history,
-		Description:       "anarchon: what became of the runs; do not edit",
-		Retention:         jetstream.LimitsPolicy,
-		Discard:           jetstream.DiscardOld,
 		MaxMsgs:           noLimit,
 		MaxBytes:          noLimit,
 		MaxMsgsPerSubject: 1,
 		MaxMsgSize:        noLimit,
 		MaxConsumers:      noLimit,
-		Storage:           s.storage(),
+		Storage:           jetstream.FileStorage,
 		Replicas:          s.replicas,
 		DenyDelete:        true,
-		Sources:           []*jetstream.StreamSource{{Name: s.layout.claims}},
-		Metadata:          s.metadata(roleHistory),
+		Metadata:          map[string]string{metaFormat: strconv.Itoa(Format), metaNamespace: token(s.namespace), metaRole: role},
 	}
+	if s.memory && role != roleLease {
+		c.Storage = jetstream.MemoryStorage
+	}
+	return c
+}
+
+// claimsConfig is the stream that remembers. Messages leave it by age only.
+//
+// Its sequences count from 1, and tokens from its era. JetStream's first_seq would
+// do without eras, but NATS 2.10 empties a stream that has one when it restarts.
+func (s *settings) claimsConfig(e era) *jetstream.StreamConfig {
+	c := s.stream(s.layout.claims, roleClaims, "who runs which slot", s.layout.all(e))
+	c.MaxAge, c.MaxMsgsPerSubject, c.DenyPurge = s.window+margin(s.window), noLimit, true
+	return c
+}
+
+// historyConfig is the stream of what became of the runs: the server copies the
+// claims stream into it, and it keeps the last message of each slot.
+func (s *settings) historyConfig() *jetstream.StreamConfig {
+	c := s.stream(s.layout.history, roleHistory, "what became of the runs")
+	c.Discard, c.Sources = jetstream.DiscardOld, []*jetstream.StreamSource{{Name: s.layout.claims}}
+	return c
+}
+
+// leaseConfig is the stream of the strategy lease: a subject for each record, and its last
+// message. Its subjects are all of the namespace's: the server then lets the two
+// strategies not use one namespace.
+func (s *settings) leaseConfig() *jetstream.StreamConfig {
+	c := s.stream(s.layout.lease, roleLease, "who runs what, and what became of it", s.layout.root+">")
+	c.AllowDirect = true
+	return c
 }

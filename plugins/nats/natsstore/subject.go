@@ -3,6 +3,8 @@ package natsstore
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -12,39 +14,15 @@ import (
 // spell writes name with the bytes of plain as they are and every other byte as
 // "=" and two hexadecimal digits. Different names have different spellings.
 func spell(name string, plain func(c byte) bool) string {
-	const hexDigits = "0123456789ABCDEF"
-	var b strings.Builder
-	b.Grow(len(name) + 8)
+	b := make([]byte, 0, len(name)+8)
 	for i := range len(name) {
 		if c := name[i]; plain(c) {
-			b.WriteByte(c)
+			b = append(b, c)
 		} else {
-			b.WriteByte('=')
-			b.WriteByte(hexDigits[c>>4])
-			b.WriteByte(hexDigits[c&15])
+			b = fmt.Appendf(b, "=%02X", c)
 		}
 	}
-	return b.String()
-}
-
-// unspell is the inverse of spell; false for what is no spelling.
-func unspell(s string) (string, bool) {
-	var b strings.Builder
-	for before, rest, more := strings.Cut(s, "="); ; before, rest, more = strings.Cut(rest, "=") {
-		b.WriteString(before)
-		if !more {
-			return b.String(), true
-		}
-		if len(rest) < 2 {
-			return "", false
-		}
-		c, err := strconv.ParseUint(rest[:2], 16, 8)
-		if err != nil {
-			return "", false
-		}
-		b.WriteByte(byte(c))
-		rest = rest[2:]
-	}
+	return string(b)
 }
 
 func isLower(c byte) bool { return 'a' <= c && c <= 'z' }
@@ -150,7 +128,8 @@ func (l *layout) jobOf(subject string) (string, bool) {
 	if len(parts) != 3 {
 		return "", false
 	}
-	return unspell(parts[1])
+	name, err := url.PathUnescape(strings.ReplaceAll(parts[1], "=", "%")) // see spell
+	return name, err == nil
 }
 
 // parseSubject reads era and slot from the subject of a slot.

@@ -105,12 +105,16 @@ func TestParseSubject(t *testing.T) {
 
 // A stream that was made anew may hold messages of the one before.
 func TestLaterEraCounts(t *testing.T) {
-	for range 10 { // maps have no order
-		slots := map[int64]string{}
-		addSlots(slots, map[string]uint64{"a.ns.1000.j.7": 1, "a.ns.3000.j.7": 1, "a.ns.2000.j.7": 1, "a.ns.2000.j.8": 1, "other": 1})
-		addSlots(slots, map[string]uint64{"a.ns.2500.j.7": 1})
-		if len(slots) != 2 || slots[7] != "a.ns.3000.j.7" || slots[8] != "a.ns.2000.j.8" {
-			t.Fatalf("%v", slots)
+	l := newLayout("p", "a", "ns")
+	messages := []find{
+		{l.history, "a.ns.1000.j.7"}, {l.history, "a.ns.3000.j.7"}, {l.history, "a.ns.2000.j.7"}, {l.history, "a.ns.2500.j.7"},
+		{l.history, "a.ns.2000.j.8"}, {l.claims, "a.ns.2000.j.8"}, {l.history, "other"},
+	}
+	for range messages { // the server lists them in any order
+		messages = append(messages[1:], messages[0])
+		runs := l.runs(messages)["j"]
+		if len(runs) != 2 || runs[0].find != (find{l.claims, "a.ns.2000.j.8"}) || runs[1].subject != "a.ns.3000.j.7" {
+			t.Fatalf("%v", runs)
 		}
 	}
 }

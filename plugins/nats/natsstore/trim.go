@@ -69,10 +69,7 @@ func (t *trimmer) run(ctx context.Context) {
 			if err != nil && ctx.Err() == nil {
 				t.log.Info("the history of a job was not trimmed; it is tried again after later runs", "job", j.name, "error", err)
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(min(trimRest*time.Since(start), trimTimeout)):
-			}
+			sleep(ctx, min(trimRest*time.Since(start), trimTimeout))
 		}
 	}
 }

@@ -22,7 +22,7 @@ func TestHistorySize(t *testing.T) {
 	mustClaim(t, b, quiet, store.VerdictWon)
 	// A new stream takes a moment until copying begins.
 	await(t, "the server copies", 10*time.Second, func() bool {
-		slots, err := b.api.slots(t.Context(), b.settings.layout.history, b.settings.layout.job("quiet"))
+		slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.job("quiet"))
 		return err == nil && len(slots) == 1
 	})
 	next := int64(0) // slot of the busy job
@@ -55,7 +55,7 @@ func TestHistorySize(t *testing.T) {
 		// a busy machine the last of a burst are copied after it was trimmed: later runs
 		// have them trimmed.
 		await(t, fmt.Sprintf("at most %d runs are stored", most), 3*trimTimeout, func() bool {
-			slots, err := b.api.slots(t.Context(), b.settings.layout.history, b.settings.layout.job("busy"))
+			slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.job("busy"))
 			if err == nil && len(slots) >= 20 && len(slots) <= most {
 				return true
 			}
