@@ -7,6 +7,13 @@ containers: # connections that are cut off are errors to the server, which shuts
     env: {MARIADB_ROOT_PASSWORD: conformance, MARIADB_DATABASE: jobs}
     ready: "port: 3306 "
     connections: {idle: 320}
+  mariadb-10:
+    image: mariadb-10.5
+    port: 3306
+    command: [mariadbd, --max-connections=300, --max-connect-errors=1000000]
+    env: {MARIADB_ROOT_PASSWORD: conformance, MARIADB_DATABASE: jobs}
+    ready: "port: 3306 "
+    connections: {idle: 320}
   mysql:
     image: mysql-9.6
     port: 3306
@@ -46,6 +53,14 @@ variants:
   default:
     kind: lease
     config: {url: "mysql://root:conformance@${mariadb}/jobs"}
+    fresh: {table: "${fresh}"}
+    tamper: [., tamper]
+    damage: true
+    clear: true
+    faults: {space: InnoDB ends the server when its disk is full}
+  mariadb-10:
+    kind: lease
+    config: {url: "mysql://root:conformance@${mariadb-10}/jobs"}
     fresh: {table: "${fresh}"}
     tamper: [., tamper]
     damage: true

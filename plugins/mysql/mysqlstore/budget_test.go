@@ -31,7 +31,7 @@ func TestBudget(t *testing.T) {
 	}
 	for _, image := range images {
 		t.Run(image, func(t *testing.T) {
-			const callers, turns, span = 256, 12, 500 * time.Millisecond
+			const turns, span = 12, 500 * time.Millisecond
 			url := given
 			if url == "" {
 				url = serverURL(privateServer(t, containers.Spec{Image: image}))
@@ -41,17 +41,15 @@ func TestBudget(t *testing.T) {
 			plugin, bare := throughPlugin(t, o), newWriter(t, o)
 			var claims, writes, blind, one, statements []float64
 			for turn := range turns {
-				w, c := bare.rate(t, span), claimRate(t, plugin, callers, span)
-				s, a := median(span, func() { bare.step(t, driverConnections, 1) }), median(span, func() { claim(t, plugin, 0) })
+				w, b, c := bare.rate(t, span, false), bare.rate(t, span, true), claimRate(t, plugin, callers, span)
+				s, a := median(span/2, func() { bare.step(t, driverConnections, 1, false) }), median(span/2, func() { claim(t, plugin, 0) })
 				if turn > 0 { // the first warms up
-					claims, writes, one, statements = append(claims, c), append(writes, w), append(one, a), append(statements, s)
+					claims, writes, blind, one, statements = append(claims, c), append(writes, w), append(blind, b), append(one, a), append(statements, s)
 				}
 			}
-			t.Logf("in all turns: claims/s %.0f, the driver's %.0f; one claim %.2f ms, its statements %.2f ms", claims, writes, one, statements)
-			for bare.blind = true; len(blind) < turns/2; {
-				blind = append(blind, bare.rate(t, span))
-			}
-			t.Logf("claims/s to the driver that only writes: %.2f (%.0f a second)", budget.Best(claims)/budget.Best(blind), budget.Best(blind))
+			t.Logf("in all turns: claims/s %.0f, the driver's %.0f, its writes alone %.0f; one claim %.2f ms, its statements %.2f ms", claims, writes, blind, one, statements)
+			t.Logf("claims/s to the driver that only writes: %.2f (%.0f a second); the driver that also locks and reads reaches %.2f of that",
+				budget.Best(claims)/budget.Best(blind), budget.Best(blind), budget.Best(writes)/budget.Best(blind))
 			budget.Row(t, "mysql", image+": one claim through the plugin, to its statements by the driver, medians",
 				budget.Least(one)/budget.Least(statements), "×", budget.AtMost(2), fmt.Sprintf("%.2f to %.2f ms", budget.Least(one), budget.Least(statements)))
 			budget.Row(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, to the driver making the same statements", image, callers),
@@ -74,14 +72,20 @@ func throughPlugin(t testing.TB, o map[string]any) store.Store {
 	return client
 }
 
-var slots atomic.Int64
+const callers = 256
+
+// A job's slots are evenly apart, as a schedule's: its record stays as long as the driver's.
+var (
+	firstSlot = time.Now().UnixMilli()
+	slots     [callers]atomic.Int64
+)
 
 // claim has the next run of a job granted. It ends the one before, whose lease is over.
 func claim(t testing.TB, s interface {
 	Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error)
 }, caller int) {
 	q := claimOf(fmt.Sprint("reports/customer-", caller))
-	q.Slot, q.MaxLate, q.MaxEarly = q.Slot+slots.Add(1), store.MaxBound, store.MaxBound
+	q.Slot, q.MaxLate, q.MaxEarly = firstSlot+slots[caller].Add(1), store.MaxBound, store.MaxBound
 	q.Lease, q.HistorySize = time.Millisecond, store.MaxHistory
 	if a, err := s.Claim(t.Context(), q); err != nil || a.Verdict != store.VerdictWon {
 		t.Errorf("%+v, %v", a, err)
@@ -110,7 +114,6 @@ func claimRate(t testing.TB, s store.Store, callers int, span time.Duration) flo
 type writer struct {
 	*table
 	job, run string
-	blind    bool // it locks and reads nothing
 	rounds   [driverConnections + 1]int64
 }
 
@@ -147,6 +150,7 @@ func newWriter(t testing.TB, o map[string]any) *writer {
 
 // records are those of the n-th grant of some jobs.
 func (d *writer) records(first, jobs int, n int64) (all []record.Record) {
+	job := fmt.Appendf(nil, "%.*s%09d", len(d.job)-9, d.job, n) // a server does not write a row that stays as it is
 	for j := first; j < first+jobs; j++ {
 		key := func(kind string, n int64) string {
 			if kind == "claim" { // ids lie all over the index
@@ -157,12 +161,12 @@ func (d *writer) records(first, jobs int, n int64) (all []record.Record) {
 		all = append(all,
 			record.Record{Key: key("claim", n), Data: []byte(`{"format":1,"job":"reports/customer-100"}`)}, record.Record{Key: key("claim", n-1)},
 			record.Record{Key: key("run", n-1), Data: []byte(d.run)},
-			record.Record{Key: key("job", 0), Data: []byte(d.job)})
+			record.Record{Key: key("job", 0), Data: job})
 	}
 	return all
 }
 
-func (d *writer) rate(t testing.TB, span time.Duration) float64 {
+func (d *writer) rate(t testing.TB, span time.Duration, blind bool) float64 {
 	t.Helper()
 	start := time.Now()
 	var all sync.WaitGroup
@@ -170,7 +174,7 @@ func (d *writer) rate(t testing.TB, span time.Duration) float64 {
 	for c := range driverConnections {
 		all.Go(func() {
 			for time.Since(start) < span && !t.Failed() {
-				d.step(t, c, driverBatch)
+				d.step(t, c, driverBatch, blind)
 				written.Add(driverBatch)
 			}
 		})
@@ -179,12 +183,13 @@ func (d *writer) rate(t testing.TB, span time.Duration) float64 {
 	return float64(written.Load()) / time.Since(start).Seconds()
 }
 
-// step makes the statements of the next claim of some jobs, which no other caller has.
-func (d *writer) step(t testing.TB, caller, jobs int) {
+// step makes the statements of the next claim of some jobs, which no other caller has; blind,
+// it locks and reads nothing.
+func (d *writer) step(t testing.TB, caller, jobs int, blind bool) {
 	t.Helper()
 	d.rounds[caller]++
 	write := d.records(caller*driverBatch, jobs, d.rounds[caller])
-	if d.blind {
+	if blind {
 		query, args := d.writing(nil, write)
 		if _, err := d.db.ExecContext(t.Context(), begin+query, args...); err != nil {
 			t.Error(err)
@@ -194,10 +199,7 @@ func (d *writer) step(t testing.TB, caller, jobs int) {
 	var lock []string
 	var read []record.Range
 	for _, r := range write {
-		switch kind, _, _ := strings.Cut(r.Key, "."); {
-		case kind == "run":
-			read = append(read, record.Range{From: r.Key + ".", To: r.Key + "/", Limit: 1, Last: true})
-		case len(r.Data) > 0:
+		if len(r.Data) > 0 && !strings.HasPrefix(r.Key, "run.") {
 			lock, read = append(lock, r.Key), append(read, record.Range{From: r.Key, To: r.Key + "-", Limit: 1})
 		}
 	}

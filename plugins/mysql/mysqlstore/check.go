@@ -1,9 +1,9 @@
 package mysqlstore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -15,7 +15,6 @@ import (
 // server is what is seen of a server at the start.
 type server struct {
 	version, database, user string
-	tls                     string            // the cipher; empty: none
 	vars                    map[string]string // global variables and states, by their names in lower case
 	replicas                int               // that are connected, as far as the user may know
 	source                  string            // whom it replicates from
@@ -29,68 +28,52 @@ var settings = []string{
 	"rpl_semi_sync_master_status", "rpl_semi_sync_source_status",
 }
 
-func inspect(ctx context.Context, conn *sql.Conn, name string) (*server, error) {
+func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 	s := &server{vars: map[string]string{}}
-	var database sql.NullString
-	err := conn.QueryRowContext(ctx, "SELECT @@version, DATABASE(), CURRENT_USER()").Scan(&s.version, &database, &s.user)
+	const engine = "SELECT COALESCE(ENGINE, 'a view') FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ? LIMIT 1"
+	err := db.QueryRowContext(ctx, "SELECT @@version, COALESCE(DATABASE(), ''), CURRENT_USER(), COALESCE(("+engine+"), '')", name).Scan(&s.version, &s.database, &s.user, &s.engine)
 	if err != nil {
 		return nil, err
 	}
-	s.database = database.String
 	in := "'ssl_cipher','group_replication_group_name','" + strings.Join(settings, "','") + "'"
 	for _, of := range []string{"GLOBAL VARIABLES", "GLOBAL STATUS", "SESSION STATUS"} {
-		if err := s.read(ctx, conn, "SHOW "+of+" WHERE Variable_name IN ("+in+")"); err != nil {
+		rows, err := show(ctx, db, of+" WHERE Variable_name IN ("+in+")")
+		if err != nil {
 			return nil, err
 		}
-	}
-	s.tls = s.vars["ssl_cipher"]
-	// What the user may not see is not told.
-	_ = conn.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'").Scan(&s.replicas)
-	s.source, _ = sourceOf(ctx, conn)
-	err = conn.QueryRowContext(ctx, "SELECT COALESCE(ENGINE, 'a view') FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ?", name).Scan(&s.engine)
-	if errors.Is(err, sql.ErrNoRows) {
-		err = nil
-	}
-	return s, err
-}
-
-func (s *server) read(ctx context.Context, conn *sql.Conn, query string) error {
-	rows, err := conn.QueryContext(ctx, query)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var name, value string
-		if err := rows.Scan(&name, &value); err != nil {
-			return err
+		for _, row := range rows {
+			s.vars[strings.ToLower(row["Variable_name"])] = row["Value"]
 		}
-		s.vars[strings.ToLower(name)] = value
 	}
-	return rows.Err()
+	// What the user may not see is not told.
+	_ = db.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'").Scan(&s.replicas)
+	if rows, _ := show(ctx, db, "REPLICA STATUS"); len(rows) > 0 {
+		s.source = cmp.Or(rows[0]["Source_Host"], rows[0]["Master_Host"])
+	}
+	return s, nil
 }
 
-// sourceOf returns the host that a server replicates from, the second column of its state.
-func sourceOf(ctx context.Context, conn *sql.Conn) (string, error) {
-	rows, err := conn.QueryContext(ctx, "SHOW REPLICA STATUS")
+// show returns the rows that the server shows, by the names of their columns.
+func show(ctx context.Context, db *sql.DB, what string) (all []map[string]string, err error) {
+	rows, err := db.QueryContext(ctx, "SHOW "+what)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	defer rows.Close()
 	columns, err := rows.Columns()
-	if err != nil || !rows.Next() {
-		return "", err
-	}
 	values := make([]any, len(columns))
-	var host sql.NullString
-	for i, c := range columns {
-		values[i] = new(sql.RawBytes)
-		if c == "Source_Host" || c == "Master_Host" {
-			values[i] = &host
-		}
+	for i := range values {
+		values[i] = new(sql.NullString)
 	}
-	err = rows.Scan(values...)
-	return host.String, err
+	for err == nil && rows.Next() {
+		err = rows.Scan(values...)
+		row := map[string]string{}
+		for i, name := range columns {
+			row[name] = values[i].(*sql.NullString).String
+		}
+		all = append(all, row)
+	}
+	return all, cmp.Or(err, rows.Err())
 }
 
 func (s *server) on(name string) bool {
@@ -111,7 +94,7 @@ func (s *server) product() (name, version string) {
 // check refuses a server that can't keep the promises.
 func (s *server) check() error {
 	name, version := s.product()
-	oldest := map[string]string{"MySQL": "8.0", "MariaDB": "10.6"}[name]
+	oldest := map[string]string{"MySQL": "8.0", "MariaDB": "10.5"}[name]
 	if older, _ := backend.Older(version, oldest); older {
 		return backend.Invalid("the server is %s %s; it must be %s or newer: upgrade it, or name another", name, version, oldest)
 	}
@@ -156,8 +139,8 @@ func (s *server) warnings() (all []string) {
 func (s *server) describe(cfg storekit.Config) store.Description {
 	name, version := s.product()
 	secure := "no TLS"
-	if s.tls != "" {
-		secure = "TLS, " + s.tls
+	if cipher := s.vars["ssl_cipher"]; cipher != "" {
+		secure = "TLS, " + cipher
 	}
 	d := store.Description{Product: name + " " + version, Warnings: s.warnings(), Settings: []store.Setting{
 		{Name: "database", Value: s.database},

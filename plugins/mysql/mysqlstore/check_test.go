@@ -16,7 +16,7 @@ func TestBadServers(t *testing.T) {
 	}{
 		{version: "8.0.36", vars: map[string]string{"innodb_flush_log_at_trx_commit": "1"}},
 		{version: "5.7.44-log", refused: "8.0"},
-		{version: "5.5.5-10.5.2-MariaDB", refused: "10.6"},
+		{version: "5.5.5-10.4.34-MariaDB", refused: "10.5"},
 		{version: "11.8.2-MariaDB-log", vars: map[string]string{"innodb_flush_log_at_trx_commit": "2"}, warned: "innodb_flush_log_at_trx_commit is 2"},
 		{version: "11.8.2-MariaDB-log", vars: map[string]string{"log_bin": "ON", "sync_binlog": "0"}, warned: "sync_binlog is 0"},
 		{version: "9.6.0", vars: map[string]string{"log_bin": "ON", "binlog_format": "STATEMENT"}, refused: "binlog_format"},

@@ -13,7 +13,3 @@
 // Most tests share a server, in a container, or the one that ANARCHON_TEST_MYSQL_URL names in
 // the Go driver's form: root:secret@tcp(127.0.0.1:3306)/test.
 package mysqlstore
-
-import "github.com/anarchon-go/anarchon/storekit/record"
-
-var _ record.Store = (*table)(nil)

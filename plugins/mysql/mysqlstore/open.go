@@ -32,12 +32,7 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 func look(ctx context.Context, c *connector, name string, create bool) (*server, error) {
 	pool := newPool(c)
 	defer pool.Close()
-	conn, err := pool.Conn(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	s, err := inspect(ctx, conn, name)
+	s, err := inspect(ctx, pool, name)
 	if err == nil {
 		err = s.check()
 	}
@@ -47,13 +42,10 @@ func look(ctx context.Context, c *connector, name string, create bool) (*server,
 	if !create {
 		return nil, backend.Invalid("there is no table %s in database %s; without create=false a service makes it at its first start", quote(name), quote(s.database))
 	}
-	if _, err := conn.ExecContext(ctx, tableSQL(name)); err != nil {
-		if denied(err) {
-			return nil, fmt.Errorf("%w; somebody who may must make the table: anarchon store setup mysql prints how", err)
-		}
-		return nil, err
+	if _, err = pool.ExecContext(ctx, tableSQL(name)); denied(err) {
+		return nil, fmt.Errorf("%w; somebody who may must make the table: anarchon store setup mysql prints how", err)
 	}
-	return s, nil
+	return s, err
 }
 
 var tableName = regexp.MustCompile(`^[A-Za-z0-9_]{1,60}$`)

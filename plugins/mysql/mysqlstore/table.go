@@ -45,7 +45,7 @@ func (t *table) Close() error { return t.db.Close() }
 // Read reads in one statement, which sees the table as it was at one moment.
 func (t *table) Read(ctx context.Context, ranges []record.Range) ([]record.Record, int64, error) {
 	query, args := t.selection(ranges)
-	s, err := t.read(ctx, t.db, query+clock+", 0", args)
+	s, err := t.read(ctx, t.db, query+clock, args)
 	leave(t.db, err)
 	return s.found, s.now, explain("read", err)
 }
@@ -54,7 +54,6 @@ func (t *table) Read(ctx context.Context, ranges []record.Range) ([]record.Recor
 type seen struct {
 	found []record.Record
 	now   int64
-	there int // records under the keys of a step's locks, after the clock was read
 }
 
 // read returns the records of all results, and the clock, which is the last.
@@ -82,7 +81,7 @@ func (s *seen) scan(rows *sql.Rows) error {
 		columns, err := rows.Columns()
 		for err == nil && rows.Next() {
 			if columns[0] == "clock" {
-				err = rows.Scan(&s.now, &s.there)
+				err = rows.Scan(&s.now)
 				continue
 			}
 			var r record.Record
@@ -100,7 +99,7 @@ func (s *seen) scan(rows *sql.Rows) error {
 const clock = "SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000 AS clock"
 
 // selection reads the ranges; the clock is to follow. Those of a single record go together: a
-// batch has two for each job, and as many selections of their own cost the server more than
+// recall has two for each job, and as many selections of their own cost the server more than
 // all else. The last record of a range is such a one, though the others come along, since
 // package record asks so for the attempts of a slot, which are few.
 func (t *table) selection(ranges []record.Range) (string, []any) {
@@ -124,7 +123,7 @@ func (t *table) selection(ranges []record.Range) (string, []any) {
 	if len(ranges) == 0 {
 		return "", nil
 	}
-	query := "SELECT k, data FROM " + t.name + " WHERE k IN (''" + strings.Repeat(",?", len(keys)) + ")" +
+	query := "SELECT k, data FROM " + t.name + onlyByKey + "WHERE k IN (''" + strings.Repeat(",?", len(keys)) + ")" +
 		strings.Repeat(" OR k >= ? AND k < ?", len(between)/2) + strings.Join(parts, "")
 	return query + "; ", slices.Concat(keys, between, args)
 }
@@ -159,8 +158,8 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 		return explain("lock and read", err)
 	}
 	unlocked := missing(lock, s.found)
-	if s.there != len(lock)-len(unlocked) {
-		return record.ErrAgain
+	if err := t.stillMissing(ctx, conn, unlocked); err != nil {
+		return err
 	}
 	write, err := decide(s.found, s.now)
 	if err != nil || len(write) == 0 {
@@ -175,9 +174,7 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 	return nil
 }
 
-// locking locks records, and reads them with the others. One that is missing can't be locked,
-// and another step may write it meanwhile: this one would see runs without their job. So they are
-// counted at the end. For later, see writing.
+// locking locks records, and reads them with the others.
 func (t *table) locking(lock []string, ranges []record.Range) (string, []any) {
 	others := slices.DeleteFunc(slices.Clone(ranges), func(r record.Range) bool {
 		_, locked := slices.BinarySearch(lock, r.From)
@@ -188,12 +185,38 @@ func (t *table) locking(lock []string, ranges []record.Range) (string, []any) {
 	for i, k := range lock {
 		keys[i] = k
 	}
-	these := " FROM " + t.name + onlyByKey + "WHERE k IN (?" + strings.Repeat(",?", len(lock)-1) + ")"
-	return begin + "SELECT k, data" + these + " FOR UPDATE; " + query + clock + ", COUNT(*)" + these, slices.Concat(keys, args, keys)
+	return begin + "SELECT k, data" + t.byKeys(len(keys)) + " FOR UPDATE; " + query + clock, append(keys, args...)
+}
+
+// byKeys is where a statement finds the records of n keys.
+func (t *table) byKeys(n int) string {
+	return " FROM " + t.name + " AS t" + onlyByKey + "WHERE k IN (?" + strings.Repeat(",?", n-1) + ")"
 }
 
 // onlyByKey: for many keys at once a server may read the whole table, and wait for every lock in it.
+// It also spares MySQL a look into the index for each range, to choose a plan.
 const onlyByKey = " FORCE INDEX (PRIMARY) "
+
+// stillMissing looks again for jobs that had no record. That can't be locked, and another step may
+// have written it between two statements: this one would see runs without their job. Nothing hangs
+// on the record of a claim id, which is missing as a rule; for that, and for later, see writing.
+func (t *table) stillMissing(ctx context.Context, conn *sql.Conn, missing map[string]bool) error {
+	var jobs []any
+	for k := range missing {
+		if !strings.HasPrefix(k, "claim.") {
+			jobs = append(jobs, k)
+		}
+	}
+	if len(jobs) == 0 {
+		return nil
+	}
+	there := 0
+	err := conn.QueryRowContext(ctx, "SELECT COUNT(*)"+t.byKeys(len(jobs)), jobs...).Scan(&there)
+	if there > 0 {
+		return record.ErrAgain
+	}
+	return explain("lock and read", err)
+}
 
 // missing are the keys without a record.
 func missing(lock []string, found []record.Record) map[string]bool {
@@ -229,7 +252,7 @@ func (t *table) writing(missing map[string]bool, write []record.Record) (string,
 		}
 	}
 	if n := len(drop); n > 0 {
-		query += "DELETE t FROM " + t.name + " AS t" + onlyByKey + "WHERE k IN (?" + strings.Repeat(",?", n-1) + "); "
+		query += "DELETE t" + t.byKeys(n) + "; "
 	}
 	return query + commit, slices.Concat(add, put, drop)
 }
