@@ -21,6 +21,7 @@ type backend struct {
 	store  Store
 	space  space
 	about  store.Description
+	looks  bool     // create=false: a store without a format is given none
 	told   sync.Map // errors of damaged records that were logged
 }
 
@@ -52,6 +53,9 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) (err error
 	}
 	b.about.Kind, b.about.Memory, b.about.Clock = store.KindLease, store.Memory{Forever: true}, store.ClockStore
 	b.about.Fenced, b.about.History, b.about.Format = true, true, Format
+	b.looks = slices.ContainsFunc(b.plugin.Options, func(o storekit.Option) bool {
+		return o.Name == "create" && o.Type == storekit.TypeBool && !cfg.Bool(o.Name)
+	})
 	if err := b.prepare(ctx); err != nil {
 		return errors.Join(err, b.Close(ctx))
 	}
@@ -65,6 +69,9 @@ func (b *backend) prepare(ctx context.Context) error {
 		return notApplied(fmt.Errorf("reading the store's format: %w", err))
 	}
 	if len(found) == 0 {
+		if b.looks {
+			return nil
+		}
 		err = b.store.Step(ctx, []string{formatKey}, []Range{one(formatKey)}, func(now []Record, _ int64) ([]Record, error) {
 			if found = now; len(index(now)) > 0 {
 				return nil, nil // another process was faster

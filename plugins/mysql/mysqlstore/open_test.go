@@ -91,3 +91,14 @@ func TestReadOnly(t *testing.T) {
 	several := fmt.Sprintf("mysql://%s,%s/%s", dead.Addr(), c.Addr, c.DBName)
 	works(t, mustStart(t, with(o, "url", several, "username", c.User, "password", c.Passwd)))
 }
+
+// TestLookingWritesNothing: also not into a table that was set up, and that no service has used.
+func TestLookingWritesNothing(t *testing.T) {
+	o := on(t)
+	a, name := newAdmin(t, o["url"].(string)), o["table"].(string)
+	a.exec(tableSQL(name))
+	mustStart(t, with(o, "create", false))
+	if n := a.value("SELECT COUNT(*) FROM " + name); n != "0" {
+		t.Errorf("%s rows were written", n)
+	}
+}
