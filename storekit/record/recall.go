@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	backends "github.com/anarchon-go/anarchon/storekit/backend"
 )
 
 const (
@@ -167,9 +168,6 @@ func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	slices.SortFunc(answer.Attempts, func(x, y store.Attempt) int {
 		return cmp.Or(cmp.Compare(y.Slot, x.Slot), cmp.Compare(y.Attempt, x.Attempt))
 	})
-	if len(answer.Attempts) > q.Limit {
-		answer.Attempts = answer.Attempts[:q.Limit]
-		answer.Next = rules.PlaceOf(&answer.Attempts[q.Limit-1]).String()
-	}
+	backends.CutHistory(&answer, q.Limit)
 	return answer, nil
 }

@@ -42,13 +42,6 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 		if err != nil {
 			return nil, backend.Invalid("url can't be read; it must be %s, or as the Go driver has it, user:password@tcp(host:3306)/database?name=value, with values escaped as in urls", form.Text)
 		}
-		u := &url.URL{}
-		if c.User+c.Passwd != "" {
-			u.User = url.UserPassword(c.User, c.Passwd)
-		}
-		if c.User, c.Passwd, err = backend.Login(cfg, u, "username", "password"); err != nil {
-			return nil, err
-		}
 		all = append(all, c)
 	} else {
 		urls, err := form.ParseURL(tcpHost.ReplaceAllString(text, "$1$2/"))
@@ -60,10 +53,8 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 			if err != nil {
 				return nil, backend.Invalid("the part of url after ? can't be read; it has the parameters of the Go driver, such as tls=true, or ssl-mode")
 			}
-			c.DBName = strings.Trim(u.Path, "/")
-			if c.User, c.Passwd, err = backend.Login(cfg, u, "username", "password"); err != nil {
-				return nil, err
-			}
+			c.DBName, c.User = strings.Trim(u.Path, "/"), u.User.Username()
+			c.Passwd, _ = u.User.Password()
 			secure = secure || u.Scheme == "mysqls"
 			all = append(all, c)
 		}
@@ -78,6 +69,9 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 			}
 		}
 		t, err := backend.TLS(cfg, secure)
+		if err == nil {
+			c.User, c.Passwd, err = backend.Login(cfg, &url.URL{User: url.UserPassword(c.User, c.Passwd)}, "username", "password")
+		}
 		if err != nil {
 			return nil, err
 		}

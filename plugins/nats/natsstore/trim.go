@@ -14,14 +14,9 @@ type trimmer struct {
 	trim func(ctx context.Context, job string, size int) error
 	log  *slog.Logger
 
-	jobs chan trimJob
-	done sync.WaitGroup
+	life context.Context
 	stop context.CancelFunc
-}
-
-type trimJob struct {
-	name string
-	size int
+	busy sync.Mutex // held during a trim and the rest after it
 }
 
 const trimTimeout = 10 * time.Second
@@ -34,9 +29,7 @@ const trimRest = 9
 
 func newTrimmer(log *slog.Logger, trim func(ctx context.Context, job string, size int) error) *trimmer {
 	ctx, stop := context.WithCancel(context.Background())
-	t := &trimmer{trim: trim, log: log, jobs: make(chan trimJob), stop: stop}
-	t.done.Go(func() { t.run(ctx) })
-	return t
+	return &trimmer{trim: trim, log: log, life: ctx, stop: stop}
 }
 
 // slack is how much longer than its size a history becomes on average: to trim after
@@ -47,34 +40,24 @@ func slack(size int) int { return max(10, size/10) }
 // instances are granted its runs, they need not know of each other. While the trimmer is
 // busy none waits for it, or a busy job would take the places of the others.
 func (t *trimmer) granted(job string, size int) {
-	if rand.IntN(slack(size)) > 0 {
-		return
-	}
-	select {
-	case t.jobs <- trimJob{job, size}:
-	default:
+	if rand.IntN(slack(size)) == 0 && t.life.Err() == nil && t.busy.TryLock() {
+		go t.run(job, size)
 	}
 }
 
-func (t *trimmer) run(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case j := <-t.jobs:
-			start := time.Now()
-			bounded, cancel := context.WithTimeout(ctx, trimTimeout)
-			err := t.trim(bounded, j.name, j.size)
-			cancel()
-			if err != nil && ctx.Err() == nil {
-				t.log.Info("the history of a job was not trimmed; it is tried again after later runs", "job", j.name, "error", err)
-			}
-			sleep(ctx, min(trimRest*time.Since(start), trimTimeout))
-		}
+func (t *trimmer) run(job string, size int) {
+	defer t.busy.Unlock()
+	start := time.Now()
+	ctx, cancel := context.WithTimeout(t.life, trimTimeout)
+	defer cancel()
+	if err := t.trim(ctx, job, size); err != nil && t.life.Err() == nil {
+		t.log.Info("the history of a job was not trimmed; it is tried again after later runs", "job", job, "error", err)
 	}
+	sleep(t.life, min(trimRest*time.Since(start), trimTimeout))
 }
 
 func (t *trimmer) close() {
 	t.stop()
-	t.done.Wait()
+	t.busy.Lock() // the last one is over
+	defer t.busy.Unlock()
 }

@@ -124,6 +124,10 @@ func TestPages(t *testing.T) {
 // TestTrimmer: a job that is granted runs is trimmed to its size, whatever became of trims
 // before, and no grant waits for one.
 func TestTrimmer(t *testing.T) {
+	type trimJob struct {
+		name string
+		size int
+	}
 	trims := make(chan trimJob, 1)
 	tr := newTrimmer(testEnv(t).Logger, func(_ context.Context, job string, size int) error {
 		trims <- trimJob{job, size}
