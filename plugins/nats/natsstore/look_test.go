@@ -138,3 +138,19 @@ func TestAccountFillsUp(t *testing.T) {
 		t.Errorf("an account that is nearly full: %s", w)
 	}
 }
+
+// TestLeaseInAFullAccount: nothing is granted, and the error says why; nothing is forgotten either.
+func TestLeaseInAFullAccount(t *testing.T) {
+	s := configured(t, `accounts: {A: {jetstream: {max_file: 20000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
+	b := openAny(t, leased(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "callTimeout": "10s"}))
+	var err error
+	for n := 0; err == nil && n < 1000; n++ {
+		_, err = b.Claim(t.Context(), claimOf(fmt.Sprint("job-", n), time.Now().UnixMilli()))
+	}
+	if err == nil || !strings.Contains(err.Error(), accountFull) {
+		t.Errorf("%v; want the account's limit named", err)
+	}
+	if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job-0"}}); err != nil || len(u.Runs) != 1 {
+		t.Errorf("the first run: %+v, %v", u, err)
+	}
+}
