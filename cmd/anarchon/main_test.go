@@ -103,3 +103,14 @@ func TestVersionIsAFlag(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
+
+// TestCompletionAfterConfig: to complete a line its flags are read twice, which gives no option
+// twice; and -config is offered again.
+func TestCompletionAfterConfig(t *testing.T) {
+	if _, out, errs := said(t, "__complete", "runs", "--config", "path=jobs.db", "--c"); !strings.HasPrefix(out, "--config\t") {
+		t.Errorf("it offers %q; %s", out, errs)
+	}
+	if code, _, errs := said(t, "runs", "-config", "path=a", "-config", "path=a"); code != cli.ExitUsage || !strings.Contains(errs, `"path" twice`) {
+		t.Errorf("exit code %d, %s", code, errs)
+	}
+}

@@ -141,20 +141,24 @@ var OnePlugin = One("name one plugin, or give its path")
 // Config are the options of a plugin, as the command line gives them.
 type Config map[string]string
 
-// Add makes the flag -config.
+// Add makes the flag -config. It is read when the command runs: a shell's completion parses
+// flags twice.
 func (c *Config) Add(cmd *cobra.Command) {
-	*c = Config{}
-	cmd.Flags().Func("config", "an option of the plugin, `key=value`, or key=@file; repeatable", func(pair string) error {
-		key, value, ok := strings.Cut(pair, "=")
-		if !ok || key == "" {
-			return fmt.Errorf("-config %q is not key=value", pair)
+	pairs := cmd.Flags().StringArray("config", nil, "an option of the plugin, `key=value`, or key=@file; repeatable")
+	cmd.PersistentPreRunE = func(*cobra.Command, []string) error {
+		*c = Config{}
+		for _, pair := range *pairs {
+			key, value, ok := strings.Cut(pair, "=")
+			if !ok || key == "" {
+				return Usagef("-config %q is not key=value", pair)
+			}
+			if _, twice := (*c)[key]; twice {
+				return Usagef("-config gives the option %q twice", key)
+			}
+			(*c)[key] = value
 		}
-		if _, twice := (*c)[key]; twice {
-			return fmt.Errorf("-config gives the option %q twice", key)
-		}
-		(*c)[key] = value
 		return nil
-	})
+	}
 }
 
 // Values are the options as storekit takes them.
@@ -173,7 +177,7 @@ func flagError(err error) error {
 		return err
 	}
 	if wrong.GetFlag().Value.Type() == "func" {
-		return wrong.Unwrap() // it says so itself, and repeats no secret
+		return wrong.Unwrap() // it says so itself
 	}
 	rule, ok := map[string]string{
 		"int": "a whole number", "uint64": "a whole number from 0", "duration": "a duration with its unit, such as 30s or 5m", "bool": "true or false",
