@@ -4,9 +4,10 @@
 // Each verb is one call of one PL/pgSQL function, an autocommit statement: one
 // round trip, whatever the size of the batch. The function locks the rows of the
 // batch's jobs, all batches in the same order, and then reads the server's clock
-// and judges each item; see docs/protocol.md for the rules.
+// and judges each item; see docs/protocol.md for the rules. Claims that lost already
+// are answered before that, without locks: a batch's order holds within each job.
 //
-// The files: sql/1 and sql/2 have the tables and functions, a folder for each revision
+// The files: sql/ has the tables and functions, a folder for each revision
 // of the schema; the functions' names carry a version, so that plugins of different
 // versions can share a database. claim.go, renew.go, recall.go and jobs.go carry the
 // verbs to the functions and back; call.go makes the call and errors.go classes what went
