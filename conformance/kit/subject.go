@@ -28,10 +28,10 @@ type Complainer interface {
 
 // About names a subject in reports.
 type About struct {
-	Plugin  string `json:"plugin"`  // e.g. "sqlite"
-	Version string `json:"version"` // of the plugin
-	Variant string `json:"variant"` // of its configuration
-	Hash    string `json:"hash,omitempty"`
+	Plugin  string `json:"plugin"`         // e.g. "sqlite"
+	Version string `json:"version"`        // of the plugin
+	Variant string `json:"variant"`        // of its configuration
+	Hash    string `json:"hash,omitempty"` // of the plugin's file; of a directory, that which go build makes
 }
 
 // Process is one opened store, whose calls do not go through any other.

@@ -3,8 +3,10 @@ package subject
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -95,21 +97,49 @@ func Out(path string) (string, error) {
 }
 
 // Build compiles the main package in dir and returns the binary's path, inside
-// into. The error holds what the compiler said.
+// into. It is the file that go build makes there. The error holds what the compiler said.
 func Build(ctx context.Context, dir, into string) (string, error) {
-	binary := filepath.Join(into, "anarchon-plugin-"+filepath.Base(dir))
-	// go build links each time. go run keeps what it has linked in the build cache, and here
-	// hands it to cp in place of running it.
-	cmd := exec.CommandContext(ctx, "go", "run", "-exec", "cp -f", ".", binary)
+	binary, err := filepath.Abs(filepath.Join(into, "anarchon-plugin-"+filepath.Base(dir)))
+	if err != nil {
+		return "", err
+	}
+	// go build links unless it finds a program that is current, so it is shown the last one.
+	last := lastBuilt(ctx, dir)
+	copyProgram(last, binary)
+	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, ".")
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
 	switch {
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("go build in %s was cut off: %w\n%s", dir, context.Cause(ctx), out)
-	case bytes.Contains(out, []byte("is not a main package")):
-		return "", fmt.Errorf("go build in %s made no program; the directory must hold a package main", dir)
 	case err != nil:
 		return "", fmt.Errorf("go build in %s: %w\n%s", dir, err, bytes.TrimRight(out, "\n"))
 	}
+	if st, err := os.Stat(binary); err != nil || st.Mode()&0o111 == 0 {
+		return "", fmt.Errorf("go build in %s made no program; the directory must hold a package main", dir)
+	}
+	copyProgram(binary, last)
 	return binary, nil
+}
+
+// lastBuilt is where the user's cache keeps one program of the package in dir; "" if nowhere.
+func lastBuilt(ctx context.Context, dir string) string {
+	cache, noCache := os.UserCacheDir()
+	pkg, err := exec.CommandContext(ctx, "go", "list", "-C", dir, "-find", ".").Output()
+	if noCache != nil || err != nil {
+		return ""
+	}
+	return filepath.Join(cache, "anarchon", "judged", url.PathEscape(string(bytes.TrimSpace(pkg))))
+}
+
+// copyProgram copies all or nothing. Nothing only costs the time to link.
+func copyProgram(from, to string) {
+	program, err := os.ReadFile(from)
+	if err != nil || to == "" || os.MkdirAll(filepath.Dir(to), 0o700) != nil {
+		return
+	}
+	part := to + "." + rand.Text()
+	if os.WriteFile(part, program, 0o755) != nil || os.Rename(part, to) != nil {
+		os.Remove(part)
+	}
 }

@@ -1,6 +1,7 @@
 package subject
 
 import (
+	"bytes"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 // A plugin is linked when it has changed, and not for every run.
 func TestBuildLinksWhatChanged(t *testing.T) {
+	ownCache(t)
 	dir := t.TempDir()
 	write(t, dir, "go.mod", "module m\n")
 	write(t, dir, "watch", "#!/bin/sh\ncase \"$1 $2\" in */link\\ -o) echo >>"+dir+"/links;; esac\nexec \"$@\"\n")
@@ -27,4 +29,37 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 	if links, err := os.ReadFile(filepath.Join(dir, "links")); strings.Count(string(links), "\n") != 2 {
 		t.Errorf("two programs were linked %d times, error %v", len(links), err)
 	}
+	write(t, dir, "main.go", "package lib\n")
+	if _, err := Build(t.Context(), dir, t.TempDir()); err == nil {
+		t.Error("what is no program any more passes for the one that it was")
+	}
+}
+
+// The hash in a certificate is that of the file that go build makes, which people hand out and pin.
+func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
+	ownCache(t)
+	dir, into := filepath.Join(t.TempDir(), "my plugin"), t.TempDir()
+	write(t, dir, "go.mod", "module same\n")
+	write(t, dir, "main.go", "package main\nfunc main() {}\n")
+	theirs := filepath.Join(into, "theirs")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", dir, "-o", theirs).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	want, _ := os.ReadFile(theirs)
+	for range 2 { // linked, and kept
+		ours, err := Build(t.Context(), dir, t.TempDir())
+		if got, _ := os.ReadFile(ours); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("it has %d bytes, error %v; want the %d of go build", len(got), err, len(want))
+		}
+	}
+}
+
+// ownCache keeps the programs of a test apart from the user's, and leaves the go command its cache.
+func ownCache(t *testing.T) {
+	cache, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 }

@@ -15,7 +15,7 @@ import (
 func TestBuildingKeepsNobodyWaiting(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
-	write(t, dir, "bin/go", "#!/bin/sh\n: >"+dir+"/began\nuntil [ -e "+dir+"/go-on ]; do sleep 0.01; done\n: >$5\nchmod +x $5\n")
+	write(t, dir, "bin/go", "#!/bin/sh\n[ $1 = build ] || exit 1\n: >"+dir+"/began\nuntil [ -e "+dir+"/go-on ]; do sleep 0.01; done\n: >$3\nchmod +x $3\n")
 	write(t, dir, "tamper/main.go", "package main\n")
 	t.Setenv("PATH", filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
 	p := &Plugin{dir: dir, tmp: dir, variant: Variant{Tamper: []string{"./tamper"}}}
