@@ -204,6 +204,7 @@ func (p Probe) sleep(ctx context.Context, until time.Time) error {
 
 // call is when a claim was sent and answered, and how.
 type call struct {
+	id             store.ClaimID
 	sent, returned time.Time
 	store.ClaimAnswer
 }
@@ -223,7 +224,7 @@ func (p Probe) tryRun(ctx context.Context, job string, slot int64) (call, error)
 	if err != nil || c.Verdict != store.VerdictWon {
 		return c, err
 	}
-	_, err = p.Store.Finish(ctx, store.FinishRequest{Job: job, Slot: slot, Token: c.Token, Outcome: store.OutcomeSuccess})
+	_, err = p.Store.Finish(ctx, store.FinishRequest{Job: job, Slot: slot, Token: c.Token, ID: c.id, Outcome: store.OutcomeSuccess})
 	if err != nil {
 		err = fmt.Errorf("finish of job %q, slot %d: %w", job, slot, err)
 	}
@@ -266,7 +267,7 @@ func (p Probe) claim(ctx context.Context, job string, slot int64) (c call, err e
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: p.Claimant, Reason: store.ReasonScheduled,
 		Lease: time.Minute, MaxEarly: time.Hour, MaxLate: 24 * time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 1,
 	}
-	c.sent = time.Now()
+	c.id, c.sent = req.ID, time.Now()
 	for range tries {
 		c.ClaimAnswer, err = p.Store.Claim(ctx, req)
 		c.returned = time.Now()

@@ -217,3 +217,15 @@ func TestCancelled(t *testing.T) {
 		}
 	})
 }
+
+// A store without tokens knows by the claim id who finishes.
+func TestRunsEndWithoutTokens(t *testing.T) {
+	p := Probe{Store: model.New(model.Options{ClaimOnly: &model.ClaimOnly{NoFence: true}}), Prefix: "p", Claimant: "c"}
+	if _, err := p.ByCount(t.Context(), []int{0}); err != nil {
+		t.Fatal(err)
+	}
+	h, err := p.Store.History(t.Context(), store.HistoryRequest{Job: p.job("count", 0), Limit: 1})
+	if err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusSuccess {
+		t.Errorf("the history has %+v, error %v; want a run that ended", h.Attempts, err)
+	}
+}
