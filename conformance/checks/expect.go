@@ -96,10 +96,15 @@ func wantRunning(r *kit.Run, c *kit.Client, req store.ClaimRequest, g kit.Grant)
 
 // wantListed fails unless a recall lists one run, and says the same of it.
 func wantListed(r *kit.Run, got kit.Listed, g kit.Grant) {
+	wantHolder(r, got, g)
+	leftWithin(r, g, got.Runs[0].Left, got.Span)
+}
+
+// wantHolder is wantListed but for the lease, where what was done to the store may have moved that.
+func wantHolder(r *kit.Run, got kit.Listed, g kit.Grant) {
 	if u := got.Runs; len(u) != 1 || u[0].Job != g.Req.Job || !u[0].Open || u[0].Holder != g.Req.Instance || u[0].Token != g.Token {
 		r.Fatalf("recall must list one run, of job %+q, held by %+q with token %d; got %+v", g.Req.Job, g.Req.Instance, g.Token, u)
 	}
-	leftWithin(r, g, got.Runs[0].Left, got.Span)
 }
 
 // wantFinished claims a run that ended, and must be told so; by a lease store, also how.

@@ -89,7 +89,7 @@ var formatChecks = []kit.Check{{
 		c.Refused(kit.Grant{Req: r.Ask(old, 0, "a")}.Next("b"), store.VerdictFinished)
 		fresh := c.Win(r.Ask(r.Job("fresh"), 0, "a"))
 		if r.Leases() {
-			wantListed(r, c.Unfinished(open), held)
+			wantHolder(r, c.Unfinished(open), held)
 			c.Refused(held.Next("b"), store.VerdictRunning)
 			c.Renew(held, kit.Long)
 			c.Record(held, store.OutcomeReleased, "")

@@ -113,12 +113,7 @@ var memoryChecks = []kit.Check{{
 		}
 		r.SleepUntil(last.Add(wait))
 		for i, req := range asks {
-			a := p[i%2].Claim(req)
-			m := r.Description().Memory
-			if forgot := !m.Forever && m.Window > 0 && time.Since(first) >= m.Window; forgot && a.Verdict == store.VerdictWon {
-				r.Inconclusive("the machine was too slow: the declared window of %v had passed before the runs could be claimed again", m.Window)
-			}
-			p[i%2].Want(req, a, store.VerdictFinished)
+			wantRemembered(r, p[i%2], req, first)
 		}
 		r.Figure("remembered for at least", "%v", kit.Wait(wait))
 	},
@@ -163,6 +158,7 @@ var memoryChecks = []kit.Check{{
 				complete(c, with(r.Ask(job, slot, "b"), keeping(1+3*(i%4))))
 			}
 		})
+		wantRemembered(r, p[1], another(r, g, "b"), g.Called)
 		wantFinished(r, p[1], g.Next("b"), store.StatusSuccess)
 		wantAttempt(r, p[1], g, store.StatusSuccess, false)
 		r.Figure("other jobs' runs", "%d; not tried beyond", busy*runs)
@@ -171,3 +167,13 @@ var memoryChecks = []kit.Check{{
 
 // weeks is how old slots are that are still no later than [kit.Run.Ask] allows, in ms.
 const weeks = 25 * 24 * 3_600_000
+
+// wantRemembered claims a run that was first asked for at that time, and must be told finished.
+// A grant after the declared window proves nothing.
+func wantRemembered(r *kit.Run, c *kit.Client, req store.ClaimRequest, first time.Time) {
+	a, m := c.Claim(req), r.Description().Memory
+	if a.Verdict == store.VerdictWon && !m.Forever && m.Window > 0 && time.Since(first) >= m.Window {
+		r.Inconclusive("the machine was too slow: the declared window of %v had passed before the runs could be claimed again", m.Window)
+	}
+	c.Want(req, a, store.VerdictFinished)
+}

@@ -156,9 +156,7 @@ var serverChecks = []kit.Check{{
 		back()
 		restarted(r, p...)
 		stillHeld(r, p[1], g, "the store was killed and started again")
-		if u := p[1].Unfinished(req.Job); len(u.Runs) != 1 || u.Runs[0].Holder != "a" || u.Runs[0].Token != g.Token || !u.Runs[0].Open {
-			r.Fatalf("the store was killed and started again, and a run that was held by a with token %d is recalled as %+v", g.Token, u.Runs)
-		}
+		wantHolder(r, p[1].Unfinished(req.Job), g)
 		p[0].Renew(g, kit.Long)
 		p[0].Record(g, store.OutcomeReleased, "")
 		next := p[1].Win(g.Next("b"))

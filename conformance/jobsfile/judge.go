@@ -44,8 +44,7 @@ func ruleErrors(err error) (rules []*core.RuleError) {
 		}
 		return rules
 	}
-	var rule *core.RuleError
-	if errors.As(err, &rule) {
+	if rule, ok := errors.AsType[*core.RuleError](err); ok {
 		return []*core.RuleError{rule}
 	}
 	return nil

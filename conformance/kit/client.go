@@ -208,12 +208,17 @@ type Grant struct {
 	Req store.ClaimRequest
 }
 
-// Win claims and must win: the attempt after the one that the claim follows.
+// Win claims and must win: the attempt after the one that the claim follows, or of a
+// claim-only store the first.
 func (c *Client) Win(req store.ClaimRequest) Grant {
 	a := c.Claim(req)
 	c.Want(req, a, store.VerdictWon)
-	if a.Attempt != req.After+1 {
-		c.run.Fatalf("%s through %s: want attempt %d, got %s", show(req), c.name, req.After+1, show(a.ClaimAnswer))
+	want := 1
+	if c.run.Leases() {
+		want += req.After
+	}
+	if a.Attempt != want {
+		c.run.Fatalf("%s through %s: want attempt %d, got %s", show(req), c.name, want, show(a.ClaimAnswer))
 	}
 	return Grant{a, req}
 }

@@ -104,7 +104,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	if need, why := s.lacks(c); why != "" {
 		return Result{Check: c, Outcome: Skip, Lacks: need, Reason: why, Seed: s.Seed}
 	}
-	if p, ok := s.Subject.(Preparer); ok && c.Needs != 0 {
+	if p, ok := s.Subject.(Preparer); ok {
 		p.Prepare(ctx, c.Needs)
 	}
 	limit := cmp.Or(c.Limit, DefaultLimit)

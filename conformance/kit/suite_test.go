@@ -292,11 +292,7 @@ type slowly struct {
 	takes time.Duration
 }
 
-func (s slowly) Prepare(_ context.Context, needs kit.Needs) {
-	if needs != 0 {
-		time.Sleep(s.takes)
-	}
-}
+func (s slowly) Prepare(context.Context, kit.Needs) { time.Sleep(s.takes) }
 
 func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -316,6 +312,11 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
 		if took := time.Since(began); took != 3*time.Minute {
 			t.Errorf("it took %v", took)
+		}
+		c.Needs = 0
+		want(t, suite.Run(t.Context(), c), kit.Pass, "")
+		if took := time.Since(began); took != 6*time.Minute {
+			t.Errorf("with a check that needs nothing it took %v", took)
 		}
 	})
 }

@@ -229,14 +229,12 @@ func (p *Proxy) connect(client net.Conn) {
 	}
 	c := &pair{client: client, server: server}
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.closed || p.mode == cut { // meanwhile
-		p.mu.Unlock()
-		client.Close()
-		server.Close()
+		p.end(c)
 		return
 	}
 	p.pairs[c] = true
-	p.mu.Unlock()
 	p.wg.Go(func() { p.pump(c, c.client, c.server, p.request) })
 	p.wg.Go(func() { p.pump(c, c.server, c.client, p.answer) })
 }

@@ -128,7 +128,10 @@ var claimBends = []bent{
 				ended++
 				last[c.req.Job] = ended
 			}))
-			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return ended-last[c.req.Job] > 1000 }))
+			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool {
+				refused := r.options.ClaimOnly != nil && c.req.After > 0 // whatever it remembers
+				return !refused && ended-last[c.req.Job] > 1000
+			}))
 		}},
 	{"thousand-jobs", "a job is forgotten when a thousand others came after it", lease, "R-MEMORY-3", "recall/many",
 		func(r *rig) {

@@ -1,0 +1,80 @@
+package conformance
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/mutants"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Stores that differ from the model where the protocol lets them pass, too.
+
+// ignoresAfter is a claim-only store that takes every claim for a first one.
+type ignoresAfter struct{ store.Store }
+
+func (s ignoresAfter) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	req.After = 0
+	return s.Store.Claim(ctx, req)
+}
+
+func TestClaimOnlyWinsAttemptOne(t *testing.T) {
+	kitTest(t)
+	c := kit.Check{ID: "own/after", Do: func(r *kit.Run) {
+		req := r.Ask(r.Job("j"), 0, "a")
+		req.After = 1
+		r.Open(1)[0].Win(req)
+	}}
+	passes(t, c, store.KindClaimOnly, func(m *subject.Memory) {
+		m.Front = func(s store.Store) store.Store { return ignoresAfter{s} }
+	})
+}
+
+// rewritten are stores whose leases count from the last write of their record, whoever made it.
+type rewritten struct{ subject.FreshStores }
+
+func (f rewritten) Tamper(name string, what kit.Tampering) ([]string, error) {
+	time.Sleep(time.Second)
+	s, _ := f.Open(name)
+	u, _ := s.Unfinished(context.Background(), store.UnfinishedRequest{})
+	for _, run := range u.Runs {
+		s.Heartbeat(context.Background(), store.HeartbeatRequest{Job: run.Job, Slot: run.Slot, Token: run.Token, Lease: kit.Long})
+	}
+	return f.FreshStores.Tamper(name, what)
+}
+
+func TestTamperingMayMoveALease(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("format/unknown-kept")
+	passes(t, c, store.KindLease, func(m *subject.Memory) { m.Fresh = rewritten{m.Fresh} })
+}
+
+func TestWindowMayPassAmongOtherJobs(t *testing.T) {
+	kitTest(t)
+	c, _ := checks.Get("memory/other-job")
+	slow := mutants.Setting{
+		ClaimOnly: model.ClaimOnly{Memory: store.Memory{Window: 30 * time.Second}},
+		Lag:       func() time.Duration { return time.Second },
+	}
+	res := judge(t, 1, c, func() kit.Subject { return mutants.Model(store.KindClaimOnly, model.NoFault, slow) })
+	if !res.Disturbed {
+		t.Errorf("a store that forgets when it may is not at fault: %s", res.Text())
+	}
+}
+
+func passes(t *testing.T, c kit.Check, kind store.Kind, change func(*subject.Memory)) {
+	t.Helper()
+	res := judge(t, 1, c, func() kit.Subject {
+		m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
+		change(m)
+		return m
+	})
+	if res.Outcome != kit.Pass {
+		t.Error(res.Text())
+	}
+}
