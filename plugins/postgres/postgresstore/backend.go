@@ -62,26 +62,22 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 }
 
 func (b *Backend) open(ctx context.Context, set settings) error {
-	base, err := set.parse()
-	if err != nil {
-		return err
-	}
-	explicit := &atomic.Bool{}
-	claims, err := newPool(base, set, set.poolSize, 0)
-	if err != nil {
-		return errs.NotApplied("start", err)
-	}
-	found, err := inspect(ctx, claims, set, texts{set.schema, b.now}, !set.noCreate)
-	if err != nil {
-		claims.Close()
-		return err
-	}
-	renewals, err := newPool(base, set, set.heartbeatPoolSize, 1)
-	if err != nil {
-		claims.Close()
-		return errs.NotApplied("start", err)
-	}
 	b.set = set
+	explicit := &atomic.Bool{}
+	claims, err := newPool(set, set.poolSize, 0)
+	if err != nil {
+		return errs.NotApplied("start", err)
+	}
+	found, err := b.inspect(ctx, claims, !set.noCreate)
+	if err != nil {
+		claims.Close()
+		return err
+	}
+	renewals, err := newPool(set, set.heartbeatPoolSize, 1)
+	if err != nil {
+		claims.Close()
+		return errs.NotApplied("start", err)
+	}
 	b.schema.Store(found)
 	b.claims = &caller{claims, set.callTimeout, explicit}
 	b.renewals = &caller{renewals, set.callTimeout, explicit}

@@ -50,7 +50,15 @@ func (c *caller) once(ctx context.Context, explicit bool, text string, args []an
 	if explicit {
 		send = inTransaction
 	}
-	rowErr, err := send(ctx, conn.Conn(), text, args, row)
+	var rowErr error
+	err = send(ctx, conn.Conn(), text, args, func(rows pgx.Rows) error {
+		for rows.Next() { // to the end of the answer, commit included, whatever row says
+			if rowErr == nil {
+				rowErr = row(rows)
+			}
+		}
+		return rows.Err()
+	})
 	warning := takeWarning(conn.Conn())
 	switch {
 	case err != nil:
@@ -77,50 +85,22 @@ func release(ctx context.Context, conn *pgxpool.Conn, err error) {
 
 // autocommit sends the statement alone. Its transaction is as isolated as the
 // server's default says.
-func autocommit(ctx context.Context, conn *pgx.Conn, text string, args []any, row func(pgx.Rows) error) (rowErr, err error) {
-	rows, err := conn.Query(ctx, text, args...)
-	if err != nil {
-		return nil, err
-	}
-	return readAll(rows, row)
+func autocommit(ctx context.Context, conn *pgx.Conn, text string, args []any, read func(pgx.Rows) error) error {
+	rows, _ := conn.Query(ctx, text, args...) // the rows tell the error
+	return read(rows)
 }
 
 // inTransaction sends the statement between BEGIN and COMMIT, all at once. If it
 // fails, the connection is left in the transaction, and the pool drops it.
-func inTransaction(ctx context.Context, conn *pgx.Conn, text string, args []any, row func(pgx.Rows) error) (rowErr, err error) {
+func inTransaction(ctx context.Context, conn *pgx.Conn, text string, args []any, read func(pgx.Rows) error) error {
 	batch := &pgx.Batch{}
 	batch.Queue("BEGIN ISOLATION LEVEL READ COMMITTED")
-	batch.Queue(text, args...)
-	batch.Queue("COMMIT")
-	results := conn.SendBatch(ctx, batch)
-	defer func() {
-		if e := results.Close(); err == nil {
-			err = e
+	batch.Queue(text, args...).Query(read)
+	batch.Queue("COMMIT").Exec(func(tag pgconn.CommandTag) error {
+		if tag.String() != "COMMIT" {
+			return errors.New("COMMIT was answered " + tag.String())
 		}
-	}()
-	if _, err := results.Exec(); err != nil {
-		return nil, err
-	}
-	rows, err := results.Query()
-	if err != nil {
-		return nil, err
-	}
-	if rowErr, err = readAll(rows, row); err != nil {
-		return rowErr, err
-	}
-	tag, err := results.Exec()
-	if err == nil && tag.String() != "COMMIT" {
-		err = errors.New("COMMIT was answered " + tag.String())
-	}
-	return rowErr, err
-}
-
-// readAll reads to the end of the answer, commit included, whatever row says.
-func readAll(rows pgx.Rows, row func(pgx.Rows) error) (rowErr, err error) {
-	for rows.Next() {
-		if rowErr == nil {
-			rowErr = row(rows)
-		}
-	}
-	return rowErr, rows.Err()
+		return nil
+	})
+	return conn.SendBatch(ctx, batch).Close()
 }

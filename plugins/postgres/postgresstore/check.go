@@ -5,23 +5,21 @@ import (
 	"strings"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// oldest is the oldest version that will do, as server_version_num tells it.
+// oldestVersion is the oldest version that will do, as server_version_num tells it.
 const oldestVersion = 140000
 
 // checkServer refuses a server that can't keep the promises.
 func (f *facts) checkServer() error {
-	refuse := func(format string, args ...any) error {
-		return fmt.Errorf("%w: postgres: %s", store.ErrInvalid, fmt.Sprintf(format, args...))
-	}
 	switch {
 	case f.versionNumber < oldestVersion:
-		return refuse("the server is PostgreSQL %s; it must be 14 or newer: upgrade it, or name another", f.version)
+		return backend.Invalid("postgres: the server is PostgreSQL %s; it must be 14 or newer: upgrade it, or name another", f.version)
 	case f.inRecovery:
-		return refuse("the server %s is a standby, which can't write; name the primary in the url, or all servers", f.address)
+		return backend.Invalid("postgres: the server %s is a standby, which can't write; name the primary in the url, or all servers", f.address)
 	case f.readOnly == "on":
-		return refuse("transactions of role %q are read-only; it must be able to write: look at default_transaction_read_only of the role, the database and the server", f.role)
+		return backend.Invalid("postgres: transactions of role %q are read-only; it must be able to write: look at default_transaction_read_only of the role, the database and the server", f.role)
 	}
 	return nil
 }

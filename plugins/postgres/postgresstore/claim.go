@@ -19,7 +19,7 @@ func (b *Backend) askClaims(ctx context.Context, qs []store.ClaimRequest) ([]sto
 		switch {
 		case s.first:
 			return s.sql.claim, args[:len(args)-2]
-		case together && s.sql.claims != "":
+		case together:
 			return s.sql.claims, args
 		}
 		return s.sql.claim, args

@@ -20,8 +20,11 @@ const fewStatements = 32
 
 // newPool makes a pool that connects when it is first asked. idle connections
 // are kept ready.
-func newPool(base *pgxpool.Config, set settings, size, idle int) (*pgxpool.Pool, error) {
-	cfg := base.Copy()
+func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
+	cfg, err := set.parse()
+	if err != nil {
+		return nil, err
+	}
 	cfg.MaxConns, cfg.MinConns, cfg.MinIdleConns = int32(size), int32(idle), 0
 	cfg.MaxConnLifetime = set.maxConnLifetime
 	cfg.MaxConnLifetimeJitter = set.maxConnLifetime / 10

@@ -3,6 +3,7 @@ package postgresstore
 import (
 	"crypto/x509"
 	"errors"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -22,8 +23,7 @@ const (
 
 // sqlState returns the SQLSTATE of a server's error, empty if it is none.
 func sqlState(err error) string {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}
 	return ""
@@ -48,22 +48,15 @@ func rolledBack(e *pgconn.PgError) bool {
 // concernsItem reports whether an error that rolled a batch back is likely to be
 // of one item's data, so that the others may do better without it.
 func concernsItem(err error) bool {
-	if !errors.Is(err, store.ErrNotApplied) {
-		return false
-	}
-	code := sqlState(err)
-	for _, class := range []string{
+	classes := []string{
 		"22", // data exception
 		"23", // integrity constraint: a check that somebody added
 		"54", // limit exceeded
 		"P0", // raised by PL/pgSQL: a trigger
 		"XX", // internal: a damaged page or index
-	} {
-		if strings.HasPrefix(code, class) {
-			return true
-		}
 	}
-	return false
+	code := sqlState(err)
+	return errors.Is(err, store.ErrNotApplied) && len(code) >= 2 && slices.Contains(classes, code[:2])
 }
 
 // remedies say what an SQLSTATE means for the operator, and what to do.

@@ -37,9 +37,8 @@ type facts struct {
 	tables         []string // of ours that are there
 	unlogged       []string // of those, not crash-safe
 
-	// behind says why the schema is of an earlier revision, which one; empty if it is not.
-	behind   string
-	revision int
+	revision int    // of the schema; 0: it is not set up
+	behind   string // why that is an earlier one; empty if it is not
 
 	// Of the connection.
 	address string
@@ -50,40 +49,32 @@ type facts struct {
 // tableNames are the tables of the newest revision.
 var tableNames = []string{"attempt", "job", "meta"}
 
-func readFacts(ctx context.Context, conn *pgx.Conn, text texts) (facts, error) {
-	var f facts
-	err := conn.QueryRow(ctx, text.file("facts"), text.schema, tableNames).Scan(
+// inspection looks at a schema through one connection, and may set it up.
+type inspection struct {
+	conn *pgx.Conn
+	texts
+	facts
+}
+
+func (f *inspection) readFacts(ctx context.Context) error {
+	pg := f.conn.PgConn()
+	f.address, f.pid = pg.Conn().RemoteAddr().String(), int(pg.PID())
+	_, f.tls = pg.Conn().(*tls.Conn)
+	return f.conn.QueryRow(ctx, f.file("facts"), f.schema, tableNames).Scan(
 		&f.versionNumber, &f.version, &f.inRecovery, &f.readOnly, &f.isolation,
 		&f.synchronousCommit, &f.standbyNames, &f.standbys, &f.fsync, &f.fullPageWrites, &f.statementTimeout, &f.lockTimeout,
 		&f.backend, &f.role, &f.database, &f.mayMakeSchema, &f.mayMakeTables, &f.hasSchema, &f.mayUpgrade, &f.tables, &f.unlogged)
-	pg := conn.PgConn()
-	f.address, f.pid = pg.Conn().RemoteAddr().String(), int(pg.PID())
-	_, f.tls = pg.Conn().(*tls.Conn)
-	return f, err
+}
+
+// lacking returns what the query of a file finds wanting of the schema and these functions.
+func (f *inspection) lacking(ctx context.Context, file string, functions []string) ([]string, error) {
+	rows, _ := f.conn.Query(ctx, f.file(file), f.schema, functions) // the rows tell the error
+	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
 // inspect connects, sets the schema up if need be and create allows it, and says what
 // the store is, or why it can't be used.
-func inspect(ctx context.Context, pool *pgxpool.Pool, set settings, text texts, create bool) (*schema, error) {
-	conn, err := connect(ctx, pool)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { release(ctx, conn, err) }()
-	f, err := prepare(ctx, conn.Conn(), text, create)
-	if err != nil {
-		cfg := conn.Conn().Config()
-		return nil, errs.NotApplied(fmt.Sprintf("start on %s:%d, database %q", cfg.Host, cfg.Port, cfg.Database), err)
-	}
-	now := &schema{sql: text.statements(len(revisions)), about: f.describe(set), at: time.Now()}
-	if f.behind != "" {
-		now.sql, now.behind, now.first = text.statements(f.revision), true, f.revision == 1
-	}
-	return now, nil
-}
-
-// connect makes the first connection.
-func connect(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
+func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) (*schema, error) {
 	conn, err := pool.Acquire(ctx)
 	if errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err) {
 		err = fmt.Errorf("%w; nothing answered in time: check host, port and firewalls, or raise connectTimeout", err)
@@ -91,21 +82,17 @@ func connect(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	if err != nil {
 		return nil, errs.NotApplied("connect", err)
 	}
-	return conn, nil
-}
-
-// prepare checks the server, sets the schema up if it is not and create allows it,
-// and checks that.
-func prepare(ctx context.Context, conn *pgx.Conn, text texts, create bool) (facts, error) {
-	f, err := readFacts(ctx, conn, text)
-	if err == nil {
-		err = f.checkServer()
+	defer func() { release(ctx, conn, err) }()
+	f := inspection{conn: conn.Conn(), texts: texts{b.set.schema, b.now}}
+	if err = f.prepare(ctx, create); err == nil {
+		err = f.checkTables(f.schema)
 	}
-	if err == nil {
-		err = setUpIfNeeded(ctx, conn, text, create, &f)
+	if err != nil {
+		cfg := f.conn.Config()
+		return nil, errs.NotApplied(fmt.Sprintf("start on %s:%d, database %q", cfg.Host, cfg.Port, cfg.Database), err)
 	}
-	if err == nil {
-		err = f.checkTables(text.schema)
-	}
-	return f, err
+	return &schema{
+		sql: f.statements(f.revision), about: f.describe(b.set), at: time.Now(),
+		behind: f.behind != "", why: f.behind, first: f.revision == 1,
+	}, nil
 }

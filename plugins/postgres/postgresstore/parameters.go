@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -45,7 +46,7 @@ func takeParameters(cfg *pgx.ConnConfig) error {
 	given := cfg.RuntimeParams
 	for name, remedy := range notTaken {
 		if _, ok := given[name]; ok {
-			return fmt.Errorf("without libpq's parameter %s, which this plugin does not know: leave it out%s", name, then(remedy))
+			return fmt.Errorf("without libpq's parameter %s, which this plugin does not know: leave it out%s", name, strings.TrimSuffix("; "+remedy, "; "))
 		}
 	}
 	if given["gssencmode"] == "require" {
@@ -69,13 +70,6 @@ func takeParameters(cfg *pgx.ConnConfig) error {
 		delete(given, name)
 	}
 	return nil
-}
-
-func then(remedy string) string {
-	if remedy == "" {
-		return ""
-	}
-	return "; " + remedy
 }
 
 // keepAlive reads libpq's parameters. What they leave out is the system's choice.

@@ -3,10 +3,11 @@ package postgresstore
 import (
 	"cmp"
 	"context"
-	"errors"
+	"encoding"
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -18,24 +19,20 @@ import (
 // Unfinished recalls the unfinished runs of the jobs, or, without names, of all
 // jobs of the namespace.
 func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	var jobs [][]byte // nil is null: all
-	for _, name := range q.Jobs {
-		jobs = append(jobs, []byte(name))
-	}
 	var answer store.UnfinishedAnswer
-	b.lookAgain(ctx)
-	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), jobs} }
+	if s := b.schema.Load(); s.behind && time.Since(s.at) > lookEvery {
+		b.look(ctx, s, false)
+	}
+	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), names(q.Jobs)} }
 	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
 		var run store.UnfinishedRun
-		var job, holder []byte
 		var left int64
-		err := rows.Scan(&job, &run.Slot, &run.Attempt, &run.Open, &holder, &run.Token, &left, &run.Counted, &run.Newest, &answer.Now, &run.End, &run.ByHand)
-		if err != nil || job == nil {
-			return err
+		err := scan(rows, (*bytea)(&run.Job), &run.Slot, &run.Attempt, &run.Open, (*bytea)(&run.Holder), &run.Token, &left, &run.Counted, &run.Newest, &answer.Now, &run.End, &run.ByHand)
+		if run.Job != "" { // else the row has the store's now only
+			run.Left = rules.Span(left)
+			answer.Runs = append(answer.Runs, run)
 		}
-		run.Job, run.Holder, run.Left = string(job), string(holder), rules.Span(left)
-		answer.Runs = append(answer.Runs, run)
-		return nil
+		return err
 	})
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
@@ -57,9 +54,10 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	args := []any{b.namespace(), []byte(q.Job), from.Slot, int32(min(from.Attempt, math.MaxInt32)), int64(q.Limit) + 1}
 	call := func(s *schema) (string, []any) { return s.sql.history, args }
 	err = b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
-		a, err := scanHistory(rows, &answer.Now)
-		if a != nil {
-			answer.Attempts = append(answer.Attempts, *a)
+		var a store.Attempt
+		err := scan(rows, append([]any{&answer.Now}, attemptColumns(&a)...)...)
+		if a.Status != 0 { // else the row has the store's now only
+			answer.Attempts = append(answer.Attempts, a)
 		}
 		return err
 	})
@@ -70,20 +68,110 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	return answer, nil
 }
 
-// scanHistory returns nil if the row has the store's now only.
-func scanHistory(rows pgx.Rows, now *int64) (*store.Attempt, error) {
-	var slot, token, started, ended *int64
-	var number *int
-	var instance, text []byte
-	var reason, status *string
-	var handedOver, byHand *bool
-	err := rows.Scan(now, &slot, &number, &token, &instance, &reason, &status, &handedOver, &started, &ended, &text, &byHand)
-	if err != nil || slot == nil {
-		return nil, err
+// Jobs recalls what is known of jobs: one read, without locks.
+func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	call := func(s *schema) (string, []any) {
+		switch len(q.Jobs) {
+		case 0:
+			return s.sql.page, []any{b.namespace(), []byte(q.Page), int64(q.Limit) + 1}
+		case 1: // by far the cheapest, and the server plans it once
+			return s.sql.job, []any{b.namespace(), []byte(q.Jobs[0])}
+		}
+		return s.sql.jobs, []any{b.namespace(), names(q.Jobs)}
 	}
-	a := &store.Attempt{
-		Slot: *slot, Attempt: *number, Token: store.Token(*token), Instance: string(instance),
-		HandedOver: *handedOver, StartedAt: *started, EndedAt: *ended, Error: string(text), ByHand: *byHand,
+	var answer store.JobsAnswer
+	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
+		var j rules.Job
+		var name string
+		var unfinished bool
+		last := &rules.Attempt{}
+		err := scan(rows, slices.Concat(
+			[]any{&answer.Now, (*bytea)(&name), &j.Newest, &unfinished, &j.HistorySize, (*bytea)(&j.Fingerprint)},
+			pauseColumns(&j.Pause), attemptColumns(&last.Entry),
+			[]any{&last.Lease, &last.LeaseEnd, spelled{&last.Overlap}, &last.Max, (*bytea)(&last.Schedule)})...)
+		if err != nil || name == "" { // the row has the store's now only
+			return err
+		}
+		const newest = 2 // the column; 0 is a slot too
+		if j.Granted = rows.RawValues()[newest] != nil; !j.Granted {
+			j = rules.Job{Pause: j.Pause}
+		}
+		if last.Status == 0 {
+			last = nil
+		} else if last.Open() {
+			last.LeaseEnd = min(last.LeaseEnd, answer.Now+last.Lease) // the clock went back
+		}
+		state := j.State(last, answer.Now)
+		state.Job, state.Unfinished = name, unfinished
+		answer.Jobs = append(answer.Jobs, state)
+		return nil
+	})
+	if err != nil {
+		return store.JobsAnswer{}, err
 	}
-	return a, errors.Join(a.Reason.UnmarshalText([]byte(*reason)), a.Status.UnmarshalText([]byte(*status)))
+	slices.SortFunc(answer.Jobs, func(a, b store.JobState) int { return cmp.Compare(a.Job, b.Job) })
+	if len(q.Jobs) == 0 {
+		backend.CutJobs(&answer, q.Limit)
+	}
+	return answer, nil
 }
+
+// Pause pauses a job, or ends its pause.
+func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
+	if s := b.schema.Load(); s.behind { // somebody waits: maybe it was brought up to date
+		b.look(ctx, s, false)
+	}
+	var a store.PauseAnswer
+	call := func(s *schema) (string, []any) {
+		return s.sql.pause, []any{b.namespace(), []byte(q.Job), q.Until, []byte(q.By), []byte(q.Why)}
+	}
+	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
+		return rows.Scan(append(pauseColumns(&a.Pause), &a.Now)...)
+	})
+	if err != nil {
+		return store.PauseAnswer{}, err
+	}
+	return a, nil
+}
+
+// names are jobs as the tables have them. None are null, which stands for all.
+func names(jobs []string) (all [][]byte) {
+	for _, job := range jobs {
+		all = append(all, []byte(job))
+	}
+	return all
+}
+
+// scan reads a row of an outer join: where it has null, the variable stays as it is.
+func scan(rows pgx.Rows, into ...any) error {
+	for i, value := range rows.RawValues() {
+		if value == nil && i < len(into) {
+			into[i] = nil
+		}
+	}
+	return rows.Scan(into...)
+}
+
+func attemptColumns(a *store.Attempt) []any {
+	return []any{
+		&a.Slot, &a.Attempt, &a.Token, (*bytea)(&a.Instance), spelled{&a.Reason}, spelled{&a.Status},
+		&a.HandedOver, &a.StartedAt, &a.EndedAt, (*bytea)(&a.Error), &a.ByHand,
+	}
+}
+
+func pauseColumns(p *store.Pause) []any {
+	return []any{&p.From, &p.Until, (*bytea)(&p.By), (*bytea)(&p.Why)}
+}
+
+// bytea is a text that is stored as bytes, since it may hold NUL.
+type bytea string
+
+func (s *bytea) ScanBytes(b []byte) error {
+	*s = bytea(b)
+	return nil
+}
+
+// spelled is a value of an enumeration, which is stored by its name.
+type spelled struct{ encoding.TextUnmarshaler }
+
+func (s spelled) ScanBytes(b []byte) error { return s.UnmarshalText(b) }

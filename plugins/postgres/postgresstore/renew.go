@@ -38,7 +38,7 @@ func (b *Backend) askFinishes(ctx context.Context, qs []store.FinishRequest) ([]
 	together := b.together(n) && apart(qs, func(q *store.FinishRequest) string { return q.Job })
 	call := func(s *schema) (string, []any) {
 		args := []any{b.namespace(), jobs, slots, tokens, statuses, released, texts}
-		if together && s.sql.finishes != "" {
+		if together {
 			return s.sql.finishes, args
 		}
 		return s.sql.finish, args

@@ -14,8 +14,9 @@ import (
 type schema struct {
 	sql    statements
 	about  store.Description
-	behind bool // it is of an earlier revision: what that lacks is left out
-	first  bool // of the first one, whose functions know less
+	behind bool   // it is of an earlier revision: what that lacks is left out
+	why    string // it was not brought up to date
+	first  bool   // of the first one, whose functions know less
 	at     time.Time
 }
 
@@ -46,13 +47,6 @@ func (b *Backend) queryOn(ctx context.Context, s *schema, c *caller, call func(*
 	return c.query(ctx, text, args, row)
 }
 
-// lookAgain looks, now and then, whether a schema that is behind still is.
-func (b *Backend) lookAgain(ctx context.Context) {
-	if s := b.schema.Load(); s.behind && time.Since(s.at) > lookEvery {
-		b.look(ctx, s, false)
-	}
-}
-
 // look returns the schema as it is, if somebody else did not look since it was as given.
 // If that fails, it is taken to be as it was.
 func (b *Backend) look(ctx context.Context, was *schema, create bool) *schema {
@@ -63,7 +57,7 @@ func (b *Backend) look(ctx context.Context, was *schema, create bool) *schema {
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.set.callTimeout)
 	defer cancel()
-	now, err := inspect(ctx, b.claims.pool, b.set, texts{b.set.schema, b.now}, create)
+	now, err := b.inspect(ctx, b.claims.pool, create)
 	if err != nil {
 		return was
 	}

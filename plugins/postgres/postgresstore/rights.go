@@ -8,26 +8,20 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // checkRights names the rights that the role lacks, as statements that grant
 // them.
-func checkRights(ctx context.Context, conn *pgx.Conn, text texts, f *facts) error {
-	rows, err := conn.Query(ctx, text.file("rights"), text.schema, functionNames)
-	if err != nil {
-		return err
-	}
-	grants, err := pgx.CollectRows(rows, pgx.RowTo[string])
+func (f *inspection) checkRights(ctx context.Context) error {
+	grants, err := f.lacking(ctx, "rights", functionNames)
 	if err != nil || len(grants) == 0 {
 		return err
 	}
 	for i := range grants {
 		grants[i] += " TO " + quoteName(f.role)
 	}
-	return fmt.Errorf("%w: postgres: role %q lacks rights on schema %q: %s", store.ErrInvalid, f.role, text.schema, strings.Join(grants, "; "))
+	return fmt.Errorf("%w: postgres: role %q lacks rights on schema %q: %s", store.ErrInvalid, f.role, f.schema, strings.Join(grants, "; "))
 }
 
 // grants is the SQL that lets a role use the schema, and not change it.

@@ -58,91 +58,76 @@ SET LOCAL synchronous_commit = on;
 SELECT pg_advisory_xact_lock(%d);
 `, int64(setUpLock))
 
-// recorded is what the schema says about itself; the zero value is a schema
-// without our tables.
-type recorded struct{ format, revision int }
-
-// setUpIfNeeded reads the format, and makes what is missing of it.
-func setUpIfNeeded(ctx context.Context, conn *pgx.Conn, text texts, create bool, f *facts) error {
-	if slices.Contains(f.tables, "meta") {
-		if err := checkRights(ctx, conn, text, f); err != nil {
-			return err
-		}
-		have, err := readRecorded(ctx, conn, text)
-		if err != nil {
-			return err
-		}
-		if have.revision >= len(revisions) {
-			return checkWhole(ctx, conn, text, f, functionNames)
-		}
-		return bringUpToDate(ctx, conn, text, have.revision, create, f)
+// prepare checks the server and the schema, and makes what is missing of it if create allows
+// that. Who may not add to an earlier revision, or can't while somebody reads the tables all
+// the time, works with what is there.
+func (f *inspection) prepare(ctx context.Context, create bool) error {
+	if err := f.readFacts(ctx); err != nil {
+		return err
 	}
-	if !create {
-		return fmt.Errorf("schema %q is not set up for this version, and create=false forbids to do it; look for a slip in url and schema, or start the service that makes it", text.schema)
+	switch err := f.checkServer(); {
+	case err != nil:
+		return err
+	case slices.Contains(f.tables, "meta"):
+	case create:
+		return f.build(ctx)
+	default:
+		return fmt.Errorf("schema %q is not set up for this version, and create=false forbids to do it; look for a slip in url and schema, or start the service that makes it", f.schema)
 	}
-	return setUp(ctx, conn, text, f)
-}
-
-// bringUpToDate adds to a schema of an earlier revision what it lacks. Who may not, or
-// can't while somebody reads the tables all the time, works with what is there.
-func bringUpToDate(ctx context.Context, conn *pgx.Conn, text texts, revision int, create bool, f *facts) error {
-	switch {
+	if err := f.checkRights(ctx); err != nil {
+		return err
+	}
+	switch err := f.readRevision(ctx); {
+	case err != nil:
+		return err
+	case f.revision >= len(revisions):
+		return f.checkWhole(ctx, functionNames)
 	case !create:
 		f.behind = "create=false forbids to bring it up to date"
 	case !f.mayUpgrade:
 		f.behind = fmt.Sprintf("role %q, which does not own it, can't bring it up to date", f.role)
 	default:
-		err := setUp(ctx, conn, text, f)
-		if sqlState(err) == "" {
+		if err = f.build(ctx); sqlState(err) == "" {
 			return err // done, or the connection broke
 		}
 		f.behind = fmt.Sprintf("bringing it up to date failed (%v)", err)
 	}
-	f.revision = revision
-	if revision > 1 {
-		return checkWhole(ctx, conn, text, f, functionNames[:secondFunctions])
+	if f.revision > 1 {
+		return f.checkWhole(ctx, functionNames[:secondFunctions])
 	}
-	return checkWhole(ctx, conn, text, f, functionNames[:firstFunctions])
+	return f.checkWhole(ctx, functionNames[:firstFunctions])
 }
 
-// setUp makes the schema, or brings it to the newest revision, in one
+// build makes the schema, or brings it to the newest revision, in one
 // transaction, and reads the facts anew. Of those who come at once one does it, the others
 // wait.
-func setUp(ctx context.Context, conn *pgx.Conn, text texts, f *facts) error {
+func (f *inspection) build(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
-	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSetUp}, func(pgx.Tx) error {
-		now, err := readFacts(ctx, conn, text)
-		if err != nil {
-			return err
+	err := pgx.BeginTxFunc(ctx, f.conn, pgx.TxOptions{BeginQuery: beginSetUp}, func(pgx.Tx) error {
+		err := f.readFacts(ctx) // another may have done it meanwhile
+		if err == nil && slices.Contains(f.tables, "meta") {
+			err = f.readRevision(ctx)
 		}
-		var have recorded
-		if slices.Contains(now.tables, "meta") {
-			if have, err = readRecorded(ctx, conn, text); err != nil {
-				return err
-			}
+		if err == nil && f.revision < len(revisions) {
+			_, err = f.conn.PgConn().Exec(ctx, f.setUp()).ReadAll()
 		}
-		if have.revision >= len(revisions) {
-			return nil
-		}
-		_, err = conn.PgConn().Exec(ctx, text.setUp()).ReadAll()
 		return err
 	})
 	switch sqlState(err) {
 	case "42501":
-		return fmt.Errorf("%w: set-up: %w; %s", store.ErrNotApplied, err, f.needsToSetUp(text.schema))
+		return fmt.Errorf("%w: set-up: %w; %s", store.ErrNotApplied, err, f.needsToSetUp(f.schema))
 	case "42P07", "42723", "42710":
-		return fmt.Errorf("%w: set-up: schema %q records no format, but %w: tables or functions of another program, or the remains of a damaged set-up, are in the way; name another schema, or restore it from a backup", store.ErrNotApplied, text.schema, err)
+		return fmt.Errorf("%w: set-up: schema %q records no format, but %w: tables or functions of another program, or the remains of a damaged set-up, are in the way; name another schema, or restore it from a backup", store.ErrNotApplied, f.schema, err)
 	}
 	if err != nil {
 		return err
 	}
-	made, err := readFacts(ctx, conn, text)
-	if err != nil {
+	f.revision = len(revisions)
+	if err := f.readFacts(ctx); err != nil {
 		return err
 	}
-	*f = made
-	return checkRights(ctx, conn, text, f) // another plugin's role may have made it
+	return f.checkRights(ctx) // another plugin's role may have made it
 }
 
 // needsToSetUp says which right a role lacks that can't make the schema.
@@ -156,50 +141,39 @@ func (f *facts) needsToSetUp(schema string) string {
 
 // checkWhole names the tables and functions that are missing although the
 // schema says that they were made.
-func checkWhole(ctx context.Context, conn *pgx.Conn, text texts, f *facts, names []string) error {
+func (f *inspection) checkWhole(ctx context.Context, names []string) error {
 	missing := slices.DeleteFunc(slices.Clone(tableNames), func(name string) bool { return slices.Contains(f.tables, name) })
-	rows, err := conn.Query(ctx, text.file("missing_functions"), text.schema, names)
-	if err != nil {
+	functions, err := f.lacking(ctx, "missing_functions", names)
+	if missing = append(missing, functions...); err != nil || len(missing) == 0 {
 		return err
 	}
-	functions, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	if err != nil {
-		return err
-	}
-	if missing = append(missing, functions...); len(missing) == 0 {
-		return nil
-	}
-	return fmt.Errorf("schema %q lacks %s: someone removed them, or a backup was restored half; restore the schema from a backup", text.schema, strings.Join(missing, ", "))
+	return fmt.Errorf("schema %q lacks %s: someone removed them, or a backup was restored half; restore the schema from a backup", f.schema, strings.Join(missing, ", "))
 }
 
-// readRecorded returns what the meta table says. A newer format than this
+// readRevision reads what the meta table says. A newer format than this
 // version's, and what is none, are errors.
-func readRecorded(ctx context.Context, conn *pgx.Conn, text texts) (recorded, error) {
+func (f *inspection) readRevision(ctx context.Context) error {
 	values := map[string]string{}
 	var key, value string
-	rows, _ := conn.Query(ctx, "SELECT key, value FROM "+quoteName(text.schema)+".meta WHERE key IN ('format', 'revision')")
+	rows, _ := f.conn.Query(ctx, "SELECT key, value FROM "+quoteName(f.schema)+".meta WHERE key IN ('format', 'revision')")
 	_, err := pgx.ForEachRow(rows, []any{&key, &value}, func() error { values[key] = value; return nil })
-	if sqlState(err) == "42703" {
-		err = fmt.Errorf("table %s.meta is another program's: %w; name another schema", quoteName(text.schema), err)
+	if sqlState(err) == noColumn {
+		err = fmt.Errorf("table %s.meta is another program's: %w; name another schema", quoteName(f.schema), err)
 	}
 	if err != nil {
-		return recorded{}, err
+		return err
 	}
-	var r recorded
-	for _, field := range []struct {
-		key  string
-		into *int
-	}{{"format", &r.format}, {"revision", &r.revision}} { // in this order: of two faults always the same is named
-		n, err := strconv.Atoi(values[field.key])
-		if err != nil || n < 1 {
-			return recorded{}, fmt.Errorf("table %s.meta records %s %.40q; it must be a number from 1: restore the schema from a backup", quoteName(text.schema), field.key, values[field.key])
+	numbers := map[string]int{}
+	for _, key := range []string{"format", "revision"} { // in this order: of two faults always the same is named
+		if numbers[key], err = strconv.Atoi(values[key]); err != nil || numbers[key] < 1 {
+			return fmt.Errorf("table %s.meta records %s %.40q; it must be a number from 1: restore the schema from a backup", quoteName(f.schema), key, values[key])
 		}
-		*field.into = n
 	}
-	if r.format > Format {
-		return r, fmt.Errorf("%w: schema %q has format %d, plugin postgres %s knows 1 to %d; upgrade this instance", store.ErrStoreFormat, text.schema, r.format, Version, Format)
+	if numbers["format"] > Format {
+		return fmt.Errorf("%w: schema %q has format %d, plugin postgres %s knows 1 to %d; upgrade this instance", store.ErrStoreFormat, f.schema, numbers["format"], Version, Format)
 	}
-	return r, nil
+	f.revision = numbers["revision"]
+	return nil
 }
 
 // setUp is the SQL that makes a schema, or brings one of any revision up to date. To one
@@ -247,30 +221,17 @@ func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 	if err != nil {
 		return err
 	}
-	base, err := set.parse()
-	if err != nil {
-		return err
-	}
-	pool, err := newPool(base, set, 1, 0)
+	pool, err := newPool(set, 1, 0)
 	if err != nil {
 		return errs.NotApplied("start", err)
 	}
 	defer pool.Close()
-	conn, err := connect(ctx, pool)
-	if err != nil {
-		return err
-	}
-	defer conn.Release()
-	text := texts{set.schema, storeNow}
-	f, err := prepare(ctx, conn.Conn(), text, true)
-	if err == nil && f.behind != "" {
-		err = fmt.Errorf("schema %q is of an earlier version, and %s", set.schema, f.behind)
+	found, err := (&Backend{set: set, now: storeNow}).inspect(ctx, pool, true)
+	if err == nil && found.behind {
+		err = fmt.Errorf("schema %q is of an earlier version, and %s", set.schema, found.why)
 	}
 	if err == nil && role != "" {
-		_, err = conn.Conn().PgConn().Exec(ctx, text.grants(role)).ReadAll()
+		_, err = pool.Exec(ctx, texts{schema: set.schema}.grants(role)) // without arguments it takes several statements
 	}
-	if err != nil {
-		return errs.NotApplied("set-up", err)
-	}
-	return nil
+	return errs.NotApplied("set-up", err)
 }

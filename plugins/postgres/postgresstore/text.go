@@ -75,13 +75,13 @@ func (t texts) statements(revision int) statements {
 		jobs:       recall("jobs", "t.name = ANY ($2)"),
 		page:       recall("jobs", "t.name > $2 ORDER BY t.name LIMIT $3"),
 	}
-	if revision < 4 {
-		all.claims, all.finishes = "", ""
-	}
 	if revision == 1 {
 		all.claim = heard + ".claim_v1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) WITH ORDINALITY AS r"
 		all.unfinished = "SELECT *, 0::bigint, false FROM " + s + ".unfinished_v1($1, $2)"
 		all.pause = ""
+	}
+	if revision < 4 {
+		all.claims, all.finishes = all.claim, all.finish
 	}
 	return all
 }

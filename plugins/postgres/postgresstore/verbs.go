@@ -69,11 +69,7 @@ func judge[Q, A any](ctx context.Context, qs []Q, ask asker[Q, A]) []store.Resul
 	if half := len(qs) / 2; half > 0 && concernsItem(err) {
 		return append(judge(ctx, qs[:half], ask), judge(ctx, qs[half:], ask)...)
 	}
-	results = make([]store.Result[A], len(qs))
-	for i := range results {
-		results[i].Err = err
-	}
-	return results
+	return slices.Repeat([]store.Result[A]{{Err: err}}, len(qs))
 }
 
 // askAll makes a call whose rows end with the number of their item, from 1. scan reads a row.

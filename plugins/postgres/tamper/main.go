@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
@@ -45,15 +46,8 @@ func (s schema) Clear(ctx context.Context) error {
 		return err
 	}
 	ours := " (SELECT id FROM " + s.table("job") + " WHERE namespace = $1)"
-	for _, statement := range []string{
-		"DELETE FROM " + s.table("attempt") + " WHERE job IN" + ours,
-		"DELETE FROM " + s.table("job") + " WHERE id IN" + ours,
-	} {
-		if _, err := s.conn.Exec(ctx, statement, []byte(s.namespace)); err != nil {
-			return err
-		}
-	}
-	return nil
+	_, err = s.conn.Exec(ctx, "DELETE FROM "+s.table("attempt")+" WHERE job IN"+ours+"; DELETE FROM "+s.table("job")+" WHERE id IN"+ours, []byte(s.namespace))
+	return err
 }
 
 func (s schema) Newer(ctx context.Context) error {
@@ -62,38 +56,33 @@ func (s schema) Newer(ctx context.Context) error {
 }
 
 // Unknown puts another value into each row: none may be lost.
-func (s schema) Unknown(ctx context.Context) (lines []string, err error) {
-	tables, err := s.tables(ctx)
-	for _, table := range tables {
-		name := s.table(table)
-		if _, err := s.conn.Exec(ctx, "ALTER TABLE "+name+" ADD COLUMN later uuid; UPDATE "+name+" SET later = gen_random_uuid()"); err != nil {
-			return nil, err
-		}
-		rows, err := s.column(ctx, "SELECT later::text FROM "+name)
-		if err != nil {
-			return nil, err
-		}
-		lines = append(lines, rows...)
+func (s schema) Unknown(ctx context.Context) ([]string, error) {
+	if _, err := s.each(ctx, "ALTER TABLE %s ADD COLUMN later uuid"); err != nil {
+		return nil, err
 	}
-	return lines, err
+	return s.each(ctx, "UPDATE %s SET later = gen_random_uuid() RETURNING later::text")
 }
 
 // Dump writes a line for the schema, whoever made it, and one for each row of each
 // table.
-func (s schema) Dump(ctx context.Context) (lines []string, err error) {
-	lines, err = s.column(ctx, "SELECT 'schema ' || nspname FROM pg_namespace WHERE nspname = $1", s.name)
+func (s schema) Dump(ctx context.Context) ([]string, error) {
+	lines, err := s.column(ctx, "SELECT 'schema ' || nspname FROM pg_namespace WHERE nspname = $1", s.name)
 	if err != nil {
 		return nil, err
 	}
+	rows, err := s.each(ctx, "SELECT c.relname || ' ' || t::text FROM %s t JOIN pg_class c ON c.oid = t.tableoid ORDER BY 1")
+	return append(lines, rows...), err
+}
+
+// each returns the rows of a statement on each table, whose name takes the place of %s.
+func (s schema) each(ctx context.Context, statement string) (lines []string, err error) {
 	tables, err := s.tables(ctx)
 	for _, table := range tables {
-		rows, err := s.column(ctx, "SELECT t::text FROM "+s.table(table)+" t ORDER BY 1")
+		rows, err := s.column(ctx, fmt.Sprintf(statement, s.table(table)))
 		if err != nil {
 			return nil, err
 		}
-		for _, row := range rows {
-			lines = append(lines, table+" "+row)
-		}
+		lines = append(lines, rows...)
 	}
 	return lines, err
 }
@@ -106,9 +95,6 @@ func (s schema) tables(ctx context.Context) ([]string, error) {
 
 // column returns the only column of a query.
 func (s schema) column(ctx context.Context, query string, args ...any) ([]string, error) {
-	rows, err := s.conn.Query(ctx, query, args...)
-	if err != nil {
-		return nil, err
-	}
+	rows, _ := s.conn.Query(ctx, query, args...) // the rows tell the error
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
