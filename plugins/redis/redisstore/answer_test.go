@@ -48,7 +48,7 @@ func FuzzAnswers(f *testing.F) {
 		if _, _, err := yes(s, words, "recorded", "lost"); err != nil && !errors.Is(err, store.ErrUnknown) {
 			t.Errorf("%q: %v", words, err)
 		}
-		_, _, _ = unfinishedRuns("j", words)
+		_, _ = unfinishedRuns(new("j"), s, words)
 		_, _ = parseAttempts(1, text)
 	})
 }

@@ -3,8 +3,11 @@ package redisstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
+
+	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -33,6 +36,9 @@ var (
 	_ storekit.Backend          = (*Backend)(nil)
 	_ storekit.ClaimBatcher     = (*Backend)(nil)
 	_ storekit.HeartbeatBatcher = (*Backend)(nil)
+	_ storekit.Remover          = (*Backend)(nil)
+	_ store.JobsRecaller        = (*Backend)(nil)
+	_ store.Pauser              = (*Backend)(nil)
 	_ storekit.FinishBatcher    = (*Backend)(nil)
 )
 
@@ -125,6 +131,18 @@ func (b *Backend) describe(srv *server) store.Description {
 
 // Describe says what the store can do, as observed at the start.
 func (b *Backend) Describe(context.Context) (store.Description, error) { return b.about, nil }
+
+// Remove deletes the keys of the namespace, a few at a time. It is for [storekit.Remover].
+func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
+	if err := b.Configure(ctx, cfg); err != nil {
+		return err
+	}
+	unlink := func(c *redis.Client, keys []string) error { return c.Unlink(ctx, keys...).Err() }
+	if err := b.pools.claims.scan(ctx, string(b.keys), unlink); err != nil {
+		return fmt.Errorf("redis: left are keys that begin with %[1]s; remove them by \"redis-cli --scan --pattern '%[1]s*' | xargs redis-cli unlink\", as a user who may run SCAN and UNLINK: %[2]w", b.keys, err)
+	}
+	return nil
+}
 
 // Close gives the connections back.
 func (b *Backend) Close(context.Context) error {

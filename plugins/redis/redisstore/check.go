@@ -172,25 +172,17 @@ func (b *Backend) observe(ctx context.Context) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &server{info: parseInfo(text)}
 	args := []any{"config", "get"}
 	for _, key := range configKeys {
 		args = append(args, key)
 	}
 	// Managed servers refuse CONFIG, and so may an ACL. INFO tells what must be
 	// known.
-	if list, err := client.Do(ctx, args...).StringSlice(); err == nil {
-		s.config = map[string]string{}
-		for i := 0; i+1 < len(list); i += 2 {
-			s.config[list[i]] = list[i+1]
-		}
-	} else if !isReply(err) {
+	config := redis.NewMapStringStringCmd(ctx, args...)
+	if err := client.Process(ctx, config); err != nil && !isReply(err) {
 		return nil, err
 	}
-	return s, nil
+	return &server{info: parseInfo(text), config: config.Val()}, nil
 }
 
-func isReply(err error) bool {
-	var reply redis.Error
-	return errors.As(err, &reply)
-}
+func isReply(err error) bool { return errors.As(err, new(redis.Error)) }

@@ -2,12 +2,13 @@ package redisstore
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // confirmer asks after claims how many replicas have them, if the operator wants
@@ -26,12 +27,6 @@ type confirmer struct {
 // reportEvery bounds how often the log says the same.
 const reportEvery = 10 * time.Second
 
-// confirmation is the question after one batch.
-type confirmation struct {
-	of  *confirmer
-	cmd *redis.IntCmd
-}
-
 // onceInt is a WAIT that the driver must not send twice: it would send the
 // batch again with it.
 type onceInt struct{ *redis.IntCmd }
@@ -39,33 +34,23 @@ type onceInt struct{ *redis.IntCmd }
 func (onceInt) NoRetry() bool { return true }
 
 // ask returns the question, nil if nothing is to be asked.
-func (c *confirmer) ask() *confirmation {
+func (c *confirmer) ask(ctx context.Context) *redis.IntCmd {
 	if c.replicas == 0 {
 		return nil
 	}
-	return &confirmation{of: c}
-}
-
-func (q *confirmation) queue(ctx context.Context, pipe redis.Pipeliner) {
-	q.cmd = redis.NewIntCmd(ctx, "wait", q.of.replicas, q.of.timeout.Milliseconds())
-	_ = pipe.Process(ctx, onceInt{q.cmd})
-}
-
-// lose notes that some of the batch went elsewhere than the question.
-func (q *confirmation) lose() {
-	if q != nil {
-		q.cmd.SetErr(errors.New("some claims were sent on to another node of the Cluster"))
-	}
+	return redis.NewIntCmd(ctx, "wait", c.replicas, c.timeout.Milliseconds())
 }
 
 // report says so if fewer replicas have the batch, or if nobody knows.
-func (q *confirmation) report(grants int) {
-	if q == nil || grants == 0 {
-		return
+func (c *confirmer) report(question *redis.IntCmd, results []store.Result[store.ClaimAnswer]) {
+	grants := 0
+	for i := range results {
+		if results[i].Answer.Verdict == store.VerdictWon {
+			grants++
+		}
 	}
-	have, err := q.cmd.Result()
-	c := q.of
-	if err == nil && have >= int64(c.replicas) {
+	have, err := question.Result()
+	if grants == 0 || err == nil && have >= int64(c.replicas) {
 		return
 	}
 	n := c.short.Add(1)

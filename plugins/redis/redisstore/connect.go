@@ -5,13 +5,20 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
+
+// quiet keeps the driver from logging every failed dial beside returning it. The
+// driver has one logger for the whole process. That is the plugin's own when it is
+// configured, but may be a service's when [New] is called (see [storekit.Embed]).
+var quiet = sync.OnceFunc(logging.Disable)
 
 // pool is a number of connections to the primary that holds the namespace. It
 // never sends anything twice by itself.
@@ -32,6 +39,7 @@ func newPool(s *settings, dialer *dialer, key string) *pool {
 		Protocol: 2, DisableIdentity: true, // RESP2 spares every batch a look for push messages
 		MaxRetries:  -1, // the second try of a claim would say "taken"
 		ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
+		ReadBufferSize: 8 << 10, WriteBufferSize: 16 << 10, // the driver would take 32 KiB for each
 		PoolSize: s.poolSize, PoolTimeout: s.callTimeout, // never waited for: see acquire
 		PipelinePoolSize:         -1, // pipelines share it, since there is nothing else
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
@@ -82,6 +90,9 @@ func (dialHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proces
 // acquire waits for a free connection, and returns the client to use it with.
 // The caller gives it back by release. An error is [store.ErrNotApplied].
 func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
+	if ctx.Err() != nil {
+		return nil, errs.NotApplied("begin", context.Cause(ctx))
+	}
 	select {
 	case p.turns <- struct{}{}:
 	case <-ctx.Done():

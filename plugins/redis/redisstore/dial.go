@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -125,12 +126,7 @@ func begin(conn net.Conn, login login, db int) error {
 
 // shutsOut reports whether an error reply says that nothing else will be answered.
 func shutsOut(reply string) bool {
-	for _, prefix := range []string{"NOAUTH", "DENIED", "ERR max number of clients"} {
-		if strings.HasPrefix(reply, prefix) {
-			return true
-		}
-	}
-	return false
+	return slices.Contains([]string{"NOAUTH", "DENIED", "ERR max number of clients"}, refusalOf(refusedLogin(reply)).prefix)
 }
 
 // prefer finds the first of the configured addresses that answers, and makes dials to

@@ -46,24 +46,20 @@ var refusals = []refusal{
 	{"ERR Client sent AUTH, but no password is set", "the server has no password; leave the option password out"},
 }
 
-func refusalOf(err error) (refusal, bool) {
-	var reply redis.Error
-	var login refusedLogin
+// refusalOf returns the zero value if the error is none of them.
+func refusalOf(err error) refusal {
 	var text string
-	switch {
-	case errors.As(err, &login):
+	if login, ok := errors.AsType[refusedLogin](err); ok {
 		text = login.Error()
-	case errors.As(err, &reply):
+	} else if reply, ok := errors.AsType[redis.Error](err); ok {
 		text = reply.Error()
-	default:
-		return refusal{}, false
 	}
 	for _, r := range refusals {
 		if strings.HasPrefix(text, r.prefix) {
-			return r, true
+			return r
 		}
 	}
-	return refusal{}, false
+	return refusal{}
 }
 
 // errs makes the errors of calls.
@@ -73,9 +69,7 @@ var errs = backend.Errors{Backend: "redis", Sure: undone, Hint: remedy}
 // own error only while it waits for a connection; when it gives up an answer, the error is the
 // network's.
 func undone(err error) bool {
-	var dial *dialError
-	_, refused := refusalOf(err)
-	return refused || errors.As(err, &dial) || errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, redis.ErrPoolExhausted) || errors.Is(err, redis.ErrClosed) ||
+	return refusalOf(err) != refusal{} || errors.As(err, new(*dialError)) || errors.Is(err, redis.ErrPoolTimeout) || errors.Is(err, redis.ErrPoolExhausted) || errors.Is(err, redis.ErrClosed) ||
 		err == context.DeadlineExceeded || err == context.Canceled
 }
 
@@ -83,15 +77,5 @@ func remedy(err error) string {
 	if errors.Is(err, errNoRedis) {
 		return "it may speak TLS; then set tls, or use rediss://"
 	}
-	r, _ := refusalOf(err)
-	return r.remedy
-}
-
-// clip shortens a text for an error message.
-func clip(s string) string {
-	const most = 120
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
+	return refusalOf(err).remedy
 }

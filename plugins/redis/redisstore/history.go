@@ -31,28 +31,19 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	// One more than fits tells that there are more; and of the first run maybe
 	// nothing is left, because the page before showed it.
 	limit := min(q.Limit, historyRuns)
-	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
-	defer cancel()
-	words, err := b.pools.claims.one(ctx, b.strategy.call(b.strategy.history, q.Job, from, limit+2))
+	var answer store.HistoryAnswer
+	var damage error
+	answer.Now, err = b.ask(ctx, b.pools.claims, b.strategy.call(b.strategy.history, q.Job, from, limit+2), func(d *decoder) {
+		attempts, err := parseAttempts(d.number(), d.text())
+		answer.Attempts, damage = append(answer.Attempts, attempts...), cmp.Or(damage, err)
+	})
+	if damage != nil {
+		err = damaged(q.Job, damage)
+	}
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
-	d := decoder{words: words}
-	answer := store.HistoryAnswer{Now: d.number()}
-	for d.more() {
-		attempts, err := parseAttempts(d.number(), d.text())
-		if err != nil {
-			return store.HistoryAnswer{}, damaged(q.Job, err)
-		}
-		for _, a := range attempts {
-			if after.Precedes(&a) {
-				answer.Attempts = append(answer.Attempts, a)
-			}
-		}
-	}
-	if d.err != nil {
-		return store.HistoryAnswer{}, strange(b.strategy.history, words)
-	}
+	answer.Attempts = slices.DeleteFunc(answer.Attempts, func(a store.Attempt) bool { return !after.Precedes(&a) })
 	slices.SortFunc(answer.Attempts, func(a, b store.Attempt) int {
 		return cmp.Or(cmp.Compare(b.Slot, a.Slot), cmp.Compare(b.Attempt, a.Attempt))
 	})

@@ -3,16 +3,17 @@ package redisstore
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
-
-var _ store.JobsRecaller = (*Backend)(nil)
 
 // Jobs recalls what the store knows of jobs. Scripts would cost ten times as much: the
 // server reads the hashes, and the rules are applied here.
@@ -43,29 +44,39 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 func (b *Backend) appendLeaseJobs(ctx context.Context, answer *store.JobsAnswer, names []string) error {
 	calls := make([]call, 0, len(names)+1)
 	for _, name := range names {
-		calls = append(calls, call{args: []any{"hmget", b.strategy.keys(escape(name, plainInKey))[0], "state", "runs", "last", "pause"}})
+		calls = append(calls, command("hmget", b.strategy.keys(escape(name, plainInKey))[0], "state", "runs", "last", "pause"))
 	}
-	// The time comes last, or a lease could seem to have more left than its length.
-	replies := b.pools.claims.send(ctx, append(calls, call{args: b.time}), nil)
-	now, err := timeOf(replies[len(names)])
+	replies, now, err := b.readJobs(ctx, answer, calls)
 	if err != nil {
 		return err
 	}
 	jobs := make([]*jobRecord, len(names))
-	var lacking []int // whose newest run is in the history only
+	// The newest run is in the history only if the first release ended it, or if it is the
+	// newest because the store's clock went back.
+	var lacking []int
+	calls = nil
 	for i, name := range names {
-		if replies[i].err != nil {
-			return replies[i].err
-		}
-		if jobs[i], err = parseJob(replies[i].words); err != nil {
+		if jobs[i], err = parseJob(replies[i]); err != nil {
 			return damaged(name, err)
 		}
 		if jobs[i].find(now); jobs[i].Granted && jobs[i].latest == nil {
+			slot := jobs[i].Latest(now)
 			lacking = append(lacking, i)
+			calls = append(calls, command("zrevrangebyscore", b.strategy.keys(escape(name, plainInKey))[1], slot, slot))
 		}
 	}
-	if err := b.findEnded(ctx, names, jobs, lacking, now); err != nil {
+	ended, err := b.pools.claims.all(ctx, calls)
+	if err != nil {
 		return err
+	}
+	for n, i := range lacking {
+		if len(ended[n]) > 0 {
+			attempts, err := parseAttempts(jobs[i].Latest(now), ended[n][0])
+			if err != nil {
+				return damaged(names[i], err)
+			}
+			jobs[i].latest = jobs[i].planned(attempts[0])
+		}
 	}
 	for i, name := range names {
 		if state := jobs[i].State(jobs[i].latest, now); state != (store.JobState{}) {
@@ -73,46 +84,72 @@ func (b *Backend) appendLeaseJobs(ctx context.Context, answer *store.JobsAnswer,
 			answer.Jobs = append(answer.Jobs, state)
 		}
 	}
-	answer.Now = max(answer.Now, now)
 	return nil
 }
 
-// findEnded reads the newest runs of some of the jobs from their histories: of those that
-// the first release ended, or that are the newest because the store's clock went back.
-func (b *Backend) findEnded(ctx context.Context, names []string, jobs []*jobRecord, which []int, now int64) error {
-	if len(which) == 0 {
-		return nil
+// appendStreamJobs is for strategy stream-id: the last entry of a job's stream is its
+// newest slot. The other claim-only strategies would have to read all runs.
+func (b *Backend) appendStreamJobs(ctx context.Context, answer *store.JobsAnswer, names []string) error {
+	var calls []call
+	for _, name := range names {
+		keys := b.strategy.keys(escape(name, plainInKey))
+		calls = append(calls, command("hmget", keys[0], "state"), command("xrevrange", keys[2], "+", "-", "count", 1))
 	}
-	calls := make([]call, len(which))
-	for n, i := range which {
-		slot := jobs[i].Latest(now)
-		calls[n] = call{args: []any{"zrevrangebyscore", b.strategy.keys(escape(names[i], plainInKey))[1], slot, slot}}
+	replies, _, err := b.readJobs(ctx, answer, calls)
+	if err != nil {
+		return b.withoutRight("xrevrange", err)
 	}
-	for n, r := range b.pools.claims.send(ctx, calls, nil) {
-		i := which[n]
-		if r.err != nil {
-			return r.err
+	var found []store.JobState
+	calls = nil
+	for i, name := range names {
+		state, newest := replies[2*i], replies[2*i+1]
+		if state[0] == "" || len(newest) == 0 {
+			continue // nothing was granted, or a person deleted what the stream holds
 		}
-		if len(r.words) == 0 {
-			continue
+		s := decoder{words: strings.Split(state[0], " ")}
+		s.text() // the last token
+		job := store.JobState{Job: name, Granted: true, HistorySize: s.count(), Fingerprint: s.marked()}
+		slot, _, _ := strings.Cut(newest[0], "-")
+		of := decoder{words: []string{slot}, err: s.err}
+		if job.Newest = of.number(); of.err != nil {
+			return damaged(name, of.err)
 		}
-		attempts, err := parseAttempts(jobs[i].Latest(now), r.words[0])
-		if err != nil {
-			return damaged(names[i], err)
-		}
-		jobs[i].latest = jobs[i].planned(attempts[0])
+		found = append(found, job)
+		calls = append(calls, command("hmget", b.strategy.keys(escape(name, plainInKey))[1], slot))
 	}
+	runs, err := b.pools.claims.all(ctx, calls)
+	if err != nil {
+		return err
+	}
+	for i, run := range runs {
+		if _, line, recorded := strings.Cut(run[0], " "); recorded { // after the claim id
+			attempts, err := parseAttempts(found[i].Newest, line)
+			if err != nil {
+				return damaged(found[i].Job, err)
+			}
+			found[i].Last = attempts[0]
+			if words := strings.Split(line, " "); len(words) > attemptWords && strings.HasPrefix(words[attemptWords], "=") {
+				schedule := decoder{words: words[attemptWords:]}
+				found[i].Schedule = schedule.marked()
+			}
+		}
+	}
+	answer.Jobs = append(answer.Jobs, found...)
 	return nil
 }
 
-// timeOf reads the answer of TIME.
-func timeOf(r reply) (int64, error) {
-	d := decoder{words: r.words}
+// readJobs sends commands, and notes the store's now in the answer. That is read last, or a
+// lease could seem to have more left than its length.
+func (b *Backend) readJobs(ctx context.Context, answer *store.JobsAnswer, calls []call) (words [][]string, now int64, err error) {
+	words, err = b.pools.claims.all(ctx, append(calls, command(b.time...)))
+	d := decoder{words: words[len(calls)]}
 	seconds, micros := d.number(), d.number()
-	if r.err == nil && d.err != nil {
-		r.err = errs.NotApplied("time", errReply)
+	if err == nil && d.err != nil {
+		err = errs.NotApplied("time", errReply)
 	}
-	return seconds*1000 + micros/1000, r.err
+	now = seconds*1000 + micros/1000
+	answer.Now = max(answer.Now, now)
+	return words, now, err
 }
 
 // jobNames are the names of all jobs, as a walk through their keys found them.
@@ -125,57 +162,37 @@ type jobNames struct {
 // namesAge is how long the pages after the first do with the same names.
 const namesAge = time.Minute
 
-// get looks for them if they are too old, or anew is set.
+// get looks for them if they are too old, or anew is set. The first release asked for no
+// right to do so.
 func (n *jobNames) get(ctx context.Context, b *Backend, anew bool) ([]string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if anew || time.Since(n.at) > namesAge {
-		all, err := b.scanJobs(ctx)
-		if err != nil {
-			return nil, err
-		}
-		n.all, n.at = all, time.Now()
+	if !anew && time.Since(n.at) <= namesAge {
+		return n.all, nil
 	}
-	return n.all, nil
-}
-
-// scanJobs finds the jobs by their keys, some at a time, so that the server is never held
-// up. The first release asked for no right to do so.
-func (b *Backend) scanJobs(ctx context.Context) ([]string, error) {
-	client, err := b.pools.claims.acquire(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer b.pools.claims.release()
 	prefix := b.strategy.keys("")[0]
-	var names []string
-	for cursor := uint64(0); ; {
-		keys, next, err := client.Scan(ctx, cursor, prefix+"*", scanKeys).Result()
-		if err != nil {
-			return nil, b.withoutRight("scan", errs.NotApplied("scan", err))
-		}
+	names := map[string]bool{}
+	err := b.pools.claims.scan(ctx, prefix, func(_ *redis.Client, keys []string) error {
 		for _, key := range keys {
-			name, err := unescape(strings.TrimPrefix(key, prefix))
-			if err == nil && store.CheckName("job", name) == nil {
-				names = append(names, name)
+			if name, err := unescape(strings.TrimPrefix(key, prefix)); err == nil && store.CheckName("job", name) == nil {
+				names[name] = true
 			}
 		}
-		if cursor = next; cursor == 0 {
-			slices.Sort(names)
-			return slices.Compact(names), nil
-		}
+		return nil
+	})
+	if err != nil {
+		return nil, b.withoutRight("scan", errs.NotApplied("scan", err))
 	}
+	n.all, n.at = slices.Sorted(maps.Keys(names)), time.Now()
+	return n.all, nil
 }
 
 // withoutRight is the error of a command that the first release asked no right for: where it
 // is lacking, callers do without the recall.
 func (b *Backend) withoutRight(command string, err error) error {
-	if r, refused := refusalOf(err); !refused || r.prefix != "NOPERM" {
+	if refusalOf(err).prefix != "NOPERM" {
 		return err
 	}
 	return fmt.Errorf("%w: redis: to tell of these jobs the user must be allowed to run %s; grant it by %s +%s",
 		store.ErrUnsupported, strings.ToUpper(command), b.settings.grant(), command)
 }
-
-// scanKeys are the keys that the server looks at in one go.
-const scanKeys = 1000

@@ -2,6 +2,8 @@ package redisstore
 
 import (
 	"fmt"
+	"net/url"
+	"regexp"
 	"strings"
 )
 
@@ -79,32 +81,11 @@ func unescape(s string) (string, error) {
 	if strings.IndexByte(s, '%') < 0 {
 		return s, nil
 	}
-	b := make([]byte, 0, len(s))
-	for i := 0; i < len(s); i++ {
-		if s[i] != '%' {
-			b = append(b, s[i])
-			continue
-		}
-		if i+2 >= len(s) {
-			return "", fmt.Errorf("%.60q ends inside an escape", s)
-		}
-		high, ok1 := unhex(s[i+1])
-		low, ok2 := unhex(s[i+2])
-		if !ok1 || !ok2 {
-			return "", fmt.Errorf("%.60q has %q, which is no escape", s, s[i:i+3])
-		}
-		b = append(b, high<<4|low)
-		i += 2
+	if bad := noEscape.FindString(s); bad != "" {
+		return "", fmt.Errorf("%.60q has %q, which is no escape", s, bad)
 	}
-	return string(b), nil
+	return url.PathUnescape(s)
 }
 
-func unhex(c byte) (byte, bool) {
-	switch {
-	case '0' <= c && c <= '9':
-		return c - '0', true
-	case 'A' <= c && c <= 'F':
-		return c - 'A' + 10, true
-	}
-	return 0, false
-}
+// noEscape finds small letters, which a URL may have there and escape never writes.
+var noEscape = regexp.MustCompile(`%.?[a-z]`)

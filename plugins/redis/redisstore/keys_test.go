@@ -26,7 +26,7 @@ func TestEscape(t *testing.T) {
 			t.Errorf("%q in a word is %q; want %q", c.name, got, c.word)
 		}
 	}
-	for _, bad := range []string{"%", "%4", "%4g", "a%zz", "%-1", "% 1"} {
+	for _, bad := range []string{"%", "%4", "%4g", "a%zz", "%-1", "% 1", "%4a", "%a4"} {
 		if got, err := unescape(bad); err == nil {
 			t.Errorf("unescape %q = %q; want an error", bad, got)
 		}

@@ -83,7 +83,7 @@ func (b *Backend) checkRights(ctx context.Context) error {
 
 // explainRight adds to an error how to grant the right that is lacking, if one is.
 func (s *settings) explainRight(err error) error {
-	if r, refused := refusalOf(err); !refused || r.prefix != "NOPERM" {
+	if refusalOf(err).prefix != "NOPERM" {
 		return err
 	}
 	return fmt.Errorf("%w; grant it by %s", err, s.grant())

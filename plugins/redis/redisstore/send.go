@@ -1,6 +1,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,9 @@ func run(s *script, keys []string, args ...any) call {
 	}
 	return call{script: s, args: append(all, args...)}
 }
+
+// command is a call that only reads.
+func command(args ...any) call { return call{args: args} }
 
 // name says what it does, for errors.
 func (c *call) name() string {
@@ -70,27 +74,22 @@ func newOnce(ctx context.Context, c *call, evalsha bool) once {
 // A script that the server does not know is surely not executed: it is sent
 // again, with its text. So is one that a Cluster sends elsewhere. Such a call is
 // executed after the others of its batch; those are independent of it.
-func (p *pool) send(ctx context.Context, calls []call, confirm *confirmation) []reply {
-	replies := make([]reply, len(calls))
-	if ctx.Err() != nil {
-		fail(replies, errs.NotApplied("begin", context.Cause(ctx)))
-		return replies
-	}
+func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []reply {
 	client, err := p.acquire(ctx)
 	if err != nil {
-		fail(replies, err)
-		return replies
+		return slices.Repeat([]reply{{err: err}}, len(calls))
 	}
 	defer p.release()
 
+	replies := make([]reply, len(calls))
 	all := make([]int, len(calls))
 	for i := range all {
 		all[i] = i
 	}
 	elsewhere := p.pipeline(ctx, client, calls, all, replies, true, confirm)
-	if len(elsewhere) > 0 {
-		p.follow(ctx, calls, elsewhere, replies)
-		confirm.lose()
+	p.follow(ctx, calls, elsewhere, replies)
+	if len(elsewhere) > 0 && confirm != nil {
+		confirm.SetErr(errors.New("some claims were sent on to another node of the Cluster"))
 	}
 	failed := false
 	for i := range replies {
@@ -105,15 +104,9 @@ func (p *pool) send(ctx context.Context, calls []call, confirm *confirmation) []
 	return replies
 }
 
-func fail(replies []reply, err error) {
-	for i := range replies {
-		replies[i].err = err
-	}
-}
-
 // pipeline sends some of the calls and keeps their replies. It returns those
 // that a Cluster wants to have sent elsewhere.
-func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call, which []int, replies []reply, evalsha bool, confirm *confirmation) (elsewhere []int) {
+func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call, which []int, replies []reply, evalsha bool, confirm *redis.IntCmd) (elsewhere []int) {
 	pipe := client.Pipeline()
 	cmds := make([]once, len(which))
 	for n, i := range which {
@@ -121,7 +114,7 @@ func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call,
 		_ = pipe.Process(ctx, cmds[n]) // queues it; the error comes with Exec
 	}
 	if confirm != nil {
-		confirm.queue(ctx, pipe)
+		_ = pipe.Process(ctx, onceInt{confirm})
 	}
 	_, _ = pipe.Exec(ctx) // each command has its own error
 
@@ -209,7 +202,7 @@ func (itemError) RedisError() {}
 
 // answers sends calls that carry items, and returns the reply to each item. Its words are
 // gone with the next one's.
-func (p *pool) answers(ctx context.Context, calls []call, confirm *confirmation) iter.Seq[reply] {
+func (p *pool) answers(ctx context.Context, calls []call, confirm *redis.IntCmd) iter.Seq[reply] {
 	replies := p.send(ctx, calls, confirm)
 	return func(yield func(reply) bool) {
 		var words []string
@@ -260,7 +253,38 @@ func (p *pool) one(ctx context.Context, c call) ([]string, error) {
 	return r.words, r.err
 }
 
+// all sends commands that only read, and returns the words of each, or the first error.
+func (p *pool) all(ctx context.Context, calls []call) (words [][]string, err error) {
+	if len(calls) == 0 {
+		return nil, nil
+	}
+	for _, r := range p.send(ctx, calls, nil) {
+		words, err = append(words, r.words), cmp.Or(err, r.err)
+	}
+	return words, err
+}
+
+// scan gives found the keys that begin with a prefix, some at a time, so that the server is
+// never held up. A key may come twice.
+func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client, []string) error) error {
+	client, err := p.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer p.release()
+	const some = 1000 // keys that the server looks at in one go
+	for cursor := uint64(0); ; {
+		keys, next, err := client.Scan(ctx, cursor, prefix+"*", some).Result()
+		if err == nil && len(keys) > 0 {
+			err = found(client, keys)
+		}
+		if cursor = next; cursor == 0 || err != nil {
+			return err
+		}
+	}
+}
+
 // strange is the error of an answer that this version's scripts don't give.
 func strange(s *script, words []string) error {
-	return errs.Unknown(s.name, fmt.Errorf("%w: %s", errReply, clip(strings.Join(words, " "))))
+	return errs.Unknown(s.name, fmt.Errorf("%w: %.120q", errReply, strings.Join(words, " ")))
 }

@@ -48,7 +48,7 @@ func TestNoServer(t *testing.T) {
 	mustRefuse(t, options{"url": "redis://u:" + testSecret + "@" + nobody}, store.ErrNotApplied, nobody, "nothing listens")
 	mustRefuse(t, options{"addrs": nobody, "cluster": true}, store.ErrNotApplied, nobody, "nothing listens")
 	mustRefuse(t, options{"addrs": nobody, "sentinelMaster": "m", "sentinelPassword": testSecret}, store.ErrNotApplied, nobody, `"m"`)
-	mustRefuse(t, options{"addrs": "no-such-host.invalid"}, store.ErrNotApplied, "no-such-host.invalid", "resolver")
+	mustRefuse(t, options{"addrs": "no..such.host"}, store.ErrNotApplied, "no..such.host", "resolver") // no name server is asked for an empty label
 }
 
 // A server that has no connection left says so and closes, and the driver, which
@@ -229,6 +229,9 @@ func TestDriverSettings(t *testing.T) {
 		opt := p.single.Options()
 		if opt.MaxRetries != 0 || opt.Protocol != 2 || !opt.ContextTimeoutEnabled || opt.PoolSize != 4 {
 			t.Errorf("the driver is set to %d retries, RESP%d, context timeouts %v, pool %d", opt.MaxRetries, opt.Protocol, opt.ContextTimeoutEnabled, opt.PoolSize)
+		}
+		if opt.ReadBufferSize != 8<<10 || opt.WriteBufferSize != 16<<10 {
+			t.Errorf("a connection has %d bytes to read and %d to write; want 8 and 16 KiB", opt.ReadBufferSize, opt.WriteBufferSize)
 		}
 	}
 	if !(once{}).NoRetry() || !(onceInt{}).NoRetry() {

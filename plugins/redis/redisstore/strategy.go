@@ -135,7 +135,3 @@ func (t *strategy) heartbeatStep(c *call, q *store.HeartbeatRequest) {
 func (t *strategy) finishStep(c *call, q *store.FinishRequest) {
 	t.step(c, q.Job, q.Slot, int64(q.Token), q.Outcome.String(), escape(store.CutError(q.Error), plainInWord))
 }
-
-func (t *strategy) pauseCall(q *store.PauseRequest) call {
-	return t.call(t.pause, q.Job, q.Until, escape(q.By, plainInWord), escape(q.Why, plainInWord))
-}

@@ -3,6 +3,7 @@ package redisstore
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,31 +20,24 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
-	words, err := b.pools.claims.one(ctx, run(b.scripts.open, []string{b.keys.open()}))
+	open := map[string]bool{}
+	now, err := b.ask(ctx, b.pools.claims, run(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
-	d := decoder{words: words}
-	answer := store.UnfinishedAnswer{Now: d.number()}
-	var jobs []string
-	for d.more() {
-		jobs = append(jobs, d.name())
-	}
-	if d.err != nil {
-		return store.UnfinishedAnswer{}, strange(b.scripts.open, words)
+	jobs := slices.Collect(maps.Keys(open))
+	if len(q.Jobs) > 0 {
+		jobs = slices.DeleteFunc(slices.Clone(q.Jobs), func(job string) bool { return !open[job] })
 	}
 	slices.Sort(jobs)
-	jobs = slices.Compact(jobs)
-	if len(q.Jobs) > 0 {
-		wanted := make(map[string]bool, len(q.Jobs))
-		for _, name := range q.Jobs {
-			wanted[name] = true
-		}
-		jobs = slices.DeleteFunc(jobs, func(job string) bool { return !wanted[job] })
-	}
-	for part := range slices.Chunk(jobs, recallJobs) {
-		if err := b.appendUnfinished(ctx, &answer, part); err != nil {
-			return store.UnfinishedAnswer{}, err
+	answer := store.UnfinishedAnswer{Now: now}
+	step := func(c *call, job *string) { b.strategy.step(c, *job) }
+	for part := range slices.Chunk(slices.Compact(jobs), recallJobs) {
+		for _, r := range batch(ctx, b, b.pools.claims, b.strategy.unfinished, part, nil, step, unfinishedRuns) {
+			if r.Err != nil {
+				return store.UnfinishedAnswer{}, r.Err
+			}
+			answer.Runs, answer.Now = append(answer.Runs, r.Answer.Runs...), max(answer.Now, r.Answer.Now)
 		}
 	}
 	return answer, nil
@@ -52,30 +46,8 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 // recallJobs bounds the jobs of one pipeline.
 const recallJobs = 256
 
-func (b *Backend) appendUnfinished(ctx context.Context, answer *store.UnfinishedAnswer, jobs []string) error {
-	type recalled struct {
-		runs []store.UnfinishedRun
-		now  int64
-	}
-	all := batch(ctx, b, b.pools.claims, b.strategy.unfinished, jobs, nil,
-		func(c *call, job *string) { b.strategy.step(c, *job) },
-		func(job *string, s *script, words []string) (r recalled, err error) {
-			if r.runs, r.now, err = unfinishedRuns(*job, words); err != nil {
-				err = strange(s, words)
-			}
-			return r, err
-		})
-	for _, r := range all {
-		if r.Err != nil {
-			return r.Err
-		}
-		answer.Runs, answer.Now = append(answer.Runs, r.Answer.runs...), max(answer.Now, r.Answer.now)
-	}
-	return nil
-}
-
 // unfinishedRuns reads the answer of lua/lease_unfinished.lua.
-func unfinishedRuns(job string, words []string) ([]store.UnfinishedRun, int64, error) {
+func unfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAnswer, error) {
 	d := decoder{words: words}
 	now, newest := d.number(), d.number()
 	var runs []store.UnfinishedRun
@@ -88,12 +60,15 @@ func unfinishedRuns(job string, words []string) ([]store.UnfinishedRun, int64, e
 			d.fault("a run can't be read")
 		}
 		runs = append(runs, store.UnfinishedRun{
-			Job: job, Slot: a.Slot, Attempt: a.Attempt, Token: a.Token, Open: open,
+			Job: *job, Slot: a.Slot, Attempt: a.Attempt, Token: a.Token, Open: open,
 			Holder: a.Instance, Left: a.Left(now), Counted: a.Counted, Newest: newest, End: a.End(), ByHand: a.ByHand,
 		})
 	}
 	slices.SortFunc(runs, func(a, b store.UnfinishedRun) int {
 		return cmp.Compare(a.Slot, b.Slot)
 	})
-	return runs, now, d.err
+	if d.err != nil {
+		return store.UnfinishedAnswer{}, strange(s, words)
+	}
+	return store.UnfinishedAnswer{Runs: runs, Now: now}, nil
 }

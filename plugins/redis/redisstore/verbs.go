@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -27,16 +29,10 @@ func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0]
 // ClaimBatch judges claims in order, in one pipeline: one way to the server and
 // back for all of them.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	confirm := b.confirm.ask()
+	confirm := b.confirm.ask(ctx)
 	results := batch(ctx, b, b.pools.claims, b.strategy.claim, qs, confirm, b.strategy.claimStep, claimAnswer)
 	if confirm != nil {
-		grants := 0
-		for i := range results {
-			if results[i].Answer.Verdict == store.VerdictWon {
-				grants++
-			}
-		}
-		confirm.report(grants)
+		b.confirm.report(confirm, results)
 	}
 	return results
 }
@@ -67,7 +63,7 @@ const stepItems = 32
 
 // batch sends the items in one pipeline, some in a call, and reads their answers.
 func batch[Q, A any](
-	ctx context.Context, b *Backend, p *pool, s *script, qs []Q, confirm *confirmation,
+	ctx context.Context, b *Backend, p *pool, s *script, qs []Q, confirm *redis.IntCmd,
 	step func(*call, *Q), answer func(*Q, *script, []string) (A, error),
 ) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
@@ -94,28 +90,35 @@ func batch[Q, A any](
 	return results
 }
 
-var _ store.Pauser = (*Backend)(nil)
+// ask runs a script whose answer is the store's now, and then records: read takes each.
+func (b *Backend) ask(ctx context.Context, p *pool, c call, read func(*decoder)) (now int64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
+	defer cancel()
+	words, err := p.one(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	d := decoder{words: words}
+	for now = d.number(); d.more(); {
+		read(&d)
+	}
+	if d.err != nil {
+		return 0, strange(c.script, words)
+	}
+	return now, nil
+}
 
 // Pause pauses a job, or ends its pause.
-func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
+func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (a store.PauseAnswer, err error) {
 	if b.strategy.pause == nil {
 		return store.PauseAnswer{}, store.ErrUnsupported
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
-	defer cancel()
-	words, err := b.pools.duties.one(ctx, b.strategy.pauseCall(&q))
-	if err != nil {
-		return store.PauseAnswer{}, err
-	}
-	d := decoder{words: words}
-	a := store.PauseAnswer{Now: d.number()}
-	if d.more() {
+	c := b.strategy.call(b.strategy.pause, q.Job, q.Until, escape(q.By, plainInWord), escape(q.Why, plainInWord))
+	a.Now, err = b.ask(ctx, b.pools.duties, c, func(d *decoder) {
 		a.Pause = d.pause()
-	}
-	if d.err != nil {
-		return store.PauseAnswer{}, strange(b.strategy.pause, words)
-	}
-	return a, nil
+		d.words = nil // a later version may append some
+	})
+	return a, err
 }
 
 // pause reads a pause as it is stored.

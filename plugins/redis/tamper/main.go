@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/redis/go-redis/v9"
 
@@ -40,20 +39,31 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 	return keyspace{redis.NewUniversalClient(all), redisstore.KeyPrefix(o.Namespace)}, nil
 }
 
-// keys are those of the namespace, sorted. In a Cluster a node knows its own only.
-func (k keyspace) keys(ctx context.Context) (all []string, err error) {
-	cluster, ok := k.UniversalClient.(*redis.ClusterClient)
-	if !ok {
-		all, err = k.Keys(ctx, k.prefix+"*").Result()
-	} else {
-		var mu sync.Mutex
-		err = cluster.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
-			keys, err := node.Keys(ctx, k.prefix+"*").Result()
-			mu.Lock()
-			defer mu.Unlock()
-			all = append(all, keys...)
-			return err
-		})
+// keys are those of the namespace.
+func (k keyspace) keys(ctx context.Context) (_ []string, err error) {
+	node := k.UniversalClient
+	if cluster, ok := node.(*redis.ClusterClient); ok { // a node knows its own keys only, and these lie in one slot
+		if node, err = cluster.MasterForKey(ctx, k.prefix); err != nil {
+			return nil, err
+		}
+	}
+	return node.Keys(ctx, k.prefix+"*").Result()
+}
+
+// each calls f for the keys of the namespace, with their fields if they are hashes, and
+// returns the lines of all, sorted.
+func (k keyspace) each(ctx context.Context, f func(key string, fields map[string]string) ([]string, error)) (all []string, err error) {
+	keys, err := k.keys(ctx)
+	for _, key := range keys {
+		fields, err := k.HGetAll(ctx, key).Result()
+		if err != nil && !redis.HasErrorPrefix(err, "WRONGTYPE") {
+			return nil, err
+		}
+		lines, err := f(key, fields)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, lines...)
 	}
 	slices.Sort(all)
 	return all, err
@@ -64,7 +74,7 @@ func (k keyspace) Clear(ctx context.Context) error {
 	if err != nil || len(keys) == 0 {
 		return err
 	}
-	return k.Del(ctx, keys...).Err() // they lie in one slot
+	return k.Del(ctx, keys...).Err()
 }
 
 func (k keyspace) Newer(ctx context.Context) error {
@@ -73,82 +83,43 @@ func (k keyspace) Newer(ctx context.Context) error {
 
 // Unknown puts a field into the hash of each job, and into that of the namespace.
 // Other hashes hold a record in each field, and have no room for one of no record.
-func (k keyspace) Unknown(ctx context.Context) (lines []string, err error) {
-	keys, err := k.keys(ctx)
-	for _, key := range keys {
+func (k keyspace) Unknown(ctx context.Context) ([]string, error) {
+	return k.each(ctx, func(key string, _ map[string]string) ([]string, error) {
 		if key != k.prefix+"meta" && !strings.HasPrefix(key, k.prefix+"job:") {
-			continue
+			return nil, nil
 		}
-		if err := k.HSet(ctx, key, "later", "later "+key).Err(); err != nil {
-			return nil, err
-		}
-		lines = append(lines, "later=later "+key)
-	}
-	return lines, err
+		return []string{"later=later " + key}, k.HSet(ctx, key, "later", "later "+key).Err()
+	})
 }
 
 // Damage lets every field of a job say what another program might have put there,
 // and makes everything else of jobs a key of another type.
-func (k keyspace) Damage(ctx context.Context) (lines []string, err error) {
-	keys, err := k.keys(ctx)
-	for _, key := range keys {
-		if key == k.prefix+"meta" {
-			continue
+func (k keyspace) Damage(ctx context.Context) ([]string, error) {
+	return k.each(ctx, func(key string, fields map[string]string) (lines []string, err error) {
+		switch {
+		case key == k.prefix+"meta":
+			return nil, nil
+		case len(fields) == 0:
+			return []string{key}, k.Set(ctx, key, "hello", 0).Err()
 		}
-		kind, err := k.Type(ctx, key).Result()
-		if err != nil {
-			return nil, err
+		for name := range fields {
+			fields[name] = "hello"
+			lines = append(lines, key+" "+name)
 		}
-		if kind != "hash" {
-			if err := k.Set(ctx, key, "hello", 0).Err(); err != nil {
-				return nil, err
-			}
-			lines = append(lines, key+" "+kind)
-			continue
-		}
-		fields, err := k.HKeys(ctx, key).Result()
-		if err != nil {
-			return nil, err
-		}
-		for _, f := range fields {
-			if err := k.HSet(ctx, key, f, "hello").Err(); err != nil {
-				return nil, err
-			}
-			lines = append(lines, key+" "+f)
-		}
-	}
-	return lines, err
+		return lines, k.HSet(ctx, key, fields).Err()
+	})
 }
 
 // Dump writes lines for each key, with its whole contents.
-func (k keyspace) Dump(ctx context.Context) (all []string, err error) {
-	keys, err := k.keys(ctx)
-	for _, key := range keys {
-		kind, err := k.Type(ctx, key).Result()
-		if err != nil {
-			return nil, err
-		}
-		var lines []string
-		switch kind {
-		case "hash":
-			fields, err := k.HGetAll(ctx, key).Result()
-			if err != nil {
-				return nil, err
-			}
-			for name, value := range fields {
-				lines = append(lines, name+"="+value)
-			}
-		default:
+func (k keyspace) Dump(ctx context.Context) ([]string, error) {
+	return k.each(ctx, func(key string, fields map[string]string) (lines []string, err error) {
+		if len(fields) == 0 {
 			value, err := k.UniversalClient.Dump(ctx, key).Result()
-			if err != nil {
-				return nil, err
-			}
-			lines = []string{fmt.Sprintf("%x", value)}
+			return []string{fmt.Sprintf("%s %x", key, value)}, err
 		}
-		slices.Sort(lines)
-		for _, l := range lines {
-			all = append(all, fmt.Sprintf("%s %s %q", key, kind, l))
+		for name, value := range fields {
+			lines = append(lines, fmt.Sprintf("%s hash %q", key, name+"="+value))
 		}
-	}
-	return all, err
+		return lines, nil
+	})
 }
