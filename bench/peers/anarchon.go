@@ -27,7 +27,7 @@ var backends = map[string]storekit.Factory{"redis": redisstore.New, "postgres": 
 
 // start has no jitter where all instances are to claim at the slot itself, as the peers do. The default spreads the claims, so that each
 // instance gets its share.
-func (a anarchon) start(ctx context.Context, in *instance) (func(), error) {
+func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 	url := postgresURL(in.Addr)
 	if in.Store == "redis" {
 		url = "redis://" + in.Addr
@@ -38,10 +38,7 @@ func (a anarchon) start(ctx context.Context, in *instance) (func(), error) {
 	if a.within {
 		p.Name, p.InProcess = "", backends[in.Store]
 	}
-	plugin, err := storekit.Open(ctx, p)
-	if err != nil {
-		return nil, err
-	}
+	plugin := must(storekit.Open(ctx, p))
 	if !a.within {
 		*in.pids = append(*in.pids, plugin.PID())
 	}
@@ -53,21 +50,14 @@ func (a anarchon) start(ctx context.Context, in *instance) (func(), error) {
 			}
 		},
 	})
-	if err != nil {
-		return nil, err
-	}
+	check(err)
 	for i := range in.Jobs {
-		schedule, err := cron.Parse(in.cron(i), time.UTC)
-		if err != nil {
-			return nil, err
-		}
+		schedule := must(cron.Parse(in.cron(i), time.UTC))
 		err = s.Add(core.Job{Name: job(i), Schedule: schedule, Handler: func(_ context.Context, run core.Run) error {
 			in.ran(i, run.ScheduledAt)
 			return nil
 		}})
-		if err != nil {
-			return nil, err
-		}
+		check(err)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
@@ -79,5 +69,5 @@ func (a anarchon) start(ctx context.Context, in *instance) (func(), error) {
 		cancel()
 		<-done
 		plugin.Close()
-	}, nil
+	}
 }

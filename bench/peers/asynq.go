@@ -17,20 +17,20 @@ type asynqRun struct {
 
 // startAsynqOne follows asynq's wiki, Periodic Tasks: only a single scheduler may run for a schedule, or tasks are enqueued twice. All
 // instances run a server, which takes tasks from the queue.
-func startAsynqOne(_ context.Context, in *instance) (func(), error) {
+func startAsynqOne(_ context.Context, in *instance) (stop func()) {
 	return startAsynq(in, in.Index == 0, func(asynqRun) []asynq.Option { return nil })
 }
 
 // startAsynqAll runs a scheduler on each instance, so that the schedule outlives one of them. Its maintainer then advises a task id, and
 // to retain tasks after they were processed, so that the other schedulers are refused (hibiken/asynq#395). The same id each time would
 // refuse the next slot too until the task is removed, so it is of job and slot, which only the hook before enqueuing can set (#912).
-func startAsynqAll(_ context.Context, in *instance) (func(), error) {
+func startAsynqAll(_ context.Context, in *instance) (stop func()) {
 	return startAsynq(in, true, func(r asynqRun) []asynq.Option {
 		return []asynq.Option{asynq.TaskID(fmt.Sprintf("%d@%d", r.Job, r.Slot.Unix())), asynq.Retention(10 * time.Second)}
 	})
 }
 
-func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Option) (func(), error) {
+func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Option) (stop func()) {
 	redis := asynq.RedisClientOpt{Addr: in.Addr}
 	server := asynq.NewServer(redis, asynq.Config{
 		Concurrency: in.Jobs, // others have no bound
@@ -44,11 +44,9 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 		in.ran(r.Job, r.Slot)
 		return nil
 	}))
-	if err != nil {
-		return nil, err
-	}
+	check(err)
 	if !scheduling {
-		return server.Shutdown, nil
+		return server.Shutdown
 	}
 	scheduler := asynq.NewScheduler(redis, &asynq.SchedulerOpts{LogLevel: asynq.FatalLevel, PreEnqueueFunc: func(t *asynq.Task, _ []asynq.Option) {
 		var r asynqRun
@@ -62,26 +60,16 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 		spec = fmt.Sprint("@every ", in.Period)
 	}
 	for i := range in.Jobs {
-		if _, err := scheduler.Register(spec, asynq.NewTask("job", payload(asynqRun{Job: i}))); err != nil {
-			return nil, err
-		}
+		must(scheduler.Register(spec, asynq.NewTask("job", payload(asynqRun{Job: i}))))
 	}
 	if in.Period > 0 {
 		time.Sleep(time.Until(in.slot().Add(in.Period)))
 	}
-	if err := scheduler.Start(); err != nil {
-		return nil, err
-	}
+	check(scheduler.Start())
 	return func() {
 		scheduler.Shutdown()
 		server.Shutdown()
-	}, nil
+	}
 }
 
-func payload(r asynqRun) []byte {
-	text, err := json.Marshal(r)
-	if err != nil {
-		panic(err) // two fields that have a form
-	}
-	return text
-}
+func payload(r asynqRun) []byte { return must(json.Marshal(r)) }

@@ -9,24 +9,20 @@ import (
 )
 
 // startRobfig and startNetresearch run jobs in one process; there is no store, and no other instance.
-func startRobfig(_ context.Context, in *instance) (func(), error) {
+func startRobfig(_ context.Context, in *instance) (stop func()) {
 	c := robfig.New(robfig.WithSeconds())
 	for i := range in.Jobs {
-		if _, err := c.AddFunc(in.cron(i), func() { in.ran(i, time.Time{}) }); err != nil {
-			return nil, err
-		}
+		must(c.AddFunc(in.cron(i), func() { in.ran(i, time.Time{}) }))
 	}
 	c.Start()
-	return func() { <-c.Stop().Done() }, nil
+	return func() { <-c.Stop().Done() }
 }
 
-func startNetresearch(_ context.Context, in *instance) (func(), error) {
+func startNetresearch(_ context.Context, in *instance) (stop func()) {
 	c := netresearch.New(netresearch.WithSeconds())
 	for i := range in.Jobs {
-		if _, err := c.AddFunc(in.cron(i), func() { in.ran(i, time.Time{}) }); err != nil {
-			return nil, err
-		}
+		must(c.AddFunc(in.cron(i), func() { in.ran(i, time.Time{}) }))
 	}
 	c.Start()
-	return func() { <-c.Stop().Done() }, nil
+	return func() { <-c.Stop().Done() }
 }

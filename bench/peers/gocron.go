@@ -18,26 +18,18 @@ type gocronLocker struct {
 
 // start follows the README of gocron-redis-lock: one locker for all jobs, which tries once; and the documentation of gocron.Locker: jobs
 // have names, and start at the same time on all instances, here by cron. Without a store there is no locker.
-func (g gocronLocker) start(_ context.Context, in *instance) (func(), error) {
+func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
 	behind := time.Duration(in.Index) * g.differ
 	options := []gocron.SchedulerOption{gocron.WithClock(behindClock{clockwork.NewRealClock(), behind})}
 	var client *redis.Client
 	if in.Addr != "" {
 		client = redis.NewClient(&redis.Options{Addr: in.Addr})
-		locker, err := redislock.NewRedisLocker(client, redislock.WithTries(1))
-		if err != nil {
-			return nil, err
-		}
+		locker := must(redislock.NewRedisLocker(client, redislock.WithTries(1)))
 		options = append(options, gocron.WithDistributedLocker(locker))
 	}
-	s, err := gocron.NewScheduler(options...)
-	if err != nil {
-		return nil, err
-	}
+	s := must(gocron.NewScheduler(options...))
 	for i := range in.Jobs {
-		if _, err := s.NewJob(gocron.CronJob(in.cron(i), true), gocron.NewTask(in.ran, i, time.Time{}), gocron.WithName(job(i))); err != nil {
-			return nil, err
-		}
+		must(s.NewJob(gocron.CronJob(in.cron(i), true), gocron.NewTask(in.ran, i, time.Time{}), gocron.WithName(job(i))))
 	}
 	s.Start()
 	return func() {
@@ -45,7 +37,7 @@ func (g gocronLocker) start(_ context.Context, in *instance) (func(), error) {
 		if client != nil {
 			client.Close()
 		}
-	}, nil
+	}
 }
 
 // behindClock is a clock that is behind; its timers are not.

@@ -4,8 +4,8 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
+	"log"
 	"os"
 	"runtime"
 	"sync"
@@ -38,9 +38,10 @@ type (
 )
 
 // act is the life of an instance: it says ready, answers each line of in with the starts since the last one, and stops when in ends.
-func act(o order, in io.Reader, out io.Writer) error {
+func act(o order, in io.Reader, out io.Writer) {
 	if o.Waiting {
-		return wait(waiters[o.Subject], o.Instance, out)
+		check(wait(waiters[o.Subject], o.Instance, out))
+		return
 	}
 	subject, answer := subjects[o.Subject], json.NewEncoder(out)
 	var mu sync.Mutex
@@ -57,24 +58,16 @@ func act(o order, in io.Reader, out io.Writer) error {
 		mu.Unlock()
 		time.Sleep(subject.work)
 	}
-	stop, err := subject.start(context.Background(), &inst)
-	if err != nil {
-		return err
-	}
+	stop := subject.start(context.Background(), &inst)
 	defer stop()
-	if err := answer.Encode(ready{pids}); err != nil {
-		return err
-	}
+	check(answer.Encode(ready{pids}))
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		mu.Lock()
 		since := starts
 		starts = make([]start, 0, cap(since))
 		mu.Unlock()
-		if err := answer.Encode(since); err != nil {
-			return err
-		}
+		check(answer.Encode(since))
 	}
-	return nil
 }
 
 // settled is how long a scheduler may take to plan jobs that were added, to open its connections and to be elected, unseen by its caller.
@@ -86,10 +79,7 @@ func wait(s subject, inst instance, out io.Writer) error {
 	inst.pids, inst.ran = &pids, func(int, time.Time) {}
 	bytes, goroutines := inUse()
 	began := time.Now()
-	stop, err := s.start(context.Background(), &inst)
-	if err != nil {
-		return err
-	}
+	stop := s.start(context.Background(), &inst)
 	took := time.Since(began)
 	time.Sleep(settled)
 	after, now := inUse()
@@ -109,19 +99,14 @@ func inUse() (bytes float64, goroutines int) {
 // orderVariable holds an order; it makes this program an instance.
 const orderVariable = "PEERS_ORDER"
 
-func actIfOrdered() {
-	text := os.Getenv(orderVariable)
-	if text == "" {
-		return
-	}
-	var o order
-	err := json.Unmarshal([]byte(text), &o)
-	if err == nil {
-		err = act(o, os.Stdin, os.Stdout)
-	}
+// check ends an instance that can't go on. The program that launched it shows why, and goes on with the next subject.
+func check(err error) {
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+		log.Fatal(err)
 	}
-	os.Exit(0)
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
 }

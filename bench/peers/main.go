@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -21,8 +22,13 @@ func main() {
 	for _, factory := range backends {
 		storekit.Embed(factory)
 	}
-	redis.SetLogger(silent{})
-	actIfOrdered()
+	logging.Disable()
+	if text := os.Getenv(orderVariable); text != "" {
+		var o order
+		check(json.Unmarshal([]byte(text), &o))
+		act(o, os.Stdin, os.Stdout)
+		return
+	}
 
 	jobs := flag.Int("jobs", 1000, "jobs that are due at once")
 	slots := flag.Int("slots", 4, "slots that are measured")
@@ -77,7 +83,3 @@ func compare(ctx context.Context, out io.Writer, w work, waiting int, wanted fun
 	table(out, waitsHead, waits)
 	return errors.Join(failed...)
 }
-
-type silent struct{}
-
-func (silent) Printf(context.Context, string, ...any) {}

@@ -141,11 +141,15 @@ func parseStat(stat string) (time.Duration, error) {
 
 // parsePSS reads the proportional set size: of a page that so many processes have, each counts its part.
 func parsePSS(maps string) (int64, error) {
-	for line := range strings.Lines(maps) {
-		if value, ok := strings.CutPrefix(line, "Pss:"); ok {
-			kB, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(value), "kB")), 10, 64)
-			return kB << 10, err
-		}
+	kB, err := figure(maps, "Pss")
+	return kB << 10, err
+}
+
+// figure reads the number of a line "name: number".
+func figure(text, name string) (n int64, err error) {
+	_, value, _ := strings.Cut("\n"+text, "\n"+name+":")
+	if _, err := fmt.Sscanf(value, "%d", &n); err != nil || n == 0 {
+		return 0, fmt.Errorf("%q has no figure %s", text, name)
 	}
-	return 0, fmt.Errorf("%q has no line Pss", maps)
+	return n, nil
 }

@@ -2,12 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
@@ -50,12 +51,10 @@ func serve(ctx context.Context, kind string) (*server, error) {
 	case "redis":
 		s.redis = redis.NewClient(&redis.Options{Addr: c.Addr()})
 	case "postgres":
-		if err = s.sql(ctx, func(db *pgx.Conn) error {
+		err = s.sql(ctx, func(db *pgxpool.Pool) error {
 			_, err := db.Exec(ctx, "CREATE EXTENSION pg_stat_statements")
-			return err
-		}); err == nil {
-			err = migrateRiver(ctx, c.Addr())
-		}
+			return errors.Join(err, migrateRiver(ctx, db))
+		})
 	}
 	if err != nil {
 		s.close()
@@ -71,12 +70,12 @@ func (s *server) close() error {
 	return s.Remove()
 }
 
-func (s *server) sql(ctx context.Context, f func(*pgx.Conn) error) error {
-	db, err := pgx.Connect(ctx, postgresURL(s.Addr()))
+func (s *server) sql(ctx context.Context, f func(*pgxpool.Pool) error) error {
+	db, err := pgxpool.New(ctx, postgresURL(s.Addr()))
 	if err != nil {
 		return err
 	}
-	defer db.Close(ctx)
+	defer db.Close()
 	return f(db)
 }
 
@@ -98,7 +97,7 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 			l.calls, l.trips, err = parseCommands(info)
 		}
 	case "postgres":
-		err = s.sql(ctx, func(db *pgx.Conn) error {
+		err = s.sql(ctx, func(db *pgxpool.Pool) error {
 			return db.QueryRow(ctx, "SELECT sum(calls)::bigint FROM pg_stat_statements WHERE toplevel").Scan(&l.calls)
 		})
 		l.trips = l.calls // the drivers prepare each once
@@ -126,23 +125,7 @@ func parseCPU(used string) (time.Duration, error) {
 
 // parseCommands counts the commands that were executed, those inside of scripts too, and the reads from sockets.
 func parseCommands(info string) (calls, reads int64, err error) {
-	for line := range strings.Lines(info) {
-		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		var into *int64
-		switch name {
-		case "total_commands_processed":
-			into = &calls
-		case "total_reads_processed":
-			into = &reads
-		default:
-			continue
-		}
-		if *into, err = strconv.ParseInt(value, 10, 64); err != nil {
-			return 0, 0, err
-		}
-	}
-	if calls == 0 || reads == 0 {
-		return 0, 0, fmt.Errorf("INFO lacks total_commands_processed or total_reads_processed: %q", info)
-	}
-	return calls, reads, nil
+	calls, err1 := figure(info, "total_commands_processed")
+	reads, err2 := figure(info, "total_reads_processed")
+	return calls, reads, errors.Join(err1, err2)
 }

@@ -16,7 +16,7 @@ type subject struct {
 	store string        // "redis", "postgres", or "" for none
 	work  time.Duration // what a handler takes
 	// start starts an instance and returns when it plans its jobs. The stop that it returns ends it in good order.
-	start func(ctx context.Context, in *instance) (stop func(), err error)
+	start func(ctx context.Context, in *instance) (stop func())
 }
 
 const (

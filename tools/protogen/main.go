@@ -11,7 +11,7 @@ import (
 	"bytes"
 	"context"
 	"flag"
-	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -34,40 +34,37 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	if err := generate(*root, *out, *module, *python, flag.Args()); err != nil {
-		fmt.Fprintln(os.Stderr, "protogen:", err)
-		os.Exit(1)
-	}
-}
-
-func generate(root, out, module, python string, files []string) error {
+	log.SetFlags(0)
+	log.SetPrefix("protogen: ")
 	compiler := protocompile.Compiler{
-		Resolver:       protocompile.WithStandardImports(&protocompile.SourceResolver{ImportPaths: []string{root}}),
+		Resolver:       protocompile.WithStandardImports(&protocompile.SourceResolver{ImportPaths: []string{*root}}),
 		SourceInfoMode: protocompile.SourceInfoStandard, // comments go into the Go code
 	}
-	compiled, err := compiler.Compile(context.Background(), files...)
-	if err != nil {
-		return err
-	}
-	req := &pluginpb.CodeGeneratorRequest{FileToGenerate: files, Parameter: proto.String("module=" + module)}
+	compiled := must(compiler.Compile(context.Background(), flag.Args()...))
+	req := &pluginpb.CodeGeneratorRequest{FileToGenerate: flag.Args(), Parameter: proto.String("module=" + *module)}
 	seen := map[string]bool{}
 	for _, f := range compiled {
 		req.ProtoFile = appendDeps(req.ProtoFile, f, seen)
 	}
-	for _, tool := range []string{"protoc-gen-go", "protoc-gen-go-grpc"} {
-		if err := run(tool, req, out); err != nil {
-			return fmt.Errorf("%s: %w", tool, err)
+	run("protoc-gen-go", req, *out)
+	run("protoc-gen-go-grpc", req, *out)
+	if *python != "" {
+		for _, f := range compiled {
+			writePython(*python, protoutil.ProtoFromFileDescriptor(f))
 		}
 	}
-	if python == "" {
-		return nil
+}
+
+// check ends the program at an error: there is nothing to undo.
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
 	}
-	for _, f := range compiled {
-		if err := writePython(python, protoutil.ProtoFromFileDescriptor(f)); err != nil {
-			return err
-		}
-	}
-	return nil
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
 }
 
 // appendDeps appends f after everything that it imports, as generators expect.
@@ -82,33 +79,20 @@ func appendDeps(list []*descriptorpb.FileDescriptorProto, f protoreflect.FileDes
 	return append(list, protoutil.ProtoFromFileDescriptor(f))
 }
 
-func run(tool string, req *pluginpb.CodeGeneratorRequest, out string) error {
-	in, err := proto.Marshal(req)
-	if err != nil {
-		return err
-	}
+func run(tool string, req *pluginpb.CodeGeneratorRequest, out string) {
+	in := must(proto.Marshal(req))
 	cmd := exec.Command("go", "tool", tool)
 	cmd.Stdin = bytes.NewReader(in)
 	cmd.Stderr = os.Stderr
-	raw, err := cmd.Output()
-	if err != nil {
-		return err
-	}
+	raw := must(cmd.Output())
 	var resp pluginpb.CodeGeneratorResponse
-	if err := proto.Unmarshal(raw, &resp); err != nil {
-		return err
-	}
+	check(proto.Unmarshal(raw, &resp))
 	if resp.Error != nil {
-		return fmt.Errorf("%s", resp.GetError())
+		log.Fatalf("%s: %s", tool, resp.GetError())
 	}
 	for _, f := range resp.File {
 		path := filepath.Join(out, filepath.FromSlash(f.GetName()))
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(path, []byte(f.GetContent()), 0o644); err != nil {
-			return err
-		}
+		check(os.MkdirAll(filepath.Dir(path), 0o755))
+		check(os.WriteFile(path, []byte(f.GetContent()), 0o644))
 	}
-	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -25,26 +26,22 @@ builder.BuildTopDescriptorsAndMessages(DESCRIPTOR, %q, globals())
 `
 
 // writePython writes NAME_pb2.py, as protoc does, into a folder.
-func writePython(dir string, f *descriptorpb.FileDescriptorProto) error {
+func writePython(dir string, f *descriptorpb.FileDescriptorProto) {
 	bare := proto.CloneOf(f)
 	bare.SourceCodeInfo = nil
-	raw, err := proto.MarshalOptions{Deterministic: true}.Marshal(bare)
-	if err != nil {
-		return err
-	}
+	raw := must(proto.MarshalOptions{Deterministic: true}.Marshal(bare))
 	module := strings.TrimSuffix(path.Base(f.GetName()), ".proto") + "_pb2"
 	text := fmt.Sprintf(pythonFile, f.GetName(), pythonBytes(raw), module)
-	return os.WriteFile(filepath.Join(dir, module+".py"), []byte(text), 0o644)
+	check(os.WriteFile(filepath.Join(dir, module+".py"), []byte(text), 0o644))
 }
 
 // pythonBytes is a bytes literal over several lines.
 func pythonBytes(raw []byte) string {
 	const perLine = 72
 	var b strings.Builder
-	for len(raw) > 0 {
-		n := min(perLine, len(raw))
+	for line := range slices.Chunk(raw, perLine) {
 		b.WriteString("    b'")
-		for _, c := range raw[:n] {
+		for _, c := range line {
 			if c < ' ' || c > '~' || c == '\'' || c == '\\' {
 				fmt.Fprintf(&b, `\x%02x`, c)
 			} else {
@@ -52,7 +49,6 @@ func pythonBytes(raw []byte) string {
 			}
 		}
 		b.WriteString("'\n")
-		raw = raw[n:]
 	}
 	return b.String()
 }
