@@ -309,7 +309,9 @@ func (m *machine) giveUp(now instant, c *claim) {
 	}
 	m.skip(c, reason, 0)
 	if c.hand == nil && (reason == SkipUnreachable || reason == SkipUnknown) {
-		c.job.remember().missed = max(c.job.missed(), c.slot)
+		if p := c.job.remember(); p.missed < c.slot || p.missed > now.ms() { // or the clock was ahead
+			p.missed = c.slot
+		}
 		c.job.past.ahead = false
 		c.job.fresh = c.job.spec.Timing.CatchUp > 0 // by the next sweep that is answered
 	}

@@ -107,6 +107,8 @@ var mutants = []mutant{
 		"int64", "nowMs - slot", "TestScripts/before-1970"},
 	{"runs-ahead-hide-the-history", "catchup.go", "if ⟦j.past.buried && !whole⟧ {",
 		"bool", "false", "TestScripts/catch-up-under-runs-ahead"},
+	{"missed-ahead-hides-missed-now", "claim.go", "|| ⟦p.missed > now.ms()⟧ {",
+		"bool", "false", "TestScripts/missed-while-a-clock-was-ahead"},
 	{"clock-set-forward-is-ignored", "clocks.go", "⟦m.giveUpSooner(now)⟧",
 		"", "", "TestScripts/early-and-a-clock-set-forward"},
 	{"clock-that-went-back-is-ignored", "clocks.go", "⟦m.replan(now)⟧",
