@@ -72,6 +72,15 @@ func (m *machine) judgeMissed(now instant, j *job, unfinished []*store.Unfinishe
 	m.askForMissed(now, j, slot)
 }
 
+// judgeAgain leaves a job that the store did not tell of to the next sweep. That comes within a
+// heartbeat if a takeover may be waiting for it.
+func (m *machine) judgeAgain(now instant, j *job) {
+	j.fresh = true
+	if len(j.parts()) > 0 {
+		m.recall.sweepAt = min(m.recall.sweepAt, now.mono+int64(j.spec.Timing.Heartbeat))
+	}
+}
+
 // askHistories reads the histories that there is a place for now.
 func (m *machine) askHistories(now instant) {
 	for {
@@ -181,7 +190,7 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 			m.tellRefused(j, "history", err)
 			return
 		}
-		j.fresh = true // the store's return is a reason to look again
+		m.judgeAgain(now, j)
 		return
 	}
 	slot := m.missedSlot(now, j)
@@ -227,7 +236,7 @@ func (m *machine) historyOf(now instant, c *claim, ans store.HistoryAnswer, err 
 		m.end(c)
 	default:
 		c.past = false
-		m.sendClaim(now, c)
+		c.look(m, now) // the answer may have taken until it is too late
 	}
 }
 

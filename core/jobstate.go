@@ -68,7 +68,7 @@ func (m *machine) jobsAnswered(now instant, l *lookup, ans store.JobsAnswer, err
 		switch {
 		case m.stopping || j.removed():
 		case err != nil:
-			j.fresh = true // the store's return is a reason to look again
+			m.judgeAgain(now, j)
 		default:
 			state := states[j.spec.Name]
 			if state != nil {

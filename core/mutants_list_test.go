@@ -109,6 +109,8 @@ var mutants = []mutant{
 		"bool", "false", "TestScripts/catch-up-under-runs-ahead"},
 	{"missed-ahead-hides-missed-now", "claim.go", "|| ⟦p.missed > now.ms()⟧ {",
 		"bool", "false", "TestScripts/missed-while-a-clock-was-ahead"},
+	{"caught-up-after-a-slow-history", "catchup.go", "⟦c.look(m, now)⟧ // the answer",
+		"", "m.sendClaim(now, c)", "TestScripts/capacity-and-a-slow-history"},
 	{"clock-set-forward-is-ignored", "clocks.go", "⟦m.giveUpSooner(now)⟧",
 		"", "", "TestScripts/early-and-a-clock-set-forward"},
 	{"clock-that-went-back-is-ignored", "clocks.go", "⟦m.replan(now)⟧",
