@@ -199,6 +199,9 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 		return
 	}
 	older := upTo(slot, ans.Attempts)
+	if len(older) > 0 && givenBackLate(j, &older[0], slot) {
+		older = upTo(older[0].Slot-1, older)
+	}
 	switch {
 	case slot == noSlot:
 	case ans.Now != 0 && ans.Now < slot: // the answer is older than the slot
@@ -254,6 +257,12 @@ func upTo(slot int64, newestFirst []store.Attempt) []store.Attempt {
 func wasOver(j *job, run, slot int64) bool {
 	b, watches := j.find(run).(*standby)
 	return watches && b.leaseEnd != 0 && b.leaseEnd <= slot
+}
+
+// givenBackLate reports whether an attempt was handed over to nobody, and its lease was over when
+// a slot fell due. By the history alone it was held until it was handed over.
+func givenBackLate(j *job, a *store.Attempt, slot int64) bool {
+	return a.HandedOver && wasOver(j, a.Slot, slot) && j.find(a.Slot).(*standby).number == a.Attempt
 }
 
 // unfinishedAt reports whether a slot was run, or skipped because a run that has ended was

@@ -114,7 +114,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	}
 	e, ok := p.watch.ended[r]
 	if !ok { // its handler never started
-		p.watch.ended[r] = simEnded{outcome: req.Outcome, at: p.node.mono()}
+		p.watch.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.quiet}
 	} else if e.outcome != req.Outcome {
 		p.fail(ruleOutcome, r, "finishes it as %v; its handler's return means %v", req.Outcome, e.outcome)
 	}

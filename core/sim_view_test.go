@@ -64,7 +64,11 @@ func (v *simJobView) agrees() bool {
 // lost one that way.
 func (v *simJobView) skipped(e *Skipped) {
 	p := v.p
-	v.skips = append(v.skips, simSkip{e.Slot, e.Last, e.Reason == SkipUnreachable || e.Reason == SkipUnknown, e.Reason == SkipOverlap})
+	again := e.Reason == SkipUnreachable || e.Reason == SkipUnknown
+	if before := v.skip(e.Last); before != nil && before.overlap {
+		again = false // the claim is from before the job was removed and added again
+	}
+	v.skips = append(v.skips, simSkip{e.Slot, e.Last, again, e.Reason == SkipOverlap})
 	v.settled = max(v.settled, e.Last)
 	delete(v.wishes, e.Slot)
 	p.w.note(simEntry{who: p.name, what: "skips it: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
@@ -215,9 +219,6 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 		ms := p.instant().ms()
 		if p.dead || p.stopping || v.absent || p.jobs[v.l.no] != v || v.prev(ms) != slot || ms-slot >= (t.CatchUp-15*time.Second).Milliseconds() || v.l.granted && v.l.newest >= slot {
 			return
-		}
-		if slices.ContainsFunc(v.skips, func(s simSkip) bool { return s.from <= slot && slot <= s.to && s.overlap }) {
-			return // whatever became of a claim from before the job was removed and added again
 		}
 		if skip := v.skip(slot); skip != nil && !skip.again {
 			return // it stays skipped
