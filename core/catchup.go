@@ -65,7 +65,7 @@ func (m *machine) judgeMissed(now instant, j *job, unfinished []*store.Unfinishe
 		return
 	}
 	if j.spec.Timing.Overlap == OverlapSkip {
-		j.judging = true
+		j.judging, j.remember().judged = true, slot
 		m.histories.join(j)
 		return
 	}
@@ -204,6 +204,8 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 	}
 	switch {
 	case slot == noSlot:
+	case slot != j.past.judged: // the clock was set: no sweep told of this one
+		m.judgeAgain(now, j)
 	case ans.Now != 0 && ans.Now < slot: // the answer is older than the slot
 		j.fresh, j.remember().ahead = true, true
 	case !unfinishedAt(slot, older, false):

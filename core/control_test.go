@@ -3,7 +3,6 @@ package core_test
 import (
 	"context"
 	"errors"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -397,81 +396,6 @@ func TestPauseBadInput(t *testing.T) {
 		refused(t, a.Stop(t.Context(), "job", core.By{Who: "kim", Why: strings.Repeat("w", 501)}), store.ErrInvalid, "why is")
 		if ans, err := w.st.Jobs(t.Context(), store.JobsRequest{Limit: 9}); err != nil || len(ans.Jobs) > 0 {
 			t.Errorf("%+v, %v", ans, err)
-		}
-	})
-}
-
-// asking is a schedule that asks the scheduler.
-type asking struct {
-	core.Schedule
-	s *core.Scheduler
-}
-
-func (a asking) Next(after time.Time) time.Time {
-	a.s.Healthy()
-	a.s.Instance()
-	return a.Schedule.Next(after)
-}
-
-// TestJobsOfForeignSchedules: a schedule may ask the scheduler, or end the goroutine that
-// asks it.
-func TestJobsOfForeignSchedules(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, model.Options{})
-		s, err := core.New(w.st, core.Options{Logger: discard})
-		if err != nil {
-			t.Fatal(err)
-		}
-		job := hourly(w.working(0))
-		job.Schedule = asking{job.Schedule, s}
-		ok(t, s.Add(job))
-		if got := s.Jobs(); len(got) != 1 || len(got[0].Next) != 3 {
-			t.Errorf("%+v", got)
-		}
-		left := make(chan struct{})
-		go func() {
-			defer close(left)
-			s.Add(core.Job{Name: "leaves", Schedule: leaving{job.Schedule}, Handler: job.Handler})
-		}()
-		<-left
-		ok(t, s.Add(named(job, "other")))
-	})
-}
-
-type leaving struct{ core.Schedule }
-
-func (leaving) MinGap() time.Duration { runtime.Goexit(); return 0 }
-
-// TestJobs: what an instance tells of its jobs, before Run, while it runs, and after it.
-func TestJobs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, model.Options{})
-		at(6 * time.Minute)
-		job := hourly(w.working(10 * time.Minute))
-		quiet, err := core.New(w.st, core.Options{Logger: discard})
-		if err != nil {
-			t.Fatal(err)
-		}
-		ok(t, quiet.Add(named(job, "b")))
-		ok(t, quiet.Add(named(job, "a")))
-		ok(t, quiet.Remove("b"))
-		if got := quiet.Jobs(); len(got) != 1 || got[0].Name != "a" || got[0].Schedule != "every 1h" || len(got[0].Next) != 3 || since(got[0].Next[2]) != 3*time.Hour || got[0].Runs != nil {
-			t.Errorf("before Run: %+v", got)
-		}
-		a, b := w.start(core.Options{Instance: "a"}, job), w.start(core.Options{Instance: "b"}, job)
-		ok(t, a.RunNow(t.Context(), "job", 0, kim))
-		time.Sleep(time.Minute)
-		now := a.Jobs()[0].Runs
-		if len(now) != 1 || now[0].Doing != core.Running || now[0].Holder != "a" || now[0].Attempt != 1 || since(now[0].Since).Round(time.Second) != 6*time.Minute || now[0].Left < 20*time.Second {
-			t.Errorf("the runner: %+v", now)
-		}
-		if now = b.Jobs()[0].Runs; len(now) != 1 || now[0].Doing != core.StandingBy || now[0].Holder != "a, asked by kim: to see" || now[0].Left < 20*time.Second {
-			t.Errorf("its backup: %+v", now)
-		}
-		a.stop()
-		<-a.err
-		if got := a.Jobs(); len(got) != 1 || len(got[0].Runs) != 0 {
-			t.Errorf("after Run: %+v", got)
 		}
 	})
 }

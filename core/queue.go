@@ -32,7 +32,7 @@ type queued struct {
 	order  uint32 // among those that are due at the same time
 }
 
-func (x *queued) before(y *queued) bool {
+func (x queued) before(y queued) bool {
 	return x.due < y.due || x.due == y.due && x.order < y.order
 }
 
@@ -79,19 +79,10 @@ func (q *queue[T]) set(item T, due int64) {
 		if len(q.heap) == 0 {
 			q.heap = make([]queued, root, 64)
 		}
-		i := len(q.heap)
-		q.heap = append(q.heap, q.entry(due, *ticket))
-		q.up(i)
-		return
+		q.heap = append(q.heap, queued{})
+		q.where[*ticket] = int32(len(q.heap) - 1)
 	}
-	i := int(q.where[*ticket])
-	was := q.heap[i]
-	q.heap[i] = q.entry(due, *ticket)
-	if q.heap[i].before(&was) {
-		q.up(i)
-	} else {
-		q.down(i)
-	}
+	q.settle(int(q.where[*ticket]), q.entry(due, *ticket))
 }
 
 // sooner moves an item to an earlier due time, if that is earlier.
@@ -126,31 +117,22 @@ func (q *queue[T]) remove(item T) {
 	q.items[ticket] = none
 	q.free = append(q.free, ticket)
 	last := len(q.heap) - 1
-	moved := q.heap[last]
-	q.heap = q.heap[:last]
-	if i == last {
-		return
+	moved := &q.heap[last]
+	if q.heap = q.heap[:last]; i < last {
+		q.settle(i, *moved)
 	}
-	q.put(i, moved)
-	q.up(i)
-	q.down(int(q.where[moved.ticket]))
 }
 
-func (q *queue[T]) up(i int) {
-	x := q.heap[i]
+// settle puts an entry where it belongs, above or below a place that is free.
+func (q *queue[T]) settle(i int, x queued) {
 	for i > root {
 		parent := i/4 + root - 1
-		if !x.before(&q.heap[parent]) {
+		if !x.before(q.heap[parent]) {
 			break
 		}
 		q.put(i, q.heap[parent])
 		i = parent
 	}
-	q.put(i, x)
-}
-
-func (q *queue[T]) down(i int) {
-	x := q.heap[i]
 	for {
 		child := 4 * (i - root + 1)
 		if child >= len(q.heap) {
@@ -158,11 +140,11 @@ func (q *queue[T]) down(i int) {
 		}
 		least := child
 		for c := child + 1; c < min(child+4, len(q.heap)); c++ {
-			if q.heap[c].before(&q.heap[least]) {
+			if q.heap[c].before(q.heap[least]) {
 				least = c
 			}
 		}
-		if !q.heap[least].before(&x) {
+		if !q.heap[least].before(x) {
 			break
 		}
 		q.put(i, q.heap[least])

@@ -63,7 +63,8 @@ type past struct {
 	silent  bool    // the store did not answer its last claim
 	ahead   bool    // it is fresh only because the store's clock had not reached the slot
 	missed  int64   // newest slot skipped because the store could not be asked
-	asked   instant // when its history was
+	judged  int64   // the slot for which its history is asked
+	asked   instant // when that was
 	buried  bool    // under runs from when the clocks were ahead: it is read whole
 	warned  string  // the fingerprint of another schedule that was told
 	skipped Event   // the last [Skipped], or nil
