@@ -151,7 +151,7 @@ func (l *lane[R, A]) fly() {
 		// The callers that the last call's answers woke are about to ask again. They run
 		// first and go along: else the first of them would go alone, and take the place in
 		// which all could travel while the plugin works on the other call.
-		runtime.Gosched()
+		l.letQueue()
 		if l.gather > 0 && !l.fillsCall() {
 			time.Sleep(l.gather)
 		}
@@ -177,6 +177,16 @@ func (l *lane[R, A]) fly() {
 		l.mu.Lock()
 		l.aloft -= len(reqs)
 		l.boarding++
+		l.mu.Unlock()
+	}
+}
+
+// letQueue yields for as long as that makes the queue longer: once lets only some dozen callers run.
+func (l *lane[R, A]) letQueue() {
+	for before, now := 0, 1; before < now && now < laneBatch; {
+		runtime.Gosched()
+		l.mu.Lock()
+		before, now = now, l.queued
 		l.mu.Unlock()
 	}
 }
