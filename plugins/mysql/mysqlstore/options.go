@@ -10,7 +10,7 @@ import (
 )
 
 // Version is the plugin's version.
-const Version = "0.1.0"
+const Version = "0.2.0"
 
 // Plugin is the backend.
 var Plugin = record.Plugin{

@@ -11,7 +11,7 @@ import (
 )
 
 // Version is the plugin's version.
-const Version = "0.1.0"
+const Version = "0.2.0"
 
 // Format is the newest store format that this version reads and writes. Within
 // a major version a format only grows.

@@ -10,7 +10,7 @@ import (
 )
 
 // Version is the plugin's version.
-const Version = "0.1.0"
+const Version = "0.2.0"
 
 // Format is the newest format of the log that this version reads and writes.
 // Within a major version a format only grows.
