@@ -78,12 +78,13 @@ type Linker interface {
 type Link interface {
 	// Swallow lets requests through and throws the store's answers away.
 	Swallow()
-	// Hold keeps requests back. Mend and Cut deliver them, even if whoever sent them
-	// has gone; the answers to them reach nobody.
+	// Hold keeps requests back. Mend delivers them, even if whoever sent them has gone;
+	// the answers to them reach nobody.
 	Hold()
 	// Delay lets everything take that much longer, on each way.
 	Delay(d time.Duration)
-	// Cut ends all connections and refuses new ones.
+	// Cut ends all connections and refuses new ones. What was held may arrive or not: a
+	// proxy drops it, a link inside one process delivers it.
 	Cut()
 	// Strand ends all connections for the process and not for the store, where each
 	// keeps its place, silent, until the next Mend or Cut. New ones are as over a whole
