@@ -11,14 +11,10 @@ import (
 // model.ClaimOnly without what that leaves out of a promise: a finish of a run that
 // ended already may be answered as it likes, and may change how the run ended. A
 // history must be shorter than the store's memory.
-var claimOnlyRules = rules{
-	init:   func() any { return taken{} },
-	step:   func(state any, o *Op) []any { return takenStep(state.(taken), o) },
-	covers: func(a, b any) bool { return a == b },
-	hash: func(s any) uint64 {
-		t := s.(taken)
-		return uint64(t.id[0])<<8 | uint64(t.status)
-	},
+var claimOnlyRules = rules[taken]{
+	step:   takenStep,
+	covers: func(a, b taken) bool { return a == b },
+	hash:   func(t taken) uint64 { return uint64(t.id[0])<<8 | uint64(t.status) },
 }
 
 // taken is a run: the zero value was never granted.
@@ -36,13 +32,13 @@ type onRun struct {
 	proven  bool           // a history without it says that it is not there
 }
 
-func takenStep(t taken, o *Op) []any {
+func takenStep(t taken, o *Op) []taken {
 	switch {
 	case o.Claim != nil && o.Class == Lost:
 		if t.status == 0 {
-			return []any{t, grantTo(o.Claim)}
+			return []taken{t, grantTo(o.Claim)}
 		}
-		return []any{t}
+		return []taken{t}
 	case o.Claim != nil:
 		return claimTaken(t, o.Claim, o.Claimed)
 	case o.Finish != nil:
@@ -57,7 +53,7 @@ func grantTo(q *store.ClaimRequest) taken {
 	return taken{status: store.StatusRunning, id: q.ID, instance: q.Instance}
 }
 
-func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []any {
+func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []taken {
 	again := t.status == store.StatusRunning && t.id == q.ID
 	switch a.Verdict {
 	case store.VerdictWon:
@@ -70,34 +66,34 @@ func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []any {
 		}
 	case store.VerdictFinished:
 		if !again && (t.status != 0 && (a.Status == 0 || a.Status == t.status) || t.status == 0 && q.After > 0) {
-			return []any{t}
+			return []taken{t}
 		}
 	case store.VerdictSuperseded: // it can't grant slots in any order
 		if !again {
-			return []any{t}
+			return []taken{t}
 		}
 	case store.VerdictLate:
 		if by := a.Now - q.Slot; t.status == 0 && near(by, ms(a.By)) && by+tolerance > ms(q.MaxLate+store.LateTolerance) {
-			return []any{t}
+			return []taken{t}
 		}
 	case store.VerdictEarly:
 		if by := q.Slot - a.Now; t.status == 0 && near(by, ms(a.By)) && by+tolerance > ms(q.MaxEarly) {
-			return []any{t}
+			return []taken{t}
 		}
 	}
 	return nil
 }
 
 // bind returns the state in which the run's token is known to be this one.
-func (t taken) bind(token store.Token) []any {
+func (t taken) bind(token store.Token) []taken {
 	if t.bound && t.token != token {
 		return nil
 	}
 	t.token, t.bound = token, true
-	return []any{t}
+	return []taken{t}
 }
 
-func finishTaken(t taken, o *Op) []any {
+func finishTaken(t taken, o *Op) []taken {
 	q := o.Finish
 	ended := t
 	ended.status = q.Outcome.Status()
@@ -108,26 +104,26 @@ func finishTaken(t taken, o *Op) []any {
 	}
 	switch {
 	case o.Class == Lost && may:
-		return []any{t, ended}
+		return []taken{t, ended}
 	case o.Class == Lost:
-		return []any{t}
+		return []taken{t}
 	case o.Finished.Recorded && !may, !o.Finished.Recorded && must:
 		return nil
 	case !o.Finished.Recorded:
-		return []any{t}
+		return []taken{t}
 	case t.status == store.StatusRunning:
-		return []any{ended}
+		return []taken{ended}
 	}
-	return []any{t, ended}
+	return []taken{t, ended}
 }
 
-func readTaken(t taken, o *Op) []any {
+func readTaken(t taken, o *Op) []taken {
 	a := o.run.attempt
 	switch {
 	case a == nil && o.run.proven && t.status != 0:
 		return nil
 	case a == nil:
-		return []any{t}
+		return []taken{t}
 	case a.Status != t.status || a.Instance != t.instance || a.Attempt != 1:
 		return nil
 	}
@@ -136,13 +132,7 @@ func readTaken(t taken, o *Op) []any {
 
 // byRun splits a job's calls into those about each of its runs.
 func byRun(ops []*Op) [][]*Op {
-	smallest := store.MaxHistory // of the sizes of history that were asked for
-	for _, o := range ops {
-		if o.Claim != nil {
-			smallest = min(smallest, o.Claim.HistorySize)
-		}
-	}
-	slots := slotsOf(ops)
+	slots, smallest := slotsOf(ops), leastKept(ops)
 	parts := make([][]*Op, len(slots))
 	for _, o := range ops {
 		if slot, one := o.Slot(); one {

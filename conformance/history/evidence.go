@@ -17,18 +17,11 @@ func Evidence(h *History, job string) string {
 
 // grantedTwice looks for two wishes that got the same attempt.
 func grantedTwice(ops []*Op) string {
-	type attempt struct {
-		slot int64
-		n    int
-	}
-	winners := map[attempt]*Op{}
-	for _, o := range ops {
-		if !o.won() {
-			continue
-		}
-		k := attempt{o.Claim.Slot, o.Claimed.Attempt}
+	winners := map[grantKey]*Op{}
+	for _, o := range where(ops, (*Op).won) {
+		k := o.grant()
 		if w := winners[k]; w != nil && w.Claim.ID != o.Claim.ID {
-			return fmt.Sprintf("what is read and what is written are not one step: attempt %d of a run was granted to %s and to %s; read after the lock is taken, and write before it is given back", k.n, w.Claim.Instance, o.Claim.Instance)
+			return fmt.Sprintf("what is read and what is written are not one step: attempt %d of a run was granted to %s and to %s; read after the lock is taken, and write before it is given back", k.attempt, w.Claim.Instance, o.Claim.Instance)
 		}
 		winners[k] = o
 	}

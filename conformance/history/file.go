@@ -69,24 +69,13 @@ func Read(r io.Reader) (*History, error) {
 	s := bufio.NewScanner(r)
 	s.Buffer(nil, maxLine)
 	h := &History{}
-	n := 0
+	n, read := 0, h.readHead
 	for s.Scan() {
 		n++
-		var err error
-		switch {
-		case n == 1:
-			err = h.readHead(s.Bytes())
-		case len(h.Ops) == maxOps:
-			err = fmt.Errorf("a history has at most %d calls", maxOps)
-		default:
-			var o *Op
-			if o, err = readOp(s.Bytes()); err == nil {
-				h.Ops = append(h.Ops, o)
-			}
-		}
-		if err != nil {
+		if err := read(s.Bytes()); err != nil {
 			return nil, fmt.Errorf("history: line %d: %w", n, err)
 		}
+		read = h.readOp
 	}
 	if err := s.Err(); err != nil {
 		return nil, fmt.Errorf("history: line %d: %w", n+1, err)
@@ -119,16 +108,20 @@ func (h *History) readHead(line []byte) error {
 	return nil
 }
 
-func readOp(line []byte) (*Op, error) {
+func (h *History) readOp(line []byte) error {
+	if len(h.Ops) == maxOps {
+		return fmt.Errorf("a history has at most %d calls", maxOps)
+	}
 	var w wireOp
 	if err := strict(line, &w); err != nil {
-		return nil, err
+		return err
 	}
 	o, err := w.op()
-	if err == nil {
-		err = o.check()
+	if err != nil {
+		return err
 	}
-	return o, err
+	h.Ops = append(h.Ops, o)
+	return o.check()
 }
 
 // strict decodes one object and nothing else.

@@ -161,45 +161,33 @@ func toWire(o *Op) wireOp {
 		Process: o.Process, Call: wireSpan(o.Call), Return: wireSpan(o.Return),
 		Class: o.Class.String(), Error: o.Error, Unheard: o.Unheard, InFlight: o.InFlight,
 	}
-	answered := o.Class == Answered
 	switch {
 	case o.Claim != nil:
-		q := o.Claim
+		q, a := o.Claim, o.Claimed
 		w.Claim = &wireClaim{
 			q.Job, q.Slot, q.ID.String(), q.After, q.Instance, q.Reason, wireSpan(q.Lease), wireSpan(q.MaxEarly), wireSpan(q.MaxLate),
 			q.Overlap, q.MaxAttempts, q.HistorySize, q.Fingerprint, q.Schedule, q.ByHand,
 		}
-		if a := o.Claimed; answered {
-			w.Claimed = &wireClaimed{a.Verdict, a.Attempt, a.Token, wireSpan(a.Left), a.Holder, a.Slot, a.Status, wireSpan(a.By), a.Fingerprint, a.Now, a.Paused}
-		}
+		w.Claimed = &wireClaimed{a.Verdict, a.Attempt, a.Token, wireSpan(a.Left), a.Holder, a.Slot, a.Status, wireSpan(a.By), a.Fingerprint, a.Now, a.Paused}
 	case o.Heartbeat != nil:
 		q := o.Heartbeat
 		w.Heartbeat = &wireHeartbeat{q.Job, q.Slot, q.Token, wireSpan(q.Lease)}
-		if answered {
-			w.Beaten = &wireBeaten{o.Beaten.Renewed, o.Beaten.Now}
-		}
+		w.Beaten = (*wireBeaten)(&o.Beaten)
 	case o.Finish != nil:
 		q := o.Finish
 		w.Finish = &wireFinish{q.Job, q.Slot, q.Token, q.Outcome, q.Error, q.ID.String()}
-		if answered {
-			w.Finished = &wireFinished{o.Finished.Recorded, o.Finished.Now}
-		}
+		w.Finished = (*wireFinished)(&o.Finished)
 	case o.Unfinished != nil:
-		w.Unfinished = &wireUnfinished{o.Unfinished.Jobs}
-		if answered {
-			w.Listed = &wireListed{Now: o.Listed.Now}
-			for _, r := range o.Listed.Runs {
-				w.Listed.Runs = append(w.Listed.Runs, wireRun{r.Job, r.Slot, r.Attempt, r.Open, r.Holder, r.Token, wireSpan(r.Left), r.Counted, r.Newest, r.End, r.ByHand})
-			}
-		}
+		w.Unfinished = (*wireUnfinished)(o.Unfinished)
+		w.Listed = &wireListed{Now: o.Listed.Now, Runs: each(o.Listed.Runs, func(r store.UnfinishedRun) wireRun {
+			return wireRun{r.Job, r.Slot, r.Attempt, r.Open, r.Holder, r.Token, wireSpan(r.Left), r.Counted, r.Newest, r.End, r.ByHand}
+		})}
 	case o.History != nil:
-		w.History = &wireHistory{o.History.Job, o.History.Limit, o.History.Page}
-		if answered {
-			w.Page = &wirePage{Next: o.Page.Next, Now: o.Page.Now}
-			for _, a := range o.Page.Attempts {
-				w.Page.Attempts = append(w.Page.Attempts, wireAttempt(a))
-			}
-		}
+		w.History = (*wireHistory)(o.History)
+		w.Page = &wirePage{each(o.Page.Attempts, func(a store.Attempt) wireAttempt { return wireAttempt(a) }), o.Page.Next, o.Page.Now}
+	}
+	if o.Class != Answered {
+		w.Claimed, w.Beaten, w.Finished, w.Listed, w.Page = nil, nil, nil, nil, nil
 	}
 	if o.Maybe != nil {
 		list := []wireEffect{}
@@ -284,14 +272,13 @@ func (w *wireOp) fill(o *Op) (err error) {
 		o.History = &store.HistoryRequest{Job: w.History.Job, Limit: w.History.Limit, Page: w.History.Page}
 		if w.Page != nil {
 			o.Page.Next, o.Page.Now = w.Page.Next, w.Page.Now
-			for _, a := range w.Page.Attempts {
-				o.Page.Attempts = append(o.Page.Attempts, store.Attempt(a))
-			}
+			o.Page.Attempts = each(w.Page.Attempts, func(a wireAttempt) store.Attempt { return store.Attempt(a) })
 		}
 	}
 	return err
 }
 
+// count is how many of the conditions hold.
 func count(conditions ...bool) (n int) {
 	for _, c := range conditions {
 		if c {

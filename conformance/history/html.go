@@ -74,11 +74,10 @@ func newDrawing(h *History) *drawing {
 	}
 	d.Legend = legend(ops)
 	scale := newScale(ops)
-	lanes := slotsOf(ops)
 	d.Height = scale.foot() + rowHeight
 	x := 4
 	laneOf := map[int64]int{}
-	for _, slot := range lanes {
+	for _, slot := range slotsOf(ops) {
 		laneOf[slot] = x
 		d.Columns = append(d.Columns, drawnColumn{slotText(slot), x + laneWidth/2, headHeight, d.Height})
 		x += laneWidth
@@ -131,17 +130,11 @@ type scale struct {
 }
 
 func newScale(ops []*Op) scale {
-	var s scale
-	first := true
+	s := scale{offset: clockLead(ops)}
 	for _, o := range ops {
 		s.moments = append(s.moments, o.Call)
 		if !isPending(o) {
 			s.moments = append(s.moments, o.Return)
-		}
-		if now := o.Now(); now != 0 {
-			if off := now - ms(o.Return); first || off > s.offset {
-				s.offset, first = off, false
-			}
 		}
 	}
 	slices.Sort(s.moments)

@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -23,15 +22,8 @@ const (
 	Unknown                    // it could not be found out, which is no pass
 )
 
-var verdictNames = []string{"", "legal", "illegal", "unknown"}
-
 // String names the verdict.
-func (v Verdict) String() string {
-	if int(v) >= len(verdictNames) {
-		return "unset"
-	}
-	return verdictNames[v]
-}
+func (v Verdict) String() string { return nameOf(v, "", "legal", "illegal", "unknown") }
 
 // Judgement is a verdict and its reasons.
 type Judgement struct {
@@ -61,6 +53,7 @@ func Judge(h *History, steps int) Judgement {
 		j.Verdict, j.Reason = Unknown, err.Error()
 		return j
 	}
+	steps = cmp.Or(steps, DefaultSteps)
 	jobs := h.byJob()
 	for _, job := range slices.Sorted(maps.Keys(jobs)) {
 		j.Jobs++
@@ -72,7 +65,7 @@ func Judge(h *History, steps int) Judgement {
 				j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", job, len(resolved))
 				return j
 			case Unknown:
-				err = fmt.Errorf("its %d calls have too many orders to be judged in %d steps", len(resolved), cmp.Or(steps, DefaultSteps))
+				err = fmt.Errorf("its %d calls have too many orders to be judged in %d steps", len(resolved), steps)
 			}
 		}
 		if err != nil && j.Verdict == Legal {
@@ -93,15 +86,11 @@ func JudgeFile(r io.Reader) (*History, Judgement, error) {
 
 // judgeable says what a history lacks.
 func (h *History) judgeable() error {
-	switch h.Kind {
-	case store.KindClaimOnly:
-		return nil
-	case store.KindLease:
-	default:
+	if h.Kind != store.KindLease && h.Kind != store.KindClaimOnly {
 		return fmt.Errorf("the history is of a store of kind %v, which has no rules", h.Kind)
 	}
 	for _, o := range h.Ops {
-		if o.Class == Answered && o.Now() == 0 {
+		if h.Kind == store.KindLease && o.Class == Answered && o.Now() == 0 {
 			return fmt.Errorf("an answer of the lease store says no now, by which it could be judged: %v", o)
 		}
 	}
@@ -110,14 +99,14 @@ func (h *History) judgeable() error {
 
 // rules are how calls that belong together are judged: which states a call can lead
 // to, and when two are the same.
-type rules struct {
-	init func() any
-	step func(state any, o *Op) []any
+type rules[S any] struct {
+	init S
+	step func(state S, o *Op) []S
 	skip func(o *Op) bool         // calls that the states see to; nil: none
 	when map[*Op][2]time.Duration // if not from call to return
 	// covers reports whether whatever can follow from b can follow from a, too.
-	covers func(a, b any) bool
-	hash   func(state any) uint64 // the same for states that cover each other
+	covers func(a, b S) bool
+	hash   func(state S) uint64 // the same for states that cover each other
 }
 
 // forever is after every return, and far from overflowing.
@@ -127,17 +116,12 @@ const forever = int64(1) << 60
 // that follows the rules.
 func search(kind store.Kind, ops []*Op, steps int) (Verdict, []*Op) {
 	if kind == store.KindLease {
-		b := newBudget(steps)
-		l := newLeaseJudge(ops, b)
-		r := l.rules()
-		if l.rising {
-			r.when = narrow(ops)
-		}
-		return r.search(ops, b)
+		b := &budget{steps}
+		return leaseRules(ops, b).search(ops, b)
 	}
 	verdict := Legal
 	for _, run := range byRun(ops) {
-		v, stuck := claimOnlyRules.search(run, newBudget(steps))
+		v, stuck := claimOnlyRules.search(run, &budget{steps})
 		if v == Illegal {
 			return Illegal, stuck
 		}
@@ -147,18 +131,15 @@ func search(kind store.Kind, ops []*Op, steps int) (Verdict, []*Op) {
 }
 
 // budget counts the steps that a search has left.
-type budget struct{ left atomic.Int64 }
-
-func newBudget(steps int) *budget {
-	b := &budget{}
-	b.left.Store(int64(cmp.Or(steps, DefaultSteps)))
-	return b
-}
+type budget struct{ left int }
 
 // spend takes a step, if there is one left.
-func (b *budget) spend() bool { return b.left.Add(-1) >= 0 }
+func (b *budget) spend() bool {
+	b.left--
+	return b.left >= 0
+}
 
-func (r rules) search(ops []*Op, b *budget) (Verdict, []*Op) {
+func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 	calls := make([]porcupine.Operation, 0, len(ops))
 	for _, o := range ops {
 		if o.Class == NotApplied || o.Class == Invalid || o.Class == Lost && o.reads() || r.skip != nil && r.skip(o) {
@@ -175,10 +156,10 @@ func (r rules) search(ops []*Op, b *budget) (Verdict, []*Op) {
 	}
 	// The state of the search is all states in which the store can be.
 	m := porcupine.Model{
-		Init: func() any { return []any{r.init()} },
+		Init: func() any { return []S{r.init} },
 		Step: func(states, input, _ any) (bool, any) {
-			var after []any
-			for _, state := range states.([]any) {
+			var after []S
+			for _, state := range states.([]S) {
 				if !b.spend() {
 					return false, nil
 				}
@@ -193,9 +174,9 @@ func (r rules) search(ops []*Op, b *budget) (Verdict, []*Op) {
 			}
 			return len(after) > 0, after
 		},
-		Equal: func(a, b any) bool { return r.coverAll(a.([]any), b.([]any)) && r.coverAll(b.([]any), a.([]any)) },
+		Equal: func(a, b any) bool { return r.coverAll(a.([]S), b.([]S)) && r.coverAll(b.([]S), a.([]S)) },
 		Hash: func(states any) (sum uint64) {
-			for _, s := range states.([]any) {
+			for _, s := range states.([]S) {
 				sum += r.hash(s)
 			}
 			return sum
@@ -205,23 +186,23 @@ func (r rules) search(ops []*Op, b *budget) (Verdict, []*Op) {
 	switch {
 	case result == porcupine.Ok:
 		return Legal, nil
-	case b.left.Load() < 0:
+	case b.left < 0:
 		return Unknown, nil
 	}
 	return Illegal, stuck(ops, info)
 }
 
 // add adds a state to a set, in which none covers another.
-func (r rules) add(set []any, state any) []any {
-	if slices.ContainsFunc(set, func(s any) bool { return r.covers(s, state) }) {
+func (r rules[S]) add(set []S, state S) []S {
+	if slices.ContainsFunc(set, func(s S) bool { return r.covers(s, state) }) {
 		return set
 	}
-	return append(slices.DeleteFunc(set, func(s any) bool { return r.covers(state, s) }), state)
+	return append(slices.DeleteFunc(set, func(s S) bool { return r.covers(state, s) }), state)
 }
 
 // coverAll reports whether each state of b is covered by one of a.
-func (r rules) coverAll(a, b []any) bool {
-	return !slices.ContainsFunc(b, func(t any) bool { return !slices.ContainsFunc(a, func(s any) bool { return r.covers(s, t) }) })
+func (r rules[S]) coverAll(a, b []S) bool {
+	return !slices.ContainsFunc(b, func(t S) bool { return !slices.ContainsFunc(a, func(s S) bool { return r.covers(s, t) }) })
 }
 
 // stuck returns the calls that are not in the longest order found.
@@ -238,7 +219,7 @@ func stuck(ops []*Op, info porcupine.LinearizationInfo) []*Op {
 	for _, c := range longest {
 		placed[c.Input.(*Op)] = true
 	}
-	left := slices.DeleteFunc(slices.Clone(ops), func(o *Op) bool { return placed[o] || o.Class != Answered })
+	left := where(ops, func(o *Op) bool { return o.Class == Answered && !placed[o] })
 	slices.SortStableFunc(left, byCall)
 	return left[:min(len(left), 5)]
 }

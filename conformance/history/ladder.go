@@ -54,10 +54,7 @@ func (o *Op) returned(begin time.Duration) string {
 // processes are the callers, in the order of their names' lengths, then names: p2
 // comes before p10.
 func processes(ops []*Op) []string {
-	var names []string
-	for _, o := range ops {
-		names = append(names, o.Process)
-	}
+	names := each(ops, func(o *Op) string { return o.Process })
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 	return slices.Compact(names)
 }

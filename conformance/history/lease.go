@@ -39,7 +39,7 @@ type leaseJudge struct {
 // whatever lock it waits for.
 const clockOrder = 10
 
-func newLeaseJudge(ops []*Op, b *budget) *leaseJudge {
+func leaseRules(ops []*Op, b *budget) rules[leaseState] {
 	l := &leaseJudge{rising: clockRises(ops), budget: b}
 	for _, o := range ops {
 		if isPending(o) && !o.reads() {
@@ -47,13 +47,23 @@ func newLeaseJudge(ops []*Op, b *budget) *leaseJudge {
 			l.last = append(l.last, o.latest())
 		}
 	}
-	return l
+	r := rules[leaseState]{
+		init:   leaseState{new(model.Job), math.MinInt64 / 2, string(make([]byte, (len(l.pending)+7)/8))},
+		step:   l.step,
+		skip:   isPending,
+		covers: leaseState.covers,
+		hash:   func(s leaseState) uint64 { return s.job.Hash() },
+	}
+	if l.rising {
+		r.when = narrow(ops)
+	}
+	return r
 }
 
 // clockRises reports whether no call says an earlier now than one that had returned
 // before it was made.
 func clockRises(ops []*Op) bool {
-	called := slices.DeleteFunc(slices.Clone(ops), func(o *Op) bool { return o.Class != Answered })
+	called := where(ops, func(o *Op) bool { return o.Class == Answered })
 	slices.SortFunc(called, byCall)
 	returned := slices.SortedFunc(slices.Values(called), func(a, b *Op) int { return cmp.Compare(a.Return, b.Return) })
 	latest := int64(math.MinInt64 / 2)
@@ -68,38 +78,26 @@ func clockRises(ops []*Op) bool {
 	return true
 }
 
-func (l *leaseJudge) rules() rules {
-	return rules{
-		init: func() any {
-			return leaseState{new(model.Job), math.MinInt64 / 2, string(make([]byte, (len(l.pending)+7)/8))}
-		},
-		step: func(state any, o *Op) (after []any) {
-			for _, s := range l.branches(state.(leaseState), o) {
-				for _, job := range answeredStep(s.job, o) {
-					if next, ok := l.changed(s, job, o.Now(), o.reads()); ok {
-						after = append(after, next)
-					}
-				}
+// step returns the states that an answered call can lead to.
+func (l *leaseJudge) step(before leaseState, o *Op) (after []leaseState) {
+	for _, s := range l.branches(before, o) {
+		for _, job := range answeredStep(s.job, o) {
+			if o.reads() {
+				after = append(after, s)
+			} else if next, ok := l.changed(s, job, o.Now()); ok {
+				after = append(after, next)
 			}
-			return after
-		},
-		skip:   isPending,
-		covers: func(a, b any) bool { return a.(leaseState).covers(b.(leaseState)) },
-		hash:   func(a any) uint64 { return a.(leaseState).job.Hash() },
+		}
 	}
+	return after
 }
 
 // changed returns the state after a change, and false if its now can't be.
-func (l *leaseJudge) changed(s leaseState, job *model.Job, now int64, reads bool) (leaseState, bool) {
-	if l.rising && !reads {
-		if now < s.now-clockOrder {
-			return s, false
-		}
-		now = max(now, s.now)
-	} else {
-		now = s.now
+func (l *leaseJudge) changed(s leaseState, job *model.Job, now int64) (leaseState, bool) {
+	if !l.rising {
+		return leaseState{job, s.now, s.over}, true
 	}
-	return leaseState{job, now, s.over}, true
+	return leaseState{job, max(now, s.now), s.over}, now >= s.now-clockOrder
 }
 
 // covers reports whether whatever can follow from t can follow from s, too: it is the
@@ -270,17 +268,15 @@ func near(a, b int64) bool { return a-b <= tolerance && b-a <= tolerance }
 func narrow(ops []*Op) map[*Op][2]time.Duration {
 	low, high := int64(math.MinInt64/2), int64(math.MaxInt64/2) // the store's clock minus ours, in nanoseconds
 	const ms = int64(time.Millisecond)
-	for _, o := range ops {
-		if now := o.Now(); now != 0 && !isPending(o) {
+	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })
+	for _, o := range answered {
+		if now := o.Now(); now != 0 {
 			low, high = max(low, now*ms-int64(o.Return)), min(high, (now+1)*ms-int64(o.Call))
 		}
 	}
 	const slack = (clockOrder + clockSlack) * ms
 	windows := map[*Op][2]time.Duration{}
-	for _, o := range ops {
-		if o.Class != Answered || o.reads() || isPending(o) {
-			continue
-		}
+	for _, o := range where(answered, func(o *Op) bool { return !o.reads() }) {
 		from := max(o.Call, time.Duration(o.Now()*ms-high-slack))
 		to := min(o.Return, time.Duration((o.Now()+1)*ms-low+slack))
 		if from > to {
@@ -288,10 +284,7 @@ func narrow(ops []*Op) map[*Op][2]time.Duration {
 		}
 		windows[o] = [2]time.Duration{from, to}
 	}
-	for _, r := range ops {
-		if r.Class != Answered || !r.reads() || isPending(r) {
-			continue
-		}
+	for _, r := range where(answered, (*Op).reads) {
 		from := r.Call
 		for w, window := range windows {
 			if !w.reads() && w.Call <= r.Call && w.Return >= r.Call {

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sort"
@@ -21,9 +22,7 @@ import (
 // It stops when nothing more can go, or at the deadline; each try may take steps
 // steps of the model, 0 for a quarter of [DefaultSteps].
 func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
-	if steps == 0 {
-		steps = DefaultSteps / 4
-	}
+	steps = cmp.Or(steps, DefaultSteps/4)
 	if h.Kind == store.KindLease && !clockRises(h.Ops) {
 		// Without the calls that show it the rest would be judged more strictly.
 		return h, []string{"the store's clock went back, so nothing can be left out"}
@@ -58,10 +57,7 @@ func (m *minimiser) left(what string, ops []*Op) {
 // cut finds the shortest beginning that is illegal. If a beginning is illegal then so
 // is each longer one, so a binary search finds it.
 func (m *minimiser) cut() {
-	returns := make([]time.Duration, 0, len(m.ops))
-	for _, o := range m.ops {
-		returns = append(returns, o.Return)
-	}
+	returns := each(m.ops, func(o *Op) time.Duration { return o.Return })
 	slices.Sort(returns)
 	returns = slices.Compact(returns)
 	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) }) // the whole is illegal
@@ -146,13 +142,8 @@ func (m *minimiser) cutsLeases(o *Op) bool {
 // sameKeeping reports whether all claims ask for the same history size, so that none
 // changes it.
 func (m *minimiser) sameKeeping() bool {
-	sizes := map[int]bool{}
-	for _, o := range m.ops {
-		if o.Claim != nil {
-			sizes[o.Claim.HistorySize] = true
-		}
-	}
-	return len(sizes) <= 1
+	claims := where(m.ops, isClaim)
+	return !slices.ContainsFunc(claims, func(o *Op) bool { return o.Claim.HistorySize != claims[0].Claim.HistorySize })
 }
 
 // Turn says up to which answer an illegal history of one job, as [Minimise] leaves it,
@@ -160,15 +151,11 @@ func (m *minimiser) sameKeeping() bool {
 // told. The fault need not be in that answer: it is the first that shows it.
 func Turn(h *History) string {
 	ops := h.inOrder()
-	var last *Op
-	for _, o := range ops {
-		if o.Class == Answered && !o.InFlight && (last == nil || o.Return > last.Return) {
-			last = o
-		}
-	}
-	if last == nil {
+	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })
+	if len(answered) == 0 {
 		return ""
 	}
+	last := slices.MaxFunc(answered, func(a, b *Op) int { return cmp.Compare(a.Return, b.Return) })
 	if v, _ := search(h.Kind, cutAt(ops, last.Return-1), DefaultSteps/4); v != Legal {
 		return ""
 	}

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -70,11 +71,13 @@ const (
 var classNames = []string{"", "answered", "lost", "not-applied", "invalid"}
 
 // String returns the class as files spell it.
-func (c Class) String() string {
-	if int(c) >= len(classNames) {
+func (c Class) String() string { return nameOf(c, classNames...) }
+
+func nameOf[T ~uint8](v T, names ...string) string {
+	if int(v) >= len(names) {
 		return "unset"
 	}
-	return classNames[c]
+	return names[v]
 }
 
 // ClassOf returns the class of a call that ended with err.
@@ -202,4 +205,40 @@ func slotsOf(ops []*Op) []int64 {
 	}
 	slices.Sort(slots)
 	return slices.Compact(slots)
+}
+
+// where returns those of the calls that are such, in their order.
+func where(ops []*Op, such func(*Op) bool) []*Op {
+	return slices.DeleteFunc(slices.Clone(ops), func(o *Op) bool { return !such(o) })
+}
+
+func isClaim(o *Op) bool { return o.Claim != nil }
+
+// leastKept is the smallest size of history that a claim asked for.
+func leastKept(ops []*Op) int {
+	size := store.MaxHistory
+	for _, o := range where(ops, isClaim) {
+		size = min(size, o.Claim.HistorySize)
+	}
+	return size
+}
+
+// clockLead is the most by which an answer's now is ahead of its return, in milliseconds:
+// about the store's clock minus the history's.
+func clockLead(ops []*Op) int64 {
+	lead := int64(math.MinInt64 / 2)
+	for _, o := range ops {
+		if now := o.Now(); now != 0 {
+			lead = max(lead, now-ms(o.Return))
+		}
+	}
+	return lead
+}
+
+// each returns what f makes of each element; nil if there are none.
+func each[A, B any](all []A, f func(A) B) (made []B) {
+	for _, a := range all {
+		made = append(made, f(a))
+	}
+	return made
 }

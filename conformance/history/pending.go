@@ -61,7 +61,7 @@ func (l *leaseJudge) effects(s leaseState, n int, o *Op) (after []leaseState) {
 		if l.rising && at > by+clockOrder || job.Equal(s.job) {
 			return // not yet, or the same as no effect
 		}
-		if next, ok := l.changed(s, job, at, false); ok {
+		if next, ok := l.changed(s, job, at); ok {
 			after = append(after, next)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -29,12 +28,7 @@ const mostTraces = 4_000_000
 // that nobody could tell from it.
 func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 	open := func(o *Op) bool { return o.Class == Lost && !o.reads() && o.Maybe == nil }
-	unanswered := 0
-	for _, o := range ops {
-		if open(o) {
-			unanswered++
-		}
-	}
+	unanswered := len(where(ops, open))
 	switch {
 	case kind != store.KindLease || unanswered == 0:
 		return ops, nil
@@ -45,12 +39,7 @@ func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := traces{ops: ops, attempts: last.Page.Attempts, offset: math.MinInt64}
-	for _, o := range ops {
-		if now := o.Now(); now != 0 {
-			t.offset = max(t.offset, now-ms(o.Return)-1)
-		}
-	}
+	t := traces{ops: ops, attempts: last.Page.Attempts, offset: clockLead(ops) - 1}
 	resolved := slices.Clone(ops)
 	for i, o := range ops {
 		if !open(o) {
@@ -82,18 +71,12 @@ func lastReading(ops []*Op) (*Op, error) {
 	if last == nil {
 		return nil, errors.New("a call was not answered, and the job's whole history was never read, from which could be told if it took effect")
 	}
-	slots := map[int64]bool{}
-	size := store.MaxHistory
 	for _, o := range ops {
 		if o != last && o.Class == Answered && o.Return > last.Call {
 			return nil, fmt.Errorf("a call was not answered, and the job's history was not read after all other calls: %v returned later", o)
 		}
-		if o.Claim != nil {
-			slots[o.Claim.Slot] = true
-			size = min(size, o.Claim.HistorySize)
-		}
 	}
-	if len(slots) > size {
+	if len(slotsOf(where(ops, isClaim))) > leastKept(ops) {
 		return nil, errors.New("a call was not answered, and what it did may have been trimmed from the job's history")
 	}
 	return last, nil

@@ -25,37 +25,26 @@ type Stats struct {
 // Stats counts.
 func (h *History) Stats() Stats {
 	var s Stats
-	released := map[grantKey]bool{}
 	granted := map[grantKey]bool{}
 	known := map[store.Token]bool{}
+	for _, o := range where(h.Ops, (*Op).won) {
+		granted[o.grant()], known[o.Claimed.Token] = true, true
+	}
+	released := map[grantKey]bool{}
 	claims := map[runKey][]*Op{}
 	for _, o := range h.Ops {
-		switch o.Class {
-		case Lost:
-			s.Lost++
-		case Answered:
-			s.Calls++
-		}
-		if o.Unheard {
-			s.Unheard++
-		}
+		s.Calls += count(o.Class == Answered)
+		s.Lost += count(o.Class == Lost)
+		s.Unheard += count(o.Unheard)
 		switch {
 		case o.Claim != nil:
 			k := runKey{o.Claim.Job, o.Claim.Slot}
 			claims[k] = append(claims[k], o)
-			if o.won() {
-				granted[grantKey{k, o.Claimed.Attempt}] = true
-				known[o.Claimed.Token] = true
-			}
-		case o.Finish != nil && o.Class == Answered && o.Finished.Recorded:
-			s.Ended++
-		}
-	}
-	for _, o := range h.Ops {
-		switch {
 		case o.Class != Answered:
-		case o.Heartbeat != nil && known[o.Heartbeat.Token] && !o.Beaten.Renewed,
-			o.Finish != nil && known[o.Finish.Token] && !o.Finished.Recorded:
+		case o.Finish != nil && o.Finished.Recorded:
+			s.Ended++
+		case o.Finish != nil && known[o.Finish.Token],
+			o.Heartbeat != nil && known[o.Heartbeat.Token] && !o.Beaten.Renewed:
 			s.Stale++
 		case o.History != nil:
 			for _, a := range o.Page.Attempts {
@@ -76,9 +65,7 @@ func (h *History) Stats() Stats {
 		}
 	}
 	for _, list := range claims {
-		if contended(list) {
-			s.Contended++
-		}
+		s.Contended += count(contended(list))
 	}
 	return s
 }
@@ -92,6 +79,9 @@ type grantKey struct {
 	run     runKey
 	attempt int
 }
+
+// grant names the attempt that a claim won.
+func (o *Op) grant() grantKey { return grantKey{runKey{o.Claim.Job, o.Claim.Slot}, o.Claimed.Attempt} }
 
 // contended reports whether two processes claimed at the same time.
 func contended(claims []*Op) bool {

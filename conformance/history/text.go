@@ -1,7 +1,9 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -63,21 +65,18 @@ func (o *Op) outcome() string {
 	case o.Finish != nil:
 		return yes(o.Finished.Recorded, "recorded") + nowText(o.Finished.Now)
 	case o.Unfinished != nil:
-		s := "nothing unfinished"
-		for i, r := range o.Listed.Runs {
-			s = choose(i == 0, "", s+"; ") + fmt.Sprintf("%s attempt %d of %s token %d left %v", slotText(r.Slot), r.Attempt, clip(r.Holder), r.Token, store.FormatDuration(r.Left))
-		}
-		return s + nowText(o.Listed.Now)
+		runs := each(o.Listed.Runs, func(r store.UnfinishedRun) string {
+			return fmt.Sprintf("%s attempt %d of %s token %d left %v", slotText(r.Slot), r.Attempt, clip(r.Holder), r.Token, store.FormatDuration(r.Left))
+		})
+		return cmp.Or(strings.Join(runs, "; "), "nothing unfinished") + nowText(o.Listed.Now)
 	}
-	s := "no attempts"
-	for i, a := range o.Page.Attempts {
-		if i == 3 {
-			s += fmt.Sprintf("; and %d more", len(o.Page.Attempts)-i)
-			break
-		}
-		s = choose(i == 0, "", s+"; ") + fmt.Sprintf("%s attempt %d of %s %v", slotText(a.Slot), a.Attempt, clip(a.Instance), a.Status)
+	shown := each(o.Page.Attempts[:min(3, len(o.Page.Attempts))], func(a store.Attempt) string {
+		return fmt.Sprintf("%s attempt %d of %s %v", slotText(a.Slot), a.Attempt, clip(a.Instance), a.Status)
+	})
+	if more := len(o.Page.Attempts) - len(shown); more > 0 {
+		shown = append(shown, fmt.Sprintf("and %d more", more))
 	}
-	return s + nowText(o.Page.Now)
+	return cmp.Or(strings.Join(shown, "; "), "no attempts") + nowText(o.Page.Now)
 }
 
 func claimedText(a store.ClaimAnswer) string {
@@ -103,20 +102,18 @@ func claimedText(a store.ClaimAnswer) string {
 	return s
 }
 
-func yes(ok bool, word string) string { return choose(ok, word, "lost") }
-
-func choose(ok bool, then, otherwise string) string {
+func yes(ok bool, word string) string {
 	if ok {
-		return then
+		return word
 	}
-	return otherwise
+	return "lost"
 }
 
 func nowText(now int64) string {
 	if now == 0 {
 		return ""
 	}
-	return " @ " + store.Time(now).Format("15:04:05.000")
+	return " @ " + slotText(now)
 }
 
 // untilText tells when the lease that a call gave ends.

@@ -70,14 +70,11 @@ func (t *Traffic) Settle(ctx context.Context) error {
 	s := t.Recorder.Store("p1", t.Stores[0])
 	for job := range t.jobs {
 		if t.Kind == store.KindLease {
-			if err := again(ctx, func() error { _, err := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}}); return err }); err != nil {
+			if err := again(ctx, s.Unfinished, store.UnfinishedRequest{Jobs: []string{job}}); err != nil {
 				return err
 			}
 		}
-		if err := again(ctx, func() error {
-			_, err := s.History(ctx, store.HistoryRequest{Job: job, Limit: store.MaxHistory})
-			return err
-		}); err != nil {
+		if err := again(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
 			return err
 		}
 	}
@@ -85,9 +82,9 @@ func (t *Traffic) Settle(ctx context.Context) error {
 }
 
 // again repeats a call that reads.
-func again(ctx context.Context, call func() error) (err error) {
+func again[Q, A any](ctx context.Context, call func(context.Context, Q) (A, error), req Q) (err error) {
 	for range 5 {
-		if err = call(); err == nil {
+		if _, err = call(ctx, req); err == nil {
 			return nil
 		}
 		_ = wait.For(ctx, 50*time.Millisecond)
@@ -152,7 +149,7 @@ func (w *Worker) turn(ctx context.Context) error {
 		req.After, req.Reason = a.Attempt, store.ReasonTakeover
 	}
 	if w.rng.IntN(4) == 0 {
-		return w.read(ctx, req.Job)
+		w.read(ctx, req.Job)
 	}
 	return nil
 }
@@ -173,7 +170,7 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 			pause = lease
 		}
 		_ = wait.For(ctx, pause)
-		if _, err := settle(ctx, w, func(ctx context.Context, s store.Store) (store.HeartbeatAnswer, error) { return s.Heartbeat(ctx, beat) }); err != nil {
+		if _, err := settle(ctx, w, store.Store.Heartbeat, beat); err != nil {
 			return err
 		}
 	}
@@ -187,20 +184,17 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 	case fate < 5 && w.t.Kind == store.KindLease:
 		end.Outcome = store.OutcomeReleased
 	}
-	_, err := settle(ctx, w, func(ctx context.Context, s store.Store) (store.FinishAnswer, error) { return s.Finish(ctx, end) })
+	_, err := settle(ctx, w, store.Store.Finish, end)
 	return err
 }
 
-func (w *Worker) read(ctx context.Context, job string) error {
+func (w *Worker) read(ctx context.Context, job string) {
 	s := w.t.Recorder.Store(w.processName(), w.t.Stores[w.process])
 	if w.t.Kind == store.KindLease && w.rng.IntN(2) == 0 {
 		s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}}) // without an answer it has read nothing
-		return nil
-	}
-	if w.t.History {
+	} else if w.t.History {
 		s.History(ctx, store.HistoryRequest{Job: job, Limit: 1 + w.rng.IntN(50)})
 	}
-	return nil
 }
 
 // claim asks until there is an answer, always with the same id. Some claims are
@@ -212,7 +206,7 @@ func (w *Worker) claim(ctx context.Context, req store.ClaimRequest) (store.Claim
 		defer wg.Wait()
 		wg.Go(func() { w.t.Recorder.Deaf(fmt.Sprintf("p%d", other+1), w.t.Stores[other]).Claim(ctx, req) })
 	}
-	return settle(ctx, w, func(ctx context.Context, s store.Store) (store.ClaimAnswer, error) { return s.Claim(ctx, req) })
+	return settle(ctx, w, store.Store.Claim, req)
 }
 
 func (w *Worker) processName() string { return fmt.Sprintf("p%d", w.process+1) }
@@ -221,7 +215,7 @@ func (w *Worker) processName() string { return fmt.Sprintf("p%d", w.process+1) }
 // cut off. The next try may go through another process. A call that was surely not
 // applied is given up now and then: if it was applied, there is nothing to repeat
 // that would hide it.
-func settle[A any](ctx context.Context, w *Worker, call func(context.Context, store.Store) (A, error)) (A, error) {
+func settle[Q, A any](ctx context.Context, w *Worker, call func(store.Store, context.Context, Q) (A, error), req Q) (A, error) {
 	for {
 		rec := w.t.Recorder
 		s, deaf := rec.Store(w.processName(), w.t.Stores[w.process]), w.rng.IntN(16) == 0
@@ -232,7 +226,7 @@ func settle[A any](ctx context.Context, w *Worker, call func(context.Context, st
 		if w.t.CutOff > 0 && w.rng.IntN(6) == 0 {
 			bound, cancel = context.WithTimeout(ctx, time.Duration(w.rng.Int64N(int64(w.t.CutOff))))
 		}
-		a, err := call(bound, s)
+		a, err := call(s, bound, req)
 		cancel()
 		switch {
 		case history.ClassOf(err) == history.Invalid:
