@@ -2,7 +2,6 @@ package status
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"time"
 
@@ -186,11 +185,9 @@ func (k *known) readAll(ctx context.Context, s store.Store, job string, d store.
 	state.Job = job
 	var running []store.UnfinishedRun
 	if d.Kind == store.KindLease {
-		ans, err := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})
-		if err != nil {
-			return fmt.Errorf("unfinished runs: %w", err)
+		if running, err = overview.Unfinished(ctx, s, job); err != nil {
+			return err
 		}
-		running = ans.Runs
 	}
 	// An older run may have ended beside the newest one: that is seen by what is unfinished.
 	if d.History && (!k.fits(&state, depth) || len(running) > 0 || len(k.running) > 0 || untold) {

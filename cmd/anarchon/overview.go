@@ -22,11 +22,11 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 	}
 	running := map[string][]store.UnfinishedRun{}
 	if d.Kind == store.KindLease {
-		ans, err := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: o.jobs})
+		runs, err := overview.Unfinished(ctx, s, o.jobs...)
 		if err != nil {
-			return nil, fmt.Errorf("unfinished runs: %w", err)
+			return nil, err
 		}
-		for _, r := range ans.Runs {
+		for _, r := range runs {
 			running[r.Job] = append(running[r.Job], r)
 		}
 	}

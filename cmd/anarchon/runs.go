@@ -91,11 +91,11 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 		return o.watch(ctx, out, s, d)
 	}
 	if d.Kind == store.KindLease {
-		ans, err := s.Unfinished(ctx, store.UnfinishedRequest{})
+		runs, err := overview.Unfinished(ctx, s)
 		if err != nil {
-			return fmt.Errorf("unfinished runs: %w", err)
+			return err
 		}
-		if err := o.printUnfinished(out, ans.Runs); err != nil {
+		if err := o.printUnfinished(out, runs); err != nil {
 			return err
 		}
 	}

@@ -51,11 +51,11 @@ func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d 
 func (o runsOptions) look(ctx context.Context, out io.Writer, s store.Store, seen map[string]map[shownAs]bool) error {
 	jobs := o.jobs
 	if len(jobs) == 0 {
-		ans, err := s.Unfinished(ctx, store.UnfinishedRequest{})
+		runs, err := overview.Unfinished(ctx, s)
 		if err != nil {
-			return fmt.Errorf("unfinished runs: %w", err)
+			return err
 		}
-		for _, r := range ans.Runs {
+		for _, r := range runs {
 			if seen[r.Job] == nil {
 				seen[r.Job] = map[shownAs]bool{}
 			}

@@ -51,13 +51,13 @@ func endCommand(how ending, cmd *cobra.Command) *cobra.Command {
 
 // end ends the runs that it is about, and names the others.
 func (o *operator) end(ctx context.Context, how ending, jobs []string) error {
-	ans, err := o.store.Unfinished(ctx, store.UnfinishedRequest{Jobs: jobs})
+	unfinished, err := overview.Unfinished(ctx, o.store, jobs...)
 	if err != nil {
-		return fmt.Errorf("unfinished runs: %w", err)
+		return err
 	}
 	var runs []store.UnfinishedRun
 	var lines []string
-	for _, r := range ans.Runs {
+	for _, r := range unfinished {
 		about := fmt.Sprintf("%s, slot %s, attempt %d", plain(r.Job), when(r.Slot, o.loc), r.Attempt)
 		switch held := r.Open && r.Left > 0; {
 		case held == (how == stopping):

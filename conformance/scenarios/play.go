@@ -187,13 +187,9 @@ func (p *Play) recall() (err error) {
 
 // unfinished asks the store for all unfinished runs.
 func (p *Play) unfinished() (runs []store.UnfinishedRun, err error) {
-	err = p.ask(func(ctx context.Context) error {
-		ans, err := p.probe.Unfinished(ctx, store.UnfinishedRequest{})
-		runs = ans.Runs
+	err = p.ask(func(ctx context.Context) (err error) {
+		runs, err = overview.Unfinished(ctx, p.probe)
 		return err
 	})
-	if err != nil {
-		return nil, fmt.Errorf("unfinished runs: %w", err)
-	}
-	return runs, nil
+	return runs, err
 }

@@ -3,7 +3,6 @@ package overview
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -26,11 +25,11 @@ func (e *OlderSlot) Error() string {
 // HandOver hands a run that a person asks for to the instances that have the job, see
 // [store.HandOver], unless an older slot goes first: that is an [OlderSlot].
 func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	ans, err := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{req.Job}})
+	runs, err := Unfinished(ctx, s, req.Job)
 	if err != nil {
-		return store.ClaimAnswer{}, fmt.Errorf("unfinished runs: %w", err)
+		return store.ClaimAnswer{}, err
 	}
-	for _, r := range ans.Runs {
+	for _, r := range runs {
 		if r.Slot != req.Slot && r.Left == 0 {
 			return store.ClaimAnswer{}, &OlderSlot{Slot: r.Slot}
 		}

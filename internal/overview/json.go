@@ -65,8 +65,7 @@ type UnfinishedJSON struct {
 func (j *Job) JSON() JobJSON {
 	out := JobJSON{Job: j.Job, Schedule: j.Schedule, Unfinished: []UnfinishedJSON{}, Next: []time.Time{}, Holes: []HoleJSON{}}
 	if j.Last.Attempt != 0 {
-		last := JSONOfAttempt(j.Job, j.Last)
-		out.Last = &last
+		out.Last = new(JSONOfAttempt(j.Job, j.Last))
 	}
 	for _, r := range j.Running {
 		out.Unfinished = append(out.Unfinished, JSONOfUnfinished(r))
@@ -112,6 +111,5 @@ func timeOrNull(ms int64) *time.Time {
 	if ms == 0 {
 		return nil
 	}
-	t := store.Time(ms)
-	return &t
+	return new(store.Time(ms))
 }

@@ -1,6 +1,7 @@
 package overview
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,10 +17,7 @@ func Jobs(ctx context.Context, s store.Store, names []string) (jobs []store.JobS
 	if err != nil {
 		return nil, 0, fmt.Errorf("jobs: %w", err)
 	}
-	if now = all.Now; now == 0 {
-		now = time.Now().UnixMilli()
-	}
-	return all.Jobs, now, nil
+	return all.Jobs, cmp.Or(all.Now, time.Now().UnixMilli()), nil
 }
 
 // State is what a store knows of one job, and its clock: the zero state if it knows nothing,
@@ -33,6 +31,15 @@ func State(ctx context.Context, s store.Store, job string) (store.JobState, int6
 		return store.JobState{}, now, err
 	}
 	return states[0], now, nil
+}
+
+// Unfinished reads the runs that have begun and not ended, of the jobs named or of all.
+func Unfinished(ctx context.Context, s store.Store, jobs ...string) ([]store.UnfinishedRun, error) {
+	ans, err := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: jobs})
+	if err != nil {
+		return nil, fmt.Errorf("unfinished runs: %w", err)
+	}
+	return ans.Runs, nil
 }
 
 // History reads as many attempts of a job as asked for, newest first, page by page.
