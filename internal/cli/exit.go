@@ -21,7 +21,6 @@ const (
 type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }
-func (usageError) Usage()          {}
 
 // Usage marks an error as a fault of the command line.
 func Usage(err error) error { return usageError{err} }
@@ -35,14 +34,12 @@ type Silent struct{ Err error }
 func (e Silent) Error() string { return e.Err.Error() }
 func (e Silent) Unwrap() error { return e.Err }
 
-// ExitCode is that of a command that ended with err. An error with a method Usage is a fault
-// of the command line.
+// ExitCode is that of a command that ended with err.
 func ExitCode(err error) int {
-	var usage interface{ Usage() }
 	switch {
 	case err == nil:
 		return ExitOK
-	case errors.As(err, &usage),
+	case errors.As(err, new(usageError)),
 		errors.Is(err, store.ErrInvalid), // the plugin's word for its options
 		strings.HasPrefix(err.Error(), "unknown command"):
 		return ExitUsage
