@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/netip"
 	"os"
@@ -69,7 +70,7 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 	c, err := testcontainers.GenericContainer(ctx, testcontainers.GenericContainerRequest{
 		ContainerRequest: req,
 		Started:          true,
-		Logger:           quiet{},
+		Logger:           log.New(io.Discard, "", 0), // its errors say enough
 	})
 	if err != nil {
 		err = fmt.Errorf("container of %s: %w%s%s", ref, err, hint(spec.Image, ref), lastWords(c))
@@ -154,11 +155,6 @@ func lastWords(c testcontainers.Container) string {
 	}
 	return "\nits last words:\n" + string(b[max(0, len(b)-2000):])
 }
-
-// quiet drops what testcontainers says on the way; its errors say enough.
-type quiet struct{}
-
-func (quiet) Printf(string, ...any) {}
 
 func freePort() (int, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -64,11 +64,10 @@ func (p *Proxy) Close() error {
 	var err error
 	if !p.closed {
 		p.closed = true
-		p.turn(cut, 0)
 		err = p.l.Close()
-		p.endAll()
 	}
 	p.mu.Unlock()
+	p.Cut()
 	p.wg.Wait()
 	return err
 }
@@ -131,7 +130,10 @@ func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.turn(cut, 0)
-	p.endAll()
+	for c := range p.pairs {
+		p.end(c)
+	}
+	p.endStranded()
 }
 
 // Strand ends the client's side of all connections. What the store says on its side is
@@ -180,13 +182,6 @@ func (p *Proxy) Connections() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.pairs)
-}
-
-func (p *Proxy) endAll() {
-	for c := range p.pairs {
-		p.end(c)
-	}
-	p.endStranded()
 }
 
 func (p *Proxy) endStranded() {

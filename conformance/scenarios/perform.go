@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // Perform plays the scenarios on all stages, at most so many at once over all of
@@ -83,21 +85,16 @@ const muchStall = 150 * time.Millisecond
 // The function returned ends that, and returns the longest time.
 func watchStalls() (longest func() time.Duration) {
 	const tick = 20 * time.Millisecond
-	stop, most := make(chan struct{}), make(chan time.Duration)
+	ctx, stop := context.WithCancel(context.Background())
+	most := make(chan time.Duration)
 	go func() {
 		var worst time.Duration
-		for {
-			start := time.Now()
-			select {
-			case <-stop:
-				most <- worst
-				return
-			case <-time.After(tick):
-				worst = max(worst, time.Since(start)-tick)
-			}
+		for start := time.Now(); wait.For(ctx, tick) == nil; start = time.Now() {
+			worst = max(worst, time.Since(start)-tick)
 		}
+		most <- worst
 	}()
-	return func() time.Duration { close(stop); return <-most }
+	return func() time.Duration { stop(); return <-most }
 }
 
 // OpenAll opens stages side by side, since servers take their time to start. Those
