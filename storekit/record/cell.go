@@ -60,7 +60,9 @@ func (c Cell) open() (*cellDoc, error) {
 	}
 	err := strictly(c.Data, d)
 	if err != nil {
-		_ = unmarshal(c.Data, d) // for its format, wherever that stands
+		var fields found // whatever their types, and wherever its format stands
+		_ = unmarshal(c.Data, &fields)
+		_ = unmarshal(fields["cell"], &d.Format)
 	}
 	if d.Format > cellFormat {
 		err = fmt.Errorf("%w: it has format %d of cells, and this version knows up to %d; upgrade this instance", store.ErrStoreFormat, d.Format, cellFormat)

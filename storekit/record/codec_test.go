@@ -1,6 +1,8 @@
 package record
 
 import (
+	"encoding/json"
+	"errors"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -35,5 +37,25 @@ func BenchmarkCodec(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		load(f, p.key, p.name).encode()
+	}
+}
+
+// Plugins that use encoding/json share a store with this one.
+func TestBothLibrariesReadTheSame(t *testing.T) {
+	for _, text := range []string{"<&>\"\\", "\x00\b\f\x7f", "\u2028\U0001F600", "a\xff\xc3", "\xed\xa0\x80"} {
+		q := ask(text, noon)
+		var ours, theirs store.ClaimRequest
+		written, err := json.Marshal(q)
+		err = errors.Join(err, strictly(written, &ours), json.Unmarshal(plain(q), &theirs))
+		if q.Job = string([]rune(text)); err != nil || ours != q || theirs != q {
+			t.Errorf("%q: we read %+v, they %+v, %v", text, ours, theirs, err)
+		}
+	}
+}
+
+func TestNewerCellWhoseFormatComesLast(t *testing.T) {
+	c := Cell{Record: Record{"job.n.j", []byte(`{"aside":[],"cell":2}`)}}
+	if _, err := c.open(); !errors.Is(err, store.ErrStoreFormat) {
+		t.Error(err)
 	}
 }
