@@ -215,13 +215,21 @@ func (l *link) onReply(m *nats.Msg) {
 }
 
 // deny fails the requests that the server did not take because of a subject, their own or that
-// of their reply.
+// of their reply. Of several on one subject it does not say which: it may have taken some before
+// the right was gone.
 func (l *link) deny(subject string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var ids []uint64
 	for id, p := range l.waiting {
 		if p.requests[p.i].subject == subject || l.replyTo(id) == subject {
-			l.resolve(id, reply{err: err})
+			ids = append(ids, id)
 		}
+	}
+	if len(ids) > 1 {
+		err = unknown("%w", bare(err))
+	}
+	for _, id := range ids {
+		l.resolve(id, reply{err: err})
 	}
 }

@@ -90,7 +90,7 @@ func TestUnreachable(t *testing.T) {
 	silent.mute.Store(true)
 	for name, c := range map[string]struct{ url, words string }{
 		"nobody listens":  {"nats://127.0.0.1:1", "no server listens"},
-		"no such host":    {"nats://no-such-host.invalid", "can't be resolved"},
+		"no such host":    {"nats://no..such.host", "can't be resolved"},
 		"nothing answers": {silent.url(), "no answer in time"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,0 +1,26 @@
+package natsstore
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// A right may be taken away between two requests, and the server names only their subject.
+func TestDenialOfOneAmongSeveral(t *testing.T) {
+	x := &exchange{requests: []request{{subject: "a"}, {subject: "a"}, {subject: "b"}}, replies: make([]reply, 3), open: 3, done: make(chan struct{})}
+	l := &link{waiting: map[uint64]place{1: {x, 0}, 2: {x, 1}, 3: {x, 2}}}
+	for _, subject := range []string{"a", "b"} {
+		l.onError(fmt.Errorf("%w for Publish to %q", nats.ErrPermissionViolation, subject), nil)
+	}
+	for i, sure := range []bool{false, false, true} {
+		err := x.replies[i].err
+		if !errors.Is(err, nats.ErrPermissionViolation) || errors.Is(err, store.ErrNotApplied) != sure || errors.Is(err, store.ErrUnknown) == sure {
+			t.Errorf("request %d: %v", i, err)
+		}
+	}
+}
