@@ -9,7 +9,7 @@
 //
 // The files: sql/ has the tables and functions, a folder for each revision
 // of the schema; the functions' names carry a version, so that plugins of different
-// versions can share a database. claim.go, renew.go, recall.go and jobs.go carry the
+// versions can share a database. claim.go, renew.go and recall.go carry the
 // verbs to the functions and back; call.go makes the call and errors.go classes what went
 // wrong; connect.go, connstring.go and parameters.go connect; setup.go makes what is
 // missing, and revision.go does without it; facts.go, check.go and rights.go are the
