@@ -202,3 +202,34 @@ func TestWithoutNamespaces(t *testing.T) {
 		}
 	}
 }
+
+// noHistory is a store that has none, as a claim-only one may.
+type noHistory struct{ store.Store }
+
+func (s noHistory) Describe(ctx context.Context) (store.Description, error) {
+	d, err := s.Store.Describe(ctx)
+	d.History = false
+	return d, err
+}
+
+func (noHistory) History(_ context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+	if err := q.Validate(); err != nil { // as the SDK does
+		return store.HistoryAnswer{}, err
+	}
+	return store.HistoryAnswer{}, store.ErrUnsupported
+}
+
+// A plugin without a history passes all that does not say that it needs one.
+func TestWithoutHistory(t *testing.T) {
+	kitTest(t)
+	for _, c := range checks.For(store.KindClaimOnly) {
+		res := judge(t, 1, c, func() kit.Subject {
+			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*subject.Memory)
+			s.Front = func(behind store.Store) store.Store { return noHistory{behind} }
+			return s
+		})
+		if res.Outcome != kit.Pass && (res.Outcome != kit.Skip || c.Needs == 0) {
+			t.Error(res.Text())
+		}
+	}
+}

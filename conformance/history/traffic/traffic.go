@@ -73,6 +73,8 @@ func (t *Traffic) Settle(ctx context.Context) error {
 			if err := again(ctx, s.Unfinished, store.UnfinishedRequest{Jobs: []string{job}}); err != nil {
 				return err
 			}
+		} else if !t.History {
+			continue
 		}
 		if err := again(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
 			return err
