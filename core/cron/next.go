@@ -96,6 +96,14 @@ func (s *Schedule) prev(unix int64) (int64, bool) {
 // nextCivil gives the first civil second in [from, limit] that matches.
 func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 	day, second := splitDay(from)
+	if s.daily {
+		t, today := s.timeFrom(second)
+		if !today {
+			t = secondsPerDay + s.firstTime()
+		}
+		civil := from + int64(t-second)
+		return civil, civil <= limit
+	}
 	year, month, dom := dateOf(day)
 	first := day - dom + 1
 	if s.daysOf(year, month, first)>>dom&1 != 0 {

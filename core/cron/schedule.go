@@ -13,6 +13,7 @@ type Schedule struct {
 	minutes   uint64 // bits 0 to 59
 	hours     uint32 // bits 0 to 23
 	months    uint16 // bits 1 to 12
+	daily     bool   // it fires on every day: no date need be computed
 	fixed     bool
 	*calendar // nil in the zero Schedule
 
@@ -94,6 +95,7 @@ func (s *Schedule) compile(fields *fieldItems, loc *time.Location) {
 			rule.add(it)
 		}
 	}
+	s.daily = rule.anyDom && rule.anyDow && bits.OnesCount16(s.months) == 12
 	s.calendar = &calendar{days: rule.table(), loc: loc, zone: zoneOf(loc), seconds: setOf(fieldSecond, fields[fieldSecond])}
 }
 
