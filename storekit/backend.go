@@ -51,7 +51,7 @@ type Env struct {
 type Factory func(env Env) Backend
 
 // ClaimBatcher is implemented by backends that serve many claims in one go. The
-// items of one job are judged in order, each atomically and as if it came alone; several may
+// items are judged in order, each atomically and as if it came alone; several may
 // share a now that is read when all their jobs are locked. The results are as many
 // as the requests, in their order. A bad item does not fail its neighbours.
 type ClaimBatcher interface {

@@ -103,7 +103,7 @@ var list = []Promise{
 	{"R-ERROR-4", "A plugin that dies or hangs in the middle of a call leaves at most one grant, and the run can be claimed again once the lease is over.", All},
 	{"R-ERROR-5", "A call that a store can't serve, because it is full or has no connection left, is answered with an error, never as granted, refused or lost; nothing that was acknowledged is lost, and when there is room again the same plugin works on.", All},
 
-	{"R-BATCH-1", "The items of a batch are judged each in its own step, those of one job in order, and one bad item does not fail its neighbours.", All},
+	{"R-BATCH-1", "The items of a batch are judged in order, each in its own step, and one bad item does not fail its neighbours.", All},
 
 	{"R-DESCRIBE-1", "What the plugin declares of itself holds, in both directions.", All},
 	{"R-DESCRIBE-2", "Every answer carries the store's now, where the plugin declares that the store has a clock.", All},

@@ -25,7 +25,6 @@ type Backend struct {
 
 	claims   *caller // claims and recalls
 	renewals *caller // heartbeats and finishes, which must not wait for claims
-	turns    turns
 }
 
 var (

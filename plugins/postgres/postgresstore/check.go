@@ -61,8 +61,6 @@ func behind(schema string, revision int) string {
 		lacks = "keeps only two gaps: after a clock was ahead, jobs that rest at times lose slots"
 	case 3:
 		lacks = "judges the claims of a batch one by one, which takes longer"
-	case 4:
-		lacks = "takes locks for claims that lost, which takes longer"
 	}
 	return fmt.Sprintf("schema %q is of an earlier version, which %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, schema)
 }

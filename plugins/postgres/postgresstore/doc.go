@@ -4,8 +4,7 @@
 // Each verb is one call of one PL/pgSQL function, an autocommit statement: one
 // round trip, whatever the size of the batch. The function locks the rows of the
 // batch's jobs, all batches in the same order, and then reads the server's clock
-// and judges each item; see docs/protocol.md for the rules. Claims that lost already
-// are answered before that, without locks: a batch's order holds within each job.
+// and judges each item; see docs/protocol.md for the rules.
 //
 // The files: sql/ has the tables and functions, a folder for each revision
 // of the schema; the functions' names carry a version, so that plugins of different

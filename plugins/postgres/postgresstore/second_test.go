@@ -93,21 +93,3 @@ func TestThirdRevision(t *testing.T) {
 		}
 	}
 }
-
-// TestFourthRevision: its function for many claims is replaced, and what was granted stands.
-func TestFourthRevision(t *testing.T) {
-	set := testSettings(t)
-	slot := time.Now().UnixMilli()
-	open(t, set).ClaimBatch(t.Context(), claims(2*fewest, slot))
-	a := newAdmin(t, set)
-	a.exec("UPDATE meta SET value = '4' WHERE key = 'revision'")
-	b := open(t, set)
-	if w := behindWarning(b); w != "" {
-		t.Errorf("after the upgrade: %s", w)
-	}
-	for i, r := range b.ClaimBatch(t.Context(), claims(2*fewest, slot)) {
-		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
-			t.Errorf("item %d: %+v", i, r)
-		}
-	}
-}

@@ -23,8 +23,7 @@ var revisions = [][]string{
 	{"1/tables", "1/trim", "1/heartbeat"},
 	{"lock", "2/tables", "2/trim", "2/finish", "2/pause"},
 	{"lock", "3/tables", "3/claim", "3/unfinished", "3/rights"},
-	{"4/begin", "4/finish"},
-	{"5/claim", "3/rights"},
+	{"4/begin", "4/claim", "4/finish", "3/rights"},
 }
 
 // functionNames are the functions that this version calls. Those of the first revision, and

@@ -29,15 +29,7 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 // ClaimBatch judges claims in order in one transaction: one round trip and one
 // wait for the disk for all of them.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	if !b.together(len(qs)) {
-		return judge(ctx, qs, b.askClaims)
-	}
-	end := b.turns.take(ctx)
-	results := judge(ctx, qs, b.askClaims)
-	end(slices.ContainsFunc(results, func(r store.Result[store.ClaimAnswer]) bool {
-		return r.Answer.Verdict == store.VerdictRunning || r.Answer.Verdict == store.VerdictFinished
-	}))
-	return results
+	return judge(ctx, qs, b.askClaims)
 }
 
 // HeartbeatBatch renews leases in order in one transaction.

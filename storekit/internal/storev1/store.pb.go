@@ -13,7 +13,7 @@
 //     field says so. A value that the receiver does not know is an error that
 //     names it, never a guess.
 //   - Every verb carries a batch. A response has exactly one result per request
-//     item, in the same order. A job's items are judged in order, each in its own
+//     item, in the same order. The items are judged in order, each in its own
 //     atomic step; a bad item does not fail its neighbours.
 //   - A failed item is an Error inside the response. A gRPC status other than OK
 //     means that the call itself failed: the host then takes each item of it as

@@ -1,11 +1,10 @@
--- claim_v2 for many jobs at once. One statement finds the jobs, and answers the claims that lost
--- already. One, with locks, judges what most others are: the first of a slot newer than all, or
--- one that came just after it. The rest goes to claim_v2. No two may have a job or an id in
--- common. One row per claim, in any order; o_item is its number.
+-- claim_v2 for many jobs at once. One statement judges what most claims are: the first of
+-- a slot newer than all, or one that comes after it. The rest goes to claim_v2. No two may
+-- have a job or an id in common. One row per claim, in any order; o_item is its number.
 --
 -- Of the ways to find rows the planner has only those by index: on tables that are small
 -- it would take others, and keep to them while they grow.
-CREATE OR REPLACE FUNCTION $SCHEMA.claim_v4(
+CREATE FUNCTION $SCHEMA.claim_v4(
     p_namespace    bytea,
     p_job          bytea[],
     p_slot         bigint[],
@@ -27,70 +26,13 @@ CREATE OR REPLACE FUNCTION $SCHEMA.claim_v4(
     o_status text, o_by bigint, o_fingerprint bytea, o_now bigint, o_misuse text, o_item integer
 ) LANGUAGE plpgsql SET jit = off SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off AS $anarchon$
 DECLARE
-    asking   integer[] := '{}'; -- the claims that need a lock
-    ids      bigint[]  := '{}'; -- their jobs
-    job_id   bigint;
+    ids      bigint[]  := $SCHEMA.begin_v1(p_namespace, p_job, true);
     safe     text      := current_setting('synchronous_commit');
-    now_ms   bigint;
+    now_ms   bigint    := $NOW; -- after the wait for the locks
     promised boolean   := false;
     rest     integer[] := '{}';
 BEGIN
-    o_slot := 0; o_by := 0; o_token := 0; o_misuse := '';
-
-    -- A loser changes nothing, and needs no lock where nobody has one. The clock is read after
-    -- the snapshot and before the rows: a step with an earlier time is seen whole, or by its
-    -- lock, in xmax. Then the claim waits for it below. A standby, which may lag, answers none.
-    FOR o_item, job_id, o_verdict, o_attempt, o_left, o_holder, o_status, o_fingerprint, o_now IN
-        WITH s AS MATERIALIZED (
-            SELECT $NOW AS now, age(pg_snapshot_xmax(s)::xid) AS unseen, ARRAY(SELECT pg_snapshot_xip(s)::xid) AS under_way,
-                   current_setting('transaction_read_only') = 'off' AND current_setting('transaction_isolation') = 'read committed' AS current
-            FROM pg_current_snapshot() AS s)
-        SELECT n, j.id, l.verdict,
-               CASE l.verdict WHEN 'running' THEN l.attempt ELSE 0 END,
-               CASE l.verdict WHEN 'running' THEN l.lease_end - s.now ELSE 0 END,
-               CASE l.verdict WHEN 'running' THEN l.instance ELSE '' END,
-               CASE l.verdict WHEN 'finished' THEN l.status ELSE '' END,
-               j.fingerprint, s.now
-        FROM s
-        CROSS JOIN generate_series(1, cardinality(p_job)) AS n
-        LEFT JOIN LATERAL (
-            SELECT j.id, j.newest, j.unfinished_from, j.fingerprint,
-                   j.newest = p_slot[n] AND s.current AND age(j.xmax) > s.unseen AND j.xmax <> ALL (s.under_way)
-                   AND j.history = p_history[n] AND j.ended <= j.history AND j.fingerprint = p_fingerprint[n] AND j.last_token <= s.now + 60000 AS taken
-            FROM $SCHEMA.job AS j
-            WHERE j.namespace = p_namespace AND j.name = p_job[n]
-            LIMIT 1) AS j ON true
-        LEFT JOIN LATERAL (
-            SELECT a.attempt, a.instance, a.lease_end, a.status, CASE
-                WHEN (SELECT true FROM $SCHEMA.attempt AS c WHERE c.claim = p_id[n] AND c.unfinished AND octet_length(c.claim) > 0 LIMIT 1) THEN NULL
-                WHEN j.unfinished_from IS NULL THEN 'finished'
-                WHEN j.unfinished_from = j.newest AND a.status = 'running' AND s.now < a.lease_end AND a.lease_end <= s.now + a.lease THEN 'running'
-                END AS verdict
-            FROM $SCHEMA.attempt AS a
-            WHERE j.taken AND a.job = j.id AND a.slot = j.newest
-            ORDER BY a.attempt DESC
-            LIMIT 1) AS l ON true
-    LOOP
-        IF o_verdict IS NULL THEN
-            asking := asking || o_item;
-            ids := ids || job_id;
-        ELSE
-            RETURN NEXT;
-        END IF;
-    END LOOP;
-
-    IF asking = '{}' THEN
-        RETURN;
-    ELSIF array_position(ids, NULL) IS NULL AND safe <> 'off' AND current_setting('transaction_isolation') = 'read committed' THEN
-        -- Of what begin_v1 does only the locks are left.
-        PERFORM FROM $SCHEMA.job AS j WHERE j.id = (SELECT min(q.id) FROM unnest(ids) AS q (id)) FOR UPDATE;
-        PERFORM FROM $SCHEMA.job AS j WHERE j.id = ANY (ids) ORDER BY j.id FOR UPDATE;
-    ELSE
-        ids := $SCHEMA.begin_v1(p_namespace, ARRAY(SELECT p_job[n] FROM unnest(asking) AS n), true);
-        safe := current_setting('synchronous_commit');
-    END IF;
-    now_ms := $NOW; -- after the wait for the locks
-    o_now := now_ms;
+    o_slot := 0; o_by := 0; o_now := now_ms; o_misuse := '';
     FOR o_item, o_verdict, o_attempt, o_token, o_left, o_holder, o_status, o_fingerprint IN
         WITH q AS MATERIALIZED (
             SELECT n, j.id AS job, j.ctid AS place, greatest(j.last_token + 1, now_ms) AS token, j.fingerprint,
@@ -109,8 +51,8 @@ BEGIN
                        WHEN j.unfinished_from IS NULL THEN 'finished'
                        WHEN j.unfinished_from = p_slot[n] AND a.status = 'running' AND now_ms < a.lease_end AND a.lease_end <= now_ms + a.lease THEN 'running'
                        ELSE '' END AS verdict
-            FROM unnest(asking, ids) AS t (n, id)
-            CROSS JOIN LATERAL (SELECT j.ctid, j.* FROM $SCHEMA.job AS j WHERE j.id = t.id OFFSET 0) AS j
+            FROM generate_series(1, cardinality(p_job)) AS n
+            CROSS JOIN LATERAL (SELECT j.ctid, j.* FROM $SCHEMA.job AS j WHERE j.id = ids[n] OFFSET 0) AS j
             LEFT JOIN LATERAL (
                 SELECT a.attempt, a.instance, a.lease, a.lease_end, a.status
                 FROM $SCHEMA.attempt AS a
