@@ -135,12 +135,25 @@ func (b *backend) recall(ctx context.Context, names []string, each func(p *page,
 	return now, nil
 }
 
-// History recalls a page of a job's attempts. The job's record is read first: what ends
-// meanwhile is then there twice, and not missed.
+// historyReads bounds how often a page is read, for a job that changes all the time.
+const historyReads = 8
+
+// History recalls a page of a job's attempts. It is read again if a step came between its
+// records: it would show a run as closed, and not the grant that closed it.
 func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+	for reads := 1; ; reads++ {
+		if answer, torn, err := b.readHistory(ctx, q); !torn || reads == historyReads {
+			return answer, err
+		}
+	}
+}
+
+// readHistory reads the job's record first: what ends meanwhile is then there twice, and not
+// missed. torn says that an attempt ended that the job has as open, or does not know yet.
+func (b *backend) readHistory(ctx context.Context, q store.HistoryRequest) (answer store.HistoryAnswer, torn bool, err error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {
-		return store.HistoryAnswer{}, err
+		return store.HistoryAnswer{}, false, err
 	}
 	key := b.space.job(q.Job)
 	past := lastUnder(runPrefix(key), q.Limit+1)
@@ -150,14 +163,16 @@ func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	f, now, err := b.read(ctx, one(key), past)
 	p := load(f, key, q.Job)
 	if err := cmp.Or(err, p.err); err != nil {
-		return store.HistoryAnswer{}, err
+		return store.HistoryAnswer{}, false, err
 	}
-	answer := store.HistoryAnswer{Now: now}
+	answer = store.HistoryAnswer{Now: now}
 	for _, k := range p.read.keys(runPrefix(key)) {
 		a, err := f.attempt(k)
 		if err != nil {
-			return store.HistoryAnswer{}, err
+			return store.HistoryAnswer{}, false, err
 		}
+		run := p.Run(a.Slot)
+		torn = torn || a.Token > p.LastToken || run != nil && run.Token == a.Token && run.Open()
 		answer.Attempts = append(answer.Attempts, a.Entry)
 	}
 	for _, a := range p.Runs {
@@ -169,5 +184,5 @@ func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 		return cmp.Or(cmp.Compare(y.Slot, x.Slot), cmp.Compare(y.Attempt, x.Attempt))
 	})
 	backends.CutHistory(&answer, q.Limit)
-	return answer, nil
+	return answer, torn, nil
 }
