@@ -3,10 +3,11 @@ package conformance
 import (
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/subject"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
 )
 
 // beside puts a settings file beside a link to the plugin, and returns the link.
@@ -51,13 +52,13 @@ func TestBadSurroundings(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			if tc.engine {
+				containers.Need(t)
+			}
 			for name, value := range tc.env {
 				t.Setenv(name, value)
 			}
 			out, exit := typed(t, "-plugin", beside(t, tc.settings), "-test.run", "TestConformance")
-			if tc.engine && strings.Contains(out, "no container engine answers") {
-				t.Skip("there is no Docker engine here")
-			}
 			if exit != 1 {
 				t.Errorf("exit status %d; want 1", exit)
 			}
