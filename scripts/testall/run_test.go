@@ -96,8 +96,8 @@ func TestNextSpare(t *testing.T) {
 
 // goTest is a task whose go test is a shell, which is given the script.
 func goTest(name, script string) task {
-	return task{name: name, dir: ".", command: []string{"sh", "-c", script}, only: func(tests []string) []string {
-		return []string{"sh", "-c", "echo '" + strings.Join(tests, " ") + "' >tests; " + script}
+	return task{name: name, dir: ".", command: []string{"sh", "-c", script}, only: func([]string) []string {
+		return []string{"sh", "-c", script}
 	}}
 }
 
