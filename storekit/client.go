@@ -16,11 +16,13 @@ import (
 // concurrent use.
 //
 // Concurrent claims, heartbeats and finishes go to the plugin in batches; a claim or a
-// heartbeat that is alone goes at once, a finish after 5 ms. Every call has a deadline. A
-// plugin that dies, or hangs, is started again at once, with the same configuration, and
-// after repeated deaths with growing pauses; see [State]. Calls in flight at its death end
-// as [store.ErrUnknown] if they were sent; calls that come while it is down wait for it
-// within their deadline and then end as [store.ErrNotApplied], with the plugin's last words.
+// heartbeat that is alone goes at once, a finish after 5 ms, those of a burst after up to 25.
+//
+// Every call has a deadline. A plugin that dies, or hangs, is started again at once, with the
+// same configuration, and after repeated deaths with growing pauses; see [State]. Calls in
+// flight at its death end as [store.ErrUnknown] if they were sent; calls that come while it is
+// down wait for it within their deadline and then end as [store.ErrNotApplied], with the
+// plugin's last words.
 type Client struct {
 	launcher
 

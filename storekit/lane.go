@@ -34,6 +34,8 @@ const (
 	laneCalls = 2   // calls of a verb in flight: one is worked on while the other travels
 	laneBatch = 256 // requests in one call
 	laneSplit = 64  // so many go together before it pays to make two calls of them
+	laneBurst = 16  // so many that came in batches are a burst: more will come
+	laneWaits = 5   // how often a lane that gathers waits for those
 )
 
 // waiter is a caller's requests on their way, which stay together.
@@ -68,7 +70,7 @@ func (l *lane[R, A]) ask(ctx context.Context, reqs []R) ([]store.Result[A], *lef
 	if w == nil {
 		w = &waiter[R, A]{result: make(chan []store.Result[A], 1)}
 	}
-	w.reqs, w.flight = reqs, nil
+	w.reqs = reqs
 	w.deadline, _ = ctx.Deadline()
 	l.mu.Lock()
 	l.queue = append(l.queue, w)
@@ -78,6 +80,7 @@ func (l *lane[R, A]) ask(ctx context.Context, reqs []R) ([]store.Result[A], *lef
 
 	select {
 	case r := <-w.result:
+		w.reqs, w.flight = nil, nil
 		l.used.Put(w) // nobody else knows it any more
 		return r, nil
 	case <-ctx.Done():
@@ -152,7 +155,7 @@ func (l *lane[R, A]) fly() {
 		// first and go along: else the first of them would go alone, and take the place in
 		// which all could travel while the plugin works on the other call.
 		l.letQueue()
-		if l.gather > 0 && !l.fillsCall() {
+		for waits := 0; l.gathers(waits); waits++ {
 			time.Sleep(l.gather)
 		}
 		l.mu.Lock()
@@ -191,16 +194,24 @@ func (l *lane[R, A]) letQueue() {
 	}
 }
 
-// fillsCall reports whether as much is queued as goes in one call.
-func (l *lane[R, A]) fillsCall() bool {
+// gathers reports whether a call that has waited so often waits for more company. Callers
+// with one request each are no burst: they may bring the next only once they have the answer.
+func (l *lane[R, A]) gathers(waits int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.queued >= laneBatch
+	if l.gather == 0 || l.queued == 0 || l.queued >= laneBatch {
+		return false
+	}
+	return waits == 0 || waits < laneWaits && l.queued >= laneBurst && l.queued > len(l.queue)
 }
 
 // share is how many go in the next call: with many callers a fair part, so that the
-// plugin and its store have work while answers travel. l.mu is held.
+// plugin and its store have work while answers travel; what was gathered stays together.
+// l.mu is held.
 func (l *lane[R, A]) share() int {
+	if l.gather > 0 {
+		return min(l.queued, laneBatch)
+	}
 	part := (l.queued + l.aloft + laneCalls - 1) / laneCalls
 	return min(l.queued, max(part, laneSplit), laneBatch)
 }

@@ -122,8 +122,37 @@ func TestLaneGathers(t *testing.T) {
 				if took := time.Since(begin); len(s.batches) != test.calls || took > test.took {
 					t.Errorf("%d calls in %v; want %d in %v", len(s.batches), took, test.calls, test.took)
 				}
-				time.Sleep(finishGather) // the lane looks if more came
 			})
+		})
+	}
+}
+
+// A burst is waited for longer, and goes in one call; a few, and callers with one request each, are none.
+func TestLaneGathersABurst(t *testing.T) {
+	for name, test := range map[string]struct {
+		callers, each int
+		waits         time.Duration
+	}{
+		"a few":    {1, laneBurst - 1, finishGather},
+		"one each": {2 * laneSplit, 1, finishGather},
+		"a burst":  {laneSplit, 2, laneWaits * finishGather},
+		"full":     {1, laneBatch, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s sender
+			l := newLane(t.Context(), s.send)
+			l.gather = finishGather
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var wg sync.WaitGroup
+			begin := time.Now()
+			for range test.callers {
+				wg.Go(func() { l.ask(ctx, make([]int, test.each)) })
+			}
+			wg.Wait()
+			if waited := time.Since(begin) - time.Second; len(s.batches) != 1 || waited != test.waits {
+				t.Errorf("%s: %d calls after %v; want one after %v", name, len(s.batches), waited, test.waits)
+			}
 		})
 	}
 }
