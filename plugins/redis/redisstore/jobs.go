@@ -196,3 +196,6 @@ func (b *Backend) withoutRight(command string, err error) error {
 	return fmt.Errorf("%w: redis: to tell of these jobs the user must be allowed to run %s; grant it by %s +%s",
 		store.ErrUnsupported, strings.ToUpper(command), b.settings.grant(), command)
 }
+
+// recallJobs bounds the jobs of one pipeline.
+const recallJobs = 256

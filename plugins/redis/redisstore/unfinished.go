@@ -32,7 +32,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	slices.Sort(jobs)
 	answer := store.UnfinishedAnswer{Now: now}
 	step := func(c *call, job *string) { b.strategy.step(c, *job) }
-	for part := range slices.Chunk(slices.Compact(jobs), recallJobs) {
+	for part := range slices.Chunk(slices.Compact(jobs), openJobs) {
 		for _, r := range batch(ctx, b, b.pools.claims, b.strategy.unfinished, part, nil, step, unfinishedRuns) {
 			if r.Err != nil {
 				return store.UnfinishedAnswer{}, r.Err
@@ -43,8 +43,8 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	return answer, nil
 }
 
-// recallJobs bounds the jobs of one pipeline.
-const recallJobs = 256
+// openJobs bounds the jobs of one pipeline: in a burst each pipeline waits behind the claims.
+const openJobs = 4096
 
 // unfinishedRuns reads the answer of lua/lease_unfinished.lua.
 func unfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAnswer, error) {
