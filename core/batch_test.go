@@ -37,7 +37,7 @@ func (b *batcher) Batches() store.Batches {
 	}}
 }
 
-const dueTogether = 100
+const dueTogether = 300 // two batches
 
 // runTogether has so many jobs fall due at once: each must run once, as its first attempt.
 func runTogether(t *testing.T, on store.Store) {

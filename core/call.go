@@ -150,8 +150,9 @@ func batchesOf(s store.Store) (own store.Batches) {
 	return own
 }
 
-// mostInBatch: the first answers of a long turn need not wait for its last.
-const mostInBatch = 64
+// mostInBatch is what goes to a plugin in one call. Smaller batches would be more calls, and
+// each costs a store as much as dozens of claims.
+const mostInBatch = 256
 
 // batch are questions of one verb and one group that the store takes at once; and once they
 // have their answers, the machine's input.

@@ -3,6 +3,7 @@ package core
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,9 +34,22 @@ func TestClaimsOfASlotGoTogether(t *testing.T) {
 			}
 			moments[d] = instance
 		}
-		if n = len(moments) - n; n != jitterSteps {
-			t.Errorf("%s claims 1000 jobs at %d moments, want %d", instance, n, jitterSteps)
+		if n = len(moments) - n; n != len(jitterSteps)-1 {
+			t.Errorf("%s claims 1000 jobs at %d moments, want %d", instance, n, len(jitterSteps)-1)
 		}
+	}
+}
+
+// TestDelaysAreUniform, though the steps differ in width. Six standard deviations are 185.
+func TestDelaysAreUniform(t *testing.T) {
+	const each = 1000
+	var drawn [20]int
+	m, j := jittered("A")
+	for slot := range int64(len(drawn) * each) {
+		drawn[m.jitter(j, slot*60_000)*int64(len(drawn))/int64(defaultJitter)]++
+	}
+	if slices.Min(drawn[:]) < each-185 || slices.Max(drawn[:]) > each+185 {
+		t.Errorf("delays by twentieths of the jitter: %v; want about %d each", drawn, each)
 	}
 }
 

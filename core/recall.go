@@ -10,7 +10,7 @@ import (
 )
 
 // recallState: once a lease, and at least each 10 s, the unfinished runs of all jobs are
-// recalled (a sweep); while any run is watched, once a heartbeat those of the watched jobs.
+// recalled (a sweep); while any run is watched, those of its job, once in the job's heartbeat.
 type recallState struct {
 	watched  map[*standby]struct{}
 	leases   shortest
@@ -22,6 +22,7 @@ type recallState struct {
 	sweeping bool // the recall in flight is a sweep
 	again    bool // and another one was asked for since
 	sent     instant
+	next     int64 // monotonic: the one after it is sent by then
 	tries    int
 }
 
@@ -77,7 +78,7 @@ func (m *machine) recallIfDue(now instant) {
 		return
 	}
 	s := &m.recall
-	s.inFlight, s.sent = true, now
+	s.inFlight, s.sent, s.next = true, now, now.mono+int64(m.watchedBeat())
 	s.sweeping = now.mono >= s.sweepAt
 	if s.sweeping {
 		s.again = false
@@ -95,10 +96,33 @@ func (m *machine) recallNames(sweep bool) []string {
 	}
 	names := make([]string, 0, len(m.recall.watched))
 	for b := range m.recall.watched {
-		names = append(names, b.job.spec.Name)
+		if m.recall.asksFor(b) {
+			names = append(names, b.job.spec.Name)
+		}
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// asksFor reports whether the recall in flight is about a watched run. One that can wait for
+// the next is left out: a run with a short heartbeat is no reason to ask for thousands.
+func (s *recallState) asksFor(b *standby) bool { return s.sweeping || s.dueFor(b) <= s.next }
+
+// dueFor is when a watched run is to be recalled, monotonic.
+func (s *recallState) dueFor(b *standby) int64 {
+	return min(max(b.since.mono, b.asked), s.sent.mono) + int64(b.job.spec.Timing.Heartbeat)
+}
+
+// nextBeat is when the first of them is.
+func (s *recallState) nextBeat() int64 {
+	if len(s.watched) == 0 {
+		return s.sent.mono + int64(s.beats.least)
+	}
+	first := int64(never)
+	for b := range s.watched {
+		first = min(first, s.dueFor(b))
+	}
+	return first
 }
 
 // recallAnswered takes the store's answer to a doRecall.
@@ -117,7 +141,7 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 		return
 	}
 	s.tries = 0
-	defer func() { s.beatAt = max(s.sent.mono+int64(m.watchedBeat()), now.mono) }()
+	defer func() { s.beatAt = max(s.nextBeat(), now.mono) }()
 	// A sweep whose answer says that the store is back need not be repeated.
 	swept := s.sweeping && !asked
 	if swept {
@@ -163,9 +187,6 @@ func (m *machine) noteUnfinished(now instant, u *store.UnfinishedRun) {
 // watchedBeat is the shortest heartbeat of the jobs whose runs are watched: another job that
 // is due each second is no reason to ask for those each moment.
 func (m *machine) watchedBeat() time.Duration {
-	if len(m.recall.watched) == 0 {
-		return m.recall.beats.least
-	}
 	least := store.MaxLease
 	for b := range m.recall.watched {
 		least = min(least, b.job.spec.Timing.Heartbeat)
@@ -192,9 +213,10 @@ func (m *machine) dropEnded(now instant, runs []store.UnfinishedRun) {
 		j := m.jobs.get(name)
 		for i := len(j.parts()) - 1; i >= 0; i-- {
 			b, watches := j.parts()[i].(*standby)
-			if !watches || b.since.mono >= s.sent.mono {
+			if !watches || b.since.mono >= s.sent.mono || !s.asksFor(b) {
 				continue
 			}
+			b.asked = s.sent.mono
 			if _, there := listed[key{name, b.slot}]; !there && !m.mayBeGranted(now, b) {
 				m.end(b)
 			}

@@ -281,7 +281,7 @@ func (l *simLedger) older(slot int64, such func(*simRun) bool) *simRun {
 }
 
 // sweepPeriod and shortestBeat are how often a process looks for unfinished
-// runs, as DESIGN has it: once a lease, and once a heartbeat while it watches.
+// runs: once a lease, and once a heartbeat while it watches.
 func (p *simProcess) sweepPeriod() time.Duration {
 	d := p.jobs[0].spec.Timing.Lease
 	for _, v := range p.jobs {

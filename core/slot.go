@@ -315,21 +315,29 @@ func late(nowMs, slot int64) time.Duration {
 	return time.Duration(max(-most, min(by, most))) * time.Millisecond
 }
 
-// jitterSteps is in how many steps a jitter is drawn. The jobs of a slot that draw the same
-// step are claimed at the same moment, in one batch: drawn freely, a thousand claims would be
-// a thousand calls.
-const jitterSteps = 10
+// jitterSteps are the steps in which a jitter is drawn, by their edges in parts of it. The jobs
+// of a slot that draw the same step are claimed at the same moment, in one batch: drawn freely,
+// a thousand claims would be a thousand calls. Who is first in a step wins all that nobody
+// claimed before, so the early steps, where most is won, are narrow.
+var jitterSteps = [...]int64{0, 1, 3, 6, 10, jitterParts}
+
+const jitterParts = 15
 
 // jitter draws how long this instance waits, in [0, the job's jitter), before it claims a
-// slot. Where within a step it claims is the same for all jobs of the slot, and another on
-// each instance and at each slot: for one job the delay is as random as one that is drawn
-// freely, and the batches of two instances seldom meet.
+// slot. Where within a step it claims is the same for all jobs of the slot, and another in
+// each step, on each instance and at each slot: for one job the delay is as random as one that
+// is drawn freely, and the batches of two instances seldom meet.
 func (m *machine) jitter(j *job, slot int64) int64 {
-	step := int64(j.spec.Timing.Jitter) / jitterSteps
-	if step == 0 {
+	part := int64(j.spec.Timing.Jitter) / jitterParts
+	if part == 0 {
 		return 0
 	}
-	return m.within(jitterSteps)*step + int64(mix(m.seed^uint64(slot))%uint64(step))
+	step, drawn := 0, m.within(jitterParts)
+	for jitterSteps[step+1] <= drawn {
+		step++
+	}
+	from, to := jitterSteps[step]*part, jitterSteps[step+1]*part
+	return from + int64(mix(mix(m.seed^uint64(slot))+uint64(step))%uint64(to-from))
 }
 
 // mix is the finalizer of splitmix64: numbers that differ by little become numbers that have
