@@ -150,9 +150,12 @@ func batchesOf(s store.Store) (own store.Batches) {
 	return own
 }
 
-// mostInBatch is what goes to a plugin in one call. Smaller batches would be more calls, and
-// each costs a store as much as dozens of claims.
-const mostInBatch = 256
+// The requests of a batch stay together. Claims fill a plugin's call, since each call costs a
+// store as much as dozens of them. What keeps or ends a lease waits for fewer neighbours.
+const (
+	claimsInBatch   = 256
+	renewalsInBatch = 64
+)
 
 // batch are questions of one verb and one group that the store takes at once; and once they
 // have their answers, the machine's input.
@@ -170,15 +173,15 @@ type batch[S, Q, A any] struct {
 }
 
 // sendAmong is [send] for a verb that the store may have for many requests.
-func sendAmong[S, Q, A any](d *driver, many func(context.Context, []Q) []store.Result[A], timeout time.Duration, v *verb[S, Q, A], about S, req Q) {
+func sendAmong[S, Q, A any](d *driver, many func(context.Context, []Q) []store.Result[A], most int, timeout time.Duration, v *verb[S, Q, A], about S, req Q) {
 	if many == nil {
 		send(d, timeout, v, about, req)
 		return
 	}
 	g := d.turn.of(timeout)
 	b, _ := g.filling[v].(*batch[S, Q, A])
-	if b == nil || len(b.reqs) == mostInBatch {
-		room := min(d.undone, mostInBatch)
+	if b == nil || len(b.reqs) == most {
+		room := min(d.undone, most)
 		b = &batch[S, Q, A]{driver: d, group: g, verb: v, ask: many, about: make([]S, 0, room), reqs: make([]Q, 0, room)}
 		g.filling[v] = b
 		g.add(d, b)

@@ -99,11 +99,11 @@ func (d *driver) setHealth(err error) {
 func (d *driver) do(a *action) {
 	switch a.kind {
 	case doClaim:
-		sendAmong(d, d.many.Claim, a.timeout, &claims, a.claim, d.m.claimRequest(a.claim))
+		sendAmong(d, d.many.Claim, claimsInBatch, a.timeout, &claims, a.claim, d.m.claimRequest(a.claim))
 	case doBeat:
-		sendAmong(d, d.many.Heartbeat, a.timeout, &heartbeats, a.attempt, d.m.heartbeatRequest(a.attempt))
+		sendAmong(d, d.many.Heartbeat, renewalsInBatch, a.timeout, &heartbeats, a.attempt, d.m.heartbeatRequest(a.attempt))
 	case doFinish:
-		sendAmong(d, d.many.Finish, a.timeout, &finishes, a.attempt, d.m.finishRequest(a.attempt))
+		sendAmong(d, d.many.Finish, renewalsInBatch, a.timeout, &finishes, a.attempt, d.m.finishRequest(a.attempt))
 	case doRecall:
 		send(d, a.timeout, &recalls, struct{}{}, store.UnfinishedRequest{Jobs: a.names})
 	case doHistory:

@@ -139,7 +139,7 @@ func (m *machine) take() []action {
 
 // dueAtOnce is how many slots one look at the clocks takes care of. What many jobs at one
 // instant need done can so begin while the rest is looked at, and no heartbeat waits for all.
-const dueAtOnce = mostInBatch
+const dueAtOnce = claimsInBatch
 
 // tick lets the machine look at the clocks: whatever is due happens. If that is much, wake
 // says that there is more.

@@ -135,7 +135,7 @@ var mutants = []mutant{
 		"", "", "TestScripts/removed-jobs-set-no-pace"},
 	{"no-recall-while-watching", "recall.go", "⟦due = min(due, s.beatAt)⟧",
 		"", "", "TestScripts/released-run"},
-	{"recall-judges-what-it-did-not-see", "recall.go", "if !watches || ⟦b.since.mono >= s.sent.mono⟧ ||",
+	{"recall-judges-what-it-did-not-see", "recall.go", "if !watches || ⟦b.since.mono >= s.sent.mono⟧ {",
 		"bool", "false", "TestScripts/recall-crosses-a-claim"},
 	{"watched-for-as-long-as-the-store-says", "standby.go", "left = ⟦min(max(left, 0), store.MaxLease)⟧",
 		"time.Duration", "left", "TestScripts/lease-longer-than-asked"},

@@ -10,7 +10,7 @@ import (
 )
 
 // recallState: once a lease, and at least each 10 s, the unfinished runs of all jobs are
-// recalled (a sweep); while any run is watched, those of its job, once in the job's heartbeat.
+// recalled (a sweep); while any run is watched, those of its job, at least once a heartbeat.
 type recallState struct {
 	watched  map[*standby]struct{}
 	leases   shortest
@@ -22,7 +22,8 @@ type recallState struct {
 	sweeping bool // the recall in flight is a sweep
 	again    bool // and another one was asked for since
 	sent     instant
-	next     int64 // monotonic: the one after it is sent by then
+	next     int64         // monotonic: when the one after it is expected to be sent
+	took     time.Duration // the last one
 	tries    int
 }
 
@@ -78,7 +79,7 @@ func (m *machine) recallIfDue(now instant) {
 		return
 	}
 	s := &m.recall
-	s.inFlight, s.sent, s.next = true, now, now.mono+int64(m.watchedBeat())
+	s.inFlight, s.sent, s.next = true, now, now.mono+int64(max(m.watchedBeat(), s.took))
 	s.sweeping = now.mono >= s.sweepAt
 	if s.sweeping {
 		s.again = false
@@ -110,7 +111,7 @@ func (s *recallState) asksFor(b *standby) bool { return s.sweeping || s.dueFor(b
 
 // dueFor is when a watched run is to be recalled, monotonic.
 func (s *recallState) dueFor(b *standby) int64 {
-	return min(max(b.since.mono, b.asked), s.sent.mono) + int64(b.job.spec.Timing.Heartbeat)
+	return cmp.Or(b.asked, min(b.since.mono, s.sent.mono)) + int64(b.job.spec.Timing.Heartbeat)
 }
 
 // nextBeat is when the first of them is.
@@ -131,7 +132,7 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 	s := &m.recall
 	asked := s.again
 	m.heard(now, "recall", s.sent, ans.Now, err)
-	s.inFlight = false
+	s.inFlight, s.took = false, now.since(s.sent)
 	if err != nil {
 		s.tries++
 		s.beatAt = now.mono + int64(m.backoff(s.tries, s.beats.least))
@@ -180,7 +181,7 @@ func (m *machine) noteUnfinished(now instant, u *store.UnfinishedRun) {
 		return
 	}
 	if b := m.watch(now, j, u.Slot, u.Attempt, u.Holder, left); b != nil {
-		b.leaseEnd = u.End
+		b.leaseEnd, b.asked = u.End, m.recall.sent.mono
 	}
 }
 
@@ -213,7 +214,7 @@ func (m *machine) dropEnded(now instant, runs []store.UnfinishedRun) {
 		j := m.jobs.get(name)
 		for i := len(j.parts()) - 1; i >= 0; i-- {
 			b, watches := j.parts()[i].(*standby)
-			if !watches || b.since.mono >= s.sent.mono || !s.asksFor(b) {
+			if !watches || b.since.mono >= s.sent.mono {
 				continue
 			}
 			b.asked = s.sent.mono

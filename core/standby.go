@@ -14,7 +14,7 @@ type standby struct {
 	over   int64   // monotonic: when its lease is over as far as we know
 	end    int64   // monotonic: when it may be claimed
 	since  instant // when it began to be watched
-	asked  int64   // monotonic: when the last recall that told of it was sent
+	asked  int64   // monotonic: when the last recall that told of it was sent; 0: none did
 
 	leaseEnd int64 // on the store's clock, as the last recall said; 0: not known
 	rests    int64 // monotonic: until then it is not asked for: the job is paused
