@@ -23,7 +23,7 @@ type pace struct {
 
 func newPace(most int) *pace {
 	few := min(max(2, runtime.NumCPU()), most)
-	return &pace{few: few, most: most, settle: 4 * time.Second, spare: 0.35, busy: processors}
+	return &pace{few: few, most: most, settle: 4 * time.Second, spare: 0.2, busy: processors}
 }
 
 // room is asked again and again; now is when.
