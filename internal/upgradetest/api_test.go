@@ -20,7 +20,7 @@ func TestExportedAPI(t *testing.T) {
 	apidiff := filepath.Join(temp, "apidiff")
 	run(t, current, "go", "build", "-modfile=tools/go.mod", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")
 	exported := filepath.Join(temp, "exported")
-	run(t, old, apidiff, "-m", "-w", exported, module)
+	compile(t, old, apidiff, "-m", "-w", exported, module)
 	programs := strings.Fields(run(t, old, "go", "list", "-f", `{{if eq .Name "main"}}{{.ImportPath}}{{end}}`, "./..."))
 	broken := promised(run(t, current, apidiff, "-m", "-incompatible", exported, module), programs)
 	if len(broken) > 0 {
@@ -66,6 +66,15 @@ func TestPromised(t *testing.T) {
 	if got := promised(changes, []string{module + "/conformance/matrix"}); !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
+}
+
+// compile is run for a command that compiles the release: side by side, each would compile
+// the same, and its SQLite takes more than a minute.
+func compile(t *testing.T, dir, name string, args ...string) {
+	t.Helper()
+	building.Lock()
+	defer building.Unlock()
+	run(t, dir, name, args...)
 }
 
 // run runs a command in a directory and returns what it printed on stdout.

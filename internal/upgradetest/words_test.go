@@ -83,7 +83,7 @@ var suiteFlag = regexp.MustCompile(`(?m)^  -([\w-]+)( .+)?$`) // and not -test.r
 // suiteFlags asks the suite of a module's source for its flags.
 func suiteFlags(t *testing.T, source string) map[string]bool {
 	binary := filepath.Join(t.TempDir(), "conformance.test")
-	run(t, source, "go", "test", "-c", "-o", binary, "./conformance")
+	compile(t, source, "go", "test", "-c", "-vet=off", "-o", binary, "./conformance")
 	help, err := exec.CommandContext(t.Context(), binary, "-h").CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, help)

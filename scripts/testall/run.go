@@ -148,8 +148,8 @@ func execute(ctx context.Context, t task, command []string) result {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir = t.dir
 	// Tests link some hundred plugins and commands; without what only a debugger reads that
-	// takes a quarter less.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-ldflags=-w "+os.Getenv("GOFLAGS"))
+	// takes a quarter less. Vet is a task of its own: go test would look at all dependencies again.
+	cmd.Env = append(os.Environ(), "GOFLAGS=-ldflags=-w -vet=off "+os.Getenv("GOFLAGS"))
 	// So do compilers that collect their garbage less often. The user's own settings hold.
 	cmd.Env = append([]string{"GOGC=400", "GOMEMLIMIT=2GiB"}, cmd.Env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // tests remove their servers
