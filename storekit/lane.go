@@ -92,7 +92,7 @@ func (l *lane[R, A]) ask(ctx context.Context, reqs []R) ([]store.Result[A], *lef
 		return nil, &leftError{store.ErrNotApplied, context.Cause(ctx)}
 	}
 	if w.flight.waiting--; w.flight.waiting == 0 {
-		w.flight.cancel()
+		defer w.flight.cancel() // not before the look: "canceled" would be taken for the answer
 	}
 	select {
 	case r := <-w.result: // it came at the same moment

@@ -318,3 +318,24 @@ func TestLaneOneCallerLeavesAnotherStays(t *testing.T) {
 		}
 	})
 }
+
+// A caller that leaves is told its own reason, however quickly the call ends that it leaves.
+func TestLaneTellsWhyTheCallerLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLane(t.Context(), new(sender).send)
+		l.flying = laneCalls // the test makes the call
+		why := &timeoutError{time.Second}
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, why)
+		defer cancel()
+		told := make(chan error)
+		go func() { told <- l.askOne(ctx, 1).Err }()
+		synctest.Wait()
+		l.mu.Lock()
+		w := l.queue[0]
+		w.flight = &flight{waiting: 1, cancel: func() { w.result <- allFailed[string](1, context.Canceled) }}
+		l.mu.Unlock()
+		if got, want := (<-told).Error(), "outcome unknown: no answer within 1s"; got != want {
+			t.Errorf("%s; want %s", got, want)
+		}
+	})
+}
