@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -41,6 +42,7 @@ func TestStoreComesLate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var rec events
+				var mu sync.Mutex
 				var ran []string
 				st := &late{Store: coretest.NewStore(store.KindLease), memory: memory}
 				s, err := core.New(st, core.Options{OnEvent: rec.add, Logger: slog.New(slog.DiscardHandler)})
@@ -50,6 +52,8 @@ func TestStoreComesLate(t *testing.T) {
 				add := func(name string, maxLate time.Duration) {
 					t.Helper()
 					err := s.Add(core.Job{Name: name, Schedule: core.Every(time.Hour), Timing: core.Timing{MaxLate: maxLate}, Handler: func(_ context.Context, run core.Run) error {
+						mu.Lock()
+						defer mu.Unlock()
 						ran = append(ran, fmt.Sprint(run.Job, " ", run.ScheduledAt.UTC().Format("15:04"), " ", run.Reason))
 						return nil
 					}})
