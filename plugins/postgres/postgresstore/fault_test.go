@@ -98,8 +98,9 @@ func TestTerminatedAtRandom(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var killer, wait sync.WaitGroup
 	killed := 0
+	var answered atomic.Bool
 	killer.Go(func() {
-		for ctx.Err() == nil {
+		for pause := 0; ctx.Err() == nil; {
 			n := 0
 			err := a.pool.QueryRow(ctx, `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
 				WHERE application_name = 'anarchon' AND query LIKE '%' || current_schema() || '%' AND random() < 0.5`).Scan(&n)
@@ -107,7 +108,11 @@ func TestTerminatedAtRandom(t *testing.T) {
 				t.Error(err)
 			}
 			killed += n
-			time.Sleep(time.Duration(rand.IntN(20)) * time.Millisecond)
+			// On a busy machine no new connection would live to its first answer.
+			if pause += 20; answered.Swap(false) {
+				pause = 20
+			}
+			time.Sleep(time.Duration(rand.IntN(pause)) * time.Millisecond)
 		}
 	})
 	first := time.Now().UnixMilli()
@@ -118,6 +123,7 @@ func TestTerminatedAtRandom(t *testing.T) {
 				if r := insist(t, b, raceClaim(job, slot)); r.Verdict != store.VerdictWon || r.Attempt != 1 {
 					t.Errorf("%s %d: %+v; want attempt 1, won", job, slot, r)
 				}
+				answered.Store(true)
 			}
 		})
 	}

@@ -51,7 +51,7 @@ func freshOn(t testing.TB, url string) options {
 			client.Del(ctx, keys.Val())
 		}
 	})
-	return options{"url": url, "namespace": ns}
+	return options{"url": url, "namespace": ns, "callTimeout": "20s"} // the machine may be busy
 }
 
 // driver is a plain client beside the backend, as another program would use it.

@@ -130,7 +130,7 @@ func TestAllJobsNeedScan(t *testing.T) {
 // lost claim. docs/redis.md has the figures; the bound is some times that.
 func TestManyJobs(t *testing.T) {
 	o := fresh(t)
-	b, c := open(t, o.with(options{"callTimeout": "20s"})), driver(t, o["url"].(string))
+	b, c := open(t, o), driver(t, o["url"].(string))
 	const jobs = 10_000
 	var names []string
 	first := claimNow("j")
