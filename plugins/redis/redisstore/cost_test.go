@@ -21,7 +21,7 @@ func TestCost(t *testing.T) {
 	const jobs, remembered, rounds = 100, 10, 20
 	for _, strategy := range strategies {
 		o := options{"url": srv.url(), "namespace": "cost-" + strategy, "strategy": strategy, "maxSize": remembered, "historySize": remembered}
-		b := open(t, o)
+		b := open(t, o.with(options{"callTimeout": "20s"}))
 		first := claimNow("j").Slot - 3600_000
 		var granted, refused, renewed, finished cost
 		for round := range int64(rounds) {

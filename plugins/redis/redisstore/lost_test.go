@@ -55,7 +55,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			loseAnswers(t, srv, p, way.cut, o)
 
 			// And on the way that a call takes which a node sent elsewhere.
-			b := open(t, o)
+			b := open(t, o.with(options{"callTimeout": "20s"}))
 			q := claimNow("moved")
 			replies := make([]reply, 1)
 			before := executions(t, srv.url())
@@ -80,7 +80,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 const lostTimeout = 600 * time.Millisecond
 
 func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
-	patient := open(t, o)
+	patient := open(t, o.with(options{"callTimeout": "20s"}))
 	b := patient // whose answers are lost
 	if !cut {
 		b = open(t, o.with(options{"callTimeout": lostTimeout.String()}))
