@@ -11,19 +11,21 @@ import (
 // pace says when one more task may begin. Most tests wait more than they compute, so many
 // run side by side; but they kill, freeze and time real servers, and a machine that has no
 // time left breaks them. So beyond the first few, a task begins only while the processors
-// have time to spare, whoever uses them.
+// have time to spare, whoever uses them, and no crowd waits for them: a task that gives way
+// still gets its share of a crowded machine, and that share looks like time to spare.
 type pace struct {
 	few, most   int
 	settle      time.Duration // how long a task shows its appetite before the next one
 	spare       float64       // of the processors' time
 	busy        func() (idle, total uint64)
+	crowded     func() bool
 	since       time.Time
 	idle, total uint64
 }
 
 func newPace(most int) *pace {
 	few := min(max(2, runtime.NumCPU()), most)
-	return &pace{few: few, most: most, settle: 4 * time.Second, spare: 0.2, busy: processors}
+	return &pace{few: few, most: most, settle: 4 * time.Second, spare: 0.35, busy: processors, crowded: crowded}
 }
 
 // room is asked again and again; now is when.
@@ -37,7 +39,7 @@ func (p *pace) room(running int, now time.Time) bool {
 	idle, total := p.busy()
 	spare := total > p.total && float64(idle-p.idle) >= p.spare*float64(total-p.total)
 	p.since, p.idle, p.total = now, idle, total
-	return spare
+	return spare && !p.crowded()
 }
 
 // began begins the measure anew.
@@ -67,4 +69,12 @@ func processors() (idle, total uint64) {
 		}
 	}
 	return idle, total
+}
+
+// crowded reports whether more than five threads wanted each processor during the last minute.
+func crowded() bool {
+	b, _ := os.ReadFile("/proc/loadavg")
+	minute, _, _ := strings.Cut(string(b), " ")
+	load, _ := strconv.ParseFloat(minute, 64)
+	return load > 5*float64(runtime.NumCPU())
 }

@@ -11,6 +11,8 @@ import (
 func TestPace(t *testing.T) {
 	var idle, total uint64
 	p := &pace{few: 2, most: 4, settle: 4 * time.Second, spare: 0.35, busy: func() (uint64, uint64) { return idle, total }}
+	crowd := false
+	p.crowded = func() bool { return crowd }
 	now := time.Now()
 	p.began(now)
 	if !p.room(1, now) {
@@ -32,6 +34,9 @@ func TestPace(t *testing.T) {
 	}
 	if idle, total = 1000, 1100; p.room(4, now.Add(15*time.Second)) {
 		t.Error("more run than may")
+	}
+	if idle, total, crowd = 2000, 2100, true; p.room(2, now.Add(20*time.Second)) {
+		t.Error("a crowd waits for the processors, and a task begins")
 	}
 }
 
