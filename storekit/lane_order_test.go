@@ -35,8 +35,8 @@ func TestLaneTellsEverybodyTheTruth(t *testing.T) {
 					case nil:
 					case *leftError:
 						classes[i] = r.class
-					default: // its call was given up, since nobody waited for it
-						classes[i] = store.ErrUnknown
+					default:
+						t.Errorf("caller %d got the error of the call that it left: %v", i, r)
 					}
 				})
 			}

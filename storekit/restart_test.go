@@ -273,10 +273,11 @@ func TestDebuggedPluginIsNotKilled(t *testing.T) {
 		_, err := c.Claim(context.Background(), claim("a"))
 		answered <- err
 	}()
-	for gen := c.current(); ; time.Sleep(time.Millisecond) { // until its health was asked
-		if gen.probing.Load() {
-			break
-		}
+	// The probe that the call causes may be over before anybody looks.
+	gen := c.current()
+	c.probe(gen)
+	for gen.probing.Load() {
+		time.Sleep(time.Millisecond)
 	}
 	time.Sleep(100 * time.Millisecond) // ten times what it has for an answer
 	syscall.Kill(pid, syscall.SIGCONT)
