@@ -151,10 +151,10 @@ func batchesOf(s store.Store) (own store.Batches) {
 }
 
 // The requests of a batch stay together. Claims fill a plugin's call, since each call costs a
-// store as much as dozens of them. What keeps or ends a lease waits for fewer neighbours.
+// store as much as dozens of them. Heartbeats and finishes share their fate with fewer.
 const (
-	claimsInBatch   = 256
-	renewalsInBatch = 64
+	claimsInBatch = 256
+	othersInBatch = 64
 )
 
 // batch are questions of one verb and one group that the store takes at once; and once they

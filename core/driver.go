@@ -101,9 +101,9 @@ func (d *driver) do(a *action) {
 	case doClaim:
 		sendAmong(d, d.many.Claim, claimsInBatch, a.timeout, &claims, a.claim, d.m.claimRequest(a.claim))
 	case doBeat:
-		sendAmong(d, d.many.Heartbeat, renewalsInBatch, a.timeout, &heartbeats, a.attempt, d.m.heartbeatRequest(a.attempt))
+		sendAmong(d, d.many.Heartbeat, othersInBatch, a.timeout, &heartbeats, a.attempt, d.m.heartbeatRequest(a.attempt))
 	case doFinish:
-		sendAmong(d, d.many.Finish, renewalsInBatch, a.timeout, &finishes, a.attempt, d.m.finishRequest(a.attempt))
+		sendAmong(d, d.many.Finish, othersInBatch, a.timeout, &finishes, a.attempt, d.m.finishRequest(a.attempt))
 	case doRecall:
 		send(d, a.timeout, &recalls, struct{}{}, store.UnfinishedRequest{Jobs: a.names})
 	case doHistory:

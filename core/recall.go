@@ -106,7 +106,9 @@ func (m *machine) recallNames(sweep bool) []string {
 }
 
 // asksFor reports whether the recall in flight is about a watched run. One that can wait for
-// the next is left out: a run with a short heartbeat is no reason to ask for thousands.
+// the next is left out: a run with a short heartbeat is no reason to ask for thousands. It
+// names the same jobs when the answer comes: the runs of a job have one heartbeat, and one
+// that is watched since then is due no sooner than the others.
 func (s *recallState) asksFor(b *standby) bool { return s.sweeping || s.dueFor(b) <= s.next }
 
 // dueFor is when a watched run is to be recalled, monotonic.

@@ -11,9 +11,9 @@ import (
 // Beside a run with a shorter heartbeat a watched run is recalled about once in its own, and
 // never later: not when the other one ends, and not when the store is slow. A sweep judges it too.
 func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
-	const ever = 100
+	const ever, tick = 100, 100 * time.Millisecond
 	for name, c := range map[string]struct {
-		takes, sweeps       int // seconds: until an answer, and between sweeps
+		takes, sweeps       int // ticks: until an answer, and between sweeps
 		quickEnds, slowEnds int
 		want                []int
 	}{
@@ -22,40 +22,40 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 		"a sweep sees it end": {0, 10, ever, 9, []int{0, 4, 8, 10}},
 	} {
 		m, now := benchMachine(t, 0)
-		m.unseen = time.Duration(c.sweeps) * time.Second
-		for job, beat := range map[string]time.Duration{"quick": time.Second, "slow": 5 * time.Second} {
+		m.unseen = time.Duration(c.sweeps) * tick
+		for job, beat := range map[string]time.Duration{"quick": tick, "slow": 5 * tick} {
 			spec, _, err := Job{Name: job, Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: beat, CatchUp: Disabled}}.check(Timing{}, leaseStore)
 			if err != nil {
 				t.Fatal(err)
 			}
 			m.add(now, newJob(job), spec)
 		}
-		at := func(second int) instant {
-			d := int64(second) * int64(time.Second)
+		at := func(n int) instant {
+			d := int64(n) * int64(tick)
 			return instant{wall: now.wall + d, mono: now.mono + d}
 		}
 		ends := map[string]int{"quick": c.quickEnds, "slow": c.slowEnds}
 		var asked []int
-		for second := 0; second < 15; second += max(1, c.takes) {
-			m.tick(at(second))
+		for n := 0; n < 15; n += max(1, c.takes) {
+			m.tick(at(n))
 			for _, a := range m.take() {
 				if a.kind != doRecall {
 					continue
 				}
 				if slices.Contains(a.names, "slow") {
-					asked = append(asked, second)
+					asked = append(asked, n)
 				}
 				var ans store.UnfinishedAnswer
 				for _, job := range a.names {
-					if second < ends[job] {
+					if n < ends[job] {
 						ans.Runs = append(ans.Runs, store.UnfinishedRun{Job: job, Slot: now.ms() - 1000, Attempt: 1, Open: true, Holder: "B", Left: 30 * time.Second})
 					}
 				}
-				m.recallAnswered(at(second+c.takes), ans, nil)
+				m.recallAnswered(at(n+c.takes), ans, nil)
 			}
 		}
 		if !slices.Equal(asked, c.want) {
-			t.Errorf("%s: the run with a heartbeat of 5 s was recalled at seconds %v; want %v", name, asked, c.want)
+			t.Errorf("%s: the run with a heartbeat of 5 ticks was recalled at ticks %v; want %v", name, asked, c.want)
 		}
 	}
 }
