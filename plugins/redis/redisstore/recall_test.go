@@ -61,10 +61,10 @@ func TestLongHistory(t *testing.T) {
 // Many jobs with unfinished runs are recalled, all or some.
 func TestManyUnfinished(t *testing.T) {
 	b := open(t, fresh(t))
-	const jobs = 600
+	const jobs = openJobs + 100 // more than one pipeline takes
 	var qs []store.ClaimRequest
 	for i := range jobs {
-		qs = append(qs, claimNow(fmt.Sprintf("job %03d", i)))
+		qs = append(qs, claimNow(fmt.Sprintf("job %04d", i)))
 	}
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
@@ -72,11 +72,11 @@ func TestManyUnfinished(t *testing.T) {
 		}
 	}
 	all, err := b.Unfinished(t.Context(), store.UnfinishedRequest{})
-	if err != nil || len(all.Runs) != jobs || all.Runs[jobs-1].Job != "job 599" {
+	if err != nil || len(all.Runs) != jobs || all.Runs[jobs-1].Job != qs[jobs-1].Job {
 		t.Errorf("recall of all lists %d runs, %v; want %d", len(all.Runs), err, jobs)
 	}
-	some, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job 300", "none", "job 007", "job 300"}})
-	if err != nil || len(some.Runs) != 2 || some.Runs[0].Job != "job 007" || some.Runs[1].Job != "job 300" {
+	some, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"job 0300", "none", "job 0007", "job 0300"}})
+	if err != nil || len(some.Runs) != 2 || some.Runs[0].Job != "job 0007" || some.Runs[1].Job != "job 0300" {
 		t.Errorf("recall of two jobs lists %+v, %v", some.Runs, err)
 	}
 }
