@@ -16,7 +16,7 @@ import (
 // concurrent use.
 //
 // Concurrent claims, heartbeats and finishes go to the plugin in batches; a claim or a
-// heartbeat that is alone goes at once, a finish after 5 ms, those of a burst after up to 25.
+// heartbeat that is alone goes at once, a finish after 5 ms, those of a burst within 25 ms.
 //
 // Every call has a deadline. A plugin that dies, or hangs, is started again at once, with the
 // same configuration, and after repeated deaths with growing pauses; see [State]. Calls in

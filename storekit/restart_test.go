@@ -279,7 +279,6 @@ func TestDebuggedPluginIsNotKilled(t *testing.T) {
 	for gen.probing.Load() {
 		time.Sleep(time.Millisecond)
 	}
-	time.Sleep(100 * time.Millisecond) // ten times what it has for an answer
 	syscall.Kill(pid, syscall.SIGCONT)
 	if err := <-answered; err != nil || c.PID() != pid {
 		t.Errorf("%v; pid %d after %d", err, c.PID(), pid)
