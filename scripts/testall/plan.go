@@ -20,6 +20,7 @@ type task struct {
 	server  bool     // without what it needs there is nothing to test
 	early   bool     // it does not wait for the task that compiles
 	spare   bool     // it only computes, and takes the time that the others leave
+	vetted  bool     // by another task: go test would look at all dependencies again
 	// only narrows the command to the tests named, as a user types it.
 	only func(tests []string) []string
 }
@@ -105,8 +106,7 @@ func plan(named []string) ([]task, error) {
 			return nil, fmt.Errorf("%q is no package with tests, such as ./core/..., no plugin and no variant of one, such as redis or redis/valkey", name)
 		}
 		if name == "./..." {
-			// Tests on servers take longest. What takes long begins first, or it is alone at the end.
-			slices.SortStableFunc(found, func(a, b task) int { return len(b.needs) - len(a.needs) })
+			slices.SortStableFunc(found, quickFirst)
 			found = slices.Insert(found, 0, vet)
 		}
 		for _, t := range found {
@@ -115,7 +115,21 @@ func plan(named []string) ([]task, error) {
 			}
 		}
 	}
+	if slices.ContainsFunc(tasks, task.compiles) {
+		for i := range tasks {
+			tasks[i].vetted = tasks[i].dir == vet.dir
+		}
+	}
 	return tasks, nil
+}
+
+// quickFirst puts the packages that need no server first: they tell within seconds. Of the
+// others those with most servers take longest, and would be alone at the end.
+func quickFirst(a, b task) int {
+	if len(a.needs) == 0 || len(b.needs) == 0 {
+		return len(a.needs) - len(b.needs)
+	}
+	return len(b.needs) - len(a.needs)
 }
 
 // packages are those of the main module that have tests.

@@ -69,6 +69,15 @@ func TestPlan(t *testing.T) {
 			t.Errorf("%s is not tested", want)
 		}
 	}
+	onServers := slices.IndexFunc(all, func(t task) bool { return len(t.needs) > 0 })
+	for i, task := range all {
+		if isPackage := strings.HasPrefix(task.name, "github.com/"); isPackage && len(task.needs) == 0 && i > onServers {
+			t.Errorf("%s needs no server, and comes after %s", task.name, all[onServers].name)
+		}
+		if task.vetted != (task.dir == ".") {
+			t.Errorf("%s in %s is left to go vet of the main module: %t", task.name, task.dir, task.vetted)
+		}
+	}
 	for pkg, want := range map[string][]string{
 		"storekit": nil, "examples/singlefile": {"redis-8.6"},
 		"conformance/scenarios": {"mariadb-11.8", "nats-2.15", "postgres-18", "rabbitmq-4.3", "redis-8.6"},
@@ -82,7 +91,7 @@ func TestPlan(t *testing.T) {
 		"./core/store": "github.com/anarchon-go/anarchon/core/store", "redis/valkey": "redis/valkey", "sqlite": "sqlite/default",
 		"race:./core,./core/store": "race ./core ./core/store", "make lint": "make lint",
 	} {
-		if tasks, err := plan([]string{named, named}); err != nil || len(tasks) != 1 || tasks[0].name != want {
+		if tasks, err := plan([]string{named, named}); err != nil || len(tasks) != 1 || tasks[0].name != want || tasks[0].vetted {
 			t.Errorf("%s is %v, %v", named, tasks, err)
 		}
 	}

@@ -148,8 +148,12 @@ func execute(ctx context.Context, t task, command []string) result {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir = t.dir
 	// Tests link some hundred plugins and commands; without what only a debugger reads that
-	// takes a quarter less. Vet is a task of its own: go test would look at all dependencies again.
-	cmd.Env = append(os.Environ(), "GOFLAGS=-ldflags=-w -vet=off "+os.Getenv("GOFLAGS"))
+	// takes a quarter less.
+	flags := "-ldflags=-w "
+	if t.vetted {
+		flags += "-vet=off "
+	}
+	cmd.Env = append(os.Environ(), "GOFLAGS="+flags+os.Getenv("GOFLAGS"))
 	// So do compilers that collect their garbage less often. The user's own settings hold.
 	cmd.Env = append([]string{"GOGC=400", "GOMEMLIMIT=2GiB"}, cmd.Env...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // tests remove their servers
