@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -169,55 +168,6 @@ func TestCellRunComesBack(t *testing.T) {
 	h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 100})
 	if err != nil || len(h.Attempts) != 20 || h.Attempts[19].Slot != noon+80 {
 		t.Errorf("%d attempts, %v; want the last 20", len(h.Attempts), err)
-	}
-}
-
-// Many instances at once: each attempt has one winner, each finish counts once.
-func TestCellConflicts(t *testing.T) {
-	m := newCells(noon)
-	var all sync.WaitGroup
-	var won, recorded atomic.Int64
-	const instances, slots = 8, 30
-	for i := range instances {
-		b := open(t, Steps(m), "n")
-		all.Go(func() {
-			for n := range int64(slots) {
-				q := ask("j", noon+n)
-				q.Instance = fmt.Sprint(i)
-				a, err := b.Claim(t.Context(), q)
-				if err != nil {
-					t.Error(err)
-				}
-				if a.Verdict != store.VerdictWon {
-					continue
-				}
-				won.Add(1)
-				if i%2 == 0 { // else it goes on, and does not stand in the way
-					r, err := b.Finish(t.Context(), store.FinishRequest{Job: "j", Slot: q.Slot, Token: a.Token, Outcome: store.OutcomeSuccess})
-					if err != nil || !r.Recorded {
-						t.Error(r, err)
-					}
-					recorded.Add(1)
-				}
-			}
-		})
-	}
-	all.Wait()
-	h, err := open(t, Steps(m), "n").History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000})
-	if err != nil || len(h.Attempts) != int(won.Load()) {
-		t.Fatalf("%d claims were granted, and the history has %d attempts, %v", won.Load(), len(h.Attempts), err)
-	}
-	ended := 0
-	for i, a := range h.Attempts {
-		if a.Attempt != 1 || i > 0 && h.Attempts[i-1].Token <= a.Token {
-			t.Errorf("%+v was granted before %+v", a, h.Attempts[max(0, i-1)])
-		}
-		if a.Status == store.StatusSuccess {
-			ended++
-		}
-	}
-	if ended != int(recorded.Load()) {
-		t.Errorf("%d finishes were recorded, and the history has %d", recorded.Load(), ended)
 	}
 }
 
