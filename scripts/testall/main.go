@@ -46,7 +46,7 @@ func main() {
 
 func test(ctx context.Context, tasks []task, repeats, most int, file string) error {
 	p := newProvider()
-	r := &runner{out: os.Stdout, pace: newPace(most), provider: p, began: time.Now()}
+	r := &runner{out: os.Stdout, pace: newPace(most), provider: p, began: time.Now(), ci: os.Getenv("CI") == "true"}
 	go p.provide(order(tasks), os.Stdout)
 	idle, total := processors()
 	results := r.run(ctx, tasks)
@@ -55,7 +55,7 @@ func test(ctx context.Context, tasks []task, repeats, most int, file string) err
 	}
 	repeated := r.repeat(ctx, results, repeats)
 	var closing strings.Builder
-	err := report(&closing, results, repeated, os.Getenv("CI") == "true")
+	err := report(&closing, results, repeated, r.ci)
 	if ctx.Err() != nil {
 		err = errors.New("interrupted")
 	}

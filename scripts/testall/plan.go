@@ -83,6 +83,8 @@ func plan(named []string) ([]task, error) {
 		switch {
 		case race:
 			found = []task{underRace(strings.Split(pattern, ","))}
+		case slices.Contains(modules, filepath.Clean(name)):
+			found = []task{module(filepath.Clean(name), variants)}
 		case strings.HasPrefix(name, "."):
 			found, err = packages(name, variants)
 		case strings.Contains(name, " "):
@@ -90,7 +92,7 @@ func plan(named []string) ([]task, error) {
 			found = []task{{name: command, dir: ".", command: strings.Fields(command), spare: spare}}
 		case name == "modules":
 			for _, dir := range modules {
-				found = append(found, task{name: dir, dir: dir, needs: imagesNamedIn(dir, variants), command: []string{"go", "test", "./..."}, only: onlyTests("./...")})
+				found = append(found, module(dir, variants))
 			}
 		default:
 			for _, v := range variants {
@@ -163,6 +165,11 @@ func packages(pattern string, variants []task) ([]task, error) {
 		})
 	}
 	return tasks, nil
+}
+
+// module is one task for all packages of another module.
+func module(dir string, variants []task) task {
+	return task{name: dir, dir: dir, needs: imagesNamedIn(dir, variants), command: []string{"go", "test", "./..."}, only: onlyTests("./...")}
 }
 
 // underRace is one task for all packages, so that each is compiled once: the race detector

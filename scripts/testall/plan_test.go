@@ -89,7 +89,7 @@ func TestPlan(t *testing.T) {
 	}
 	for named, want := range map[string]string{
 		"./core/store": "github.com/anarchon-go/anarchon/core/store", "redis/valkey": "redis/valkey", "sqlite": "sqlite/default",
-		"race:./core,./core/store": "race ./core ./core/store", "make lint": "make lint",
+		"race:./core,./core/store": "race ./core ./core/store", "make lint": "make lint", "./examples/mybackend": "examples/mybackend",
 	} {
 		if tasks, err := plan([]string{named, named}); err != nil || len(tasks) != 1 || tasks[0].name != want || tasks[0].vetted {
 			t.Errorf("%s is %v, %v", named, tasks, err)

@@ -24,11 +24,12 @@ func (r *result) again() []string {
 	if r.only == nil {
 		return r.command
 	}
+	if slices.ContainsFunc(r.failed, func(f failure) bool { return f.unfinished }) {
+		return r.only(nil)
+	}
 	var tests []string
 	for _, f := range r.leaves() {
 		switch {
-		case f.unfinished: // those after it did not run
-			return r.only(nil)
 		case r.server:
 			tests = append(tests, f.test)
 		case !slices.Contains(tests, top(f.test)):
@@ -97,7 +98,7 @@ func report(out io.Writer, results []result, repeated []string, ci bool) error {
 	case failed > 0:
 		err = fmt.Errorf("%d tests or packages failed", failed)
 	case untested > 0 && ci:
-		err = fmt.Errorf("%d plugins' variants could not be tested", untested)
+		err = fmt.Errorf("%d variants or packages could not be tested", untested)
 	case passed == 0 && packages == 0:
 		err = errors.New("no test passed: did any run?")
 	}
@@ -105,7 +106,7 @@ func report(out io.Writer, results []result, repeated []string, ci bool) error {
 	if err != nil {
 		word = "FAIL"
 	}
-	fmt.Fprintf(out, "%s: %d passed, %d failed, %d repeated, %d skipped (tests and subtests), in %d packages; %d variants not tested\n",
+	fmt.Fprintf(out, "%s: %d passed, %d failed, %d repeated, %d skipped (tests and subtests), in %d packages; %d not tested\n",
 		word, passed, failed, len(repeated), skipped, packages, untested)
 	return err
 }

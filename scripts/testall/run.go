@@ -29,6 +29,7 @@ type runner struct {
 	pace     *pace
 	provider *provider
 	began    time.Time
+	ci       bool // a test without its server is not skipped, but fails
 }
 
 // run runs all tasks and returns what came of them, in the order of their end.
@@ -50,7 +51,7 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 			}
 			t := waiting[i]
 			waiting = slices.Delete(waiting, i, i+1)
-			if lacks := r.provider.lacks(t.needs); lacks != nil && t.server {
+			if lacks := r.provider.lacks(t.needs); lacks != nil && (t.server || r.ci) {
 				results = append(results, result{task: t, lacks: lacks})
 				continue
 			}
@@ -196,27 +197,37 @@ func (r *runner) tell(done result, count string) {
 // cut off real servers, and a busy machine can be too slow for them. It returns what
 // failed at first and passed then.
 func (r *runner) repeat(ctx context.Context, results []result, times int) (repeated []string) {
-	for i, first := range results {
-		if len(first.failed) == 0 || first.unbuilt || slices.ContainsFunc(first.failed, failure.proven) {
-			continue
-		}
-		for n := range times {
-			if ctx.Err() != nil {
-				return repeated
-			}
+	for i := range results {
+		first := &results[i]
+		for n := 0; n < times && first.mayPassAlone() && ctx.Err() == nil; n++ {
 			fmt.Fprintf(r.out, "%s again, alone: %s\n", r.clock(), first.name)
 			again := execute(ctx, first.task, first.repetition())
 			r.tell(again, fmt.Sprintf("repeat %d", n+1))
 			if len(again.failed) > 0 {
+				first.failed = alsoFailed(first.failed, again.failed)
 				continue
 			}
 			for _, f := range first.leaves() {
 				repeated = append(repeated, fmt.Sprintf("%s: passed alone, at try %d; before: %s", f.named, n+2, f.why))
 			}
 			again.passed, again.skipped = first.passed+again.passed, first.skipped
-			results[i] = again
-			break
+			*first = again
 		}
 	}
 	return repeated
+}
+
+// mayPassAlone reports whether a task failed in a way that a busy machine can explain.
+func (r *result) mayPassAlone() bool {
+	return len(r.failed) > 0 && !r.unbuilt && !slices.ContainsFunc(r.failed, failure.proven)
+}
+
+// alsoFailed adds what a later try found: a test that had not run, or a proof.
+func alsoFailed(before, later []failure) []failure {
+	for _, f := range later {
+		if f.proven() || !slices.ContainsFunc(before, func(b failure) bool { return b.named == f.named }) {
+			before = append(before, f)
+		}
+	}
+	return before
 }

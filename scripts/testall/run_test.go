@@ -2,9 +2,11 @@ package main
 
 import (
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 )
 
@@ -132,6 +134,39 @@ func TestRepeat(t *testing.T) {
 	}
 }
 
+// TestRepeatAfterAPanic: the tests that a panic kept from running are judged, too; after a
+// plain failure only what failed runs again.
+func TestRepeatAfterAPanic(t *testing.T) {
+	for fails, want := range map[string]string{
+		`panic("once")`:   "FAILED: a TestFlaky/once",
+		`t.Error("once")`: "-run '^(TestFlaky|TestBroken)$'",
+	} {
+		t.Chdir(t.TempDir())
+		source := `package a
+
+import ("os"; "testing")
+
+func TestFlaky(t *testing.T) {
+	t.Run("once", func(t *testing.T) {
+		if os.Mkdir("again", 0o700) == nil { ` + fails + ` }
+	})
+}
+
+func TestBroken(t *testing.T) { t.Error("always") }
+`
+		if err := os.CopyFS(".", fstest.MapFS{"go.mod": {Data: []byte("module a\n")}, "a_test.go": {Data: []byte(source)}}); err != nil {
+			t.Fatal(err)
+		}
+		var out, closing strings.Builder
+		r := &runner{out: &out, pace: newPace(2), provider: newProvider()}
+		results := r.run(t.Context(), []task{{name: "a", dir: ".", command: []string{"go", "test", "."}, only: onlyTests("."), vetted: true}})
+		err := report(&closing, results, r.repeat(t.Context(), results, 1), false)
+		if err == nil || !strings.Contains(closing.String(), want) || !strings.Contains(closing.String(), "FAILED: a TestBroken") {
+			t.Errorf("after %s: %v; want a failure with TestBroken and %q:\n%s", fails, err, want, &closing)
+		}
+	}
+}
+
 func TestProofsAreNotRepeated(t *testing.T) {
 	for why, repeats := range map[string]int{
 		`c.go:1: linear/shared: fail rule: R-CLAIM-1 saw: job "j": no order of its 39 calls follows the rules`: 0,
@@ -146,15 +181,32 @@ func TestProofsAreNotRepeated(t *testing.T) {
 	}
 }
 
-// TestNotTested: a plugin without its server is not tested, which only CI forbids.
+// TestProofOfARepeatStands, though the next try would pass.
+func TestProofOfARepeatStands(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const races = `mkdir again 2>/dev/null || exit 0
+echo '{"Action":"output","Package":"a","Test":"TestA","Output":"WARNING: DATA RACE"}'
+echo '{"Action":"fail","Package":"a","Test":"TestA"}'`
+	r := &runner{out: new(strings.Builder)}
+	results := []result{{task: goTest("races", races), summary: summary{failed: []failure{{named: "a TestA", test: "TestA", why: "late"}}}}}
+	if repeated := r.repeat(t.Context(), results, 2); len(repeated) > 0 || !slices.ContainsFunc(results[0].failed, failure.proven) {
+		t.Errorf("repeated are %q, failed %+v; want the race among the failures", repeated, results[0].failed)
+	}
+}
+
+// TestNotTested: a plugin without its server is not tested, which only CI forbids. A package
+// tests what it can, but on CI, where each of its tests would fail for the same reason.
 func TestNotTested(t *testing.T) {
-	results := []result{{summary: summary{passed: 1}}, {task: task{name: "redis/default"}, lacks: errors.New("no engine")}, {task: task{name: "redis/valkey"}, lacks: errors.New("no engine")}}
-	for _, ci := range []bool{false, true} {
+	unit, pkg, variant := goTest("unit", `echo '{"Action":"pass","Test":"TestA"}'`), goTest("redisstore", "true"), goTest("redis/valkey", "true")
+	pkg.needs, variant.needs, variant.server = []string{"valkey-9"}, []string{"valkey-9"}, true
+	for ci, want := range map[bool]string{false: "redis/valkey", true: "redis/valkey, redisstore"} {
+		r := &runner{out: new(strings.Builder), pace: newPace(2), provider: newProvider(), ci: ci}
+		r.provider.tell("valkey-9", errors.New("no engine"))
 		var closing strings.Builder
-		if err := report(&closing, results, nil, ci); (err != nil) != ci {
+		if err := report(&closing, r.run(t.Context(), []task{unit, variant, pkg}), nil, ci); (err != nil) != ci {
 			t.Errorf("on CI %t: %v", ci, err)
 		}
-		if want := "not tested: redis/default, redis/valkey: no engine\n"; !strings.Contains(closing.String(), want) {
+		if want = "not tested: " + want + ": no engine\n"; !strings.Contains(closing.String(), want) {
 			t.Errorf("lacks %q:\n%s", want, closing.String())
 		}
 	}

@@ -37,7 +37,7 @@ type summary struct {
 type failure struct {
 	named      string // subject, package and test
 	test       string // with its subtests' names; empty: the package itself
-	unfinished bool   // it did not end, and those after it did not run
+	unfinished bool   // it did not end, or ended the process: those after it did not run
 	why        string // the first that it said
 }
 
@@ -127,6 +127,10 @@ func (s *summary) endPackage(e event, said []string, out io.Writer) {
 		fmt.Fprint(out, strings.Join(said, ""))
 		if !slices.ContainsFunc(s.failed, func(f failure) bool { return strings.Contains(f.named, e.Package+" ") }) {
 			s.failed = append(s.failed, failure{named: e.Package, unfinished: true, why: reason(said)})
+		}
+		// Who ran all its tests says so. A test that panics has failed, and takes the rest along.
+		if !slices.Contains(said, "FAIL\n") {
+			s.failed[len(s.failed)-1].unfinished = true
 		}
 	}
 	i := slices.IndexFunc(said, func(l string) bool {

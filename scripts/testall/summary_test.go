@@ -25,7 +25,7 @@ func TestSummary(t *testing.T) {
 {"Action":"pass","Package":"a","Elapsed":0.1}
 `,
 			out:     []string{"building bin/x\n", "ok  \ta\t0.1s\n"},
-			closing: []string{"PASS: 1 passed, 0 failed, 0 repeated, 0 skipped (tests and subtests), in 1 packages; 0 variants not tested\n"},
+			closing: []string{"PASS: 1 passed, 0 failed, 0 repeated, 0 skipped (tests and subtests), in 1 packages; 0 not tested\n"},
 			not:     []string{"chatter", "none"},
 		},
 		{
