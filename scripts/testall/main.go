@@ -24,7 +24,7 @@ import (
 
 func main() {
 	file := flag.String("o", "", "also write the closing lines to this `file`")
-	repeats := flag.Int("repeat", 2, "how often what failed is run again, alone")
+	repeats := flag.Int("repeat", 2, "how often a package or variant that failed is run again, alone")
 	most := flag.Int("jobs", 8, "how many packages and variants run side by side at most; fewer do while the machine is busy")
 	reports := flag.String("report", "", "write each variant's certificate into a folder of this `directory`")
 	flag.Parse()
@@ -57,7 +57,7 @@ func test(ctx context.Context, tasks []task, repeats, most int, file string) err
 	var closing strings.Builder
 	err := report(&closing, results, repeated, r.ci)
 	if ctx.Err() != nil {
-		err = errors.New("interrupted")
+		err = errInterrupted
 	}
 	fmt.Printf("\n%s", closing.String())
 	if file != "" {

@@ -12,7 +12,8 @@ import (
 // leaves are the failed tests without those that failed by their subtests only.
 func (r *result) leaves() (tests []failure) {
 	for _, f := range r.failed {
-		if !slices.ContainsFunc(r.failed, func(other failure) bool { return strings.HasPrefix(other.test, f.test+"/") }) {
+		below := func(other failure) bool { return other.pkg == f.pkg && strings.HasPrefix(other.test, f.test+"/") }
+		if f.proven() || !slices.ContainsFunc(r.failed, below) {
 			tests = append(tests, f)
 		}
 	}
@@ -37,15 +38,6 @@ func (r *result) again() []string {
 		}
 	}
 	return r.only(tests)
-}
-
-// repetition is the command that judges a failed task again. A plugin is judged whole: what
-// failed may hang together with what went before.
-func (r *result) repetition() []string {
-	if r.server {
-		return r.command
-	}
-	return r.again()
 }
 
 // top is a test without its subtests.

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -32,6 +33,8 @@ type runner struct {
 	ci       bool // a test without its server is not skipped, but fails
 }
 
+var errInterrupted = errors.New("interrupted")
+
 // run runs all tasks and returns what came of them, in the order of their end.
 func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 	waiting := slices.Clone(tasks)
@@ -60,9 +63,12 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 				latest = t.name
 				r.pace.began(time.Now())
 			}
-			go func() { ended <- execute(ctx, t, t.command) }()
+			go func() { ended <- execute(ctx, t) }()
 		}
 		if ctx.Err() != nil {
+			for _, t := range waiting {
+				results = append(results, result{task: t, lacks: errInterrupted})
+			}
 			waiting = nil
 		}
 		select {
@@ -135,11 +141,11 @@ func compiled(waiting []task, running map[string]task) bool {
 	return !compiles && !slices.ContainsFunc(waiting, task.compiles)
 }
 
-// execute runs a command of a task and reads what it says.
-func execute(ctx context.Context, t task, command []string) result {
+// execute runs a task and reads what it says.
+func execute(ctx context.Context, t task) result {
 	done := result{task: t}
 	began := time.Now()
-	command = slices.Clone(command)
+	command := slices.Clone(t.command)
 	if command[0] == "go" && command[1] == "test" {
 		command = slices.Insert(command, 2, "-json")
 	}
@@ -191,43 +197,4 @@ func (r *runner) tell(done result, count string) {
 		_, _ = r.out.Write(done.output)
 	}
 	fmt.Fprintf(r.out, "%s %s  %s %s (%.0f s, %.0f s of them computing)\n", r.clock(), count, verdict, done.name, done.took.Seconds(), done.cpu.Seconds())
-}
-
-// repeat runs what failed again, alone, a few times at most: these tests kill, freeze and
-// cut off real servers, and a busy machine can be too slow for them. It returns what
-// failed at first and passed then.
-func (r *runner) repeat(ctx context.Context, results []result, times int) (repeated []string) {
-	for i := range results {
-		first := &results[i]
-		for n := 0; n < times && first.mayPassAlone() && ctx.Err() == nil; n++ {
-			fmt.Fprintf(r.out, "%s again, alone: %s\n", r.clock(), first.name)
-			again := execute(ctx, first.task, first.repetition())
-			r.tell(again, fmt.Sprintf("repeat %d", n+1))
-			if len(again.failed) > 0 {
-				first.failed = alsoFailed(first.failed, again.failed)
-				continue
-			}
-			for _, f := range first.leaves() {
-				repeated = append(repeated, fmt.Sprintf("%s: passed alone, at try %d; before: %s", f.named, n+2, f.why))
-			}
-			again.passed, again.skipped = first.passed+again.passed, first.skipped
-			*first = again
-		}
-	}
-	return repeated
-}
-
-// mayPassAlone reports whether a task failed in a way that a busy machine can explain.
-func (r *result) mayPassAlone() bool {
-	return len(r.failed) > 0 && !r.unbuilt && !slices.ContainsFunc(r.failed, failure.proven)
-}
-
-// alsoFailed adds what a later try found: a test that had not run, or a proof.
-func alsoFailed(before, later []failure) []failure {
-	for _, f := range later {
-		if f.proven() || !slices.ContainsFunc(before, func(b failure) bool { return b.named == f.named }) {
-			before = append(before, f)
-		}
-	}
-	return before
 }

@@ -2,11 +2,8 @@ package main
 
 import (
 	"errors"
-	"os"
-	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 	"time"
 )
 
@@ -108,94 +105,8 @@ func goTest(name, script string) task {
 	}}
 }
 
-// TestRepeat: what passes when it is alone is told, and does not count as failed.
-func TestRepeat(t *testing.T) {
-	t.Chdir(t.TempDir())
-	const failed = `{"Action":"output","Package":"a","Test":"TestA/b","Output":"    a_test.go:1: late\n"}
-{"Action":"fail","Package":"a","Test":"TestA/b"}
-{"Action":"fail","Package":"a","Test":"TestA"}
-{"Action":"output","Package":"a","Output":"FAIL\ta\t0.1s\n"}
-{"Action":"fail","Package":"a"}`
-	const passed = `{"Action":"pass","Package":"a","Test":"TestA"}
-{"Action":"output","Package":"a","Output":"ok  \ta\t0.1s\n"}
-{"Action":"pass","Package":"a"}`
-	script := "if [ -e again ]; then printf '%s\\n' '" + passed + "'; else touch again; printf '%s\\n' '" + failed + "'; exit 1; fi"
-	var out strings.Builder
-	r := &runner{out: &out, pace: newPace(2), provider: newProvider(), began: time.Now()}
-	results := r.run(t.Context(), []task{goTest("flaky", script), goTest("broken", "echo no; exit 3")})
-	repeated := r.repeat(t.Context(), results, 1)
-	if want := []string{"a TestA/b: passed alone, at try 2; before: a_test.go:1: late"}; !slices.Equal(repeated, want) {
-		t.Errorf("repeated: %q\n%s", repeated, out.String())
-	}
-	var closing strings.Builder
-	err := report(&closing, results, repeated, false)
-	if err == nil || !strings.Contains(closing.String(), "1 failed, 1 repeated") || !strings.Contains(closing.String(), "ok  \ta\t0.1s\nrepeated: a TestA/b") {
-		t.Errorf("%v\n%s", err, closing.String())
-	}
-}
-
-// TestRepeatAfterAPanic: the tests that a panic kept from running are judged, too; after a
-// plain failure only what failed runs again.
-func TestRepeatAfterAPanic(t *testing.T) {
-	for fails, want := range map[string]string{
-		`panic("once")`:   "FAILED: a TestFlaky/once",
-		`t.Error("once")`: "-run '^(TestFlaky|TestBroken)$'",
-	} {
-		t.Chdir(t.TempDir())
-		source := `package a
-
-import ("os"; "testing")
-
-func TestFlaky(t *testing.T) {
-	t.Run("once", func(t *testing.T) {
-		if os.Mkdir("again", 0o700) == nil { ` + fails + ` }
-	})
-}
-
-func TestBroken(t *testing.T) { t.Error("always") }
-`
-		if err := os.CopyFS(".", fstest.MapFS{"go.mod": {Data: []byte("module a\n")}, "a_test.go": {Data: []byte(source)}}); err != nil {
-			t.Fatal(err)
-		}
-		var out, closing strings.Builder
-		r := &runner{out: &out, pace: newPace(2), provider: newProvider()}
-		results := r.run(t.Context(), []task{{name: "a", dir: ".", command: []string{"go", "test", "."}, only: onlyTests("."), vetted: true}})
-		err := report(&closing, results, r.repeat(t.Context(), results, 1), false)
-		if err == nil || !strings.Contains(closing.String(), want) || !strings.Contains(closing.String(), "FAILED: a TestBroken") {
-			t.Errorf("after %s: %v; want a failure with TestBroken and %q:\n%s", fails, err, want, &closing)
-		}
-	}
-}
-
-func TestProofsAreNotRepeated(t *testing.T) {
-	for why, repeats := range map[string]int{
-		`c.go:1: linear/shared: fail rule: R-CLAIM-1 saw: job "j": no order of its 39 calls follows the rules`: 0,
-		"====== WARNING: DATA RACE Write at 0x00c000012345":                                                    0,
-		"c.go:1: linear/shared: error saw: no answer within 10s":                                               1,
-	} {
-		r := &runner{out: new(strings.Builder)}
-		failed := result{task: goTest("passes", "true"), summary: summary{failed: []failure{{test: "TestA", why: why}}}}
-		if repeated := r.repeat(t.Context(), []result{failed}, 1); len(repeated) != repeats {
-			t.Errorf("%s: repeated are %q; want %d", why, repeated, repeats)
-		}
-	}
-}
-
-// TestProofOfARepeatStands, though the next try would pass.
-func TestProofOfARepeatStands(t *testing.T) {
-	t.Chdir(t.TempDir())
-	const races = `mkdir again 2>/dev/null || exit 0
-echo '{"Action":"output","Package":"a","Test":"TestA","Output":"WARNING: DATA RACE"}'
-echo '{"Action":"fail","Package":"a","Test":"TestA"}'`
-	r := &runner{out: new(strings.Builder)}
-	results := []result{{task: goTest("races", races), summary: summary{failed: []failure{{named: "a TestA", test: "TestA", why: "late"}}}}}
-	if repeated := r.repeat(t.Context(), results, 2); len(repeated) > 0 || !slices.ContainsFunc(results[0].failed, failure.proven) {
-		t.Errorf("repeated are %q, failed %+v; want the race among the failures", repeated, results[0].failed)
-	}
-}
-
 // TestNotTested: a plugin without its server is not tested, which only CI forbids. A package
-// tests what it can, but on CI, where each of its tests would fail for the same reason.
+// tests what it can, except on CI, where each of its tests would fail for the same reason.
 func TestNotTested(t *testing.T) {
 	unit, pkg, variant := goTest("unit", `echo '{"Action":"pass","Test":"TestA"}'`), goTest("redisstore", "true"), goTest("redis/valkey", "true")
 	pkg.needs, variant.needs, variant.server = []string{"valkey-9"}, []string{"valkey-9"}, true

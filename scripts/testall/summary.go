@@ -36,16 +36,22 @@ type summary struct {
 // failure is a test, or a package, that failed.
 type failure struct {
 	named      string // subject, package and test
+	pkg        string
 	test       string // with its subtests' names; empty: the package itself
 	unfinished bool   // it did not end, or ended the process: those after it did not run
-	why        string // the first that it said
+	why        string // all that it said, in one line
 }
 
 // proven reports whether the failure stands however busy the machine was: a store was not atomic,
 // or there is a data race. Such faults are rare, and would pass at the next try.
-func (f failure) proven() bool { return proof.MatchString(f.why) }
+func (f failure) proven() bool { return illegalHistory.MatchString(f.why) || races(f.why) }
 
-var proof = regexp.MustCompile(`\blinear/[\w-]+: fail .* no order of its |WARNING: DATA RACE`)
+var illegalHistory = regexp.MustCompile(`\blinear/[\w-]+: fail .* no order of its `)
+
+// races reports whether the race detector or the runtime tell of a data race.
+func races(said string) bool {
+	return strings.Contains(said, "WARNING: DATA RACE") || strings.Contains(said, "fatal error: concurrent map")
+}
 
 // skip is a test that was skipped.
 type skip struct{ of, test, why string }
@@ -87,6 +93,9 @@ func (s *summary) add(e event, out io.Writer) {
 	}
 	said := s.output[key]
 	delete(s.output, key)
+	if slices.ContainsFunc(said, races) { // it is booked to the test that spoke last, which may pass
+		e.Action = "fail"
+	}
 	if e.Test == "" {
 		s.endPackage(e, said, out)
 		delete(s.subject, e.Package)
@@ -100,7 +109,7 @@ func (s *summary) add(e event, out io.Writer) {
 	case "pass":
 		s.passed++
 	case "fail":
-		s.failed = append(s.failed, failure{named: named, test: e.Test, why: reason(said)})
+		s.failed = append(s.failed, failure{named: named, pkg: e.Package, test: e.Test, why: reason(said)})
 		fmt.Fprint(out, strings.Join(said, ""))
 		s.causes = append(s.causes, causes(said)...)
 	case "skip":
@@ -119,14 +128,14 @@ func (s *summary) endPackage(e event, said []string, out io.Writer) {
 		}
 		if e.Action == "fail" {
 			fmt.Fprint(out, strings.Join(s.output[key], ""))
-			s.failed = append(s.failed, failure{named: key + " (did not end)", test: strings.TrimPrefix(key, e.Package+" "), unfinished: true, why: reason(s.output[key])})
+			s.failed = append(s.failed, failure{named: key + " (did not end)", pkg: e.Package, test: strings.TrimPrefix(key, e.Package+" "), unfinished: true, why: reason(s.output[key])})
 		}
 		delete(s.output, key)
 	}
 	if e.Action == "fail" {
 		fmt.Fprint(out, strings.Join(said, ""))
-		if !slices.ContainsFunc(s.failed, func(f failure) bool { return strings.Contains(f.named, e.Package+" ") }) {
-			s.failed = append(s.failed, failure{named: e.Package, unfinished: true, why: reason(said)})
+		if slices.ContainsFunc(said, races) || !slices.ContainsFunc(s.failed, func(f failure) bool { return f.pkg == e.Package }) {
+			s.failed = append(s.failed, failure{named: e.Package, pkg: e.Package, unfinished: true, why: reason(said)})
 		}
 		// Who ran all its tests says so. A test that panics has failed, and takes the rest along.
 		if !slices.Contains(said, "FAIL\n") {

@@ -93,6 +93,15 @@ func TestSummary(t *testing.T) {
 			},
 			err: "1 tests or packages failed",
 		},
+		{
+			name: "tests of one name in two packages",
+			in: `{"Action":"fail","Package":"a","Test":"TestA"}
+{"Action":"fail","Package":"b","Test":"TestA/x"}
+{"Action":"fail","Package":"b","Test":"TestA"}
+`,
+			closing: []string{"FAILED: a TestA: ", "FAILED: b TestA/x: "},
+			err:     "2 tests or packages failed",
+		},
 		{name: "nothing ran", in: "make: nothing\n", closing: []string{"FAIL: 0 passed"}, err: "no test passed"},
 	}
 	for _, tt := range tests {
