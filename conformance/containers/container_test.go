@@ -2,16 +2,17 @@ package containers
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 )
@@ -137,11 +138,12 @@ func TestPausedServerDoesNotAnswer(t *testing.T) {
 }
 
 // TestSweepRemovesWhatDeadOwnersLeft: nobody removes a container whose owner was
-// killed, but the next run does; those of the living stay.
+// killed, but the next runs do, also several at once; those of the living stay.
 func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	c := start(t)
-	dead := exec.Command("true")
-	if err := dead.Run(); err != nil {
+	// It lives until its container is made, or another run could sweep that half way.
+	owner := exec.CommandContext(t.Context(), "sleep", "600")
+	if err := owner.Start(); err != nil {
 		t.Fatal(err)
 	}
 	e, err := testcontainers.NewDockerClientWithOpts(t.Context())
@@ -154,18 +156,32 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	labels := ownLabels()
-	labels[ownerLabel] = strconv.Itoa(dead.Process.Pid)
+	labels[ownerLabel] = strconv.Itoa(owner.Process.Pid)
 	orphan, err := testcontainers.GenericContainer(t.Context(), testcontainers.GenericContainerRequest{
 		ContainerRequest: testcontainers.ContainerRequest{Image: ref, Labels: labels},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := Sweep(t.Context()); err != nil {
-		t.Fatal(err)
+	_ = owner.Process.Kill()
+	_ = owner.Wait()
+	var runs sync.WaitGroup
+	for range 4 {
+		runs.Go(func() {
+			if err := Sweep(t.Context()); err != nil {
+				t.Error(err)
+			}
+		})
 	}
-	if _, err := e.ContainerInspect(context.WithoutCancel(t.Context()), orphan.GetContainerID(), client.ContainerInspectOptions{}); err == nil {
-		t.Error("the container of a dead owner is still there")
+	runs.Wait()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) { // a run beside this one may be at it
+		_, err := e.ContainerInspect(t.Context(), orphan.GetContainerID(), client.ContainerInspectOptions{})
+		if errdefs.IsNotFound(err) {
+			break
+		}
+		if time.Now().After(end) {
+			t.Fatalf("the container of a dead owner is still there: %v", err)
+		}
 	}
 	if got, err := say(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
 		t.Errorf("the container of a living owner answered %q, %v", got, err)

@@ -17,8 +17,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// startTimeout bounds how long a server may need until it serves.
-const startTimeout = 90 * time.Second
+// startTimeout bounds how long a server may need until it serves; one that ends is seen at once.
+// Three nodes of RabbitMQ compute for 20 s, and a crowded machine gives them a tenth of a processor.
+const startTimeout = 4 * time.Minute
 
 // awaitReady waits until the server serves: a connection to its port stays open,
 // and its log since the given time says Ready, if the spec names it.

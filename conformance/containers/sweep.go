@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 
@@ -48,15 +49,16 @@ func leftOver(labels map[string]string, age time.Duration) bool {
 	return err != nil || !sigstop.Alive(owner)
 }
 
-var swept sync.Once
+var firstSweep sync.Once
 
 // sweepOnce removes what dead owners left behind. It does what it
 // can: what is left is found again by the next run.
 func sweepOnce(ctx context.Context) {
-	swept.Do(func() { _ = Sweep(ctx) })
+	firstSweep.Do(func() { _ = Sweep(ctx) })
 }
 
-// Sweep removes the containers and networks whose owners are gone.
+// Sweep removes the containers and networks whose owners are gone. Several processes may do
+// that at once.
 func Sweep(ctx context.Context) error {
 	prepareEnvironment()
 	ours := client.Filters{}.Add("label", label+"=true")
@@ -64,7 +66,7 @@ func Sweep(ctx context.Context) error {
 		found, err := e.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: ours})
 		for _, c := range found.Items {
 			if err == nil && leftOver(c.Labels, time.Since(time.Unix(c.Created, 0))) {
-				_, err = e.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true})
+				err = swept(e.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true}))
 			}
 		}
 		if err != nil {
@@ -73,9 +75,17 @@ func Sweep(ctx context.Context) error {
 		networks, err := e.NetworkList(ctx, client.NetworkListOptions{Filters: ours})
 		for _, n := range networks.Items {
 			if err == nil && leftOver(n.Labels, time.Since(n.Created)) {
-				_, err = e.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{})
+				err = swept(e.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{}))
 			}
 		}
 		return err
 	})
+}
+
+// swept is the error of a removal, unless another sweep was first, or is at it.
+func swept[R any](_ R, err error) error {
+	if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
+		return nil
+	}
+	return err
 }
