@@ -48,7 +48,7 @@ test: setup ## test everything: all packages, every plugin in every variant on r
 	@$(TESTALL) $(ONLY)
 
 .PHONY: check
-check: setup-race ## what CI asks for: make test, race, lint, fmt and check-generate
+check: setup-race ## what CI asks for: make test, race, lint, portable, in-process, fmt and check-generate
 	@status=0; \
 	$(TESTALL) -o "$(CLOSING)" "make fmt" $(RACE) "nice make lint" "nice make portable" "make in-process" all || status=1; \
 	$(MAKE) --no-print-directory check-generate || status=1; \
@@ -82,14 +82,16 @@ in-process: setup ## judge a backend as it runs inside a service
 
 # What a service embeds; the tests of some of it need Unix, so files are vetted, not packages.
 EMBEDDED = ./core/... ./storekit/... ./telemetry ./plugins/...
+# Nothing of it runs, so the compiler need not optimize.
+UNOPTIMIZED = -gcflags='all=-N -l -dwarf=false'
 .PHONY: portable
 portable: ## build and vet for Windows and macOS, where no test runs, what a service embeds
 	@for target in windows/amd64 darwin/arm64; do \
 		export GOOS=$${target%/*} GOARCH=$${target#*/} CGO_ENABLED=0; \
 		packages=$$($(GO) list $(EMBEDDED) | grep -v /testdata/); \
 		echo "go build, go vet: $$target"; \
-		$(GO) build $$packages; \
-		$(GO) list -f '{{$$d := .Dir}}{{range .GoFiles}}{{$$d}}/{{.}} {{end}}' $$packages | while read -r files; do $(GO) vet $$files; done; \
+		$(GO) build $(UNOPTIMIZED) $$packages; \
+		$(GO) list -f '{{$$d := .Dir}}{{range .GoFiles}}{{$$d}}/{{.}} {{end}}' $$packages | while read -r files; do $(GO) vet $(UNOPTIMIZED) $$files; done; \
 	done
 
 .PHONY: lint
