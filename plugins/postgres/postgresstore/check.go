@@ -59,8 +59,8 @@ func behind(schema string, revision int) string {
 	switch revision {
 	case 2:
 		lacks = "keeps only two gaps: after a clock was ahead, jobs that rest at times lose slots"
-	case 3:
-		lacks = "judges the claims of a batch one by one, which takes longer"
+	case 3, 4:
+		lacks = "has the claims of a batch judged one by one, which takes longer"
 	}
 	return fmt.Sprintf("schema %q is of an earlier version, which %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, schema)
 }

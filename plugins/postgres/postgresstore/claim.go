@@ -1,8 +1,10 @@
 package postgresstore
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -11,51 +13,113 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func (b *Backend) askClaims(ctx context.Context, qs []store.ClaimRequest) ([]store.Result[store.ClaimAnswer], error) {
-	args := claimArgs(b.namespace(), qs)
-	together := b.together(len(qs)) && apart(qs, func(q *store.ClaimRequest) string { return q.Job }) &&
-		apart(qs, func(q *store.ClaimRequest) store.ClaimID { return q.ID })
+// claimBatch are claims on their way. Its askers take which of them to send.
+type claimBatch struct {
+	b  *Backend
+	qs []store.ClaimRequest
+}
+
+// plain returns those that claim_v5 takes. Who repeats an id is judged by its place in the batch.
+func (c claimBatch) plain() []int {
+	which := plainOnes(c.b, c.qs, func(q *store.ClaimRequest) string { return q.Job }, func(q *store.ClaimRequest) bool { return q.After == 0 && !q.ByHand })
+	if which == nil {
+		return nil
+	}
+	ids := make([]store.ClaimID, len(c.qs))
+	for i := range c.qs {
+		ids[i] = c.qs[i].ID
+	}
+	slices.SortFunc(ids, func(a, b store.ClaimID) int { return bytes.Compare(a[:], b[:]) })
+	if len(slices.Compact(ids)) < len(c.qs) {
+		return nil
+	}
+	return which
+}
+
+// together sends the terms of a claim only if no claim before it has the same.
+func (c claimBatch) together(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
+	own, terms := newClaimOwn(len(which)), claimTerms{}
+	known, termsOf := map[store.ClaimRequest]int32{}, make([]int32, len(which))
+	for k, i := range which {
+		own.add(&c.qs[i])
+		shared := c.qs[i]
+		shared.Job, shared.ID, shared.Fingerprint, shared.Schedule = "", store.ClaimID{}, "", ""
+		if termsOf[k] = known[shared]; termsOf[k] == 0 {
+			terms.add(&shared)
+			termsOf[k] = int32(len(known) + 1)
+			known[shared] = termsOf[k]
+		}
+	}
 	call := func(s *schema) (string, []any) {
-		switch {
-		case s.first:
-			return s.sql.claim, args[:len(args)-2]
-		case together:
-			return s.sql.claims, args
+		return s.sql.claims, []any{
+			c.b.namespace(), own.jobs, own.ids, own.fingerprints, own.schedules, termsOf,
+			terms.slots, terms.instances, terms.reasons, terms.leases, terms.early, terms.late, terms.overlaps, terms.attempts, terms.sizes,
+		}
+	}
+	return askSome(ctx, c.b, c.b.claims, len(which), call, c.scanner(which))
+}
+
+func (c claimBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
+	own, terms := newClaimOwn(len(which)), claimTerms{}
+	after, byHand := make([]int32, len(which)), make([]bool, len(which))
+	for k, i := range which {
+		q := &c.qs[i]
+		own.add(q)
+		terms.add(q)
+		after[k], byHand[k] = int32(q.After), q.ByHand
+	}
+	call := func(s *schema) (string, []any) {
+		args := []any{
+			c.b.namespace(), own.jobs, terms.slots, own.ids, after, terms.instances, terms.reasons,
+			terms.leases, terms.early, terms.late, terms.overlaps, terms.attempts, terms.sizes, own.fingerprints,
+		}
+		if !s.first { // claim_v1 does not know these
+			args = append(args, own.schedules, byHand)
 		}
 		return s.sql.claim, args
 	}
-	return askAll(ctx, b, b.claims, qs, call, claimScanner())
+	return askAll(ctx, c.b, c.b.claims, len(which), call, c.scanner(which))
 }
 
-// claimArgs makes one array per field, as claim_v2 wants it; claim_v1 does not know the last two.
-func claimArgs(namespace []byte, qs []store.ClaimRequest) []any {
-	n := len(qs)
-	jobs, ids, instances, fingerprints, schedules := make([][]byte, n), make([][]byte, n), make([][]byte, n), make([][]byte, n), make([][]byte, n)
-	slots, leases, early, late := make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n)
-	after, attempts, sizes := make([]int32, n), make([]int32, n), make([]int32, n)
-	reasons, overlaps, byHand := make([]string, n), make([]string, n), make([]bool, n)
-	for i := range qs {
-		q := &qs[i]
-		jobs[i], slots[i], ids[i], after[i] = []byte(q.Job), q.Slot, q.ID[:], int32(q.After)
-		instances[i], reasons[i], overlaps[i] = []byte(q.Instance), q.Reason.String(), q.Overlap.String()
-		leases[i], early[i], late[i] = rules.MS(q.Lease), rules.MS(q.MaxEarly), rules.MS(q.MaxLate)
-		attempts[i], sizes[i], fingerprints[i] = int32(q.MaxAttempts), int32(q.HistorySize), []byte(q.Fingerprint)
-		schedules[i], byHand[i] = []byte(q.Schedule), q.ByHand
-	}
-	return []any{namespace, jobs, slots, ids, after, instances, reasons, leases, early, late, overlaps, attempts, sizes, fingerprints, schedules, byHand}
+// claimOwn is what claims do not share, as the functions want it: an array per field.
+type claimOwn struct{ jobs, ids, fingerprints, schedules [][]byte }
+
+func newClaimOwn(n int) claimOwn {
+	return claimOwn{make([][]byte, 0, n), make([][]byte, 0, n), make([][]byte, 0, n), make([][]byte, 0, n)}
 }
 
-// claimScanner returns what reads the rows of one call, all into the same variables.
-func claimScanner() func(pgx.Rows, []store.ClaimRequest) (int, store.Result[store.ClaimAnswer], error) {
+func (o *claimOwn) add(q *store.ClaimRequest) {
+	o.jobs, o.ids = append(o.jobs, []byte(q.Job)), append(o.ids, q.ID[:])
+	o.fingerprints, o.schedules = append(o.fingerprints, []byte(q.Fingerprint)), append(o.schedules, []byte(q.Schedule))
+}
+
+// claimTerms is what many claims have in common, likewise.
+type claimTerms struct {
+	slots, leases, early, late []int64
+	attempts, sizes            []int32
+	instances                  [][]byte
+	reasons, overlaps          []string
+}
+
+func (t *claimTerms) add(q *store.ClaimRequest) {
+	t.slots, t.leases = append(t.slots, q.Slot), append(t.leases, rules.MS(q.Lease))
+	t.early, t.late = append(t.early, rules.MS(q.MaxEarly)), append(t.late, rules.MS(q.MaxLate))
+	t.attempts, t.sizes = append(t.attempts, int32(q.MaxAttempts)), append(t.sizes, int32(q.HistorySize))
+	t.instances = append(t.instances, []byte(q.Instance))
+	t.reasons, t.overlaps = append(t.reasons, q.Reason.String()), append(t.overlaps, q.Overlap.String())
+}
+
+// scanner reads the rows of one call, all into the same variables.
+func (c claimBatch) scanner(which []int) scanner[store.ClaimAnswer] {
 	var verdict, status, misuse, holder, fingerprint pgtype.DriverBytes
 	var token, left, slot, by, now int64
 	var attempt, item int
 	row := []any{&verdict, &attempt, &token, &left, &holder, &slot, &status, &by, &fingerprint, &now, &misuse, &item}
-	return func(rows pgx.Rows, qs []store.ClaimRequest) (_ int, r store.Result[store.ClaimAnswer], err error) {
-		if err := rows.Scan(row...); err != nil || item < 1 || item > len(qs) {
+	return func(rows pgx.Rows) (_ int, r store.Result[store.ClaimAnswer], err error) {
+		if err := rows.Scan(row...); err != nil || item < 1 || item > len(which) {
 			return item, r, err
 		}
-		q, a := &qs[item-1], &r.Answer
+		q, a := &c.qs[which[item-1]], &r.Answer
 		if len(misuse) > 0 {
 			r.Err = misusedID(q.ID, string(misuse), string(holder), slot)
 			return item, r, nil

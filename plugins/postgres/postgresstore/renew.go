@@ -19,32 +19,53 @@ func (b *Backend) askHeartbeats(ctx context.Context, qs []store.HeartbeatRequest
 	call := func(s *schema) (string, []any) {
 		return s.sql.heartbeat, []any{b.namespace(), jobs, slots, tokens, leases}
 	}
-	return askAll(ctx, b, b.renewals, qs, call, func(rows pgx.Rows, _ []store.HeartbeatRequest) (item int, r store.Result[store.HeartbeatAnswer], err error) {
+	return askAll(ctx, b, b.renewals, n, call, func(rows pgx.Rows) (item int, r store.Result[store.HeartbeatAnswer], err error) {
 		err = rows.Scan(&r.Answer.Renewed, &r.Answer.Now, &item)
 		return item, r, err
 	})
 }
 
-func (b *Backend) askFinishes(ctx context.Context, qs []store.FinishRequest) ([]store.Result[store.FinishAnswer], error) {
-	n := len(qs)
+// finishBatch are finishes on their way. Its askers take which of them to send.
+type finishBatch struct {
+	b  *Backend
+	qs []store.FinishRequest
+}
+
+// plain returns those that finish_v5 takes.
+func (f finishBatch) plain() []int {
+	return plainOnes(f.b, f.qs, func(q *store.FinishRequest) string { return q.Job }, func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased })
+}
+
+func (f finishBatch) together(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
+	call := func(s *schema) (string, []any) { return s.sql.finishes, f.args(which) }
+	return askSome(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
+}
+
+func (f finishBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
+	call := func(s *schema) (string, []any) { return s.sql.finish, f.args(which) }
+	return askAll(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
+}
+
+// args makes an array per field.
+func (f finishBatch) args(which []int) []any {
+	n := len(which)
 	jobs, slots, tokens := make([][]byte, n), make([]int64, n), make([]int64, n)
 	statuses, released, texts := make([]string, n), make([]bool, n), make([][]byte, n)
-	for i := range qs {
-		q := &qs[i]
-		jobs[i], slots[i], tokens[i] = []byte(q.Job), q.Slot, int64(q.Token)
-		statuses[i], released[i] = q.Outcome.Status().String(), q.Outcome == store.OutcomeReleased
-		texts[i] = []byte(store.CutError(q.Error))
+	for k, i := range which {
+		q := &f.qs[i]
+		jobs[k], slots[k], tokens[k] = []byte(q.Job), q.Slot, int64(q.Token)
+		statuses[k], released[k] = q.Outcome.Status().String(), q.Outcome == store.OutcomeReleased
+		texts[k] = []byte(store.CutError(q.Error))
 	}
-	together := b.together(n) && apart(qs, func(q *store.FinishRequest) string { return q.Job })
-	call := func(s *schema) (string, []any) {
-		args := []any{b.namespace(), jobs, slots, tokens, statuses, released, texts}
-		if together {
-			return s.sql.finishes, args
-		}
-		return s.sql.finish, args
+	return []any{f.b.namespace(), jobs, slots, tokens, statuses, released, texts}
+}
+
+func finishScanner() scanner[store.FinishAnswer] {
+	var a store.FinishAnswer
+	var item int
+	row := []any{&a.Recorded, &a.Now, &item}
+	return func(rows pgx.Rows) (int, store.Result[store.FinishAnswer], error) {
+		err := rows.Scan(row...)
+		return item, store.Result[store.FinishAnswer]{Answer: a}, err
 	}
-	return askAll(ctx, b, b.renewals, qs, call, func(rows pgx.Rows, _ []store.FinishRequest) (item int, r store.Result[store.FinishAnswer], err error) {
-		err = rows.Scan(&r.Answer.Recorded, &r.Answer.Now, &item)
-		return item, r, err
-	})
 }

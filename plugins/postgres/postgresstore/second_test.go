@@ -2,6 +2,7 @@ package postgresstore
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -75,21 +76,41 @@ func TestTwoGaps(t *testing.T) {
 	checkTables(a)
 }
 
-// TestThirdRevision: who may not upgrade it works as before, and is warned of what it lacks.
-func TestThirdRevision(t *testing.T) {
-	set := testSettings(t)
-	open(t, set)
-	a := newAdmin(t, set)
-	a.exec("DROP FUNCTION claim_v4, finish_v4; UPDATE meta SET value = '3' WHERE key = 'revision'", pgx.QueryExecModeSimpleProtocol)
-	role := a.role()
-	a.exec(texts{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
-	b := open(t, set.as(t, role))
-	if w := behindWarning(b); !strings.Contains(w, "one by one") || strings.Contains(w, "gaps") {
-		t.Errorf("the warning is %q", w)
+// TestRevisionsWithoutBatches: who may not upgrade one works as before, and is warned of what
+// it lacks. Who may, upgrades it.
+func TestRevisionsWithoutBatches(t *testing.T) {
+	for revision, lacks := range map[int]string{
+		3: "claim_v4, finish_v4, begin_v5, claim_v5, finish_v5",
+		4: "begin_v5, claim_v5, finish_v5",
+	} {
+		t.Run(fmt.Sprint(revision), func(t *testing.T) {
+			set := testSettings(t)
+			open(t, set)
+			a := newAdmin(t, set)
+			a.exec(fmt.Sprintf("DROP FUNCTION %s; UPDATE meta SET value = '%d' WHERE key = 'revision'", lacks, revision), pgx.QueryExecModeSimpleProtocol)
+			role := a.role()
+			a.exec(texts{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+			b := open(t, set.as(t, role))
+			if w := behindWarning(b); !strings.Contains(w, "one by one") || strings.Contains(w, "gaps") {
+				t.Errorf("the warning is %q", w)
+			}
+			now := time.Now().UnixMilli()
+			runOfAll(t, b, 2*fewest, now, 3, func(do func()) { do() })
+			owner := open(t, set)
+			if w := behindWarning(owner); w != "" {
+				t.Errorf("the owner did not bring it up to date: %s", w)
+			}
+			runOfAll(t, owner, 2*fewest, now+1, 3, func(do func()) { do() })
+			checkTables(a)
+		})
 	}
-	for i, r := range b.ClaimBatch(t.Context(), claims(2*fewest, time.Now().UnixMilli())) {
-		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-			t.Errorf("item %d: %+v", i, r)
-		}
-	}
+}
+
+// TestPluginOfTheFourthRevision: the functions that it sends its batches to answer as it expects.
+func TestPluginOfTheFourthRevision(t *testing.T) {
+	b := open(t, testSettings(t), func(b *Backend) { b.fewest = math.MaxInt })
+	s := b.schema.Load()
+	fourth := strings.NewReplacer("claim_v2", "claim_v4", "finish_v1", "finish_v4", " WITH ORDINALITY", "")
+	s.sql.claim, s.sql.finish = fourth.Replace(s.sql.claim), fourth.Replace(s.sql.finish)
+	runOfAll(t, b, 5, time.Now().UnixMilli(), 3, func(do func()) { do() })
 }

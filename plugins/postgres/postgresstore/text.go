@@ -36,7 +36,7 @@ func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, 
 type statements struct {
 	claim, heartbeat, finish, unfinished, history, pause string
 
-	claims, finishes string // many, no two of a job
+	claims, finishes string // the plain ones of a batch
 
 	job, jobs, page string // what is known of one job, of several, of all
 }
@@ -64,10 +64,10 @@ func (t texts) statements(revision int) statements {
 	}
 	all := statements{
 		claim:      heard + ".claim_v2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) WITH ORDINALITY AS r",
-		claims:     heard + ".claim_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) AS r",
+		claims:     heard + ".claim_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) AS r",
 		heartbeat:  heard + ".heartbeat_v1($1, $2, $3, $4, $5) WITH ORDINALITY AS r",
 		finish:     heard + ".finish_v1($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY AS r",
-		finishes:   heard + ".finish_v4($1, $2, $3, $4, $5, $6, $7) AS r",
+		finishes:   heard + ".finish_v5($1, $2, $3, $4, $5, $6, $7) AS r",
 		unfinished: "SELECT * FROM " + s + ".unfinished_v2($1, $2)",
 		history:    recall("history", ""),
 		pause:      heard + ".pause_v2($1, $2, $3, $4, $5) AS r",
@@ -80,8 +80,8 @@ func (t texts) statements(revision int) statements {
 		all.unfinished = "SELECT *, 0::bigint, false FROM " + s + ".unfinished_v1($1, $2)"
 		all.pause = ""
 	}
-	if revision < 4 {
-		all.claims, all.finishes = all.claim, all.finish
+	if revision < 5 {
+		all.claims, all.finishes = "", ""
 	}
 	return all
 }

@@ -3,6 +3,7 @@ package postgresstore
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -77,4 +78,117 @@ func TestBatchesAtOnce(t *testing.T) {
 		t.Errorf("only %d runs", len(won))
 	}
 	checkTables(newAdmin(t, set))
+}
+
+// TestJobsOfABatch: how the jobs of many claims are found and locked, which servers before 17
+// do in a way of their own.
+func TestJobsOfABatch(t *testing.T) {
+	for version, server := range map[string]string{"18": shared.URL(t), "15": serverURL(privateServer(t, "postgres-15"))} {
+		for name, test := range map[string]func(*testing.T, settings){
+			"new jobs among known ones": newAmongKnown,
+			"terms that differ":         termsDiffer,
+			"locks in one order":        locksInOneOrder,
+			"no walk of all jobs":       noWalkOfAllJobs,
+		} {
+			t.Run(version+"/"+name, func(t *testing.T) { test(t, settingsOn(t, server)) })
+		}
+	}
+}
+
+// newAmongKnown: each claim is answered for its own job, wherever the new one stands.
+func newAmongKnown(t *testing.T, set settings) {
+	b := open(t, set)
+	now := time.Now().UnixMilli()
+	for fresh := range 4 {
+		qs := claims(4, now)
+		for i := range qs {
+			qs[i].Job = fmt.Sprint(fresh, "/", len(qs)-i) // not in the order of their names
+			if i != fresh {
+				other := claimOf(qs[i].Job, now)
+				other.Instance = "holder of " + qs[i].Job
+				mustClaim(t, b, other, store.VerdictWon)
+			}
+		}
+		for i, r := range b.ClaimBatch(t.Context(), qs) {
+			won, holder := r.Answer.Verdict == store.VerdictWon, r.Answer.Holder
+			if r.Err != nil || won != (i == fresh) || !won && holder != "holder of "+qs[i].Job {
+				t.Errorf("claim %d is of a new job; claim %d: %+v, %v", fresh, i, r.Answer, r.Err)
+			}
+		}
+	}
+	checkTables(newAdmin(t, set))
+}
+
+// termsDiffer: claims that are judged together are each granted as they asked.
+func termsDiffer(t *testing.T, set settings) {
+	b := open(t, set)
+	b.schema.Load().sql.claim = "" // none is left to be judged one by one
+	now := time.Now().UnixMilli()
+	qs := claims(8, now)
+	for i := range qs {
+		qs[i].Slot, qs[i].Lease, qs[i].Instance = now-int64(i%2), time.Duration(1+i%3)*time.Minute, fmt.Sprint("i", i%2)
+	}
+	for i, r := range b.ClaimBatch(t.Context(), qs) {
+		h := history(t, b, qs[i].Job)
+		if r.Err != nil || r.Answer.Left != qs[i].Lease || len(h) != 1 || h[0].Slot != qs[i].Slot || h[0].Instance != qs[i].Instance {
+			t.Errorf("asked %+v: %+v, %v; history %+v", qs[i], r.Answer, r.Err, h)
+		}
+	}
+}
+
+// locksInOneOrder: whichever function waits for a job holds those before it by name and none
+// after it, although their ids are in the other order. So no two wait for each other.
+func locksInOneOrder(t *testing.T, set settings) {
+	a := newAdmin(t, set)
+	now := time.Now().UnixMilli()
+	qs := claims(5, now)
+	slices.Reverse(qs)
+	first := open(t, set)
+	for _, q := range qs {
+		mustClaim(t, first, claimOf(q.Job, now), store.VerdictWon)
+	}
+	for way, fewest := range map[string]int{"together": 1, "one by one": len(qs) + 1} {
+		b := open(t, set, func(b *Backend) { b.fewest = fewest })
+		tx, err := a.pool.Begin(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer tx.Rollback(t.Context())
+		if _, err := tx.Exec(t.Context(), "SELECT FROM job WHERE name = 'j2' FOR UPDATE"); err != nil {
+			t.Fatal(err)
+		}
+		var claiming sync.WaitGroup
+		claiming.Go(func() { b.ClaimBatch(t.Context(), qs) })
+		awaitBlocked(a, 1)
+		if free := get[string](a, "SELECT string_agg(encode(name, 'escape'), ' ' ORDER BY name) FROM (SELECT name FROM job FOR UPDATE SKIP LOCKED) AS j"); free != "j3 j4" {
+			t.Errorf("%s: while it waits for j2, these are not locked: %s; want j3 j4", way, free)
+		}
+		if err := tx.Rollback(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		claiming.Wait()
+	}
+}
+
+// noWalkOfAllJobs: also where the server last looked when there were three.
+func noWalkOfAllJobs(t *testing.T, set settings) {
+	const jobs, size = 2000, 10
+	a := newAdmin(t, set)
+	slot := time.Now().UnixMilli()
+	read := func() int {
+		return get[int](a, "SELECT idx_tup_fetch + seq_tup_read FROM pg_stat_user_tables WHERE relid = 'job'::regclass")
+	}
+	connected(t, set, a, func(b *Backend) { b.ClaimBatch(t.Context(), claims(fewest, slot)) })
+	a.exec("ALTER TABLE job SET (autovacuum_enabled = off)")
+	a.exec("ANALYZE job")
+	before := read()
+	set.poolSize = 1 // which keeps its plans
+	connected(t, set, a, func(b *Backend) {
+		b.ClaimBatch(t.Context(), claims(fewest, slot))
+		a.exec("INSERT INTO job (namespace, name) SELECT $1, convert_to('j' || i, 'UTF8') FROM generate_series($2::int, $3::int) AS i", b.namespace(), fewest, jobs)
+		b.ClaimBatch(t.Context(), claims(size, slot))
+	})
+	if n := read() - before; n < size || n > jobs/2 {
+		t.Errorf("a batch of %d read %d rows of %d jobs", size, n, jobs)
+	}
 }

@@ -1,0 +1,105 @@
+-- Judges in one statement what most claims are: the first of a slot newer than all, or one
+-- that comes after it. Each has a row, whose o_item is its number; the others have none and
+-- changed nothing: they are for claim_v2.
+--
+-- The claims are in the order of their jobs' names, and no two have a job or an id in common.
+-- All are planned first attempts. The arrays after p_terms hold what many claims share:
+-- p_terms says which element is a claim's.
+--
+-- Of the ways to find rows the planner has only those by index: on tables that are small
+-- it would take others, and keep to them while they grow.
+CREATE FUNCTION $SCHEMA.claim_v5(
+    p_namespace    bytea,
+    p_job          bytea[],
+    p_id           bytea[],
+    p_fingerprint  bytea[],
+    p_schedule     bytea[],
+    p_terms        integer[],
+    p_slot         bigint[],
+    p_instance     bytea[],
+    p_reason       text[],
+    p_lease        bigint[],
+    p_max_early    bigint[],
+    p_max_late     bigint[],
+    p_overlap      text[],
+    p_max_attempts integer[],
+    p_history      integer[]
+) RETURNS TABLE (
+    o_verdict text, o_attempt integer, o_token bigint, o_left bigint, o_holder bytea, o_slot bigint,
+    o_status text, o_by bigint, o_fingerprint bytea, o_now bigint, o_misuse text, o_item integer
+) LANGUAGE plpgsql SET jit = off SET plan_cache_mode = force_generic_plan
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_hashjoin = off SET enable_mergejoin = off AS $anarchon$
+DECLARE
+    places tid[]   := $SCHEMA.begin_v5(p_namespace, p_job, true);
+    now_ms bigint  := $NOW; -- after the wait for the locks
+    used   bytea[] := ARRAY(SELECT a.claim FROM $SCHEMA.attempt AS a WHERE a.claim = ANY (p_id) AND a.unfinished AND octet_length(a.claim) > 0);
+BEGIN
+    RETURN QUERY
+    WITH q AS MATERIALIZED (
+        SELECT n, t, p_slot[t] AS slot, j.id AS job, c.place, greatest(j.last_token + 1, now_ms) AS token, j.fingerprint,
+               a.attempt, a.instance AS holder, a.lease_end, a.status,
+               CASE
+                   WHEN j.last_token > now_ms + 60000 -- the clock went back
+                       OR j.ended > p_history[t] OR p_id[n] = ANY (used)
+                   THEN NULL
+                   WHEN p_slot[t] > j.newest OR j.newest IS NULL THEN CASE
+                       WHEN j.unfinished_from IS NULL AND (j.paused_until <= now_ms OR j.paused_by = '')
+                           AND now_ms - p_slot[t] <= p_max_late[t] + 10000 AND p_slot[t] - now_ms <= p_max_early[t]
+                       THEN 'won' END
+                   WHEN p_slot[t] <> j.newest OR j.history <> p_history[t] OR j.fingerprint <> p_fingerprint[n] THEN NULL
+                   WHEN j.unfinished_from IS NULL THEN 'finished'
+                   WHEN j.unfinished_from = p_slot[t] AND a.status = 'running' AND now_ms < a.lease_end AND a.lease_end <= now_ms + a.lease THEN 'running'
+                   END AS verdict
+        FROM (SELECT generate_series(1, cardinality(places)), unnest(p_terms), unnest(places)) AS c (n, t, place)
+        JOIN LATERAL (SELECT * FROM $SCHEMA.job AS j WHERE j.ctid = c.place OFFSET 0) AS j ON j.name = p_job[n]
+        LEFT JOIN LATERAL (
+            SELECT a.attempt, a.instance, a.lease, a.lease_end, a.status
+            FROM $SCHEMA.attempt AS a
+            WHERE a.job = j.id AND a.slot = j.newest AND j.newest = p_slot[t]
+            ORDER BY a.attempt DESC
+            LIMIT 1) AS a ON true
+    ), granted AS (
+        INSERT INTO $SCHEMA.attempt (
+            job, slot, token, lease, lease_end, started_at, ended_at, attempt, max_attempts, counted,
+            unfinished, handed_over, reason, overlap, status, claim, instance, error, by_hand, schedule)
+        SELECT q.job, q.slot, q.token, p_lease[t], now_ms + p_lease[t], now_ms, 0, 1, p_max_attempts[t], 1,
+               true, false, p_reason[t], p_overlap[t], 'running', p_id[n], p_instance[t], '', false, p_schedule[n]
+        FROM q
+        WHERE q.verdict = 'won'
+    ), moved AS (
+        UPDATE $SCHEMA.job AS j
+        SET newest = q.slot, last_token = q.token, history = p_history[t], unfinished_from = q.slot, fingerprint = p_fingerprint[n],
+            gaps = CASE -- as claim_v2 has it. Slots that repeat themselves come first, since they are cheap
+                WHEN cardinality(j.gaps) = 2 AND j.gaps[2] - j.gaps[1] = q.slot - j.newest THEN ARRAY[j.newest, q.slot]
+                WHEN cardinality(j.gaps) = 4 AND j.gaps[4] - j.gaps[3] = q.slot - j.newest
+                    AND j.gaps[2] - j.gaps[1] > q.slot - j.newest AND q.slot - j.gaps[2] < 4 * (j.gaps[2] - j.gaps[1])
+                THEN ARRAY[j.gaps[1], j.gaps[2], j.newest, q.slot]
+                ELSE (
+                    SELECT (ARRAY(
+                        SELECT g.gaps[i]
+                        FROM generate_subscripts(g.gaps, 1) AS i
+                        CROSS JOIN LATERAL (SELECT g.gaps[i + i % 2] AS till, g.gaps[i + i % 2] - g.gaps[i + i % 2 - 1] AS width) AS w
+                        WHERE w.width > 0 AND q.slot - w.till < CASE w.width WHEN q.slot - g.newest THEN w.width ELSE 4 * w.width END
+                    ) || g.newest || q.slot)[:32]
+                    FROM (SELECT coalesce(j.gaps, ARRAY[j.gap_from, j.gap_to, j.gap2_from, j.gap2_to]) AS gaps,
+                                 coalesce(j.newest, q.slot - 86400001) AS newest OFFSET 0) AS g)
+                END
+        FROM q
+        WHERE q.verdict = 'won' AND j.ctid = q.place
+    )
+    SELECT q.verdict,
+           CASE q.verdict WHEN 'won' THEN 1 WHEN 'running' THEN q.attempt ELSE 0 END,
+           CASE q.verdict WHEN 'won' THEN q.token ELSE 0 END,
+           CASE q.verdict WHEN 'won' THEN p_lease[t] WHEN 'running' THEN q.lease_end - now_ms ELSE 0 END,
+           CASE q.verdict WHEN 'running' THEN q.holder ELSE '' END, 0::bigint,
+           CASE q.verdict WHEN 'finished' THEN coalesce(q.status, '') ELSE '' END, 0::bigint,
+           q.fingerprint, now_ms, '', n
+    FROM q
+    WHERE q.verdict IS NOT NULL;
+
+    -- See claim_v2. A grant leaves a newer version of its job's row in another place.
+    IF (SELECT count(*) FROM $SCHEMA.job AS j WHERE j.ctid = ANY (places)) = cardinality(places) THEN
+        PERFORM set_config('synchronous_commit', 'off', true);
+    END IF;
+END
+$anarchon$;
