@@ -166,6 +166,7 @@ func (m *machine) heartbeatRequest(a *attempt) store.HeartbeatRequest {
 // finish. Then it sets the run's timer for the next of these.
 func (a *attempt) look(m *machine, now instant) {
 	if a.ended {
+		m.timed.remove(a)
 		return // its handler runs on
 	}
 	if a.phase == running && a.timeoutAt > 0 && now.mono >= a.timeoutAt && a.cause == nil {
@@ -194,6 +195,8 @@ func (a *attempt) look(m *machine, now instant) {
 	m.noteFailures(a)
 	if due := m.attemptDue(now, a); due != never {
 		m.timed.set(a, due)
+	} else {
+		m.timed.remove(a)
 	}
 }
 

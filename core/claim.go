@@ -132,7 +132,6 @@ func (m *machine) callUp(now instant) {
 				break
 			}
 			if !c.ended && c.state == lined && c.line == line { // else it was settled otherwise
-				m.timed.remove(c)
 				c.look(m, now)
 			}
 		}
@@ -161,6 +160,7 @@ func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 
 // look sends a claim that waited, or gives it up.
 func (c *claim) look(m *machine, now instant) {
+	m.timed.remove(c)
 	switch {
 	case c.reason == store.ReasonTakeover && !m.mayTake(now, &c.run):
 		m.giveWay(now, c)

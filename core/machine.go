@@ -154,11 +154,11 @@ func (m *machine) tick(now instant) {
 		m.slotDue(now, j) // plans it anew, which takes it from the first place
 	}
 	for {
-		p, ok := m.timed.pop(now.mono)
+		p, ok := m.timed.first(now.mono)
 		if !ok {
 			break
 		}
-		p.look(m, now)
+		p.look(m, now) // moves it too, or takes it out
 	}
 	m.recallIfDue(now)
 	if m.stopping && m.graceEnd > 0 && now.mono >= m.graceEnd {
@@ -222,7 +222,7 @@ func (m *machine) running() []*attempt {
 type part interface {
 	place() *int32
 	of() *run
-	look(*machine, instant)   // its timer fired
+	look(*machine, instant)   // its timer fired, and must not stay as it is
 	count(m *machine, by int) // adds it to the machine's counters
 }
 

@@ -63,14 +63,6 @@ func (q *queue[T]) first(now int64) (item T, ok bool) {
 	return q.items[q.heap[root].ticket], true
 }
 
-// pop takes the first item if it is due by now.
-func (q *queue[T]) pop(now int64) (item T, ok bool) {
-	if item, ok = q.first(now); ok {
-		q.remove(item)
-	}
-	return item, ok
-}
-
 // set puts an item in, or moves it to another due time.
 func (q *queue[T]) set(item T, due int64) {
 	ticket := item.place()

@@ -38,13 +38,14 @@ func TestQueueAgainstASortedSlice(t *testing.T) {
 				in = slices.DeleteFunc(in, func(o *queueItem) bool { return o == item })
 			case 4:
 				now := rnd.Int64N(100)
-				got, ok := q.pop(now)
+				got, ok := q.first(now)
 				if want := len(in) > 0 && in[0].due <= now; ok != want {
-					t.Fatalf("seed %d, step %d: pop(%d) says %v, want %v", seed, step, now, ok, want)
+					t.Fatalf("seed %d, step %d: first(%d) says %v, want %v", seed, step, now, ok, want)
 				}
 				if ok {
+					q.remove(got)
 					if got.due != in[0].due || got.at != -1 {
-						t.Fatalf("seed %d, step %d: popped an item due %d with ticket %d, want due %d", seed, step, got.due, got.at, in[0].due)
+						t.Fatalf("seed %d, step %d: took an item due %d with ticket %d, want due %d", seed, step, got.due, got.at, in[0].due)
 					}
 					in = slices.DeleteFunc(in, func(o *queueItem) bool { return o == got })
 				}
@@ -84,12 +85,13 @@ func TestQueueDoesNotAllocate(t *testing.T) {
 	}
 	due := int64(len(items))
 	allocs := testing.AllocsPerRun(1000, func() {
-		item, _ := q.pop(due)
+		item, _ := q.first(due)
+		q.remove(item)
 		q.set(item, due)
 		due++
 	})
 	if allocs != 0 {
-		t.Errorf("%v allocations for a pop and a set, want none", allocs)
+		t.Errorf("%v allocations for a removal and a set, want none", allocs)
 	}
 }
 
