@@ -27,16 +27,14 @@ func (c *Client) Unfinished(ctx context.Context, req store.UnfinishedRequest) (a
 
 // chunks splits names into lists of at most so many bytes; no names are one
 // chunk.
-func chunks(names []string, most int) [][]string {
-	out := [][]string{nil}
-	size := 0
-	for _, n := range names {
+func chunks(names []string, most int) (out [][]string) {
+	from, size := 0, 0
+	for i, n := range names {
 		if size += len(n) + 8; size > most {
-			out, size = append(out, nil), len(n)+8
+			out, from, size = append(out, names[from:i]), i, len(n)+8
 		}
-		out[len(out)-1] = append(out[len(out)-1], n)
 	}
-	return out
+	return append(out, names[from:])
 }
 
 // History implements [store.Store]. A page may hold fewer attempts than asked for
