@@ -212,7 +212,7 @@ func newPostgres(t *testing.T) server {
 func shortQuery(q string) string {
 	words := strings.Fields(q)
 	for _, w := range words {
-		if name, _, ok := strings.Cut(w, "_v1("); ok {
+		if name, _, ok := strings.Cut(w, "("); ok && strings.Contains(name, "_v") {
 			return name
 		}
 	}
