@@ -222,7 +222,7 @@ func (m *machine) running() []*attempt {
 type part interface {
 	place() *int32
 	of() *run
-	look(*machine, instant)   // its timer fired, and must not stay as it is
+	look(*machine, instant)   // its timer fired: it must move it or remove it
 	count(m *machine, by int) // adds it to the machine's counters
 }
 

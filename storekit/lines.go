@@ -14,8 +14,9 @@ const maxLine = 64 << 10
 // bounded. emit must not keep the slice.
 func readLines(r io.Reader, emit func(line []byte, cut bool)) {
 	w := &lineWriter{emit: emit}
-	io.CopyBuffer(w, struct{ io.Reader }{r}, make([]byte, 2<<10)) // it is kept for as long as the plugin runs; a file would bring 32 KiB
-	w.Write([]byte{'\n'})                                         // the last line may lack it
+	// The buffer lives as long as the plugin. The struct hides a file's WriteTo, which would take 32 KiB.
+	io.CopyBuffer(w, struct{ io.Reader }{r}, make([]byte, 2<<10))
+	w.Write([]byte{'\n'}) // the last line may lack it
 }
 
 // lineWriter is a writer whose lines are emitted as readLines does. It is for one
