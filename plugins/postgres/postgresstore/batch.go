@@ -22,9 +22,13 @@ var errLeft = errors.New("left to another function")
 // asker sends items in one transaction.
 type asker[Q, A any] func(ctx context.Context, qs []Q) ([]store.Result[A], error)
 
-// plainOnes returns which requests may be judged together, in the order of their jobs. None may
-// if they are too few, or if a job comes twice: then the order of the batch matters.
+// plainOnes returns which requests may be judged together, in the order of their jobs, in which
+// the server finds them soonest. None may if they are too few, if the schema has no functions
+// for it, or if a job comes twice: then the order of the batch matters.
 func plainOnes[Q any](b *Backend, qs []Q, job func(*Q) string, plain func(*Q) bool) []int {
+	if b.schema.Load().behind {
+		return nil
+	}
 	which := everyOne(len(qs))
 	slices.SortFunc(which, func(i, j int) int { return strings.Compare(job(&qs[i]), job(&qs[j])) })
 	for k := 1; k < len(which); k++ {
@@ -46,15 +50,25 @@ func everyOne(n int) []int {
 	return which
 }
 
-// sift has the plain ones of n items judged together, and what that leaves, one by one.
+// sift has the plain ones of n items judged together, and what that leaves, one by one. If
+// the first call fails as a whole there is no second: it would wait as long again.
 func sift[A any](ctx context.Context, n int, plain []int, together, oneByOne asker[int, A]) []store.Result[A] {
 	results := slices.Repeat([]store.Result[A]{{Err: errLeft}}, n)
+	var failed error
 	for k, r := range judge(ctx, plain, together) {
-		if !errors.Is(r.Err, store.ErrUnsupported) { // else the schema has no such function
-			results[plain[k]] = r
+		if r.Err == errLeft || errors.Is(r.Err, store.ErrUnsupported) { // or a backup without the function was restored
+			continue
+		}
+		if results[plain[k]] = r; r.Err != nil && !concernsItem(r.Err) {
+			failed = r.Err
 		}
 	}
 	rest := slices.DeleteFunc(everyOne(n), func(i int) bool { return results[i].Err != errLeft })
+	if failed != nil {
+		oneByOne = func(context.Context, []int) ([]store.Result[A], error) {
+			return nil, fmt.Errorf("%w: postgres: not sent, since the call before it failed (%v)", store.ErrNotApplied, failed)
+		}
+	}
 	for k, r := range judge(ctx, rest, oneByOne) {
 		results[rest[k]] = r
 	}

@@ -95,8 +95,8 @@ func TestLargeBatch(t *testing.T) {
 	}
 }
 
-// TestOneRoundTrip: a call goes to the server and back once, whatever the size of
-// its batch, also where the transaction must be begun and committed explicitly.
+// TestOneRoundTrip: a batch of plain items goes to the server and back once, whatever
+// its size, also where the transaction must be begun and committed explicitly.
 func TestOneRoundTrip(t *testing.T) {
 	for _, level := range []string{"read committed", "serializable"} {
 		t.Run(level, func(t *testing.T) {

@@ -19,7 +19,7 @@ type claimBatch struct {
 	qs []store.ClaimRequest
 }
 
-// plain returns those that claim_v5 takes. Who repeats an id is judged by its place in the batch.
+// plain returns those that claim_v5 takes; none if an id comes twice: then their order matters.
 func (c claimBatch) plain() []int {
 	which := plainOnes(c.b, c.qs, func(q *store.ClaimRequest) string { return q.Job }, func(q *store.ClaimRequest) bool { return q.After == 0 && !q.ByHand })
 	if which == nil {

@@ -1,22 +1,22 @@
 // Package postgresstore is a lease backend on a PostgreSQL database, typically
 // the one that a service already has.
 //
-// A batch is one call of one PL/pgSQL function, an autocommit statement: one
-// round trip, whatever its size. The function locks the rows of the batch's jobs,
-// all batches in the same order, and then reads the server's clock and judges each
-// item; see docs/protocol.md for the rules.
+// Each call is one PL/pgSQL function, an autocommit statement: one round trip, whatever
+// the size of its batch. The function locks the rows of the batch's jobs, all batches in
+// the same order, and then reads the server's clock and judges each item; see
+// docs/protocol.md for the rules.
 //
 // Most claims and finishes are plain: a new slot, a slot that another has just won, the
-// end of a job's only run. Functions of their own judge many such in one statement, in
-// half the time. What they leave is a second call.
+// end of a job's only run. Functions of their own judge many such in one statement.
+// What they leave of a batch is a second call.
 //
 // The files: sql/ has the tables and functions, a folder for each revision
 // of the schema; the functions' names carry a version, so that plugins of different
-// versions can share a database. claim.go, renew.go and recall.go carry the
-// verbs to the functions and back, batch.go divides a batch; call.go makes the call and errors.go classes what went
-// wrong; connect.go, connstring.go and parameters.go connect; setup.go makes what is
-// missing, and revision.go does without it; facts.go, check.go and rights.go are the
-// checks at the start.
+// versions can share a database. claim.go, renew.go and recall.go carry the verbs to
+// the functions and back; batch.go divides a batch; call.go makes the call and errors.go
+// classes what went wrong; connect.go, connstring.go and parameters.go connect; setup.go
+// makes what is missing, and revision.go does without it; facts.go, check.go and rights.go
+// are the checks at the start.
 //
 // Where the server's default isolation is another than read committed, BEGIN, the
 // call and COMMIT go together, still in one round trip. A batch has no savepoints: if

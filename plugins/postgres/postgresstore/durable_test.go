@@ -9,8 +9,8 @@ import (
 )
 
 // TestBatchesWaitForTheDisk: refusals turn the wait for the disk off. A batch that grants or
-// records something is waited for all the same, also where its other items are judged one by
-// one and refused, and whatever the session's setting.
+// records something is waited for all the same, also where its other items are refused, and
+// whatever the session's setting.
 func TestBatchesWaitForTheDisk(t *testing.T) {
 	for _, session := range []string{"on", "off"} {
 		t.Run(session, func(t *testing.T) {
@@ -23,21 +23,42 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 			a.exec("CREATE CONSTRAINT TRIGGER note AFTER INSERT OR UPDATE ON attempt DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note()")
 
 			now := time.Now().UnixMilli()
-			for refused := range 2 {
-				qs := claims(fewest+refused, now+int64(refused))
-				if refused > 0 {
-					qs[fewest].Slot -= time.Hour.Milliseconds() // late, and its finish is lost
+			for round, other := range []store.Verdict{0, store.VerdictRunning, store.VerdictLate} {
+				slot := now + int64(round)
+				qs := claims(fewest, slot)
+				switch other {
+				case store.VerdictRunning: // refused by the same statement
+					mustClaim(t, b, claimOf("held", slot), store.VerdictWon)
+					qs = append(qs, claimOf("held", slot))
+				case store.VerdictLate: // by a second call
+					qs = append(qs, claimOf("late", slot-time.Hour.Milliseconds()))
 				}
-				var ends []store.FinishRequest
+				a.exec("DELETE FROM commits")
+				var ends []store.FinishRequest // that of a refused claim is lost
 				for i, r := range b.ClaimBatch(t.Context(), qs) {
 					ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: qs[i].Slot, Token: max(r.Answer.Token, 1), Outcome: store.OutcomeSuccess})
 				}
 				b.FinishBatch(t.Context(), ends)
 				if n := get[int](a, "SELECT count(*) FROM commits WHERE waits = 'on'"); n != 2*fewest {
-					t.Errorf("beside %d refused: %d of %d grants and ends were waited for", refused, n, 2*fewest)
+					t.Errorf("round %d: %d of %d grants and ends were waited for", round, n, 2*fewest)
 				}
-				a.exec("DELETE FROM commits")
 			}
 		})
+	}
+}
+
+// TestRefusalsDontWaitForTheDisk: the losers of a burst hold their jobs no longer than they must.
+func TestRefusalsDontWaitForTheDisk(t *testing.T) {
+	set := testSettings(t)
+	b := open(t, set)
+	now := time.Now().UnixMilli()
+	b.ClaimBatch(t.Context(), claims(fewest, now))
+	sql := &b.schema.Load().sql
+	sql.claims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // the empty column has it read after the function
+	sql.claim = ""
+	for i, r := range b.ClaimBatch(t.Context(), claims(fewest, now)) {
+		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
+			t.Errorf("claim %d: %+v, %v; want it refused, in a transaction that does not wait", i, r.Answer, r.Err)
+		}
 	}
 }

@@ -194,6 +194,20 @@ func TestUpgradeWaitsForNobody(t *testing.T) {
 	}
 }
 
+// TestRestoredOverLaterFunctions: pg_restore --clean replaces what the backup has, and leaves
+// the functions that came later. The schema is brought up to date all the same.
+func TestRestoredOverLaterFunctions(t *testing.T) {
+	set := testSettings(t)
+	running := open(t, set)
+	a := newAdmin(t, set)
+	a.exec("DROP TABLE meta, job, attempt; DROP FUNCTION "+strings.Join(functionNames[:firstFunctions], ", "), pgx.QueryExecModeSimpleProtocol)
+	a.exec(firstSchema(t, texts{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
+	runOfAll(t, running, 2*fewest, time.Now().UnixMilli(), 3, func(do func()) { do() })
+	if w := behindWarning(open(t, set)); w != "" {
+		t.Errorf("it was not upgraded: %s", w)
+	}
+}
+
 // TestRestoredBackup: a backup from before the upgrade is restored while instances run.
 // They go on with what it has, and bring it up to date where they may.
 func TestRestoredBackup(t *testing.T) {

@@ -37,27 +37,39 @@ func (f finishBatch) plain() []int {
 }
 
 func (f finishBatch) together(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
-	call := func(s *schema) (string, []any) { return s.sql.finishes, f.args(which) }
+	a := f.arrays(which)
+	call := func(s *schema) (string, []any) {
+		return s.sql.finishes, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.texts}
+	}
 	return askSome(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
 }
 
 func (f finishBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
-	call := func(s *schema) (string, []any) { return s.sql.finish, f.args(which) }
+	a := f.arrays(which)
+	call := func(s *schema) (string, []any) {
+		return s.sql.finish, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.released, a.texts}
+	}
 	return askAll(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
 }
 
-// args makes an array per field.
-func (f finishBatch) args(which []int) []any {
+// finishArrays are finishes as the functions want them: an array per field.
+type finishArrays struct {
+	jobs, texts   [][]byte
+	slots, tokens []int64
+	statuses      []string
+	released      []bool
+}
+
+func (f finishBatch) arrays(which []int) finishArrays {
 	n := len(which)
-	jobs, slots, tokens := make([][]byte, n), make([]int64, n), make([]int64, n)
-	statuses, released, texts := make([]string, n), make([]bool, n), make([][]byte, n)
+	a := finishArrays{make([][]byte, n), make([][]byte, n), make([]int64, n), make([]int64, n), make([]string, n), make([]bool, n)}
 	for k, i := range which {
 		q := &f.qs[i]
-		jobs[k], slots[k], tokens[k] = []byte(q.Job), q.Slot, int64(q.Token)
-		statuses[k], released[k] = q.Outcome.Status().String(), q.Outcome == store.OutcomeReleased
-		texts[k] = []byte(store.CutError(q.Error))
+		a.jobs[k], a.slots[k], a.tokens[k] = []byte(q.Job), q.Slot, int64(q.Token)
+		a.statuses[k], a.released[k] = q.Outcome.Status().String(), q.Outcome == store.OutcomeReleased
+		a.texts[k] = []byte(store.CutError(q.Error))
 	}
-	return []any{f.b.namespace(), jobs, slots, tokens, statuses, released, texts}
+	return a
 }
 
 func finishScanner() scanner[store.FinishAnswer] {

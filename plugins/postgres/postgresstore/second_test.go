@@ -80,8 +80,8 @@ func TestTwoGaps(t *testing.T) {
 // it lacks. Who may, upgrades it.
 func TestRevisionsWithoutBatches(t *testing.T) {
 	for revision, lacks := range map[int]string{
-		3: "claim_v4, finish_v4, begin_v5, claim_v5, finish_v5",
-		4: "begin_v5, claim_v5, finish_v5",
+		3: "claim_v4, finish_v4, claim_v5, finish_v5",
+		4: "claim_v5, finish_v5",
 	} {
 		t.Run(fmt.Sprint(revision), func(t *testing.T) {
 			set := testSettings(t)

@@ -18,13 +18,14 @@ import (
 // revisions are the steps that made the schema what it is, by file. A later
 // version appends one; it never removes what an earlier version uses, nor changes how
 // that is called, or it raises the format. A function that a later step makes anew is made
-// there only.
+// there only. Steps after the first replace what they find: to restore a backup removes no
+// function that the backup does not know.
 var revisions = [][]string{
 	{"1/tables", "1/trim", "1/heartbeat"},
 	{"lock", "2/tables", "2/trim", "2/finish", "2/pause"},
 	{"lock", "3/tables", "3/claim", "3/unfinished", "3/rights"},
-	{},
-	{"5/begin", "5/claim", "5/finish", "5/fourth", "3/rights"},
+	{"4/batches"},
+	{"5/begin", "5/claim", "5/finish", "3/rights"},
 }
 
 // functionNames are the functions that this version calls. Those of the first revision, and
@@ -32,7 +33,7 @@ var revisions = [][]string{
 var functionNames = []string{
 	"begin_v1", "trim_v1", "claim_v1", "heartbeat_v1", "finish_v1", "unfinished_v1",
 	"claim_v2", "trim_by_token_v2", "unfinished_v2", "pause_v2",
-	"begin_v5", "claim_v5", "finish_v5",
+	"claim_v5", "finish_v5",
 }
 
 const (

@@ -67,7 +67,7 @@ func (t texts) statements(revision int) statements {
 		claims:     heard + ".claim_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) AS r",
 		heartbeat:  heard + ".heartbeat_v1($1, $2, $3, $4, $5) WITH ORDINALITY AS r",
 		finish:     heard + ".finish_v1($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY AS r",
-		finishes:   heard + ".finish_v5($1, $2, $3, $4, $5, $6, $7) AS r",
+		finishes:   heard + ".finish_v5($1, $2, $3, $4, $5, $6) AS r",
 		unfinished: "SELECT * FROM " + s + ".unfinished_v2($1, $2)",
 		history:    recall("history", ""),
 		pause:      heard + ".pause_v2($1, $2, $3, $4, $5) AS r",

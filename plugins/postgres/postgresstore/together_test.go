@@ -1,6 +1,8 @@
 package postgresstore
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -83,16 +85,18 @@ func TestBatchesAtOnce(t *testing.T) {
 // TestJobsOfABatch: how the jobs of many claims are found and locked, which servers before 17
 // do in a way of their own.
 func TestJobsOfABatch(t *testing.T) {
-	for version, server := range map[string]string{"18": shared.URL(t), "15": serverURL(privateServer(t, "postgres-15"))} {
+	on := func(t *testing.T, server string) {
 		for name, test := range map[string]func(*testing.T, settings){
 			"new jobs among known ones": newAmongKnown,
 			"terms that differ":         termsDiffer,
 			"locks in one order":        locksInOneOrder,
 			"no walk of all jobs":       noWalkOfAllJobs,
 		} {
-			t.Run(version+"/"+name, func(t *testing.T) { test(t, settingsOn(t, server)) })
+			t.Run(name, func(t *testing.T) { test(t, settingsOn(t, server)) })
 		}
 	}
+	t.Run("18", func(t *testing.T) { on(t, shared.URL(t)) })
+	t.Run("15", func(t *testing.T) { on(t, serverURL(privateServer(t, "postgres-15"))) })
 }
 
 // newAmongKnown: each claim is answered for its own job, wherever the new one stands.
@@ -136,8 +140,8 @@ func termsDiffer(t *testing.T, set settings) {
 	}
 }
 
-// locksInOneOrder: whichever function waits for a job holds those before it by name and none
-// after it, although their ids are in the other order. So no two wait for each other.
+// locksInOneOrder: whichever function waits for a job holds those before it by id and none after
+// it, whatever their names. The first release locks so too, and its calls go on through an upgrade.
 func locksInOneOrder(t *testing.T, set settings) {
 	a := newAdmin(t, set)
 	now := time.Now().UnixMilli()
@@ -158,10 +162,16 @@ func locksInOneOrder(t *testing.T, set settings) {
 			t.Fatal(err)
 		}
 		var claiming sync.WaitGroup
-		claiming.Go(func() { b.ClaimBatch(t.Context(), qs) })
+		claiming.Go(func() {
+			for _, r := range b.ClaimBatch(t.Context(), qs) {
+				if r.Err != nil {
+					t.Errorf("%s: %v", way, r.Err)
+				}
+			}
+		})
 		awaitBlocked(a, 1)
-		if free := get[string](a, "SELECT string_agg(encode(name, 'escape'), ' ' ORDER BY name) FROM (SELECT name FROM job FOR UPDATE SKIP LOCKED) AS j"); free != "j3 j4" {
-			t.Errorf("%s: while it waits for j2, these are not locked: %s; want j3 j4", way, free)
+		if free := get[string](a, "SELECT string_agg(encode(name, 'escape'), ' ' ORDER BY name) FROM (SELECT name FROM job FOR UPDATE SKIP LOCKED) AS j"); free != "j0 j1" {
+			t.Errorf("%s: while it waits for j2, these are not locked: %s; want j0 j1", way, free)
 		}
 		if err := tx.Rollback(t.Context()); err != nil {
 			t.Fatal(err)
@@ -190,5 +200,41 @@ func noWalkOfAllJobs(t *testing.T, set settings) {
 	})
 	if n := read() - before; n < size || n > jobs/2 {
 		t.Errorf("a batch of %d read %d rows of %d jobs", size, n, jobs)
+	}
+}
+
+// TestSecondCall: what a batch leaves to a second call has that call's fate, and the others keep
+// theirs. After a first call that failed there is none.
+func TestSecondCall(t *testing.T) {
+	type result = store.Result[string]
+	answers := func(text string, left int) asker[int, string] {
+		return func(_ context.Context, which []int) (results []result, _ error) {
+			for _, i := range which {
+				if results = append(results, result{Answer: fmt.Sprint(text, i)}); i == left {
+					results[len(results)-1] = result{Err: errLeft}
+				}
+			}
+			return results, nil
+		}
+	}
+	fails := func(err error) asker[int, string] {
+		return func(context.Context, []int) ([]result, error) { return nil, err }
+	}
+	unknown, notApplied := result{Err: store.ErrUnknown}, result{Err: store.ErrNotApplied}
+	for name, test := range map[string]struct {
+		first, second asker[int, string]
+		want          []result
+	}{
+		"both answer":      {answers("first ", 3), answers("second ", -1), []result{{Answer: "first 0"}, {Answer: "second 1"}, {Answer: "first 2"}, {Answer: "second 3"}}},
+		"the second fails": {answers("first ", 3), fails(store.ErrUnknown), []result{{Answer: "first 0"}, unknown, {Answer: "first 2"}, unknown}},
+		"the first fails":  {fails(store.ErrUnknown), answers("second ", -1), []result{unknown, notApplied, unknown, unknown}},
+		"no such function": {fails(store.ErrUnsupported), answers("second ", -1), []result{{Answer: "second 0"}, {Answer: "second 1"}, {Answer: "second 2"}, {Answer: "second 3"}}},
+	} {
+		got := sift(t.Context(), 4, []int{3, 0, 2}, test.first, test.second)
+		if !slices.EqualFunc(got, test.want, func(got, want result) bool {
+			return got.Answer == want.Answer && errors.Is(got.Err, want.Err) && errors.Is(got.Err, store.ErrUnknown) == (want == unknown)
+		}) {
+			t.Errorf("%s: got %v; want %v", name, got, test.want)
+		}
 	}
 }

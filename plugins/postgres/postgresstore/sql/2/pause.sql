@@ -1,6 +1,6 @@
 -- Pauses a job until a time, or ends its pause if that is over. One row: the pause as it
 -- stands, or as the last one was.
-CREATE FUNCTION $SCHEMA.pause_v2(p_namespace bytea, p_job bytea, p_until bigint, p_by bytea, p_why bytea)
+CREATE OR REPLACE FUNCTION $SCHEMA.pause_v2(p_namespace bytea, p_job bytea, p_until bigint, p_by bytea, p_why bytea)
 RETURNS TABLE (o_from bigint, o_until bigint, o_by bytea, o_why bytea, o_now bigint)
 LANGUAGE plpgsql AS $anarchon$
 DECLARE

@@ -1,6 +1,6 @@
 -- trim_v1 while the clock stands before the last grant: then the oldest slots may be those
 -- of the last runs, so the lowest tokens go first. It returns how many ended runs are left.
-CREATE FUNCTION $SCHEMA.trim_by_token_v2(p_job bigint, p_history integer, p_unfinished bigint[], p_ended integer) RETURNS integer
+CREATE OR REPLACE FUNCTION $SCHEMA.trim_by_token_v2(p_job bigint, p_history integer, p_unfinished bigint[], p_ended integer) RETURNS integer
 LANGUAGE plpgsql AS $anarchon$
 DECLARE
     surplus integer := least(p_ended - p_history, 1000);

@@ -1,4 +1,4 @@
--- Plugins of the fourth revision send their batches here.
+-- Only plugins that know no later revision call these.
 CREATE OR REPLACE FUNCTION $SCHEMA.claim_v4(
     p_namespace bytea, p_job bytea[], p_slot bigint[], p_id bytea[], p_after integer[], p_instance bytea[], p_reason text[], p_lease bigint[],
     p_max_early bigint[], p_max_late bigint[], p_overlap text[], p_max_attempts integer[], p_history integer[], p_fingerprint bytea[],

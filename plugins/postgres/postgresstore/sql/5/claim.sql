@@ -2,13 +2,12 @@
 -- that comes after it. Each has a row, whose o_item is its number; the others have none and
 -- changed nothing: they are for claim_v2.
 --
--- The claims are in the order of their jobs' names, and no two have a job or an id in common.
--- All are planned first attempts. The arrays after p_terms hold what many claims share:
--- p_terms says which element is a claim's.
+-- All are planned first attempts, and no two have a job or an id in common. The arrays after
+-- p_terms hold what many claims share: p_terms says which element is a claim's.
 --
 -- Of the ways to find rows the planner has only those by index: on tables that are small
 -- it would take others, and keep to them while they grow.
-CREATE FUNCTION $SCHEMA.claim_v5(
+CREATE OR REPLACE FUNCTION $SCHEMA.claim_v5(
     p_namespace    bytea,
     p_job          bytea[],
     p_id           bytea[],
@@ -30,13 +29,13 @@ CREATE FUNCTION $SCHEMA.claim_v5(
 ) LANGUAGE plpgsql SET jit = off SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_hashjoin = off SET enable_mergejoin = off AS $anarchon$
 DECLARE
-    places tid[]   := $SCHEMA.begin_v5(p_namespace, p_job, true);
-    now_ms bigint  := $NOW; -- after the wait for the locks
-    used   bytea[] := ARRAY(SELECT a.claim FROM $SCHEMA.attempt AS a WHERE a.claim = ANY (p_id) AND a.unfinished AND octet_length(a.claim) > 0);
+    ids    bigint[] := $SCHEMA.begin_v1(p_namespace, p_job, true);
+    now_ms bigint   := $NOW; -- after the wait for the locks
+    used   bytea[]  := ARRAY(SELECT a.claim FROM $SCHEMA.attempt AS a WHERE a.claim = ANY (p_id) AND a.unfinished AND octet_length(a.claim) > 0);
 BEGIN
     RETURN QUERY
     WITH q AS MATERIALIZED (
-        SELECT n, t, p_slot[t] AS slot, j.id AS job, c.place, greatest(j.last_token + 1, now_ms) AS token, j.fingerprint,
+        SELECT n, t, p_slot[t] AS slot, j.id AS job, j.ctid AS place, greatest(j.last_token + 1, now_ms) AS token, j.fingerprint,
                a.attempt, a.instance AS holder, a.lease_end, a.status,
                CASE
                    WHEN j.last_token > now_ms + 60000 -- the clock went back
@@ -50,8 +49,8 @@ BEGIN
                    WHEN j.unfinished_from IS NULL THEN 'finished'
                    WHEN j.unfinished_from = p_slot[t] AND a.status = 'running' AND now_ms < a.lease_end AND a.lease_end <= now_ms + a.lease THEN 'running'
                    END AS verdict
-        FROM (SELECT generate_series(1, cardinality(places)), unnest(p_terms), unnest(places)) AS c (n, t, place)
-        JOIN LATERAL (SELECT * FROM $SCHEMA.job AS j WHERE j.ctid = c.place OFFSET 0) AS j ON j.name = p_job[n]
+        FROM (SELECT generate_series(1, cardinality(p_job)), unnest(p_terms)) AS c (n, t)
+        CROSS JOIN LATERAL (SELECT j.ctid, j.* FROM $SCHEMA.job AS j WHERE j.id = ids[n] OFFSET 0) AS j
         LEFT JOIN LATERAL (
             SELECT a.attempt, a.instance, a.lease, a.lease_end, a.status
             FROM $SCHEMA.attempt AS a
@@ -86,6 +85,8 @@ BEGIN
                 END
         FROM q
         WHERE q.verdict = 'won' AND j.ctid = q.place
+    ), unhurried AS ( -- refusals need not wait for the disk, see claim_v2
+        SELECT set_config('synchronous_commit', 'off', true) WHERE NOT EXISTS (SELECT FROM q WHERE q.verdict = 'won')
     )
     SELECT q.verdict,
            CASE q.verdict WHEN 'won' THEN 1 WHEN 'running' THEN q.attempt ELSE 0 END,
@@ -94,12 +95,7 @@ BEGIN
            CASE q.verdict WHEN 'running' THEN q.holder ELSE '' END, 0::bigint,
            CASE q.verdict WHEN 'finished' THEN coalesce(q.status, '') ELSE '' END, 0::bigint,
            q.fingerprint, now_ms, '', n
-    FROM q
+    FROM q LEFT JOIN unhurried ON true
     WHERE q.verdict IS NOT NULL;
-
-    -- See claim_v2. A grant leaves a newer version of its job's row in another place.
-    IF (SELECT count(*) FROM $SCHEMA.job AS j WHERE j.ctid = ANY (places)) = cardinality(places) THEN
-        PERFORM set_config('synchronous_commit', 'off', true);
-    END IF;
 END
 $anarchon$;

@@ -1,23 +1,24 @@
 -- Records in one statement the ends of runs that are the only unfinished ones of their jobs, as
--- claim_v5 judges claims: in the order of their jobs' names, and no job twice. Those
--- that have no row changed nothing: they are for finish_v1.
-CREATE FUNCTION $SCHEMA.finish_v5(
-    p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_status text[], p_released boolean[], p_error bytea[]
-) RETURNS TABLE (o_recorded boolean, o_now bigint, o_item integer)
+-- claim_v5 judges claims. None is a hand-over, and no two have a job in common. Those that have
+-- no row changed nothing: they are for finish_v1.
+CREATE OR REPLACE FUNCTION $SCHEMA.finish_v5(p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_status text[], p_error bytea[])
+RETURNS TABLE (o_recorded boolean, o_now bigint, o_item integer)
 LANGUAGE plpgsql SET jit = off SET plan_cache_mode = force_generic_plan
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_hashjoin = off SET enable_mergejoin = off AS $anarchon$
 DECLARE
-    places tid[]  := $SCHEMA.begin_v5(p_namespace, p_job, false);
-    now_ms bigint := $NOW;
+    ids    bigint[] := $SCHEMA.begin_v1(p_namespace, p_job, false);
+    now_ms bigint   := $NOW;
 BEGIN
     RETURN QUERY
     WITH q AS MATERIALIZED (
-        SELECT n, j.id AS job, f.place, a.ctid AS attempt, CASE WHEN j.ended = j.history THEN ( -- as trim_v1 has it
+        SELECT n, j.id AS job, j.ctid AS place, a.ctid AS attempt, CASE WHEN j.ended = j.history THEN ( -- as trim_v1 has it
                    SELECT o.slot FROM $SCHEMA.attempt AS o WHERE o.job = j.id AND o.slot >= j.oldest ORDER BY o.slot LIMIT 1) END AS victim
-        FROM (SELECT generate_series(1, cardinality(places)), unnest(places)) AS f (n, place)
-        JOIN LATERAL (SELECT * FROM $SCHEMA.job AS j WHERE j.ctid = f.place OFFSET 0) AS j
-            ON j.name = p_job[n] AND j.newest = p_slot[n] AND j.unfinished_from = p_slot[n] AND NOT p_released[n]
-            AND j.last_token <= now_ms + 60000 AND j.ended <= j.history
+        FROM generate_series(1, cardinality(p_job)) AS n
+        CROSS JOIN LATERAL (
+            SELECT j.ctid, j.id, j.ended, j.history, j.oldest FROM $SCHEMA.job AS j
+            WHERE j.id = ids[n] AND j.newest = p_slot[n] AND j.unfinished_from = p_slot[n]
+              AND j.last_token <= now_ms + 60000 AND j.ended <= j.history
+            OFFSET 0) AS j
         CROSS JOIN LATERAL (
             SELECT a.ctid FROM $SCHEMA.attempt AS a
             WHERE a.job = j.id AND a.slot = p_slot[n] AND a.token = p_token[n] AND a.status = 'running' AND a.lease_end <= now_ms + a.lease
