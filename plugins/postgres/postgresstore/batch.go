@@ -16,6 +16,9 @@ import (
 // fewest is how many items are judged together in less time than one by one.
 const fewest = 3
 
+// many reports whether so many items are worth a function for many.
+func (b *Backend) many(n int) bool { return n >= cmp.Or(b.fewest, fewest) }
+
 // errLeft is the result of an item that a function did not judge. Nothing was written for it.
 var errLeft = errors.New("left to another function")
 
@@ -36,7 +39,7 @@ func plainOnes[Q any](b *Backend, qs []Q, job func(*Q) string, plain func(*Q) bo
 			return nil
 		}
 	}
-	if which = slices.DeleteFunc(which, func(i int) bool { return !plain(&qs[i]) }); len(which) < cmp.Or(b.fewest, fewest) {
+	if which = slices.DeleteFunc(which, func(i int) bool { return !plain(&qs[i]) }); !b.many(len(which)) {
 		return nil
 	}
 	return which

@@ -51,7 +51,7 @@ func (c claimBatch) together(ctx context.Context, which []int) ([]store.Result[s
 		}
 	}
 	call := func(s *schema) (string, []any) {
-		return s.sql.claims, []any{
+		return s.sql.plainClaims, []any{
 			c.b.namespace(), own.jobs, own.ids, own.fingerprints, own.schedules, termsOf,
 			terms.slots, terms.instances, terms.reasons, terms.leases, terms.early, terms.late, terms.overlaps, terms.attempts, terms.sizes,
 		}
@@ -75,6 +75,9 @@ func (c claimBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[s
 		}
 		if !s.first { // claim_v1 does not know these
 			args = append(args, own.schedules, byHand)
+		}
+		if c.b.many(len(which)) {
+			return s.sql.claims, args
 		}
 		return s.sql.claim, args
 	}

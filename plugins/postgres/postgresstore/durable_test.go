@@ -23,24 +23,28 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 			a.exec("CREATE CONSTRAINT TRIGGER note AFTER INSERT OR UPDATE ON attempt DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note()")
 
 			now := time.Now().UnixMilli()
-			for round, other := range []store.Verdict{0, store.VerdictRunning, store.VerdictLate} {
+			for round, kind := range []string{"all plain", "one refused beside them", "one refused by a second call", "none plain"} {
 				slot := now + int64(round)
-				qs := claims(fewest, slot)
-				switch other {
-				case store.VerdictRunning: // refused by the same statement
+				qs, outcome := claims(fewest, slot), store.OutcomeSuccess
+				switch kind {
+				case "one refused beside them":
 					mustClaim(t, b, claimOf("held", slot), store.VerdictWon)
 					qs = append(qs, claimOf("held", slot))
-				case store.VerdictLate: // by a second call
+				case "one refused by a second call":
 					qs = append(qs, claimOf("late", slot-time.Hour.Milliseconds()))
+				case "none plain":
+					for i := range qs {
+						qs[i].ByHand, outcome = true, store.OutcomeReleased
+					}
 				}
 				a.exec("DELETE FROM commits")
 				var ends []store.FinishRequest // that of a refused claim is lost
 				for i, r := range b.ClaimBatch(t.Context(), qs) {
-					ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: qs[i].Slot, Token: max(r.Answer.Token, 1), Outcome: store.OutcomeSuccess})
+					ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: qs[i].Slot, Token: max(r.Answer.Token, 1), Outcome: outcome})
 				}
 				b.FinishBatch(t.Context(), ends)
 				if n := get[int](a, "SELECT count(*) FROM commits WHERE waits = 'on'"); n != 2*fewest {
-					t.Errorf("round %d: %d of %d grants and ends were waited for", round, n, 2*fewest)
+					t.Errorf("%s: %d of %d grants and ends were waited for", kind, n, 2*fewest)
 				}
 			}
 		})
@@ -54,8 +58,8 @@ func TestRefusalsDontWaitForTheDisk(t *testing.T) {
 	now := time.Now().UnixMilli()
 	b.ClaimBatch(t.Context(), claims(fewest, now))
 	sql := &b.schema.Load().sql
-	sql.claims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // the empty column has it read after the function
-	sql.claim = ""
+	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // the empty column has it read after the function
+	sql.claim, sql.claims = "", ""
 	for i, r := range b.ClaimBatch(t.Context(), claims(fewest, now)) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
 			t.Errorf("claim %d: %+v, %v; want it refused, in a transaction that does not wait", i, r.Answer, r.Err)

@@ -39,7 +39,7 @@ func (f finishBatch) plain() []int {
 func (f finishBatch) together(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
 	a := f.arrays(which)
 	call := func(s *schema) (string, []any) {
-		return s.sql.finishes, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.texts}
+		return s.sql.plainFinishes, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.texts}
 	}
 	return askSome(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
 }
@@ -47,7 +47,11 @@ func (f finishBatch) together(ctx context.Context, which []int) ([]store.Result[
 func (f finishBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
 	a := f.arrays(which)
 	call := func(s *schema) (string, []any) {
-		return s.sql.finish, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.released, a.texts}
+		args := []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.released, a.texts}
+		if f.b.many(len(which)) {
+			return s.sql.finishes, args
+		}
+		return s.sql.finish, args
 	}
 	return askAll(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
 }

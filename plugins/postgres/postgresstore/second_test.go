@@ -2,7 +2,6 @@ package postgresstore
 
 import (
 	"fmt"
-	"math"
 	"strings"
 	"testing"
 	"time"
@@ -104,13 +103,4 @@ func TestRevisionsWithoutBatches(t *testing.T) {
 			checkTables(a)
 		})
 	}
-}
-
-// TestPluginOfTheFourthRevision: the functions that it sends its batches to answer as it expects.
-func TestPluginOfTheFourthRevision(t *testing.T) {
-	b := open(t, testSettings(t), func(b *Backend) { b.fewest = math.MaxInt })
-	s := b.schema.Load()
-	fourth := strings.NewReplacer("claim_v2", "claim_v4", "finish_v1", "finish_v4", " WITH ORDINALITY", "")
-	s.sql.claim, s.sql.finish = fourth.Replace(s.sql.claim), fourth.Replace(s.sql.finish)
-	runOfAll(t, b, 5, time.Now().UnixMilli(), 3, func(do func()) { do() })
 }

@@ -25,7 +25,7 @@ var revisions = [][]string{
 	{"lock", "2/tables", "2/trim", "2/finish", "2/pause"},
 	{"lock", "3/tables", "3/claim", "3/unfinished", "3/rights"},
 	{"4/batches"},
-	{"5/begin", "5/claim", "5/finish", "3/rights"},
+	{"4/batches", "5/begin", "5/claim", "5/finish", "3/rights"},
 }
 
 // functionNames are the functions that this version calls. Those of the first revision, and
@@ -33,7 +33,7 @@ var revisions = [][]string{
 var functionNames = []string{
 	"begin_v1", "trim_v1", "claim_v1", "heartbeat_v1", "finish_v1", "unfinished_v1",
 	"claim_v2", "trim_by_token_v2", "unfinished_v2", "pause_v2",
-	"claim_v5", "finish_v5",
+	"claim_v4", "finish_v4", "claim_v5", "finish_v5",
 }
 
 const (

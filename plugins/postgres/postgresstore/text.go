@@ -36,7 +36,8 @@ func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, 
 type statements struct {
 	claim, heartbeat, finish, unfinished, history, pause string
 
-	claims, finishes string // the plain ones of a batch
+	claims, finishes           string // as claim and finish, and faster for many
+	plainClaims, plainFinishes string // which leave the others out
 
 	job, jobs, page string // what is known of one job, of several, of all
 }
@@ -63,17 +64,19 @@ func (t texts) statements(revision int) statements {
 		return strings.NewReplacer("$JOB", jobs, "$ATTEMPT", attempts, "$WHICH", which).Replace(t.file(name))
 	}
 	all := statements{
-		claim:      heard + ".claim_v2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) WITH ORDINALITY AS r",
-		claims:     heard + ".claim_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) AS r",
-		heartbeat:  heard + ".heartbeat_v1($1, $2, $3, $4, $5) WITH ORDINALITY AS r",
-		finish:     heard + ".finish_v1($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY AS r",
-		finishes:   heard + ".finish_v5($1, $2, $3, $4, $5, $6) AS r",
-		unfinished: "SELECT * FROM " + s + ".unfinished_v2($1, $2)",
-		history:    recall("history", ""),
-		pause:      heard + ".pause_v2($1, $2, $3, $4, $5) AS r",
-		job:        recall("jobs", "t.name = $2"),
-		jobs:       recall("jobs", "t.name = ANY ($2)"),
-		page:       recall("jobs", "t.name > $2 ORDER BY t.name LIMIT $3"),
+		claim:         heard + ".claim_v2($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) WITH ORDINALITY AS r",
+		claims:        heard + ".claim_v4($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16) AS r",
+		plainClaims:   heard + ".claim_v5($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) AS r",
+		heartbeat:     heard + ".heartbeat_v1($1, $2, $3, $4, $5) WITH ORDINALITY AS r",
+		finish:        heard + ".finish_v1($1, $2, $3, $4, $5, $6, $7) WITH ORDINALITY AS r",
+		finishes:      heard + ".finish_v4($1, $2, $3, $4, $5, $6, $7) AS r",
+		plainFinishes: heard + ".finish_v5($1, $2, $3, $4, $5, $6) AS r",
+		unfinished:    "SELECT * FROM " + s + ".unfinished_v2($1, $2)",
+		history:       recall("history", ""),
+		pause:         heard + ".pause_v2($1, $2, $3, $4, $5) AS r",
+		job:           recall("jobs", "t.name = $2"),
+		jobs:          recall("jobs", "t.name = ANY ($2)"),
+		page:          recall("jobs", "t.name > $2 ORDER BY t.name LIMIT $3"),
 	}
 	if revision == 1 {
 		all.claim = heard + ".claim_v1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) WITH ORDINALITY AS r"
@@ -81,7 +84,7 @@ func (t texts) statements(revision int) statements {
 		all.pause = ""
 	}
 	if revision < 5 {
-		all.claims, all.finishes = "", ""
+		all.claims, all.finishes, all.plainClaims, all.plainFinishes = all.claim, all.finish, "", ""
 	}
 	return all
 }

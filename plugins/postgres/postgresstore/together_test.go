@@ -126,7 +126,8 @@ func newAmongKnown(t *testing.T, set settings) {
 // termsDiffer: claims that are judged together are each granted as they asked.
 func termsDiffer(t *testing.T, set settings) {
 	b := open(t, set)
-	b.schema.Load().sql.claim = "" // none is left to be judged one by one
+	sql := &b.schema.Load().sql
+	sql.claim, sql.claims = "", "" // none is left to be judged one by one
 	now := time.Now().UnixMilli()
 	qs := claims(8, now)
 	for i := range qs {
