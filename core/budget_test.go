@@ -8,12 +8,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// leastCPU returns the least processor time that f took, per call, of ten rounds of
-// so many calls. A neighbour that slows a round down does not count.
+// leastCPU returns the least processor time that f took, per call, in rounds of so many
+// calls. A neighbour that slows them down for a few seconds does not count.
 func leastCPU(t *testing.T, calls int, f func()) (ns float64) {
 	t.Helper()
 	var rounds []float64
-	for range 10 {
+	for end := time.Now().Add(8 * time.Second); time.Now().Before(end); {
 		before := cpuTime()
 		for range calls {
 			f()
@@ -31,7 +31,7 @@ func leastCPU(t *testing.T, calls int, f func()) (ns float64) {
 func TestBudgetMachine(t *testing.T) {
 	budget.Only(t)
 	row := func(what string, most float64, calls int, f func()) {
-		budget.Row(t, "core", what, leastCPU(t, calls, f), "ns", budget.AtMost(most), "processor time, least of 10 rounds, no allocation")
+		budget.Row(t, "core", what, leastCPU(t, calls, f), "ns", budget.AtMost(most), "processor time, the least in 8 s, no allocation")
 		if n := testing.AllocsPerRun(1000, f); n != 0 {
 			t.Errorf("%s allocates %v times; it must not", what, n)
 		}

@@ -85,8 +85,15 @@ func Row(t testing.TB, part, what string, value float64, unit string, bound Boun
 	}
 }
 
-// Best returns the largest of the values.
-func Best(v []float64) float64 { return slices.Max(v) }
+// Ratio returns the median of a[i] / b[i], each pair measured in one turn. A shared machine
+// changes its speed for seconds at a time: the best of each side may be of different speeds.
+func Ratio(a, b []float64) float64 {
+	ratios := make([]float64, len(a))
+	for i := range a {
+		ratios[i] = a[i] / b[i]
+	}
+	return Median(ratios)
+}
 
 // Least returns the smallest of the values.
 func Least(v []float64) float64 { return slices.Min(v) }

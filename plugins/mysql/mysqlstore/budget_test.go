@@ -49,11 +49,11 @@ func TestBudget(t *testing.T) {
 			}
 			t.Logf("in all turns: claims/s %.0f, the driver's %.0f, its writes alone %.0f; one claim %.2f ms, its statements %.2f ms", claims, writes, blind, one, statements)
 			t.Logf("claims/s to the driver that only writes: %.2f (%.0f a second); the driver that also locks and reads reaches %.2f of that",
-				budget.Best(claims)/budget.Best(blind), budget.Best(blind), budget.Best(writes)/budget.Best(blind))
+				budget.Ratio(claims, blind), budget.Median(blind), budget.Ratio(writes, blind))
 			budget.Row(t, "mysql", image+": one claim through the plugin, to its statements by the driver, medians",
 				budget.Least(one)/budget.Least(statements), "×", budget.AtMost(2), fmt.Sprintf("%.2f to %.2f ms", budget.Least(one), budget.Least(statements)))
 			budget.Row(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, to the driver making the same statements", image, callers),
-				budget.Best(claims)/budget.Best(writes), "×", budget.AtLeast(0.7), fmt.Sprintf("%.0f to %.0f a second", budget.Best(claims), budget.Best(writes)))
+				budget.Ratio(claims, writes), "×", budget.AtLeast(0.7), fmt.Sprintf("%.0f to %.0f a second", budget.Median(claims), budget.Median(writes)))
 		})
 	}
 }

@@ -40,8 +40,8 @@ func TestThroughputBudget(t *testing.T) {
 		}
 	}
 	budget.Row(t, "nats", fmt.Sprintf("claims/s through the plugin, %d callers, to the client library publishing with as many acknowledgements under way", callers),
-		budget.Best(claims)/budget.Best(publishes), "×", budget.AtLeast(0.7),
-		fmt.Sprintf("%.0f to %.0f a second", budget.Best(claims), budget.Best(publishes)))
+		budget.Ratio(claims, publishes), "×", budget.AtLeast(0.7),
+		fmt.Sprintf("%.0f to %.0f a second", budget.Median(claims), budget.Median(publishes)))
 }
 
 // throughPlugin is the store behind the plugin's process.

@@ -76,13 +76,13 @@ func TestLeaseBudget(t *testing.T) {
 		writes = append(writes, many(bare.write))
 	}
 	t.Logf("claims/s to the library that only makes the two writes: %.2f (%.0f a second); the library that also reads reaches %.2f of that",
-		budget.Best(rates)/budget.Best(writes), budget.Best(writes), budget.Best(bareRates)/budget.Best(writes))
+		budget.Median(rates)/budget.Median(writes), budget.Median(writes), budget.Median(bareRates)/budget.Median(writes))
 	for range 2 { // the first fills the histories
 		runs = append(runs, wholeRuns(t, plugin, callers))
 	}
 	t.Logf("runs/s, claim and finish, of jobs whose history is full: %.0f", runs[1])
 	budget.Row(t, "nats", fmt.Sprintf("lease: claims/s through the plugin, %d callers, to the client library making its five calls", callers),
-		budget.Best(rates)/budget.Best(bareRates), "×", budget.AtLeast(0.7), fmt.Sprintf("%.0f to %.0f a second", budget.Best(rates), budget.Best(bareRates)))
+		budget.Ratio(rates, bareRates), "×", budget.AtLeast(0.7), fmt.Sprintf("%.0f to %.0f a second", budget.Median(rates), budget.Median(bareRates)))
 	budget.Row(t, "nats", "lease: one claim alone through the plugin, to the client library making its six calls, medians",
 		budget.Least(times)/budget.Least(bareTimes), "×", budget.AtMost(2), fmt.Sprintf("%.0f to %.0f µs", budget.Least(times), budget.Least(bareTimes)))
 }

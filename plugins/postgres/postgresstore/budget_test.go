@@ -15,10 +15,10 @@ import (
 // TestBudget: claims in batches reach 0.8 of what pgbench gets out of the server
 // with the same function, batch size and number of connections, and three times
 // what single claims reach. The three are measured in turn, in the same run, on
-// the same server, and the best turn of each is compared.
+// the same server, and compared turn by turn.
 func TestBudget(t *testing.T) {
 	budget.Only(t)
-	const size, turns = 64, 7
+	const size, turns = 64, 11
 	const during = time.Second // pgbench knows whole seconds
 	c := privateServer(t, "postgres-18")
 	ip, err := c.IP(t.Context())
@@ -38,12 +38,12 @@ func TestBudget(t *testing.T) {
 		ours = append(ours, batched.rate(t, during))
 		alone = append(alone, single.rate(t, during))
 	}
-	a, b, s := budget.Best(ours), budget.Best(theirs), budget.Best(alone)
+	a, b, s := budget.Median(ours), budget.Median(theirs), budget.Median(alone)
 	t.Logf("claims/s in all turns: batches %.0f, pgbench %.0f, one by one %.0f", ours, theirs, alone)
 	batches := fmt.Sprintf("claims/s in batches of %d, %d connections", size, benchConnections)
-	budget.Row(t, "postgres", batches+", against pgbench with the same function", a/b, "×", budget.AtLeast(0.8),
+	budget.Row(t, "postgres", batches+", against pgbench with the same function", budget.Ratio(ours, theirs), "×", budget.AtLeast(0.8),
 		fmt.Sprintf("%.0f/s; pgbench %.0f/s", a, b))
-	budget.Row(t, "postgres", batches+", against one by one", a/s, "×", budget.AtLeast(3),
+	budget.Row(t, "postgres", batches+", against one by one", budget.Ratio(ours, alone), "×", budget.AtLeast(3),
 		fmt.Sprintf("%.0f/s; one by one %.0f/s", a, s))
 }
 

@@ -57,16 +57,17 @@ func TestThroughputBudget(t *testing.T) {
 	url := o["url"].(string)
 	client := driver(t, url)
 
-	const callers, span = 256, time.Second
-	var raw, unbatched []float64
+	const callers, turns, span = 256, 15, 400 * time.Millisecond
+	var raw [2][]float64 // on one connection, and on two
+	var unbatched []float64
 	reached, work := make([][]float64, len(forms)), make([]string, len(forms))
 	clients := make([]*storekit.Client, len(forms))
 	for i, form := range forms {
 		clients[i] = form.open(t, o)
 	}
-	for range 3 {
-		for _, conns := range []int{1, 2} {
-			raw = append(raw, l.raw(t, direct, url, conns, 4*stepItems, stepItems, 500/conns, span))
+	for range turns {
+		for i := range raw {
+			raw[i] = append(raw[i], l.raw(t, direct, url, i+1, 4*stepItems, stepItems, 200/(i+1), span))
 		}
 		for i, c := range clients {
 			_, server0 := spent(t, client)
@@ -81,11 +82,11 @@ func TestThroughputBudget(t *testing.T) {
 	}
 	for i, form := range forms {
 		budget.Row(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to the server's limit", form.name, callers),
-			budget.Best(reached[i])/budget.Best(raw), "×", budget.AtLeast(form.limit),
-			fmt.Sprintf("%.0f to %.0f claims/s; %s", budget.Best(reached[i]), budget.Best(raw), work[i]))
+			min(budget.Ratio(reached[i], raw[0]), budget.Ratio(reached[i], raw[1])), "×", budget.AtLeast(form.limit),
+			fmt.Sprintf("%.0f to %.0f claims/s; %s", budget.Median(reached[i]), max(budget.Median(raw[0]), budget.Median(raw[1])), work[i]))
 		budget.Row(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to a driver without batches", form.name, callers),
-			budget.Best(reached[i])/budget.Best(unbatched), "×", budget.AtLeast(3),
-			fmt.Sprintf("%.0f to %.0f claims/s", budget.Best(reached[i]), budget.Best(unbatched)))
+			budget.Ratio(reached[i], unbatched), "×", budget.AtLeast(3),
+			fmt.Sprintf("%.0f to %.0f claims/s", budget.Median(reached[i]), budget.Median(unbatched)))
 	}
 }
 
