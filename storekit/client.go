@@ -78,7 +78,7 @@ func newClient(l launcher) *Client {
 	c.claims = newLane(c.life, c.sendClaims)
 	c.heartbeats = newLane(c.life, c.sendHeartbeats)
 	c.finishes = newLane(c.life, c.sendFinishes)
-	c.finishes.gather = finishGather
+	c.claims.eager, c.finishes.gather = true, finishGather
 	c.events = mailbox[Event]{most: maxEvents, deliver: c.tell, missed: func(n int) { c.tell(EventsDropped{time.Now(), n}) }}
 	logger := l.spec.Logger.With("plugin", l.name)
 	c.log = newLogQueue(logger, func(n int) { c.emit(LinesDropped{time.Now(), n}) })

@@ -17,6 +17,7 @@ import (
 type lane[R, A any] struct {
 	life   context.Context
 	send   func(context.Context, []R) []store.Result[A] // returns as many results
+	eager  bool                                         // see [lane.calls]
 	gather time.Duration                                // a call that is not full waits so long for company
 
 	used sync.Pool // *waiter, whose result was taken
@@ -33,7 +34,7 @@ type lane[R, A any] struct {
 const (
 	laneCalls = 2   // calls of a verb in flight: one is worked on while the other travels
 	laneBatch = 256 // requests in one call
-	laneSplit = 64  // so many go together before it pays to make two calls of them
+	laneSplit = 64  // so many go together before it pays to divide them
 	laneBurst = 16  // so many that came in batches are a burst: more will come
 	laneWaits = 5   // how often a lane that gathers waits for those
 )
@@ -139,9 +140,19 @@ func (l *lane[R, A]) next() (group []*waiter[R, A], reqs []R) {
 	return group, reqs
 }
 
+// calls is how many may be in flight. A server may answer two at one go, and then rests until
+// their callers ask again: an eager lane has a third under way. Not in a burst, where the next
+// are queued already, and a third only makes each slower. l.mu is held.
+func (l *lane[R, A]) calls() int {
+	if l.eager && l.queued+l.aloft <= laneBatch {
+		return laneCalls + 1
+	}
+	return laneCalls
+}
+
 // start lets a call begin if there is a free place. l.mu is held.
 func (l *lane[R, A]) start() {
-	if l.flying < laneCalls && l.boarding == 0 && l.queued > 0 {
+	if l.flying < l.calls() && l.boarding == 0 && l.queued > 0 {
 		l.flying++
 		l.boarding++
 		go l.fly()
@@ -212,7 +223,7 @@ func (l *lane[R, A]) share() int {
 	if l.gather > 0 {
 		return min(l.queued, laneBatch)
 	}
-	part := (l.queued + l.aloft + laneCalls - 1) / laneCalls
+	part := (l.queued + l.aloft + l.calls() - 1) / l.calls()
 	return min(l.queued, max(part, laneSplit), laneBatch)
 }
 

@@ -88,6 +88,30 @@ func TestLaneBatchesWhileCallsAreInFlight(t *testing.T) {
 	})
 }
 
+// An eager lane has a third call under way, but not in a burst.
+func TestLaneIsEager(t *testing.T) {
+	for size, want := range map[int]int{1: laneCalls + 1, laneBatch / 4: laneCalls + 1, laneBatch / 2: laneCalls, laneBatch: laneCalls} {
+		synctest.Test(t, func(t *testing.T) {
+			var s sender
+			l := newLane(t.Context(), s.send)
+			l.eager = true
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var wg sync.WaitGroup
+			for range 2 * laneCalls {
+				wg.Go(func() { l.ask(ctx, make([]int, size)) })
+				synctest.Wait()
+			}
+			s.mu.Lock()
+			if len(s.batches) != want {
+				t.Errorf("callers with %d requests each: %d calls at once; want %d", size, len(s.batches), want)
+			}
+			s.mu.Unlock()
+			wg.Wait()
+		})
+	}
+}
+
 // Calls of a lane that gathers wait for company, once, and not when there is enough of it.
 func TestLaneGathers(t *testing.T) {
 	for name, test := range map[string]struct {
