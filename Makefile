@@ -134,9 +134,9 @@ bench: build images ## every budget, measured and judged, one package after the 
 	   $(GO) -C bench test -p 1 -count=1 -v -run Budget . -budget || :; } 2>&1 | $(GO) run ./scripts/budgets
 
 .PHONY: peers
-peers: setup ## other schedulers do the same work, side by side; run it on an idle machine
+peers: setup ## other schedulers do the same work, side by side, ROUNDS times (1); run it on an idle machine
 	scripts/images.sh redis-8.6 postgres-18
-	@$(GO) -C bench run ./peers
+	@$(GO) -C bench run ./peers -rounds $(or $(ROUNDS),1)
 
 .PHONY: microbench
 microbench: setup ## Go benchmarks of all packages

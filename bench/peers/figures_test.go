@@ -63,6 +63,7 @@ func TestParseCPU(t *testing.T) {
 func TestTables(t *testing.T) {
 	var out strings.Builder
 	r := result{
+		rounds:    1,
 		subject:   subject{name: "some", store: "redis"},
 		counts:    counts{runs: 10, busiest: 4, once: 7, more: 1, lost: 2, median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond},
 		store:     load{calls: 25, trips: 5, cpu: time.Millisecond},
@@ -82,7 +83,7 @@ func TestTables(t *testing.T) {
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
 	}
-	if got := (result{}).row(); len(got) != strings.Count(runsHead, "|")+1 {
+	if got := (result{rounds: 1}).row(); len(got) != strings.Count(runsHead, "|")+1 {
 		t.Errorf("the row of one that never ran is %q", got)
 	}
 }
@@ -104,5 +105,20 @@ func TestWait(t *testing.T) {
 		if w.Bytes < 50 || w.Bytes > 100_000 {
 			t.Errorf("%s: %v bytes per job; want something between 50 and 100 000", s.name, w.Bytes)
 		}
+	}
+}
+
+func TestRowOfRounds(t *testing.T) {
+	round := func(n int) result {
+		d := time.Duration(n) * time.Millisecond
+		return result{
+			subject: subject{name: "one", store: "redis"}, rounds: 1,
+			counts: counts{runs: 100, busiest: 20 * n, once: 100 - n, more: n, median: 10 * d, p99: 20 * d, longest: 30 * d},
+			store:  load{calls: int64(100 * n), trips: int64(10 * n), cpu: d}, instances: usage{cpu: 2 * d, memory: int64(10*n) << 20},
+		}
+	}
+	got := strings.Join(result{}.plus(round(1)).plus(round(3)).row(), "|")
+	if want := "one|redis|196|4|0|40 %|20 ms|40 ms|90 ms|2.00|0.20|20 µs|40 µs|20 MB"; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -32,13 +32,17 @@ func main() {
 
 	jobs := flag.Int("jobs", 1000, "jobs that are due at once")
 	slots := flag.Int("slots", 4, "slots that are measured")
+	rounds := flag.Int("rounds", 1, "how often each subject has its turn; where the machine changes its speed, more than once")
 	waiting := flag.Int("waiting", 10_000, "jobs that wait")
 	only := flag.String("only", "", "the subject of this name alone")
 	store := flag.String("store", "", "subjects on this store alone")
 	flag.Parse()
+	if *rounds < 1 {
+		log.Fatalf("-rounds is %d; it must be at least 1", *rounds)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, os.Stdout, work{*jobs, period, *slots}, *waiting, func(s subject) bool { return (*only == "" || s.name == *only) && (*store == "" || s.store == *store) }); err != nil {
+	if err := compare(ctx, os.Stdout, work{*jobs, period, *slots}, *rounds, *waiting, func(s subject) bool { return (*only == "" || s.name == *only) && (*store == "" || s.store == *store) }); err != nil {
 		log.Fatal(err)
 	}
 }
@@ -46,22 +50,30 @@ func main() {
 // period is the time between slots: what all can do, in whole seconds that divide a minute.
 const period = 4 * time.Second
 
-// compare runs all subjects, one after the other, and prints the tables. One that fails costs its own row.
-func compare(ctx context.Context, out io.Writer, w work, waiting int, wanted func(subject) bool) error {
+// compare runs all subjects, one after the other, and prints the tables. One that fails costs its own turn.
+func compare(ctx context.Context, out io.Writer, w work, rounds, waiting int, wanted func(subject) bool) error {
 	where, began := machine(), loadAverage()
 	var rows, waits [][]string
 	var failed []error
-	for i, s := range subjects {
-		if !wanted(s) || ctx.Err() != nil {
-			continue
+	results := make([]result, len(subjects))
+	for round := range rounds {
+		for i, s := range subjects {
+			if !wanted(s) || ctx.Err() != nil {
+				continue
+			}
+			log.Printf("round %d of %d: %s on %s", round+1, rounds, s.name, s.store)
+			r, err := measure(ctx, i, w)
+			if err != nil {
+				failed = append(failed, fmt.Errorf("%s on %s: %w", s.name, s.store, err))
+				continue
+			}
+			results[i] = results[i].plus(r)
 		}
-		log.Printf("%s on %s", s.name, s.store)
-		r, err := measure(ctx, i, w)
-		if err != nil {
-			failed = append(failed, fmt.Errorf("%s on %s: %w", s.name, s.store, err))
-			continue
+	}
+	for _, r := range results {
+		if r.rounds > 0 {
+			rows = append(rows, r.row())
 		}
-		rows = append(rows, r.row())
 	}
 	for i, s := range waiters {
 		if !wanted(s) || ctx.Err() != nil {
@@ -77,7 +89,7 @@ func compare(ctx context.Context, out io.Writer, w work, waiting int, wanted fun
 		waits = append(waits, m.row(s.name, twice))
 	}
 	fmt.Fprintf(out, "%s; load average %s before and %s after\n\n", where, began, loadAverage())
-	fmt.Fprintf(out, "%d jobs due at once on %d instances, every %v, %d slots:\n\n", w.jobs, instances, w.period, w.slots)
+	fmt.Fprintf(out, "%d jobs due at once on %d instances, every %v, %d × %d slots:\n\n", w.jobs, instances, w.period, rounds, w.slots)
 	table(out, runsHead, rows)
 	fmt.Fprintf(out, "%d jobs that wait in one process:\n\n", waiting)
 	table(out, waitsHead, waits)

@@ -28,11 +28,26 @@ type result struct {
 	counts
 	store     load  // from slot to slot
 	instances usage // processor time of all three, from slot to slot; memory of one, on average
+	rounds    int   // whose sums these are, but for the longest start
+}
+
+// plus adds another round of the subject.
+func (r result) plus(s result) result {
+	return result{
+		subject: s.subject,
+		counts: counts{
+			runs: r.runs + s.runs, busiest: r.busiest + s.busiest, once: r.once + s.once, more: r.more + s.more, lost: r.lost + s.lost,
+			median: r.median + s.median, p99: r.p99 + s.p99, longest: max(r.longest, s.longest),
+		},
+		store:     load{r.store.calls + s.store.calls, r.store.trips + s.store.trips, r.store.cpu + s.store.cpu},
+		instances: r.instances.plus(s.instances),
+		rounds:    r.rounds + s.rounds,
+	}
 }
 
 // measure lets a subject do the work.
 func measure(ctx context.Context, i int, w work) (r result, err error) {
-	r.subject = subjects[i]
+	r.subject, r.rounds = subjects[i], 1
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := serve(ctx, r.subject.store)
