@@ -63,7 +63,6 @@ func TestParseCPU(t *testing.T) {
 func TestTables(t *testing.T) {
 	var out strings.Builder
 	r := result{
-		rounds:    1,
 		subject:   subject{name: "some", store: "redis"},
 		counts:    counts{runs: 10, busiest: 4, once: 7, more: 1, lost: 2, median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond},
 		store:     load{calls: 25, trips: 5, cpu: time.Millisecond},
@@ -83,7 +82,7 @@ func TestTables(t *testing.T) {
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
 	}
-	if got := (result{rounds: 1}).row(); len(got) != strings.Count(runsHead, "|")+1 {
+	if got := (result{}).row(); len(got) != strings.Count(runsHead, "|")+1 {
 		t.Errorf("the row of one that never ran is %q", got)
 	}
 }

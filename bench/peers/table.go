@@ -26,10 +26,10 @@ func (r result) row() []string {
 	per := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(max(r.runs, 1))) }
 	cpu := func(d time.Duration) string { return fmt.Sprintf("%d µs", d.Microseconds()/int64(max(r.runs, 1))) }
 	ms := func(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }
-	rounds := time.Duration(r.rounds)
+	rounds := time.Duration(max(r.rounds, 1))
 	return []string{
 		r.name, r.subject.store, fmt.Sprint(r.once), fmt.Sprint(r.more), fmt.Sprint(r.lost), fmt.Sprintf("%d %%", 100*r.busiest/max(r.runs, 1)), ms(r.median / rounds), ms(r.p99 / rounds), ms(r.longest),
-		per(r.store.calls), per(r.store.trips), cpu(r.store.cpu), cpu(r.instances.cpu), fmt.Sprintf("%d MB", r.instances.memory/int64(r.rounds)>>20),
+		per(r.store.calls), per(r.store.trips), cpu(r.store.cpu), cpu(r.instances.cpu), fmt.Sprintf("%d MB", r.instances.memory/int64(rounds)>>20),
 	}
 }
 
