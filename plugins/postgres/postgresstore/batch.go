@@ -32,17 +32,21 @@ func plainOnes[Q any](b *Backend, qs []Q, job func(*Q) string, plain func(*Q) bo
 	if b.schema.Load().behind {
 		return nil
 	}
-	which := everyOne(len(qs))
-	slices.SortFunc(which, func(i, j int) int { return strings.Compare(job(&qs[i]), job(&qs[j])) })
-	for k := 1; k < len(which); k++ {
-		if job(&qs[which[k-1]]) == job(&qs[which[k]]) {
-			return nil
-		}
-	}
-	if which = slices.DeleteFunc(which, func(i int) bool { return !plain(&qs[i]) }); !b.many(len(which)) {
+	which := slices.DeleteFunc(everyOne(len(qs)), func(i int) bool { return !plain(&qs[i]) })
+	if !b.many(len(which)) || !apart(qs, job) {
 		return nil
 	}
+	slices.SortFunc(which, func(i, j int) int { return strings.Compare(job(&qs[i]), job(&qs[j])) })
 	return which
+}
+
+// apart reports whether no two requests have the same key.
+func apart[Q any, K comparable](qs []Q, key func(*Q) K) bool {
+	seen := make(map[K]struct{}, len(qs))
+	for i := range qs {
+		seen[key(&qs[i])] = struct{}{}
+	}
+	return len(seen) == len(qs)
 }
 
 func everyOne(n int) []int {

@@ -174,14 +174,8 @@ func TestClockAfterLock(t *testing.T) {
 	q := claimOf("j", time.Now().UnixMilli())
 	q.Lease = 300 * time.Millisecond
 	mustClaim(t, b, q, store.VerdictWon)
-	tx, err := a.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(t.Context())
-	if _, err := tx.Exec(t.Context(), "SELECT FROM job FOR UPDATE"); err != nil {
-		t.Fatal(err)
-	}
 	next := claimOf("j", q.Slot)
 	next.After = 1
 	answer := make(chan store.Result[store.ClaimAnswer], 1)

@@ -1,10 +1,8 @@
 package postgresstore
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -22,15 +20,7 @@ type claimBatch struct {
 // plain returns those that claim_v5 takes; none if an id comes twice: then their order matters.
 func (c claimBatch) plain() []int {
 	which := plainOnes(c.b, c.qs, func(q *store.ClaimRequest) string { return q.Job }, func(q *store.ClaimRequest) bool { return q.After == 0 && !q.ByHand })
-	if which == nil {
-		return nil
-	}
-	ids := make([]store.ClaimID, len(c.qs))
-	for i := range c.qs {
-		ids[i] = c.qs[i].ID
-	}
-	slices.SortFunc(ids, func(a, b store.ClaimID) int { return bytes.Compare(a[:], b[:]) })
-	if len(slices.Compact(ids)) < len(c.qs) {
+	if which == nil || !apart(c.qs, func(q *store.ClaimRequest) store.ClaimID { return q.ID }) {
 		return nil
 	}
 	return which

@@ -131,16 +131,10 @@ func TestTimeouts(t *testing.T) {
 			a := newAdmin(t, set)
 			q := claimOf("j", time.Now().UnixMilli())
 			mustClaim(t, b, claimOf("j", q.Slot-1), store.VerdictWon)
-			tx, err := a.pool.Begin(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
+			tx := a.hold("SELECT FROM job FOR UPDATE")
 			defer tx.Rollback(context.Background())
-			if _, err := tx.Exec(t.Context(), "SELECT FROM job FOR UPDATE"); err != nil {
-				t.Fatal(err)
-			}
 			q.Overlap = store.OverlapAllow
-			if _, err = b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), setting) {
+			if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), setting) {
 				t.Errorf("got %v; want it surely not applied, and %s named", err, setting)
 			}
 			if err := tx.Rollback(t.Context()); err != nil {

@@ -55,14 +55,8 @@ func TestTerminated(t *testing.T) {
 	a := newAdmin(t, set)
 	q := raceClaim("j", time.Now().UnixMilli())
 	mustClaim(t, b, raceClaim("j", q.Slot-1), store.VerdictWon)
-	tx, err := a.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(context.Background())
-	if _, err := tx.Exec(t.Context(), "SELECT FROM job FOR UPDATE"); err != nil {
-		t.Fatal(err)
-	}
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
 		answer := make(chan error, 1)
 		go func() {

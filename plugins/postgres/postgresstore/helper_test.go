@@ -143,6 +143,20 @@ func (a *admin) exec(query string, args ...any) {
 	}
 }
 
+// hold runs a statement in a transaction, which keeps its locks until the caller ends it.
+func (a *admin) hold(query string) pgx.Tx {
+	a.t.Helper()
+	tx, err := a.pool.Begin(a.t.Context())
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	if _, err := tx.Exec(a.t.Context(), query); err != nil {
+		tx.Rollback(context.Background())
+		a.t.Fatal(err)
+	}
+	return tx
+}
+
 func get[T any](a *admin, query string, args ...any) T {
 	a.t.Helper()
 	var v T

@@ -168,14 +168,8 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	won := mustClaim(t, b, q, store.VerdictWon)
 	mustClaim(t, b, claimOf("stuck", now), store.VerdictWon)
 
-	tx, err := a.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	tx := a.hold("SELECT FROM job WHERE name = 'stuck' FOR UPDATE")
 	defer tx.Rollback(context.Background())
-	if _, err := tx.Exec(t.Context(), "SELECT FROM job WHERE name = 'stuck' FOR UPDATE"); err != nil {
-		t.Fatal(err)
-	}
 	var wait sync.WaitGroup
 	for range 2 * set.poolSize {
 		wait.Go(func() {

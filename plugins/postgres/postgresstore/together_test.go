@@ -154,14 +154,8 @@ func locksInOneOrder(t *testing.T, set settings) {
 	}
 	for way, fewest := range map[string]int{"together": 1, "one by one": len(qs) + 1} {
 		b := open(t, set, func(b *Backend) { b.fewest = fewest })
-		tx, err := a.pool.Begin(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		tx := a.hold("SELECT FROM job WHERE name = 'j2' FOR UPDATE")
 		defer tx.Rollback(t.Context())
-		if _, err := tx.Exec(t.Context(), "SELECT FROM job WHERE name = 'j2' FOR UPDATE"); err != nil {
-			t.Fatal(err)
-		}
 		var claiming sync.WaitGroup
 		claiming.Go(func() {
 			for _, r := range b.ClaimBatch(t.Context(), qs) {

@@ -111,14 +111,8 @@ func TestCallOver(t *testing.T) {
 	}
 
 	mustClaim(t, b, claimOf("stuck", q.Slot), store.VerdictWon)
-	tx, err := a.pool.Begin(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	tx := a.hold("SELECT FROM job FOR UPDATE")
 	defer tx.Rollback(context.Background())
-	if _, err := tx.Exec(t.Context(), "SELECT FROM job FOR UPDATE"); err != nil {
-		t.Fatal(err)
-	}
 	stuck := claimOf("stuck", q.Slot+1)
 	stuck.Overlap = store.OverlapAllow
 	ctx, cancel := context.WithCancel(t.Context())
