@@ -68,7 +68,7 @@ var mutants = []mutant{
 	{"hung-claims-keep-others-waiting", "claim.go", "if ⟦j.silent()⟧ {",
 		"bool", "false", "TestScripts/a-part-of-the-store-is-away"},
 	{"what-waits-is-not-called-up", "claim.go", "⟦c.look(m, now)⟧",
-		"", "", ruleNamed},
+		"", "m.timed.remove(c)", ruleNamed},
 	{"early-is-given-up", "verdict.go", "tooFar := ⟦now.ms()+by.Milliseconds() > latest⟧;",
 		"bool", "true", ruleReached},
 	{"running-is-not-watched", "verdict.go", "⟦m.standBy(now, c, ans.Attempt, ans.Holder, left)⟧\n\tcase store.VerdictOverlap",
