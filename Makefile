@@ -1,6 +1,5 @@
-# make help lists the targets. make test needs Go, make and git. A container engine it
-# installs on Debian as root; elsewhere it says how to, and without one it tests what needs
-# none.
+# make help lists the targets. make test needs only Go and make. No target except setup
+# installs a package or starts a daemon.
 
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
@@ -12,27 +11,27 @@ GO     ?= go
 TOOL   := $(GO) tool -modfile=tools/go.mod
 
 PLUGINS := $(patsubst plugins/%/main.go,%,$(wildcard plugins/*/main.go))
-# What the race detector looks at: where goroutines meet.
+# The packages in which goroutines share state, for the race detector.
 RACE    := race:./core,./core/model,./storekit/...,./plugins/sqlite/sqlitestore
-# Runs tests side by side, and says at the end what failed.
+# Runs tests in parallel and prints a summary.
 TESTALL := $(GO) run ./scripts/testall
-# What make test tests: ONLY="./core/... redis postgres/pgbouncer"
-ONLY    ?= all
+# ONLY narrows make test or make test-servers: ONLY="./core/... redis postgres/pgbouncer"
+ONLY    ?=
 
 .PHONY: help
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | expand -t 18
 
 .PHONY: setup
-setup:
+setup: ## install what make check needs, and start the container engine (Debian, as root)
 	@scripts/setup.sh
 
-.PHONY: setup-race
-setup-race: setup
-	@scripts/setup.sh race
+# require-go, require-cc, require-engine: fail with a remedy if the prerequisite is missing.
+require-%:
+	@scripts/require.sh $*
 
 .PHONY: build
-build: setup ## build anarchon and every plugin into bin/
+build: require-go ## build anarchon and every plugin into bin/
 	$(GO) build -o bin/ ./cmd/anarchon ./cmd/anarchon/anarchon-kit
 	@for p in $(PLUGINS); do \
 		echo "$(GO) build -o bin/anarchon-plugin-$$p ./plugins/$$p"; \
@@ -40,44 +39,55 @@ build: setup ## build anarchon and every plugin into bin/
 	done
 
 .PHONY: images
-images: ## make sure of the Docker engine and of the images of the servers under test
+images: ## pull or build the images of the servers under test
 	@scripts/images.sh $(IMAGES)
 
 .PHONY: test
-test: setup ## test everything: all packages, every plugin in every variant on real servers; or ONLY="./core/... redis/valkey"
-	@$(TESTALL) $(ONLY)
+test: require-go ## the quick tests, and the conformance suite on SQLite; needs only Go
+	@echo "With an empty build cache, compiling takes about three minutes on two cores."
+	@$(TESTALL) -retries 0 $(or $(ONLY),quick)
+	@echo "make test-servers adds every backend on real servers, and the failure scenarios."
+	@echo "make check adds both, linters, the race detector, all seeds and mutants, and the upgrade and document tests."
+
+.PHONY: test-servers
+test-servers: require-go ## every backend and variant on real servers, and the scenarios; or ONLY=redis/valkey
+	@echo "All servers take about 20 minutes on two cores. The first run also pulls or builds 7 GB of images (make clean-images removes them)."
+	@scripts/require.sh engine
+	@$(TESTALL) $(or $(ONLY),servers)
 
 .PHONY: check
-check: setup-race ## what CI asks for: make test, race, lint, portable, in-process, fmt and check-generate
+check: require-go ## what CI runs: all tests, seeds and mutants, race, lint, portable, in-process, fmt and check-generate
+	@echo "This takes about 40 minutes on two cores. The first run also pulls or builds 7 GB of images (make clean-images removes them)."
+	@scripts/require.sh engine cc python
 	@status=0; \
-	$(TESTALL) -o "$(CLOSING)" "make fmt" $(RACE) "nice make lint" "nice make portable" "make in-process" all || status=1; \
+	$(TESTALL) -skips -o "$(SUMMARY)" "make fmt" $(RACE) "nice make lint" "nice make portable" "make in-process" all || status=1; \
 	$(MAKE) --no-print-directory check-generate || status=1; \
 	exit $$status
 
 .PHONY: conformance
-conformance: setup ## judge every plugin in every variant
+conformance: require-go ## judge every plugin in every variant
 	@$(TESTALL) conformance
 
 # The variants whose certificates are kept: each backend and strategy on its newest server.
 CERTIFIED = sqlite-default redis-default redis-stream-id redis-idmp redis-script postgres-default mysql-default mysql-mysql nats-lease nats-default rabbitmq-default
 
 .PHONY: certificates
-certificates: setup ## judge every plugin, keep the certificates in docs/certificates, and make the pages of them
+certificates: require-go ## judge every plugin, keep the certificates in docs/certificates, and make the pages of them
 	$(TESTALL) -report "$(CURDIR)/report" conformance
 	mkdir -p docs/certificates
 	@for c in $(CERTIFIED); do sed 's,/tmp/[^/" ]*/,$${tmp}/,g' "report/$$c/conformance.json" >"docs/certificates/$$c.json"; done # whose temporary directory it was says nothing
 	scripts/backends.sh
 
 .PHONY: race
-race: setup-race ## the concurrent packages under the race detector
+race: require-go require-cc ## the concurrent packages under the race detector
 	@$(TESTALL) $(RACE)
 
 .PHONY: vet
-vet: setup ## go vet
+vet: require-go ## go vet
 	$(GO) vet ./...
 
 .PHONY: in-process
-in-process: setup ## judge a backend as it runs inside a service
+in-process: require-go ## judge a backend as it runs inside a service
 	$(GO) test ./conformance -timeout 20m -plugin=./plugins/sqlite/testdata/service
 
 # What a service embeds; the tests of some of it need Unix, so files are vetted, not packages.
@@ -95,7 +105,7 @@ portable: ## build and vet for Windows and macOS, where no test runs, what a ser
 	done
 
 .PHONY: lint
-lint: setup ## staticcheck, and go vet of the other modules
+lint: require-go ## staticcheck, and go vet of the other modules
 	$(TOOL) staticcheck ./...
 	$(GO) -C tools vet ./...
 	$(GO) -C bench vet ./...
@@ -134,19 +144,23 @@ bench: build images ## every budget, measured and judged, one package after the 
 	   $(GO) -C bench test -p 1 -count=1 -v -run Budget . -budget || :; } 2>&1 | $(GO) run ./scripts/budgets
 
 .PHONY: peers
-peers: setup ## other schedulers do the same work, side by side, ROUNDS times (1); run it on an idle machine
+peers: require-go ## other schedulers do the same work, side by side, ROUNDS times (1); run it on an idle machine
 	scripts/images.sh redis-8.6 postgres-18
 	@$(GO) -C bench run ./peers -rounds $(or $(ROUNDS),1)
 
 .PHONY: microbench
-microbench: setup ## Go benchmarks of all packages
+microbench: require-go ## Go benchmarks of all packages
 	$(GO) test -run='^$$' -bench=. -benchmem ./core/... ./storekit/... ./plugins/...
 	$(GO) -C bench test -run='^$$' -bench=. -benchmem ./...
 
 .PHONY: release
-release: setup ## command and plugins for Linux, macOS and Windows, with checksums, into dist/
+release: require-go ## command and plugins for Linux, macOS and Windows, with checksums, into dist/
 	@scripts/release.sh
 
 .PHONY: clean
 clean: ## remove what was built
 	rm -rf bin dist report
+
+.PHONY: clean-images
+clean-images: ## remove the images that the tests pulled or built
+	@scripts/images.sh --remove

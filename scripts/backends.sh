@@ -15,7 +15,7 @@ $made
 
 # Backends, side by side
 
-What the [conformance suite](internals/conformance-matrix.md) found, on each backend's newest server. \`make test\` judges every other variant as well: older servers, Valkey, Cluster, Sentinel, PgBouncer, a skewed clock. Checks that are missing from a count were skipped; the [certificates](internals/certificates.md) say why, and under which settings each store ran.
+What the [conformance suite](internals/conformance-matrix.md) found, on each backend's newest server. \`make test-servers\` checks every other variant as well: older servers, Valkey, Cluster, Sentinel, PgBouncer, a skewed clock. Checks that are missing from a count were skipped; the [certificates](internals/certificates.md) say why, and under which settings each store ran.
 
 RabbitMQ remembers a slot for 5 minutes by default; the suite ran with \`slotTtl\` at 2.
 

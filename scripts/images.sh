@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Makes sure that the images of the servers under test are there: those named, or
-# all. An image is, in this order,
+# Provides the images of the servers under test: those named, or all. With --remove, it removes
+# them. The source of an image is, in order of preference:
 #   - what the environment names: ANARCHON_IMAGE_REDIS_8_6=myregistry/redis:8.6.1
 #   - anarchon/NAME:local, if it was made before
 #   - the official one, where a registry answers
 #   - built from Debian packages: conformance/images/NAME/Dockerfile; of a server that Debian
 #     lacks from conda-forge's, if there is micromamba
-# A line tells of each that is there. One that can't be had keeps the others from nothing,
-# and is an error at the end: a server that is not tested is not passed.
+# The script prints a line for each image that is ready. If an image is unavailable, it
+# continues with the others and fails at the end.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=conformance/images
@@ -40,8 +40,8 @@ base() {
     "$engine" tag "debian:$suite-slim" "anarchon/debian:$suite"
     return
   fi
-  command -v mmdebstrap >/dev/null || scripts/apt.sh mmdebstrap ||
-    fail "no registry answers, and mmdebstrap is not installed to build images from Debian packages"
+  command -v mmdebstrap >/dev/null ||
+    fail "no registry is reachable, and building images from Debian packages needs mmdebstrap; make setup installs it"
   echo "images: Debian $suite"
   tar=$(mktemp --suffix=.tar)
   if ! mmdebstrap --quiet --variant=minbase --aptopt='Acquire::Check-Valid-Until "false"' \
@@ -92,11 +92,15 @@ build() {
     DOCKER_BUILDKIT=0 "$engine" build -q --build-arg "BASE=anarchon/debian:$suite" -t "anarchon/$name:local" "$2"
 }
 
-scripts/docker.sh
+scripts/require.sh engine
 DOCKER_HOST=$(go run ./scripts/engine)
 export DOCKER_HOST
 engine=docker
 command -v docker >/dev/null || engine=podman
+if [ "${1-}" = --remove ]; then
+  "$engine" images --format '{{.Repository}}:{{.Tag}}' | { grep -E '(^|/)anarchon/(debian:.*|.*:local)$' || true; } | xargs -r "$engine" rmi
+  exit
+fi
 if [ $# -eq 0 ]; then
   for d in "$dir"/*/; do set -- "$@" "$(basename "$d")"; done
 fi

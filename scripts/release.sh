@@ -16,7 +16,7 @@ fail() {
 version=$(git describe --tags --always --dirty)
 stamp=$(git log -1 --format=%ct)
 [ $# -gt 0 ] || set -- {linux,darwin,windows}/{amd64,arm64}
-command -v zip >/dev/null || scripts/apt.sh zip || fail "zip is needed for the archives for Windows"
+command -v zip >/dev/null || fail "the archives for Windows need zip; make setup installs it"
 
 plugins=(plugins/*/main.go)
 plugins=("${plugins[@]%/main.go}")

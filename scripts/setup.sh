@@ -1,52 +1,74 @@
 #!/usr/bin/env bash
-# Checks what a build needs, which is Go; with an argument, what something else needs
-# instead: race, a C compiler for the race detector; python, the plugin in Python. On
-# Debian, as root, what is missing is installed; elsewhere the error says what to do.
+# Installs what make check needs and starts the container engine. It needs Debian or a derivative,
+# and root; on other systems it only reports what is missing. No other script installs anything.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 fail() {
-  printf 'setup: %s\n' "$@" >&2
+  printf 'setup: %s\n' "$*" >&2
   exit 1
 }
 
-if [ "${1-}" = python ]; then
-  # By its path: Debian's packages are for Debian's Python, whatever else is in PATH.
-  serves() { /usr/bin/python3 -c 'import grpc.aio, google.protobuf.internal.builder, sqlite3' 2>/dev/null; }
-  serves || scripts/apt.sh python3 python3-grpcio python3-protobuf || true
-  serves || fail "/usr/bin/python3 lacks grpcio or protobuf; the plugin in Python needs them:" \
-    "  Debian, Ubuntu: apt-get install python3-grpcio python3-protobuf" \
-    "  elsewhere: let the first line of examples/python-backend/plugin.py name a Python that has them"
-  exit
-fi
+satisfied() { scripts/require.sh "$1" 2>/dev/null; }
+installed() { command -v "$1" >/dev/null; }
+emulates_arm64() { [ "$(go env GOHOSTARCH)" = arm64 ] || [ -e /proc/sys/fs/binfmt_misc/qemu-aarch64 ]; }
 
-# A program that includes a header and is linked: a compiler without libc's
-# development files is not enough.
-compiles() {
-  local dir status=0
-  dir=$(mktemp -d)
-  printf '#include <stdlib.h>\nint main(void) { return EXIT_SUCCESS; }\n' >"$dir/try.c"
-  $(go env CC) -o "$dir/try" "$dir/try.c" >"$dir/log" 2>&1 || status=$?
-  rm -rf "$dir"
-  return "$status"
+# quietly runs a command and prints its output only if it fails.
+quietly() {
+  local output
+  output=$("$@" 2>&1) || { printf '%s\n' "$output" >&2; return 1; }
 }
 
-if [ "${1-}" = race ]; then
-  if ! compiles; then
-    echo "setup: no working C compiler ($(go env CC))"
-    scripts/apt.sh gcc libc6-dev || true
-    compiles || fail "no working C compiler ($(go env CC)); the race detector needs one:" \
-      "  Debian, Ubuntu: apt-get install gcc libc6-dev" \
-      "  Fedora: dnf install gcc    Alpine: apk add gcc musl-dev    macOS: xcode-select --install"
-  fi
-  [ "$(go env CGO_ENABLED)" = 1 ] || fail "CGO_ENABLED is 0; the race detector needs cgo: unset it, or run with CGO_ENABLED=1"
-  exit
-fi
+apt_install() {
+  echo "setup: installing $*"
+  quietly apt-get update -qq &&
+    DEBIAN_FRONTEND=noninteractive quietly apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=600 "$@"
+}
 
-need=$(sed -n 's/^go //p' go.mod)
-command -v go >/dev/null || fail "there is no Go in PATH; Go $need or newer is needed, see https://go.dev/doc/install"
-# Asked inside the module, an older Go fetches the one that go.mod names, if it may.
-have=$(go env GOVERSION) || fail "Go $need or newer is needed, and this one can't fetch it; see https://go.dev/doc/install"
-have=${have#go}
-[ "$(printf '%s\n' "$need" "${have%% *}" | sort -V | head -n 1)" = "$need" ] ||
-  fail "Go is $have; $need or newer is needed, see https://go.dev/doc/install"
+# promtool tests the example's alert rules. It is unpacked from the package prometheus, because
+# installing that package would start a server.
+unpack_promtool() {
+  local dir
+  echo "setup: unpacking promtool into /usr/local/bin"
+  dir=$(mktemp -d)
+  quietly apt-get update -qq
+  (cd "$dir" && quietly apt-get download -qq prometheus)
+  dpkg-deb -x "$dir"/prometheus_*.deb "$dir"
+  install "$dir/usr/bin/promtool" /usr/local/bin/promtool
+  rm -rf "$dir"
+}
+
+start_dockerd() {
+  local log
+  log=$(mktemp)
+  echo "setup: starting dockerd, which logs to $log"
+  setsid dockerd >"$log" 2>&1 </dev/null &
+  for _ in $(seq 60); do
+    docker info >/dev/null 2>&1 && return
+    kill -0 $! 2>/dev/null || break
+    sleep 1
+  done
+  fail "dockerd did not start: $(grep -m1 'failed to start' "$log" || tail -n 1 "$log")"
+}
+
+# An engine that the user named in DOCKER_HOST is never replaced by another.
+needs_docker() { [ -z "${DOCKER_HOST:-}" ] && ! satisfied engine; }
+
+scripts/require.sh go
+if [ "$(id -u)" = 0 ] && installed apt-get; then
+  packages=()
+  satisfied cc || packages+=(gcc libc6-dev)
+  satisfied python || packages+=(python3 python3-grpcio python3-protobuf)
+  installed mmdebstrap || packages+=(mmdebstrap) # builds base images where no registry is reachable
+  installed zip || packages+=(zip)               # packs the release archives for Windows
+  if needs_docker && ! installed dockerd; then packages+=(docker.io); fi
+  [ ${#packages[@]} = 0 ] || apt_install "${packages[@]}"
+  installed promtool || unpack_promtool
+  emulates_arm64 || { apt_install qemu-user-static binfmt-support && update-binfmts --enable qemu-aarch64; } ||
+    echo "setup: this machine cannot emulate arm64, so the test of the arm64 image will be skipped"
+  if needs_docker; then start_dockerd; fi
+else
+  echo "setup: installing needs Debian and root, so the prerequisites are only checked"
+fi
+scripts/require.sh cc python engine
+echo "setup: done"

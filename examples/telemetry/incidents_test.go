@@ -114,21 +114,18 @@ func TestAlertsFire(t *testing.T) {
 	}
 }
 
-// findPromtool looks for Prometheus's promtool, which is no part of the project.
+// findPromtool returns the path of Prometheus's promtool, or skips the test. With CI=true, a
+// missing promtool fails the test instead.
 func findPromtool(t *testing.T) string {
-	out, err := exec.Command("../../scripts/promtool.sh").Output()
-	if err == nil {
-		return strings.TrimSpace(string(out))
+	path, err := exec.LookPath("promtool")
+	if err != nil {
+		const message = "promtool is not in PATH; run make setup, or install Prometheus"
+		if os.Getenv("CI") == "true" {
+			t.Fatal(message)
+		}
+		t.Skip(message)
 	}
-	why := err.Error()
-	if failed := new(exec.ExitError); errors.As(err, &failed) {
-		why = string(failed.Stderr)
-	}
-	if os.Getenv("CI") != "" {
-		t.Fatal(why)
-	}
-	t.Skip(why)
-	return ""
+	return path
 }
 
 // A job is what the instances of a play have, named hello, as the rules call it.

@@ -1,12 +1,22 @@
-// Command testall runs the tests: those of all packages, and the conformance suite on each
-// plugin in each variant, side by side, while the servers' images are made. make test calls
-// it.
+// Command testall runs package tests and the conformance suite on each plugin variant in
+// parallel, while it builds or pulls the server images that they need. The Makefile calls it.
 //
-//	go run ./scripts/testall [flags] [all | ./PACKAGES… | race:./PACKAGES… | PLUGIN | PLUGIN/VARIANT | "[nice] COMMAND" …]
+//	go run ./scripts/testall [flags] TARGET…
 //
-// A line tells of each package and variant that ends, with all output of what failed. The
-// closing lines say what was skipped, repeated, not tested and what failed, with the command
-// that runs just that. The exit status is 1 if something failed or nothing ran.
+// A target is one of:
+//
+//	quick               the tests that need only Go (make test)
+//	servers             all backends, variants and scenarios on real servers (make test-servers)
+//	all                 go vet, every package and every variant
+//	conformance         the conformance suite on every variant
+//	PLUGIN[/VARIANT]    the conformance suite on one plugin, such as redis or redis/valkey
+//	./PACKAGES          a package pattern, or a nested module
+//	race:./A,./B        packages under the race detector
+//	"[nice] COMMAND"    any other command; with nice, it runs at a low priority
+//
+// Testall prints a line for each task that ends, and the output of each task that fails. The
+// summary lists the retries and the failures, each failure with a command that repeats it. The
+// exit status is 1 if a task failed, stayed inconclusive or could not run, or if no test ran.
 package main
 
 import (
@@ -17,61 +27,76 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
+// options holds the command-line flags.
+type options struct {
+	summaryFile string
+	reportDir   string
+	retries     int
+	maxJobs     int
+	listSkips   bool
+}
+
 func main() {
-	file := flag.String("o", "", "also write the closing lines to this `file`")
-	repeats := flag.Int("repeat", 2, "how often a package or variant that failed is run again, alone")
-	most := flag.Int("jobs", 8, "how many packages and variants run side by side at most; fewer do while the machine is busy")
-	reports := flag.String("report", "", "write each variant's certificate into a folder of this `directory`")
+	var o options
+	flag.StringVar(&o.summaryFile, "o", "", "also write the summary to this `file`")
+	flag.StringVar(&o.reportDir, "report", "", "write each variant's certificate into a folder of this `directory`")
+	flag.IntVar(&o.retries, "retries", 2, "how often an inconclusive task is retried; a failure is never retried")
+	flag.IntVar(&o.maxJobs, "jobs", 8, "maximum number of parallel tasks; fewer run while the machine is busy")
+	flag.BoolVar(&o.listSkips, "skips", false, "list the skipped tests before the summary")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	named := flag.Args()
-	if len(named) == 0 {
-		named = []string{"all"}
-	}
-	tasks, err := plan(named)
-	if err == nil {
-		err = test(ctx, certified(tasks, *reports), *repeats, *most, *file)
-	}
-	if err != nil {
+	if err := runTargets(ctx, flag.Args(), o); err != nil {
 		fmt.Fprintln(os.Stderr, "testall:", err)
 		os.Exit(1)
 	}
 }
 
-func test(ctx context.Context, tasks []task, repeats, most int, file string) error {
-	p := newProvider()
-	r := &runner{out: os.Stdout, pace: newPace(most), provider: p, began: time.Now(), ci: os.Getenv("CI") == "true"}
-	go p.provide(order(tasks), os.Stdout)
-	idle, total := processors()
-	results := r.run(ctx, tasks)
-	if idleNow, now := processors(); now > total {
-		fmt.Printf("%s all have run; the processors had %d %% of the time to spare\n", r.clock(), 100*(idleNow-idle)/(now-total))
+func runTargets(ctx context.Context, targets []string, o options) error {
+	tasks, err := plan(targets)
+	if err != nil {
+		return err
 	}
-	repeated := r.repeat(ctx, results, repeats)
-	var closing strings.Builder
-	err := report(&closing, results, repeated, r.ci)
+	addReportFlags(tasks, o.reportDir)
+	r := &runner{out: os.Stdout, pace: newPace(o.maxJobs), provider: newProvider(), began: time.Now(), retries: o.retries}
+	if o.retries > 0 {
+		// Every task inherits the seed, and so does its retry.
+		seed := strconv.FormatUint(inconclusive.Seed(), 10)
+		os.Setenv(inconclusive.SeedVariable, seed)
+		fmt.Printf("%s=%s\n", inconclusive.SeedVariable, seed)
+	}
+	go r.provider.provide(order(tasks), os.Stdout)
+	results := r.run(ctx, tasks)
+	r.retryInconclusive(ctx, results)
+
+	if o.listSkips {
+		printSkips(os.Stdout, results)
+	}
+	var summary strings.Builder
+	err = report(&summary, results)
 	if ctx.Err() != nil {
 		err = errInterrupted
 	}
-	fmt.Printf("\n%s", closing.String())
-	if file != "" {
-		err = errors.Join(err, os.WriteFile(file, []byte(closing.String()), 0o644))
+	fmt.Printf("\n%s", summary.String())
+	if o.summaryFile != "" {
+		err = errors.Join(err, os.WriteFile(o.summaryFile, []byte(summary.String()), 0o644))
 	}
 	return err
 }
 
-// certified lets each variant write its certificate into a folder of a directory.
-func certified(tasks []task, dir string) []task {
+// addReportFlags makes each variant write its certificate into a folder of dir, if dir is set.
+func addReportFlags(tasks []task, dir string) {
 	for i, t := range tasks {
 		if t.server && dir != "" {
 			tasks[i].command = append(t.command, "-report="+filepath.Join(dir, strings.ReplaceAll(t.name, "/", "-")))
 		}
 	}
-	return tasks
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -11,25 +12,24 @@ import (
 	"strings"
 )
 
-// task is what is run and judged by itself: a package's tests, or a plugin in one variant.
+// task is a command with a result of its own: the tests of a package, or the conformance suite
+// on one variant of a plugin.
 type task struct {
-	name    string   // of this task alone, as in the output: a package's import path, or redis/valkey
-	dir     string   // where the command runs
-	command []string // a go test; -json is added
-	needs   []string // what must be provided before: images, python
-	server  bool     // without what it needs there is nothing to test
-	early   bool     // it does not wait for the task that compiles
-	spare   bool     // it only computes, and takes the time that the others leave
-	vetted  bool     // by another task: go test would look at all dependencies again
-	// only narrows the command to the tests named, as a user types it.
+	name     string   // as in the output: a package's import path, or redis/valkey
+	dir      string   // working directory
+	command  []string // -json is added to a go test command
+	needs    []string // images, or "python", which must be available before the task starts
+	server   bool     // runs the conformance suite, which waits more than it computes
+	compiles bool     // fills the build cache; tasks that start together would each compile the same packages
+	early    bool     // does not wait for the task that compiles
+	spare    bool     // only computes, and runs at a low priority
+	noVet    bool     // go test must not vet, which would analyze all dependencies again
+	// only returns a command that runs only the named tests.
 	only func(tests []string) []string
 }
 
-// vet compiles all packages on its way. What waits for it finds them compiled, where many
-// that begin together would each compile the same.
-var vet = task{name: "go vet ./...", dir: ".", command: []string{"go", "vet", "./..."}, early: true}
-
-func (t task) compiles() bool { return t.name == vet.name }
+// vet compiles all packages as a side effect.
+var vet = task{name: "go vet ./...", dir: ".", command: []string{"go", "vet", "./..."}, compiles: true, early: true}
 
 // typed is a command as a user types it at the module's root.
 func (t task) typed(command []string) string {
@@ -60,27 +60,39 @@ func pluginName(dir string) string {
 	return filepath.Base(dir)
 }
 
-// everything is what runs if nothing is named. First comes what is compiled and tested
-// within seconds, so that a newcomer soon sees a result.
-var everything = []string{"./core/store", "./...", "modules", "conformance"}
+// groups maps a target to the targets that it stands for. The group "all" starts with a
+// package that is compiled and tested within seconds, so that the first result comes early.
+var groups = map[string][]string{
+	"all":     {"./core/store", "./...", "modules", "conformance"},
+	"servers": {"compile", "./plugins/...", "./conformance/scenarios", "conformance"},
+}
 
-// plan makes the tasks for what a user names: package patterns (./core/...), also under the
-// race detector (race:./core), plugins (redis) and variants of them (redis/valkey), all of
-// those (conformance), and other commands ("make lint"; "nice make lint" in the time that the
-// others leave). All is everything.
-func plan(named []string) ([]task, error) {
+// plan returns the tasks for the targets that the package comment describes.
+func plan(targets []string) ([]task, error) {
+	if len(targets) == 0 {
+		return nil, errors.New("name a target, such as quick, ./core/... or redis/valkey")
+	}
 	variants, err := allVariants()
 	if err != nil {
 		return nil, err
 	}
-	if i := slices.Index(named, "all"); i >= 0 {
-		named = slices.Replace(slices.Clone(named), i, i+1, everything...)
+	var named []string
+	for _, target := range targets {
+		if group, ok := groups[target]; ok {
+			named = append(named, group...)
+		} else {
+			named = append(named, target)
+		}
 	}
 	var tasks []task
 	for _, name := range named {
 		var found []task
 		pattern, race := strings.CutPrefix(name, "race:")
 		switch {
+		case name == "quick":
+			found = quickTasks(variants)
+		case name == "compile":
+			found = []task{compile("./conformance/...", "./plugins/...")}
 		case race:
 			found = []task{underRace(strings.Split(pattern, ","))}
 		case slices.Contains(modules, filepath.Clean(name)):
@@ -117,9 +129,9 @@ func plan(named []string) ([]task, error) {
 			}
 		}
 	}
-	if slices.ContainsFunc(tasks, task.compiles) {
+	if slices.ContainsFunc(tasks, func(t task) bool { return t.compiles }) {
 		for i := range tasks {
-			tasks[i].vetted = tasks[i].dir == vet.dir
+			tasks[i].noVet = tasks[i].dir == "."
 		}
 	}
 	return tasks, nil
@@ -165,6 +177,11 @@ func packages(pattern string, variants []task) ([]task, error) {
 		})
 	}
 	return tasks, nil
+}
+
+// compile returns a task that builds packages before the other tasks start.
+func compile(patterns ...string) task {
+	return task{name: "compile", dir: ".", command: append([]string{"go", "build"}, patterns...), compiles: true, early: true}
 }
 
 // module is one task for all packages of another module.

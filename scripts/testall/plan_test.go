@@ -74,8 +74,8 @@ func TestPlan(t *testing.T) {
 		if isPackage := strings.HasPrefix(task.name, "github.com/"); isPackage && len(task.needs) == 0 && i > onServers {
 			t.Errorf("%s needs no server, and comes after %s", task.name, all[onServers].name)
 		}
-		if task.vetted != (task.dir == ".") {
-			t.Errorf("%s in %s is left to go vet of the main module: %t", task.name, task.dir, task.vetted)
+		if task.noVet != (task.dir == ".") {
+			t.Errorf("%s in %s is left to go vet of the main module: %t", task.name, task.dir, task.noVet)
 		}
 	}
 	for pkg, want := range map[string][]string{
@@ -91,7 +91,7 @@ func TestPlan(t *testing.T) {
 		"./core/store": "github.com/anarchon-go/anarchon/core/store", "redis/valkey": "redis/valkey", "sqlite": "sqlite/default",
 		"race:./core,./core/store": "race ./core ./core/store", "make lint": "make lint", "./examples/mybackend": "examples/mybackend",
 	} {
-		if tasks, err := plan([]string{named, named}); err != nil || len(tasks) != 1 || tasks[0].name != want || tasks[0].vetted {
+		if tasks, err := plan([]string{named, named}); err != nil || len(tasks) != 1 || tasks[0].name != want || tasks[0].noVet {
 			t.Errorf("%s is %v, %v", named, tasks, err)
 		}
 	}

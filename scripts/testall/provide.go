@@ -44,12 +44,12 @@ func (p *provider) provide(needs []string, out io.Writer) {
 			images = append(images, need)
 			continue
 		}
-		p.tell(need, script(out, "scripts/setup.sh", need))
+		p.tell(need, script(out, "scripts/require.sh", need))
 	}
 	if len(images) == 0 {
 		return
 	}
-	err := script(out, "scripts/docker.sh")
+	err := script(out, "scripts/require.sh", "engine")
 	if err == nil {
 		heard := &lines{out: out, hear: func(line string) {
 			if name, ok := strings.CutSuffix(line, " is there"); ok {

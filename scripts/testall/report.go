@@ -13,7 +13,7 @@ import (
 func (r *result) leaves() (tests []failure) {
 	for _, f := range r.failed {
 		below := func(other failure) bool { return other.pkg == f.pkg && strings.HasPrefix(other.test, f.test+"/") }
-		if f.proven() || !slices.ContainsFunc(r.failed, below) {
+		if races(f.why) || !slices.ContainsFunc(r.failed, below) {
 			tests = append(tests, f)
 		}
 	}
@@ -46,61 +46,67 @@ func top(test string) string {
 	return test
 }
 
-// report writes what a reader wants to know at the end, the most important last, and
-// returns an error if not all is well. On CI what could not be tested has failed.
-func report(out io.Writer, results []result, repeated []string, ci bool) error {
-	var passed, failed, skipped, packages int
+// report writes the summary, with the most important lines last, and returns an error unless
+// every task ran and passed.
+func report(out io.Writer, results []result) error {
+	var passed, failed, skipped int
+	untested := map[string][]string{} // task names, by the reason why they could not run
 	for _, r := range results {
-		passed, failed, skipped, packages = passed+r.passed, failed+len(r.leaves()), skipped+len(r.skipped), packages+len(r.lines)
-		for _, l := range r.lines {
-			fmt.Fprintln(out, l)
-		}
-	}
-	lacking := map[string][]string{} // tasks, by what they lack
-	for _, r := range results {
-		for _, l := range skips(r.skipped) {
-			fmt.Fprintln(out, "skipped:", l)
+		passed += r.passed
+		failed += len(r.leaves()) + len(r.inconclusive)
+		skipped += len(r.skipped)
+		for _, record := range r.retried {
+			fmt.Fprintf(out, "retried: %s %s: %s\n", r.name, record.Test, clip(record.Reason))
 		}
 		if r.lacks != nil {
-			lacking[r.lacks.Error()] = append(lacking[r.lacks.Error()], r.name)
+			untested[r.lacks.Error()] = append(untested[r.lacks.Error()], r.name)
 		}
 	}
-	for _, r := range repeated {
-		fmt.Fprintln(out, "repeated:", r)
-	}
-	untested := 0
-	for _, why := range slices.Sorted(maps.Keys(lacking)) {
-		untested += len(lacking[why])
-		fmt.Fprintf(out, "not tested: %s: %s\n", strings.Join(lacking[why], ", "), why)
+	for _, why := range slices.Sorted(maps.Keys(untested)) {
+		failed += len(untested[why])
+		fmt.Fprintf(out, "NOT TESTED: %s: %s\n", strings.Join(untested[why], ", "), why)
 	}
 	for _, r := range results {
-		if len(r.failed) == 0 {
-			continue
-		}
-		for _, f := range r.leaves() {
-			fmt.Fprintf(out, "FAILED: %s: %s\n", f.named, clip(f.why))
-		}
-		for _, l := range r.causes {
-			fmt.Fprintln(out, l)
-		}
-		fmt.Fprintf(out, "  run just that: %s\n", r.typed(r.again()))
+		r.printFailures(out)
 	}
 	var err error
 	switch {
 	case failed > 0:
-		err = fmt.Errorf("%d tests or packages failed", failed)
-	case untested > 0 && ci:
-		err = fmt.Errorf("%d variants or packages could not be tested", untested)
-	case passed == 0 && packages == 0:
-		err = errors.New("no test passed: did any run?")
+		err = fmt.Errorf("%d tests or tasks failed", failed)
+	case passed == 0:
+		err = errors.New("no test ran")
 	}
-	word := "PASS"
+	status := "PASS"
 	if err != nil {
-		word = "FAIL"
+		status = "FAIL"
 	}
-	fmt.Fprintf(out, "%s: %d passed, %d failed, %d repeated, %d skipped (tests and subtests), in %d packages; %d not tested\n",
-		word, passed, failed, len(repeated), skipped, packages, untested)
+	fmt.Fprintf(out, "%s: %d passed, %d failed, %d skipped\n", status, passed, failed, skipped)
 	return err
+}
+
+// printFailures lists what failed or stayed inconclusive, and the command that repeats it.
+func (r *result) printFailures(out io.Writer) {
+	for _, record := range r.inconclusive {
+		fmt.Fprintf(out, "INCONCLUSIVE: %s %s: %s\n", r.name, record.Test, clip(record.Reason))
+	}
+	for _, f := range r.leaves() {
+		fmt.Fprintf(out, "FAILED: %s: %s\n", f.named, clip(f.why))
+	}
+	for _, cause := range r.causes {
+		fmt.Fprintln(out, cause)
+	}
+	if len(r.failed)+len(r.inconclusive) > 0 {
+		fmt.Fprintf(out, "  to repeat: %s\n", r.typed(r.again()))
+	}
+}
+
+// printSkips lists the skipped tests of all tasks.
+func printSkips(out io.Writer, results []result) {
+	for _, r := range results {
+		for _, line := range skips(r.skipped) {
+			fmt.Fprintln(out, "skipped:", line)
+		}
+	}
 }
 
 // skips are the skipped tests of a task, a line for each reason.

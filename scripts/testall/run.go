@@ -12,25 +12,29 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// result is what came of a task.
+// result is the outcome of a task.
 type result struct {
 	task
 	summary
-	output []byte // for a reader
-	took   time.Duration
-	cpu    time.Duration // that its processes computed, without those in containers
-	lacks  error         // why it could not be judged
+	inconclusive []inconclusive.Record // tests that reached no conclusion
+	retried      []inconclusive.Record // inconclusive results that were followed by a retry
+	output       []byte                // the output of the failed tests and of other commands
+	took         time.Duration
+	cpu          time.Duration // CPU time of the task's processes, excluding containers
+	lacks        error         // why the task could not run
 }
 
-// runner runs tasks side by side and tells of each one that ends.
+// runner runs tasks in parallel and prints a line for each task that ends.
 type runner struct {
 	out      io.Writer
 	pace     *pace
 	provider *provider
 	began    time.Time
-	ci       bool // a test without its server is not skipped, but fails
+	retries  int // per task; with zero, an inconclusive result is an ordinary failure
 }
 
 var errInterrupted = errors.New("interrupted")
@@ -54,7 +58,7 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 			}
 			t := waiting[i]
 			waiting = slices.Delete(waiting, i, i+1)
-			if lacks := r.provider.lacks(t.needs); lacks != nil && (t.server || r.ci) {
+			if lacks := r.provider.lacks(t.needs); lacks != nil {
 				results = append(results, result{task: t, lacks: lacks})
 				continue
 			}
@@ -63,7 +67,7 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 				latest = t.name
 				r.pace.began(time.Now())
 			}
-			go func() { ended <- execute(ctx, t) }()
+			go func() { ended <- r.execute(ctx, t) }()
 		}
 		if ctx.Err() != nil {
 			for _, t := range waiting {
@@ -78,7 +82,7 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 				r.pace.settled()
 			}
 			results = append(results, done)
-			r.tell(done, fmt.Sprintf("%3d of %d", len(results), len(tasks)))
+			r.printResult(done, fmt.Sprintf("%3d of %d", len(results), len(tasks)))
 			said = time.Now()
 		case <-r.provider.news:
 		case now := <-tick.C:
@@ -137,14 +141,33 @@ func ordinary(running map[string]task) (n int) {
 
 // compiled reports whether the task that compiles for all has ended, or there is none.
 func compiled(waiting []task, running map[string]task) bool {
-	_, compiles := running[vet.name]
-	return !compiles && !slices.ContainsFunc(waiting, task.compiles)
+	for _, t := range running {
+		if t.compiles {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(waiting, func(t task) bool { return t.compiles })
 }
 
-// execute runs a task and reads what it says.
-func execute(ctx context.Context, t task) result {
+// execute runs a task and collects its result.
+func (r *runner) execute(ctx context.Context, t task) result {
 	done := result{task: t}
 	began := time.Now()
+	var err error
+	if r.retries > 0 {
+		err = done.runWithRecords(t.cmd(ctx))
+	} else {
+		err = done.runCommand(t.cmd(ctx))
+	}
+	if err != nil && len(done.failed) == 0 {
+		done.failed = []failure{{named: t.name, unfinished: true, why: err.Error()}}
+	}
+	done.took = time.Since(began)
+	return done
+}
+
+// cmd returns the command of a task.
+func (t task) cmd(ctx context.Context) *exec.Cmd {
 	command := slices.Clone(t.command)
 	if command[0] == "go" && command[1] == "test" {
 		command = slices.Insert(command, 2, "-json")
@@ -154,47 +177,65 @@ func execute(ctx context.Context, t task) result {
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Dir = t.dir
-	// Tests link some hundred plugins and commands; without what only a debugger reads that
-	// takes a quarter less.
+	// The tests link some hundred programs, which takes a quarter less time without debug
+	// information.
 	flags := "-ldflags=-w "
-	if t.vetted {
+	if t.noVet {
 		flags += "-vet=off "
 	}
-	cmd.Env = append(os.Environ(), "GOFLAGS="+flags+os.Getenv("GOFLAGS"))
-	// So do compilers that collect their garbage less often. The user's own settings hold.
-	cmd.Env = append([]string{"GOGC=400", "GOMEMLIMIT=2GiB"}, cmd.Env...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // tests remove their servers
+	// The compiler is faster with fewer garbage collections. The user's own settings come
+	// later, and so take precedence.
+	cmd.Env = append([]string{"GOGC=400", "GOMEMLIMIT=2GiB"}, os.Environ()...)
+	cmd.Env = append(cmd.Env, "GOFLAGS="+flags+os.Getenv("GOFLAGS"))
+	// An interrupt lets the tests remove their servers.
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = time.Minute
+	return cmd
+}
+
+// runWithRecords runs cmd with a file in which its tests record inconclusive results.
+func (r *result) runWithRecords(cmd *exec.Cmd) error {
+	file, err := os.CreateTemp("", "anarchon-inconclusive-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	defer file.Close()
+	cmd.Env = append(cmd.Env, inconclusive.FileVariable+"="+file.Name())
+	err = r.runCommand(cmd)
+	return errors.Join(err, r.readRecords(file))
+}
+
+// runCommand runs cmd and parses its output.
+func (r *result) runCommand(cmd *exec.Cmd) error {
 	var output bytes.Buffer
-	said, say := io.Pipe()
-	cmd.Stdout, cmd.Stderr = say, say
-	read := make(chan error)
-	go func() { read <- done.read(said, &output) }()
+	reader, writer := io.Pipe()
+	cmd.Stdout, cmd.Stderr = writer, writer
+	parsed := make(chan error)
+	go func() { parsed <- r.read(reader, &output) }()
 	err := cmd.Run()
-	say.Close()
-	if readErr := <-read; err == nil {
-		err = readErr
-	}
-	if err != nil && len(done.failed) == 0 {
-		done.failed = []failure{{named: t.name, unfinished: true, why: err.Error()}}
-	}
-	done.output, done.took = output.Bytes(), time.Since(began)
+	writer.Close()
+	err = errors.Join(err, <-parsed)
+	r.output = output.Bytes()
 	if p := cmd.ProcessState; p != nil {
-		done.cpu = p.UserTime() + p.SystemTime()
+		r.cpu = p.UserTime() + p.SystemTime()
 	}
-	return done
+	return err
 }
 
 func (r *runner) clock() string {
 	return fmt.Sprintf("%4ds", int(time.Since(r.began).Seconds()))
 }
 
-// tell shows what a task said, if it failed, and how it ended.
-func (r *runner) tell(done result, count string) {
-	verdict := "ok    "
-	if len(done.failed) > 0 {
-		verdict = "FAILED"
+// printResult prints how a task ended, preceded by its output if it failed.
+func (r *runner) printResult(done result, progress string) {
+	status := "ok    "
+	switch {
+	case len(done.failed) > 0:
+		status = "FAILED"
 		_, _ = r.out.Write(done.output)
+	case len(done.inconclusive) > 0:
+		status = "INCONCLUSIVE"
 	}
-	fmt.Fprintf(r.out, "%s %s  %s %s (%.0f s, %.0f s of them computing)\n", r.clock(), count, verdict, done.name, done.took.Seconds(), done.cpu.Seconds())
+	fmt.Fprintf(r.out, "%s %s  %s %s (%.0f s, %.0f s of CPU time)\n", r.clock(), progress, status, done.name, done.took.Seconds(), done.cpu.Seconds())
 }

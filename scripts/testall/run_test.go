@@ -105,20 +105,15 @@ func goTest(name, script string) task {
 	}}
 }
 
-// TestNotTested: a plugin without its server is not tested, which only CI forbids. A package
-// tests what it can, except on CI, where each of its tests would fail for the same reason.
-func TestNotTested(t *testing.T) {
+// A task whose server is unavailable does not run, and fails the whole run.
+func TestMissingServerFailsTheRun(t *testing.T) {
 	unit, pkg, variant := goTest("unit", `echo '{"Action":"pass","Test":"TestA"}'`), goTest("redisstore", "true"), goTest("redis/valkey", "true")
 	pkg.needs, variant.needs, variant.server = []string{"valkey-9"}, []string{"valkey-9"}, true
-	for ci, want := range map[bool]string{false: "redis/valkey", true: "redis/valkey, redisstore"} {
-		r := &runner{out: new(strings.Builder), pace: newPace(2), provider: newProvider(), ci: ci}
-		r.provider.tell("valkey-9", errors.New("no engine"))
-		var closing strings.Builder
-		if err := report(&closing, r.run(t.Context(), []task{unit, variant, pkg}), nil, ci); (err != nil) != ci {
-			t.Errorf("on CI %t: %v", ci, err)
-		}
-		if want = "not tested: " + want + ": no engine\n"; !strings.Contains(closing.String(), want) {
-			t.Errorf("lacks %q:\n%s", want, closing.String())
-		}
+	r := &runner{out: new(strings.Builder), pace: newPace(2), provider: newProvider()}
+	r.provider.tell("valkey-9", errors.New("no engine"))
+	var summary strings.Builder
+	err := report(&summary, r.run(t.Context(), []task{unit, variant, pkg}))
+	if want := "NOT TESTED: redis/valkey, redisstore: no engine\n"; err == nil || !strings.Contains(summary.String(), want) {
+		t.Errorf("got error %v, want an error and %q in:\n%s", err, want, &summary)
 	}
 }

@@ -25,10 +25,8 @@ type event struct {
 type summary struct {
 	passed  int
 	failed  []failure
-	unbuilt bool // a package does not compile
 	skipped []skip
 	causes  []string // what failing tests said about why
-	lines   []string // the closing line of each package that has tests
 	output  map[string][]string
 	subject map[string]string // by package: what its tests judge, if they say so; see add
 }
@@ -41,12 +39,6 @@ type failure struct {
 	unfinished bool   // it did not end, or ended the process: those after it did not run
 	why        string // all that it said, in one line
 }
-
-// proven reports whether the failure stands however busy the machine was: a store was not atomic,
-// or there is a data race. Such faults are rare, and would pass at the next try.
-func (f failure) proven() bool { return illegalHistory.MatchString(f.why) || races(f.why) }
-
-var illegalHistory = regexp.MustCompile(`\blinear/[\w-]+: fail .* no order of its `)
 
 // races reports whether the race detector or the runtime tell of a data race.
 func races(said string) bool {
@@ -84,7 +76,6 @@ func (s *summary) add(e event, out io.Writer) {
 		}
 		return
 	case "build-output":
-		s.unbuilt = true
 		fmt.Fprint(out, e.Output)
 		return
 	case "pass", "fail", "skip":
@@ -118,9 +109,8 @@ func (s *summary) add(e event, out io.Writer) {
 	}
 }
 
-// endPackage shows the package's own closing line, and all that it said if it
-// failed without a failing test: it panicked, was killed, or was not built. What it said
-// last is then of a test that never ended.
+// endPackage prints the output of a package that failed. If no test failed, the package
+// panicked, was killed or did not build, and its last output belongs to a test that never ended.
 func (s *summary) endPackage(e event, said []string, out io.Writer) {
 	for _, key := range slices.Sorted(maps.Keys(s.output)) {
 		if !strings.HasPrefix(key, e.Package+" ") {
@@ -141,17 +131,6 @@ func (s *summary) endPackage(e event, said []string, out io.Writer) {
 		if !slices.Contains(said, "FAIL\n") {
 			s.failed[len(s.failed)-1].unfinished = true
 		}
-	}
-	i := slices.IndexFunc(said, func(l string) bool {
-		return strings.HasPrefix(l, "ok ") || strings.HasPrefix(l, "FAIL\t") || strings.HasPrefix(l, "---")
-	})
-	if i < 0 {
-		return // no test files
-	}
-	line := strings.TrimSpace(said[i])
-	s.lines = append(s.lines, line)
-	if e.Action != "fail" {
-		fmt.Fprintln(out, line)
 	}
 }
 

@@ -24,8 +24,8 @@ func TestSummary(t *testing.T) {
 {"Action":"output","Package":"a","Output":"ok  \ta\t0.1s\n"}
 {"Action":"pass","Package":"a","Elapsed":0.1}
 `,
-			out:     []string{"building bin/x\n", "ok  \ta\t0.1s\n"},
-			closing: []string{"PASS: 1 passed, 0 failed, 0 repeated, 0 skipped (tests and subtests), in 1 packages; 0 not tested\n"},
+			out:     []string{"building bin/x\n"},
+			closing: []string{"PASS: 1 passed, 0 failed, 0 skipped\n"},
 			not:     []string{"chatter", "none"},
 		},
 		{
@@ -41,9 +41,9 @@ func TestSummary(t *testing.T) {
 {"Action":"fail","Package":"a"}
 `,
 			out:     []string{"a_test.go:1: broken"},
-			closing: []string{"skipped: a TestB: needs root\n", "FAILED: a TestA: a_test.go:1: broken\n", "FAIL: 1 passed, 1 failed, 0 repeated, 1 skipped"},
+			closing: []string{"skipped: a TestB: needs root\n", "FAILED: a TestA: a_test.go:1: broken\n", "FAIL: 1 passed, 1 failed, 1 skipped"},
 			not:     []string{"=== RUN"},
-			err:     "1 tests or packages failed",
+			err:     "1 tests or tasks failed",
 		},
 		{
 			name: "a package does not build",
@@ -55,7 +55,7 @@ func TestSummary(t *testing.T) {
 `,
 			out:     []string{"a.go:1: no\n"},
 			closing: []string{"FAILED: a: FAIL\ta [build failed]\n", "FAIL: 1 passed, 1 failed"},
-			err:     "1 tests or packages failed",
+			err:     "1 tests or tasks failed",
 		},
 		{
 			name: "a test that never ended says what it said last",
@@ -70,7 +70,7 @@ func TestSummary(t *testing.T) {
 			out:     []string{"ThreadSanitizer: CHECK failed\n"},
 			closing: []string{"FAILED: a TestA (did not end): ThreadSanitizer: CHECK failed\n", "FAIL: 1 passed, 1 failed"},
 			not:     []string{"another package's"},
-			err:     "1 tests or packages failed",
+			err:     "1 tests or tasks failed",
 		},
 		{
 			name: "a package that judges several subjects says which, and why at the end",
@@ -91,7 +91,7 @@ func TestSummary(t *testing.T) {
 				"FAILED: redis/valkey: a TestA/b: a.go:1: long story\nconformance: FAILED redis/valkey: b: fail: it was late\n",
 				"skipped: nats/memory: a TestA/b: no clock\n",
 			},
-			err: "1 tests or packages failed",
+			err: "1 tests or tasks failed",
 		},
 		{
 			name: "tests of one name in two packages",
@@ -100,9 +100,9 @@ func TestSummary(t *testing.T) {
 {"Action":"fail","Package":"b","Test":"TestA"}
 `,
 			closing: []string{"FAILED: a TestA: ", "FAILED: b TestA/x: "},
-			err:     "2 tests or packages failed",
+			err:     "2 tests or tasks failed",
 		},
-		{name: "nothing ran", in: "make: nothing\n", closing: []string{"FAIL: 0 passed"}, err: "no test passed"},
+		{name: "nothing ran", in: "make: nothing\n", closing: []string{"FAIL: 0 passed"}, err: "no test ran"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -111,7 +111,8 @@ func TestSummary(t *testing.T) {
 			if err := r.read(strings.NewReader(tt.in), &out); err != nil {
 				t.Fatal(err)
 			}
-			err := report(&out, []result{r}, nil, false)
+			printSkips(&out, []result{r})
+			err := report(&out, []result{r})
 			if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
 				t.Errorf("error = %v, want one with %q", err, tt.err)
 			}

@@ -1,0 +1,115 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+)
+
+// fixtureHeader starts the test file of a fixture. Its variable attempt counts the runs of the
+// test binary, starting at 1.
+const fixtureHeader = `package a
+
+import ("os"; "strconv"; "testing"; "a/inconclusive")
+
+var attempt = func() (n int) {
+	for n = 1; os.Mkdir("attempt"+strconv.Itoa(n), 0o700) != nil; n++ {}
+	return n
+}()
+
+func timeout(t *testing.T) { inconclusive.Fatalf(t, "timeout with seed %d", inconclusive.Seed()) }
+`
+
+func TestRetries(t *testing.T) {
+	library, err := os.ReadFile("../../internal/inconclusive/inconclusive.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv(inconclusive.SeedVariable, "42")
+	for name, c := range map[string]struct {
+		tests     string
+		noRetries bool
+		attempts  int
+		summary   string
+	}{
+		"a timeout is retried with the same seed and listed": {
+			tests:    `func TestA(t *testing.T) { if attempt < 3 { timeout(t) } }`,
+			attempts: 3, summary: "retried: a TestA: timeout with seed 42\nretried: a TestA: timeout with seed 42\nPASS: 1 passed, 0 failed",
+		},
+		"a test that stays inconclusive fails": {
+			tests:    `func TestA(t *testing.T) { inconclusive.Errorf(t, "stalled") }`,
+			attempts: 3, summary: "INCONCLUSIVE: a TestA: stalled\n  to repeat: go test -count=1 .\nFAIL:",
+		},
+		"a test that is skipped in the retry fails": {
+			tests:    `func TestA(t *testing.T) { if attempt == 1 { timeout(t) }; t.Skip() }`,
+			attempts: 2, summary: "FAILED: a TestA: inconclusive, and skipped in the retry",
+		},
+		"a test's own retry is listed": {
+			tests:    `func TestA(t *testing.T) { inconclusive.LogRetry(t, "stalled") }`,
+			attempts: 1, summary: "retried: a TestA: stalled\nPASS:",
+		},
+		"without retries a timeout is a failure": {
+			tests:     `func TestA(t *testing.T) { if attempt == 1 { timeout(t) } }`,
+			noRetries: true, attempts: 1, summary: "FAILED: a TestA",
+		},
+		"a violation is not retried": {
+			tests:    `func TestA(t *testing.T) { if attempt == 1 { t.Error("2 processes won the same slot") } }`,
+			attempts: 1, summary: "2 processes won the same slot\n  to repeat: go test -count=1 . -run '^(TestA)$'\nFAIL:",
+		},
+		"a violation before a timeout is not retried": {
+			tests:    `func TestA(t *testing.T) { if attempt == 1 { t.Error("violation"); timeout(t) } }`,
+			attempts: 1, summary: "FAILED: a TestA",
+		},
+		"a violation in a cleanup after a timeout is not retried": {
+			tests:    `func TestA(t *testing.T) { if attempt == 1 { t.Cleanup(func() { t.Error("violation") }); timeout(t) } }`,
+			attempts: 1, summary: "FAILED: a TestA",
+		},
+		"a violation in a retry is final": {
+			tests:    `func TestA(t *testing.T) { if attempt == 1 { timeout(t) }; if attempt == 2 { t.Error("violation") } }`,
+			attempts: 2, summary: "FAILED: a TestA",
+		},
+		"after a panic the whole package must be repeated": {
+			tests:    `func TestA(t *testing.T) { t.Run("b", func(*testing.T) { panic("once") }) }`,
+			attempts: 1, summary: "  to repeat: go test -count=1 .\nFAIL:",
+		},
+		"a race in the output of a passing test fails": {
+			tests:    `func TestA(t *testing.T) { println("WARNING: DATA RACE") }`,
+			attempts: 1, summary: "FAILED: a TestA: WARNING: DATA RACE",
+		},
+		"a race outside of tests fails": {
+			tests:    `func TestMain(m *testing.M) { println("WARNING: DATA RACE"); m.Run() }; func TestA(t *testing.T) { timeout(t) }`,
+			attempts: 1, summary: "FAILED: a: WARNING: DATA RACE",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			err := os.CopyFS(dir, fstest.MapFS{
+				"go.mod":                       {Data: []byte("module a\n\ngo 1.26\n")},
+				"a_test.go":                    {Data: []byte(fixtureHeader + c.tests)},
+				"inconclusive/inconclusive.go": {Data: library},
+			})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Chdir(dir)
+			r := &runner{out: new(strings.Builder), retries: 2}
+			if c.noRetries {
+				r.retries = 0
+			}
+			results := []result{r.execute(t.Context(), task{name: "a", dir: ".", command: []string{"go", "test", "."}, only: onlyTests("."), noVet: true})}
+			r.retryInconclusive(t.Context(), results)
+			var summary strings.Builder
+			err = report(&summary, results)
+			if !strings.Contains(summary.String(), c.summary) || (err == nil) != strings.Contains(c.summary, "PASS:") {
+				t.Errorf("got error %v, want %q in:\n%s", err, c.summary, &summary)
+			}
+			if attempts, _ := filepath.Glob("attempt*"); len(attempts) != c.attempts {
+				t.Errorf("the tests ran %d times, want %d", len(attempts), c.attempts)
+			}
+		})
+	}
+}
