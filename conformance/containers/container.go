@@ -40,6 +40,11 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 	if err := Answers(ctx); err != nil {
 		return nil, err
 	}
+	if isLocal(ref) {
+		if err := requireImage(ctx, ref); err != nil {
+			return nil, err
+		}
+	}
 	sweepOnce(ctx)
 	// The engine would choose another port at each restart; clients keep theirs.
 	host, err := freePort()
@@ -73,7 +78,7 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 		Logger:           log.New(io.Discard, "", 0), // its errors say enough
 	})
 	if err != nil {
-		err = fmt.Errorf("container of %s: %w%s%s", ref, err, hint(spec.Image, ref), lastWords(c))
+		err = fmt.Errorf("container of %s: %w%s", ref, err, lastWords(c))
 		if c != nil {
 			err = errors.Join(err, remove(c))
 		}
@@ -128,14 +133,6 @@ func (c *Container) Exec(ctx context.Context, command ...string) (string, error)
 		return string(b), fmt.Errorf("%q in the container: exit code %d: %s", command, code, b)
 	}
 	return string(b), nil
-}
-
-// hint says how to get an image of ours.
-func hint(image, ref string) string {
-	if ref == "anarchon/"+image+":local" {
-		return "; if there is no such image, make it with: make images"
-	}
-	return ""
 }
 
 func lastWords(c testcontainers.Container) string {

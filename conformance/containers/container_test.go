@@ -22,7 +22,10 @@ func start(t *testing.T) *Container { return startIn(t, nil) }
 
 func startIn(t *testing.T, n *Network) *Container {
 	t.Helper()
-	Need(t)
+	if testing.Short() {
+		t.Skip("-short: the test needs a server in a container")
+	}
+	NeedImage(t, "redis-8.6")
 	c, err := Start(t.Context(), Spec{
 		Network: n,
 		Image:   "redis-8.6",
@@ -236,8 +239,10 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	}
 	Need(t)
 	_, err := Start(t.Context(), Spec{Image: "no-such-server-1.0", Port: 1})
-	if err == nil || !strings.Contains(err.Error(), "make images") {
-		t.Errorf("an image that is not there: %v", err)
+	// The exact text shows that the name was not pulled, which would add the registry's error.
+	const want = "the container engine has no image anarchon/no-such-server-1.0:local; create it with: make images"
+	if err == nil || err.Error() != want {
+		t.Errorf("starting a missing image returned %v, want %s", err, want)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
 
@@ -43,18 +44,26 @@ func NeedImage(t T, image string) {
 	Need(t)
 	ref, err := reference(image)
 	if err == nil {
-		err = withEngine(context.Background(), func(e *testcontainers.DockerClient) error {
-			_, err := e.ImageInspect(context.Background(), ref)
-			return err
-		})
+		err = requireImage(context.Background(), ref)
 	}
 	switch {
 	case err == nil:
 	case os.Getenv("CI") == "true":
 		t.Fatal(err)
 	default:
-		t.Skip(err, ": make images says why it can't be had")
+		t.Skip(err)
 	}
+}
+
+// requireImage returns an error unless the engine already has the image. It pulls nothing.
+func requireImage(ctx context.Context, ref string) error {
+	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
+		_, err := e.ImageInspect(ctx, ref)
+		if errdefs.IsNotFound(err) {
+			return fmt.Errorf("the container engine has no image %s; create it with: make images", ref)
+		}
+		return err
+	})
 }
 
 // Answers finds the engine and asks it. The error is an [ErrNoEngine], with what to do.

@@ -64,3 +64,9 @@ func reference(image string) (string, error) {
 	}
 	return "anarchon/" + image + ":local", nil
 }
+
+// isLocal reports whether ref names an image that make images creates. Such a name must never
+// be pulled, because anyone could publish an image under it in a public registry.
+func isLocal(ref string) bool {
+	return strings.HasPrefix(ref, "anarchon/") && strings.HasSuffix(ref, ":local")
+}
