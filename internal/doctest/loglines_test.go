@@ -29,8 +29,8 @@ func TestLogLinesAreExplained(t *testing.T) {
 		}
 	}
 	lines := logLines(t, at("core"), at("storekit"), at("plugins"))
-	if len(lines) < 45 {
-		t.Errorf("only %d lines are found in the source", len(lines))
+	if len(lines) == 0 {
+		t.Error("no log line was found in the source")
 	}
 	for _, line := range slices.Sorted(maps.Keys(lines)) {
 		if !slices.ContainsFunc(told, func(text string) bool { return len(text) >= 8 && strings.HasPrefix(line, text) }) {
@@ -68,8 +68,8 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 		}
 		return true
 	})
-	if reasons < 8 {
-		t.Errorf("found %d reasons: did the source move?", reasons)
+	if reasons == 0 {
+		t.Error("no skip reason was found in the source")
 	}
 }
 

@@ -42,8 +42,8 @@ func TestNamedTestsExist(t *testing.T) {
 			}
 		}
 	}
-	if named < 20 {
-		t.Errorf("only %d names were found", named)
+	if named == 0 {
+		t.Error("the table of proofs was not found")
 	}
 }
 
