@@ -53,12 +53,13 @@ func TestBadSurroundings(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.engine {
+				skipUnderShort(t)
 				containers.Need(t)
 			}
 			for name, value := range tc.env {
 				t.Setenv(name, value)
 			}
-			out, exit := typed(t, "-plugin", beside(t, tc.settings), "-test.run", "TestConformance")
+			out, exit := typedPlainly(t, "-plugin", beside(t, tc.settings), "-test.run", "TestConformance")
 			if exit != 1 {
 				t.Errorf("exit status %d; want 1", exit)
 			}

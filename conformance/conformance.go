@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -17,10 +16,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/tail"
 )
 
@@ -41,12 +42,19 @@ type Options struct {
 	Seed uint64
 }
 
+// testSettings holds what differs between [Run] and this package's TestConformance.
+type testSettings struct {
+	again     func(id string, seed uint64) string // returns the command that repeats a check
+	noRetries bool                                // leaves all retries to the test runner
+	afterPass func()                              // if not nil, is called after cleanup if no check failed
+}
+
 // Run judges a plugin: each check is a parallel subtest of t, and when all are
 // over the verdict on them fails t if anything is wrong, or missing. The checks
 // begin when the test function that called Run returns.
 func Run(t *testing.T, o Options) {
 	t.Helper()
-	run(t, o, func(id string, seed uint64) string { return o.again(t.Name(), id, seed) })
+	run(t, o, testSettings{again: func(id string, seed uint64) string { return o.again(t.Name(), id, seed) }})
 }
 
 // again says how to repeat a check of a test. The command takes the seed without a
@@ -60,18 +68,29 @@ func (o Options) subject() subject.Options {
 	return subject.Options{Path: o.Plugin, Variant: o.Variant, Config: o.Config}
 }
 
-// run is Run; again is the command that repeats a check.
-func run(t *testing.T, o Options, again func(id string, seed uint64) string) {
+// run implements Run.
+func run(t *testing.T, o Options, settings testSettings) {
 	t.Helper()
+	passed := false // t.Failed is not enough, because an inconclusive result may leave it false
+	t.Cleanup(func() {
+		if passed && !t.Failed() && settings.afterPass != nil {
+			settings.afterPass()
+		}
+	})
 	ctx := launchContext(t)
 	if o.Seed == 0 {
-		o.Seed = rand.Uint64()
+		o.Seed = inconclusive.Seed()
 	}
 	must := func(err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatalf("error: %v\n%s", err, failed(label(o.Plugin, o.Variant), "no check: error: "+err.Error()))
+		if err == nil {
+			return
 		}
+		text := fmt.Sprintf("error: %v\n%s", err, failed(label(o.Plugin, o.Variant), "no check: error: "+err.Error()))
+		if transient.Is(err) {
+			inconclusive.Fatalf(t, "%s", text)
+		}
+		t.Fatal(text)
 	}
 	if o.Report != "" {
 		path, err := subject.Out(o.Report)
@@ -88,15 +107,18 @@ func run(t *testing.T, o Options, again func(id string, seed uint64) string) {
 	must(err)
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil {
-			t.Errorf("error: %v", err)
+			reportFailure(t, transient.Is(err), "error: %v", err)
 		}
 	})
 	s, err := session.Open(ctx, &kit.Suite{Subject: p, Seed: o.Seed}, p.Kind())
 	must(err)
+	if settings.noRetries {
+		s.MaxRetries = 0
+	}
 	out.Printf("built and opened after %.1f s", time.Since(began).Seconds())
 	t.Cleanup(func() {
-		finish(t, s, label(o.Plugin, o.Variant), o.Report, out)
-		if text := words.String(); t.Failed() && text != "" {
+		passed = finish(t, s, label(o.Plugin, o.Variant), o.Report, out)
+		if text := words.String(); !passed && text != "" {
 			t.Logf("the last warnings of plugins and host:\n%s", text)
 		}
 	})
@@ -113,13 +135,16 @@ func run(t *testing.T, o Options, again func(id string, seed uint64) string) {
 				t.Parallel()
 				res = others.result(ctx, c)
 			}
-			tell(t, res, again(c.ID, o.Seed))
+			tell(t, res, settings.again(c.ID, o.Seed))
 		})
 	}
 }
 
 // tell makes a result one of go test's.
 func tell(t *testing.T, res kit.Result, again string) {
+	for _, reason := range res.Retries {
+		inconclusive.LogRetry(t, reason)
+	}
 	switch res.Outcome {
 	case kit.Pass:
 		for _, f := range res.Figures {
@@ -128,9 +153,31 @@ func tell(t *testing.T, res kit.Result, again string) {
 	case kit.Skip:
 		t.Skip(res.Reason)
 	default:
-		t.Errorf("%s  again:  %s", res.Text(), again)
+		reportFailure(t, res.Inconclusive, "%s  again:  %s", res.Text(), again)
 	}
 }
+
+// reportFailure reports a final failure, or an inconclusive result that the test runner may retry.
+func reportFailure(t *testing.T, isInconclusive bool, format string, args ...any) {
+	t.Helper()
+	if isInconclusive {
+		inconclusive.Errorf(t, format, args...)
+	} else {
+		t.Errorf(format, args...)
+	}
+}
+
+// onlyInconclusive reports whether every problem of the verdict is an inconclusive check.
+func onlyInconclusive(r *report.Report) bool {
+	explained := map[string]bool{}
+	for _, res := range r.Results {
+		explained[problem(res)] = res.Inconclusive
+	}
+	return !slices.ContainsFunc(r.Verdict.Problems, func(p string) bool { return !explained[p] })
+}
+
+// problem returns the line with which a verdict names a check that failed.
+func problem(res kit.Result) string { return fmt.Sprintf("%s: %v", res.Check.ID, res.Outcome) }
 
 // label names a run: the plugin's directory and the variant.
 func label(plugin, variant string) string {
@@ -153,7 +200,7 @@ func failures(r *report.Report, label string) string {
 	said := map[string]bool{}
 	for _, res := range r.Results {
 		if res.Outcome.Bad() {
-			said[fmt.Sprintf("%s: %v", res.Check.ID, res.Outcome)] = true
+			said[problem(res)] = true
 			fmt.Fprintln(&b, failed(label, fmt.Sprintf("%s: %v: %s", res.Check.ID, res.Outcome, res.Reason)))
 		}
 	}
@@ -174,21 +221,23 @@ func families(all []kit.Check) (names []string) {
 	return names
 }
 
-// finish judges the run and writes the report, if a directory for it was given.
-func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger) {
+// finish judges the run and writes the report, if a directory for it was given. It
+// reports whether the verdict is good and the subject was closed.
+func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger) (passed bool) {
 	if s.Done() == 0 && !t.Failed() {
 		t.Errorf("error: -run and -skip leave none of the %d checks; a check is TestConformance/FAMILY/NAME, a family without the last part, and the families are %s", len(s.Checks()), strings.Join(families(s.Checks()), ", "))
 	}
 	r, err := s.Close()
 	if err != nil {
-		t.Errorf("error: closing the subject: %v", err)
+		reportFailure(t, transient.Is(err), "error: closing the subject: %v", err)
 	}
+	passed = r.Verdict.OK && err == nil
 	out.Print(r.Table())
 	if !r.Verdict.OK {
-		t.Errorf("%s\n%s\n%s", r.Line(), r.Verdict, failures(r, label))
+		reportFailure(t, onlyInconclusive(r), "%s\n%s\n%s", r.Line(), r.Verdict, failures(r, label))
 	}
 	if dir == "" {
-		return
+		return passed
 	}
 	path, err := subject.Out(dir)
 	if err == nil {
@@ -196,9 +245,10 @@ func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger
 	}
 	if err != nil {
 		t.Errorf("error: writing the report: %v", err)
-		return
+		return passed
 	}
 	out.Printf("report: %s", path)
+	return passed
 }
 
 // timeNeeded is what a run may take on a slow machine, build included.
@@ -241,7 +291,7 @@ func (c *crew) result(ctx context.Context, check kit.Check) kit.Result {
 	if res, ok := <-c.selected[check.ID]; ok {
 		return res
 	}
-	return kit.Result{Check: check, Outcome: kit.Error, Reason: fmt.Sprintf("it was not begun: %v", context.Cause(ctx))}
+	return kit.Result{Check: check, Outcome: kit.Error, Inconclusive: true, Reason: fmt.Sprintf("it was not begun: %v", context.Cause(ctx))}
 }
 
 func (c *crew) work(ctx context.Context) {

@@ -85,12 +85,13 @@ func TestConformance(t *testing.T) {
 		t.Skip("no plugin to judge; name one with -plugin=DIR_OR_BINARY, e.g. go test ./conformance -plugin=./plugins/sqlite")
 	}
 	judged = true
-	t.Cleanup(func() { // when all is closed
-		if said := leak(10 * time.Second); said != "" && !t.Failed() { // a hanging call leaves some, and failed
+	checkLeaks := func() { // only after a pass, because a call that hangs leaves goroutines
+		if said := leak(10 * time.Second); said != "" {
 			t.Errorf("error: %s", said)
 		}
-	})
-	run(t, Options{Plugin: flags.plugin, Variant: flags.variant, Config: flags.config, Report: flags.report, Seed: flags.seed}, flags.again)
+	}
+	run(t, Options{Plugin: flags.plugin, Variant: flags.variant, Config: flags.config, Report: flags.report, Seed: flags.seed},
+		testSettings{again: flags.again, noRetries: true, afterPass: checkLeaks})
 }
 
 // again is the command that repeats one check.

@@ -46,8 +46,11 @@
 // server, say, stands in the verdict's line as NOT COVERED. A run of a selection (-run,
 // -skip) can only be partial, and one that selects nothing fails.
 //
-// A check that could not see what it had to see, as happens on a busy machine, is made
-// again when no other runs, and says so.
+// A result that a slow machine can explain, such as a timeout or a store that stayed
+// unavailable, is labelled "inconclusive". It still fails the run. If a check could not
+// create the situation that it tests, [Run] and the anarchon command run the check again,
+// alone and with the same seed, at most twice, and log the retry; go test ./conformance does
+// not. A check that observed a violation is never retried, even if it also timed out.
 //
 // Checks mostly wait, for leases to end. So twice as many run at once as there are
 // processors, whatever go test does otherwise; -parallel N says another number.

@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"os/exec"
@@ -11,17 +12,57 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// typed runs this test binary with flags, as go test does, and returns what it
-// printed and its exit status.
+// typed runs this test binary with flags, as go test does, and returns what it printed and its
+// exit status. If the run is inconclusive and has no failure, the calling test is inconclusive.
 func typed(t *testing.T, args ...string) (string, int) {
+	t.Helper()
+	out, exit, records := typedUnderRunner(t, args...)
+	if exit == 0 && len(records) > 0 {
+		inconclusive.Fatalf(t, "%s\n%s", records[0].Test, out)
+	}
+	return out, exit
+}
+
+// typedUnderRunner runs this test binary as the test runner does, and also returns the
+// inconclusive results that it recorded.
+func typedUnderRunner(t *testing.T, args ...string) (out string, exit int, records []inconclusive.Record) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "records")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, exit = typedWithEnv(t, []string{inconclusive.FileVariable + "=" + file}, args...)
+	lines, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for line := range bytes.Lines(lines) {
+		var record inconclusive.Record
+		if err := json.Unmarshal(line, &record); err != nil {
+			t.Fatal(err)
+		}
+		records = append(records, record)
+	}
+	return out, exit, records
+}
+
+// typedPlainly runs this test binary without a test runner, so an inconclusive result fails the run.
+func typedPlainly(t *testing.T, args ...string) (string, int) {
+	t.Helper()
+	return typedWithEnv(t, nil, args...)
+}
+
+func typedWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), self, args...)
+	cmd.Env = append(cmd.Environ(), env...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	err = cmd.Run()
@@ -154,8 +195,13 @@ func TestDoor(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			run := typed
+			if slices.Contains(tc.args, "hang") {
+				skipUnderShort(t)
+				run = typedPlainly
+			}
 			t.Parallel()
-			out, exit := typed(t, tc.args...)
+			out, exit := run(t, tc.args...)
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}

@@ -97,7 +97,11 @@ func TestOrphan(t *testing.T) {
 	}
 	for check, exit := range map[string]int{"claim/running": 0, "kill/holder": 0, "kill/host": 1} {
 		t.Run(check, func(t *testing.T) {
-			out, got := typed(t, "-plugin", plugin, "-test.run", "TestConformance/"+check+"$")
+			run := typed
+			if exit != 0 { // a plugin that ends too late is reported as inconclusive
+				run = typedPlainly
+			}
+			out, got := run(t, "-plugin", plugin, "-test.run", "TestConformance/"+check+"$")
 			if got != exit {
 				t.Errorf("exit status %d; want %d\n%s", got, exit, out)
 			}

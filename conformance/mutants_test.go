@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // The kit's tests run checks in bubbles of virtual time: a lease ends as soon as
@@ -46,6 +47,26 @@ func judge(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (res
 	return res
 }
 
+// seedCount returns how many seeds a test uses: all of them, or one under -short.
+func seedCount(all int) uint64 {
+	if testing.Short() {
+		return uint64(min(all, 1))
+	}
+	return uint64(all)
+}
+
+// skipUnderShort skips a test that runs every check once more, or waits for real timeouts.
+func skipUnderShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("too slow for -short")
+	}
+}
+
+// deadlineMutants are the mutants whose only symptom is a missed deadline or an unavailable
+// store. Every other mutant must cause a failure that is not retried.
+var deadlineMutants = []string{"connection-per-call", "gives-up-at-once", "never-connects-again", "orphan", "stopped-keeps-lock"}
+
 func TestMutantsAreCaught(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
@@ -59,10 +80,13 @@ func TestMutantsAreCaught(t *testing.T) {
 			if _, ok := promise.Get(m.Breaks); !ok {
 				t.Errorf("breaks %q, which is no promise", m.Breaks)
 			}
-			for seed := range uint64(3) {
+			for seed := range seedCount(3) {
 				res := judge(t, seed, c, func() kit.Subject { return m.Open(mutants.Setting{ClaimOnly: bounded}) })
 				if res.Outcome != kit.Fail {
 					t.Fatalf("seed %d: %s (%s) must be caught by %s, and that is %v\n%s", seed, m.Name, m.Says, m.Check, res.Outcome, res.Text())
+				}
+				if res.Inconclusive && !slices.Contains(deadlineMutants, m.Name) {
+					t.Errorf("seed %d: the failure of %s is marked inconclusive\n%s", seed, m.Name, res.Text())
 				}
 				if seed == 0 {
 					t.Log(res.Text())
@@ -89,7 +113,7 @@ func TestUncoveredFaults(t *testing.T) {
 			if uncovered == listed[f.String()] {
 				t.Errorf("%v store, fault %v: listed %v, uncovered %v; it must be one of both", kind, f, listed[f.String()], uncovered)
 			}
-			if !uncovered {
+			if !uncovered || testing.Short() {
 				continue
 			}
 			for _, c := range checks.For(kind) {
@@ -126,7 +150,8 @@ var lags = map[string]func() time.Duration{
 	},
 }
 
-// The right stores pass everything with twenty seeds each, however slow the machine.
+// The right stores pass everything with twenty seeds each, however slow the machine. Under
+// -short, one store of each kind runs one seed with stalls.
 func TestTruthPasses(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
@@ -141,15 +166,21 @@ func TestTruthPasses(t *testing.T) {
 		{"claim-only, no clock", store.KindClaimOnly, model.ClaimOnly{NoClock: true}},
 		{"claim-only, no fence", store.KindClaimOnly, model.ClaimOnly{NoFence: true, NoClock: true, Memory: store.Memory{Window: 5 * time.Minute}}},
 	}
+	if testing.Short() {
+		truths = truths[:2]
+	}
 	for _, truth := range truths {
 		expected, err := verdict.For(truth.kind)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i, lag := range slices.Sorted(maps.Keys(lags)) {
+			if testing.Short() && lag != "stalls" {
+				continue
+			}
 			t.Run(truth.name+"/"+lag, func(t *testing.T) {
 				t.Parallel()
-				for seed := uint64(5 * i); seed < uint64(5*i+5); seed++ {
+				for seed := uint64(5 * i); seed < uint64(5*i)+seedCount(5); seed++ {
 					var results []kit.Result
 					for _, c := range checks.For(truth.kind) {
 						setting := mutants.Setting{Lag: lags[lag], ClaimOnly: truth.ClaimOnly}
@@ -159,6 +190,9 @@ func TestTruthPasses(t *testing.T) {
 						res := judge(t, seed, c, func() kit.Subject {
 							return mutants.Model(truth.kind, model.NoFault, setting)
 						})
+						if res.Disturbed { // the random lags kept the check from creating its situation
+							inconclusive.Fatalf(t, "seed %d: %s", seed, res.Text())
+						}
 						if res.Outcome != kit.Pass {
 							t.Errorf("seed %d: a right store is judged wrongly\n%s", seed, res.Text())
 						}
@@ -186,6 +220,7 @@ func (s oneNamespace) Open(ctx context.Context, namespace string) (kit.Process, 
 // A plugin without namespaces fails for that, and for that only.
 func TestWithoutNamespaces(t *testing.T) {
 	kitTest(t)
+	skipUnderShort(t)
 	for _, c := range checks.For(store.KindLease) {
 		res := judge(t, 1, c, func() kit.Subject {
 			return oneNamespace{mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)}
@@ -222,6 +257,7 @@ func (noHistory) History(_ context.Context, q store.HistoryRequest) (store.Histo
 // A plugin without a history passes all that does not say that it needs one.
 func TestWithoutHistory(t *testing.T) {
 	kitTest(t)
+	skipUnderShort(t)
 	for _, c := range checks.For(store.KindClaimOnly) {
 		res := judge(t, 1, c, func() kit.Subject {
 			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*subject.Memory)

@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-var seriesSeeds = flag.Int("seeds", 50, "how many seeds right stores must pass in the checks that draw what they do")
+var seriesSeeds = flag.Int("seeds", 50, "how many seeds right stores must pass in the checks that draw what they do; -short uses one")
 
 // The checks that draw what they do pass right stores with many seeds, whatever the
 // machine is like: a false alarm is the likeliest fault of such a check.
@@ -26,7 +26,7 @@ func TestSeriesPassTheTruth(t *testing.T) {
 		if !ok {
 			t.Fatalf("no check %s", id)
 		}
-		for seed := range uint64(*seriesSeeds) {
+		for seed := range seedCount(*seriesSeeds) {
 			for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 				t.Run(fmt.Sprintf("%s/%v/seed %d", id, kind, seed), func(t *testing.T) {
 					t.Parallel()
@@ -34,7 +34,7 @@ func TestSeriesPassTheTruth(t *testing.T) {
 					setting := mutants.Setting{Lag: lags[names[i%len(names)]], ClaimOnly: claimOnly[i%len(claimOnly)]}
 					res := judge(t, seed, c, func() kit.Subject { return mutants.Model(kind, model.NoFault, setting) })
 					if res.Outcome != kit.Pass {
-						t.Errorf("a right store is judged wrongly\n%s", res.Text())
+						reportFailure(t, res.Disturbed, "a right store is judged wrongly\n%s", res.Text())
 					}
 				})
 			}

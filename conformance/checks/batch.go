@@ -24,17 +24,20 @@ var batchChecks = []kit.Check{{
 		ready.Add(runs * askers)
 		r.Parallel(runs, func(run int) {
 			var claims [askers]kit.Grant // if they win
+			defer wantAtMostOneWinner(r, claims[:])
 			r.Parallel(askers, func(i int) {
 				req := r.Ask(r.Job(fmt.Sprintf("j%d", run)), run, fmt.Sprintf("i%d-%d", run, i))
 				ready.Done()
 				ready.Wait()
 				var a, b kit.Claimed
-				sideBySide(r, func() { a = c.Claim(req) }, func() { b = c.Claim(req) })
+				sideBySide(r, func() {
+					a = c.Claim(req)
+					claims[i] = kit.Grant{Claimed: a, Req: req}
+				}, func() { b = c.Claim(req) })
 				if a.Verdict != b.Verdict || a.Attempt != b.Attempt || a.Token != b.Token {
 					r.Fatalf("one claim was sent twice at once: the answers are %v, attempt %d, token %d, and %v, attempt %d, token %d", a.Verdict, a.Attempt, a.Token, b.Verdict, b.Attempt, b.Token)
 				}
 				c.Want(req, a, store.VerdictWon, takenAs(r))
-				claims[i] = kit.Grant{Claimed: a, Req: req}
 			})
 			g := winner(r, claims[:])
 			for _, a := range claims {
@@ -62,9 +65,9 @@ var batchChecks = []kit.Check{{
 			a, err := c.TryClaim(req)
 			switch bad := i%3 == 0; {
 			case bad && !errors.Is(err, store.ErrInvalid):
-				r.Fatalf("a claim with the claim id of another job, among others at once: want the error invalid, got %v, error %v", a.Verdict, err)
+				r.Unexpected(err, "a claim with the claim id of another job, among others at once: want the error invalid, got %v, error %v", a.Verdict, err)
 			case !bad && (err != nil || a.Verdict != store.VerdictWon):
-				r.Fatalf("a good claim among bad ones at once: want won, got %v, error %v", a.Verdict, err)
+				r.Unexpected(err, "a good claim among bad ones at once: want won, got %v, error %v", a.Verdict, err)
 			}
 		})
 		same(r, g, c.Claim(g.Req))

@@ -36,7 +36,14 @@ var clockChecks = only(promise.Lease, []kit.Check{{
 		if off := (here.By - r.Skew().Abs()).Abs(); off > 30*time.Second {
 			r.Fatalf("the store's clock is %v ahead of this machine's, and a slot of now by this machine's is %v by %v", r.Skew(), here.Verdict, here.By)
 		}
-		complete(c, ask("there", time.Now().Add(r.Skew())))
+		asked := time.Now()
+		there := ask("there", asked.Add(r.Skew()))
+		a := c.Claim(there)
+		if took := a.Returned.Sub(asked); a.Verdict == store.VerdictLate && took > bound/2 {
+			r.Inconclusive("the claim took %v, so it may really have been more than %v late", kit.Wait(took), bound)
+		}
+		c.Want(there, a, store.VerdictWon)
+		c.Record(kit.Grant{Claimed: a, Req: there}, store.OutcomeSuccess, "")
 		r.Figure("the store's clock is ahead by", "%v", r.Skew())
 	},
 }, {

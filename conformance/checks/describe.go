@@ -72,11 +72,11 @@ var describeChecks = []kit.Check{{
 		} {
 			switch {
 			case verb.declared && verb.err != nil:
-				r.Fatalf("the plugin declares kind %v, history %v; %s fails: %v", d.Kind, d.History, verb.name, verb.err)
+				r.Unexpected(verb.err, "the plugin declares kind %v, history %v; %s fails: %v", d.Kind, d.History, verb.name, verb.err)
 			case !verb.declared && verb.name == "history" && verb.err == nil && len(page.Attempts) == 0:
 			// An empty history is as good as none.
 			case !verb.declared && !errors.Is(verb.err, store.ErrUnsupported):
-				r.Fatalf("the plugin declares kind %v, history %v; %s must be unsupported, and its error is %v", d.Kind, d.History, verb.name, verb.err)
+				r.Unexpected(verb.err, "the plugin declares kind %v, history %v; %s must be unsupported, and its error is %v", d.Kind, d.History, verb.name, verb.err)
 			}
 		}
 		if d.History && (len(page.Attempts) != 1 || page.Attempts[0].Status != store.StatusRunning) {

@@ -152,7 +152,7 @@ var errorChecks = []kit.Check{{
 			start := time.Now()
 			_, err := p[0].TryClaimContext(ctx, req)
 			if took := time.Since(start); took > 2*time.Second {
-				r.Fatalf("a claim whose context was over returned after %v", kit.Wait(took))
+				r.Overdue("a claim whose context was over returned after %v", kit.Wait(took))
 			}
 			if err != nil && errors.Is(err, store.ErrInvalid) {
 				r.Fatalf("a claim whose context was over is called invalid: %v", err)
@@ -167,7 +167,7 @@ var errorChecks = []kit.Check{{
 func wantInvalid(r *kit.Run, what, field string, err error) {
 	switch {
 	case !errors.Is(err, store.ErrInvalid):
-		r.Fatalf("%s: want the error invalid, got %v", what, err)
+		r.Unexpected(err, "%s: want the error invalid, got %v", what, err)
 	case !strings.Contains(err.Error(), field):
 		r.Fatalf("%s: the error must name the field %q; it is %q", what, field, err)
 	}

@@ -22,21 +22,7 @@ var exploreChecks = []kit.Check{{
 	Do: func(r *kit.Run) {
 		clients := r.Open(2)
 		for script := range 30 {
-			rec := history.NewRecorder(fmt.Sprintf("a script, %s", r.Description().Product), r.Description().Kind)
-			p := &player{r: r, job: r.Job(fmt.Sprintf("s%d", script)), lease: r.Lease() / 10, last: map[int]int{}}
-			for _, c := range clients {
-				p.stores = append(p.stores, rec.Store(c.Name(), c.Store()))
-			}
-			for n := range 5 + r.IntN(26) {
-				p.must(p.step(n))
-			}
-			p.must(p.recall(p.stores[0]))
-			p.must(p.history(p.stores[0]))
-			h := rec.History()
-			h.InTurn()
-			if j := history.Judge(h, 0); j.Verdict != history.Legal {
-				conclude(r, h, j)
-			}
+			playScript(r, clients, script)
 		}
 	},
 }, {
@@ -52,6 +38,26 @@ var exploreChecks = []kit.Check{{
 		}
 	},
 }}
+
+// playScript makes a random sequence of calls for one job and verifies their history.
+func playScript(r *kit.Run, clients []*kit.Client, script int) {
+	rec := history.NewRecorder(fmt.Sprintf("a script, %s", r.Description().Product), r.Description().Kind)
+	defer func() { wantNoDoubleGrant(r, rec.History()) }() // also if a call times out
+	p := &player{r: r, job: r.Job(fmt.Sprintf("s%d", script)), lease: r.Lease() / 10, last: map[int]int{}}
+	for _, c := range clients {
+		p.stores = append(p.stores, rec.Store(c.Name(), c.Store()))
+	}
+	for n := range 5 + r.IntN(26) {
+		p.must(p.step(n))
+	}
+	p.must(p.recall(p.stores[0]))
+	p.must(p.history(p.stores[0]))
+	h := rec.History()
+	h.InTurn()
+	if j := history.Judge(h, 0); j.Verdict != history.Legal {
+		conclude(r, h, j)
+	}
+}
 
 // player plays a script, one call after the other.
 type player struct {

@@ -49,7 +49,7 @@ var formatChecks = []kit.Check{{
 			case err == nil:
 				r.Fatalf("a store of the next format was opened")
 			case !errors.Is(err, store.ErrStoreFormat):
-				r.Fatalf("opening a store of the next format: want the error %q, got: %v", store.ErrStoreFormat, err)
+				r.Unexpected(err, "opening a store of the next format: want the error %q, got: %v", store.ErrStoreFormat, err)
 			case !strings.Contains(err.Error(), fmt.Sprint(mine)) || !strings.Contains(err.Error(), fmt.Sprint(mine+1)):
 				r.Fatalf("the error must name the store's format %d, and %d which the plugin knows: %v", mine+1, mine, err)
 			}

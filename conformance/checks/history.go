@@ -203,7 +203,7 @@ var historyChecks = []kit.Check{{
 		}
 		for _, page := range []string{"0", "-1", "99999999999999999999", "1/2", "1:2"} {
 			if a, err := c.TryHistory(store.HistoryRequest{Job: job, Limit: 2, Page: page}); err != nil && !errors.Is(err, store.ErrInvalid) {
-				r.Fatalf("page %q: want an answer or the error invalid; got %d attempts, error %v", page, len(a.Attempts), err)
+				r.Unexpected(err, "page %q: want an answer or the error invalid; got %d attempts, error %v", page, len(a.Attempts), err)
 			}
 		}
 		wantUntouched(r, c, job, before, "reading a strange page")

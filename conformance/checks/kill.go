@@ -142,7 +142,7 @@ func killHost(r *kit.Run, h kit.Host) {
 	}
 	began := time.Now()
 	if !soon(r, func() bool { return !h.PluginLives() }) {
-		r.Fatalf("the host was killed, and its plugin still runs 5 s later")
+		r.Overdue("the host was killed, and its plugin still runs 5 s later")
 	}
 	r.Figure("plugin ended after its host", "%v", kit.Wait(time.Since(began)))
 }

@@ -59,6 +59,7 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 		began := time.Now()
 		j := history.Judge(h, 0)
 		if j.Verdict == history.Unknown && round < linearRounds {
+			wantNoDoubleGrant(r, h)
 			r.Figure("not judged", "%d calls: %s", len(h.Ops), j.Reason)
 			continue
 		}
@@ -79,6 +80,18 @@ func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int)
 	rec := history.NewRecorder(fmt.Sprintf("%v store, %s", kind, r.Description().Product), kind)
 	lease := r.Lease() / 4
 	lacks := []string{"anything"}
+	settled, aborted := rec.History(), true // settled holds the turns that were completed
+	defer func() {
+		if !aborted {
+			return
+		}
+		// A call timed out or failed. The current turn lacks the calls that did not
+		// return, so only a double grant can be proved from it.
+		if j := history.Judge(settled, 0); j.Verdict == history.Illegal {
+			conclude(r, settled, j)
+		}
+		wantNoDoubleGrant(r, rec.History())
+	}()
 	for turn := 0; (turn < linearTurns || len(lacks) > 0) && rec.Elapsed() < linearMost; turn++ {
 		var sides []*traffic.Traffic
 		var workers []*traffic.Worker
@@ -99,16 +112,38 @@ func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int)
 		cancel()
 		for _, t := range sides {
 			if err := t.Settle(r.Context()); err != nil {
-				r.Fatalf("an error where an answer is due: %v", err)
+				r.Unexpected(err, "an error where an answer is due: %v", err)
 			}
 		}
-		h := rec.History()
-		lacks = h.Stats().Lacks(kind)
+		settled = rec.History()
+		lacks = settled.Stats().Lacks(kind)
 		// On a machine that is overloaded runs would end before anybody could take
 		// them over.
-		lease = min(max(lease, linearPace*usualCall(h)), 2*time.Second)
+		lease = min(max(lease, linearPace*usualCall(settled)), 2*time.Second)
 	}
-	return rec.History()
+	aborted = false
+	return settled
+}
+
+// wantNoDoubleGrant fails if two different claims were granted the same attempt of a run. It
+// needs no search for an order, so it applies to a history that is incomplete or too complex.
+func wantNoDoubleGrant(r *kit.Run, h *history.History) {
+	type attempt struct {
+		job    string
+		slot   int64
+		number int
+	}
+	winners := map[attempt]*history.Op{}
+	for _, o := range h.Ops {
+		if o.Claim == nil || o.Class != history.Answered || o.Claimed.Verdict != store.VerdictWon {
+			continue
+		}
+		key := attempt{o.Claim.Job, o.Claim.Slot, o.Claimed.Attempt}
+		if other := winners[key]; other != nil && other.Claim.ID != o.Claim.ID {
+			r.Fatalf("attempt %d of slot %d of job %q was granted twice, to %s and to %s", key.number, key.slot, key.job, other.Claim.Instance, o.Claim.Instance)
+		}
+		winners[key] = o
+	}
 }
 
 // usualCall is how long half of the calls take at most.
@@ -130,6 +165,7 @@ func conclude(r *kit.Run, h *history.History, j history.Judgement) {
 	attachFile(r, "history.jsonl", h.Write) // to be judged again
 	switch j.Verdict {
 	case history.Unknown:
+		wantNoDoubleGrant(r, h)
 		r.Inconclusive("the calls could not be judged: %s", j.Reason)
 	case history.Illegal:
 		least, steps := history.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))

@@ -88,12 +88,12 @@ var linkStateChecks = []kit.Check{{
 		}
 		mended(r, c)
 		if !soon(r, func() bool { return way.Connections() <= first+fewMore }) {
-			r.Fatalf("after 280 calls the plugin has %d connections to its store; after the first 40 it had %d", way.Connections(), first)
+			r.Overdue("after 280 calls the plugin has %d connections to its store; after the first 40 it had %d", way.Connections(), first)
 		}
 		now := way.Connections()
 		r.Close(c)
 		if !soon(r, func() bool { return way.Connections() == 0 }) {
-			r.Fatalf("the plugin was closed, and %d of its connections are still there", way.Connections())
+			r.Overdue("the plugin was closed, and %d of its connections are still there", way.Connections())
 		}
 		r.Figure("connections of a process", "%d at first, %d after 280 calls", first, now)
 	},

@@ -52,7 +52,10 @@ var memoryChecks = []kit.Check{{
 			return
 		}
 		for slot := range n {
-			a := p[slot%2].Refused(ask(slot), store.VerdictFinished, store.VerdictSuperseded)
+			req := ask(slot)
+			a := p[slot%2].Claim(req)
+			endIfWindowPassed(r, a, began)
+			p[slot%2].Want(req, a, store.VerdictFinished, store.VerdictSuperseded)
 			if slot == n-1 && a.Verdict != store.VerdictFinished {
 				r.Fatalf("the newest run is answered %v; want finished", a.Verdict)
 			}
@@ -171,9 +174,16 @@ const weeks = 25 * 24 * 3_600_000
 // wantRemembered claims a run that was first asked for at that time, and must be told finished.
 // A grant after the declared window proves nothing.
 func wantRemembered(r *kit.Run, c *kit.Client, req store.ClaimRequest, first time.Time) {
-	a, m := c.Claim(req), r.Description().Memory
+	a := c.Claim(req)
+	endIfWindowPassed(r, a, first)
+	c.Want(req, a, store.VerdictFinished)
+}
+
+// endIfWindowPassed ends the check as inconclusive if a run was granted again after the
+// declared memory window, counted from first.
+func endIfWindowPassed(r *kit.Run, a kit.Claimed, first time.Time) {
+	m := r.Description().Memory
 	if a.Verdict == store.VerdictWon && !m.Forever && m.Window > 0 && time.Since(first) >= m.Window {
 		r.Inconclusive("the machine was too slow: the declared window of %v had passed before the runs could be claimed again", m.Window)
 	}
-	c.Want(req, a, store.VerdictFinished)
 }

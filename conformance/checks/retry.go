@@ -118,7 +118,7 @@ var retryChecks = []kit.Check{{
 		foreign := func(what string, differs change) {
 			for _, c := range p {
 				if a, err := c.TryClaim(with(g.Req, allow, differs)); !errors.Is(err, store.ErrInvalid) {
-					r.Fatalf("a remembered claim id with another %s: want the error invalid, got %v, error %v", what, a.Verdict, err)
+					r.Unexpected(err, "a remembered claim id with another %s: want the error invalid, got %v, error %v", what, a.Verdict, err)
 				}
 			}
 			wantUntouched(r, p[1], job, before, "a claim with another "+what)

@@ -51,7 +51,7 @@ var scarceChecks = []kit.Check{{
 		cancel()
 		took := time.Since(began)
 		if took > 15*time.Second {
-			r.Fatalf("a process that could not connect came back after %v; its caller's patience was 5 s", kit.Wait(took))
+			r.Overdue("a process that could not connect came back after %v; its caller's patience was 5 s", kit.Wait(took))
 		}
 		if err != nil {
 			r.Figure("what a new process said meanwhile", "%v, after %v", err, kit.Wait(took))

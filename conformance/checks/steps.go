@@ -112,6 +112,7 @@ func crash(r *kit.Run, c *kit.Client, ask store.ClaimRequest, n int) kit.Grant {
 // these verdicts.
 func contend(r *kit.Run, procs []*kit.Client, ask func(i int) store.ClaimRequest, others ...store.Verdict) kit.Grant {
 	claims := make([]kit.Grant, len(procs)) // if they win
+	defer wantAtMostOneWinner(r, claims)
 	allowed := append(others, store.VerdictWon)
 	r.Parallel(len(procs), func(i int) {
 		req := ask(i)
@@ -120,11 +121,26 @@ func contend(r *kit.Run, procs []*kit.Client, ask func(i int) store.ClaimRequest
 	return winner(r, claims)
 }
 
+// wantAtMostOneWinner fails if several of the claims were granted. Callers defer it, because
+// a double grant is a violation even if another of the concurrent claims timed out.
+func wantAtMostOneWinner(r *kit.Run, claims []kit.Grant) {
+	if won := granted(claims); len(won) > 1 {
+		r.Fatalf(winnerCount, len(won), len(claims))
+	}
+}
+
+const winnerCount = "%d of %d claims at once were granted; want exactly one"
+
+// granted returns the claims that were won.
+func granted(claims []kit.Grant) []kit.Grant {
+	return slices.DeleteFunc(slices.Clone(claims), func(g kit.Grant) bool { return g.Verdict != store.VerdictWon })
+}
+
 // winner is the one of these claims that was granted, with the attempt that it asked for.
 func winner(r *kit.Run, claims []kit.Grant) kit.Grant {
-	won := slices.DeleteFunc(slices.Clone(claims), func(g kit.Grant) bool { return g.Verdict != store.VerdictWon })
+	won := granted(claims)
 	if len(won) != 1 {
-		r.Fatalf("%d of %d claims at once were granted; want exactly one", len(won), len(claims))
+		r.Fatalf(winnerCount, len(won), len(claims))
 	}
 	if g := won[0]; g.Attempt != g.Req.After+1 {
 		r.Fatalf("a claim after attempt %d was granted attempt %d", g.Req.After, g.Attempt)
@@ -153,6 +169,7 @@ func msSpan(ms int64) time.Duration { return time.Duration(ms) * time.Millisecon
 // them is granted it, and judges the moment of that by g's lease.
 func succeed(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
 	claims := make([]kit.Grant, len(procs)) // the last of each
+	defer wantAtMostOneWinner(r, claims)
 	r.Parallel(len(procs), func(i int) {
 		for {
 			req := g.Next(fmt.Sprintf("w%d", i))

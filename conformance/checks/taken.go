@@ -35,7 +35,7 @@ var takenChecks = only(promise.ClaimOnly, []kit.Check{{
 		g := c.Win(r.Ask(r.Job("j"), 0, "runner"))
 		unsupported := func(verb string, err error) {
 			if !errors.Is(err, store.ErrUnsupported) {
-				r.Fatalf("%s of a claim-only backend: want the error unsupported, got %v", verb, err)
+				r.Unexpected(err, "%s of a claim-only backend: want the error unsupported, got %v", verb, err)
 			}
 		}
 		_, err := c.TryHeartbeat(g.Beat(kit.Long))

@@ -28,10 +28,10 @@ func inTime[Q, A any](r *kit.Run, who caller, what string, do verb[Q, A], req Q)
 	defer cancel()
 	called := time.Now()
 	a, err := do(ctx, req)
-	if took := time.Since(called); took > who.limit {
-		r.Fatalf("%s returned after %v; its caller's patience was %v", what, kit.Wait(took), who.patience)
-	}
 	notInvalid(r, what, err)
+	if took := time.Since(called); took > who.limit {
+		r.Overdue("%s returned after %v; its caller's patience was %v", what, kit.Wait(took), who.patience)
+	}
 	return a, err
 }
 
@@ -152,7 +152,7 @@ func answeredAgain[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q, A],
 		}
 		notInvalid(r, "a call of "+c.Name()+", which was cut off from the store or stopped,", err)
 		if time.Now().After(end) {
-			r.Fatalf("%s was cut off from the store, or stopped; %v after that was over its calls still fail: %v", c.Name(), recovery, err)
+			r.Overdue("%s was cut off from the store, or stopped; %v after that was over its calls still fail: %v", c.Name(), recovery, err)
 		}
 		answers = nil
 		r.Sleep(50 * time.Millisecond)

@@ -123,10 +123,18 @@ func (f *flaky) Finish(ctx context.Context, r store.FinishRequest) (store.Finish
 // claimOnly are the claim-only stores that there are.
 var claimOnly = []model.ClaimOnly{{}, {NoClock: true}, {NoFence: true, NoClock: true}}
 
+// seedCount returns how many seeds a test uses: all of them, or one under -short.
+func seedCount(all uint64) uint64 {
+	if testing.Short() {
+		return 1
+	}
+	return all
+}
+
 // Stores that are right are found to be, whatever gets lost.
 func TestTruthIsLegal(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(50) {
+	for seed := range seedCount(50) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			acquit(t, seed, store.KindLease, model.Options{})
@@ -180,6 +188,9 @@ var convicted = map[store.Kind][]string{
 func TestFaultsAreIllegal(t *testing.T) {
 	t.Parallel()
 	for kind, names := range convicted {
+		if testing.Short() {
+			names = names[:1] // the double grant
+		}
 		for _, name := range names {
 			t.Run(fmt.Sprintf("%v/%s", kind, name), func(t *testing.T) {
 				t.Parallel()
@@ -241,7 +252,7 @@ func small(t *testing.T, h *history.History, j history.Judgement) bool {
 // Each step that makes a history small is sound: what was legal stays legal.
 func TestReductionsAreSound(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(6) {
+	for seed := range seedCount(6) {
 		all := model.New(model.Options{})
 		h := record(t, seed, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, seed, false) })
 		taken := model.New(model.Options{ClaimOnly: &model.ClaimOnly{}})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -37,8 +38,10 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 		}
 		r.unanswered("%s through %s: %v%s", show(request), c.name, err, r.trace.pace(verb))
 	case errors.Is(err, errPanic):
-		r.unanswered("%s through %s: %v", show(request), c.name, err)
-	case err != nil && r.ctx.Err() != nil:
+		r.end(Error, crash, fmt.Sprintf("%s through %s: %v", show(request), c.name, err))
+		runtime.Goexit()
+	case err != nil && over(r.ctx):
+		<-r.ctx.Done() // its timer may not have fired yet
 		r.unanswered("%v, in %s through %s: %v%s", context.Cause(r.ctx), show(request), c.name, err, r.trace.pace(verb))
 	case errors.Is(err, context.DeadlineExceeded) && !over(ctx):
 		r.suite.silence.unheard(verb, span)

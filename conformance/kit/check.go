@@ -129,7 +129,14 @@ type Result struct {
 	// Disturbed says of an error that the check could not see what it had to see, though
 	// the subject answered: on a machine with less to do it may.
 	Disturbed bool
-	Took      time.Duration
+	// Inconclusive reports that a slow or overloaded machine can have caused a failure or an
+	// error: a deadline passed, the store stayed unavailable, or a process did not start. It
+	// is false if the check also observed a violation or a panic. Only an inconclusive
+	// result may be retried.
+	Inconclusive bool
+	// Retries holds the reason of each earlier, inconclusive run of the check.
+	Retries []string
+	Took    time.Duration
 }
 
 // File is something that a check leaves for whoever looks into its outcome. The

@@ -168,7 +168,7 @@ func insist[A any](c *Client, verb string, ask func() (A, error)) A {
 			if c.run.check.Basic { // others may be about errors
 				c.run.Blame("see the error: the call failed, whatever this check is about")
 			}
-			c.run.Fatalf("%s through %s: an error where an answer is due: %v", verb, c.name, err)
+			c.run.Unexpected(err, "%s through %s: an error where an answer is due: %v", verb, c.name, err)
 		}
 		c.run.Sleep(time.Duration(n) * 10 * time.Millisecond)
 	}

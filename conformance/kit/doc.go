@@ -14,6 +14,10 @@
 //     the return, so its lease ends between [Grant.HoldsUntil] and
 //     [Grant.OverBy]; a slow machine widens the interval and never breaks a
 //     right store. Use a long lease wherever none has to end.
+//   - Report a missed deadline with [Run.Overdue] and an unwanted error with
+//     [Run.Unexpected], so that the result may be retried. [Run.Fatalf] is final.
+//   - [Run.Parallel] does not return if one of its calls timed out. Evaluate
+//     the other calls in a deferred function if they can prove a violation.
 //   - Own state only: other checks run beside this one in the same store.
 //   - Wait with [Run.Sleep] and friends, never for a fixed number of polls; draw
 //     from [Run.IntN] only, so that the seed repeats it.
@@ -26,4 +30,8 @@
 // started the run turned it off; [Fail], the subject broke the rule; [Error],
 // the check can't tell, because the kit or the surroundings broke or a call
 // never returned. Only the first is good news.
+//
+// A failure or an error that a slow machine can explain is also marked
+// [Result.Inconclusive]. A check that observed both a violation and a timeout
+// reports the violation.
 package kit

@@ -124,7 +124,7 @@ func (r *Run) Exhaust(what Needs) (giveBack func()) {
 		ctx, cancel := within()
 		defer cancel()
 		if err := back(ctx); err != nil {
-			r.end(Error, fmt.Sprintf("giving back what the store had of %v: %v", what, err))
+			r.end(Error, transientFailure, fmt.Sprintf("giving back what the store had of %v: %v", what, err))
 		}
 	})
 	r.atEnd(giveBack)
@@ -136,7 +136,7 @@ func (r *Run) Exhaust(what Needs) (giveBack func()) {
 func (r *Run) OpenFresh(name string) *Client {
 	c, err := r.TryOpenFresh(name)
 	if err != nil {
-		r.Fatalf("opening a store that is set up anew: %v", err)
+		r.Unexpected(err, "opening a store that is set up anew: %v", err)
 	}
 	return c
 }

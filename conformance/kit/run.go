@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
@@ -30,6 +31,7 @@ type Run struct {
 	mu     sync.Mutex
 	rand   *rand.Rand
 	result Result    // so far; its outcome is 0 while undecided
+	weight weight    // of the finding that result holds
 	shown  bool      // the reason shows the calls that matter
 	pooled []Process // to give back
 	opened int       // by Open, of which each has a number
@@ -123,6 +125,9 @@ func (r *Run) TryOpenNamespace(namespace string) (*Client, error) {
 // the check is over.
 func (r *Run) keep(name string) func(Process, error) (*Client, error) {
 	return func(p Process, err error) (*Client, error) {
+		if err != nil && over(r.ctx) { // the check must not take this for a refusal
+			r.unanswered("the check ran out of time while it opened a process: %v", err)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -158,7 +163,7 @@ func (r *Run) Parallel(n int, f func(i int)) {
 // endIfPanicked is deferred by each goroutine of a check.
 func (r *Run) endIfPanicked() {
 	if p := recover(); p != nil {
-		r.end(Error, fmt.Sprintf("the check panicked: %v\n%s", p, debug.Stack()))
+		r.end(Error, crash, fmt.Sprintf("the check panicked: %v\n%s", p, debug.Stack()))
 	}
 }
 
@@ -179,10 +184,29 @@ func (r *Run) Figure(name, format string, args ...any) {
 	r.result.Figures = append(r.result.Figures, Figure{name, fmt.Sprintf(format, args...)})
 }
 
-// Fatalf ends the check: the subject broke the rule.
+// Fatalf ends the check: the subject broke the rule. The violation replaces an inconclusive
+// result of another goroutine, and it counts even after the check's limit.
 func (r *Run) Fatalf(format string, args ...any) {
-	r.end(Fail, fmt.Sprintf(format, args...))
+	r.end(Fail, violation, fmt.Sprintf(format, args...))
 	runtime.Goexit()
+}
+
+// Overdue ends the check because the subject missed a deadline or stayed unavailable. The
+// outcome is [Fail], and the result is marked [Result.Inconclusive], because a slow machine
+// can have the same effect on a correct subject.
+func (r *Run) Overdue(format string, args ...any) {
+	r.end(Fail, transientFailure, fmt.Sprintf(format, args...))
+	runtime.Goexit()
+}
+
+// Unexpected ends the check because a call had the wrong result; err is the call's error, and
+// may be nil. Unexpected is [Run.Overdue] if err is a timeout or reports that the store is
+// unavailable, and [Run.Fatalf] otherwise.
+func (r *Run) Unexpected(err error, format string, args ...any) {
+	if transient.Is(err) {
+		r.Overdue(format, args...)
+	}
+	r.Fatalf(format, args...)
 }
 
 // Inconclusive ends the check as an error: it could not see what it had to see,
@@ -203,7 +227,7 @@ func (r *Run) must(err error, doing string, args ...any) {
 
 // unanswered is Inconclusive for what the subject did, or did not do: it would again.
 func (r *Run) unanswered(format string, args ...any) {
-	r.end(Error, fmt.Sprintf(format, args...))
+	r.end(Error, transientFailure, fmt.Sprintf(format, args...))
 	runtime.Goexit()
 }
 
@@ -224,19 +248,24 @@ func (r *Run) Blame(cause string) {
 	r.result.Cause = cmp.Or(r.result.Cause, cause)
 }
 
-// end decides the check; the first decision stays. What is seen after the
-// check's time is over proves nothing.
-func (r *Run) end(o Outcome, reason string) {
+// weight orders the findings of a check, so that a timeout cannot hide a violation.
+type weight uint8
+
+const (
+	noFinding        weight = iota + 1
+	transientFailure        // a slow machine can be the cause
+	crash                   // the check or the subject panicked, or cleanup failed
+	violation               // the subject broke the rule
+)
+
+// end records a finding. The result is the first finding of the greatest weight.
+func (r *Run) end(o Outcome, w weight, reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.result.Outcome != 0 {
-		return
+	if w > r.weight {
+		r.weight, r.result.Outcome, r.result.Reason = w, o, reason
+		r.result.Inconclusive = w == transientFailure
 	}
-	if o == Fail && r.ctx.Err() != nil {
-		o = Error
-		reason = fmt.Sprintf("%v; then: %s", context.Cause(r.ctx), reason)
-	}
-	r.result.Outcome, r.result.Reason = o, reason
 }
 
 // atEnd has f called when the check is over, before its processes are closed.
@@ -255,14 +284,14 @@ func (r *Run) close(began time.Time) Result {
 		f()
 	}
 	if r.ctx.Err() != nil { // a call that was cut off may have looked like a right refusal
-		r.end(Error, context.Cause(r.ctx).Error())
+		r.end(Error, transientFailure, context.Cause(r.ctx).Error())
 	}
-	r.end(Pass, "")
+	r.end(Pass, noFinding, "")
 	r.mu.Lock()
 	res, shown, pooled, drop := r.result, r.shown, r.pooled, r.own
 	r.mu.Unlock()
 
-	res.Took, res.Disturbed = time.Since(began), res.Disturbed && res.Outcome == Error
+	res.Took, res.Disturbed = time.Since(began), res.Disturbed && res.Outcome == Error && res.Inconclusive
 	if res.Outcome != Fail {
 		res.Cause = ""
 	}
@@ -276,6 +305,7 @@ func (r *Run) close(began time.Time) Result {
 	}
 	if err := closeAll(drop); err != nil && res.Outcome == Pass {
 		res.Outcome, res.Reason = Error, fmt.Sprintf("closing the check's processes: %v", err)
+		res.Inconclusive = transient.Is(err)
 	}
 	return res
 }

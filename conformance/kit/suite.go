@@ -134,7 +134,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 		select {
 		case <-done:
 		case <-time.After(2 * grace):
-			r.end(Error, "the check has not returned: "+context.Cause(ctx).Error())
+			r.end(Error, transientFailure, "the check has not returned: "+context.Cause(ctx).Error())
 		}
 	}
 	return r.close(began)

@@ -321,16 +321,15 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 	})
 }
 
-func TestWhatIsSeenAfterTheLimitProvesNothing(t *testing.T) {
+func TestOnlyAViolationCountsAfterTheLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := winOnce
 		c.Do = func(r *kit.Run) {
 			<-r.Context().Done()
 			r.Fatalf("too late")
 		}
-		want(t, with(t, &fake{}, c), kit.Error, "too late")
-		// Nor does it that nothing wrong was seen: a call that was cut off looks like a
-		// refusal.
+		want(t, with(t, &fake{}, c), kit.Fail, "too late")
+		// A pass does not count, because a call that was cut off looks like a refusal.
 		c.Do = func(r *kit.Run) { <-r.Context().Done() }
 		want(t, with(t, &fake{}, c), kit.Error, "longer than its limit")
 	})

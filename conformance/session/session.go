@@ -23,6 +23,10 @@ import (
 
 // Session is a run under way. Its methods are safe for concurrent use.
 type Session struct {
+	// MaxRetries is how often a check with a [kit.Result.Disturbed] result is run again.
+	// Open sets it to 2. Change it only before the first check runs.
+	MaxRetries int
+
 	suite       *kit.Suite
 	wantKind    store.Kind
 	description store.Description
@@ -36,9 +40,6 @@ type Session struct {
 	done map[string]kit.Result
 }
 
-// repeats is how often a check that a busy machine kept from seeing anything is made again.
-const repeats = 2
-
 // madeAgain is the figure that says why a check was repeated.
 const madeAgain = "made again, alone"
 
@@ -46,7 +47,7 @@ const madeAgain = "made again, alone"
 // declares. If kind is not 0 and the subject declares another one, the verdict
 // will be bad.
 func Open(ctx context.Context, suite *kit.Suite, kind store.Kind) (*Session, error) {
-	s := &Session{suite: suite, wantKind: kind, began: time.Now(), done: map[string]kit.Result{}}
+	s := &Session{MaxRetries: 2, suite: suite, wantKind: kind, began: time.Now(), done: map[string]kit.Result{}}
 	var err error
 	if s.description, err = suite.Start(ctx); err != nil {
 		return nil, err
@@ -71,16 +72,17 @@ func first(c kit.Check) int {
 func (s *Session) Checks() []kit.Check { return s.checks }
 
 // Run runs one of the checks. One that could not see what it had to see is run again when
-// no other runs, and the result says so.
+// no other runs, with the same seed, and the result says so. A violation is never retried.
 func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
 	s.quiet.RLock()
 	res := s.suite.Run(ctx, c)
 	s.quiet.RUnlock()
-	for n := 0; n < repeats && res.Disturbed && ctx.Err() == nil; n++ {
-		why := res.Reason
+	for n := 0; n < s.MaxRetries && res.Disturbed && ctx.Err() == nil; n++ {
+		why, earlier := res.Reason, res.Retries
 		s.quiet.Lock()
 		res = s.suite.Run(ctx, c)
 		s.quiet.Unlock()
+		res.Retries = append(earlier, why)
 		res.Figures = append(res.Figures, kit.Figure{Name: madeAgain, Value: why})
 	}
 	s.mu.Lock()

@@ -116,7 +116,7 @@ func TestDisturbedChecksAreRepeated(t *testing.T) {
 		c, _ := checks.Get("claim/follows")
 		res := s.Run(t.Context(), c)
 		line := s.Progress(res)
-		if res.Outcome != want || strings.Contains(line, "made again, alone: opening") != (n > 0) || strings.Contains(line, "\n") || s.Done() != 1 {
+		if res.Outcome != want || strings.Contains(line, "made again, alone: opening") != (n > 0) || strings.Contains(line, "\n") || s.Done() != 1 || len(res.Retries) != min(n, 2) {
 			t.Errorf("disturbed %d times: %v, told as %q", n, res.Outcome, line)
 		}
 	}

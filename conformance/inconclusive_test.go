@@ -1,0 +1,134 @@
+package conformance
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/report"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/conformance/verdict"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+)
+
+// stalling is a store that stalls one claim until the claim times out.
+type stalling struct {
+	store.Store
+	claims   *atomic.Int32 // counts the claims of all processes
+	stallAt  int32         // the number of the claim that stalls
+	grantAll bool          // plants double grants: every other claim wins
+}
+
+func (s stalling) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+	if s.claims.Add(1) == s.stallAt {
+		<-ctx.Done()
+		return store.ClaimAnswer{}, ctx.Err()
+	}
+	a, err := s.Store.Claim(ctx, req)
+	if err == nil && s.grantAll {
+		a = store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: req.After + 1, Token: 1, Left: req.Lease, Now: a.Now}
+	}
+	return a, err
+}
+
+// runWithStall runs a check against a stalling store, in virtual time.
+func runWithStall(t *testing.T, c kit.Check, s stalling) (res kit.Result) {
+	synctest.Test(t, func(t *testing.T) {
+		s.Store, s.claims = model.New(model.Options{}), new(atomic.Int32)
+		suite := &kit.Suite{Subject: &subject.Memory{Process: func(string) store.Store { return s }}, Seed: 1}
+		if _, err := suite.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		defer suite.Close()
+		res = suite.Run(t.Context(), c)
+	})
+	return res
+}
+
+func TestTimeoutDoesNotHideADoubleGrant(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	for id, stallAt := range map[string]int32{
+		"claim/one-winner": 1, "claim/one-winner-takeover": 2, "overlap/slots-at-once": 1,
+		"batch/many-at-once": 1, "linear/shared": 1,
+	} {
+		c, _ := checks.Get(id)
+		for name, limit := range map[string]time.Duration{"call timeout": c.Limit, "check timeout": 10 * time.Second} {
+			t.Run(id+"/"+name, func(t *testing.T) {
+				c.Limit = limit
+				res := runWithStall(t, c, stalling{stallAt: stallAt, grantAll: true})
+				if res.Outcome != kit.Fail || res.Inconclusive || res.Disturbed {
+					t.Errorf("with a double grant: inconclusive %v, disturbed %v; want a final failure\n%s", res.Inconclusive, res.Disturbed, res.Text())
+				}
+				res = runWithStall(t, c, stalling{stallAt: stallAt})
+				if res.Outcome != kit.Error || !res.Inconclusive {
+					t.Errorf("without a double grant: inconclusive %v; want an inconclusive error\n%s", res.Inconclusive, res.Text())
+				}
+			})
+		}
+	}
+}
+
+func TestVerdictWithAnyOtherProblemIsFinal(t *testing.T) {
+	kitTest(t)
+	timedOut := kit.Result{Check: kit.Check{ID: "a/slow"}, Outcome: kit.Error, Inconclusive: true}
+	violated := kit.Result{Check: kit.Check{ID: "a/wrong"}, Outcome: kit.Fail}
+	reportOf := func(results ...kit.Result) *report.Report {
+		var expected []verdict.Expected
+		for _, res := range results {
+			expected = append(expected, verdict.Expected{ID: res.Check.ID})
+		}
+		return &report.Report{Results: results, Verdict: verdict.Judge(expected, results)}
+	}
+	r := reportOf(timedOut)
+	if !onlyInconclusive(r) {
+		t.Error("a timeout is final")
+	}
+	if r.Verdict.Add("the plugin flooded its log"); onlyInconclusive(r) {
+		t.Error("a timeout hides a problem that belongs to no check")
+	}
+	if onlyInconclusive(reportOf(timedOut, violated)) {
+		t.Error("a timeout hides the violation of another check")
+	}
+}
+
+// The test runner sees a timeout as a record and a double grant as a failed test.
+func TestRunnerReceivesOnlyInconclusiveResults(t *testing.T) {
+	kitTest(t)
+	plugin, err := islands()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, tc := range []struct {
+		variant, check string
+		exit           int
+		records        []string
+	}{
+		{"good", "claim/one-winner", 1, nil},
+		{"panic", "claim/running", 1, nil},
+		{"hang", "claim/running", 0, []string{"TestConformance/claim/running", "TestConformance"}},
+	} {
+		t.Run(tc.variant, func(t *testing.T) {
+			if tc.variant == "hang" {
+				skipUnderShort(t)
+			}
+			t.Setenv(inconclusive.SeedVariable, "4711")
+			out, exit, recorded := typedUnderRunner(t, "-plugin", plugin, "-variant", tc.variant, "-test.run", "TestConformance/"+tc.check+"$")
+			lacks(t, out, "seed 4711:")
+			var records []string
+			for _, record := range recorded {
+				records = append(records, record.Test)
+			}
+			if exit != tc.exit || !slices.Equal(records, tc.records) {
+				t.Errorf("exit status %d, records %q; want %d, %q\n%s", exit, records, tc.exit, tc.records, out)
+			}
+		})
+	}
+}

@@ -1,0 +1,72 @@
+package kit_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+func TestTheWeightiestFindingIsTheResult(t *testing.T) {
+	type finding func(*kit.Run)
+	var (
+		violation finding = func(r *kit.Run) { r.Fatalf("two winners") }
+		disturbed finding = func(r *kit.Run) { r.Inconclusive("no process") }
+		overdue   finding = func(r *kit.Run) { r.Overdue("too late") }
+		crash     finding = func(*kit.Run) { panic("bug") }
+	)
+	for _, tc := range []struct {
+		name          string
+		first, second finding
+		outcome       kit.Outcome
+		reason        string
+		inconclusive  bool
+	}{
+		{"violation, then disturbed", violation, disturbed, kit.Fail, "two winners", false},
+		{"disturbed, then violation", disturbed, violation, kit.Fail, "two winners", false},
+		{"overdue, then violation", overdue, violation, kit.Fail, "two winners", false},
+		{"crash, then violation", crash, violation, kit.Fail, "two winners", false},
+		{"disturbed, then crash", disturbed, crash, kit.Error, "bug", false},
+		{"disturbed, then overdue", disturbed, overdue, kit.Error, "no process", true},
+		{"overdue, then disturbed", overdue, disturbed, kit.Fail, "too late", true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := winOnce
+				c.Do = func(r *kit.Run) {
+					r.Parallel(2, func(i int) {
+						r.Sleep(time.Duration(i) * time.Second)
+						[]finding{tc.first, tc.second}[i](r)
+					})
+				}
+				res := with(t, &fake{}, c)
+				want(t, res, tc.outcome, tc.reason)
+				if res.Inconclusive != tc.inconclusive || res.Disturbed && !res.Inconclusive {
+					t.Errorf("inconclusive %v, disturbed %v; want inconclusive %v", res.Inconclusive, res.Disturbed, tc.inconclusive)
+				}
+			})
+		})
+	}
+}
+
+func TestOnlyTransientErrorsAreInconclusive(t *testing.T) {
+	for err, inconclusive := range map[error]bool{
+		store.ErrAway: true, context.DeadlineExceeded: true,
+		store.ErrInvalid: false, store.ErrUnknown: false, nil: false,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			res := with(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
+				if err == nil {
+					panic("bug")
+				}
+				return store.ClaimAnswer{}, err
+			}}, winOnce)
+			if !res.Outcome.Bad() || res.Inconclusive != inconclusive {
+				t.Errorf("error %v: outcome %v, inconclusive %v; want inconclusive %v", err, res.Outcome, res.Inconclusive, inconclusive)
+			}
+		})
+	}
+}
