@@ -32,10 +32,12 @@ func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed
 	if c.Play, err = st.open(ctx, s, t, 3*time.Second); err != nil {
 		return nil, err
 	}
+	longestStall := watchStalls()
 	err = c.rage()
 	late, endErr := c.calm()
 	r := &ChaosResult{Backend: st.Name, Seed: seed, Length: length, Hosts: len(c.hosts)}
 	r.Record, r.Err = c.Play.end()
+	r.stall = longestStall()
 	r.judge(c.dir, late)
 	return r, errors.Join(err, endErr, c.Play.close())
 }

@@ -30,6 +30,9 @@ type ChaosResult struct {
 	HandedOver int
 	TakenOver  int
 	Violations []string
+
+	unsafe bool          // a violation is one that no stall can explain
+	stall  time.Duration // the longest stall of this process during the play
 }
 
 // OK reports whether no rule was broken.
@@ -59,28 +62,14 @@ func (r *ChaosResult) judge(dir string, late []store.UnfinishedRun) {
 	for _, a := range r.Record.Acts {
 		r.Acts[a.What]++
 	}
-	history := map[grantKey]store.Attempt{}
-	for job, attempts := range r.Record.History {
-		for _, a := range attempts {
-			k := grantKey{job, a.Slot, a.Attempt}
-			if _, twice := history[k]; twice {
-				r.violation("%s is in the history twice", k.in(r.Record))
-			}
-			history[k] = a
-			r.Attempts++
-			r.HandedOver += pick(a.HandedOver, 1, 0)
-			r.TakenOver += pick(a.Reason == store.ReasonTakeover, 1, 0)
+	history := r.checkSafety()
+	r.unsafe = len(r.Violations) > 0
+
+	// A machine that stalls can break the remaining rules.
+	for k, a := range history {
+		if a.Status == store.StatusRunning && r.Record.Store.Kind == store.KindLease {
+			r.violation("%s is still running at the end", k.in(r.Record))
 		}
-	}
-	r.oneWinner(history)
-	r.tokensRise()
-	r.outcomesStand(history)
-	if r.Record.Store.Kind == store.KindLease {
-		holds := r.Record.holds()
-		if err := r.Record.checkNeverEarly(holds); err != nil {
-			r.violation("%v", err)
-		}
-		r.neverTwoLeases(r.Record.Jobs, holds)
 	}
 	r.everySlot(history, r.Record.Jobs, r.Record.Zero.Add(r.Length))
 	for _, u := range late {
@@ -95,25 +84,69 @@ func (r *ChaosResult) judge(dir string, late []store.UnfinishedRun) {
 			r.violation("a socket was left: %s", e.Name())
 		}
 	}
+}
+
+// checkSafety verifies the rules that hold however slow the machine is. It counts the attempts
+// of the store's history and returns them.
+func (r *ChaosResult) checkSafety() map[grantKey]store.Attempt {
+	history := map[grantKey]store.Attempt{}
+	for job, attempts := range r.Record.History {
+		for _, a := range attempts {
+			k := grantKey{job, a.Slot, a.Attempt}
+			if _, twice := history[k]; twice {
+				r.violation("%s is in the history twice", k.in(r.Record))
+			}
+			history[k] = a
+			r.Attempts++
+			r.HandedOver += pick(a.HandedOver, 1, 0)
+			r.TakenOver += pick(a.Reason == store.ReasonTakeover, 1, 0)
+		}
+	}
+	r.oneWinner()
+	r.historyNamesWinners(history)
+	r.tokensRise()
+	r.outcomesStand(history)
+	if r.Record.Store.Kind == store.KindLease {
+		holds := r.Record.holds()
+		if err := r.Record.checkNeverEarly(holds); err != nil {
+			r.violation("%v", err)
+		}
+		r.neverTwoLeases(r.Record.Jobs, holds)
+	}
 	r.endedByItself()
+	return history
 }
 
 func (r *ChaosResult) violation(format string, args ...any) {
 	r.Violations = append(r.Violations, fmt.Sprintf(format, args...))
 }
 
-// oneWinner: an attempt is granted to one instance, and the history says the same.
-func (r *ChaosResult) oneWinner(history map[grantKey]store.Attempt) {
-	won := map[grantKey]hostprog.Line{}
+// oneWinner verifies that each attempt was granted to one instance and started once.
+func (r *ChaosResult) oneWinner() {
+	won, started := map[grantKey]hostprog.Line{}, map[grantKey]string{}
 	for _, l := range r.Record.Lines {
-		if l.What != "claim" || l.Answer != "won" {
+		switch k := (grantKey{l.Job, l.Slot, l.Attempt}); {
+		case l.What == "claim" && l.Answer == "won":
+			if other, twice := won[k]; twice && (other.Instance != l.Instance || other.Token != l.Token) {
+				r.violation("%s has two winners, %s and %s", k.in(r.Record), other.Instance, l.Instance)
+			}
+			won[k] = l
+		case l.What == "started":
+			if other, twice := started[k]; twice {
+				r.violation("%s was started twice, by %s and by %s", k.in(r.Record), other, l.Instance)
+			}
+			started[k] = l.Instance
+		}
+	}
+}
+
+// historyNamesWinners verifies that the history attributes each grant to the instance that won it.
+func (r *ChaosResult) historyNamesWinners(history map[grantKey]store.Attempt) {
+	for _, l := range r.Record.Lines {
+		if l.What != "claim" || l.Answer != "won" || !r.Record.recalled(l.Job) {
 			continue
 		}
 		k := grantKey{l.Job, l.Slot, l.Attempt}
-		if other, twice := won[k]; twice && (other.Instance != l.Instance || other.Token != l.Token) {
-			r.violation("%s has two winners, %s and %s", k.in(r.Record), other.Instance, l.Instance)
-		}
-		won[k] = l
 		if a, known := history[k]; !known {
 			r.violation("%s was won by %s; history does not know it", k.in(r.Record), l.Instance)
 		} else if hostprog.NameOf(a.Instance) != l.Instance {
@@ -180,14 +213,9 @@ func (r *ChaosResult) tokensRise() {
 
 // outcomesStand: what an instance says was recorded is in the history.
 func (r *ChaosResult) outcomesStand(history map[grantKey]store.Attempt) {
-	for k, a := range history {
-		if a.Status == store.StatusRunning && r.Record.Store.Kind == store.KindLease {
-			r.violation("%s is still running at the end", k.in(r.Record))
-		}
-	}
 	for _, l := range r.Record.Lines {
 		k := grantKey{l.Job, l.Slot, l.Attempt}
-		if l.What == "succeeded" && !l.Unproven && history[k].Status != store.StatusSuccess {
+		if l.What == "succeeded" && !l.Unproven && r.Record.recalled(l.Job) && history[k].Status != store.StatusSuccess {
 			r.violation("%s succeeded and was recorded, says %s; history says %v", k.in(r.Record), l.Instance, history[k].Status)
 		}
 	}

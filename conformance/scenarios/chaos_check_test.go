@@ -1,6 +1,7 @@
 package scenarios
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"testing"
@@ -78,10 +79,11 @@ func TestChaosIsJudged(t *testing.T) {
 		return nil
 	}
 	for _, c := range []struct {
-		name string
-		bend func(*Record)
-		late []store.UnfinishedRun
-		want string // in a violation; "" for none
+		name   string
+		bend   func(*Record)
+		late   []store.UnfinishedRun
+		want   string // in a violation; "" for none
+		timing bool   // a stall can explain the violation
 	}{
 		{name: "nothing is wrong", bend: func(*Record) {}},
 		{name: "two winners", want: "two winners", bend: func(r *Record) {
@@ -131,12 +133,12 @@ func TestChaosIsJudged(t *testing.T) {
 			r.History["j"][2].Status = store.StatusInterrupted
 			line(r, 15_201, "succeeded").Unproven = true
 		}},
-		{name: "a slot that nobody speaks of", want: "slot +20s did not run, and nobody said why", bend: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
+		{name: "a slot that nobody speaks of", want: "slot +20s did not run, and nobody said why", timing: true, bend: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
 		{name: "a slot for which nobody was up", bend: func(r *Record) {
 			r.Lines = r.Lines[:len(r.Lines)-1]
 			r.Acts = append(r.Acts[:4], Act{ms(21_000), "B", "kill -9"}, Act{ms(21_000), "B", "ended"})
 		}},
-		{name: "a run that never ends", want: "still running two leases", bend: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
+		{name: "a run that never ends", want: "still running two leases", timing: true, bend: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
 		{name: "an instance that dies by itself", want: "B ended by itself", bend: func(r *Record) { r.Acts[4].What = "start-ish" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -147,6 +149,16 @@ func TestChaosIsJudged(t *testing.T) {
 			got := strings.Join(r.Violations, "\n")
 			if c.want == "" && got != "" || !strings.Contains(got, c.want) {
 				t.Errorf("violations %q; want one with %q", got, c.want)
+			}
+			if r.inconclusive(nil) {
+				t.Error("the result is inconclusive, although the machine did not stall")
+			}
+			r.stall = time.Minute
+			if got := r.inconclusive(nil); got != c.timing {
+				t.Errorf("after a stall, inconclusive = %v; want %v", got, c.timing)
+			}
+			if c.want != "" && !c.timing && r.inconclusive(context.DeadlineExceeded) {
+				t.Error("a timeout made a safety violation inconclusive")
 			}
 		})
 	}

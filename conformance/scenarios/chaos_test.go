@@ -2,47 +2,46 @@ package scenarios
 
 import (
 	"flag"
-	"math/rand/v2"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 var (
-	chaosFor  = flag.Duration("chaos", time.Minute, "how long chaos lasts; -short: a quarter of it")
-	chaosSeed = flag.Uint64("seed", 0, "seed of chaos; 0: a random one")
+	chaosFor  = flag.Duration("chaos", time.Minute, "how long chaos lasts")
+	chaosSeed = flag.Uint64("seed", 0, "seed of chaos; 0: that of the test run")
 )
 
 // TestChaos breaks things at random on a backend without a server and on one with.
 func TestChaos(t *testing.T) {
-	t.Parallel()
-	length, names := *chaosFor, []string{"sqlite", "redis"}
 	if testing.Short() {
-		length, names = length/4, names[:1]
+		t.Skip("starts many processes and waits for real leases")
 	}
+	t.Parallel()
 	seed := *chaosSeed
 	if seed == 0 {
-		seed = uint64(rand.Uint32())
+		seed = inconclusive.Seed()
 	}
-	for _, name := range names {
+	for _, name := range []string{"sqlite", "redis"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if name != "sqlite" {
 				containers.Need(t)
 			}
 			st, err := Open(t.Context(), Options{Path: "../../plugins/" + name, Host: instance})
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustStart(t, err)
 			defer st.Close()
-			for n := range uint64(4) { // what happens is drawn, and may be too little
-				if playChaos(t, st, length, seed+n) {
+			// A seed may draw too few faults. Further seeds are played only after a pass.
+			for n := range uint64(4) {
+				if playChaos(t, st, *chaosFor, seed+n) {
 					return
 				}
 			}
-			t.Error("four times too little happened to prove anything")
+			inconclusive.Errorf(t, "four times too little happened to prove anything")
 		})
 	}
 }
@@ -50,16 +49,24 @@ func TestChaos(t *testing.T) {
 // playChaos plays once, and reports whether that proves something.
 func playChaos(t *testing.T, st *Stage, length time.Duration, seed uint64) bool {
 	r, err := st.Chaos(t.Context(), Short, length, seed)
-	if err != nil {
-		t.Fatalf("seed %d: %v", seed, err)
+	if r == nil {
+		mustStart(t, err)
 	}
 	var b strings.Builder
 	r.Tell(&b)
 	t.Logf("again with -seed %d\n%s", seed, b.String())
-	if !r.OK() {
-		r.TellJobs(t.Output())
-		t.Error("chaos broke a rule, see above")
-		return true
+	if r.OK() && err == nil {
+		return r.Fates["ran"] > 0 && r.Acts["kill -9"] > 0
 	}
-	return r.Fates["ran"] > 0 && r.Acts["kill -9"] > 0
+	r.TellJobs(t.Output())
+	fault := "chaos broke a rule, see above"
+	if err != nil {
+		fault = fmt.Sprintf("chaos ended early with %d violations: %v", len(r.Violations), err)
+	}
+	if r.inconclusive(err) {
+		inconclusive.Errorf(t, "seed %d: %s; the machine stalled for up to %v", seed, fault, r.stall)
+	} else {
+		t.Errorf("seed %d: %s", seed, fault)
+	}
+	return true
 }

@@ -43,7 +43,7 @@ func logMatches(job string) Expectation {
 		for _, s := range r.runs(job) {
 			k := grantKey{job, s.Slot, s.Attempt}
 			if other, twice := ran[k]; twice {
-				return "", fmt.Errorf("attempt %d of %s was run by %s and by %s", s.Attempt, r.slot(s.Slot), other, s.Instance)
+				return "", safetyErrorf("attempt %d of %s was run by %s and by %s", s.Attempt, r.slot(s.Slot), other, s.Instance)
 			}
 			ran[k] = s.Instance
 		}
@@ -121,7 +121,7 @@ func (r *Record) checkNeverEarly(holds []hold) error {
 	for _, h := range byToken(holds) {
 		k := runKey{h.Job, h.Slot}
 		if before, ok := last[k]; ok && before.Token < h.Token && !before.released && h.from.Before(before.to.Add(-clockGrain)) {
-			return fmt.Errorf("%s: attempt %d of %s was granted to %s %v before the lease of attempt %d was over", h.Job, h.Attempt, r.slot(h.Slot), h.Instance, before.to.Sub(h.from), before.Attempt)
+			return safetyErrorf("%s: attempt %d of %s was granted to %s %v before the lease of attempt %d was over", h.Job, h.Attempt, r.slot(h.Slot), h.Instance, before.to.Sub(h.from), before.Attempt)
 		}
 		last[k] = h
 	}
@@ -132,7 +132,11 @@ func (r *Record) checkNeverEarly(holds []hold) error {
 func oneAtATime(job string) Expectation {
 	return Expectation{"one run at a time", func(r *Record) (string, error) {
 		if n, a, b := r.overlapping(job); n > 1 {
-			return "", fmt.Errorf("%s (%s) and %s (%s) ran at once", r.slot(a.Slot), a.Instance, r.slot(b.Slot), b.Instance)
+			err := fmt.Errorf("%s (%s) and %s (%s) ran at once", r.slot(a.Slot), a.Instance, r.slot(b.Slot), b.Instance)
+			if r.succeeded(a) && r.succeeded(b) { // otherwise one may have lost its lease in a stall
+				err = safetyError{err}
+			}
+			return "", err
 		}
 		return "", nil
 	}}
@@ -212,6 +216,17 @@ func probed(name, want, says string) Expectation {
 			return "", fmt.Errorf("the store said %q; want %q", got, want)
 		}
 		return "", nil
+	}}
+}
+
+// staleFinishRefused verifies that the store did not record the finish that [staleFinish] sent.
+func staleFinishRefused(probe, says string) Expectation {
+	answered := probed(probe, "lost", says)
+	return Expectation{says, func(r *Record) (string, error) {
+		if r.Probes[probe] == "recorded" {
+			return "", safetyErrorf("the store recorded a finish with the token of an attempt that was taken over")
+		}
+		return answered.Check(r)
 	}}
 }
 

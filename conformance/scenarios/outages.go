@@ -113,7 +113,7 @@ func ranAfterOutage() Expectation {
 			return "", fmt.Errorf("it was started %d times", len(began))
 		}
 		if !down.Before(r.Zero) {
-			return "", fmt.Errorf("the store went down %v after the slot", down.Sub(r.Zero))
+			return "", fmt.Errorf("%w: the store went down %v after the slot", errTooSlow, down.Sub(r.Zero))
 		}
 		// The server may have served for a moment before it said so. Beyond the
 		// scheduler's own pause, plugins connect anew: up to five seconds.

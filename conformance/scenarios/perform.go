@@ -13,43 +13,37 @@ import (
 
 // Perform plays the scenarios on all stages, at most so many at once over all of
 // them: plays mostly wait. On each stage, those that kill the store come last and
-// one after the other. A play that failed while the machine stood still is played again,
-// alone, when all others are over: see [Result.Again]. done is called for each result, one
+// one after the other. A play that missed an expectation while the machine stalled is played
+// again, alone, when all others are over: see [Result.Again]. A play with a safety violation,
+// such as two winners of a slot, is never played again. done is called for each result, one
 // at a time.
 func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, most int, done func(*Result)) {
-	perform(ctx, stages, scenarios, most, func(st *Stage, s *Scenario) (*Result, time.Duration) {
-		stalled := watchStalls()
-		r := st.Play(ctx, s, t)
-		return r, stalled()
-	}, done)
+	perform(ctx, stages, scenarios, most, func(st *Stage, s *Scenario) *Result { return st.Play(ctx, s, t) }, done)
 }
 
 // repeats is how often a play that a busy machine disturbed is played again.
 const repeats = 2
 
-// perform is Perform; play says, too, for how long the machine stood still meanwhile.
-func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, most int, play func(*Stage, *Scenario) (*Result, time.Duration), done func(*Result)) {
-	disturbed := func(r *Result, stall time.Duration) bool {
-		return !r.OK() && ctx.Err() == nil && (stall >= muchStall || r.tooSlow())
-	}
+// perform implements Perform.
+func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, most int, play func(*Stage, *Scenario) *Result, done func(*Result)) {
+	mayRetry := func(r *Result) bool { return r.inconclusive() && ctx.Err() == nil }
 	var mu sync.Mutex
 	slots := make(chan struct{}, most)
 	var again []func()
 	one := func(st *Stage, s *Scenario) {
 		slots <- struct{}{}
-		r, stall := play(st, s)
+		r := play(st, s)
 		<-slots
 		mu.Lock()
 		defer mu.Unlock()
-		if !disturbed(r, stall) {
+		if !mayRetry(r) {
 			done(r)
 			return
 		}
 		again = append(again, func() {
-			for n := 0; n < repeats && disturbed(r, stall); n++ {
-				why := fmt.Sprintf("played again, alone: the machine was busy, and stood still for %d ms", stall.Milliseconds())
-				r, stall = play(st, s)
-				r.Again = why
+			for n := 0; n < repeats && mayRetry(r); n++ {
+				why := fmt.Sprintf("played again, alone: the machine was busy, and stood still for %d ms", r.stall.Milliseconds())
+				r = r.retry(why, func() *Result { return play(st, s) })
 			}
 			done(r)
 		})

@@ -171,13 +171,15 @@ func (p *Play) ask(question func(context.Context) error) error {
 func (p *Play) recall() (err error) {
 	p.rec.History = map[string][]store.Attempt{}
 	for _, j := range p.rec.Jobs {
+		var attempts []store.Attempt
 		if err := p.ask(func(ctx context.Context) (err error) {
-			p.rec.History[j.Name], err = overview.History(ctx, p.probe, j.Name, math.MaxInt)
+			attempts, err = overview.History(ctx, p.probe, j.Name, math.MaxInt)
 			return err
 		}); err != nil {
 			return err
 		}
-		slices.Reverse(p.rec.History[j.Name])
+		slices.Reverse(attempts)
+		p.rec.History[j.Name] = attempts
 	}
 	if p.stage.Kind == store.KindLease {
 		p.rec.Open, err = p.unfinished()

@@ -87,7 +87,7 @@ func runnerFrozen() *Scenario {
 			tells("runner", "heartbeat", job, "on waking, the old runner's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
 			tells("runner", "lost", job, "it says that the run is lost", nil),
 			tells("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrLost", causeIs(core.ErrLost)),
-			probed("finish", "lost", "its finish is refused")),
+			staleFinishRefused("finish", "its finish is refused")),
 		ClaimOnly: ranOnce("success", silent("lost", job, "nobody notices")),
 	}
 }

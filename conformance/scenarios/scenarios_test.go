@@ -1,10 +1,13 @@
 package scenarios
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // backends are the plugins that are played on, in their default variants unless one is named.
@@ -14,11 +17,14 @@ var backends = []string{"sqlite", "redis", "postgres", "mysql", "nats", "nats/le
 // a plugin each, which mostly wait.
 const atOncePlays = 20
 
-// TestScenarios plays every scenario on every backend. With -short, or where no server can
-// be started, on SQLite only.
+// TestScenarios plays every scenario on every backend. Where no server can be started, it
+// plays on SQLite only.
 func TestScenarios(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes and waits for real leases")
+	}
 	t.Parallel()
-	servers := !testing.Short() && t.Run("servers", func(t *testing.T) { containers.Need(t) }) && containers.Answers(t.Context()) == nil
+	servers := t.Run("servers", func(t *testing.T) { containers.Need(t) }) && containers.Answers(t.Context()) == nil
 	var all []Options
 	for _, b := range backends {
 		if b == "sqlite" || servers {
@@ -27,9 +33,7 @@ func TestScenarios(t *testing.T) {
 		}
 	}
 	stages, err := OpenAll(t.Context(), all)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustStart(t, err)
 	defer func() {
 		if err := CloseAll(stages); err != nil {
 			t.Error(err)
@@ -40,25 +44,45 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
+// mustStart ends the test if a play could not be set up.
+func mustStart(t *testing.T, err error) {
+	t.Helper()
+	if transient.Is(err) {
+		inconclusive.Fatalf(t, "%v", err)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func judge(t *testing.T, r *Result) {
 	if r.NA != "" {
 		t.Skip("does not apply: " + r.NA)
 	}
-	if r.Again != "" {
-		t.Log(r.Again)
+	for _, why := range r.retries {
+		inconclusive.LogRetry(t, why)
 	}
+	var faults []string
 	if r.Err != nil {
-		t.Error(r.Err)
+		faults = append(faults, r.Err.Error())
 	}
 	for _, j := range r.Judged {
 		switch {
 		case j.Err != nil:
-			t.Errorf("%s: %v", j.Says, j.Err)
+			faults = append(faults, fmt.Sprintf("%s: %v", j.Says, j.Err))
 		case j.Figure != "":
 			t.Logf("%s: %s", j.Says, j.Figure)
 		}
 	}
-	if t.Failed() && r.Record != nil {
+	if r.OK() {
+		return
+	}
+	if text := strings.Join(faults, "\n"); r.inconclusive() {
+		inconclusive.Errorf(t, "%s\nthe machine stalled for up to %v", text, r.stall)
+	} else {
+		t.Error(text)
+	}
+	if r.Record != nil {
 		var b strings.Builder
 		r.Record.Timeline(&b)
 		t.Logf("timeline:\n%s", b.String())

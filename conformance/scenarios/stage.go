@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
@@ -73,6 +74,9 @@ type Result struct {
 	Err      error   // the play itself failed, or left something behind
 	Judged   []Judged
 	Again    string // why it was played again: this is the last time
+
+	stall   time.Duration // the longest stall of this process during the play
+	retries []string      // why each earlier play was inconclusive
 }
 
 // Judged is an expectation with its outcome.
@@ -108,25 +112,45 @@ func (st *Stage) applies(s *Scenario) string {
 }
 
 // Play plays a scenario. A machine so slow that the instances are not up before
-// time zero, or that the play shows nothing, gets more time, twice.
+// time zero, or that the play shows nothing, gets more time, twice. A play with a safety
+// violation is never repeated.
 func (st *Stage) Play(ctx context.Context, s *Scenario, t Timing) *Result {
-	r := &Result{Scenario: s, Backend: st.Name, Kind: st.Kind}
-	if r.NA = st.applies(s); r.NA != "" {
-		return r
+	if why := st.applies(s); why != "" {
+		return &Result{Scenario: s, Backend: st.Name, Kind: st.Kind, NA: why}
 	}
-	lead := max(s.Lead, 3*time.Second)
-	for range 3 {
+	return playWithLead(max(s.Lead, 3*time.Second), func(lead time.Duration) *Result {
+		r := &Result{Scenario: s, Backend: st.Name, Kind: st.Kind}
+		longestStall := watchStalls()
 		r.Record, r.Err = st.play(ctx, s, t, lead)
+		r.stall = longestStall()
 		r.judge(s.Expects(st.Kind))
-		if !r.tooSlow() {
-			break
-		}
+		return r
+	})
+}
+
+// playWithLead calls play, and doubles the lead for each retry of a play that was too slow.
+func playWithLead(lead time.Duration, play func(lead time.Duration) *Result) *Result {
+	r := play(lead)
+	for n := 0; n < repeats && r.tooSlow() && !r.violated(); n++ {
 		lead *= 2
+		r = r.retry("played again, with more time: the machine was busy", func() *Result { return play(lead) })
 	}
 	return r
 }
 
-// judge holds the record against what it must show.
+// retry replaces an inconclusive result with that of play, which keeps a record of the retry.
+func (r *Result) retry(why string, play func() *Result) *Result {
+	fault, _, _ := strings.Cut(r.faults().Error(), "\n")
+	why += "; the earlier play failed with: " + fault
+	next := play()
+	next.retries = slices.Concat(r.retries, []string{why}, next.retries)
+	next.Again = next.retries[len(next.retries)-1]
+	return next
+}
+
+// judge holds the record against what it must show. A double grant fails every scenario. The
+// record of a failed play is also searched for the other safety violations, because they
+// decide whether the play may be retried.
 func (r *Result) judge(all []Expectation) {
 	r.Judged = nil
 	if r.Record == nil {
@@ -135,6 +159,13 @@ func (r *Result) judge(all []Expectation) {
 	for _, e := range all {
 		figure, err := e.Check(r.Record)
 		r.Judged = append(r.Judged, Judged{e.Says, figure, err})
+	}
+	err := r.Record.checkOneWinner()
+	if !r.OK() {
+		err = r.Record.checkSafety()
+	}
+	if err != nil {
+		r.Judged = append(r.Judged, Judged{Says: "no safety rule is violated", Err: err})
 	}
 }
 

@@ -23,6 +23,9 @@ func Tell(w io.Writer, r *Result, timeline bool) {
 		return
 	}
 	fmt.Fprintln(w, verdict(r))
+	for _, why := range r.retries[:max(0, len(r.retries)-1)] { // the last one is r.Again
+		fmt.Fprintf(w, "  %s\n", why)
+	}
 	if r.Again != "" {
 		fmt.Fprintf(w, "  %s\n", r.Again)
 	}

@@ -74,7 +74,7 @@ func TestPageBeginsWithVerdicts(t *testing.T) {
 }
 
 // TestDisturbedPlaysAreRepeated: a play that a busy machine disturbed is played again, and
-// told in one line; one that failed on a machine that had time is a fault at once.
+// each retry is listed; one that failed on a machine that had time is a fault at once.
 func TestDisturbedPlaysAreRepeated(t *testing.T) {
 	red, slow := errors.New("red"), fmt.Errorf("slow: %w", errTooSlow)
 	type played struct {
@@ -95,16 +95,16 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 		{"busy for ever", []played{{red, time.Second}, {slow, 0}, {red, 2 * time.Second}}, "the machine was busy", false},
 	} {
 		n, told := 0, 0
-		perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, func(_ *Stage, s *Scenario) (*Result, time.Duration) {
+		perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, func(_ *Stage, s *Scenario) *Result {
 			p := tc.plays[n]
 			n++
-			return &Result{Scenario: s, Err: p.err}, p.stall
+			return &Result{Scenario: s, Err: p.err, stall: p.stall}
 		}, func(r *Result) {
 			told++
 			var b strings.Builder
 			Tell(&b, r, false)
 			lines := slices.DeleteFunc(strings.Split(b.String(), "\n"), func(l string) bool { return !strings.Contains(l, "played again, alone: ") })
-			if r.OK() != tc.ok || (tc.again == "") != (len(lines) == 0) || len(lines) > 1 || len(lines) == 1 && !strings.Contains(lines[0], tc.again) {
+			if r.OK() != tc.ok || len(lines) != len(tc.plays)-1 || len(r.retries) != len(lines) || !strings.Contains(r.Again, tc.again) {
 				t.Errorf("%s: OK %v, told\n%s", tc.name, r.OK(), b.String())
 			}
 		})

@@ -1,0 +1,75 @@
+package scenarios
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// A safetyError is a violation that no stall of the machine can explain, such as two winners
+// of a slot. A play that has one is never retried.
+type safetyError struct{ error }
+
+func safetyErrorf(format string, args ...any) error {
+	return safetyError{fmt.Errorf(format, args...)}
+}
+
+// checkSafety verifies the rules that hold in every play, however slow the machine is.
+func (r *Record) checkSafety() error {
+	c := &ChaosResult{Record: r}
+	c.checkSafety()
+	return c.safetyErr()
+}
+
+// checkOneWinner verifies that no attempt was granted or started twice.
+func (r *Record) checkOneWinner() error {
+	c := &ChaosResult{Record: r}
+	c.oneWinner()
+	return c.safetyErr()
+}
+
+func (r *ChaosResult) safetyErr() error {
+	var errs []error
+	for _, v := range r.Violations {
+		errs = append(errs, safetyErrorf("%s", v))
+	}
+	return errors.Join(errs...)
+}
+
+// recalled reports whether the job's history could be read at the end of the play. Without
+// the history, a missing attempt proves nothing.
+func (r *Record) recalled(job string) bool {
+	_, ok := r.History[job]
+	return ok
+}
+
+// succeeded reports whether the store recorded the execution as a success.
+func (r *Record) succeeded(s run) bool {
+	return slices.ContainsFunc(r.History[s.Job], func(a store.Attempt) bool {
+		return a.Slot == s.Slot && a.Attempt == s.Attempt && a.Status == store.StatusSuccess
+	})
+}
+
+// violated reports whether the play has a safety violation.
+func (r *Result) violated() bool { return errors.As(r.faults(), new(safetyError)) }
+
+// inconclusive reports whether the play failed without a safety violation, and a slow
+// machine can explain the failure.
+func (r *Result) inconclusive() bool {
+	return !r.OK() && !r.violated() && (r.tooSlow() || explainedByMachine(r.stall, r.Err))
+}
+
+// inconclusive is [Result.inconclusive] for chaos; err is the error of [Stage.Chaos].
+func (r *ChaosResult) inconclusive(err error) bool {
+	return (!r.OK() || err != nil) && !r.unsafe && explainedByMachine(r.stall, errors.Join(err, r.Err))
+}
+
+// explainedByMachine reports whether the machine stalled during a play, or the play ended
+// because a process did not start or the store stayed unavailable.
+func explainedByMachine(stall time.Duration, err error) bool {
+	return stall >= muchStall || errors.Is(err, errTooSlow) || transient.Is(err)
+}

@@ -1,0 +1,79 @@
+package scenarios
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/hostprog"
+)
+
+// plantDoubleGrant lets B win the first slot of a calmRecord, which A has already won.
+func plantDoubleGrant(r *Record) {
+	r.Lines = append(r.Lines, hostprog.Line{At: ms(200), Instance: "B", What: "claim", Answer: "won", Job: "j", Slot: ms(0).UnixMilli(), Attempt: 1, Token: 11})
+	sortLines(r)
+}
+
+// stalledPlay returns the result of a play that stalled, timed out and was too slow.
+func stalledPlay(change func(*Record), expect ...Expectation) *Result {
+	r := &Result{Record: calmRecord(), Err: errors.Join(context.DeadlineExceeded, errTooSlow), stall: time.Minute}
+	change(r.Record)
+	r.judge(expect)
+	return r
+}
+
+func TestOnlyTimingFailuresAreRetried(t *testing.T) {
+	const mostPlays = (1 + repeats) * (1 + repeats) // with more lead, and then alone
+	overlap := func(status store.Status) func(*Record) {
+		return func(r *Record) { // A's first handler is still running when B starts
+			r.Lines = r.Lines[:4:4]
+			r.Lines = append(r.Lines, hostprog.Line{At: ms(5000), Instance: "B", What: "started", Job: "j", Slot: ms(10_000).UnixMilli(), Attempt: 2})
+			r.History["j"][0].Status = status
+		}
+	}
+	for _, tc := range []struct {
+		name   string
+		change func(*Record)
+		expect []Expectation
+		plays  int
+	}{
+		{"a double grant", plantDoubleGrant, nil, 1},
+		{"a double grant without a history", func(r *Record) { plantDoubleGrant(r); r.History = nil }, nil, 1},
+		{"a token that does not rise", func(r *Record) { r.Lines[6].Token = 10 }, nil, 1},
+		{"a takeover during the lease", func(r *Record) { r.Lines[8].At = ms(13_000) }, nil, 1},
+		{"a stale finish that was recorded", func(r *Record) { r.Probes = map[string]string{"p": "recorded"} }, []Expectation{staleFinishRefused("p", "")}, 1},
+		{"an overlap of two successes", overlap(store.StatusSuccess), []Expectation{oneAtATime("j")}, 1},
+
+		{"an overlap after a lost lease", overlap(store.StatusInterrupted), []Expectation{oneAtATime("j")}, mostPlays},
+		{"a stale finish that was never sent", func(*Record) {}, []Expectation{staleFinishRefused("p", "")}, mostPlays},
+		{"a missed expectation", func(*Record) {}, []Expectation{starts("j", 1)}, mostPlays},
+		{"a history that could not be read", func(r *Record) { r.History = nil }, []Expectation{logMatches("j")}, mostPlays},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			plays := 0
+			var last *Result
+			perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, func(*Stage, *Scenario) *Result {
+				return playWithLead(time.Second, func(time.Duration) *Result {
+					plays++
+					return stalledPlay(tc.change, tc.expect...)
+				})
+			}, func(r *Result) { last = r })
+			if plays != tc.plays || len(last.retries) != plays-1 || last.inconclusive() != (tc.plays > 1) {
+				t.Errorf("%d plays, %d retries listed, inconclusive %v; want %d plays\n%v", plays, len(last.retries), last.inconclusive(), tc.plays, last.faults())
+			}
+		})
+	}
+}
+
+func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
+	r := &Result{Record: calmRecord()}
+	if r.judge(nil); !r.OK() {
+		t.Fatalf("a correct record fails: %v", r.faults())
+	}
+	plantDoubleGrant(r.Record)
+	if r.judge(nil); !r.violated() {
+		t.Errorf("got %v; want a safety violation", r.faults())
+	}
+}
