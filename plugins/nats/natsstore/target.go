@@ -1,6 +1,7 @@
 package natsstore
 
 import (
+	"net/url"
 	"os"
 	"strings"
 
@@ -22,13 +23,7 @@ type target struct {
 // readTarget is called for each connection: what says who we are may have been renewed.
 func readTarget(cfg storekit.Config) (target, error) {
 	var t target
-	text := cfg.Current("url")
-	form := backend.Form{
-		Text:  "nats://[user[:password]@]host[:port][,host[:port]…], tls://, ws:// or wss://",
-		Ports: map[string]string{"nats": "4222", "tls": "4222", "ws": "80", "wss": "443"},
-		Path:  strings.HasPrefix(text, "ws"),
-	}
-	urls, err := form.ParseURL(text)
+	urls, err := parseServers(cfg.Current("url"))
 	if err != nil {
 		return t, err
 	}
@@ -36,7 +31,7 @@ func readTarget(cfg storekit.Config) (target, error) {
 	var ways []string // to say who we are
 	servers := make([]string, 0, len(urls))
 	for _, u := range urls {
-		servers = append(servers, u.String())
+		servers = append(servers, strings.ReplaceAll(u.String(), ",", "%2C")) // the client splits at every comma
 		if u.User != nil {
 			ways = []string{"a user in url"}
 		}
@@ -88,4 +83,34 @@ func readTarget(cfg storekit.Config) (target, error) {
 		t.options = append(t.options, nats.TLSHandshakeFirst())
 	}
 	return t, nil
+}
+
+// parseServers parses the url option, a list of servers that is separated by commas. As in
+// the NATS client, every comma is a separator and every server may have its own credentials.
+// A bare host shares the scheme and the credentials of the server before it.
+func parseServers(text string) ([]*url.URL, error) {
+	form := backend.Form{
+		Text:  "nats://[user[:password]@]host[:port][,host[:port]…], tls://, ws:// or wss://",
+		Ports: map[string]string{"nats": "4222", "tls": "4222", "ws": "80", "wss": "443"},
+		Path:  strings.HasPrefix(strings.ToLower(strings.TrimLeft(text, ", \t\r\n")), "ws"),
+	}
+	var servers []string
+	scheme := "nats"
+	for server := range strings.SplitSeq(text, ",") {
+		server = strings.TrimSuffix(strings.TrimSpace(server), "?") // an empty query is allowed
+		if !form.Path && !strings.HasSuffix(server, "://") {
+			server = strings.TrimSuffix(server, "/")
+		}
+		authority, _, _ := strings.Cut(server, "/")
+		switch own, _, hasScheme := strings.Cut(server, "://"); {
+		case server == "":
+			continue
+		case hasScheme:
+			scheme = own
+		case strings.Contains(authority, "@"):
+			server = scheme + "://" + server
+		}
+		servers = append(servers, server)
+	}
+	return form.ParseURL(strings.Join(servers, ","))
 }

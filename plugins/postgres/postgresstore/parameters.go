@@ -44,6 +44,9 @@ var (
 // takes them out of what is sent to the server. The error is a rule for the url.
 func takeParameters(cfg *pgx.ConnConfig) error {
 	given := cfg.RuntimeParams
+	if slices.Contains([]string{"false", "off", "no", "0"}, strings.ToLower(given["replication"])) {
+		delete(given, "replication") // asks for an ordinary connection
+	}
 	for name, remedy := range notTaken {
 		if _, ok := given[name]; ok {
 			return fmt.Errorf("without libpq's parameter %s, which this plugin does not know: leave it out%s", name, strings.TrimSuffix("; "+remedy, "; "))

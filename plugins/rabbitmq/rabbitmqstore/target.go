@@ -42,8 +42,8 @@ func form(secure bool) backend.Form {
 // they name. The driver's own parser of URLs is not used: it takes settings from
 // the query, and its errors repeat passwords.
 func readTargets(cfg storekit.Config) ([]target, error) {
-	text := strings.TrimSpace(cfg.Current("url"))
-	secure, err := backend.TLS(cfg, strings.HasPrefix(text, "amqps://"))
+	text := strings.TrimSuffix(strings.TrimSpace(cfg.Current("url")), "?") // an empty query is allowed
+	secure, err := backend.TLS(cfg, strings.HasPrefix(strings.ToLower(text), "amqps://"))
 	if err != nil {
 		return nil, err
 	}

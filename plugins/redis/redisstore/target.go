@@ -79,7 +79,7 @@ func loginOf(cfg storekit.Config, username, password string) login {
 
 func (t *target) checkAddrs(form backend.Form) error {
 	for i, addr := range t.addrs {
-		urls, err := form.ParseURL(addr)
+		urls, err := form.ParseURL(strings.ReplaceAll(addr, "%", "%25")) // a URL escapes the % before an IPv6 zone
 		if err != nil || urls[0].User != nil || strings.ContainsAny(addr, ",/") {
 			return backend.Invalid("address %.60q is not host:port, e.g. redis.internal:6379 or [::1]:6379", addr)
 		}
@@ -94,7 +94,7 @@ func (t *target) readURL(cfg storekit.Config, form backend.Form) (secure bool, e
 	if len(t.addrs) > 0 {
 		return false, backend.Invalid("url and addrs are both given; give one of them")
 	}
-	urls, err := form.ParseURL(cfg.String("url"))
+	urls, err := parseURL(form, cfg.String("url"))
 	if err != nil {
 		return false, err
 	}
@@ -107,13 +107,18 @@ func (t *target) readURL(cfg storekit.Config, form backend.Form) (secure bool, e
 	}
 	t.login = func() (username, password string) {
 		u := first
-		if urls, err := form.ParseURL(cfg.Current("url")); err == nil {
+		if urls, err := parseURL(form, cfg.Current("url")); err == nil {
 			u = urls[0]
 		}
 		username, password, _ = backend.Login(cfg, u, "username", "password")
 		return username, password
 	}
 	return first.Scheme == "rediss", t.readDatabase(first)
+}
+
+// parseURL parses the url option, which may end in an empty query.
+func parseURL(form backend.Form, text string) ([]*url.URL, error) {
+	return form.ParseURL(strings.TrimSuffix(text, "?"))
 }
 
 func (t *target) readDatabase(u *url.URL) error {
