@@ -12,6 +12,8 @@ import (
 	hclog "github.com/hashicorp/go-hclog"
 	plugin "github.com/hashicorp/go-plugin"
 	"google.golang.org/grpc"
+
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // Serve is the whole main function of a plugin:
@@ -48,7 +50,11 @@ func Serve(factory Factory) {
 	logger := pluginLogger(stderr, os.Getenv(envLogLevel))
 	slog.SetDefault(logger)
 
-	s := newServer(factory(Env{Logger: logger}), logger)
+	backend := factory(Env{Logger: logger})
+	if os.Getenv(emptystore.Env) != "" {
+		backend = &inspector{backend: backend}
+	}
+	s := newServer(backend, logger)
 	// go-plugin puts pipes in the place of stdout and stderr and streams them through
 	// gRPC: the last words before an exit get lost there. The real ones are read by
 	// the host as well. The first call comes after go-plugin's swap.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -103,7 +104,7 @@ func (c *certification) advise(ctx context.Context, p inspected) []string {
 	if c.inService != nil {
 		there, err := p.with("create", "false").describe(ctx)
 		if err != nil {
-			there.Warnings = []string{cantStartHere + err.Error()}
+			there.Warnings = []string{emptystore.CannotStart + err.Error()}
 		}
 		for _, w := range thatForbid(there.Warnings) {
 			lines = append(lines, "before that: "+w)
@@ -133,14 +134,10 @@ func lacking(jobs []jobsfile.Judgement, m store.Memory) (window time.Duration, r
 // greater.
 func neededRuns(j jobsfile.Judgement) int { return int(j.Need/j.Gap) + 1 }
 
-// cantStartHere begins the warning of a plugin that only looks (create=false) about what an
-// instance with the same options would be refused for.
-const cantStartHere = "an instance with these options can't start here: "
-
 // thatForbid returns what forbids an instance to start, of a plugin's warnings.
 func thatForbid(warnings []string) (why []string) {
 	for _, w := range warnings {
-		if text, ok := strings.CutPrefix(w, cantStartHere); ok {
+		if text, ok := strings.CutPrefix(w, emptystore.CannotStart); ok {
 			why = append(why, text)
 		}
 	}

@@ -12,6 +12,9 @@ import (
 // TestConform: a good plugin passes what is asked of it, and its certificate is verified
 // and laid beside another.
 func TestConform(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs checks of the conformance suite")
+	}
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +72,9 @@ func TestConformWithoutSettings(t *testing.T) {
 // TestConformSelectsNothing: a slip in -run is no verdict. The plugin is named as in the
 // module.
 func TestConformSelectsNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a plugin")
+	}
 	config := "path=" + filepath.Join(t.TempDir(), "jobs.db")
 	code, out, errs := said(t, "conform", "sqlite", "-config", config, "-run", "^clame/")
 	if code != cli.ExitUsage || out != "" || !strings.Contains(errs, "finds no check") {
@@ -79,6 +85,9 @@ func TestConformSelectsNothing(t *testing.T) {
 // TestConformFindsFaults: a plugin whose processes know nothing of each other does not
 // conform.
 func TestConformFindsFaults(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds a plugin")
+	}
 	code, out, errs := said(t, "conform", "../../conformance/testdata/islands", "-variant", "good", "-run", "^claim/one-winner$")
 	if code != cli.ExitFailed || !strings.Contains(out, "FAIL") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "again:  anarchon conform") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)

@@ -59,6 +59,9 @@ func TestDemoPlot(t *testing.T) {
 
 // TestDemoStopsOnInterrupt: Ctrl-C ends the demo cleanly and leaves no instance.
 func TestDemoStopsOnInterrupt(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the command and a plugin")
+	}
 	out := playDemo(t, func(seen string) bool {
 		return strings.Contains(seen, "RUNS") && strings.Count(seen, "is up and waits") == 3
 	})

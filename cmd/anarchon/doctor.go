@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 func doctorCommand() *cobra.Command {
@@ -24,10 +25,11 @@ format, how long it remembers, how far its clock is from this machine's, and unf
 runs that nobody takes over. With -jobs it judges each job of a file by the timing
 rules that core applies when a job is added, and by how far the clocks are apart.
 ` + aJobsFile + `
-It claims nothing and makes no store. What a store really remembers is measured by
-anarchon certify.
+It claims nothing and creates nothing: on a server that no service has used yet, it
+evaluates the store that a service would create. What a store really remembers is
+measured by anarchon certify.
 
-Exit code 0: fit; 1: a job can't run there, no instance can start, or there is no store;
+Exit code 0: fit; 1: a job can't run there, no instance can start, or the file is missing;
 3: no answer, since the store was not reached.`,
 		Example: `  anarchon doctor -plugin postgres -config url=@/run/secrets/db -jobs jobs.yaml
   anarchon doctor -config path=jobs.db`,
@@ -35,7 +37,7 @@ Exit code 0: fit; 1: a job can't run there, no instance can start, or there is n
 	}
 	flags.add(cmd)
 	return reporting(cmd, func(ctx context.Context, _ []string) (report, error) {
-		s, err := flags.open(ctx)
+		s, err := flags.openReadOnly(ctx)
 		if err != nil {
 			return nil, noAnswer(err)
 		}
@@ -60,11 +62,16 @@ type examination struct {
 	Abandoned  []string     `json:"abandoned"`     // unfinished runs without a lease
 	CantStart  []string     `json:"cantStart"`     // why an instance with the same options is refused
 	Jobs       []jobVerdict `json:"jobs"`
+
+	RoundTripNanoseconds time.Duration `json:"roundTripNanoseconds"` // RoundTrip in the first release's format
+
+	empty bool // no service has used the store yet
 }
 
 func examine(ctx context.Context, plugin store.Store, d store.Description, jobs []jobsfile.Job) (examination, error) {
 	r := examination{
 		Namespace: settingOf(d, "namespace"), Store: reportOf(d), Abandoned: []string{}, CantStart: append([]string{}, thatForbid(d.Warnings)...), Jobs: []jobVerdict{},
+		empty: emptystore.Is(d),
 	}
 	if d.Kind == store.KindLease {
 		sent := time.Now()
@@ -73,7 +80,7 @@ func examine(ctx context.Context, plugin store.Store, d store.Description, jobs 
 			return r, err
 		}
 		took := time.Since(sent)
-		r.RoundTrip = took.Seconds()
+		r.RoundTrip, r.RoundTripNanoseconds = took.Seconds(), took
 		if ans.Now != 0 {
 			r.ClockAhead = new(time.UnixMilli(ans.Now).Sub(sent.Add(took / 2)).Seconds())
 		}
@@ -157,6 +164,9 @@ func (r examination) print(out io.Writer) {
 		t.row("  waits for a takeover", a)
 	}
 	t.print(out)
+	if r.empty {
+		fmt.Fprintln(out, "\n"+emptyStoreNote)
+	}
 	if len(r.Abandoned) > 0 {
 		fmt.Fprintln(out, "\nAn instance that knows the job takes such a run over within a lease. If none does,\nthe job was renamed or removed, or no instance runs. To end the run: anarchon close JOB")
 	}

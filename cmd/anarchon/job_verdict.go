@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
@@ -62,6 +63,10 @@ type jobVerdict struct {
 	Faults   []string `json:"faults"`
 	Warnings []string `json:"warnings"`
 
+	// GapText and NeedText are Gap and Need in the first release's format, such as "1m22s".
+	GapText  string `json:"smallestGap"`
+	NeedText string `json:"mustBeRemembered"`
+
 	rules []*core.RuleError // the first of the faults, as core names them
 }
 
@@ -69,6 +74,7 @@ func verdictOf(j jobsfile.Judgement) jobVerdict {
 	v := jobVerdict{
 		Name: j.Job.Name, Schedule: j.Job.Schedule.String(), Gap: j.Gap.Seconds(), Need: j.Need.Seconds(),
 		OK: j.OK(), Faults: []string{}, Warnings: append([]string{}, j.Warnings...), rules: j.Faults,
+		GapText: store.FormatDuration(j.Gap), NeedText: store.FormatDuration(j.Need),
 	}
 	for _, f := range j.Faults {
 		v.Faults = append(v.Faults, f.Error())

@@ -26,8 +26,8 @@ func TestKitIsListed(t *testing.T) {
 
 func TestIsForKit(t *testing.T) {
 	for line, want := range map[string]bool{
-		"conform ./mine": true, "store": true, "help scenarios": true, "help conform verify": true, "__complete conform -": true, "__completeNoDesc store s": true,
-		"": false, "help": false, "runs conform": false, "-plugin conform": false, "__complete conform": false, "help runs": false, "demo": false,
+		"conform ./mine": true, "help scenarios": true, "help conform verify": true, "__complete conform -": true, "__completeNoDesc conform v": true,
+		"": false, "help": false, "runs conform": false, "-plugin conform": false, "__complete conform": false, "help runs": false, "demo": false, "store setup postgres": false,
 	} {
 		if got := isForKit(strings.Fields(line)); got != want {
 			t.Errorf("%q: %t", line, got)

@@ -2,6 +2,8 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"os"
 	_ "time/tzdata" // for machines without time zone data, such as small images
 
@@ -13,7 +15,8 @@ import (
 
 func main() {
 	if isForKit(os.Args[1:]) {
-		os.Exit(runKit(os.Args[1:]))
+		fmt.Fprintln(os.Stderr, "anarchon:", runKit(context.Background()))
+		os.Exit(cli.ExitFailed)
 	}
 	cli.Main(rootCommand())
 }

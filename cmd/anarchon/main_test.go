@@ -36,6 +36,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(envBackend) != "" {
 		storekit.Embed(func(env storekit.Env) storekit.Backend { return renamed{sqlitestore.New(env)} })
 	}
+	if os.Getenv(envServerLike) != "" {
+		storekit.Embed(func(env storekit.Env) storekit.Backend { return serverLike{sqlitestore.New(env)} })
+	}
 	storekit.Embed(sqlitestore.New)
 	kitCommands = kit.Commands
 	var err error

@@ -103,7 +103,7 @@ func inspect(ctx context.Context, p inspected) (*pluginReport, error) {
 	if len(p.Config) == 0 && len(r.Options) > 0 {
 		return r, nil
 	}
-	plugin, err := p.look(ctx)
+	plugin, err := p.openReadOnly(ctx)
 	if err != nil {
 		return nil, err
 	}

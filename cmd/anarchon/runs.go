@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -60,13 +61,12 @@ With -follow it goes on, and shows each attempt when it begins and when it ends.
 			if opts.only && opts.follow {
 				return cli.Usagef("-overview and -follow exclude each other")
 			}
-			s, err := where.open(cmd.Context())
+			p, err := where.find(cmd.Context())
 			if err != nil {
 				return err
 			}
-			defer s.Close()
 			opts.jobs = jobs
-			return opts.show(cmd.Context(), cmd.OutOrStdout(), s.Client, s.about)
+			return opts.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), p)
 		},
 	}
 	where.add(cmd)
@@ -78,6 +78,30 @@ With -follow it goes on, and shows each attempt when it begins and when it ends.
 	f.BoolVar(&opts.follow, "follow", false, "go on, and show what changes")
 	f.DurationVar(&opts.pause, "every", time.Second, "how often to look when following, at least 100ms")
 	return cmd
+}
+
+// run opens the store and shows its runs. If no service has used the store yet, run reports
+// that, and with -follow waits until a service creates the store.
+func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p inspected) error {
+	s, err := p.openReadOnly(ctx)
+	if err != nil {
+		return err
+	}
+	if emptystore.Is(s.about) {
+		s.Close()
+		notes := out
+		if o.json {
+			notes = errs
+		}
+		if _, err := fmt.Fprintln(notes, emptyStoreNote); err != nil || !o.follow {
+			return err
+		}
+		if s = o.awaitStore(ctx, errs, p); s == nil {
+			return nil
+		}
+	}
+	defer s.Close()
+	return o.show(ctx, out, s.Client, s.about)
 }
 
 func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {

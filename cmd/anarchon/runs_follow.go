@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
@@ -44,6 +45,23 @@ func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d 
 			return nil
 		}
 	}
+}
+
+// awaitStore opens the store as soon as a service has created it. It returns nil when ctx is
+// done. Every attempt starts a plugin process, so attempts are at least a second apart.
+func (o runsOptions) awaitStore(ctx context.Context, errs io.Writer, p inspected) *opened {
+	failing := false
+	for wait.For(ctx, max(o.pause, time.Second)) == nil {
+		s, err := p.look(ctx)
+		if err == nil {
+			return s
+		}
+		if !isNotThere(err) && !failing && ctx.Err() == nil {
+			fmt.Fprintln(errs, "anarchon: still trying:", err)
+		}
+		failing = !isNotThere(err)
+	}
+	return nil
 }
 
 // look shows what changed since the look before, oldest first. Of each job only what it read

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -53,6 +54,15 @@ func (s *storeFlags) open(ctx context.Context) (*opened, error) {
 		return nil, err
 	}
 	return p.look(ctx)
+}
+
+// openReadOnly is open for commands that only read; see [inspected.openReadOnly].
+func (s *storeFlags) openReadOnly(ctx context.Context) (*opened, error) {
+	p, err := s.find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return p.openReadOnly(ctx)
 }
 
 // inspected is a plugin with its configuration, and what it says of itself.
@@ -121,6 +131,19 @@ func (p inspected) look(ctx context.Context) (*opened, error) {
 	o, err := p.withDefault("create", "false").open(ctx)
 	return o, p.remedy(err, onlyLooks)
 }
+
+// openReadOnly is look for commands that only read. A server that no service has used yet
+// opens as an empty store, which [emptystore.Is] recognizes, unless the user set the option
+// create.
+func (p inspected) openReadOnly(ctx context.Context) (*opened, error) {
+	if p.leaves("create") {
+		p.Env = append(slices.Clip(p.Env), emptystore.Env+"=1")
+	}
+	return p.look(ctx)
+}
+
+// emptyStoreNote is what commands print about a server that no service has used yet.
+const emptyStoreNote = "The store is empty: no service has used it yet. If one has, check -config for a typo."
 
 // describe opens the store for a moment, and returns what it is.
 func (p inspected) describe(ctx context.Context) (store.Description, error) {

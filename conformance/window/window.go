@@ -34,7 +34,8 @@ type Sample struct {
 	AtMost  time.Duration
 }
 
-// MarshalJSON writes durations in seconds, as all JSON of the command has them.
+// MarshalJSON writes each duration twice: in seconds, like all JSON of the command, and in
+// nanoseconds under the name that the first release used.
 func (s Sample) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
 		Age        float64       `json:"ageSeconds"`
@@ -43,7 +44,11 @@ func (s Sample) MarshalJSON() ([]byte, error) {
 		Verdict    store.Verdict `json:"verdict"`
 		AtLeast    float64       `json:"atLeastSeconds"`
 		AtMost     float64       `json:"atMostSeconds"`
-	}{s.Age.Seconds(), s.Runs, s.Remembered, s.Verdict, s.AtLeast.Seconds(), s.AtMost.Seconds()})
+
+		AgeNanoseconds     time.Duration `json:"age"`
+		AtLeastNanoseconds time.Duration `json:"atLeast"`
+		AtMostNanoseconds  time.Duration `json:"atMost"`
+	}{s.Age.Seconds(), s.Runs, s.Remembered, s.Verdict, s.AtLeast.Seconds(), s.AtMost.Seconds(), s.Age, s.AtLeast, s.AtMost})
 }
 
 // Probe measures one store.

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -49,10 +50,12 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) (err error
 	}
 	b.space = spaceOf(namespace)
 	if b.store, b.about, err = b.plugin.Open(ctx, cfg); err != nil {
+		if empty, ok := errors.AsType[*emptystore.Error](err); ok {
+			addCapabilities(&empty.Description)
+		}
 		return notApplied(err)
 	}
-	b.about.Kind, b.about.Memory, b.about.Clock = store.KindLease, store.Memory{Forever: true}, store.ClockStore
-	b.about.Fenced, b.about.History, b.about.Format = true, true, Format
+	addCapabilities(&b.about)
 	b.looks = slices.ContainsFunc(b.plugin.Options, func(o storekit.Option) bool {
 		return o.Name == "create" && o.Type == storekit.TypeBool && !cfg.Bool(o.Name)
 	})
@@ -60,6 +63,12 @@ func (b *backend) Configure(ctx context.Context, cfg storekit.Config) (err error
 		return errors.Join(err, b.Close(ctx))
 	}
 	return nil
+}
+
+// addCapabilities fills in the fields that are the same for every record backend.
+func addCapabilities(d *store.Description) {
+	d.Kind, d.Memory, d.Clock = store.KindLease, store.Memory{Forever: true}, store.ClockStore
+	d.Fenced, d.History, d.Format = true, true, Format
 }
 
 // prepare reads the format, without a lock and writing nothing if there is one.

@@ -1,5 +1,5 @@
 // Command anarchon-kit is the part of anarchon that judges plugins and sets databases up.
-// anarchon starts it for the commands conform, scenarios and store.
+// anarchon starts it for the commands conform, scenarios and store setup -run.
 package main
 
 import (

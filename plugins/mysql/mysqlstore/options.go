@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/mysqlschema"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	"github.com/anarchon-go/anarchon/storekit/record"
@@ -46,7 +47,7 @@ var Plugin = record.Plugin{
 	),
 }
 
-const defaultTable = "anarchon"
+const defaultTable = mysqlschema.DefaultTable
 
 // New makes a backend that is not configured yet. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return Plugin.New(env) }

@@ -2,7 +2,9 @@ package natsstore
 
 import (
 	"context"
+	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -55,6 +57,14 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	warning, err := checkServer(version)
 	if err == nil {
 		h, err = b.setUp(ctx)
+	}
+	if errors.Is(err, errNothingThere) {
+		planned := &home{claims: set.claimsConfig(era(time.Now().UnixMicro())), history: set.historyConfig()}
+		d := b.describe(ctx, version, planned)
+		if warning != "" {
+			d.Warnings = append(d.Warnings, warning)
+		}
+		err = b.describeEmpty(ctx, err, d, planned.claims, planned.history)
 	}
 	if err != nil {
 		b.link.close()

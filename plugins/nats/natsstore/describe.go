@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
@@ -51,6 +52,28 @@ func (b *Backend) observe(ctx context.Context, version string, forbidden error, 
 	return d
 }
 
+// describeEmpty adds d, the description of the planned streams, to the refusal of a namespace
+// that has none of them. If one of the streams exists, the namespace is damaged or is being
+// set up, and the refusal is returned unchanged.
+func (b *Backend) describeEmpty(ctx context.Context, refusal error, d store.Description, planned ...*jetstream.StreamConfig) error {
+	ctx, cancel := context.WithTimeout(ctx, maxSetUpPatience)
+	defer cancel()
+	for _, stream := range planned {
+		if have, err := b.lookUp(ctx, stream.Name); have != nil || err != nil {
+			return refusal
+		}
+	}
+	// A read-only user may not list streams, which says nothing about the service.
+	if names, err := b.neighbours(ctx, planned[0]); err == nil && len(names) > 0 {
+		d.Warnings = append(d.Warnings, emptystore.CannotStart+bare(b.neighbourError(planned[0], names)).Error())
+	}
+	hasJetStream, _ := b.link.conn.ConnectedServerJetStream()
+	if s := &b.settings; s.replicas > 1 && s.domain == "" && hasJetStream && b.link.conn.ConnectedClusterName() == "" {
+		d.Warnings = append(d.Warnings, fmt.Sprintf("%sreplicas is %d, but the server is not part of a cluster; set replicas to 1, or name a cluster in url", emptystore.CannotStart, s.replicas))
+	}
+	return &emptystore.Error{Err: refusal, Description: d}
+}
+
 func ageText(c *jetstream.StreamConfig) string {
 	if c.MaxAge <= 0 {
 		return "no limit"
@@ -61,7 +84,7 @@ func ageText(c *jetstream.StreamConfig) string {
 func warnings(s *settings, version string, streams ...*jetstream.StreamConfig) (all []string) {
 	for _, have := range streams {
 		if err := s.check(have); err != nil { // all but a program that only looks are refused for it
-			all = append(all, "an instance with these options can't start here: "+bare(err).Error())
+			all = append(all, emptystore.CannotStart+bare(err).Error())
 		}
 	}
 	claims, history := streams[0], streams[len(streams)-1]

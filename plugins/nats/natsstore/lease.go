@@ -2,6 +2,7 @@ package natsstore
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 
@@ -44,6 +45,11 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 	c := &cells{api: b.api, patience: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 	version := b.link.conn.ConnectedServerVersion()
 	have, err := b.setUpLease(ctx, c, version)
+	if errors.Is(err, errNothingThere) {
+		planned := b.observe(ctx, version, nil, set.leaseConfig())
+		planned.Strategy = strategyLease
+		err = b.describeEmpty(ctx, err, planned, set.leaseConfig())
+	}
 	if err != nil {
 		b.link.close()
 		return nil, d, err

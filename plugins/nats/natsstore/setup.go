@@ -191,11 +191,25 @@ func (b *Backend) refuseNeighbours(ctx context.Context, want *jetstream.StreamCo
 	if len(want.Subjects) == 0 {
 		return nil
 	}
+	names, err := b.neighbours(ctx, want)
+	if err != nil {
+		return err
+	}
+	return b.neighbourError(want, names)
+}
+
+// neighbours returns the names of the other streams that take subjects of the namespace.
+func (b *Backend) neighbours(ctx context.Context, want *jetstream.StreamConfig) ([]string, error) {
 	holders, err := b.api.call(ctx, "NAMES", map[string]string{"subject": b.settings.layout.everything()})
 	if err != nil {
-		return startError("look for streams with the same subjects", err)
+		return nil, startError("look for streams with the same subjects", err)
 	}
-	names := slices.DeleteFunc(holders.Streams, func(name string) bool { return name == want.Name })
+	return slices.DeleteFunc(holders.Streams, func(name string) bool { return name == want.Name }), nil
+}
+
+// neighbourError explains why the named streams prevent creating want. It returns nil if
+// names is empty.
+func (b *Backend) neighbourError(want *jetstream.StreamConfig, names []string) error {
 	mine, other, theirs := strategyClaims, strategyLease, b.settings.layout.lease
 	if want.Name == theirs {
 		mine, other, theirs = strategyLease, strategyClaims, b.settings.layout.claims

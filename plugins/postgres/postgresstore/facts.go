@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // facts is what is seen of the server at the start.
@@ -89,10 +91,27 @@ func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) 
 	}
 	if err != nil {
 		cfg := f.conn.Config()
-		return nil, errs.NotApplied(fmt.Sprintf("start on %s:%d, database %q", cfg.Host, cfg.Port, cfg.Database), err)
+		refusal := errs.NotApplied(fmt.Sprintf("start on %s:%d, database %q", cfg.Host, cfg.Port, cfg.Database), err)
+		if errors.Is(err, errNoSchema) {
+			refusal = f.describeEmpty(ctx, b.set, refusal)
+		}
+		return nil, refusal
 	}
 	return &schema{
 		sql: f.statements(f.revision), about: f.describe(b.set), at: time.Now(),
 		behind: f.behind != "", why: f.behind, first: f.revision == 1,
 	}, nil
+}
+
+// describeEmpty adds to the refusal of a missing schema what a service would find on the server.
+func (f *inspection) describeEmpty(ctx context.Context, set settings, refusal error) error {
+	empty := &emptystore.Error{Err: refusal, Description: f.describe(set)}
+	if f.hasSchema && !f.mayMakeTables || !f.hasSchema && !f.mayMakeSchema {
+		empty.Description.Warnings = append(empty.Description.Warnings, emptystore.CannotStart+f.needsToSetUp(f.schema))
+	}
+	empty.ReadClock(func() (now int64, err error) {
+		err = f.conn.QueryRow(ctx, "SELECT "+f.now).Scan(&now)
+		return now, err
+	})
+	return empty
 }

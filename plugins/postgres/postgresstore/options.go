@@ -1,24 +1,22 @@
 package postgresstore
 
 import (
-	"fmt"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/pgschema"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // Version is the plugin's version.
-const Version = "0.2.0"
+const Version = pgschema.Version
 
 // Format is the newest store format that this version reads and writes. Within
 // a major version a format only grows.
-const Format = 1
+const Format = pgschema.Format
 
 const (
-	defaultSchema    = "anarchon"
+	defaultSchema    = pgschema.DefaultSchema
 	defaultNamespace = "default"
 )
 
@@ -133,16 +131,4 @@ func readSettings(cfg storekit.Config) (settings, error) {
 	return s, store.CheckName("namespace", s.namespace)
 }
 
-var schemaName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,62}$`)
-
-// checkSchema refuses names that PostgreSQL refuses, cuts short, or that would
-// have to be escaped in function bodies.
-func checkSchema(name string) error {
-	if !schemaName.MatchString(name) || strings.HasPrefix(name, "pg_") {
-		return &store.InvalidError{
-			Field: "schema", Value: fmt.Sprintf("%.70q", name),
-			Rule: "1 to 63 ASCII letters, digits, _ and -, beginning with a letter or _, and not with pg_",
-		}
-	}
-	return nil
-}
+func checkSchema(name string) error { return pgschema.CheckSchema(name) }

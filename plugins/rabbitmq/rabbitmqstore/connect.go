@@ -11,6 +11,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // setUpTimeout bounds the connection to a node, and how long a node that is well may take
@@ -158,7 +159,10 @@ func (l *link) declare(s *session) (found bool, err error) {
 	case !found && replyOf(err).Code != amqp.NotFound:
 		return false, err
 	case !found && !l.set.create:
-		return false, fmt.Errorf("%w: look for a slip in namespace, vhost and url, or start the service that makes it", errNoLog)
+		return false, &emptystore.Error{
+			Err:         fmt.Errorf("%w: look for a slip in namespace, vhost and url, or start the service that makes it", errNoLog),
+			Description: describe(l.set, s.product, l.name, l.kept, nil),
+		}
 	}
 	err = s.onChannel(func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclare(l.name, true, false, false, false, logArgs(l.kept))
@@ -174,7 +178,7 @@ func (l *link) declare(s *session) (found bool, err error) {
 	}
 	warning, err := judgeAge(age, l.set, l.name)
 	if err != nil && !l.set.create {
-		warning, err = "an instance with these options can't start here: "+err.Error(), nil
+		warning, err = emptystore.CannotStart+err.Error(), nil
 	}
 	if err == nil {
 		l.warn(warning)

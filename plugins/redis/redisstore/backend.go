@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -107,11 +109,31 @@ func (b *Backend) prepare(ctx context.Context) error {
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
+			if empty, ok := errors.AsType[*emptystore.Error](err); ok {
+				b.describeEmpty(ctx, srv, empty)
+			}
 			return err
 		}
 	}
 	b.about = b.describe(srv)
 	return nil
+}
+
+// describeEmpty adds to the refusal of an unused namespace what a service would find on the
+// server. Missing permissions are only a warning, because the user may be a read-only one.
+func (b *Backend) describeEmpty(ctx context.Context, srv *server, empty *emptystore.Error) {
+	empty.Description = b.describe(srv)
+	service := b.settings
+	service.create = true
+	if err := b.checkRightsFor(ctx, &service); err != nil {
+		empty.Description.Warnings = append(empty.Description.Warnings, "this user cannot run jobs: "+strings.TrimPrefix(err.Error(), refuse("").Error()))
+	}
+	if b.strategy.kind == store.KindLease {
+		empty.ReadClock(func() (int64, error) {
+			answer, err := b.Unfinished(ctx, store.UnfinishedRequest{})
+			return answer.Now, err
+		})
+	}
 }
 
 func (b *Backend) describe(srv *server) store.Description {
@@ -123,7 +145,7 @@ func (b *Backend) describe(srv *server) store.Description {
 		Settings: []store.Setting{{Name: "server", Value: set.target.String()}, {Name: "namespace", Value: set.namespace}},
 	}
 	if b.refused != "" {
-		d.Warnings = append(d.Warnings, "an instance with these options can't start here: "+b.refused)
+		d.Warnings = append(d.Warnings, emptystore.CannotStart+b.refused)
 	}
 	d.Settings = slices.Concat(d.Settings, set.memorySettings(), srv.observed())
 	return d

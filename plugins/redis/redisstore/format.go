@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
 // record is what a namespace's meta key says; instances that differ in it would
@@ -79,7 +80,7 @@ func (b *Backend) look(ctx context.Context) error {
 		return err
 	}
 	if there == (record{}) {
-		return refuse("no anarchon service has used namespace %q there, and create=false forbids to make it; look for a slip in url, db or namespace, or start the service that makes it", b.settings.namespace)
+		return &emptystore.Error{Err: refuse("no anarchon service has used namespace %q there, and create=false forbids to make it; look for a slip in url, db or namespace, or start the service that makes it", b.settings.namespace)}
 	}
 	if err := b.settings.record().agree(there, b.keys.meta()); err != nil {
 		if adopted := b.settings.adopt(there); !adopted {

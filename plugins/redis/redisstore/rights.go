@@ -67,18 +67,21 @@ func (s *settings) grant() string {
 
 // checkRights asks the server which commands the user may not run on the
 // namespace's keys; the error names them. It runs none of them.
-func (b *Backend) checkRights(ctx context.Context) error {
+func (b *Backend) checkRights(ctx context.Context) error { return b.checkRightsFor(ctx, &b.settings) }
+
+// checkRightsFor is checkRights for the commands that the given settings need.
+func (b *Backend) checkRightsFor(ctx context.Context, set *settings) error {
 	c := run(b.scripts.rights, []string{b.keys.meta()})
-	for _, line := range b.settings.rights() {
+	for _, line := range set.rights() {
 		c.args = append(c.args, line)
 	}
 	missing, err := b.pools.claims.one(ctx, c)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	user, _ := b.settings.target.login()
+	user, _ := set.target.login()
 	return fmt.Errorf("%w: redis: the user %q may not run %s on the keys of namespace %q; grant it by %s", store.ErrNotApplied,
-		cmp.Or(user, "default"), strings.ToUpper(strings.Join(missing, ", ")), b.settings.namespace, b.settings.grant())
+		cmp.Or(user, "default"), strings.ToUpper(strings.Join(missing, ", ")), set.namespace, set.grant())
 }
 
 // explainRight adds to an error how to grant the right that is lacking, if one is.

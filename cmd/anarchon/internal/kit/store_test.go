@@ -9,12 +9,14 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/setup"
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
@@ -24,8 +26,8 @@ import (
 
 const testSecret = "s3cret/?"
 
-// setup runs "anarchon store setup" and returns what it prints.
-func setup(t *testing.T, args ...string) (string, error) {
+// storeSetup runs "anarchon store setup" and returns what it prints.
+func storeSetup(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	cmd := storeCommand()
 	cmd.SilenceUsage, cmd.SilenceErrors = true, true
@@ -37,7 +39,7 @@ func setup(t *testing.T, args ...string) (string, error) {
 }
 
 func TestStoreSetupPrints(t *testing.T) {
-	out, err := setup(t, "postgres", "-config", "schema=jobs", "-role", "billing")
+	out, err := storeSetup(t, "postgres", "-config", "schema=jobs", "-role", "billing")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,9 +47,25 @@ func TestStoreSetupPrints(t *testing.T) {
 	if err != nil || out != want {
 		t.Errorf("it prints\n%s\nwant\n%s%v", out, want, err)
 	}
-	out, err = setup(t, "postgres", "-print")
+	out, err = storeSetup(t, "postgres", "-print")
 	if err != nil || !strings.Contains(out, `CREATE SCHEMA "anarchon"`) || !strings.Contains(out, "-- GRANT SELECT ON") {
 		t.Errorf("without options: %v\n%s", err, out)
+	}
+}
+
+// TestSetupKnowsAllOptions checks the driver-free copy of the option names against the plugins.
+func TestSetupKnowsAllOptions(t *testing.T) {
+	for name, p := range setup.Plugins {
+		var want []string
+		for _, o := range setters[name].info().Options {
+			if o.Name != p.Object.Name || o.Default != p.Object.Default {
+				want = append(want, o.Name)
+			}
+		}
+		slices.Sort(want)
+		if got := slices.Sorted(slices.Values(p.Ignored)); !slices.Equal(got, want) {
+			t.Errorf("setup.Plugins[%q].Ignored = %q, want %q", name, got, want)
+		}
 	}
 }
 
@@ -68,7 +86,7 @@ func TestStoreSetupBadInput(t *testing.T) {
 		"bad role, run":  {[]string{"postgres", "-run", "-role", strings.Repeat("r", 64)}, "1 to 63 bytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			out, err := setup(t, c.args...)
+			out, err := storeSetup(t, c.args...)
 			if err == nil || !strings.Contains(err.Error(), c.want) || out != "" {
 				t.Errorf("got %v and %q; want an error with %q", err, out, c.want)
 			}
@@ -86,7 +104,10 @@ type database struct {
 
 func newDatabase(t *testing.T) *database {
 	t.Helper()
-	containers.Need(t)
+	if testing.Short() {
+		t.Skip("starts a PostgreSQL server")
+	}
+	containers.NeedImage(t, "postgres-18")
 	c, err := containers.Start(t.Context(), containers.Spec{
 		Image: "postgres-18", Env: map[string]string{"POSTGRES_PASSWORD": testSecret}, Port: 5432,
 		Command: []string{"postgres"}, Ready: "database system is ready to accept",
@@ -191,7 +212,7 @@ func TestStoreSetup(t *testing.T) {
 	}
 	ways := map[string]func(schema string) (string, error){
 		"printed": func(schema string) (string, error) {
-			script, err := setup(t, "postgres", "-config", "schema="+schema, "-role", "app")
+			script, err := storeSetup(t, "postgres", "-config", "schema="+schema, "-role", "app")
 			if err != nil {
 				return "", err
 			}
@@ -199,7 +220,7 @@ func TestStoreSetup(t *testing.T) {
 				fmt.Sprintf("PGPASSWORD='%s' psql -v ON_ERROR_STOP=1 -h 127.0.0.1 -U owner postgres <<'EOF'\n%s\nEOF", testSecret, script))
 		},
 		"run": func(schema string) (string, error) {
-			return setup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema="+schema, "-role", "app")
+			return storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema="+schema, "-role", "app")
 		},
 	}
 	for name, way := range ways {
@@ -220,7 +241,7 @@ func TestStoreSetup(t *testing.T) {
 		})
 	}
 	t.Run("again", func(t *testing.T) {
-		out, err := setup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema=by_run")
+		out, err := storeSetup(t, "postgres", "-run", "-config", "url=@"+password, "-config", "schema=by_run")
 		if err != nil || !strings.Contains(out, `"by_run" is set up`) || !strings.Contains(out, `GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "by_run" TO "NAME"`) {
 			t.Errorf("%v\n%s", err, out)
 		}
@@ -233,7 +254,7 @@ func TestStoreSetup(t *testing.T) {
 			"no password":  {strings.Replace(d.url("owner"), url.QueryEscape(testSecret), "s3cret-wrong", 1), "new_c", "app", "check user and password"},
 		} {
 			begin := time.Now()
-			_, err := setup(t, "postgres", "-run", "-config", "url="+c.url, "-config", "schema="+c.schema, "-role", c.role)
+			_, err := storeSetup(t, "postgres", "-run", "-config", "url="+c.url, "-config", "schema="+c.schema, "-role", c.role)
 			if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "s3cret") {
 				t.Errorf("%s: %v; want an error with %q and no secret", name, err, c.want)
 			}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/conformance/subject"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// envServerLike makes the test binary serve a [serverLike] backend.
+const envServerLike = "ANARCHON_TEST_SERVER_LIKE"
+
+// serverLike is a SQLite backend that refuses a missing file in the way that the backends of
+// servers refuse a missing store. The clock of that server is an hour ahead.
+type serverLike struct{ storekit.Backend }
+
+func (s serverLike) Configure(ctx context.Context, cfg storekit.Config) error {
+	err := s.Backend.Configure(ctx, cfg)
+	if !isNotThere(err) {
+		return err
+	}
+	empty := &emptystore.Error{Err: err, Description: store.Description{
+		Product: "Unused 1.0", Kind: store.KindLease, Clock: store.ClockStore, Memory: store.Memory{Forever: true},
+	}}
+	empty.ReadClock(func() (int64, error) { return time.Now().Add(time.Hour).UnixMilli(), nil })
+	return empty
+}
+
+// testBinary returns the path of the test binary, which embeds the plugins of the tests.
+func testBinary(t *testing.T) string {
+	t.Helper()
+	path, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// checkEmptyStore runs the commands on a store that does not exist, and returns the report
+// of doctor.
+func checkEmptyStore(t *testing.T, plugin string, flags ...string) examination {
+	t.Helper()
+	run := func(command string) (int, string, string) {
+		return said(t, append(append(strings.Fields(command), plugin), flags...)...)
+	}
+	for command, want := range map[string]string{
+		"doctor -plugin": emptyStoreNote, "runs -plugin": emptyStoreNote, "runs nightly -plugin": emptyStoreNote, "plugin info": "store exists",
+	} {
+		if code, out, errs := run(command); code != cli.ExitOK || !strings.Contains(out, want) {
+			t.Errorf("%s: exit code %d, want 0 and %q in:\n%s%s", command, code, want, out, errs)
+		}
+	}
+	if code, out, errs := run("runs -json -plugin"); code != cli.ExitOK || out != "" || !strings.Contains(errs, emptyStoreNote) {
+		t.Errorf("runs -json: exit code %d, stdout %q, stderr %q; want 0 and the note on stderr only", code, out, errs)
+	}
+	var report examination
+	if _, out, errs := run("doctor -json -plugin"); json.Unmarshal([]byte(out), &report) != nil {
+		t.Fatalf("doctor -json printed no report:\n%s%s", out, errs)
+	}
+	// These refusals also prove that the commands above created nothing.
+	for _, command := range []string{"doctor -config create=false -plugin", "pause nightly -why test -plugin"} {
+		if code, _, errs := run(command); code == cli.ExitOK || !strings.Contains(errs, "create=false") {
+			t.Errorf("%s: exit code %d, %s; want the missing store to be refused", command, code, errs)
+		}
+	}
+	return report
+}
+
+func TestEmptyStore(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "jobs.db")
+	report := checkEmptyStore(t, testBinary(t), "-env", envServerLike+"=1", "-config", "path="+path)
+	if report.Store.Product != "Unused 1.0" || report.ClockAhead == nil || math.Abs(*report.ClockAhead-3600) > 60 {
+		t.Errorf("doctor reported %+v; want the server's product and a clock that is an hour ahead", report)
+	}
+}
+
+func TestFollowWaitsForStore(t *testing.T) {
+	_, ready := filled(t, time.Minute)
+	path := filepath.Join(t.TempDir(), "jobs.db")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	out := &lineWriter{each: func(_ string, n int) {
+		if n > 1 {
+			cancel()
+		} else if err := os.Rename(ready, path); err != nil {
+			t.Error(err)
+		}
+	}}
+	plugin := testBinary(t)
+	args := []string{"runs", "n", "-follow", "-plugin", plugin, "-env", envServerLike + "=1", "-config", "path=" + path}
+	code := cli.Run(ctx, rootCommand(), args, out, io.Discard)
+	if code != cli.ExitOK || len(out.lines) < 2 || out.lines[0] != emptyStoreNote+"\n" || !strings.Contains(out.lines[1], "attempt 1") {
+		t.Errorf("exit code %d, lines %q; want the note and then the attempts", code, out.lines)
+	}
+}
+
+// TestEmptyStoreOnServers checks each backend on a real server. What doctor predicts must be
+// what a service then finds.
+func TestEmptyStoreOnServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server for each backend")
+	}
+	for _, c := range []struct {
+		name, plugin, variant, image string
+		option                       string // names the store
+		hasClock                     bool
+		unfit                        string // an option with which no service can start
+	}{
+		{"postgres", "postgres", "default", "postgres-18", "schema", true, ""},
+		{"mysql", "mysql", "default", "mariadb-11.8", "table", true, ""},
+		{"redis", "redis", "default", "redis-8.6", "namespace", true, ""},
+		{"nats", "nats", "default", "nats-2.15", "namespace", false, "replicas=3"},
+		{"nats lease", "nats", "lease", "nats-2.15", "namespace", false, "replicas=3"},
+		{"rabbitmq", "rabbitmq", "default", "rabbitmq-4.3", "namespace", false, ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			containers.NeedImage(t, c.image)
+			server, err := subject.Load(t.Context(), subject.Options{Path: "../../plugins/" + c.plugin, Variant: c.variant})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer server.Close()
+			p := inspected{Plugin: server.Launch("", nil)}.with(c.option, "unused")
+			var flags []string
+			for name, value := range p.Config {
+				flags = append(flags, "-config", fmt.Sprint(name, "=", value))
+			}
+			report := checkEmptyStore(t, p.Path, flags...)
+			if (report.ClockAhead != nil) != c.hasClock {
+				t.Errorf("doctor measured the clock: %t, want %t", report.ClockAhead != nil, c.hasClock)
+			}
+			doctor := append([]string{"doctor", "-plugin", p.Path}, flags...)
+			if c.unfit != "" {
+				if code, _, errs := said(t, append(doctor, "-config", c.unfit)...); code != cli.ExitFailed || !strings.Contains(errs, "no instance") {
+					t.Errorf("doctor with %s: exit code %d, %s; want 1", c.unfit, code, errs)
+				}
+			}
+
+			created, err := p.describe(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			summary := func(r storeReport) string {
+				return fmt.Sprintln(r.Product, r.Kind, r.Strategy, r.Memory, r.Clock, r.Fenced, r.History, r.Format, r.Warnings)
+			}
+			if got, want := summary(report.Store), summary(reportOf(created)); got != want {
+				t.Errorf("doctor predicted\n%sbut a service found\n%s", got, want)
+			}
+			if code, out, errs := said(t, doctor...); code != cli.ExitOK || strings.Contains(out, emptyStoreNote) {
+				t.Errorf("doctor after a service started: exit code %d\n%s%s", code, out, errs)
+			}
+		})
+	}
+}

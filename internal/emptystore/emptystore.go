@@ -1,0 +1,68 @@
+// Package emptystore lets the anarchon command inspect a server that no service has used
+// yet, without creating anything on it.
+//
+// With create=false, a backend refuses to open a store that does not exist. If the backend
+// returns that refusal as an [*Error], and its process was started with the variable [Env],
+// the plugin opens all the same and reports the description in the error. A plugin that
+// knows neither keeps refusing.
+package emptystore
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Env is the environment variable that makes a plugin read-only and lets it open a store
+// that does not exist. Any value but the empty string enables it.
+const Env = "ANARCHON_PLUGIN_INSPECT"
+
+// CannotStart is the prefix of a warning that gives the reason why a service with the same
+// options would fail to start.
+const CannotStart = "an instance with these options can't start here: "
+
+// marker is the setting that identifies the description of a store that does not exist.
+var marker = store.Setting{Name: "store exists", Value: "no"}
+
+// Error is a backend's refusal to open a store that does not exist.
+type Error struct {
+	// Err is the refusal, with its message and its error class.
+	Err error
+	// Description describes the store that a service would create on this server.
+	Description store.Description
+
+	serverTime int64     // Unix milliseconds; 0 if the server's clock was not read
+	readAt     time.Time // when serverTime was read, on the local clock
+}
+
+func (e *Error) Error() string { return e.Err.Error() }
+func (e *Error) Unwrap() error { return e.Err }
+
+// ReadClock records the server's time, which read returns in Unix milliseconds. If read
+// fails, the time stays unknown, because the refusal is the error that matters.
+func (e *Error) ReadClock(read func() (int64, error)) {
+	sent := time.Now()
+	if now, err := read(); err == nil {
+		e.serverTime, e.readAt = now, sent.Add(time.Since(sent)/2)
+	}
+}
+
+// Now estimates the server's current time in Unix milliseconds. It returns 0 if the
+// server's clock was not read.
+func (e *Error) Now() int64 {
+	if e.serverTime == 0 {
+		return 0
+	}
+	return e.serverTime + time.Since(e.readAt).Milliseconds()
+}
+
+// Describe returns the description, marked so that [Is] recognizes it.
+func (e *Error) Describe() store.Description {
+	d := e.Description
+	d.Settings = append(slices.Clip(d.Settings), marker)
+	return d
+}
+
+// Is reports whether d describes a store that does not exist.
+func Is(d store.Description) bool { return slices.Contains(d.Settings, marker) }
