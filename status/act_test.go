@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // rarely has no slot between 2019 and 2069, so that none comes in the way of a test.
@@ -92,15 +93,6 @@ func post(page http.Handler, query string, values url.Values, header ...string) 
 	return ask(page, r)
 }
 
-func eventually(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); !is(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not within 20 s: %s", what)
-		}
-	}
-}
-
 func clicked(t *testing.T, r *http.Response, text string) {
 	t.Helper()
 	if r.StatusCode != http.StatusSeeOther || !strings.HasPrefix(r.Header.Get("Location"), "?") {
@@ -130,7 +122,7 @@ func TestOneClickOneRun(t *testing.T) {
 	}
 	wants(t, plain(get(t, b.page, "?job=j")), a.Instance()+" has the run of", a.Instance()+" was granted the run, asked by kim: the report was empty")
 	close(a.hold)
-	eventually(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
+	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 	r, text := post(b.page, "?job=j&do=run", f)
 	clicked(t, r, text)
 	if n := a.began.Load() + b.began.Load(); n != 1 {
@@ -139,7 +131,7 @@ func TestOneClickOneRun(t *testing.T) {
 	if last := jobOf(t, s).Last; !last.ByHand || !strings.Contains(last.Instance, "kim: the report was empty") {
 		t.Errorf("%+v", last)
 	}
-	eventually(t, "the page tells it", func() bool { return strings.Contains(plain(get(t, a.page, "?job=j")), "ran, by hand") })
+	await.Until(t, "the page tells it", func() bool { return strings.Contains(plain(get(t, a.page, "?job=j")), "ran, by hand") })
 }
 
 // TestFromOutside: a page without the service hands a run to an instance that has the job.
@@ -234,7 +226,7 @@ func TestPause(t *testing.T) {
 		t.Error("the pause ended what ran")
 	}
 	a.hold <- struct{}{}
-	eventually(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
+	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 
 	wants(t, plain(get(t, a.page, "?job=j&do=run")), "It runs this once, and stays paused.")
 	r, text = post(a.page, "?job=j&do=run", form(t, a.page, "?job=j&do=run"))
@@ -267,7 +259,7 @@ func TestPauseAll(t *testing.T) {
 	if p := jobOf(t, s).Pause; !p.IsForAll() || p.Until != store.Forever {
 		t.Errorf("%+v", p)
 	}
-	eventually(t, "the page offers to go on", func() bool { return strings.Contains(get(t, a.page, ""), "Resume all") })
+	await.Until(t, "the page offers to go on", func() bool { return strings.Contains(get(t, a.page, ""), "Resume all") })
 	r, text = post(a.page, "?do=resume", form(t, a.page, "?do=resume"))
 	clicked(t, r, text)
 	ans, err := s.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j", "other"}})
@@ -384,7 +376,7 @@ func TestStop(t *testing.T) {
 	f.Set("why", "it fills the disk")
 	r, text := post(a.page, "?job=j&do=stop", f)
 	clicked(t, r, text)
-	eventually(t, "the handler returns", func() bool { return a.ended.Load() == 1 })
+	await.Until(t, "the handler returns", func() bool { return a.ended.Load() == 1 })
 	if last := jobOf(t, s).Last; last.Status != store.StatusInterrupted || last.Error != "stopped by kim: it fills the disk" {
 		t.Errorf("%+v", last)
 	}
@@ -398,8 +390,8 @@ func TestMuteStore(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the run has ended", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
-	eventually(t, "the list tells it", func() bool { return strings.Contains(plain(get(t, a.page, "")), "j "+rarely.String()+" success") })
+	await.Until(t, "the run has ended", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
+	await.Until(t, "the list tells it", func() bool { return strings.Contains(plain(get(t, a.page, "")), "j "+rarely.String()+" success") })
 	wants(t, plain(get(t, a.page, "?job=j")), "j success", "ran, by hand")
 }
 
@@ -413,7 +405,7 @@ func TestMuteStoreGoesOn(t *testing.T) {
 	tells := func(state string) func() bool {
 		return func() bool { return strings.Contains(plain(get(t, a.page, "")), "j "+rarely.String()+" "+state) }
 	}
-	eventually(t, "the list tells that it runs", tells("running"))
+	await.Until(t, "the list tells that it runs", tells("running"))
 	close(a.hold)
-	eventually(t, "the list tells that it ended", tells("success"))
+	await.Until(t, "the list tells that it ended", tells("success"))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
@@ -162,7 +163,7 @@ func TestNeverAnswered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the job is there", func() bool { return len(a.Jobs()) == 2 })
+	await.Until(t, "the job is there", func() bool { return len(a.Jobs()) == 2 })
 	s.SetDown(true)
 	if text := plain(get(t, a.page, "?job=k")); !strings.Contains(text, "The store does not answer") || strings.Contains(text, " 2262-") {
 		t.Errorf("its next slots are wrong:\n%s", text)

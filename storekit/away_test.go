@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // A plugin whose store is down at the start is there when the store is, if it was asked for.
@@ -39,15 +40,13 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	await.Success(t, "an answer after the store became reachable", func() error {
 		_, err := c.Describe(t.Context())
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, store.ErrAway) || time.Now().After(deadline) {
+		if err != nil && !errors.Is(err, store.ErrAway) {
 			t.Fatalf("with the store there: %v", err)
 		}
-	}
+		return err
+	})
 	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
 		t.Errorf("%+v, %v", a, err)
 	}

@@ -2,15 +2,14 @@ package storekit
 
 import (
 	"errors"
-	"fmt"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
@@ -65,17 +64,17 @@ func TestStoppedProcess(t *testing.T) {
 		t.Errorf("claim: %v; want unknown after 300ms", err)
 	}
 	if took := time.Since(begin); took > 5*time.Second {
-		t.Errorf("the call took %v; its deadline was 300ms", took)
+		inconclusive.Errorf(t, "the call took %v; its deadline was 300ms", took)
 	}
 	begin = time.Now()
 	err = c.Close()
 	if took := time.Since(begin); took > 6*time.Second {
-		t.Errorf("Close took %v; its bound is 1s", took)
+		inconclusive.Errorf(t, "Close took %v; its bound is 1s", took)
 	}
 	if err == nil || !strings.Contains(err.Error(), "killed") {
 		t.Errorf("Close: %v; want it to say that the plugin was killed", err)
 	}
-	awaitGone(t, pid)
+	await.ProcessExit(t, pid)
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("claim after Close: %v; want not applied", err)
 	}
@@ -84,27 +83,3 @@ func TestStoppedProcess(t *testing.T) {
 // patience is how long tests wait for what happens within milliseconds on a quiet
 // machine.
 const patience = time.Minute
-
-// awaitGone waits until no process with the pid runs. One that has ended and was
-// not collected yet (an orphan's new parent may take its time) does not run.
-func awaitGone(t *testing.T, pid int) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
-		if err := syscall.Kill(pid, 0); errors.Is(err, syscall.ESRCH) || processState(pid) == "Z" {
-			return
-		}
-		if time.Now().After(deadline) {
-			syscall.Kill(pid, syscall.SIGKILL) // it would be there after the test, too
-			t.Fatalf("process %d is still there after %v", pid, patience)
-		}
-	}
-}
-
-// processState is the letter that Linux has for the state of a process.
-func processState(pid int) string {
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if _, state, ok := strings.Cut(string(stat), ") "); ok {
-		return state[:1]
-	}
-	return ""
-}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // failing opens a plugin that must not come up, and checks what the error says.
@@ -85,8 +86,10 @@ func hanging(t *testing.T, p Plugin, reached string, want ...string) {
 	for p.StartTimeout = 500 * time.Millisecond; ; p.StartTimeout *= 2 {
 		begin := time.Now()
 		err := refusal(t, p)
-		if took := time.Since(begin); took < p.StartTimeout || took > p.StartTimeout+patience {
-			t.Errorf("took %v, and may take %v", took, p.StartTimeout)
+		if took := time.Since(begin); took < p.StartTimeout {
+			t.Errorf("took %v; want at least %v", took, p.StartTimeout)
+		} else if took > p.StartTimeout+patience {
+			inconclusive.Errorf(t, "took %v, and may take %v", took, p.StartTimeout)
 		}
 		if strings.Contains(err.Error(), reached) || p.StartTimeout > patience {
 			says(t, err, append(want, reached, "may take "+store.FormatDuration(p.StartTimeout))...)

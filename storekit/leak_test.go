@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // TestNothingIsLeftBehind opens and closes plugins a hundred times, in every way,
@@ -82,7 +84,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	}
 	for _, pid := range pids {
 		if pid != 0 {
-			awaitGone(t, pid)
+			await.ProcessExit(t, pid)
 		}
 	}
 	wantEmpty(t, base)

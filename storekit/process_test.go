@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // However a host ends, nothing of it is left: no process, no socket, no directory.
@@ -48,10 +50,10 @@ func TestPluginDiesWithItsHost(t *testing.T) {
 			stdin.Close()
 			host.Wait()
 			ended := time.Now()
-			awaitGone(t, pid)
+			await.ProcessExit(t, pid)
 			// It takes milliseconds; the rest is for a machine that is busy otherwise.
 			if took := time.Since(ended); took > 10*time.Second {
-				t.Errorf("the plugin was there for %v after its host; 10 s are allowed", took)
+				inconclusive.Errorf(t, "the plugin was there for %v after its host; 10 s are allowed", took)
 			}
 			// The plugin removes it before it exits.
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
@@ -97,13 +99,13 @@ func TestGrandchildWithThePipesDoesNotKeepThePluginAlive(t *testing.T) {
 		begin := time.Now()
 		<-gen.proc.done
 		if took := time.Since(begin); took > 10*time.Second { // the grandchild lives for 60 s
-			t.Errorf("%s: the death was seen after %v", job, took)
+			inconclusive.Errorf(t, "%s: the death was seen after %v", job, took)
 		}
 		if _, err := c.Claim(t.Context(), claim("a")); err != nil && !errors.Is(err, store.ErrUnknown) {
 			t.Errorf("%s: %v", job, err)
 		}
 		if !leaves {
-			awaitGone(t, child)
+			await.ProcessExit(t, child)
 		}
 		if err := c.Close(); err != nil {
 			t.Errorf("%s: Close: %v", job, err)

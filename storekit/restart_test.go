@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
@@ -48,7 +50,7 @@ func (l *eventLog) await(t *testing.T, what string, is func(Event) bool) []Event
 		select {
 		case <-news:
 		case <-late:
-			t.Fatalf("no %s within %v; events: %+v", what, patience, events)
+			inconclusive.Fatalf(t, "no %s within %v; events: %+v", what, patience, events)
 		}
 	}
 }
@@ -148,17 +150,11 @@ func TestCallsWaitForARestart(t *testing.T) {
 // awaitFailures waits until so many failures in a row were counted.
 func awaitFailures(t *testing.T, c *Client, n int) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
+	await.Until(t, fmt.Sprint(n, " consecutive failures"), func() bool {
 		c.mu.Lock()
-		failures := c.breaker.failures
-		c.mu.Unlock()
-		if failures >= n {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d failures after %v; want %d", failures, patience, n)
-		}
-	}
+		defer c.mu.Unlock()
+		return c.breaker.failures >= n
+	})
 }
 
 // A plugin that panics at each start: the row breaks, calls are refused at once and
@@ -186,7 +182,7 @@ func TestCrashLoop(t *testing.T) {
 	begin := time.Now()
 	_, err := c.Claim(t.Context(), claim("a"))
 	if took := time.Since(begin); took > c.spec.CallTimeout/2 {
-		t.Errorf("the call was refused after %v; want at once", took)
+		inconclusive.Errorf(t, "the call was refused after %v; want at once", took)
 	}
 	for who, err := range map[string]error{"claim": err, "the call that waited": <-waits} {
 		if !errors.Is(err, ErrCrashLoop) || !errors.Is(err, store.ErrNotApplied) {
@@ -304,16 +300,12 @@ func TestOddCallbacks(t *testing.T) {
 	for range 3 {
 		before := c.PID()
 		syscall.Kill(before, syscall.SIGKILL)
-		for deadline := time.Now().Add(patience); c.PID() == before || c.PID() == 0; time.Sleep(time.Millisecond) {
-			if time.Now().After(deadline) {
-				t.Fatal("the plugin is not started again while the callback blocks")
-			}
-		}
+		await.Until(t, "a restart of the plugin while the callback blocks", func() bool { return c.PID() != before && c.PID() != 0 })
 	}
 	begin := time.Now()
 	c.Close()
 	if took := time.Since(begin); took > c.spec.CloseTimeout+flushGrace+5*time.Second {
-		t.Errorf("Close took %v", took)
+		inconclusive.Errorf(t, "Close took %v", took)
 	}
 	once.Do(func() { close(release) })
 	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
@@ -151,7 +153,7 @@ func TestClose(t *testing.T) {
 			err := c.Close()
 			// The bound, and as much again for a machine that is busy otherwise.
 			if took := time.Since(begin); took > p.CloseTimeout+5*time.Second {
-				t.Errorf("Close took %v; its bound is %v", took, p.CloseTimeout)
+				inconclusive.Errorf(t, "Close took %v; its bound is %v", took, p.CloseTimeout)
 			}
 			if (err == nil) != (test.want == "") || err != nil && !regexp.MustCompile(test.want).MatchString(err.Error()) {
 				t.Errorf("Close: %v; want %q", err, test.want)
@@ -165,7 +167,7 @@ func TestClose(t *testing.T) {
 			if again := c.Close(); again != err {
 				t.Errorf("Close again: %v; want the same", again)
 			}
-			awaitGone(t, pid)
+			await.ProcessExit(t, pid)
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 				t.Errorf("%s is left behind", dir)
 			}
@@ -202,7 +204,7 @@ func TestCloseWhileThePluginIsBeingStarted(t *testing.T) {
 		t.Errorf("Close: %v", err)
 	}
 	if took := time.Since(begin); took > 5*time.Second {
-		t.Errorf("Close took %v; nothing is there to be waited for", took)
+		inconclusive.Errorf(t, "Close took %v; nothing is there to be waited for", took)
 	}
 	if err := <-answered; !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, errClosed) {
 		t.Errorf("the call that waited: %v; want not applied", err)

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net"
 	"testing"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/plugins/nats/natsstore"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
@@ -119,13 +119,8 @@ func TestFileIsLocked(t *testing.T) {
 	if err := tx.Rollback(); err != nil {
 		t.Fatal(err)
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
+	await.Success(t, "an answer after the lock was released", func() error {
 		_, err := c.Describe(t.Context())
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
+		return err
+	})
 }

@@ -4,7 +4,6 @@ package hosttest
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -120,20 +119,5 @@ func init() {
 			return 1
 		}
 		return 0
-	}
-}
-
-// awaitGone waits until no process with the pid runs.
-func awaitGone(t *testing.T, pid int) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
-		err := syscall.Kill(pid, 0)
-		stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if errors.Is(err, syscall.ESRCH) || strings.Contains(string(stat), ") Z ") {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("process %d is still there after %v", pid, patience)
-		}
 	}
 }

@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // service is an instance in a process of its own.
@@ -77,7 +79,7 @@ func (s *service) await(t *testing.T, what string) hostprog.Line {
 				return l
 			}
 		case <-late:
-			t.Fatalf("the service does not say %q: %+v", what, s.seen)
+			inconclusive.Fatalf(t, "the service does not say %q: %+v", what, s.seen)
 		}
 	}
 }
@@ -94,7 +96,7 @@ func (s *service) end(t *testing.T) {
 			}
 			s.seen = append(s.seen, l)
 		case <-late:
-			t.Fatalf("the service does not end: %+v", s.seen)
+			inconclusive.Fatalf(t, "the service does not end: %+v", s.seen)
 		}
 	}
 }
@@ -172,7 +174,7 @@ func TestStopSignals(t *testing.T) {
 			if s.cmd.ProcessState.ExitCode() != 0 {
 				t.Errorf("the service ended with %v\n%s", s.cmd.ProcessState, &s.log)
 			}
-			awaitGone(t, pids[1])
+			await.ProcessExit(t, pids[1])
 			// A plugin that dies of the signal is started again in time, but not every
 			// machine is that fast.
 			if strings.Contains(s.log.String(), "the plugin is down") {

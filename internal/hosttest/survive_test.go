@@ -10,6 +10,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // A running job survives the deaths of its plugin: renewals find the next process
@@ -63,7 +65,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	select {
 	case run = <-running:
 	case <-time.After(patience):
-		t.Fatal("the job does not begin")
+		inconclusive.Fatalf(t, "the job does not begin")
 	}
 	left := func() time.Duration { // of its lease
 		a, err := c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"long"}})
@@ -76,17 +78,12 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 		pid := c.PID()
 		before := left()
 		syscall.Kill(pid, syscall.SIGKILL)
-		awaitGone(t, pid)
+		await.ProcessExit(t, pid)
 		// Renewed, by another process: the lease is longer than before although time
 		// went by.
-		for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-			if now := left(); c.PID() != pid && now > before-50*time.Millisecond {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("the lease is not renewed after death %d", death)
-			}
-		}
+		await.Until(t, fmt.Sprint("a renewal of the lease after death ", death), func() bool {
+			return left() > before-50*time.Millisecond && c.PID() != pid
+		})
 	}
 	close(release)
 	select {

@@ -14,6 +14,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // server is a store under load, looked at from its own side.
@@ -52,7 +53,7 @@ func start(t *testing.T, spec containers.Spec) *containers.Container {
 	containers.Need(t)
 	c, err := containers.Start(t.Context(), spec)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {

@@ -6,6 +6,8 @@ import (
 	"os"
 	"sync"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // Server is started by the first test that asks for it.
@@ -21,7 +23,7 @@ type Server struct {
 	err error
 }
 
-// URL returns the server's url. It fails the test if the server did not start.
+// URL returns the server's url. If the server did not start, the test ends as inconclusive.
 func (s *Server) URL(t testing.TB) string {
 	t.Helper()
 	if given := os.Getenv(s.Env); s.Env != "" && given != "" {
@@ -33,7 +35,7 @@ func (s *Server) URL(t testing.TB) string {
 		s.url, s.end, s.err = s.Start(t)
 	}
 	if s.err != nil {
-		t.Fatal(s.err)
+		inconclusive.Fatalf(t, "the server did not start: %v", s.err)
 	}
 	return s.url
 }

@@ -56,5 +56,5 @@ func TestHalfStarted(t *testing.T) {
 
 type fatal struct{ testing.TB }
 
-func (fatal) Helper()      {}
-func (fatal) Fatal(...any) { panic("fatal") }
+func (fatal) Helper()               {}
+func (fatal) Fatalf(string, ...any) { panic("fatal") }

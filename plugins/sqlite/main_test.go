@@ -12,6 +12,14 @@ func TestByHand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds two programs")
 	}
+	compiler, err := exec.Command("go", "env", "CC").Output()
+	if err != nil {
+		t.Fatalf("go env CC: %v", err)
+	}
+	program, _, _ := strings.Cut(strings.TrimSpace(string(compiler)), " ")
+	if _, err := exec.LookPath(program); err != nil {
+		t.Skipf("needs a C compiler: %v", err)
+	}
 	binary := filepath.Join(t.TempDir(), "anarchon-plugin-sqlite")
 	run := func(cgo string, args ...string) (string, error) {
 		t.Helper()

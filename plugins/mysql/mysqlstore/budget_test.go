@@ -4,11 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testplugin"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -31,45 +29,33 @@ func TestBudget(t *testing.T) {
 	}
 	for _, image := range images {
 		t.Run(image, func(t *testing.T) {
-			const turns, span = 12, 500 * time.Millisecond
+			const turns, span, calls = 11, 500 * time.Millisecond, 100
 			url := given
 			if url == "" {
 				url = serverURL(privateServer(t, containers.Spec{Image: image}))
 			}
 			o := map[string]any{"url": url, "table": "budget"}
 			t.Cleanup(func() { newAdmin(t, url).exec("DROP TABLE IF EXISTS budget, bare") })
-			plugin, bare := throughPlugin(t, o), newWriter(t, o)
-			var claims, writes, blind, one, statements []float64
-			for turn := range turns {
-				w, b, c := bare.rate(t, span, false), bare.rate(t, span, true), claimRate(t, plugin, callers, span)
-				s, a := median(span/2, func() { bare.step(t, driverConnections, 1, false) }), median(span/2, func() { claim(t, plugin, 0) })
-				if turn > 0 { // the first warms up
-					claims, writes, blind, one, statements = append(claims, c), append(writes, w), append(blind, b), append(one, a), append(statements, s)
+			plugin, bare := testplugin.Open(t, "mysql", o), newWriter(t, o)
+			oneStep := func() {
+				if err := bare.step(t, driverConnections, 1, false); err != nil {
+					t.Fatal(err)
 				}
 			}
+			values := budget.Alternate(turns,
+				func() float64 { return bare.rate(t, span, false) },
+				func() float64 { return bare.rate(t, span, true) },
+				func() float64 { return budget.ClaimRate(t, plugin, callers, span, nextClaim) },
+				func() float64 { return budget.Latency(calls, oneStep) },
+				func() float64 { return budget.Latency(calls, func() { claim(t, plugin, 0) }) })
+			writes, blind, claims, statements, one := values[0], values[1], values[2], values[3], values[4]
 			t.Logf("in all turns: claims/s %.0f, the driver's %.0f, its writes alone %.0f; one claim %.2f ms, its statements %.2f ms", claims, writes, blind, one, statements)
 			t.Logf("claims/s to the driver that only writes: %.2f (%.0f a second); the driver that also locks and reads reaches %.2f of that",
 				budget.Ratio(claims, blind), budget.Median(blind), budget.Ratio(writes, blind))
-			budget.Row(t, "mysql", image+": one claim through the plugin, to its statements by the driver, medians",
-				budget.Least(one)/budget.Least(statements), "×", budget.AtMost(2), fmt.Sprintf("%.2f to %.2f ms", budget.Least(one), budget.Least(statements)))
-			budget.Row(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, to the driver making the same statements", image, callers),
-				budget.Ratio(claims, writes), "×", budget.AtLeast(0.7), fmt.Sprintf("%.0f to %.0f a second", budget.Median(claims), budget.Median(writes)))
+			budget.LatencyRow(t, "mysql", image+": one claim through the plugin, to its statements by the driver, medians", one, statements, 2)
+			budget.RateRow(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, to the driver making the same statements", image, callers), claims, writes, 0.7)
 		})
 	}
-}
-
-func throughPlugin(t testing.TB, o map[string]any) store.Store {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "anarchon-plugin-mysql")
-	if out, err := exec.Command("go", "build", "-o", path, "github.com/anarchon-go/anarchon/plugins/mysql").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	client, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, Config: o})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { client.Close() })
-	return client
 }
 
 const callers = 256
@@ -80,33 +66,22 @@ var (
 	slots     [callers]atomic.Int64
 )
 
-// claim has the next run of a job granted. It ends the one before, whose lease is over.
-func claim(t testing.TB, s interface {
-	Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error)
-}, caller int) {
+// nextClaim returns the claim for the next run of a caller's job. The claim ends the
+// previous run, whose lease has expired.
+func nextClaim(caller int) store.ClaimRequest {
 	q := claimOf(fmt.Sprint("reports/customer-", caller))
 	q.Slot, q.MaxLate, q.MaxEarly = firstSlot+slots[caller].Add(1), store.MaxBound, store.MaxBound
 	q.Lease, q.HistorySize = time.Millisecond, store.MaxHistory
-	if a, err := s.Claim(t.Context(), q); err != nil || a.Verdict != store.VerdictWon {
-		t.Errorf("%+v, %v", a, err)
-	}
+	return q
 }
 
-func claimRate(t testing.TB, s store.Store, callers int, span time.Duration) float64 {
-	t.Helper()
-	start := time.Now()
-	var all sync.WaitGroup
-	var granted atomic.Int64
-	for c := range callers {
-		all.Go(func() {
-			for time.Since(start) < span && !t.Failed() {
-				claim(t, s, c)
-				granted.Add(1)
-			}
-		})
+// claim sends the next claim of a caller, which the store must grant.
+func claim(t testing.TB, s interface {
+	Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error)
+}, caller int) {
+	if a, err := s.Claim(t.Context(), nextClaim(caller)); err != nil || a.Verdict != store.VerdictWon {
+		t.Errorf("%+v, %v", a, err)
 	}
-	all.Wait()
-	return float64(granted.Load()) / time.Since(start).Seconds()
 }
 
 // writer is the driver alone. It writes what a grant writes: the job, its claim, and the run
@@ -168,33 +143,20 @@ func (d *writer) records(first, jobs int, n int64) (all []record.Record) {
 
 func (d *writer) rate(t testing.TB, span time.Duration, blind bool) float64 {
 	t.Helper()
-	start := time.Now()
-	var all sync.WaitGroup
-	var written atomic.Int64
-	for c := range driverConnections {
-		all.Go(func() {
-			for time.Since(start) < span && !t.Failed() {
-				d.step(t, c, driverBatch, blind)
-				written.Add(driverBatch)
-			}
-		})
-	}
-	all.Wait()
-	return float64(written.Load()) / time.Since(start).Seconds()
+	return budget.Rate(t, driverConnections, span, func(_ context.Context, caller int) (int, error) {
+		return driverBatch, d.step(t, caller, driverBatch, blind)
+	})
 }
 
 // step makes the statements of the next claim of some jobs, which no other caller has; blind,
 // it locks and reads nothing.
-func (d *writer) step(t testing.TB, caller, jobs int, blind bool) {
-	t.Helper()
+func (d *writer) step(t testing.TB, caller, jobs int, blind bool) error {
 	d.rounds[caller]++
 	write := d.records(caller*driverBatch, jobs, d.rounds[caller])
 	if blind {
 		query, args := d.writing(nil, write)
-		if _, err := d.db.ExecContext(t.Context(), begin+query, args...); err != nil {
-			t.Error(err)
-		}
-		return
+		_, err := d.db.ExecContext(t.Context(), begin+query, args...)
+		return err
 	}
 	var lock []string
 	var read []record.Range
@@ -204,19 +166,5 @@ func (d *writer) step(t testing.TB, caller, jobs int, blind bool) {
 		}
 	}
 	slices.Sort(lock)
-	err := d.Step(t.Context(), lock, read, func([]record.Record, int64) ([]record.Record, error) { return write, nil })
-	if err != nil {
-		t.Error(err)
-	}
-}
-
-// median is the median time that something takes, in milliseconds.
-func median(span time.Duration, do func()) float64 {
-	var all []float64
-	for begin := time.Now(); time.Since(begin) < span; {
-		start := time.Now()
-		do()
-		all = append(all, float64(time.Since(start))/1e6)
-	}
-	return budget.Median(all)
+	return d.Step(t.Context(), lock, read, func([]record.Record, int64) ([]record.Record, error) { return write, nil })
 }

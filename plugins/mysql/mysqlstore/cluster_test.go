@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -70,7 +71,7 @@ func TestGroup(t *testing.T) {
 		if a.exec("START GROUP_REPLICATION USER = 'member', PASSWORD = 'pw'"); t.Failed() {
 			t.Fatal(a.value("SELECT GROUP_CONCAT(DISTINCT DATA) FROM performance_schema.error_log WHERE PRIO = 'Error'"))
 		}
-		await(t, func() error {
+		await.Success(t, "the member is online", func() error {
 			if state := a.value("SELECT MEMBER_STATE FROM performance_schema.replication_group_members WHERE MEMBER_ID = @@server_uuid"); state != "ONLINE" {
 				return errors.New("the member is " + state)
 			}
@@ -97,7 +98,7 @@ func outlives(t *testing.T, first, next *containers.Container, failover func()) 
 		t.Fatal(err)
 	}
 	failover()
-	await(t, func() error {
+	await.Success(t, "an answer to a heartbeat", func() error {
 		beat, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease})
 		if err == nil && !beat.Renewed {
 			t.Fatal("the run is lost")

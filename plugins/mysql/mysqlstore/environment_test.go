@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/certtest"
 	"github.com/anarchon-go/anarchon/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
 // TestRotatedPassword changes a password while a job runs, in the file of the option password
@@ -35,7 +36,7 @@ func TestRotatedPassword(t *testing.T) {
 			if option == "password" {
 				p["url"], p["username"] = as(t, url, "", ""), user
 			}
-			rotationtest.NoSlotIsLost(t, throughPlugin(t, p), func() {
+			rotationtest.NoSlotIsLost(t, testplugin.Open(t, "mysql", p), func() {
 				a.exec("ALTER USER " + user + " IDENTIFIED BY 'new'")
 				file.Change(write(user, "new"))
 				a.hangUp(user)

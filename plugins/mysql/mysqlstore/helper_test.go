@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -56,7 +57,7 @@ func privateServer(t testing.TB, s containers.Spec) *containers.Container {
 	containers.NeedImage(t, s.Image)
 	c, err := startServer(t.Context(), s)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
@@ -160,19 +161,6 @@ func (a *admin) value(query string) (v string) {
 		a.t.Fatalf("%s: %v", query, err)
 	}
 	return v
-}
-
-// await tries something until it works, for a minute.
-func await(t testing.TB, try func() error) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !t.Failed(); time.Sleep(50 * time.Millisecond) {
-		if err := try(); err == nil {
-			return
-		} else if time.Now().After(end) {
-			t.Error(err)
-		}
-	}
-	t.FailNow()
 }
 
 // as is a url for another user.

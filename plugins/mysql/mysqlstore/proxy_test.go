@@ -14,6 +14,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
 // proxy stands before a server, and fails over to the next at a commit.
@@ -41,29 +42,19 @@ func newProxy(t *testing.T, network, address, url, next string) *proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { l.Close() })
 	p := &proxy{first: c.Addr, next: cmp.Or(next, c.Addr)}
 	c.Net, c.Addr = network, l.Addr().String()
 	p.url = c.FormatDSN()
-	go func() {
-		for {
-			client, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go p.serve(client)
-		}
-	}()
+	testproxy.Serve(t, l, p.serve)
 	return p
 }
 
-func (p *proxy) serve(client net.Conn) {
-	defer client.Close()
+func (p *proxy) serve(conns *testproxy.Proxy, client net.Conn) {
 	to := p.first
 	if p.failed.Load() {
 		to = p.next
 	}
-	server, err := net.Dial("tcp", to)
+	server, err := conns.Dial(to)
 	if err != nil {
 		return
 	}

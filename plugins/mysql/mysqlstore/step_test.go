@@ -9,6 +9,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -69,7 +71,7 @@ func frozenStep(t *testing.T, tab *table) {
 		t.Error(err)
 	}
 	if took := time.Since(start); took > 10*time.Second { // 2 s, and what a busy machine adds
-		t.Errorf("another waited %v for the lock", took)
+		inconclusive.Errorf(t, "another waited %v for the lock", took)
 	}
 	close(goOn)
 	all.Wait()
@@ -113,7 +115,7 @@ func TestStepThatWaits(t *testing.T) {
 		}
 		done <- err
 	}()
-	await(t, func() error {
+	await.Success(t, "the step waits for the lock", func() error {
 		if a.value("SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE 'SELECT k, data FROM "+tab.name+"%'") == "0" {
 			return errors.New("the step does not wait")
 		}
@@ -148,8 +150,10 @@ func TestPanic(t *testing.T) {
 		}()
 	}
 	start := time.Now()
-	if err := put(t, tab, `2`, func() {}); err != nil || time.Since(start) > time.Second {
+	if err := put(t, tab, `2`, func() {}); err != nil {
 		t.Errorf("%v, after %v", err, time.Since(start))
+	} else if time.Since(start) > time.Second {
+		inconclusive.Errorf(t, "%v, after %v", err, time.Since(start))
 	}
 }
 

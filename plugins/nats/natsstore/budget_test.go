@@ -1,11 +1,7 @@
 package natsstore
 
 import (
-	"context"
 	"fmt"
-	"os/exec"
-	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -15,7 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
-	"github.com/anarchon-go/anarchon/storekit"
+	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
 // What callers get through the plugin's process, against the client library that
@@ -23,70 +19,31 @@ import (
 // under way. Both have one connection.
 func TestThroughputBudget(t *testing.T) {
 	budget.Only(t)
-	url := *serverFlag
-	if url == "embedded" {
-		url = "nats://" + startContainer(t, images[0]).Addr() // a process of its own
-	} else {
-		url = shared.URL(t)
-	}
+	url := budgetServer(t)
 	o := map[string]any{"url": url, "namespace": freshNamespace(), "callTimeout": "10s"}
 	const callers, span = 256, 300 * time.Millisecond
-	plugin, client := throughPlugin(t, o), newPublisher(t, open(t, o), url, callers)
-	var claims, publishes []float64
-	for round := range 30 {
-		c, p := claimRate(t, plugin, callers, span), client.rate(t, span)
-		if round > 0 { // the first warms up
-			claims, publishes = append(claims, c), append(publishes, p)
-		}
+	plugin, client := testplugin.Open(t, "nats", o), newPublisher(t, open(t, o), url, callers)
+	next := func(caller int) store.ClaimRequest {
+		return claimOf(fmt.Sprint("reports/customer-", caller), noon+slots.Add(1))
 	}
-	budget.Row(t, "nats", fmt.Sprintf("claims/s through the plugin, %d callers, to the client library publishing with as many acknowledgements under way", callers),
-		budget.Ratio(claims, publishes), "×", budget.AtLeast(0.7),
-		fmt.Sprintf("%.0f to %.0f a second", budget.Median(claims), budget.Median(publishes)))
+	rates := budget.Alternate(29,
+		func() float64 { return budget.ClaimRate(t, plugin, callers, span, next) },
+		func() float64 { return client.rate(t, span) })
+	budget.RateRow(t, "nats", fmt.Sprintf("claims/s through the plugin, %d callers, to the client library publishing with as many acknowledgements under way", callers),
+		rates[0], rates[1], 0.7)
 }
 
-// throughPlugin is the store behind the plugin's process.
-func throughPlugin(t testing.TB, o map[string]any) *storekit.Client {
+// budgetServer returns the url of a server that runs in another process than the test.
+func budgetServer(t testing.TB) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "anarchon-plugin-nats")
-	if out, err := exec.Command("go", "build", "-o", path, "github.com/anarchon-go/anarchon/plugins/nats").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+	if *serverFlag == "embedded" {
+		return "nats://" + startContainer(t, images[0]).Addr()
 	}
-	client, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, Logger: testEnv(t).Logger, Config: o})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { client.Close() })
-	return client
+	return shared.URL(t)
 }
 
 // slots gives every claim and publish of a run a slot of its own.
 var slots atomic.Int64
-
-// claimRate is how many claims a second so many callers are granted, one at a time
-// each.
-func claimRate(t testing.TB, s store.Store, callers int, span time.Duration) float64 {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), span+9*time.Second) // as core's calls have one
-	defer cancel()
-	start := time.Now()
-	var all sync.WaitGroup
-	var granted atomic.Int64
-	for c := range callers {
-		all.Go(func() {
-			job := fmt.Sprint("reports/customer-", c)
-			for time.Since(start) < span {
-				a, err := s.Claim(ctx, claimOf(job, noon+slots.Add(1)))
-				if err != nil || a.Verdict != store.VerdictWon {
-					t.Errorf("%+v, %v", a, err)
-					return
-				}
-				granted.Add(1)
-			}
-		})
-	}
-	all.Wait()
-	return float64(granted.Load()) / time.Since(start).Seconds()
-}
 
 // publisher is the client library, used as its documentation shows.
 type publisher struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // cluster is three servers in this process. Their options may be changed; the ports are
@@ -58,7 +59,7 @@ func cluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the cluster has a leader", 30*time.Second, func() bool {
+	await.Within(t, "the cluster has a leader", 30*time.Second, func() bool {
 		for _, s := range all {
 			if s.JetStreamIsLeader() && len(s.JetStreamClusterPeers()) == len(all) {
 				return true
@@ -188,7 +189,7 @@ func TestCluster(t *testing.T) {
 	for n := range claimers {
 		all.Go(func() { claims(n, backends[n%3], slots, 2*slots) })
 	}
-	await(t, "claims of the second half", 30*time.Second, func() bool {
+	await.Within(t, "claims of the second half", 30*time.Second, func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(winners) > slots
@@ -210,7 +211,7 @@ func TestCluster(t *testing.T) {
 // mustClaimWithin asks again what has no answer.
 func mustClaimWithin(t *testing.T, b *Backend, q store.ClaimRequest, want store.Verdict) {
 	t.Helper()
-	await(t, "an answer", 30*time.Second, func() bool {
+	await.Within(t, "an answer", 30*time.Second, func() bool {
 		a, err := b.Claim(t.Context(), q)
 		if err == nil && a.Verdict != want {
 			t.Fatalf("%+v; want %v", a, want)

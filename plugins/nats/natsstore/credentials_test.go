@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/rotationtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -180,7 +181,7 @@ func TestPasswordIsChanged(t *testing.T) {
 			rotationtest.NoSlotIsLost(t, b, func() {
 				before := lossesOf(b)
 				reconfigure(t, s, file, fmt.Sprintf(conf, c.server[1]))
-				await(t, "the server ends the connection", 10*time.Second, func() bool { return lossesOf(b) > before })
+				await.Within(t, "the server ends the connection", 10*time.Second, func() bool { return lossesOf(b) > before })
 				secret.Change(client(1))
 			})
 		})

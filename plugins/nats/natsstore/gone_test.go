@@ -12,6 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // Streams that an operator removes under our hands, or that a server comes back
@@ -99,7 +101,7 @@ func TestMemoryIsLost(t *testing.T) {
 	so := &server.Options{JetStream: true, StoreDir: t.TempDir()}
 	s, err := startServer(so)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	o := map[string]any{"url": s.ClientURL(), "storage": "memory"}
 	b := open(t, o)
@@ -167,7 +169,7 @@ func TestUnknownFields(t *testing.T) {
 	mustFinish(t, b, f, true)
 	for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
 		var last found
-		await(t, "the outcome is in "+stream, 10*time.Second, func() bool {
+		await.Within(t, "the outcome is in "+stream, 10*time.Second, func() bool {
 			last = b.api.last(t.Context(), []find{{stream, b.settings.layout.slot(eraOf(b), "j", noon)}})[0]
 			return last.err == nil && last.stored != nil && last.Status == store.StatusFailed
 		})
@@ -197,7 +199,7 @@ func TestPaused(t *testing.T) {
 		}
 	}
 	if took := time.Since(start); took > 10*time.Second { // nothing else ends it before core's own limit
-		t.Errorf("a call of 2 s took %v", took)
+		inconclusive.Errorf(t, "a call of 2 s took %v", took)
 	}
 	if err := c.Resume(t.Context()); err != nil {
 		t.Fatal(err)

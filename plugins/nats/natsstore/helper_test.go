@@ -18,6 +18,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -62,7 +63,7 @@ func startSpec(t testing.TB, spec containers.Spec) *containers.Container {
 	containers.Need(t)
 	c, err := containers.Start(t.Context(), spec)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
@@ -98,7 +99,7 @@ func ownServer(t testing.TB, o *server.Options) *server.Server {
 	}
 	s, err := startServer(o)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
 	return s
@@ -226,15 +227,4 @@ func history(t testing.TB, b *Backend, job string) []store.Attempt {
 		t.Fatal(err)
 	}
 	return a.Attempts
-}
-
-// await waits until cond holds, for what another goroutine or the server does in
-// its own time.
-func await(t testing.TB, what string, within time.Duration, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(within); !cond(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not within %v", what, within)
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // The permission to hear answers is taken, and comes back, by reloads of the
@@ -49,7 +50,7 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 		mustClaim(t, b, claimOf("j", noon+10*round), store.VerdictWon)
 		allow("nothing")
 		var deaf store.ClaimRequest
-		await(t, "the loss of the permission", 10*time.Second, func() bool {
+		await.Within(t, "the loss of the permission", 10*time.Second, func() bool {
 			deaf = claimOf("deaf", noon+time.Now().UnixNano()%1_000_000)
 			_, err := b.Claim(t.Context(), deaf)
 			return err != nil && strings.Contains(err.Error(), "may not subscribe") && !store.IsUnknown(err)
@@ -57,7 +58,7 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 		// What is said not to be applied is not.
 		mustClaim(t, beside, claimOf("deaf", deaf.Slot), store.VerdictWon)
 		allow("_INBOX.>")
-		await(t, "answers again", 30*time.Second, func() bool {
+		await.Within(t, "answers again", 30*time.Second, func() bool {
 			_, err := b.Claim(t.Context(), claimOf("j", noon+10*round+1))
 			return err == nil
 		})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
 // What a claim costs through the plugin's process, against the client library that makes only
@@ -21,38 +21,14 @@ import (
 // written. Who claims alone asks for the clock, too, which a batch shares. Both have one connection.
 func TestLeaseBudget(t *testing.T) {
 	budget.Only(t)
-	url := *serverFlag
-	if url == "embedded" {
-		url = "nats://" + startContainer(t, images[0]).Addr() // a process of its own
-	} else {
-		url = shared.URL(t)
-	}
+	url := budgetServer(t)
 	o := leased(map[string]any{"url": url, "namespace": freshNamespace(), "callTimeout": "10s"})
-	plugin, bare := throughPlugin(t, o), newBareCells(t, o)
-	alone := func(claim func(job string)) float64 {
-		var took []float64
-		for range 200 {
-			start := time.Now()
-			claim(fmt.Sprint("reports/customer-", slots.Add(1)))
-			took = append(took, float64(time.Since(start).Microseconds()))
-		}
-		return budget.Median(took)
-	}
+	plugin, bare := testplugin.Open(t, "nats", o), newBareCells(t, o)
+	newJob := func() string { return fmt.Sprint("reports/customer-", slots.Add(1)) }
+	alone := func(claim func(job string)) float64 { return budget.Latency(200, func() { claim(newJob()) }) }
 	const callers, span = 256, 300 * time.Millisecond
 	many := func(claim func(job string)) float64 {
-		start := time.Now()
-		var all sync.WaitGroup
-		var done atomic.Int64
-		for range callers {
-			all.Go(func() {
-				for time.Since(start) < span {
-					claim(fmt.Sprint("reports/customer-", slots.Add(1)))
-					done.Add(1)
-				}
-			})
-		}
-		all.Wait()
-		return float64(done.Load()) / time.Since(start).Seconds()
+		return budget.Rate(t, callers, span, func(context.Context, int) (int, error) { claim(newJob()); return 1, nil })
 	}
 	bareAlone := func(job string) { bare.claim(job, true) }
 	bareMany := func(job string) { bare.claim(job, false) }
@@ -64,13 +40,12 @@ func TestLeaseBudget(t *testing.T) {
 			t.Errorf("%+v, %v", a, err)
 		}
 	}
-	var rates, bareRates, times, bareTimes []float64
-	for round := range 10 {
-		r, br, l, bl := many(claims), many(bareMany), alone(claims), alone(bareAlone)
-		if round > 0 { // the first warms up
-			rates, bareRates, times, bareTimes = append(rates, r), append(bareRates, br), append(times, l), append(bareTimes, bl)
-		}
-	}
+	values := budget.Alternate(9,
+		func() float64 { return many(claims) },
+		func() float64 { return many(bareMany) },
+		func() float64 { return alone(claims) },
+		func() float64 { return alone(bareAlone) })
+	rates, bareRates, times, bareTimes := values[0], values[1], values[2], values[3]
 	var writes, runs []float64
 	for range 9 {
 		writes = append(writes, many(bare.write))
@@ -81,10 +56,8 @@ func TestLeaseBudget(t *testing.T) {
 		runs = append(runs, wholeRuns(t, plugin, callers))
 	}
 	t.Logf("runs/s, claim and finish, of jobs whose history is full: %.0f", runs[1])
-	budget.Row(t, "nats", fmt.Sprintf("lease: claims/s through the plugin, %d callers, to the client library making its five calls", callers),
-		budget.Ratio(rates, bareRates), "×", budget.AtLeast(0.7), fmt.Sprintf("%.0f to %.0f a second", budget.Median(rates), budget.Median(bareRates)))
-	budget.Row(t, "nats", "lease: one claim alone through the plugin, to the client library making its six calls, medians",
-		budget.Least(times)/budget.Least(bareTimes), "×", budget.AtMost(2), fmt.Sprintf("%.0f to %.0f µs", budget.Least(times), budget.Least(bareTimes)))
+	budget.RateRow(t, "nats", fmt.Sprintf("lease: claims/s through the plugin, %d callers, to the client library making its five calls", callers), rates, bareRates, 0.7)
+	budget.LatencyRow(t, "nats", "lease: one claim alone through the plugin, to the client library making its six calls, medians", times, bareTimes, 2)
 }
 
 // wholeRuns returns how many runs a second some jobs get through, with what goes to their histories

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -41,7 +42,7 @@ func (w *wires) silence(k int, silent bool) {
 				p.mute.Store(silent)
 				p.hold.Store(silent)
 				if !silent {
-					p.cut()
+					p.Disconnect()
 				}
 			}
 		}
@@ -107,11 +108,11 @@ func TestLeaseInACluster(t *testing.T) {
 	// answered asks until there is an answer.
 	answered := func(what string, ask func() error) {
 		t.Helper()
-		await(t, what, 2*time.Minute, func() bool { return ask() == nil })
+		await.Within(t, what, 2*time.Minute, func() bool { return ask() == nil })
 	}
 	leader := func() int {
 		found := -1
-		await(t, "the stream has a leader", time.Minute, func() bool {
+		await.Within(t, "the stream has a leader", time.Minute, func() bool {
 			for i, s := range servers {
 				if s.Running() && s.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, "anarchon_default_lease") {
 					found = i
@@ -133,7 +134,7 @@ func TestLeaseInACluster(t *testing.T) {
 	start := time.Now()
 	small, large := claims("cut", cut), claims("cut", rest...)
 	// One of the two servers may take longer to hear who leads.
-	await(t, "the large side goes on", 2*time.Minute, func() bool { return won("cut", rest...) == 10 })
+	await.Within(t, "the large side goes on", 2*time.Minute, func() bool { return won("cut", rest...) == 10 })
 	t.Logf("the large side went on after %v", time.Since(start).Round(time.Millisecond))
 	beat := store.HeartbeatRequest{Job: "held", Slot: q.Slot, Token: held.Token, Lease: 10 * time.Minute}
 	if r, err := backends[cut].Heartbeat(t.Context(), beat); err == nil {

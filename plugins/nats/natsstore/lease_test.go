@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/storekit"
 	records "github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -346,7 +347,7 @@ func TestLeaseOutlivesItsServer(t *testing.T) {
 		t.Fatal(err)
 	}
 	ownServer(t, &server.Options{JetStream: true, StoreDir: dir, Port: at})
-	await(t, "the connection is back", 20*time.Second, func() bool {
+	await.Within(t, "the connection is back", 20*time.Second, func() bool {
 		r, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: won.Token, Lease: time.Minute})
 		if err == nil && !r.Renewed {
 			t.Fatal("the run was forgotten")

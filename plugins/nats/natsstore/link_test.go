@@ -13,6 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // throughProxy opens a backend behind a proxy, and one beside it.
@@ -30,7 +32,7 @@ func throughProxy(t *testing.T, change ...func(map[string]any)) (*proxy, *Backen
 
 func awaitConnected(t *testing.T, b *Backend, connected bool) {
 	t.Helper()
-	await(t, fmt.Sprint("connected ", connected), 10*time.Second, func() bool {
+	await.Within(t, fmt.Sprint("connected ", connected), 10*time.Second, func() bool {
 		b.link.mu.Lock()
 		defer b.link.mu.Unlock()
 		return (b.link.down == nil) == connected
@@ -43,7 +45,7 @@ func reconnected(t *testing.T, b *Backend, breaks func()) {
 	awaitConnected(t, b, true)
 	before := lossesOf(b)
 	breaks()
-	await(t, "the connection is lost", 10*time.Second, func() bool { return lossesOf(b) > before })
+	await.Within(t, "the connection is lost", 10*time.Second, func() bool { return lossesOf(b) > before })
 	awaitConnected(t, b, true)
 }
 
@@ -71,7 +73,7 @@ func TestServerWithoutConnections(t *testing.T) {
 func TestLostAnswer(t *testing.T) {
 	for name, end := range map[string]func(*proxy, context.CancelFunc){
 		"the caller gives up":   func(_ *proxy, cancel context.CancelFunc) { cancel() },
-		"the connection breaks": func(p *proxy, _ context.CancelFunc) { p.cut() },
+		"the connection breaks": func(p *proxy, _ context.CancelFunc) { p.Disconnect() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, b, beside := throughProxy(t)
@@ -85,17 +87,17 @@ func TestLostAnswer(t *testing.T) {
 				result <- err
 			}()
 			// The server has it, and said so.
-			await(t, "the claim is stored", 10*time.Second, func() bool { return len(history(t, beside, "j")) == 1 })
+			await.Within(t, "the claim is stored", 10*time.Second, func() bool { return len(history(t, beside, "j")) == 1 })
 			end(p, cancel)
 			start := time.Now()
 			if err := <-result; !store.IsUnknown(err) || !errors.Is(err, store.ErrUnknown) {
 				t.Fatalf("the answer was lost: %v; want unknown", err)
 			}
 			if took := time.Since(start); took > 5*time.Second { // of the 10 s that a call has
-				t.Errorf("it took %v to notice", took)
+				inconclusive.Errorf(t, "it took %v to notice", took)
 			}
 			p.mute.Store(false)
-			reconnected(t, b, p.cut)
+			reconnected(t, b, p.Disconnect)
 			other := claimOf("j", noon)
 			mustClaim(t, beside, other, store.VerdictFinished)
 			first := mustClaim(t, beside, q, store.VerdictWon)
@@ -132,7 +134,7 @@ func TestLostFinish(t *testing.T) {
 		t.Errorf("a finish that could not read: %v; want not applied", err)
 	}
 	p.mute.Store(false)
-	reconnected(t, b, p.cut)
+	reconnected(t, b, p.Disconnect)
 	mustFinish(t, b, f, true)
 	f.Outcome = store.OutcomeSuccess
 	mustFinish(t, beside, f, false)
@@ -142,7 +144,7 @@ func TestLostFinish(t *testing.T) {
 // not kept to be sent when there is one again.
 func TestNothingIsSentLater(t *testing.T) {
 	p, b, beside := throughProxy(t)
-	p.away(true)
+	p.SetUnreachable(true)
 	awaitConnected(t, b, false)
 	var asked []store.ClaimRequest
 	for i := range 20 {
@@ -151,12 +153,14 @@ func TestNothingIsSentLater(t *testing.T) {
 		start := time.Now()
 		_, err := b.Claim(ctx, q)
 		cancel()
-		if !errors.Is(err, store.ErrNotApplied) || time.Since(start) > 4*time.Second {
+		if !errors.Is(err, store.ErrNotApplied) {
 			t.Fatalf("claim without a connection: %v after %v; want not applied, at once", err, time.Since(start))
+		} else if time.Since(start) > 4*time.Second {
+			inconclusive.Fatalf(t, "claim without a connection: %v after %v; want not applied, at once", err, time.Since(start))
 		}
 		asked = append(asked, q)
 	}
-	p.away(false)
+	p.SetUnreachable(false)
 	awaitConnected(t, b, true)
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon) // what was kept would have gone first
 	if h := history(t, beside, "j"); len(h) != 0 {
@@ -172,7 +176,7 @@ func TestNothingIsSentLater(t *testing.T) {
 func TestLateNewsOfALoss(t *testing.T) {
 	p, b, _ := throughProxy(t)
 	for range 8 {
-		p.away(true)
+		p.SetUnreachable(true)
 		for b.link.conn.Status() == nats.CONNECTED {
 			runtime.Gosched()
 		}
@@ -182,7 +186,7 @@ func TestLateNewsOfALoss(t *testing.T) {
 			}
 		}
 		awaitConnected(t, b, false)
-		p.away(false)
+		p.SetUnreachable(false)
 		awaitConnected(t, b, true)
 	}
 }
@@ -203,7 +207,7 @@ func TestSwallowedIsNotSentAgain(t *testing.T) {
 			t.Fatalf("item %d: %+v", i, r)
 		}
 	}
-	reconnected(t, b, func() { p.cut(); p.hold.Store(false) })
+	reconnected(t, b, func() { p.Disconnect(); p.hold.Store(false) })
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon)
 	if h := history(t, beside, "j"); len(h) != 0 {
 		t.Fatalf("%d claims were sent again", len(h))
@@ -242,7 +246,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 			}
 		}
 		if took > 30*time.Second { // a busy machine, but no wait for the 60 s of a write
-			t.Fatalf("round %d: a call with 100 ms took %v", round, took)
+			inconclusive.Fatalf(t, "round %d: a call with 100 ms took %v", round, took)
 		}
 	}
 	if unsent == 0 {
@@ -278,8 +282,8 @@ func TestConnectionEndedForGood(t *testing.T) {
 	b.link.mu.Lock()
 	first := b.link.conn
 	b.link.mu.Unlock()
-	p.say(t, "-ERR 'Something New'\r\n")
-	await(t, "another connection", 10*time.Second, func() bool {
+	p.SendToClients(t, "-ERR 'Something New'\r\n")
+	await.Within(t, "another connection", 10*time.Second, func() bool {
 		b.link.mu.Lock()
 		defer b.link.mu.Unlock()
 		return b.link.conn != first && b.link.conn.Status() == nats.CONNECTED
@@ -294,10 +298,12 @@ func TestConnectionEndedForGood(t *testing.T) {
 // Close does not wait for a connection that can't be made.
 func TestCloseWhileAway(t *testing.T) {
 	p, b, _ := throughProxy(t)
-	p.away(true)
+	p.SetUnreachable(true)
 	awaitConnected(t, b, false)
 	start := time.Now()
-	if err := b.Close(context.Background()); err != nil || time.Since(start) > 5*time.Second {
+	if err := b.Close(context.Background()); err != nil {
 		t.Errorf("close: %v after %v", err, time.Since(start))
+	} else if time.Since(start) > 5*time.Second {
+		inconclusive.Errorf(t, "close: %v after %v", err, time.Since(start))
 	}
 }

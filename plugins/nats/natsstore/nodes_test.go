@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // nodes are the cluster of conformance.yaml, with each of its nodes reachable.
@@ -54,7 +55,7 @@ func (n nodes) start(node string) { n.do(node, "nats-server -c /tmp/%.conf >/dev
 // leader returns the node that decides the claims, once there is one other than that.
 func (n nodes) leader(js jetstream.JetStream, stream, other string) (leader string) {
 	n.t.Helper()
-	await(n.t, "another leader", 30*time.Second, func() bool {
+	await.Within(n.t, "another leader", 30*time.Second, func() bool {
 		s, err := js.Stream(n.t.Context(), stream)
 		if err == nil && s.CachedInfo().Cluster != nil {
 			leader = s.CachedInfo().Cluster.Leader

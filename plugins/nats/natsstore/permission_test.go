@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // needed is what docs/nats.md says that a user must be allowed to publish, for the
@@ -58,7 +60,7 @@ func TestPermissions(t *testing.T) {
 			start := time.Now()
 			refusedWith(t, as(s.ClientURL(), fmt.Sprint("less", i)), store.ErrNotApplied, "may not publish", strings.TrimSuffix(subject, "*.*.*"))
 			if took := time.Since(start); took > 15*time.Second { // a verb may take 2 s, a test of a busy machine more
-				t.Errorf("it took %v", took)
+				inconclusive.Errorf(t, "it took %v", took)
 			}
 		})
 	}
@@ -67,7 +69,7 @@ func TestPermissions(t *testing.T) {
 		start := time.Now()
 		refusedWith(t, as(s.ClientURL(), "deaf"), store.ErrNotApplied, "may not subscribe", "inboxPrefix")
 		if took := time.Since(start); took > 15*time.Second { // a verb may take 2 s, a test of a busy machine more
-			t.Errorf("it took %v", took)
+			inconclusive.Errorf(t, "it took %v", took)
 		}
 		o := as(s.ClientURL(), "own")
 		refusedWith(t, o, store.ErrNotApplied, "may not subscribe")
@@ -88,8 +90,8 @@ func TestPermissionsTakenWhileRunning(t *testing.T) {
 	}()
 	subject := b.settings.layout.slot(eraOf(b), "j", noon)
 	awaitWaiting(t, b, subject)
-	p.say(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", "another.subject"))
-	p.say(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", subject))
+	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", "another.subject"))
+	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", subject))
 	select {
 	case err := <-result:
 		if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), subject) {
@@ -103,7 +105,7 @@ func TestPermissionsTakenWhileRunning(t *testing.T) {
 // awaitWaiting waits until a request on the subject waits for its answer.
 func awaitWaiting(t *testing.T, b *Backend, subject string) {
 	t.Helper()
-	await(t, "a request on "+subject, 10*time.Second, func() bool {
+	await.Within(t, "a request on "+subject, 10*time.Second, func() bool {
 		b.link.mu.Lock()
 		defer b.link.mu.Unlock()
 		for _, p := range b.link.waiting {

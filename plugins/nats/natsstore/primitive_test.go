@@ -6,6 +6,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // TestWhyNotMessageIDs keeps the reasons for the primitive that claims use. The
@@ -18,7 +20,7 @@ func TestWhyNotMessageIDs(t *testing.T) {
 	start := func() (*server.Server, jetstream.JetStream) {
 		s, err := startServer(&server.Options{JetStream: true, StoreDir: dir})
 		if err != nil {
-			t.Fatal(err)
+			inconclusive.Fatalf(t, "the server did not start: %v", err)
 		}
 		return s, admin(t, s.ClientURL())
 	}

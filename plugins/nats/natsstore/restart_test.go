@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 var images = []string{"nats-2.15", "nats-2.10"}
@@ -108,7 +109,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 			t.Fatalf("a slot that was granted before the restart: %+v: %+v", others[i], r)
 		}
 	}
-	await(t, "the claims stream has forgotten", window+time.Minute, func() bool {
+	await.Within(t, "the claims stream has forgotten", window+time.Minute, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.job("j"))
 		return err == nil && len(slots) == 0
 	})
@@ -141,8 +142,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 // awaitClaim asks until the server serves again.
 func awaitClaim(t *testing.T, b *Backend, q store.ClaimRequest) {
 	t.Helper()
-	await(t, "the server serves", 30*time.Second, func() bool {
-		a, err := b.Claim(t.Context(), q)
-		return err == nil && a.Verdict == store.VerdictWon
-	})
+	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {
+		t.Fatalf("claim %q %d = %+v; want won", q.Job, q.Slot, a)
+	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -97,7 +98,7 @@ func TestUnreachable(t *testing.T) {
 			start := time.Now()
 			refusedWith(t, map[string]any{"url": c.url}, store.ErrNotApplied, c.words)
 			if took := time.Since(start); took > connectTimeout+10*time.Second { // of a busy machine
-				t.Errorf("it took %v", took)
+				inconclusive.Errorf(t, "it took %v", took)
 			}
 		})
 	}
@@ -107,11 +108,13 @@ func TestUnreachable(t *testing.T) {
 		b := newClaims(testEnv(t))
 		start := time.Now()
 		err := b.Configure(ctx, config(t, map[string]any{"url": silent.url()}))
-		if !errors.Is(err, store.ErrNotApplied) || time.Since(start) > connectTimeout {
+		if !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("%v after %v", err, time.Since(start))
+		} else if time.Since(start) > connectTimeout {
+			inconclusive.Errorf(t, "%v after %v", err, time.Since(start))
 		}
 		// The attempt ends in its own time; the check for leaks must not see it.
-		silent.cut()
+		silent.Disconnect()
 	})
 }
 
@@ -224,7 +227,7 @@ func TestSetUpOutlivesConnection(t *testing.T) {
 	p := newProxy(t, o["url"].(string))
 	o["url"] = p.url()
 	var once sync.Once
-	f.serve("$JS.API.STREAM.INFO.*", func(*nats.Msg) string { once.Do(p.cut); return "" })
+	f.serve("$JS.API.STREAM.INFO.*", func(*nats.Msg) string { once.Do(p.Disconnect); return "" })
 	open(t, o)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // TestHistorySize: the answer is cut to the size of the newest slot's claim, what
@@ -21,7 +22,7 @@ func TestHistorySize(t *testing.T) {
 	quiet.HistorySize = 1
 	mustClaim(t, b, quiet, store.VerdictWon)
 	// A new stream takes a moment until copying begins.
-	await(t, "the server copies", 10*time.Second, func() bool {
+	await.Within(t, "the server copies", 10*time.Second, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.job("quiet"))
 		return err == nil && len(slots) == 1
 	})
@@ -54,7 +55,7 @@ func TestHistorySize(t *testing.T) {
 		// The trimmer rests after each trim, up to trimTimeout where a trim takes long. On
 		// a busy machine the last of a burst are copied after it was trimmed: later runs
 		// have them trimmed.
-		await(t, fmt.Sprintf("at most %d runs are stored", most), 3*trimTimeout, func() bool {
+		await.Within(t, fmt.Sprintf("at most %d runs are stored", most), 3*trimTimeout, func() bool {
 			slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.job("busy"))
 			if err == nil && len(slots) >= 20 && len(slots) <= most {
 				return true
@@ -134,7 +135,7 @@ func TestTrimmer(t *testing.T) {
 		return errors.New("no")
 	})
 	for _, job := range []trimJob{{"a", 5}, {"b", 500}, {"a", 7}} {
-		await(t, fmt.Sprint(job), 10*time.Second, func() bool {
+		await.Within(t, fmt.Sprint(job), 10*time.Second, func() bool {
 			tr.granted(job.name, job.size)
 			select {
 			case got := <-trims:

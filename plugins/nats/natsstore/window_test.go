@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // inTime runs a test within a window of the store's memory, and again within one
@@ -60,7 +61,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 	// It must not be for ever either, or Describe is wrong: the server drops what is
 	// too old when it looks for it.
 	var second store.ClaimAnswer
-	await(t, "the slot is forgotten", window+30*time.Second, func() bool {
+	await.Within(t, "the slot is forgotten", window+30*time.Second, func() bool {
 		var err error
 		second, err = b.Claim(t.Context(), ask(0))
 		return err == nil && second.Verdict == store.VerdictWon
@@ -86,7 +87,7 @@ func TestLongRuns(t *testing.T) {
 	a, b := open(t, o), open(t, o)
 	long, failed, taken := claimOf("j", noon), claimOf("j", noon+1), claimOf("j", noon+2)
 	wl, wf, wt := mustClaim(t, a, long, store.VerdictWon), mustClaim(t, a, failed, store.VerdictWon), mustClaim(t, a, taken, store.VerdictWon)
-	await(t, "the claims stream has forgotten", 30*time.Second, func() bool {
+	await.Within(t, "the claims stream has forgotten", 30*time.Second, func() bool {
 		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.job("j"))
 		return err == nil && len(slots) == 0
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 func claims(n int, slot int64) []store.ClaimRequest {
@@ -111,7 +112,7 @@ func TestOneRoundTrip(t *testing.T) {
 			for _, size := range []int{1, 30} {
 				// A pool asks connections that were idle for a second whether they live:
 				// that must not count.
-				await(t, "two runs within a second", func() bool {
+				await.Until(t, "two runs within a second", func() bool {
 					begin := time.Now()
 					all(size) // connects and prepares
 					before := p.trips.Load()
@@ -197,7 +198,7 @@ func TestClockAfterLock(t *testing.T) {
 // for a lock.
 func awaitBlocked(a *admin, n int) {
 	a.t.Helper()
-	await(a.t, fmt.Sprint(n, " statements that wait for a lock"), func() bool { return len(blocked(a)) == n })
+	await.Until(a.t, fmt.Sprint(n, " statements that wait for a lock"), func() bool { return len(blocked(a)) == n })
 }
 
 // blocked are the server processes that run a statement on the admin's schema

@@ -30,21 +30,16 @@ func TestBudget(t *testing.T) {
 	other := direct()
 	open(t, other)
 	bench := newPgbench(t, c, other.schema, size)
-	bench.rate(during) // histories are full then
 
-	var ours, alone, theirs []float64
-	for range turns {
-		theirs = append(theirs, bench.rate(during))
-		ours = append(ours, batched.rate(t, during))
-		alone = append(alone, single.rate(t, during))
-	}
-	a, b, s := budget.Median(ours), budget.Median(theirs), budget.Median(alone)
+	rates := budget.Alternate(turns, // The warm-up round fills the histories.
+		func() float64 { return bench.rate(during) },
+		func() float64 { return batched.rate(t, during) },
+		func() float64 { return single.rate(t, during) })
+	theirs, ours, alone := rates[0], rates[1], rates[2]
 	t.Logf("claims/s in all turns: batches %.0f, pgbench %.0f, one by one %.0f", ours, theirs, alone)
 	batches := fmt.Sprintf("claims/s in batches of %d, %d connections", size, benchConnections)
-	budget.Row(t, "postgres", batches+", against pgbench with the same function", budget.Ratio(ours, theirs), "×", budget.AtLeast(0.8),
-		fmt.Sprintf("%.0f/s; pgbench %.0f/s", a, b))
-	budget.Row(t, "postgres", batches+", against one by one", budget.Ratio(ours, alone), "×", budget.AtLeast(3),
-		fmt.Sprintf("%.0f/s; one by one %.0f/s", a, s))
+	budget.RateRow(t, "postgres", batches+", against pgbench with the same function", ours, theirs, 0.8)
+	budget.RateRow(t, "postgres", batches+", against one by one", ours, alone, 3)
 }
 
 // pgbench runs the claim function in pgbench, in the server's container, which spares

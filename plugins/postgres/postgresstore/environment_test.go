@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // with adds parameters of the session to the settings' url.
@@ -228,7 +229,7 @@ func flushStats(t testing.TB, a *admin, b *Backend) {
 		}
 		pool.Reset()
 	}
-	await(t, "the end of server processes", func() bool {
+	await.Until(t, "the end of server processes", func() bool {
 		return get[int](a, "SELECT count(*) FROM pg_stat_activity WHERE pid = ANY ($1)", pids) == 0
 	})
 }

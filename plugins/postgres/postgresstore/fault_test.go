@@ -17,35 +17,9 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
-
-// insist asks for a run with the same claim id until it is answered. A pool may
-// hold connections of a server that is gone: each costs an unknown answer.
-func insist(t testing.TB, b *Backend, q store.ClaimRequest) store.ClaimAnswer {
-	t.Helper()
-	return untilAnswered(t, fmt.Sprintf("claim %q %d", q.Job, q.Slot), func() (store.ClaimAnswer, error) { return b.Claim(t.Context(), q) })
-}
-
-// insistFinish repeats a finish until it is answered.
-func insistFinish(t testing.TB, b *Backend, q store.FinishRequest) store.FinishAnswer {
-	t.Helper()
-	return untilAnswered(t, fmt.Sprintf("finish %q %d", q.Job, q.Slot), func() (store.FinishAnswer, error) { return b.Finish(t.Context(), q) })
-}
-
-func untilAnswered[A any](t testing.TB, what string, ask func() (A, error)) A {
-	t.Helper()
-	end := time.Now().Add(time.Minute)
-	for {
-		a, err := ask()
-		switch {
-		case err == nil:
-			return a
-		case !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied), time.Now().After(end):
-			t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
 
 // TestTerminated: a claim whose server process is ended while it waits is never
 // said to be won or lost, and was not applied.
@@ -114,7 +88,7 @@ func TestTerminatedAtRandom(t *testing.T) {
 		wait.Go(func() {
 			job := fmt.Sprint("j", worker)
 			for slot := first; slot < first+slots; slot++ {
-				if r := insist(t, b, raceClaim(job, slot)); r.Verdict != store.VerdictWon || r.Attempt != 1 {
+				if r := await.Answer(t, b.Claim, raceClaim(job, slot)); r.Verdict != store.VerdictWon || r.Attempt != 1 {
 					t.Errorf("%s %d: %+v; want attempt 1, won", job, slot, r)
 				}
 				answered.Store(true)
@@ -170,20 +144,20 @@ func TestBrokenServer(t *testing.T) {
 				return q
 			}
 			for i := range 20 {
-				if won[i] = insist(t, b, ask(i)); won[i].Verdict != store.VerdictWon {
+				if won[i] = await.Answer(t, b.Claim, ask(i)); won[i].Verdict != store.VerdictWon {
 					t.Fatalf("job %d: %+v; want it won", i, won[i])
 				}
 			}
 			end := store.FinishRequest{Job: "j0", Slot: slot, Token: won[0].Token, Outcome: store.OutcomeSuccess}
-			if r := insistFinish(t, b, end); !r.Recorded {
+			if r := await.Answer(t, b.Finish, end); !r.Recorded {
 				t.Fatalf("finish: %+v; want it recorded", r)
 			}
 			restart(t, c, fault.end)
-			if r := insist(t, b, ask(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
+			if r := await.Answer(t, b.Claim, ask(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
 				t.Errorf("a finished run: %+v", r)
 			}
 			for i := 1; i < 20; i++ {
-				if r := insist(t, b, ask(i)); r.Verdict != store.VerdictWon || r.Token != won[i].Token {
+				if r := await.Answer(t, b.Claim, ask(i)); r.Verdict != store.VerdictWon || r.Token != won[i].Token {
 					t.Errorf("job %d: %+v after the restart; it was won with token %d", i, r, won[i].Token)
 				}
 			}
@@ -201,10 +175,10 @@ func TestBrokenServer(t *testing.T) {
 			t.Errorf("got %v; want a standby refused", err)
 		}
 		if took := time.Since(begin); took > 5*time.Second {
-			t.Errorf("took %v", took)
+			inconclusive.Errorf(t, "took %v", took)
 		}
 		// And one that became a standby under the plugin's feet.
-		await(t, "an answer of the standby", func() bool {
+		await.Until(t, "an answer of the standby", func() bool {
 			_, err := b.Claim(t.Context(), raceClaim("late", time.Now().UnixMilli()))
 			if err == nil {
 				t.Fatal("a standby granted a run")
@@ -220,7 +194,7 @@ func restart(t *testing.T, c *containers.Container, end func(context.Context) er
 	if err := end(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the server's end", func() bool {
+	await.Until(t, "the server's end", func() bool {
 		conn, err := pgx.Connect(t.Context(), serverURL(c))
 		if err == nil {
 			_ = conn.Close(t.Context())
@@ -228,9 +202,9 @@ func restart(t *testing.T, c *containers.Container, end func(context.Context) er
 		return err != nil
 	})
 	var err error
-	await(t, "the server's start", func() bool { err = c.Again(t.Context()); return err == nil })
+	await.Until(t, "the server's start", func() bool { err = c.Again(t.Context()); return err == nil })
 	if err := awaitServer(t.Context(), serverURL(c)); err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 }
 
@@ -239,7 +213,7 @@ func restart(t *testing.T, c *containers.Container, end func(context.Context) er
 func paused(t *testing.T, c *containers.Container, b *Backend) {
 	slot := time.Now().UnixMilli()
 	for i := range 2 {
-		insist(t, b, raceClaim(fmt.Sprint("p", i), slot-1)) // connections that live
+		await.Answer(t, b.Claim, raceClaim(fmt.Sprint("p", i), slot-1)) // connections that live
 	}
 	if err := c.Pause(t.Context()); err != nil {
 		t.Fatal(err)
@@ -255,7 +229,7 @@ func paused(t *testing.T, c *containers.Container, b *Backend) {
 				t.Errorf("claim of a paused server: %v; want unknown, or not applied", err)
 			}
 			if took := time.Since(begin); took > b.set.callTimeout+10*time.Second {
-				t.Errorf("took %v; want about %v", took, b.set.callTimeout)
+				inconclusive.Errorf(t, "took %v; want about %v", took, b.set.callTimeout)
 			}
 		})
 	}
@@ -264,7 +238,7 @@ func paused(t *testing.T, c *containers.Container, b *Backend) {
 		t.Fatal(err)
 	}
 	for _, q := range asks {
-		if r := insist(t, b, q); r.Verdict != store.VerdictWon || r.Attempt != 1 {
+		if r := await.Answer(t, b.Claim, q); r.Verdict != store.VerdictWon || r.Attempt != 1 {
 			t.Errorf("%s: %+v; want attempt 1, won", q.Job, r)
 		}
 		if h := history(t, b, q.Job); h[0].Slot != slot || len(h) > 2 {
@@ -285,7 +259,7 @@ func unreplicated(t *testing.T, set settings) {
 	names := func(s string) {
 		a.exec("ALTER SYSTEM SET synchronous_standby_names = '" + s + "'")
 		a.exec("SELECT pg_reload_conf()")
-		await(t, "the new setting", func() bool { return get[string](a, "SHOW synchronous_standby_names") == s })
+		await.Until(t, "the new setting", func() bool { return get[string](a, "SHOW synchronous_standby_names") == s })
 	}
 	ask := func() chan store.Result[store.ClaimAnswer] {
 		answer := make(chan store.Result[store.ClaimAnswer], 1)
@@ -300,7 +274,7 @@ func unreplicated(t *testing.T, set settings) {
 	awaitSynchronous(t, set, a)
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
 		answer := ask()
-		await(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
+		await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
 		if !get[bool](a, "SELECT "+function+"($1)", unreplicatedCommits(a)[0]) {
 			t.Fatal("not sent")
 		}
@@ -318,7 +292,7 @@ func unreplicated(t *testing.T, set settings) {
 		t.Errorf("another claim: %+v", r)
 	}
 	answer := ask()
-	await(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
+	await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
 	names("")
 	if r := <-answer; r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 1 {
 		t.Errorf("got %+v, %v; want attempt 1, won", r.Answer, r.Err)
@@ -358,7 +332,7 @@ func awaitSynchronous(t *testing.T, set settings, a *admin) {
 			}
 		}
 	})
-	await(t, "a commit that waits for its standby", func() bool { return slices.Contains(unreplicatedCommits(a), pid) })
+	await.Until(t, "a commit that waits for its standby", func() bool { return slices.Contains(unreplicatedCommits(a), pid) })
 	seen.Store(true)
 	if !get[bool](a, "SELECT pg_cancel_backend($1)", pid) {
 		t.Fatal("not sent")

@@ -166,16 +166,6 @@ func get[T any](a *admin, query string, args ...any) T {
 	return v
 }
 
-// await waits for a condition, generously for a busy machine.
-func await(t testing.TB, what string, done func() bool) {
-	t.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("waited a minute in vain for: %s", what)
-		}
-	}
-}
-
 // clock is a store's clock that a test sets. It lies in a table of the schema,
 // and is used by functions that were made with it: in no other schema.
 type clock struct {

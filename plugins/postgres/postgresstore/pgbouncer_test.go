@@ -12,6 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
 
 // TestPgBouncer goes through PgBouncer, which gives each transaction another
@@ -34,7 +36,7 @@ func TestPgBouncer(t *testing.T) {
 		}
 	})
 	if err := awaitServer(t.Context(), serverURL(pooler)); err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	through := func(t *testing.T, database, query string) (direct, pooled settings) {
 		direct = settingsOn(t, serverURL(c)).withURL(t, func(u *url.URL) { u.Path = database })
@@ -64,7 +66,7 @@ func TestPgBouncer(t *testing.T) {
 	t.Run("model", func(t *testing.T) {
 		direct, pooled := through(t, "/postgres", "")
 		pooled.schema = direct.schema
-		if err := compare(t, pooled, 4711, 200, 0, map[string]int{}); err != nil {
+		if err := newWalkOn(t, pooled, modelwalk.Params{Seed: 4711}).Run(200); err != nil {
 			t.Error(err)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // TestPlansOfAnIdleMoment: a claim looks up the unfinished runs that concern it, and
@@ -67,7 +68,7 @@ func connected(t *testing.T, set settings, a *admin, use func(*Backend)) {
 	if err := b.Close(ctx); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the end of the connections", func() bool {
+	await.Until(t, "the end of the connections", func() bool {
 		return get[int](a, `SELECT count(*)::int FROM pg_stat_activity
 			WHERE application_name <> 'admin' AND query LIKE '%' || current_schema() || '%'`) == 0
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -64,12 +65,12 @@ func TestRotatedPassword(t *testing.T) {
 							return
 						default:
 						}
-						won := insist(t, b, raceClaim(job, slot))
+						won := await.Answer(t, b.Claim, raceClaim(job, slot))
 						if won.Verdict != store.VerdictWon {
 							t.Errorf("slot %d: %+v", slot, won)
 						}
 						end := store.FinishRequest{Job: job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}
-						if f := insistFinish(t, b, end); !f.Recorded {
+						if f := await.Answer(t, b.Finish, end); !f.Recorded {
 							t.Errorf("slot %d: its end was refused", slot)
 						}
 					}
@@ -82,7 +83,7 @@ func TestRotatedPassword(t *testing.T) {
 				made := b.claims.pool.Stat().NewConnsCount()
 				b.claims.pool.Reset()
 				b.renewals.pool.Reset()
-				await(t, "new connections", func() bool { return b.claims.pool.Stat().NewConnsCount() > made+1 })
+				await.Until(t, "new connections", func() bool { return b.claims.pool.Stat().NewConnsCount() > made+1 })
 				if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil {
 					t.Errorf("after rotation %d: %v", i, err)
 				}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 )
 
@@ -57,7 +58,7 @@ func privateServer(t testing.TB, image string, args ...string) *containers.Conta
 	containers.Need(t)
 	c, err := startServer(t.Context(), image, nil, args...)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {

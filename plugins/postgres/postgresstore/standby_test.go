@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // TestStandbys: what follows the write-ahead log is told apart. A backup and a
@@ -21,7 +23,7 @@ func TestStandbys(t *testing.T) {
 		if out, err := c.Exec(t.Context(), "sh", "-c", shell); err != nil {
 			t.Fatal(out, err)
 		}
-		await(t, what, func() bool {
+		await.Until(t, what, func() bool {
 			return get[int](a, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == followers
 		})
 	}
@@ -40,7 +42,7 @@ func TestStandbys(t *testing.T) {
 	check("the service's role", theirs, 0)
 
 	start("standby", "pg_basebackup -D standby -R && exec postgres -D standby -p 5433", 3)
-	await(t, "the standby's first report", func() bool {
+	await.Until(t, "the standby's first report", func() bool {
 		return get[int](a, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'walreceiver' AND replay_lsn IS NOT NULL") == 1
 	})
 	check("a superuser", set, 1)

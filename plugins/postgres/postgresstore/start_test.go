@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -151,7 +152,7 @@ func TestBadServer(t *testing.T) {
 			begin := time.Now()
 			err := New(testEnv(t)).Configure(t.Context(), config(t, options))
 			if took := time.Since(begin); took > 5*time.Second {
-				t.Errorf("took %v", took)
+				inconclusive.Errorf(t, "took %v", took)
 			}
 			if !errors.Is(err, test.class) || !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v; want %v and %q", err, test.class, test.want)

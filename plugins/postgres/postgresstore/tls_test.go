@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/certtest"
 )
 
@@ -40,7 +41,7 @@ func TestTLS(t *testing.T) {
 	}
 	another, _ := certtest.SelfSigned(t, "a test")
 	right, wrong := write("ca.pem", cert), write("other.pem", another)
-	await(t, "a server with TLS", func() bool {
+	await.Until(t, "a server with TLS", func() bool {
 		set := set
 		set.sslMode = "require"
 		return tryOpen(t, set) == nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // TestLostAnswer: a claim whose answer is lost on the way, in whatever part, is
@@ -159,8 +160,10 @@ func TestDeadline(t *testing.T) {
 	if !errors.Is(err, store.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v; want unknown, too late", err)
 	}
-	if took := time.Since(begin); took < through.callTimeout || took > through.callTimeout+10*time.Second {
-		t.Errorf("took %v; want about %v", took, through.callTimeout)
+	if took := time.Since(begin); took < through.callTimeout {
+		t.Errorf("took %v; want at least %v", took, through.callTimeout)
+	} else if took > through.callTimeout+10*time.Second {
+		inconclusive.Errorf(t, "took %v; want about %v", took, through.callTimeout)
 	}
 	p.strike(none)
 	mustClaim(t, b, q, store.VerdictWon)

@@ -11,6 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // cluster is three nodes, from 1 to 3, in one container, as the conformance suite has
@@ -32,7 +34,7 @@ func startCluster(t *testing.T) cluster {
 	}
 	c, err := containers.Start(t.Context(), settings.Containers["cluster"])
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
@@ -56,7 +58,7 @@ func nodeName(node int) string {
 // leader is the node that leads a namespace's log, as another one that runs says.
 func (c cluster) leader(t *testing.T, asked int, namespace string) (node int) {
 	t.Helper()
-	await(t, "the log's leader", func() bool {
+	await.Until(t, "the log's leader", func() bool {
 		out, err := c.c.Exec(t.Context(), "rabbitmqctl", "-q", "-n", nodeName(asked), "list_queues", "--no-table-headers", "name", "leader")
 		if err != nil {
 			t.Fatal(err)
@@ -136,7 +138,7 @@ func TestCluster(t *testing.T) {
 	second := c.leader(t, first%3+1, namespace)
 	c.signal(t, second, "KILL")
 	probe := claimOf("probe", 1)
-	await(t, "the loss of the majority", func() bool {
+	await.Until(t, "the loss of the majority", func() bool {
 		_, err := backends[0].Claim(t.Context(), probe)
 		if err == nil {
 			probe = claimOf("probe", probe.Slot+1)

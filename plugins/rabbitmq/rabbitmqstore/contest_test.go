@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // contest is many callers who ask for the same slots of one job, one after the other,
@@ -93,11 +94,7 @@ func (r *contest) won() int {
 func (r *contest) goesOn(t *testing.T, when string) {
 	t.Helper()
 	n := r.won()
-	for deadline := time.Now().Add(2 * time.Minute); r.won() < n+100; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %d slots were won in two minutes", when, r.won()-n)
-		}
-	}
+	await.Within(t, when+": 100 more slots are won", 2*time.Minute, func() bool { return r.won() >= n+100 })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t.Logf("%s: the longest time without a winner was %v; answers so far: %v", when, r.gap.Round(time.Millisecond), r.answers)

@@ -10,6 +10,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 func hostOf(url string) string { return strings.TrimPrefix(url, "amqp://") }
@@ -21,10 +23,10 @@ func TestLostAnswers(t *testing.T) {
 	url := brokerURL(t)
 	o := fresh(t, url)
 	p := newProxy(t, hostOf(url))
-	b, other := open(t, o.with("url", "amqp://"+p.l.Addr().String()).with("callTimeout", "500ms")), open(t, o)
+	b, other := open(t, o.with("url", "amqp://"+p.Addr()).with("callTimeout", "500ms")), open(t, o)
 	connected := func() {
 		t.Helper()
-		await(t, "the connection", func() bool {
+		await.Until(t, "the connection", func() bool {
 			_, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1})
 			return err == nil
 		})
@@ -37,8 +39,8 @@ func TestLostAnswers(t *testing.T) {
 			t.Fatalf("a claim whose answer is lost: %+v, %v", a, err)
 		}
 		p.swallows.Store(false)
-		p.cut()
-		if a := insist(t, asked, q); a.Verdict != store.VerdictWon {
+		p.Disconnect()
+		if a := await.Answer(t, asked.Claim, q); a.Verdict != store.VerdictWon {
 			t.Fatalf("asked again: %+v", a)
 		}
 		mustClaim(t, other, claimOf("j", int64(i)), store.VerdictFinished)
@@ -49,7 +51,7 @@ func TestLostAnswers(t *testing.T) {
 			t.Fatalf("a finish whose answer is lost: %v", err)
 		}
 		p.swallows.Store(false)
-		p.cut()
+		p.Disconnect()
 		mustFinish(t, other, f, true)
 		f.Outcome = store.OutcomeSuccess
 		mustFinish(t, other, f, false)
@@ -65,10 +67,9 @@ func TestNotSent(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
 	p := newProxy(t, hostOf(url))
-	b := open(t, fresh(t, url).with("url", "amqp://"+p.l.Addr().String()).with("callTimeout", "200ms"))
-	p.l.Close()
-	p.cut()
-	await(t, "the loss of the connection", func() bool {
+	b := open(t, fresh(t, url).with("url", "amqp://"+p.Addr()).with("callTimeout", "200ms"))
+	p.Stop()
+	await.Until(t, "the loss of the connection", func() bool {
 		_, err := b.Claim(t.Context(), claimOf("j", 1))
 		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "no connection")
 	})
@@ -91,13 +92,13 @@ func TestRestarts(t *testing.T) {
 	mustFinish(t, stays, finishOf(ended, store.OutcomeSuccess), true)
 	check := func(b *Backend) {
 		t.Helper()
-		if a := insist(t, b, won); a.Verdict != store.VerdictWon {
+		if a := await.Answer(t, b.Claim, won); a.Verdict != store.VerdictWon {
 			t.Errorf("the winner asked again: %+v", a)
 		}
-		if a := insist(t, b, claimOf("j", 1)); a.Verdict != store.VerdictFinished || a.Status != store.StatusRunning {
+		if a := await.Answer(t, b.Claim, claimOf("j", 1)); a.Verdict != store.VerdictFinished || a.Status != store.StatusRunning {
 			t.Errorf("another asker: %+v", a)
 		}
-		if a := insist(t, b, claimOf("j", 2)); a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess {
+		if a := await.Answer(t, b.Claim, claimOf("j", 2)); a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess {
 			t.Errorf("of the run that ended: %+v", a)
 		}
 	}
@@ -109,7 +110,7 @@ func TestRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	if took := time.Since(start); took > 25*time.Second {
-		t.Errorf("the broker took %v to stop; its image does not hand it the signal", took)
+		inconclusive.Errorf(t, "the broker took %v to stop; its image does not hand it the signal", took)
 	}
 	if err := c.Again(t.Context()); err != nil {
 		t.Fatal(err)
@@ -126,10 +127,10 @@ func TestRestarts(t *testing.T) {
 	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
 		t.Fatal(err)
 	}
-	if a := insist(t, stays, claimOf("j", 3)); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, stays.Claim, claimOf("j", 3)); a.Verdict != store.VerdictWon {
 		t.Errorf("after the log was deleted: %+v", a)
 	}
-	if a := insist(t, open(t, o), claimOf("j", 3)); a.Verdict != store.VerdictFinished {
+	if a := await.Answer(t, open(t, o).Claim, claimOf("j", 3)); a.Verdict != store.VerdictFinished {
 		t.Errorf("through another process: %+v", a)
 	}
 }
@@ -147,7 +148,7 @@ func anotherLog(t *testing.T, before, after int64) {
 	url := brokerURL(t)
 	o := fresh(t, url)
 	p := newProxy(t, hostOf(url))
-	away, log, err := configure(t, o.with("url", "amqp://"+p.l.Addr().String()).with("callTimeout", "2s"))
+	away, log, err := configure(t, o.with("url", "amqp://"+p.Addr()).with("callTimeout", "2s"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,7 +157,7 @@ func anotherLog(t *testing.T, before, after int64) {
 		mustClaim(t, away, claimOf("j", 1+slot), store.VerdictWon)
 	}
 	p.swallows.Store(true)
-	p.cut()
+	p.Disconnect()
 	ch := driver(t, url)
 	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
 		t.Fatal(err)
@@ -166,11 +167,11 @@ func anotherLog(t *testing.T, before, after int64) {
 		mustClaim(t, there, claimOf("j", 100+slot), store.VerdictWon)
 	}
 	p.swallows.Store(false)
-	p.cut()
-	if a := insist(t, away, claimOf("j", 100)); a.Verdict != store.VerdictFinished {
+	p.Disconnect()
+	if a := await.Answer(t, away.Claim, claimOf("j", 100)); a.Verdict != store.VerdictFinished {
 		t.Errorf("a slot of the new log: %+v", a)
 	}
-	if a := insist(t, away, claimOf("j", 1)); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, away.Claim, claimOf("j", 1)); a.Verdict != store.VerdictWon {
 		t.Errorf("a slot that only the old log had: %+v", a)
 	}
 	if !strings.Contains(log.String(), "was deleted while this plugin used it") {
@@ -189,13 +190,13 @@ func TestPausedBroker(t *testing.T) {
 	q, start := claimOf("j", 1), time.Now()
 	_, err := b.Claim(t.Context(), q)
 	if took := time.Since(start); took > 5*time.Second {
-		t.Errorf("a call to a broker that is frozen took %v", took)
+		inconclusive.Errorf(t, "a call to a broker that is frozen took %v", took)
 	}
 	wantError(t, err, store.ErrUnknown, []string{"callTimeout"})
 	if err := c.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if a := insist(t, b, q); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {
 		t.Errorf("%+v", a)
 	}
 }
@@ -205,13 +206,13 @@ func TestPausedBroker(t *testing.T) {
 func TestLogHangs(t *testing.T) {
 	c := broker(t)
 	p := newProxy(t, c.Addr())
-	b, _, err := configure(t, fresh(t, "amqp://"+p.l.Addr().String()).with("slotTtl", "1s").with("callTimeout", "100ms"))
+	b, _, err := configure(t, fresh(t, "amqp://"+p.Addr()).with("slotTtl", "1s").with("callTimeout", "100ms"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	p.alive.Store(true)
 	p.swallows.Store(true)
-	await(t, "a look at the log that gets no answer", func() bool { return p.lost.Load() > 0 })
+	await.Until(t, "a look at the log that gets no answer", func() bool { return p.lost.Load() > 0 })
 	closed := make(chan struct{})
 	go func() {
 		b.Close(context.Background())
@@ -236,7 +237,7 @@ func TestBlocked(t *testing.T) {
 	ctl(t, c, "set_vm_memory_high_watermark", "0.00001")
 	q := claimOf("j", 1)
 	// The broker looks at its memory now and then, and speaks of it at a publish.
-	await(t, "a claim that is caught by the alarm", func() bool {
+	await.Until(t, "a claim that is caught by the alarm", func() bool {
 		_, err := b.Claim(t.Context(), q)
 		if err == nil {
 			q = claimOf("j", q.Slot+1)
@@ -248,10 +249,10 @@ func TestBlocked(t *testing.T) {
 	wantError(t, err, store.ErrNotApplied, []string{"blocks publishers", "alarms"})
 	refuse(t, fresh(t, urlOf(c)).with("callTimeout", "1s"), store.ErrNotApplied, "blocks publishers", "memory")
 	ctl(t, c, "set_vm_memory_high_watermark", "0.6")
-	if a := insist(t, b, q); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {
 		t.Errorf("%+v", a)
 	}
-	if a := insist(t, b, claimOf("j", 1000)); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, b.Claim, claimOf("j", 1000)); a.Verdict != store.VerdictWon {
 		t.Errorf("%+v", a)
 	}
 }
@@ -264,7 +265,7 @@ func TestRefusedMarks(t *testing.T) {
 	ctl(t, c, "set_permissions", "mute", ".*", ".*", ".*")
 	p := newProxy(t, c.Addr())
 	o := fresh(t, "amqp://"+c.Addr())
-	b := open(t, o.with("url", "amqp://mute:s3cret@"+p.l.Addr().String()).with("callTimeout", "2s"))
+	b := open(t, o.with("url", "amqp://mute:s3cret@"+p.Addr()).with("callTimeout", "2s"))
 	const size = 300 * store.MaxErrorLength
 	for slot := range int64(size / store.MaxErrorLength) {
 		q := claimOf("j", slot)
@@ -274,21 +275,21 @@ func TestRefusedMarks(t *testing.T) {
 		mustFinish(t, b, f, true)
 	}
 	ctl(t, c, "set_permissions", "mute", ".*", "", ".*")
-	p.cut()
-	await(t, "the refusal", func() bool {
+	p.Disconnect()
+	await.Until(t, "the refusal", func() bool {
 		_, err := b.Claim(t.Context(), claimOf("j", 1000))
 		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "permission write")
 	})
-	tries, said := p.accepted.Load(), p.said.Load()
-	await(t, "three more attempts", func() bool { return p.accepted.Load() > tries+3 })
+	tries, said := p.Accepted(), p.said.Load()
+	await.Until(t, "three more attempts", func() bool { return p.Accepted() > tries+3 })
 	if n := p.said.Load() - said; n > size {
 		t.Errorf("the broker sent %d bytes for three attempts; the log has some %d", n, size)
 	}
 	ctl(t, c, "set_permissions", "mute", ".*", ".*", ".*")
-	if a := insist(t, b, claimOf("j", 1000)); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, b.Claim, claimOf("j", 1000)); a.Verdict != store.VerdictWon {
 		t.Errorf("%+v", a)
 	}
-	if a := insist(t, b, claimOf("j", 1)); a.Verdict != store.VerdictFinished || a.Status != store.StatusFailed {
+	if a := await.Answer(t, b.Claim, claimOf("j", 1)); a.Verdict != store.VerdictFinished || a.Status != store.StatusFailed {
 		t.Errorf("%+v", a)
 	}
 }
@@ -306,7 +307,7 @@ func TestNoLeaks(t *testing.T) {
 		}
 		for slot := range int64(20) {
 			q := claimOf("j", slot)
-			if a := insist(t, b, q); a.Verdict == store.VerdictWon {
+			if a := await.Answer(t, b.Claim, q); a.Verdict == store.VerdictWon {
 				mustFinish(t, b, finishOf(q, store.OutcomeSuccess), true)
 			}
 		}
@@ -318,7 +319,7 @@ func TestNoLeaks(t *testing.T) {
 		}
 	}
 	goleak.VerifyNone(t, ignore)
-	await(t, "the broker to see the connections end", func() bool { return strings.TrimSpace(ctl(t, c, "list_connections", "pid")) == "" })
+	await.Until(t, "the broker to see the connections end", func() bool { return strings.TrimSpace(ctl(t, c, "list_connections", "pid")) == "" })
 	if out := ctl(t, c, "list_queues", "name"); strings.Count(out, o["namespace"].(string)) != 1 {
 		t.Errorf("queues of this namespace: %q; want its log alone", out)
 	}

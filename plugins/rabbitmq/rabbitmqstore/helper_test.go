@@ -19,6 +19,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -88,7 +89,7 @@ func broker(t testing.TB) *containers.Container {
 	containers.Need(t)
 	shared.once.Do(startShared)
 	if shared.err != nil {
-		t.Fatal(shared.err)
+		inconclusive.Fatalf(t, "the server did not start: %v", shared.err)
 	}
 	return shared.c
 }
@@ -231,20 +232,6 @@ func mustFinish(t testing.TB, b store.Store, q store.FinishRequest, want bool) {
 	}
 }
 
-// insist asks until there is an answer, as core does.
-func insist(t testing.TB, b store.Store, q store.ClaimRequest) store.ClaimAnswer {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; {
-		a, err := b.Claim(t.Context(), q)
-		if err == nil {
-			return a
-		}
-		if errors.Is(err, store.ErrInvalid) || time.Now().After(deadline) {
-			t.Fatalf("claim %q %d: %v", q.Job, q.Slot, err)
-		}
-	}
-}
-
 // wantError fails unless err is of a class, has all the words and no secret.
 func wantError(t testing.TB, err error, class error, words []string, secrets ...string) {
 	t.Helper()
@@ -260,16 +247,6 @@ func wantError(t testing.TB, err error, class error, words []string, secrets ...
 	for _, s := range secrets {
 		if strings.Contains(err.Error(), s) {
 			t.Errorf("%q holds a secret", err)
-		}
-	}
-}
-
-// await waits until a condition holds.
-func await(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("in vain waited for: %s", what)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
 
 // TestStates: what the log says of jobs is what the model says, by name and in pages.
@@ -20,16 +21,16 @@ func TestStates(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 7))
 	var claims []store.ClaimRequest
 	for range 300 {
-		q := claimOf(pick(r, walkJobs), 1_790_000_000_000+r.Int64N(5)*1000)
+		q := claimOf(modelwalk.Pick(r, modelwalk.DefaultJobs), 1_790_000_000_000+r.Int64N(5)*1000)
 		q.HistorySize, q.Fingerprint = 3, "f"
-		q.Schedule, q.ByHand = pick(r, []string{"", "@hourly UTC"}), r.IntN(2) == 0
+		q.Schedule, q.ByHand = modelwalk.Pick(r, []string{"", "@hourly UTC"}), r.IntN(2) == 0
 		claims = append(claims, q)
 		want, err := m.Claim(t.Context(), q)
 		sent := claimEntry(&q)
 		if got := b.claim(0, through(t, sent)); err != nil || got != want {
 			t.Fatalf("%+v: %+v; want %+v, %v", q, got, want, err)
 		}
-		if f := finishOf(pick(r, claims), store.OutcomeFailed); r.IntN(2) == 0 {
+		if f := finishOf(modelwalk.Pick(r, claims), store.OutcomeFailed); r.IntN(2) == 0 {
 			if _, err := m.Finish(t.Context(), f); err != nil {
 				t.Fatal(err)
 			}
@@ -37,7 +38,7 @@ func TestStates(t *testing.T) {
 		}
 		ask := store.JobsRequest{Limit: 1 + r.IntN(4)}
 		if r.IntN(2) == 0 {
-			ask.Jobs = []string{pick(r, walkJobs), pick(r, walkJobs), "never heard of"}
+			ask.Jobs = []string{modelwalk.Pick(r, modelwalk.DefaultJobs), modelwalk.Pick(r, modelwalk.DefaultJobs), "never heard of"}
 		}
 		for more := true; more; {
 			got := b.states(&ask)
@@ -48,8 +49,8 @@ func TestStates(t *testing.T) {
 			ask.Page, more = got.Next, got.Next != ""
 		}
 	}
-	if a := b.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(walkJobs) {
-		t.Errorf("%d jobs are known; %d were claimed", len(a.Jobs), len(walkJobs))
+	if a := b.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(modelwalk.DefaultJobs) {
+		t.Errorf("%d jobs are known; %d were claimed", len(a.Jobs), len(modelwalk.DefaultJobs))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/rotationtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -80,7 +81,7 @@ func TestOnlyLooks(t *testing.T) {
 		t.Errorf("the log held %d messages, and after a look %d", before, after-1)
 	}
 	mustFinish(t, b, finishOf(q, store.OutcomeSuccess), true)
-	await(t, "what others write", func() bool { return list()[0].Status == store.StatusSuccess })
+	await.Until(t, "what others write", func() bool { return list()[0].Status == store.StatusSuccess })
 	// A service may say create=false, too.
 	mustClaim(t, looking, claimOf("j", 2), store.VerdictWon)
 	mustClaim(t, b, claimOf("j", 2), store.VerdictFinished)

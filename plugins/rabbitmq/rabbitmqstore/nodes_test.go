@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // TestNextNode: when a node answers nothing more, or is gone, another one is taken, and
@@ -17,9 +18,9 @@ func TestNextNode(t *testing.T) {
 	url := brokerURL(t)
 	nodes := []*proxy{newProxy(t, hostOf(url)), newProxy(t, hostOf(url))}
 	o := fresh(t, url).with("callTimeout", "2s")
-	b := open(t, o.with("url", fmt.Sprintf("amqp://%v,%v", nodes[0].l.Addr(), nodes[1].l.Addr())))
+	b := open(t, o.with("url", fmt.Sprintf("amqp://%v,%v", nodes[0].Addr(), nodes[1].Addr())))
 	used, other := nodes[0], nodes[1]
-	if used.accepted.Load() == 0 {
+	if used.Accepted() == 0 {
 		used, other = other, used
 	}
 	q := claimOf("j", 1)
@@ -27,20 +28,19 @@ func TestNextNode(t *testing.T) {
 	if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrUnknown) {
 		t.Fatalf("a claim through a node that answers nothing: %v", err)
 	}
-	if a := insist(t, b, q); a.Verdict != store.VerdictWon || other.accepted.Load() == 0 {
-		t.Fatalf("asked again: %+v, and %d connections to the other node", a, other.accepted.Load())
+	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon || other.Accepted() == 0 {
+		t.Fatalf("asked again: %+v, and %d connections to the other node", a, other.Accepted())
 	}
-	used.l.Close()
-	other.l.Close()
-	other.cut()
+	used.Stop()
+	other.Stop()
 	var err error
-	await(t, "the loss of both", func() bool {
+	await.Until(t, "the loss of both", func() bool {
 		_, err = b.Claim(t.Context(), claimOf("j", 2))
 		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "none of 2 nodes serves")
 	})
 	for _, node := range nodes {
-		if !strings.Contains(err.Error(), node.l.Addr().String()) {
-			t.Errorf("%v does not name %v", err, node.l.Addr())
+		if !strings.Contains(err.Error(), node.Addr()) {
+			t.Errorf("%v does not name %v", err, node.Addr())
 		}
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -109,7 +110,7 @@ func TestBadStarts(t *testing.T) {
 			f.Error = filler
 			mustFinish(t, b, f, true)
 		}
-		await(t, "the start to be refused", func() bool {
+		await.Until(t, "the start to be refused", func() bool {
 			// Retention is looked at when a file begins.
 			mark := (&record{Format: Format, Writer: "w", SentAt: time.Now().UnixMilli(), Entries: []entry{{Kind: "filler", Error: filler}}}).encode()
 			for range 10 {
@@ -130,7 +131,7 @@ func TestBadStarts(t *testing.T) {
 			return true
 		})
 		// The instance that runs tells of it, too.
-		await(t, "a warning", func() bool {
+		await.Until(t, "a warning", func() bool {
 			b.link.mu.Lock()
 			s := b.link.session
 			b.link.mu.Unlock()
@@ -178,7 +179,7 @@ func TestFormats(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon)
 	publish("hello")
 	publish(fmt.Sprintf(`{"format":1,"writer":"w","seq":1,"mood":"new","entries":[{"kind":"claim","job":"j","slot":2,"id":%q,"instance":"n","reason":"scheduled","historySize":9,"extra":{}}]}`, store.NewClaimID()))
-	await(t, "the record of another version", func() bool {
+	await.Until(t, "the record of another version", func() bool {
 		a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
 		return err == nil && len(a.Attempts) == 2
 	})
@@ -190,7 +191,7 @@ func TestFormats(t *testing.T) {
 		publish(`{"format":1,"writer":"w"}`)
 	}
 	publish(`{"format":2,"writer":"w"}`)
-	await(t, "the plugin that runs to stop", func() bool {
+	await.Until(t, "the plugin that runs to stop", func() bool {
 		b.link.mu.Lock()
 		defer b.link.mu.Unlock()
 		return errors.Is(b.link.why, store.ErrStoreFormat)

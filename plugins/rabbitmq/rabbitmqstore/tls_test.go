@@ -3,7 +3,6 @@ package rabbitmqstore
 import (
 	"crypto/tls"
 	"errors"
-	"io"
 	"net"
 	"testing"
 
@@ -11,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/certtest"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
 // secureDoor is a TLS port before the broker. It returns its address and the
@@ -28,31 +28,7 @@ func secureDoor(t *testing.T, broker string, clients tls.ClientAuthType) (addr, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			in, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go func() {
-				defer in.Close()
-				if in.(*tls.Conn).Handshake() != nil {
-					return
-				}
-				out, err := net.Dial("tcp", broker)
-				if err != nil {
-					return
-				}
-				go func() {
-					_, _ = io.Copy(out, in)
-					out.Close()
-				}()
-				_, _ = io.Copy(in, out)
-			}()
-		}
-	}()
-	return l.Addr().String(), caFile, keyFile
+	return testproxy.StartOn(t, l, broker, nil).Addr(), caFile, keyFile
 }
 
 func TestTLS(t *testing.T) {

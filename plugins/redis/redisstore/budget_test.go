@@ -84,9 +84,7 @@ func TestThroughputBudget(t *testing.T) {
 		budget.Row(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to the server's limit", form.name, callers),
 			min(budget.Ratio(reached[i], raw[0]), budget.Ratio(reached[i], raw[1])), "×", budget.AtLeast(form.limit),
 			fmt.Sprintf("%.0f to %.0f claims/s; %s", budget.Median(reached[i]), max(budget.Median(raw[0]), budget.Median(raw[1])), work[i]))
-		budget.Row(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to a driver without batches", form.name, callers),
-			budget.Ratio(reached[i], unbatched), "×", budget.AtLeast(3),
-			fmt.Sprintf("%.0f to %.0f claims/s", budget.Median(reached[i]), budget.Median(unbatched)))
+		budget.RateRow(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to a driver without batches", form.name, callers), reached[i], unbatched, 3)
 	}
 }
 
@@ -97,16 +95,11 @@ func TestLatencyBudget(t *testing.T) {
 	direct := open(t, o)
 	l := newLoad(t, direct)
 	alone := func(claim claimFunc) float64 {
-		took := make([]float64, 500)
-		for i := range took {
-			q := l.claim()
-			begin := time.Now()
-			if _, err := claim(t.Context(), q); err != nil {
+		return budget.Latency(500, func() {
+			if _, err := claim(t.Context(), l.claim()); err != nil {
 				t.Fatal(err)
 			}
-			took[i] = time.Since(begin).Seconds() * 1000
-		}
-		return budget.Median(took)
+		})
 	}
 	var driver []float64
 	took := make([][]float64, len(forms))
@@ -121,9 +114,7 @@ func TestLatencyBudget(t *testing.T) {
 		}
 	}
 	for i, form := range forms {
-		budget.Row(t, "redis", "one claim alone "+form.name+", to the driver, medians",
-			budget.Least(took[i])/budget.Least(driver), "×", budget.AtMost(form.alone),
-			fmt.Sprintf("%.3f ms to %.3f ms", budget.Least(took[i]), budget.Least(driver)))
+		budget.LatencyRow(t, "redis", "one claim alone "+form.name+", to the driver, medians", took[i], driver, form.alone)
 	}
 }
 

@@ -9,6 +9,8 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // testCluster is three nodes that share the hash slots.
@@ -159,14 +161,14 @@ func TestClusterLosesANode(t *testing.T) {
 	_, owner := c.owner(t, b.keys.meta())
 	c.nodes[owner].kill(t)
 	var err error
-	await(t, "the lost node is noticed", func() bool {
+	await.Until(t, "the lost node is noticed", func() bool {
 		_, err = b.Claim(bg, claimNow("j"))
 		return err != nil && (strings.Contains(err.Error(), "nothing listens") || strings.Contains(err.Error(), "CLUSTERDOWN"))
 	})
 	if err := c.nodes[owner].start(); err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
-	await(t, "claims go on when it is back", func() bool {
+	await.Until(t, "claims go on when it is back", func() bool {
 		_, err := b.Claim(bg, claimNow("j2"))
 		return err == nil
 	})
@@ -186,9 +188,9 @@ func TestClusterNodeIsFollowedByAStranger(t *testing.T) {
 	srv.kill(t)
 	srv.args = nil
 	if err := srv.start(); err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
-	await(t, "the stranger is noticed", func() bool {
+	await.Until(t, "the stranger is noticed", func() bool {
 		a, err := b.Claim(t.Context(), claimNow("j2"))
 		if err == nil {
 			t.Fatalf("a stranger answered a claim: %+v", a)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // A server that is out of memory grants nothing new; what runs can be renewed,
@@ -126,7 +128,7 @@ func (w *work) progress(t testing.TB) {
 	t.Helper()
 	const more = 30
 	before := w.answered.Load()
-	await(t, fmt.Sprint(more, " more claims are answered"), func() bool { return w.answered.Load() >= before+more })
+	await.Until(t, fmt.Sprint(more, " more claims are answered"), func() bool { return w.answered.Load() >= before+more })
 }
 
 // end stops the workers and returns what they were told.
@@ -211,7 +213,7 @@ func TestFaultsInTheMiddle(t *testing.T) {
 		"killed": func(t *testing.T, p *proc) {
 			p.kill(t)
 			if err := p.start(); err != nil {
-				t.Fatal(err)
+				inconclusive.Fatalf(t, "the server did not start: %v", err)
 			}
 		},
 		"stopped": func(t *testing.T, p *proc) {
@@ -278,14 +280,14 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 			if err := c.BgRewriteAOF(t.Context()).Err(); err != nil {
 				t.Fatal(err)
 			}
-			await(t, "the log is rewritten", func() bool {
+			await.Until(t, "the log is rewritten", func() bool {
 				info, err := c.Info(t.Context(), "persistence").Result()
 				p := parseInfo(info)
 				return err == nil && p["aof_rewrite_in_progress"] == "0" && p["aof_rewrite_scheduled"] == "0"
 			})
 			srv.kill(t)
 			if err := srv.start(); err != nil {
-				t.Fatal(err)
+				inconclusive.Fatalf(t, "the server did not start: %v", err)
 			}
 			again := open(t, options{"url": srv.url(), "strategy": strategy, "maxSize": 20, "historySize": 20})
 			for _, q := range qs[30:] { // as many as every strategy here remembers

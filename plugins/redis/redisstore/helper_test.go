@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
@@ -270,21 +271,11 @@ func splitAddr(t testing.TB, addr string) (host, port string) {
 // patience is for what happens soon, on a machine that has much else to do.
 const patience = time.Minute
 
-// await waits until a condition holds.
-func await(t testing.TB, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not within %v: %s", patience, what)
-		}
-	}
-}
-
 // awaitCluster waits until a node finds its Cluster complete.
 func awaitCluster(t testing.TB, p *proc) {
 	t.Helper()
 	c := driver(t, p.url())
-	await(t, "the Cluster is complete", func() bool {
+	await.Until(t, "the Cluster is complete", func() bool {
 		info, err := c.ClusterInfo(t.Context()).Result()
 		return err == nil && strings.Contains(info, "cluster_state:ok")
 	})

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // A backend that was closed, or never came up, leaves no goroutine and no
@@ -42,5 +43,5 @@ func TestNothingIsLeft(t *testing.T) {
 		use()
 	}
 	goleak.VerifyNone(t, ignore)
-	await(t, "the connections are closed", func() bool { return connections() <= before })
+	await.Until(t, "the connections are closed", func() bool { return connections() <= before })
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
 // load is a service with many jobs and short histories, as it runs for a while:
@@ -60,32 +61,19 @@ func (l *load) claim() store.ClaimRequest {
 func (l *load) callers(t testing.TB, n int, span time.Duration, claim func(context.Context, store.ClaimRequest) (store.ClaimAnswer, error)) float64 {
 	t.Helper()
 	var granted, lost atomic.Int64
-	var wg sync.WaitGroup
-	ctx, cancel := context.WithTimeout(t.Context(), span+9*time.Second) // as core's calls have one
-	defer cancel()
-	begin := time.Now()
-	for range n {
-		wg.Go(func() {
-			for time.Since(begin) < span {
-				a, err := claim(ctx, l.claim())
-				switch {
-				case err != nil:
-					t.Errorf("claim: %v", err)
-					return
-				case a.Verdict == store.VerdictWon:
-					granted.Add(1)
-				default: // two of one job overtook each other
-					lost.Add(1)
-				}
-			}
-		})
-	}
-	wg.Wait()
-	took := time.Since(begin)
+	rate := budget.Rate(t, n, span, func(ctx context.Context, _ int) (int, error) {
+		a, err := claim(ctx, l.claim())
+		if a.Verdict != store.VerdictWon { // Two claims of one job overtook each other.
+			lost.Add(1)
+			return 0, err
+		}
+		granted.Add(1)
+		return 1, err
+	})
 	if lost.Load()*50 > granted.Load() {
 		t.Fatalf("%d claims were granted and %d were not; more jobs are needed", granted.Load(), lost.Load())
 	}
-	return float64(granted.Load()) / took.Seconds()
+	return rate
 }
 
 // raw is the server's own limit: the same script with the same arguments, from

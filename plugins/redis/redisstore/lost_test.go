@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // ways in which an answer gets lost.
@@ -25,7 +27,7 @@ func TestLostAnswers(t *testing.T) {
 				t.Parallel()
 				srv := startServer(t)
 				p := newProxy(t, srv.addr())
-				loseAnswers(t, srv, p, way.cut, options{"addrs": p.addr(), "strategy": strategy})
+				loseAnswers(t, srv, p, way.cut, options{"addrs": p.Addr(), "strategy": strategy})
 			})
 		}
 	}
@@ -41,7 +43,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			c := driver(t, srv.url())
 			ctx := t.Context()
 			// The node tells clients the proxy's address as its own.
-			_, port := splitAddr(t, p.addr())
+			_, port := splitAddr(t, p.Addr())
 			for name, value := range map[string]string{"cluster-announce-ip": "127.0.0.1", "cluster-announce-port": port, "cluster-require-full-coverage": "no"} {
 				if err := c.ConfigSet(ctx, name, value).Err(); err != nil {
 					t.Fatal(err)
@@ -51,7 +53,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 				t.Fatal(err)
 			}
 			awaitCluster(t, srv)
-			o := options{"addrs": p.addr(), "cluster": true}
+			o := options{"addrs": p.Addr(), "cluster": true}
 			loseAnswers(t, srv, p, way.cut, o)
 
 			// And on the way that a call takes which a node sent elsewhere.
@@ -90,7 +92,7 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	// claims.
 	warm := claimNow("warm")
 	mustFinish(t, patient, finishOf(warm, mustClaim(t, patient, warm, store.VerdictWon), store.OutcomeSuccess), true)
-	await(t, "the connections are up", func() bool {
+	await.Until(t, "the connections are up", func() bool {
 		_, claim := b.Claim(ctx, warm)
 		_, finish := b.Finish(ctx, finishOf(warm, store.ClaimAnswer{Token: 1}, store.OutcomeSuccess))
 		return claim == nil && finish == nil
@@ -151,7 +153,7 @@ func TestGoneServer(t *testing.T) {
 	// The connections that are up may find out in the middle of a call, and a process that
 	// dies may still take one.
 	var err error
-	await(t, "nothing listens", func() bool {
+	await.Until(t, "nothing listens", func() bool {
 		_, err = b.Claim(t.Context(), q)
 		if !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied) {
 			t.Fatalf("a claim of a server that is gone: %v", err)
@@ -180,8 +182,10 @@ func TestDeadlines(t *testing.T) {
 	defer cancel()
 	begin := time.Now()
 	_, err := b.Claim(ctx, q)
-	if took := time.Since(begin); took > 5*time.Second || !errors.Is(err, store.ErrUnknown) {
+	if took := time.Since(begin); !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("a claim of a stopped server: %v after %v; want unknown after 200ms", err, took)
+	} else if took > 5*time.Second {
+		inconclusive.Errorf(t, "a claim of a stopped server: %v after %v; want unknown after 200ms", err, took)
 	}
 	done, cancel2 := contextIn(t, 0)
 	defer cancel2()

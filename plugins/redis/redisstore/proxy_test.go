@@ -2,104 +2,50 @@ package redisstore
 
 import (
 	"bytes"
-	"net"
+	"fmt"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
-// proxy lies between a backend and a server, and swallows the answers of
-// scripts. All else goes through: who sends again can, on a new connection too.
+// proxy drops the responses to scripts. It forwards everything else, so a client
+// that resends a script succeeds, also on a new connection.
 type proxy struct {
-	t      testing.TB
-	server string
-	l      net.Listener
+	*testproxy.Proxy
 
 	mu      sync.Mutex
-	swallow bool // answers go nowhere
-	cut     bool // and the connection ends when one would come
-	conns   []net.Conn
-	wg      sync.WaitGroup
+	swallow bool // drop the responses
+	cut     bool // close the connection in place of a response
 }
 
 func newProxy(t testing.TB, server string) *proxy {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &proxy{t: t, server: server, l: l}
-	p.wg.Go(p.accept)
-	t.Cleanup(p.close)
+	p := &proxy{}
+	p.Proxy = testproxy.Start(t, server, p.filters)
 	return p
 }
 
-func (p *proxy) addr() string { return p.l.Addr().String() }
-
-func (p *proxy) close() {
-	p.l.Close()
-	p.mu.Lock()
-	for _, c := range p.conns {
-		c.Close()
+func (p *proxy) filters() (requests, responses testproxy.Filter) {
+	var scriptSent atomic.Bool // on this connection, since the fault began
+	requests = func(data []byte) ([]byte, bool) {
+		swallow, cut := p.state()
+		scriptSent.Store((swallow || cut) && (scriptSent.Load() || bytes.Contains(data, []byte("eval"))))
+		return data, false
 	}
-	p.mu.Unlock()
-	p.wg.Wait()
-}
-
-func (p *proxy) accept() {
-	for {
-		in, err := p.l.Accept()
-		if err != nil {
-			return
+	responses = func(data []byte) ([]byte, bool) {
+		if !scriptSent.Load() {
+			return data, false
 		}
-		out, err := net.Dial("tcp", p.server)
-		if err != nil {
-			in.Close()
-			continue
-		}
-		p.mu.Lock()
-		p.conns = append(p.conns, in, out)
-		p.mu.Unlock()
-		var script atomic.Bool // was sent since answers are lost
-		p.wg.Go(func() {
-			defer out.Close()
-			pass(in, out, func(sent []byte) bool {
-				swallow, cut := p.state()
-				script.Store((swallow || cut) && (script.Load() || bytes.Contains(sent, []byte("eval"))))
-				return true
-			})
-		})
-		p.wg.Go(func() {
-			defer in.Close()
-			pass(out, in, func([]byte) bool {
-				_, cut := p.state()
-				if script.Load() && cut {
-					in.Close()
-				}
-				return !script.Load()
-			})
-		})
+		_, cut := p.state()
+		return nil, cut
 	}
-}
-
-// pass copies, except what keep refuses.
-func pass(from, to net.Conn, keep func([]byte) bool) {
-	buf := make([]byte, 64<<10)
-	for {
-		n, err := from.Read(buf)
-		if err != nil {
-			return
-		}
-		if !keep(buf[:n]) {
-			continue
-		}
-		if _, err := to.Write(buf[:n]); err != nil {
-			return
-		}
-	}
+	return requests, responses
 }
 
 func (p *proxy) state() (swallow, cut bool) {
@@ -141,9 +87,7 @@ func executions(t testing.TB, url string) int {
 // while longer to see if more come.
 func awaitExecutions(t testing.TB, url string, before, want int) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); executions(t, url)-before < want && time.Now().Before(deadline); {
-		time.Sleep(5 * time.Millisecond)
-	}
+	await.Until(t, fmt.Sprint("the server runs ", want, " scripts"), func() bool { return executions(t, url)-before >= want })
 	time.Sleep(100 * time.Millisecond) // a resent one would follow at once: the driver backs off for 8 to 512 ms
 	if got := executions(t, url) - before; got != want {
 		t.Fatalf("the server ran %d scripts; %d were asked for", got, want)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
 
 // A history longer than one step reads comes in pages, whole and in order.
@@ -134,7 +135,7 @@ func TestBatch(t *testing.T) {
 				t.Errorf("item %d: %+v, %v; want %v", i, got[i].Answer, got[i].Err, want)
 			}
 		case string:
-			if !sameError(got[i].Err, &store.InvalidError{Field: want, Value: first.ID.String()}) {
+			if !modelwalk.SameError(got[i].Err, &store.InvalidError{Field: want, Value: first.ID.String()}) {
 				t.Errorf("item %d: %+v, %v; want invalid, %s", i, got[i].Answer, got[i].Err, want)
 			}
 		}

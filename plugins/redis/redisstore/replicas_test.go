@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // replicaOf starts a server that follows another, and waits until it does.
@@ -15,7 +16,7 @@ func replicaOf(t testing.TB, primary *proc) *proc {
 	t.Helper()
 	p := startServer(t, "--replicaof", primary.host(), fmt.Sprint(primary.port))
 	c := driver(t, p.url())
-	await(t, "the replica follows", func() bool {
+	await.Until(t, "the replica follows", func() bool {
 		text, err := c.Info(t.Context(), "replication").Result()
 		return err == nil && parseInfo(text)["master_link_status"] == "up"
 	})
@@ -97,7 +98,7 @@ func TestSentinel(t *testing.T) {
 		sentinel failover-timeout main 3000
 	`, primary.host(), primary.port)), "--sentinel")
 	s := driver(t, sentinel.url())
-	await(t, "the Sentinel knows the replica", func() bool {
+	await.Until(t, "the Sentinel knows the replica", func() bool {
 		n, err := s.Do(t.Context(), "sentinel", "replicas", "main").Slice()
 		return err == nil && len(n) == 1
 	})
@@ -110,7 +111,7 @@ func TestSentinel(t *testing.T) {
 	mustRefuse(t, options{"url": sentinel.url()}, store.ErrNotApplied, "is a Sentinel", "sentinelMaster")
 
 	primary.kill(t)
-	await(t, "claims are answered after the failover", func() bool {
+	await.Until(t, "claims are answered after the failover", func() bool {
 		_, err := b.Claim(bg, claimNow("probe"))
 		return err == nil
 	})
@@ -126,7 +127,7 @@ func TestSentinel(t *testing.T) {
 	// With nobody left to say who the primary is, nothing can be sent.
 	sentinel.kill(t)
 	replica.kill(t)
-	await(t, "claims are surely not sent", func() bool {
+	await.Until(t, "claims are surely not sent", func() bool {
 		_, err := b.Claim(bg, claimNow("gone"))
 		return errors.Is(err, store.ErrNotApplied)
 	})

@@ -12,6 +12,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // secretFile keeps a secret in a file, as a service gets it; put changes it.
@@ -83,7 +85,7 @@ func TestPasswordChangesUnderRunningJobs(t *testing.T) {
 					}
 					last = slot
 				case <-time.After(patience):
-					t.Fatal("the job runs no more")
+					inconclusive.Fatalf(t, "the job runs no more")
 				}
 			}
 			next()
@@ -119,7 +121,7 @@ func TestSentinelPasswordChanges(t *testing.T) {
 	file.put("new")
 	hangUp(t, s)
 	hangUp(t, driver(t, "redis://:server@"+primary.addr()))
-	await(t, "claims go on", func() bool {
+	await.Until(t, "claims go on", func() bool {
 		_, err := b.Claim(bg, claimNow("after"))
 		return err == nil
 	})

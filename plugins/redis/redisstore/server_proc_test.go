@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // envURL names a running server for the tests that need none of their own.
@@ -45,7 +46,7 @@ func openHouse(t testing.TB) {
 		}
 	})
 	if house.err != nil {
-		t.Fatal(house.err)
+		inconclusive.Fatalf(t, "the server did not start: %v", house.err)
 	}
 }
 
@@ -101,7 +102,7 @@ func startServer(t testing.TB, args ...string) *proc {
 	openHouse(t)
 	p := &proc{args: args, port: housePort()}
 	if err := p.start(); err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := p.signal("KILL"); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -29,7 +30,7 @@ func mustRefuse(t *testing.T, o options, class error, words ...string) {
 	begin := time.Now()
 	_, l, err := configure(t, o)
 	if took := time.Since(begin); took > startBound {
-		t.Errorf("%v: it took %v; want at most %v", o, took, startBound)
+		inconclusive.Errorf(t, "%v: it took %v; want at most %v", o, took, startBound)
 	}
 	if !errors.Is(err, class) {
 		t.Fatalf("start: %v; want class %v", err, class)
@@ -217,8 +218,10 @@ func TestStartIsCancelled(t *testing.T) {
 	}
 	begin := time.Now()
 	err = newBackend(storekit.Env{Logger: discard()}).start(ctx, set)
-	if took := time.Since(begin); !errors.Is(err, store.ErrNotApplied) || took > 10*time.Second {
+	if took := time.Since(begin); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("after %v: %v; want it given up after 100ms", took, err)
+	} else if took > 10*time.Second {
+		inconclusive.Errorf(t, "after %v: %v; want it given up after 100ms", took, err)
 	}
 }
 

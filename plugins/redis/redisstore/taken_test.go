@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
 )
 
 // Strategy stream-id never forgets, whatever is trimmed or deleted.
@@ -160,7 +161,7 @@ func TestWindowsEnd(t *testing.T) {
 			granted := first.Now
 			again := q
 			again.Instance = "b"
-			await(t, "the window ends", func() bool {
+			await.Until(t, "the window ends", func() bool {
 				again.ID = store.NewClaimID()
 				a, err := b.Claim(bg, again)
 				if err != nil {

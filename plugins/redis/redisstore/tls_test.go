@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
 // certificates writes a signer's certificate, and one with its key for a server
@@ -164,7 +165,7 @@ func TestTLS(t *testing.T) {
 
 	mustRefuse(t, options{"url": "rediss://" + secure}, store.ErrNotApplied, "caFile")
 	mustRefuse(t, options{"url": "rediss://" + secure, "caFile": otherCA}, store.ErrNotApplied, "caFile")
-	_, port = splitAddr(t, newProxy(t, secure).addr())
+	_, port = splitAddr(t, testproxy.Start(t, secure, nil).Addr())
 	mustRefuse(t, options{"url": "rediss://localhost:" + port, "caFile": ca}, store.ErrNotApplied, "another name")
 	mustRefuse(t, options{"url": "redis://" + secure}, store.ErrNotApplied, "set tls")
 	mustRefuse(t, options{"url": "redis://:" + testSecret + "@" + secure}, store.ErrNotApplied, "set tls")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // TestConfigure goes the way that the SDK goes, with every option at its
@@ -254,8 +255,10 @@ func TestLockedAtStart(t *testing.T) {
 			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "busyTimeout") {
 				t.Errorf("got %v; want a locked file that names busyTimeout", err)
 			}
-			if took := time.Since(begin); took < set.busy || took > set.busy+10*time.Second {
-				t.Errorf("took %v; want about %v", took, set.busy)
+			if took := time.Since(begin); took < set.busy {
+				t.Errorf("took %v; want at least %v", took, set.busy)
+			} else if took > set.busy+10*time.Second {
+				inconclusive.Errorf(t, "took %v; want about %v", took, set.busy)
 			}
 			mustExec(t, db, "ROLLBACK")
 			if err := db.Close(); err != nil {

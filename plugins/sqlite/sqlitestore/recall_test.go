@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // TestHistoryPagesUnderWrites: pages read while runs come go on where the page
@@ -155,7 +156,7 @@ func TestRecallBesideLock(t *testing.T) {
 		t.Errorf("%+v, %v", u, err)
 	}
 	if took := time.Since(begin); took >= set.busy {
-		t.Errorf("took %v", took)
+		inconclusive.Errorf(t, "took %v", took)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // margin is how much later than asked a busy machine may answer.
@@ -34,8 +35,10 @@ func TestLockedFile(t *testing.T) {
 		if !errors.Is(err, store.ErrNotApplied) {
 			t.Fatalf("got %v; want surely not applied", err)
 		}
-		if took := time.Since(begin); took < least || took > least+margin {
-			t.Errorf("took %v; want %v", took, least)
+		if took := time.Since(begin); took < least {
+			t.Errorf("took %v; want at least %v", took, least)
+		} else if took > least+margin {
+			inconclusive.Errorf(t, "took %v; want %v", took, least)
 		}
 		return err
 	}

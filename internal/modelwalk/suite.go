@@ -1,0 +1,78 @@
+package modelwalk
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Counts is the number of answers of each kind. The kinds of claim answers are the
+// verdicts, "finished STATUS", "won again", "paused" and "invalid claim". The other
+// kinds are "renewed BOOL", "recorded BOOL", "jobs", "next page", "invalid page" and
+// "full history". A test may count kinds of its own.
+type Counts map[string]int
+
+// LeaseAnswers returns the kinds of answers that every lease store gives, followed by more.
+func LeaseAnswers(more ...string) []string {
+	return append([]string{
+		"won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early", "invalid claim", "paused",
+		"renewed true", "renewed false", "recorded true", "recorded false", "jobs",
+	}, more...)
+}
+
+// Suite describes the walks of one backend.
+type Suite struct {
+	// Seeds is the number of walks, and Steps the length of each.
+	Seeds, Steps int
+	// New returns a walk on a fresh store.
+	New func(testing.TB, Params) *Walk
+}
+
+// Compare runs the walks against the correct model and fails the test at the first
+// difference. A walk proves nothing about a kind of answer that it never receives, so
+// each of the required kinds of [Counts] must occur once per walk on average.
+func Compare(t *testing.T, s Suite, required []string) {
+	t.Helper()
+	total := Counts{}
+	for seed := range uint64(s.Seeds) {
+		w := s.New(t, Params{Seed: seed})
+		if err := w.Run(s.Steps); err != nil {
+			t.Fatal(err)
+		}
+		for kind, n := range w.Counts {
+			total[kind] += n
+		}
+	}
+	for _, kind := range required {
+		if total[kind] < s.Seeds {
+			t.Errorf("%d answers of kind %q in %d walks; the walk must produce more", total[kind], kind, s.Seeds)
+		}
+	}
+	t.Log(total)
+}
+
+// DetectFaults proves that the walks can fail: for each fault that a store of the given
+// kind can have, some walk must find a difference between the backend and a model with
+// that fault. The map undetectable lists the faults to leave out, each with the reason.
+func DetectFaults(t *testing.T, s Suite, kind store.Kind, undetectable map[model.Fault]string) {
+	t.Helper()
+	remaining := slices.DeleteFunc(model.Faults(kind), func(f model.Fault) bool {
+		// A walk has no concurrent callers, and the SDK validates requests before a backend sees them.
+		return f == model.FaultClaimNotAtomic || f == model.FaultInvalidAccepted || undetectable[f] != ""
+	})
+	for seed := uint64(0); seed < uint64(s.Seeds) && len(remaining) > 0; seed++ {
+		w := s.New(t, Params{Seed: seed, faults: remaining})
+		if err := w.Run(s.Steps); err != nil {
+			t.Fatal(err)
+		}
+		remaining = nil
+		for _, r := range w.agreeing()[1:] {
+			remaining = append(remaining, r.fault)
+		}
+	}
+	if len(remaining) > 0 {
+		t.Errorf("%d walks found no difference with the faults %v", s.Seeds, remaining)
+	}
+}
