@@ -165,3 +165,25 @@ func TestEmptyStoreOnServers(t *testing.T) {
 		})
 	}
 }
+
+// TestDoctorFindsMissingCreatePrivilege checks that doctor fails before the first deploy if
+// the service's role could not create the schema.
+func TestDoctorFindsMissingCreatePrivilege(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a PostgreSQL server")
+	}
+	containers.NeedImage(t, "postgres-18")
+	server, err := subject.Load(t.Context(), subject.Options{Path: "../../plugins/postgres", Variant: "default"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	db := server.Containers()["postgres"]
+	if out, err := db.Exec(t.Context(), "psql", "postgres://postgres:conformance@127.0.0.1/postgres", "-c", "CREATE ROLE app LOGIN PASSWORD 'app'"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	code, _, errs := said(t, "doctor", "-plugin", server.Launch("", nil).Path, "-config", "url=postgres://app:app@"+db.Addr()+"/postgres", "-config", "schema=unused")
+	if code != cli.ExitFailed || !strings.Contains(errs, "GRANT CREATE ON DATABASE") {
+		t.Errorf("exit code %d, %s; want 1 and the missing privilege", code, errs)
+	}
+}
