@@ -46,7 +46,7 @@ func (w *Walk) CompareUnfinished(ns *Namespace, jobs ...string) []store.Unfinish
 func (w *Walk) CompareJobs(ns *Namespace) (jobs []store.JobState) {
 	backend := Pick(w.Rand, ns.Instances)
 	q := store.JobsRequest{Jobs: w.someJobs(), Limit: Pick(w.Rand, []int{1, 2, 3, 4, 6, 12})}
-	if q.Jobs == nil && w.Rand.IntN(3) == 0 {
+	if w.SamePageTokens && q.Jobs == nil && w.Rand.IntN(3) == 0 {
 		q.Page = w.job()
 	}
 	for {

@@ -1,6 +1,7 @@
 package modelwalk
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -30,6 +31,27 @@ type Suite struct {
 	New func(testing.TB, Params) *Walk
 }
 
+// run runs one walk and passes it to done. The walk has its own subtest, so that its
+// connections are closed before the next walk. If the subtest fails or skips, so does t.
+func (s Suite) run(t *testing.T, p Params, done func(*Walk)) {
+	t.Helper()
+	skipped := false
+	passed := t.Run(fmt.Sprint("seed", p.Seed), func(t *testing.T) {
+		defer func() { skipped = t.Skipped() }()
+		w := s.New(t, p)
+		if err := w.Run(s.Steps); err != nil {
+			t.Fatal(err)
+		}
+		done(w)
+	})
+	if !passed {
+		t.FailNow()
+	}
+	if skipped {
+		t.Skipf("the walk with seed %d was skipped", p.Seed)
+	}
+}
+
 // Compare runs the walks against the correct model and fails the test at the first
 // difference. A walk proves nothing about a kind of answer that it never receives, so
 // each of the required kinds of [Counts] must occur once per walk on average.
@@ -37,13 +59,11 @@ func Compare(t *testing.T, s Suite, required []string) {
 	t.Helper()
 	total := Counts{}
 	for seed := range uint64(s.Seeds) {
-		w := s.New(t, Params{Seed: seed})
-		if err := w.Run(s.Steps); err != nil {
-			t.Fatal(err)
-		}
-		for kind, n := range w.Counts {
-			total[kind] += n
-		}
+		s.run(t, Params{Seed: seed}, func(w *Walk) {
+			for kind, n := range w.Counts {
+				total[kind] += n
+			}
+		})
 	}
 	for _, kind := range required {
 		if total[kind] < s.Seeds {
@@ -63,14 +83,12 @@ func DetectFaults(t *testing.T, s Suite, kind store.Kind, undetectable map[model
 		return f == model.FaultClaimNotAtomic || f == model.FaultInvalidAccepted || undetectable[f] != ""
 	})
 	for seed := uint64(0); seed < uint64(s.Seeds) && len(remaining) > 0; seed++ {
-		w := s.New(t, Params{Seed: seed, faults: remaining})
-		if err := w.Run(s.Steps); err != nil {
-			t.Fatal(err)
-		}
-		remaining = nil
-		for _, r := range w.agreeing()[1:] {
-			remaining = append(remaining, r.fault)
-		}
+		s.run(t, Params{Seed: seed, faults: remaining}, func(w *Walk) {
+			remaining = nil
+			for _, r := range w.agreeing()[1:] {
+				remaining = append(remaining, r.fault)
+			}
+		})
 	}
 	if len(remaining) > 0 {
 		t.Errorf("%d walks found no difference with the faults %v", s.Seeds, remaining)

@@ -75,7 +75,8 @@ type Walk struct {
 
 	// FirstRelease compares the backend with [model.Store.FirstRelease].
 	FirstRelease bool
-	// SamePageTokens requires the page tokens of History to equal the model's.
+	// SamePageTokens requires the page tokens of History to equal the model's. It also
+	// lets a Jobs request start after any job name, without a previous page.
 	SamePageTokens bool
 	// ServerTokensAndTimes is for a backend whose server assigns the fencing tokens
 	// and the times of attempts. Its tokens must increase and correspond one to one

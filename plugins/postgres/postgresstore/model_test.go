@@ -17,6 +17,7 @@ func TestAgainstModel(t *testing.T) {
 	if testing.Short() {
 		suite.Seeds = 4
 	}
+	shared.URL(t) // Skip the test if there is no server.
 	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(newestBelowHighest))
 }
 
@@ -27,6 +28,7 @@ func TestWalkFindsFaults(t *testing.T) {
 	if !*everyFault {
 		t.Skip("slow: run it with -every-fault when the walk or a function changes")
 	}
+	shared.URL(t) // Skip the test if there is no server.
 	modelwalk.DetectFaults(t, modelwalk.Suite{Seeds: 60, Steps: 300, New: newWalk}, store.KindLease, nil)
 }
 

@@ -12,6 +12,7 @@ import (
 // TestAgainstModel compares the backend with the model on random requests.
 func TestAgainstModel(t *testing.T) {
 	t.Parallel()
+	brokerURL(t) // Skip the test if there is no server.
 	modelwalk.Compare(t, modelwalk.Suite{Seeds: 6, Steps: 300, New: newWalk},
 		[]string{"won", "finished", "recorded true", "recorded false", "next page", "jobs"})
 }
@@ -32,6 +33,7 @@ var notWalked = map[model.Fault]string{
 // TestWalkFindsFaults checks that the walk of TestAgainstModel can fail.
 func TestWalkFindsFaults(t *testing.T) {
 	t.Parallel()
+	brokerURL(t) // Skip the test if there is no server.
 	modelwalk.DetectFaults(t, modelwalk.Suite{Seeds: 20, Steps: 200, New: newWalk}, store.KindClaimOnly, notWalked)
 }
 
