@@ -49,7 +49,18 @@ var layers = map[string]layer{
 		// What is compiled before the first test is small; its tests compare it with the kit.
 		testOnly: []string{module + "/conformance"}},
 	"internal": {folders: []string{"core", "storekit", "internal"}, outside: true,
-		testOnly: []string{module + "/conformance", module + "/plugins", module + "/cmd", module + "/examples"}},
+		testOnly: []string{module + "/conformance", module + "/plugins", module + "/cmd", module + "/examples", module + "/telemetry"}},
+}
+
+// testSupport lists the packages that exist only for tests. They may import what the tests
+// of their folder may import, and only tests and other such packages may import them.
+var testSupport = []string{
+	module + "/internal/await",
+	module + "/internal/containertest",
+	module + "/internal/modelwalk",
+	module + "/internal/testplugin",
+	module + "/internal/testproxy",
+	module + "/internal/upgradetest/metrics",
 }
 
 // importing is one import statement, reduced to what the rules look at.
@@ -71,7 +82,11 @@ func allowed(i importing) error {
 		return fmt.Errorf("folder %q has no line in layers: say what it may import", folder)
 	}
 	under := func(p string) bool { return within(i.to, p) }
-	if i.test && slices.ContainsFunc(l.testOnly, under) {
+	forTests := i.test || slices.Contains(testSupport, i.from)
+	if !forTests && slices.Contains(testSupport, i.to) {
+		return fmt.Errorf("only tests may import %s", i.to)
+	}
+	if forTests && slices.ContainsFunc(l.testOnly, under) {
 		return nil
 	}
 	to, inside := strings.CutPrefix(i.to, module+"/")
@@ -195,6 +210,10 @@ func TestAllowed(t *testing.T) {
 		{"example → telemetry", importing{m("examples/telemetry"), m("telemetry"), false, false}, true},
 		{"core → telemetry", importing{m("core"), m("telemetry"), false, false}, false},
 		{"storekit → telemetry", importing{m("storekit"), m("telemetry"), false, false}, false},
+		{"test support → conformance", importing{m("internal/containertest"), m("conformance/containers"), false, false}, true},
+		{"internal → conformance", importing{m("internal/overview"), m("conformance/containers"), false, false}, false},
+		{"plugin → test support", importing{m("plugins/sqlite"), m("internal/containertest"), false, false}, false},
+		{"plugin's tests → test support", importing{m("plugins/sqlite"), m("internal/containertest"), false, true}, true},
 		{"unknown folder", importing{m("newfolder/x"), m("core"), false, false}, false},
 	}
 	for _, tt := range tests {
