@@ -57,13 +57,17 @@ func (s Suite) run(t *testing.T, p Params, done func(*Walk)) {
 // each of the required kinds of [Counts] must occur once per walk on average.
 func Compare(t *testing.T, s Suite, required []string) {
 	t.Helper()
-	total := Counts{}
+	total, walks := Counts{}, 0
 	for seed := range uint64(s.Seeds) {
 		s.run(t, Params{Seed: seed}, func(w *Walk) {
+			walks++
 			for kind, n := range w.Counts {
 				total[kind] += n
 			}
 		})
+	}
+	if walks < s.Seeds {
+		return // The -run flag selected some of the seeds.
 	}
 	for _, kind := range required {
 		if total[kind] < s.Seeds {

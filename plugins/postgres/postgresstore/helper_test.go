@@ -14,7 +14,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -188,8 +187,6 @@ func (c *clock) set(now int64) {
 	c.exec("UPDATE test_clock SET ms = $1", now)
 	c.now = now
 }
-
-func (c *clock) add(d time.Duration) { c.t.Helper(); c.set(c.now + rules.MS(d)) }
 
 func (c *clock) use(b *Backend) {
 	b.now = fmt.Sprintf("(SELECT ms FROM %s.test_clock)", quoteName(c.schema))
