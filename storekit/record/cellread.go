@@ -94,6 +94,9 @@ func (c *cells) held(ctx context.Context, a asking, id Cell) (bool, error) {
 	return slices.ContainsFunc(p.Runs, func(r *rules.Attempt) bool { return a.space.claim(r.Claim) == id.Key }), nil
 }
 
+// placeholder stands for a record of which only the key was read.
+const placeholder = "0"
+
 // fetch reads runs that ended, unless the cell has them or there can be none. Of the oldest
 // ones only the keys are asked for.
 func (c *cells) fetch(ctx context.Context, a asking, d *cellDoc, r Range, into found) error {
@@ -101,8 +104,12 @@ func (c *cells) fetch(ctx context.Context, a asking, d *cellDoc, r Range, into f
 		return nil
 	}
 	prefix, p := runPrefix(a.key), load(d.found(a.key, into), a.key, a.job)
-	if slot := slotOf(r.From, prefix); r.From != prefix && (!p.Granted || slot > slotKey(p.Newest) || r.Last && len(p.read.keys(r.From)) > 0 ||
-		slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == slot })) {
+	slot := slotOf(r.From, prefix)
+	// The cell has the last attempt of an unfinished run, but its earlier attempts may be outside.
+	read := p.read.keys(r.From)
+	hasLast := len(read) > 0 && string(p.read[read[len(read)-1]]) != placeholder ||
+		slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == slot })
+	if r.From != prefix && (!p.Granted || slot > slotKey(p.Newest) || r.Last && hasLast) {
 		return nil
 	}
 	keys, known := d.first(prefix, r.Limit)
@@ -120,7 +127,9 @@ func (c *cells) fetch(ctx context.Context, a asking, d *cellDoc, r Range, into f
 	}
 	if r.From == prefix && r.Limit < allRuns { // by their slots
 		for _, k := range keys[:min(r.Limit, len(keys))] {
-			into[k] = jsontext.Value("0")
+			if into[k] == nil { // Keep a record that another range has read.
+				into[k] = jsontext.Value(placeholder)
+			}
 		}
 		return nil
 	}

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/anarchon-go/anarchon/core/rules"
@@ -72,11 +73,18 @@ func (s *step) ended(p *page, slot int64) (*rules.Attempt, error) {
 	case !s.has(lastUnder(slotPrefix(p.key, slot), 1)):
 		return nil, nil
 	}
-	past, err := s.past(p, slot)
-	if len(past) == 0 {
-		return nil, err
+	// Decode only the last attempt: a cell may have placeholders for the earlier ones.
+	dropped := s.trim(p)
+	for _, a := range slices.Backward(p.over()) {
+		if a.Slot == slot && !slices.Contains(dropped, runKey(p.key, slot, a.Attempt)) {
+			return a, nil
+		}
 	}
-	return past[len(past)-1], nil
+	keys := p.read.keys(slotPrefix(p.key, slot))
+	if len(keys) == 0 || slices.Contains(dropped, keys[len(keys)-1]) {
+		return nil, nil
+	}
+	return p.read.attempt(keys[len(keys)-1])
 }
 
 // checkID refuses a claim id that is held for another job.
