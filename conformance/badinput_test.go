@@ -7,7 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/subject"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // beside puts a settings file beside a link to the plugin, and returns the link.
@@ -54,7 +54,7 @@ func TestBadSurroundings(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.engine {
 				skipUnderShort(t)
-				containers.Need(t)
+				containertest.Need(t)
 			}
 			for name, value := range tc.env {
 				t.Setenv(name, value)

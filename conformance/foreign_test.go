@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // A server that the suite did not start holds after a run what it held before.
@@ -43,12 +44,7 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 		},
 	} {
 		t.Run(tc.plugin, func(t *testing.T) {
-			containers.Need(t)
-			c, err := containers.Start(t.Context(), tc.spec)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer c.Remove()
+			c := containertest.Start(t, tc.spec)
 			exec := func(command ...string) string {
 				t.Helper()
 				out, err := c.Exec(context.Background(), command...)
@@ -111,12 +107,7 @@ func TestForeignStoreIsNotDropped(t *testing.T) {
 		}
 	})
 	t.Run("postgres", func(t *testing.T) {
-		containers.Need(t)
-		c, err := containers.Start(t.Context(), containers.Spec{Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": "x"}, Ready: "database system is ready to accept connections"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Remove()
+		c := containertest.Start(t, containers.Spec{Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": "x"}, Ready: "database system is ready to accept connections"})
 		psql := func(command string) string {
 			t.Helper()
 			out, err := c.Exec(context.Background(), "psql", "-AtU", "postgres", "-c", command)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
@@ -30,7 +30,7 @@ func TestChaos(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if name != "sqlite" {
-				containers.Need(t)
+				containertest.Need(t, images[name])
 			}
 			st, err := Open(t.Context(), Options{Path: "../../plugins/" + name, Host: instance})
 			mustStart(t, err)

@@ -5,13 +5,26 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/internal/transient"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // backends are the plugins that are played on, in their default variants unless one is named.
 var backends = []string{"sqlite", "redis", "postgres", "mysql", "nats", "nats/lease", "rabbitmq"}
+
+// images maps a plugin to the image of the server that its scenarios use.
+var images = map[string]string{"redis": "redis-8.6", "postgres": "postgres-18", "mysql": "mariadb-11.8", "nats": "nats-2.15", "rabbitmq": "rabbitmq-4.3"}
+
+// hasServer reports whether the server of a plugin can be started. If not, a subtest is
+// skipped with the reason.
+func hasServer(t *testing.T, plugin string) (available bool) {
+	t.Run("server of "+plugin, func(t *testing.T) {
+		containertest.Need(t, images[plugin])
+		available = true
+	})
+	return available
+}
 
 // atOncePlays is how many plays are performed at once. Each has three instances with
 // a plugin each, which mostly wait.
@@ -24,11 +37,9 @@ func TestScenarios(t *testing.T) {
 		t.Skip("starts many processes and waits for real leases")
 	}
 	t.Parallel()
-	servers := t.Run("servers", func(t *testing.T) { containers.Need(t) }) && containers.Answers(t.Context()) == nil
 	var all []Options
 	for _, b := range backends {
-		if b == "sqlite" || servers {
-			plugin, variant, _ := strings.Cut(b, "/")
+		if plugin, variant, _ := strings.Cut(b, "/"); plugin == "sqlite" || hasServer(t, plugin) {
 			all = append(all, Options{Path: "../../plugins/" + plugin, Variant: variant, Host: instance})
 		}
 	}

@@ -11,17 +11,13 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // TestOneFileIsEnough: the built file alone, in an empty directory, serves jobs on a
 // real Redis, and ends well when it is stopped.
 func TestOneFileIsEnough(t *testing.T) {
-	containers.Need(t)
-	c, err := containers.Start(t.Context(), containers.Spec{Image: "redis-8.6", Port: 6379, Command: []string{"redis-server", "--protected-mode", "no", "--appendonly", "yes"}, Ready: "Ready to accept connections"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Remove() })
+	c := containertest.Start(t, containers.Spec{Image: "redis-8.6", Port: 6379, Command: []string{"redis-server", "--protected-mode", "no", "--appendonly", "yes"}, Ready: "Ready to accept connections"})
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "service")
 	if out, err := exec.Command("go", "build", "-o", binary, ".").CombinedOutput(); err != nil {

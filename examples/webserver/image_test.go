@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // TestImage: the image of the Dockerfile serves jobs on PostgreSQL, with a root file system
@@ -24,7 +25,7 @@ func TestImageOnArm(t *testing.T) {
 }
 
 func serveFromImage(t *testing.T, arch string) {
-	containers.Need(t)
+	containertest.Need(t, "postgres-18")
 	network, err := containers.NewNetwork(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -26,20 +27,11 @@ func redis(t *testing.T) storekit.Plugin {
 // startRedis starts a server in a container that is removed with the test.
 func startRedis(t *testing.T) (url string) {
 	t.Helper()
-	containers.Need(t)
-	c, err := containers.Start(t.Context(), containers.Spec{
+	c := containertest.Start(t, containers.Spec{
 		Image:   "redis-8.6",
 		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--save", "", "--appendonly", "no"},
 		Port:    6379,
 		Ready:   "Ready to accept connections",
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := c.Remove(); err != nil {
-			t.Error(err)
-		}
 	})
 	return "redis://" + c.Addr()
 }

@@ -14,7 +14,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // server is a store under load, looked at from its own side.
@@ -48,21 +48,6 @@ func newServer(t *testing.T, backend string) server {
 	return server{}
 }
 
-func start(t *testing.T, spec containers.Spec) *containers.Container {
-	t.Helper()
-	containers.Need(t)
-	c, err := containers.Start(t.Context(), spec)
-	if err != nil {
-		inconclusive.Fatalf(t, "the server did not start: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := c.Remove(); err != nil {
-			t.Error(err)
-		}
-	})
-	return c
-}
-
 // containerCPU reads the processor time of a container from its control group, of
 // either version.
 func containerCPU(t *testing.T, c *containers.Container) time.Duration {
@@ -80,7 +65,7 @@ func containerCPU(t *testing.T, c *containers.Container) time.Duration {
 
 // newRedis has the settings that docs/redis.md asks for: nothing acknowledged is lost.
 func newRedis(t *testing.T) server {
-	c := start(t, containers.Spec{
+	c := containertest.Start(t, containers.Spec{
 		Image:   "redis-8.6",
 		Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"},
 		Port:    6379, Ready: "Ready to accept connections",
@@ -141,7 +126,7 @@ func newRedis(t *testing.T) server {
 
 // newPostgres has PostgreSQL's own settings, and counts statements.
 func newPostgres(t *testing.T) server {
-	c := start(t, containers.Spec{
+	c := containertest.Start(t, containers.Spec{
 		Image:   "postgres-18",
 		Command: []string{"postgres", "-c", "shared_preload_libraries=pg_stat_statements", "-c", "max_connections=300"},
 		Env:     map[string]string{"POSTGRES_PASSWORD": "load"},

@@ -14,22 +14,14 @@ import (
 	"github.com/chromedp/chromedp/remote"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // browser starts Chromium in a container, and returns a tab of it, and the address at which
 // it reaches this machine.
 func browser(t *testing.T) (tab context.Context, host string) {
 	t.Helper()
-	containers.Need(t)
-	c, err := containers.Start(t.Context(), containers.Spec{Image: "chromium", Port: 9222, Ready: "DevTools listening"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := c.Remove(); err != nil {
-			t.Error(err)
-		}
-	})
+	c := containertest.Start(t, containers.Spec{Image: "chromium", Port: 9222, Ready: "DevTools listening"})
 	routes, err := c.Exec(t.Context(), "cat", "/proc/net/route")
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -31,7 +32,7 @@ func TestMain(m *testing.M) { os.Exit(shared.Run(m)) }
 
 // shared is the server of most tests; each has a table of its own in it.
 var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
-	containers.Need(t)
+	containertest.Need(t, "mariadb-11.8")
 	c, err := startServer(context.Background(), containers.Spec{Image: "mariadb-11.8"})
 	if c == nil {
 		return "", nil, err
@@ -54,7 +55,7 @@ func startServer(ctx context.Context, s containers.Spec) (*containers.Container,
 // privateServer is a server that the test may break.
 func privateServer(t testing.TB, s containers.Spec) *containers.Container {
 	t.Helper()
-	containers.NeedImage(t, s.Image)
+	containertest.Need(t, s.Image)
 	c, err := startServer(t.Context(), s)
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)

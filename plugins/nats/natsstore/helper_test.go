@@ -18,6 +18,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -55,22 +56,7 @@ func natsContainer(image string, args ...string) containers.Spec {
 // startContainer starts a server that is removed with the test.
 func startContainer(t testing.TB, image string, args ...string) *containers.Container {
 	t.Helper()
-	return startSpec(t, natsContainer(image, args...))
-}
-
-func startSpec(t testing.TB, spec containers.Spec) *containers.Container {
-	t.Helper()
-	containers.Need(t)
-	c, err := containers.Start(t.Context(), spec)
-	if err != nil {
-		inconclusive.Fatalf(t, "the server did not start: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := c.Remove(); err != nil {
-			t.Errorf("remove the container: %v", err)
-		}
-	})
-	return c
+	return containertest.Start(t, natsContainer(image, args...))
 }
 
 // startServer runs a server in this process.

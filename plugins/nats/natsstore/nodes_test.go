@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // nodes are the cluster of conformance.yaml, with each of its nodes reachable.
@@ -28,7 +29,7 @@ func startNodes(t *testing.T) nodes {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := startSpec(t, settings.Containers["cluster"])
+	c := containertest.Start(t, settings.Containers["cluster"])
 	ip, err := c.IP(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
@@ -24,6 +25,7 @@ func TestPgBouncer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	containertest.Need(t, "pgbouncer")
 	pooler, err := containers.Start(t.Context(), containers.Spec{
 		Image: "pgbouncer", Port: 6432, Env: map[string]string{"SERVER_HOST": ip, "POSTGRES_PASSWORD": testPassword},
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 )
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) { os.Exit(shared.Run(m)) }
 
 // shared is the server of most tests; each has a schema of its own in it.
 var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
-	containers.Need(t)
+	containertest.Need(t, "postgres-18")
 	// Tests that look at space and statistics vacuum themselves: autovacuum would
 	// come when it likes, and keep old rows alive meanwhile.
 	c, err := startServer(context.Background(), "postgres-18", nil, "-c", "max_connections=300", "-c", "autovacuum=off")
@@ -55,7 +56,7 @@ func startServer(ctx context.Context, image string, env map[string]string, args 
 // privateServer is a server that the test may break.
 func privateServer(t testing.TB, image string, args ...string) *containers.Container {
 	t.Helper()
-	containers.Need(t)
+	containertest.Need(t, image)
 	c, err := startServer(t.Context(), image, nil, args...)
 	if err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)

@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
 // cluster is three nodes, from 1 to 3, in one container, as the conformance suite has
@@ -24,23 +24,11 @@ type cluster struct {
 
 func startCluster(t *testing.T) cluster {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a cluster")
-	}
-	containers.Need(t)
 	settings, err := subject.ReadSettings("../" + subject.SettingsFile)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := containers.Start(t.Context(), settings.Containers["cluster"])
-	if err != nil {
-		inconclusive.Fatalf(t, "the server did not start: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := c.Remove(); err != nil {
-			t.Error(err)
-		}
-	})
+	c := containertest.Start(t, settings.Containers["cluster"])
 	ip, err := c.IP(t.Context())
 	if err != nil {
 		t.Fatal(err)

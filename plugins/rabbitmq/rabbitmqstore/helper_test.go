@@ -2,6 +2,7 @@ package rabbitmqstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -57,12 +59,11 @@ var shared struct {
 	err   error
 }
 
+// image is the image of the shared broker.
+var image = cmp.Or(os.Getenv(envImage), "rabbitmq-4.3")
+
 func startShared() {
 	ctx := context.Background()
-	image := os.Getenv(envImage)
-	if image == "" {
-		image = "rabbitmq-4.3"
-	}
 	shared.c, shared.err = containers.Start(ctx, containers.Spec{Image: image, Port: 5672, Ready: "completed with"})
 	if shared.err != nil {
 		return
@@ -83,10 +84,7 @@ func startShared() {
 // broker is the shared broker's container, for tests that need more than its URL.
 func broker(t testing.TB) *containers.Container {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts a broker")
-	}
-	containers.Need(t)
+	containertest.Need(t, image)
 	shared.once.Do(startShared)
 	if shared.err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", shared.err)

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
@@ -33,7 +34,7 @@ var house struct {
 
 func openHouse(t testing.TB) {
 	t.Helper()
-	containers.Need(t)
+	containertest.Need(t, "redis-8.6")
 	house.once.Do(func() {
 		house.c, house.err = containers.Start(bg, containers.Spec{
 			Image:   "redis-8.6",
