@@ -1,7 +1,6 @@
 package upgradetest
 
 import (
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -9,29 +8,33 @@ import (
 	"testing"
 )
 
-// TestExportedAPI: a program written against the last release still compiles with today's
-// packages, and constants have the values that it was compiled with.
+// TestExportedAPI checks that a program written against a release compiles with the
+// current packages, and that constants keep their values.
 func TestExportedAPI(t *testing.T) {
 	t.Parallel()
-	if err := readSources(); err != nil {
-		t.Fatal(err)
+	exportData := func(t *testing.T, v *version) string {
+		file := filepath.Join(temp, v.name+".export")
+		compile(t, v.dir(t), apidiff(t), "-m", "-w", file, module)
+		return file
 	}
-	old := release(t)
-	apidiff := filepath.Join(temp, "apidiff")
-	run(t, current, "go", "build", "-modfile=tools/go.mod", "-o", apidiff, "golang.org/x/exp/cmd/apidiff")
-	exported := filepath.Join(temp, "exported")
-	compile(t, old, apidiff, "-m", "-w", exported, module)
-	programs := strings.Fields(run(t, old, "go", "list", "-f", `{{if eq .Name "main"}}{{.ImportPath}}{{end}}`, "./..."))
-	broken := promised(run(t, current, apidiff, "-m", "-incompatible", exported, module), programs)
-	if len(broken) > 0 {
-		t.Errorf(`programs written against the last release break:
+	currentData := exportData(t, current)
+	forEachRelease(t, func(t *testing.T, release *version) {
+		programs := strings.Fields(run(t, release.dir(t), "go", "list", "-f", `{{if eq .Name "main"}}{{.ImportPath}}{{end}}`, "./..."))
+		changes := run(t, ".", apidiff(t), "-m", "-incompatible", exportData(t, release), currentData)
+		if broken := promised(changes, programs); len(broken) > 0 {
+			t.Errorf(`these changes break programs written against the release:
 %s
-Keep what was exported, and put what is new beside it: another function, a field whose zero value is the old behaviour, an optional interface. What replaces an old name is called by it, and its comment says "Deprecated:". See "What a release promises" in CONTRIBUTING.md.`, strings.Join(broken, "\n"))
-	}
+Keep the exported name and add the new behaviour beside it: another function, a field whose zero value is the old behaviour, or an optional interface. See "What a release promises" in CONTRIBUTING.md.`, strings.Join(broken, "\n"))
+		}
+	})
 }
 
-// promised picks the changes that break a promise from what apidiff calls incompatible:
-// examples are there to be copied, programs export nothing, and a version is there to rise.
+func apidiff(t *testing.T) string {
+	return current.build(t, "apidiff", "golang.org/x/exp/cmd/apidiff", "build", "-modfile=tools/go.mod")
+}
+
+// promised filters the changes that apidiff reports as incompatible. It drops changes to
+// examples, removed programs and new values of a plugin's Version.
 func promised(changes string, programs []string) (broken []string) {
 	for line := range strings.Lines(changes) {
 		line = strings.TrimSpace(line)
@@ -66,26 +69,4 @@ func TestPromised(t *testing.T) {
 	if got := promised(changes, []string{module + "/conformance/matrix"}); !slices.Equal(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
-}
-
-// compile is run for a command that compiles the release: side by side, each would compile
-// the same, and its SQLite takes more than a minute.
-func compile(t *testing.T, dir, name string, args ...string) {
-	t.Helper()
-	building.Lock()
-	defer building.Unlock()
-	run(t, dir, name, args...)
-}
-
-// run runs a command in a directory and returns what it printed on stdout.
-func run(t *testing.T, dir, name string, args ...string) string {
-	t.Helper()
-	var errs strings.Builder
-	cmd := exec.CommandContext(t.Context(), name, args...)
-	cmd.Dir, cmd.Stderr = dir, &errs
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s %s: %v\n%s", filepath.Base(name), strings.Join(args, " "), err, errs.String())
-	}
-	return string(out)
 }

@@ -1,67 +1,91 @@
 package upgradetest
 
 import (
-	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// site is what a service of the last release runs on, as the last release's pages have it.
+// A site is a store that is set up as the documentation of a release describes.
 type site struct {
 	config func(instance int) map[string]any
-	// between is done when some instances are of today, and nobody calls.
-	between func(t *testing.T, f *fleet)
+	// midway runs when instances 0 and 1 are upgraded and no call is in flight.
+	midway func(t *testing.T, f *fleet)
 }
 
-// TestDeploy: a service of the last release is deployed anew while it works, one instance
-// after the other, and one is rolled back. What all of them saw follows the rules.
+// forEachLeasePlugin runs test as a parallel subtest for each released plugin that has leases.
+func forEachLeasePlugin(t *testing.T, test func(t *testing.T, release *version, plugin string)) {
+	forEachRelease(t, func(t *testing.T, release *version) {
+		for _, plugin := range release.plugins(t) {
+			if plugin == "rabbitmq" || plugin == "nats" && !slices.Contains(describe(t, release.plugin(t, plugin)).Strategies, "lease") {
+				continue
+			}
+			t.Run(plugin, func(t *testing.T) {
+				t.Parallel()
+				test(t, release, plugin)
+			})
+		}
+	})
+}
+
+// leaseStore creates an empty store and returns a configuration that uses leases.
+func leaseStore(t *testing.T, plugin string) map[string]any {
+	config := stores[plugin](t)
+	if plugin == "nats" {
+		config["strategy"] = "lease"
+	}
+	return config
+}
+
+// TestDeploy upgrades the instances of a service one by one under load, and rolls one
+// back in between. The history of all calls must satisfy the protocol's rules.
 func TestDeploy(t *testing.T) {
 	t.Parallel()
-	for plugin, on := range map[string]func(t *testing.T) site{"sqlite": onSQLite, "redis": onRedis, "postgres": onPostgres} { // the lease backends
-		t.Run(plugin, func(t *testing.T) {
-			t.Parallel()
-			last, today := both(t, filepath.Join("plugins", plugin))
-			s := on(t)
-			f := newFleet(t, 4, s.config)
-			for i := range f.instances {
-				f.replace(i, last)
-			}
-			f.during(func() { f.replace(0, today) })
-			f.during(func() { f.replace(1, today) })
-			s.between(t, f)
-			f.during(func() { f.replace(0, last) }) // rolled back
-			for _, i := range []int{2, 3, 0} {
-				f.during(func() { f.replace(i, today) })
-			}
-			f.judge()
-		})
-	}
+	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
+		old, today := release.plugin(t, plugin), current.plugin(t, plugin)
+		s := newSite(t, release, plugin)
+		f := newFleet(t, 4, s.config)
+		for i := range f.instances {
+			f.replace(i, old)
+		}
+		f.during(func() { f.replace(0, today) })
+		f.during(func() { f.replace(1, today) })
+		s.midway(t, f)
+		f.during(func() { f.replace(0, old) }) // a rollback
+		for _, i := range []int{2, 3, 0} {
+			f.during(func() { f.replace(i, today) })
+		}
+		f.verify()
+	})
 }
 
-func onSQLite(t *testing.T) site {
-	return site{same(stores["sqlite"](t)), func(t *testing.T, f *fleet) {
-		additions(t, f, store.PauseRequest{Job: "paused", Until: store.Forever, By: "ann", Why: "bad data"})
+func newSite(t *testing.T, release *version, plugin string) site {
+	switch plugin {
+	case "postgres":
+		return postgresSite(t, release)
+	case "redis":
+		return redisSite(t, release)
+	}
+	return site{same(leaseStore(t, plugin)), func(t *testing.T, f *fleet) {
+		checkJobState(t, f, release, store.PauseRequest{Job: "paused", Until: store.Forever, By: "ann", Why: "bad data"})
 	}}
 }
 
-// TestMixedVersions: two instances with the old plugin and two with the new one work on
-// one store at the same time, the store having been made once by the old and once by
-// the new one; what they saw follows the rules.
+// TestMixedVersions runs two released and two current plugins on one store, which either
+// the released or the current plugin created.
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
-	for _, plugin := range []string{"sqlite", "redis", "postgres"} {
-		for maker, first := range map[string]int{"the old": 0, "the new": 1} {
-			t.Run(plugin+" made by "+maker, func(t *testing.T) {
-				t.Parallel()
-				var plugins [2]string
-				plugins[0], plugins[1] = both(t, filepath.Join("plugins", plugin))
-				f := newFleet(t, 4, same(stores[plugin](t)))
+	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
+		for _, order := range [][2]*version{{release, current}, {current, release}} {
+			t.Run("created by "+order[0].name, func(t *testing.T) {
+				plugins := []string{order[0].plugin(t, plugin), order[1].plugin(t, plugin)}
+				f := newFleet(t, 4, same(leaseStore(t, plugin)))
 				for i := range f.instances {
-					f.replace(i, plugins[(first+i)%2])
+					f.replace(i, plugins[i%2])
 				}
-				f.judge()
+				f.verify()
 			})
 		}
-	}
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/conformance/history/traffic"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -56,6 +57,7 @@ func same(config map[string]any) func(int) map[string]any {
 }
 
 func newFleet(t *testing.T, size int, config func(int) map[string]any) *fleet {
+	base := dueSlot()
 	f := &fleet{t: t, config: config, traffic: &traffic.Traffic{
 		Recorder: history.NewRecorder("old and new plugins", store.KindLease), Kind: store.KindLease, Seed: 1, Lease: 500 * time.Millisecond, History: true,
 		Slot: func(i int) int64 { return base + int64(i)*1000 },
@@ -69,8 +71,8 @@ func newFleet(t *testing.T, size int, config func(int) map[string]any) *fleet {
 	return f
 }
 
-// base is a slot that is due now.
-var base = time.Now().UnixMilli() / 1000 * 1000
+// dueSlot returns a slot that is due now.
+func dueSlot() int64 { return time.Now().Truncate(time.Second).UnixMilli() }
 
 // replace starts an instance with another plugin, and then stops the one that was there.
 func (f *fleet) replace(i int, plugin string) {
@@ -103,8 +105,8 @@ func (f *fleet) during(do func()) {
 	wg.Wait()
 }
 
-// judge fails the test if the calls of all don't follow the rules.
-func (f *fleet) judge() {
+// verify fails the test if the recorded calls violate the protocol's rules.
+func (f *fleet) verify() {
 	f.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && len(f.traffic.Recorder.History().Stats().Lacks(store.KindLease)) > 0; {
 		f.during(func() {})
@@ -114,7 +116,7 @@ func (f *fleet) judge() {
 	}
 	h := f.traffic.Recorder.History()
 	if lacks := h.Stats().Lacks(store.KindLease); len(lacks) > 0 {
-		f.t.Errorf("too little happened to prove anything: %s", strings.Join(lacks, ", "))
+		inconclusive.Errorf(f.t, "too little happened to prove anything: %s", strings.Join(lacks, ", "))
 	}
 	if j := history.Judge(h, 0); j.Verdict != history.Legal {
 		f.t.Errorf("%v: %s", j.Verdict, j.Reason)
@@ -125,22 +127,23 @@ func (f *fleet) judge() {
 	f.t.Logf("%v", h.Stats())
 }
 
-// additions: what the last release's plugin does not know of a job is there after it worked
-// on the same job: the pause, the schedule, that a person asked for the run. The fleet's
-// second instance is of today, its third of the last release.
-func additions(t *testing.T, f *fleet, ask store.PauseRequest) {
+// checkJobState checks that a job's pause, schedule and manual flag survive calls from a
+// released plugin, even if the release predates them. Instance 1 of the fleet must run the
+// current plugin, and instance 2 the released one.
+func checkJobState(t *testing.T, f *fleet, release *version, req store.PauseRequest) {
 	t.Helper()
-	is, of := f.instances[1].now.Load(), f.instances[2].now.Load()
+	base := dueSlot()
+	today, old := f.instances[1].now.Load(), f.instances[2].now.Load()
 	claim := func(c *storekit.Client, slot int64, byHand bool) store.ClaimAnswer {
 		t.Helper()
 		return must(c.Claim(t.Context(), store.ClaimRequest{
-			Job: ask.Job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled, Lease: time.Minute,
+			Job: req.Job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled, Lease: time.Minute,
 			MaxLate: time.Hour, MaxEarly: time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100, Schedule: "@hourly UTC", ByHand: byHand,
 		}))(t)
 	}
 	state := func() store.JobState {
 		t.Helper()
-		a := must(is.Jobs(t.Context(), store.JobsRequest{Jobs: []string{ask.Job}}))(t)
+		a := must(today.Jobs(t.Context(), store.JobsRequest{Jobs: []string{req.Job}}))(t)
 		if len(a.Jobs) != 1 {
 			t.Fatalf("the store knows %+v", a.Jobs)
 		}
@@ -148,30 +151,36 @@ func additions(t *testing.T, f *fleet, ask store.PauseRequest) {
 	}
 	finish := func(c *storekit.Client, slot int64, won store.ClaimAnswer) {
 		t.Helper()
-		if !must(c.Finish(t.Context(), store.FinishRequest{Job: ask.Job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}))(t).Recorded {
+		if !must(c.Finish(t.Context(), store.FinishRequest{Job: req.Job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}))(t).Recorded {
 			t.Error("a run can't be finished")
 		}
 	}
-	pause := must(is.Pause(t.Context(), ask))(t).Pause
+	pause := must(today.Pause(t.Context(), req))(t).Pause
 
-	if a := claim(is, base, false); a.Verdict != store.VerdictOverlap || !a.Paused {
-		t.Errorf("today's plugin answers %+v to a claim of a paused job", a)
+	if a := claim(today, base, false); a.Verdict != store.VerdictOverlap || !a.Paused {
+		t.Errorf("today's plugin returned %+v for a paused job", a)
 	}
-	won := claim(of, base, false)
-	if won.Verdict != store.VerdictWon { // it does not know the pause
-		t.Fatalf("the last release's plugin answers %+v to the first claim of a job", won)
+	won := claim(old, base, false)
+	if release.has(t, "core/store/pause.go") {
+		if !won.Paused {
+			t.Errorf("the released plugin returned %+v for a paused job", won)
+		}
+	} else {
+		if won.Verdict != store.VerdictWon {
+			t.Fatalf("the released plugin, which has no pauses, returned %+v for the first claim of a job", won)
+		}
+		if s := state(); s.Pause != pause || s.Schedule != "" || s.Last.Token != won.Token {
+			t.Errorf("after a grant by the released plugin: %+v", s)
+		}
+		finish(old, base, won)
 	}
-	if s := state(); s.Pause != pause || s.Schedule != "" || s.Last.Token != won.Token {
-		t.Errorf("after a grant by the last release: %+v", s)
-	}
-	finish(of, base, won)
 
-	won = claim(is, base+1000, true)
-	if !must(of.Heartbeat(t.Context(), store.HeartbeatRequest{Job: ask.Job, Slot: base + 1000, Token: won.Token, Lease: time.Hour}))(t).Renewed {
-		t.Errorf("the last release's plugin does not renew a run by hand: %+v", won)
+	won = claim(today, base+1000, true)
+	if !must(old.Heartbeat(t.Context(), store.HeartbeatRequest{Job: req.Job, Slot: base + 1000, Token: won.Token, Lease: time.Hour}))(t).Renewed {
+		t.Errorf("the released plugin did not renew a manual run: %+v", won)
 	}
-	finish(of, base+1000, won)
+	finish(old, base+1000, won)
 	if s := state(); s.Pause != pause || s.Schedule != "@hourly UTC" || !s.Last.ByHand || s.Last.Status != store.StatusSuccess {
-		t.Errorf("after the last release ended a run by hand: %+v", s)
+		t.Errorf("after the released plugin finished a manual run: %+v", s)
 	}
 }

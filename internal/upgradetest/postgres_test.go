@@ -8,12 +8,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// onPostgres is a server whose schema the last release's owner has set up. The instances work
-// with the role and the grants of its page, every other one through PgBouncer. During the
-// deploy a dump from before the upgrade is restored, and the schema is brought up to date
-// under load.
-func onPostgres(t *testing.T) site {
-	oldCommand, command := both(t, "cmd/anarchon")
+// postgresSite is a server whose schema the release's command has set up. The instances use
+// the role that the command grants access to, every second instance through PgBouncer.
+// During the deploy, a dump from before the upgrade is restored and then migrated under load.
+func postgresSite(t *testing.T, release *version) site {
+	oldCommand, command := release.command(t), current.command(t)
 	c := start(t, postgres)
 	pooler := start(t, containers.Spec{
 		Image: "pgbouncer", Port: 6432, Env: map[string]string{"SERVER_HOST": must(c.IP(t.Context()))(t), "POSTGRES_USER": "app", "POSTGRES_PASSWORD": "upgrade"},
@@ -34,15 +33,15 @@ func onPostgres(t *testing.T) site {
 	return site{config, func(t *testing.T, f *fleet) {
 		sql("pg_dump -U postgres -n anarchon postgres >/tmp/dump")
 		setUp(command)
-		seePause(t, f, "before the restore")
+		checkPause(t, f, "before the restore")
 		sql(`psql -qU postgres -v ON_ERROR_STOP=1 -c "DROP SCHEMA anarchon CASCADE" -f /tmp/dump >/dev/null`)
 		f.during(func() { setUp(command) })
-		seePause(t, f, "after the upgrade")
+		checkPause(t, f, "after the upgrade")
 	}}
 }
 
-// seePause: a job that an instance of today pauses is paused for all.
-func seePause(t *testing.T, f *fleet, job string) {
+// checkPause checks that a job that an upgraded instance pauses is paused for all instances.
+func checkPause(t *testing.T, f *fleet, job string) {
 	t.Helper()
 	must(f.instances[1].now.Load().Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "me"}))(t)
 	for i, s := range f.instances {
@@ -51,7 +50,7 @@ func seePause(t *testing.T, f *fleet, job string) {
 			MaxLate: time.Minute, MaxEarly: time.Minute, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 1,
 		}))(t)
 		if a.Verdict != store.VerdictOverlap || a.Holder != "paused by me" {
-			t.Errorf("instance %d is answered %+v; want the pause", i, a)
+			t.Errorf("instance %d received %+v; want the pause", i, a)
 		}
 	}
 }

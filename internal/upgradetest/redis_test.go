@@ -2,7 +2,6 @@ package upgradetest
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,16 +11,16 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// onRedis is a server whose user has the rights that the last release's page grants. A dump
-// from before the upgrade is restored during the deploy.
-func onRedis(t *testing.T) site {
+// redisSite is a server whose user has the permissions that the release's documentation
+// grants. A dump from before the upgrade is restored during the deploy.
+func redisSite(t *testing.T, release *version) site {
 	server, err := redis.ParseURL(stores["redis"](t)["url"].(string))
 	if err != nil {
 		t.Fatal(err)
 	}
 	admin := redis.NewClient(server)
 	t.Cleanup(func() { admin.Close() })
-	if err := admin.Do(t.Context(), lastACL(t)...).Err(); err != nil {
+	if err := admin.Do(t.Context(), documentedACL(t, release)...).Err(); err != nil {
 		t.Fatal(err)
 	}
 	return site{same(map[string]any{"addrs": server.Addr, "username": "app", "password": "password"}), func(t *testing.T, f *fleet) {
@@ -33,24 +32,20 @@ func onRedis(t *testing.T) site {
 		if a := must(is.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"paused"}}))(t); len(a.Jobs) > 0 {
 			t.Errorf("after the restore there is %+v", a.Jobs)
 		}
-		additions(t, f, pause)
+		checkJobState(t, f, release, pause)
 		if _, err := is.Jobs(t.Context(), store.JobsRequest{Limit: 10}); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "+scan") {
-			t.Errorf("a list of all jobs with the last release's rights: %v; want the right that is lacking", err)
+			t.Errorf("listing all jobs with the release's permissions: %v; want an error that names +scan", err)
 		}
 	}}
 }
 
-// lastACL is the command by which the last release's page makes the service's user.
-func lastACL(t *testing.T) (words []any) {
+// documentedACL returns the command that creates the service's user in the release's documentation.
+func documentedACL(t *testing.T, release *version) (words []any) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(release(t), "docs", "redis.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, text, found := strings.Cut(string(page), "\nACL SETUSER app ")
+	_, text, found := strings.Cut(readFile(t, filepath.Join(release.dir(t), "docs", "redis.md")), "\nACL SETUSER app ")
 	text, _, ended := strings.Cut(text, "```")
 	if !found || !ended {
-		t.Fatal("the last release's page has no ACL SETUSER")
+		t.Fatal("the release's docs/redis.md has no ACL SETUSER")
 	}
 	for word := range strings.FieldsSeq("ACL SETUSER app " + text) {
 		words = append(words, strings.Trim(word, "'"))

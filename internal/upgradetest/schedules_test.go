@@ -1,43 +1,35 @@
 package upgradetest
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-// TestSchedules: an expression that the last release took is taken, and fires when it did.
+// TestSchedules checks that each cron expression that a release accepted is still
+// accepted, and fires at the same times.
 func TestSchedules(t *testing.T) {
 	t.Parallel()
-	const firings = "internal/upgradetest/firings"
-	source, err := os.ReadFile(filepath.Join(current, firings, "main.go"))
-	if err != nil {
-		t.Fatal(err)
+	firings := func(t *testing.T, v *version) []string {
+		return strings.Split(run(t, ".", v.probe(t, "firings")), "\n")
 	}
-	in := filepath.Join(release(t), firings)
-	if err := os.MkdirAll(in, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(in, "main.go"), source, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	old, today := both(t, firings)
-	was, is := strings.Split(run(t, ".", old), "\n"), strings.Split(run(t, ".", today), "\n")
-	if len(was) != len(is) {
-		t.Fatalf("%d schedules; in the last release %d", len(is), len(was))
-	}
-	taken, broken := 0, 0
-	for i := range was {
-		if strings.HasSuffix(was[i], " refused") {
-			continue
+	got := firings(t, current)
+	forEachRelease(t, func(t *testing.T, release *version) {
+		want := firings(t, release)
+		if len(got) != len(want) {
+			t.Fatalf("got %d schedules, want %d", len(got), len(want))
 		}
-		if taken++; was[i] != is[i] && broken < 10 {
-			broken++
-			t.Errorf("today  %s\nit was %s", is[i], was[i])
+		accepted, broken := 0, 0
+		for i := range want {
+			if strings.HasSuffix(want[i], " refused") {
+				continue
+			}
+			if accepted++; got[i] != want[i] && broken < 10 {
+				broken++
+				t.Errorf("got  %s\nwant %s", got[i], want[i])
+			}
 		}
-	}
-	if taken < 5000 {
-		t.Errorf("the last release took %d expressions, which is too few to prove anything", taken)
-	}
+		if accepted < 5000 {
+			t.Errorf("the release accepted %d expressions, which is too few to prove anything", accepted)
+		}
+	})
 }

@@ -10,23 +10,31 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// stores are what both versions are opened on, by plugin.
+// stores create an empty store and return its configuration, by plugin.
 var stores = map[string]func(t *testing.T) map[string]any{
 	"sqlite": func(t *testing.T) map[string]any {
 		return map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")}
 	},
 	"redis": func(t *testing.T) map[string]any {
 		c := start(t, containers.Spec{
-			Image: "redis-8.6", Port: 6379, Ready: "Ready to accept connections",
+			Image: redisImage, Port: 6379, Ready: "Ready to accept connections",
 			Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes"},
 		})
 		return map[string]any{"url": "redis://" + c.Addr()}
 	},
 	"postgres": func(t *testing.T) map[string]any {
 		return map[string]any{"url": postgresURL("postgres", start(t, postgres))}
+	},
+	"mysql": func(t *testing.T) map[string]any {
+		c := start(t, containers.Spec{
+			Image: "mariadb-11.8", Port: 3306, Ready: "port: 3306 ",
+			Env: map[string]string{"MARIADB_ROOT_PASSWORD": "upgrade", "MARIADB_DATABASE": "jobs"},
+		})
+		return map[string]any{"url": "mysql://root:upgrade@" + c.Addr() + "/jobs"}
 	},
 	"nats": func(t *testing.T) map[string]any {
 		c := start(t, containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js", "-sd", "/data"}, Ready: "Server is ready"})
@@ -37,6 +45,8 @@ var stores = map[string]func(t *testing.T) map[string]any{
 		return map[string]any{"url": "amqp://guest:guest@" + c.Addr() + "/"}
 	},
 }
+
+const redisImage = "redis-8.6"
 
 var postgres = containers.Spec{
 	Image: "postgres-18", Port: 5432, Ready: "database system is ready to accept connections",
@@ -49,10 +59,11 @@ func postgresURL(role string, c *containers.Container) string {
 
 func start(t *testing.T, spec containers.Spec) *containers.Container {
 	t.Helper()
-	containers.Need(t)
+	skipIfShort(t)
+	containers.NeedImage(t, spec.Image)
 	c, err := containers.Start(t.Context(), spec)
 	if err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
@@ -62,58 +73,63 @@ func start(t *testing.T, spec containers.Spec) *containers.Container {
 	return c
 }
 
-// TestStoresOpenWhole: what the last release's plugins wrote is there for today's, in every
-// strategy: the history reads as it did, a slot that was taken stays taken, and a run that
-// was going on is renewed and finished by who held it.
-func TestStoresOpenWhole(t *testing.T) {
+// TestStoredData checks that the current plugins continue from the data that the released
+// plugins wrote, in every strategy.
+func TestStoredData(t *testing.T) {
 	t.Parallel()
-	for _, plugin := range plugins(t) {
-		t.Run(plugin, func(t *testing.T) {
-			t.Parallel()
-			config, ok := stores[plugin]
-			if !ok {
-				t.Fatalf("say in the map stores what %s is opened on", plugin)
-			}
-			old, today := both(t, filepath.Join("plugins", plugin))
-			on := config(t)
-			strategies := describe(t, old).Strategies
-			if len(strategies) < 2 {
-				strategies = []string{""}
-			}
-			for _, strategy := range strategies {
-				t.Run(cmp.Or(strategy, "default"), func(t *testing.T) {
-					options := maps.Clone(on)
-					if strategy != "" {
-						options["strategy"], options["namespace"] = strategy, "of_"+strategy
-					}
-					opensWhole(t, old, today, options)
-				})
-			}
-		})
-	}
+	forEachRelease(t, func(t *testing.T, release *version) {
+		for _, plugin := range release.plugins(t) {
+			t.Run(plugin, func(t *testing.T) {
+				t.Parallel()
+				newStore, ok := stores[plugin]
+				if !ok {
+					t.Fatalf("add %s to the map stores", plugin)
+				}
+				old, today := release.plugin(t, plugin), current.plugin(t, plugin)
+				config := newStore(t)
+				strategies := describe(t, old).Strategies
+				if len(strategies) < 2 {
+					strategies = []string{""}
+				}
+				for _, strategy := range strategies {
+					t.Run(cmp.Or(strategy, "default"), func(t *testing.T) {
+						options := maps.Clone(config)
+						if strategy != "" {
+							options["strategy"], options["namespace"] = strategy, "of_"+strategy
+						}
+						checkUpgrade(t, old, today, options)
+					})
+				}
+			})
+		}
+	})
 }
 
-func opensWhole(t *testing.T, old, today string, config map[string]any) {
+// checkUpgrade writes runs with the old plugin and then opens the store with today's. The
+// history must be unchanged, granted slots must stay granted, and the holder of a running
+// run must be able to renew and finish it. After a rollback, the old plugin must refuse
+// the slot that today's plugin granted.
+func checkUpgrade(t *testing.T, old, today string, config map[string]any) {
 	const job = "nightly report, é"
 	slot := time.Now().Truncate(time.Second).UnixMilli()
 	c := open(t, old, config)
 	leases := must(c.Describe(t.Context()))(t).Kind == store.KindLease
 	claim := func(slot int64) store.ClaimRequest {
 		return store.ClaimRequest{
-			Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "one of the last release", Reason: store.ReasonScheduled,
+			Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "released", Reason: store.ReasonScheduled,
 			Lease: time.Minute, MaxLate: time.Minute, MaxEarly: time.Minute, Overlap: store.OverlapAllow, MaxAttempts: 3, HistorySize: 100,
 		}
 	}
-	var going store.ClaimRequest
+	var running store.ClaimRequest
 	var token store.Token
 	for i, outcome := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeInterrupted, 0} {
-		going = claim(slot + int64(i)*1000)
-		won := must(c.Claim(t.Context(), going))(t)
+		running = claim(slot + int64(i)*1000)
+		won := must(c.Claim(t.Context(), running))(t)
 		if won.Verdict != store.VerdictWon {
-			t.Fatalf("the old plugin answers %v", won)
+			t.Fatalf("the old plugin returned %v, want a grant", won)
 		}
 		if token = won.Token; outcome != 0 {
-			must(c.Finish(t.Context(), store.FinishRequest{Job: job, Slot: going.Slot, Token: token, ID: going.ID, Outcome: outcome, Error: "as it was"}))(t)
+			must(c.Finish(t.Context(), store.FinishRequest{Job: job, Slot: running.Slot, Token: token, ID: running.ID, Outcome: outcome, Error: "as it was"}))(t)
 		}
 	}
 	was := must(c.History(t.Context(), store.HistoryRequest{Job: job, Limit: 100}))(t).Attempts
@@ -123,7 +139,7 @@ func opensWhole(t *testing.T, old, today string, config map[string]any) {
 
 	c = open(t, today, config)
 	if is := must(c.History(t.Context(), store.HistoryRequest{Job: job, Limit: 100}))(t).Attempts; len(was) != 4 || !reflect.DeepEqual(is, was) {
-		t.Errorf("the history is\n%+v\nthe last release's plugin wrote 4 runs and read\n%+v", is, was)
+		t.Errorf("the history is\n%+v\nthe old plugin wrote 4 runs and read\n%+v", is, was)
 	}
 	for i := range int64(4) {
 		if again := must(c.Claim(t.Context(), claim(slot+i*1000)))(t); again.Verdict == store.VerdictWon {
@@ -131,12 +147,20 @@ func opensWhole(t *testing.T, old, today string, config map[string]any) {
 		}
 	}
 	if leases {
-		if !must(c.Heartbeat(t.Context(), store.HeartbeatRequest{Job: job, Slot: going.Slot, Token: token, Lease: time.Minute}))(t).Renewed {
-			t.Error("the run that went on is lost")
+		if !must(c.Heartbeat(t.Context(), store.HeartbeatRequest{Job: job, Slot: running.Slot, Token: token, Lease: time.Minute}))(t).Renewed {
+			t.Error("the lease of the running run was not renewed")
 		}
 	}
-	if !must(c.Finish(t.Context(), store.FinishRequest{Job: job, Slot: going.Slot, Token: token, ID: going.ID, Outcome: store.OutcomeSuccess}))(t).Recorded {
-		t.Error("the run that went on can't be finished")
+	if !must(c.Finish(t.Context(), store.FinishRequest{Job: job, Slot: running.Slot, Token: token, ID: running.ID, Outcome: store.OutcomeSuccess}))(t).Recorded {
+		t.Error("the running run could not be finished")
+	}
+
+	next := slot + 4000
+	if a := must(c.Claim(t.Context(), claim(next)))(t); a.Verdict != store.VerdictWon {
+		t.Errorf("today's plugin returned %v for a new slot, want a grant", a)
+	}
+	if a := must(open(t, old, config).Claim(t.Context(), claim(next)))(t); a.Verdict == store.VerdictWon {
+		t.Error("after a rollback, the old plugin granted the slot that today's plugin had granted")
 	}
 }
 
@@ -148,14 +172,4 @@ func open(t *testing.T, plugin string, config map[string]any) *storekit.Client {
 	}
 	t.Cleanup(func() { c.Close() })
 	return c
-}
-
-func must[A any](answer A, err error) func(t *testing.T) A {
-	return func(t *testing.T) A {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return answer
-	}
 }

@@ -1,5 +1,5 @@
-// Command firings prints when some thousand schedules fire. Built with the last release's
-// packages and with today's, it must print the same; see TestSchedules.
+// Command firings prints the firing times of several thousand schedules. It must compile
+// with the packages of every release; see TestSchedules.
 package main
 
 import (
