@@ -2,21 +2,19 @@
 package main
 
 import (
-	"context"
-	"fmt"
 	"os"
 	_ "time/tzdata" // for machines without time zone data, such as small images
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/setup"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/version"
 )
 
 func main() {
 	if isForKit(os.Args[1:]) {
-		fmt.Fprintln(os.Stderr, "anarchon:", runKit(context.Background()))
-		os.Exit(cli.ExitFailed)
+		os.Exit(runKit(os.Args[1:]))
 	}
 	cli.Main(rootCommand())
 }
@@ -34,7 +32,7 @@ line is wrong: correct it and try again; 3 (doctor and certify) no answer: the s
 was not reached.`,
 		Version: version.String(),
 	}
-	root.AddCommand(demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand())
+	root.AddCommand(demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())
 	for _, command := range kitCommands {
 		root.AddCommand(command())
 	}

@@ -1,64 +1,66 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// runAlone runs a program outside the checkout, with no Go and no other program in reach.
-func runAlone(t *testing.T, program string, args ...string) (string, error) {
+// runAlone puts the anarchon file into an empty directory, runs it there with no Go and no
+// other program in reach, and checks that it succeeds and prints want.
+func runAlone(t *testing.T, want string, args ...string) {
 	t.Helper()
+	built, err := anarchon()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	program := filepath.Join(dir, filepath.Base(built))
+	// A link avoids ETXTBSY, which executing a freshly written file can cause in parallel tests.
+	if err := os.Link(built, program); err != nil {
+		t.Fatal(err)
+	}
 	cmd := exec.CommandContext(t.Context(), program, args...)
-	cmd.Dir, cmd.Env = t.TempDir(), []string{"PATH="}
-	out, err := cmd.CombinedOutput()
-	return string(out), err
+	cmd.Dir, cmd.Env = dir, []string{"PATH="}
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
+		t.Fatalf("anarchon %q: %v; want %q in:\n%s", args, err, want, out)
+	}
 }
 
-// TestStandaloneFile checks what the anarchon file can do without anarchon-kit beside it.
+// TestStandaloneFile checks that store setup works without anarchon-kit.
 func TestStandaloneFile(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds the command twice")
+		t.Skip("builds the command")
 	}
-	// The driver itself rejects this url, without opening a connection.
-	setupRun := []string{"store", "setup", "postgres", "-run", "-config", "url=postgres://127.0.0.1:1/db?hostaddr=127.0.0.1"}
-
-	t.Run("default build", func(t *testing.T) {
-		program, err := anarchon()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for plugin, want := range map[string]string{"postgres": `CREATE SCHEMA "anarchon"`, "mysql": "CREATE TABLE IF NOT EXISTS `anarchon`"} {
-			if out, err := runAlone(t, program, "store", "setup", plugin, "-role", "app"); err != nil || !strings.Contains(out, want) {
-				t.Errorf("store setup %s: %v; want %q in:\n%s", plugin, err, want, out)
+	t.Run("print", func(t *testing.T) {
+		runAlone(t, `CREATE SCHEMA "anarchon"`, "store", "setup", "postgres", "-role", "app")
+		runAlone(t, "CREATE TABLE IF NOT EXISTS `anarchon`", "store", "setup", "mysql", "-role", "app")
+	})
+	t.Run("run", func(t *testing.T) {
+		db := containertest.Start(t, containers.Spec{
+			Image: "postgres-18", Env: map[string]string{"POSTGRES_PASSWORD": "secret"}, Port: 5432,
+			Command: []string{"postgres"}, Ready: "database system is ready to accept",
+		})
+		url := "postgres://postgres:secret@" + db.Addr() + "/postgres"
+		await.Success(t, "PostgreSQL to accept connections", func() error {
+			conn, err := pgx.Connect(t.Context(), url)
+			if err != nil {
+				return err
 			}
-		}
-		if out, err := runAlone(t, program, setupRun...); err == nil || !strings.Contains(out, "-tags kit") {
-			t.Errorf("store setup -run: %v; want the build tag to be named in:\n%s", err, out)
+			return conn.Close(t.Context())
+		})
+		runAlone(t, `Schema "jobs" is set up`, "store", "setup", "postgres", "-run", "-config", "url="+url, "-config", "schema=jobs")
+		out, err := db.Exec(t.Context(), "psql", "postgres://postgres:secret@127.0.0.1/postgres", "-Atc", "SELECT key FROM jobs.meta")
+		if err != nil || !strings.Contains(out, "revision") {
+			t.Errorf("reading jobs.meta: %v; want the key revision in:\n%s", err, out)
 		}
 	})
-	t.Run("tag kit", func(t *testing.T) {
-		program := filepath.Join(t.TempDir(), "anarchon")
-		must(t, ".", nil, "go", "build", "-tags", "kit", "-ldflags=-w", "-o", program, ".")
-		if out, _ := runAlone(t, program, setupRun...); !strings.Contains(out, "libpq's parameter hostaddr") {
-			t.Errorf("store setup -run did not reach the driver:\n%s", out)
-		}
-		for _, command := range []string{"conform", "scenarios"} {
-			if out, err := runAlone(t, program, command, "-help"); err != nil || !strings.Contains(out, "--seed") {
-				t.Errorf("%s -help: %v\n%s", command, err, out)
-			}
-		}
-	})
-}
-
-// TestDefaultBuildHasNoDrivers protects the start time of "go run ./cmd/anarchon demo".
-func TestDefaultBuildHasNoDrivers(t *testing.T) {
-	for pkg := range strings.FieldsSeq(must(t, ".", nil, "go", "list", "-deps", ".")) {
-		for _, heavy := range []string{"/anarchon/plugins/", "jackc/pgx", "go-sql-driver", "testcontainers"} {
-			if strings.Contains(pkg, heavy) {
-				t.Errorf("the default build imports %s", pkg)
-			}
-		}
-	}
 }

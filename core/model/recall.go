@@ -10,15 +10,8 @@ import (
 
 // Unfinished returns the runs that have begun and not ended, by slot. The job's
 // name is the caller's to fill in.
-//
-// End is 0, because a backend need not keep it, and tests compare a backend's runs with
-// these as a whole. [Store.Unfinished] reports End.
 func (j *Job) Unfinished(now int64) []store.UnfinishedRun {
-	runs := j.appendUnfinished(nil, "", now)
-	for i := range runs {
-		runs[i].End = 0
-	}
-	return runs
+	return j.appendUnfinished(nil, "", now)
 }
 
 func (j *Job) appendUnfinished(runs []store.UnfinishedRun, name string, now int64) []store.UnfinishedRun {

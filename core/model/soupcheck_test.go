@@ -9,7 +9,7 @@ import (
 
 // check judges the state after any step.
 func (s *soup) check(before *Job, was []store.UnfinishedRun) {
-	is := s.job.appendUnfinished(nil, "", s.now)
+	is := s.job.Unfinished(s.now)
 	newest, _ := s.job.Newest()
 	for _, r := range was {
 		g := s.byToken(r.Token)

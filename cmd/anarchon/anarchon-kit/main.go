@@ -1,5 +1,5 @@
 // Command anarchon-kit is the part of anarchon that judges plugins and sets databases up.
-// anarchon starts it for the commands conform, scenarios and store setup -run.
+// anarchon starts it for the commands conform and scenarios.
 package main
 
 import (
@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/kit"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/setup"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/version"
 )
@@ -18,6 +19,7 @@ func main() {
 		Long:    "anarchon-kit is the part of anarchon that judges plugins and sets databases up.",
 		Version: version.String(),
 	}
+	root.AddCommand(setup.Command())
 	for _, command := range kit.Commands {
 		root.AddCommand(command())
 	}

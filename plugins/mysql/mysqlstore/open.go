@@ -3,10 +3,10 @@ package mysqlstore
 import (
 	"context"
 	"fmt"
+	"regexp"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/emptystore"
-	"github.com/anarchon-go/anarchon/internal/mysqlschema"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	"github.com/anarchon-go/anarchon/storekit/record"
@@ -14,7 +14,7 @@ import (
 
 // open looks at the server, makes the table if it is missing, and opens a pool.
 func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
-	if err := mysqlschema.CheckTable(cfg.String("table")); err != nil {
+	if err := checkTable(cfg.String("table")); err != nil {
 		return nil, store.Description{}, err
 	}
 	if _, err := servers(cfg); err != nil {
@@ -57,3 +57,14 @@ func look(ctx context.Context, c *connector, cfg storekit.Config) (*server, erro
 	}
 	return s, err
 }
+
+var tableName = regexp.MustCompile(`^[A-Za-z0-9_]{1,60}$`)
+
+func checkTable(name string) error {
+	if !tableName.MatchString(name) {
+		return &store.InvalidError{Field: "table", Value: fmt.Sprintf("%.70q", name), Rule: "1 to 60 ASCII letters, digits and _"}
+	}
+	return nil
+}
+
+func quote(name string) string { return "`" + name + "`" }

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/mysqlschema"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	"github.com/anarchon-go/anarchon/storekit/record"
@@ -47,7 +46,7 @@ var Plugin = record.Plugin{
 	),
 }
 
-const defaultTable = mysqlschema.DefaultTable
+const defaultTable = "anarchon"
 
 // New makes a backend that is not configured yet. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return Plugin.New(env) }

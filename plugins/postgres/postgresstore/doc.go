@@ -10,8 +10,7 @@
 // end of a job's only run. Functions of their own judge many such in one statement.
 // What they leave of a batch is a second call.
 //
-// The files: sql/ is a link into package internal/pgschema, which the command
-// shares. It has the tables and functions, a folder for each revision
+// The files: sql/ has the tables and functions, a folder for each revision
 // of the schema; the functions' names carry a version, so that plugins of different
 // versions can share a database. claim.go, renew.go and recall.go carry the verbs to
 // the functions and back; batch.go divides a batch; call.go makes the call and errors.go
@@ -25,7 +24,7 @@
 // again until that item is alone. Nothing that may have been done is sent twice.
 //
 // A change of the schema is a new file in a new folder of sql/ and a new revision in
-// pgschema. Instances of an earlier version call the functions that they know: those stay,
+// setup.go. Instances of an earlier version call the functions that they know: those stay,
 // called as they were, and follow today's rules. testdata/first has what the first release
 // made in their place: its stores must open.
 //

@@ -1,22 +1,24 @@
 package postgresstore
 
 import (
+	"fmt"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/pgschema"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // Version is the plugin's version.
-const Version = pgschema.Version
+const Version = "0.2.0"
 
 // Format is the newest store format that this version reads and writes. Within
 // a major version a format only grows.
-const Format = pgschema.Format
+const Format = 1
 
 const (
-	defaultSchema    = pgschema.DefaultSchema
+	defaultSchema    = "anarchon"
 	defaultNamespace = "default"
 )
 
@@ -131,4 +133,16 @@ func readSettings(cfg storekit.Config) (settings, error) {
 	return s, store.CheckName("namespace", s.namespace)
 }
 
-func checkSchema(name string) error { return pgschema.CheckSchema(name) }
+var schemaName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,62}$`)
+
+// checkSchema refuses names that PostgreSQL refuses, cuts short, or that would
+// have to be escaped in function bodies.
+func checkSchema(name string) error {
+	if !schemaName.MatchString(name) || strings.HasPrefix(name, "pg_") {
+		return &store.InvalidError{
+			Field: "schema", Value: fmt.Sprintf("%.70q", name),
+			Rule: "1 to 63 ASCII letters, digits, _ and -, beginning with a letter or _, and not with pg_",
+		}
+	}
+	return nil
+}

@@ -1,6 +1,7 @@
 package postgresstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,12 +13,21 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/pgschema"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// revisions are the steps that build the schema.
-var revisions = pgschema.Revisions
+// revisions are the steps that made the schema what it is, by file. A later
+// version appends one; it never removes what an earlier version uses, nor changes how
+// that is called, or it raises the format. A function that a later step makes anew is made
+// there only. Steps after the first replace what they find: to restore a backup removes no
+// function that the backup does not know.
+var revisions = [][]string{
+	{"1/tables", "1/trim", "1/heartbeat"},
+	{"lock", "2/tables", "2/trim", "2/finish", "2/pause"},
+	{"lock", "3/tables", "3/claim", "3/unfinished", "3/rights"},
+	{"4/batches"},
+	{"4/batches", "5/begin", "5/claim", "5/finish", "3/rights"},
+}
 
 // functionNames are the functions that this version calls. Those of the first revision, and
 // of the second and third, are enough.
@@ -32,8 +42,23 @@ const (
 	secondFunctions = 10
 )
 
-// setUpTimeout bounds a set-up, the wait for others who do it included.
-const setUpTimeout = 20 * time.Second
+const (
+	// setUpLock is the advisory lock under which a database is set up: "anarchon"
+	// in ASCII.
+	setUpLock = 0x616e617263686f6e
+	// setUpTimeout bounds a set-up, the wait for others who do it included.
+	setUpTimeout = 20 * time.Second
+)
+
+// beginSetUp begins the transaction of a set-up, whatever the defaults are: it
+// waits for others who set up, and its commit outlasts a crash.
+var beginSetUp = fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED;
+SET LOCAL idle_in_transaction_session_timeout = 0;
+SET LOCAL statement_timeout = 0;
+SET LOCAL lock_timeout = 0;
+SET LOCAL synchronous_commit = on;
+SELECT pg_advisory_xact_lock(%d);
+`, int64(setUpLock))
 
 // errNoSchema completes a sentence whose subject is the schema.
 var errNoSchema = errors.New("is not set up for this version, and create=false forbids to do it; look for a slip in url and schema, or start the service that makes it")
@@ -84,13 +109,13 @@ func (f *inspection) prepare(ctx context.Context, create bool) error {
 func (f *inspection) build(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
-	err := pgx.BeginTxFunc(ctx, f.conn, pgx.TxOptions{BeginQuery: pgschema.BeginSetup}, func(pgx.Tx) error {
+	err := pgx.BeginTxFunc(ctx, f.conn, pgx.TxOptions{BeginQuery: beginSetUp}, func(pgx.Tx) error {
 		err := f.readFacts(ctx) // another may have done it meanwhile
 		if err == nil && slices.Contains(f.tables, "meta") {
 			err = f.readRevision(ctx)
 		}
 		if err == nil && f.revision < len(revisions) {
-			_, err = f.conn.PgConn().Exec(ctx, pgschema.Setup(f.schema, f.now)).ReadAll()
+			_, err = f.conn.PgConn().Exec(ctx, f.setUp()).ReadAll()
 		}
 		return err
 	})
@@ -156,10 +181,39 @@ func (f *inspection) readRevision(ctx context.Context) error {
 	return nil
 }
 
+// setUp is the SQL that makes a schema, or brings one of any revision up to date. To one
+// that is, it does nothing.
+func (t texts) setUp() string {
+	var b strings.Builder
+	b.WriteString(t.file("setup"))
+	for i, files := range revisions {
+		fmt.Fprintf(&b, "\nIF have < %d THEN\n\n", i+1)
+		for _, name := range files {
+			b.WriteString(t.file(name) + "\n")
+		}
+		fmt.Fprintf(&b, "INSERT INTO %s.meta (key, value) VALUES ('format', '%d'), ('revision', '%d')\nON CONFLICT (key) DO UPDATE SET value = excluded.value;\nEND IF;\n",
+			quoteName(t.schema), Format, i+1)
+	}
+	b.WriteString("END\n$setup$;\n")
+	return b.String()
+}
+
 // SetupSQL returns a script for psql that makes a schema, or brings one of an earlier
 // version up to date, in one transaction, and, if role is not empty, lets that role use it; else the grants
 // are a comment. Who runs it owns the schema. An error is a [store.InvalidError].
-func SetupSQL(schema, role string) (string, error) { return pgschema.Script(schema, role) }
+func SetupSQL(schema, role string) (string, error) {
+	grants, err := GrantsSQL(schema, cmp.Or(role, "NAME"))
+	if err != nil {
+		return "", err
+	}
+	t := texts{schema, storeNow}
+	script := fmt.Sprintf("-- Schema %s of anarchon's plugin postgres %s, format %d.\n\n", quoteName(schema), Version, Format) + beginSetUp + "\n" + t.setUp()
+	if role == "" {
+		grants = "-- What a role that does not own the schema needs:\n-- " +
+			strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n-- ") + "\n"
+	}
+	return script + "\n" + grants + "\nCOMMIT;\n", nil
+}
 
 // Setup connects as the options say and makes the schema, or brings it to this
 // version's revision; if role is not empty, it lets that role use it. What is
@@ -167,7 +221,7 @@ func SetupSQL(schema, role string) (string, error) { return pgschema.Script(sche
 func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 	set, err := readSettings(cfg)
 	if err == nil && role != "" {
-		err = pgschema.CheckRole(role)
+		err = checkRole(role)
 	}
 	if err != nil {
 		return err

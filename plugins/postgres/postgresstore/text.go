@@ -1,22 +1,35 @@
 package postgresstore
 
 import (
+	"embed"
 	"strings"
-
-	"github.com/anarchon-go/anarchon/internal/pgschema"
 )
 
-// storeNow is the SQL expression for the server's clock.
-const storeNow = pgschema.Now
+//go:embed sql
+var embedded embed.FS
 
-// texts builds SQL for one schema and one clock.
+// storeNow is the server's clock in Unix milliseconds: not the time at which the
+// transaction began, which was before it waited for locks.
+const storeNow = "floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
+
+// texts reads embedded SQL, for one schema and one clock.
 type texts struct{ schema, now string }
 
-func (t texts) file(name string) string   { return t.fill(pgschema.File(name)) }
-func (t texts) fill(sql string) string    { return pgschema.Fill(sql, t.schema, t.now) }
-func (t texts) grants(role string) string { return pgschema.Grants(t.schema, role) }
+// file returns a file's SQL, filled: with $SCHEMA, its name as a literal, and $NOW replaced.
+func (t texts) file(name string) string {
+	b, err := embedded.ReadFile("sql/" + name + ".sql")
+	if err != nil {
+		panic(err) // the file is part of the program
+	}
+	return t.fill(string(b))
+}
 
-func quoteName(name string) string { return pgschema.Quote(name) }
+func (t texts) fill(sql string) string {
+	return strings.NewReplacer("$SCHEMA", quoteName(t.schema), "$NAME", "'"+t.schema+"'", "$NOW", t.now).Replace(sql)
+}
+
+// quoteName makes an identifier.
+func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // statements are the calls of the verbs. Of those that are empty the schema's revision
 // has none.

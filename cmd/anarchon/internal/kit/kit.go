@@ -1,5 +1,5 @@
-// Package kit has the commands that need what the others don't: the conformance suite, a
-// library for containers, the drivers of databases. They are a program of their own, anarchon-kit,
+// Package kit has the commands that need what the others don't: the conformance suite and a
+// library for containers. They are a program of their own, anarchon-kit,
 // so that whoever only looks at a store downloads and compiles none of it.
 package kit
 
@@ -14,7 +14,7 @@ import (
 
 // Commands are the commands by their names.
 var Commands = map[string]func() *cobra.Command{
-	"conform": conformCommand, "scenarios": scenariosCommand, "store": storeCommand,
+	"conform": conformCommand, "scenarios": scenariosCommand,
 }
 
 // choice marks the error of a variant that is not there as a fault of the command line.

@@ -1,77 +1,54 @@
-// Package setup implements the command "anarchon store setup". It imports no database driver:
-// it prints the SQL itself, and leaves -run to a [Runner].
+// Package setup implements the command "store setup", which both anarchon and anarchon-kit have.
 package setup
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/mysqlschema"
-	"github.com/anarchon-go/anarchon/internal/pgschema"
+	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
+	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Runner connects to the database of one of the [Plugins] and sets it up.
-type Runner func(cmd *cobra.Command, plugin string, config map[string]any, role string) error
-
-// Command returns the command "store", which uses runner for -run.
-func Command(runner Runner) *cobra.Command {
+// Command returns the command "store".
+func Command() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "store",
 		Short: "Prepare a store before a service uses it",
 	})
-	cmd.AddCommand(setupCommand(runner))
+	cmd.AddCommand(storeSetupCommand())
 	return cmd
 }
 
-// Plugin describes a plugin whose setup may need privileges that a service lacks.
-type Plugin struct {
-	// Object is the option that names the schema or table to create.
-	Object storekit.Option
-	// Ignored names the plugin's other options. The script does not depend on them, but they
-	// are accepted, so that the same -config flags work with and without -run.
-	Ignored []string
-
-	sql func(object, role string) (string, error)
+// setter sets up the store of a plugin, which may need rights that a service has not.
+type setter struct {
+	info  func() storekit.Info
+	place string // the option that names what is made
+	made  string // says that it is, with its name for %q
+	// sql makes it, and grants it to a role if one is named; grants are those statements alone.
+	sql, grants func(place, role string) (string, error)
+	run         func(ctx context.Context, cfg storekit.Config, role string) error
 }
 
-// Plugins are the plugins that have a setup, by name.
-var Plugins = map[string]Plugin{
+var setters = map[string]setter{
 	"postgres": {
-		Object: storekit.Option{Name: "schema", Type: storekit.TypeString, Default: pgschema.DefaultSchema},
-		Ignored: []string{
-			"url", "password", "sslMode", "sslRootCert", "sslCert", "sslKey", "namespace", "poolSize",
-			"heartbeatPoolSize", "connectTimeout", "callTimeout", "maxConnLifetime", "create",
-		},
-		sql: pgschema.Script,
+		info: postgresstore.Info, place: "schema", sql: postgresstore.SetupSQL, run: postgresstore.Setup,
+		made:   fmt.Sprintf("Schema %%q is set up: plugin postgres %s, format %d.", postgresstore.Version, postgresstore.Format),
+		grants: postgresstore.GrantsSQL,
 	},
 	"mysql": {
-		Object: storekit.Option{Name: "table", Type: storekit.TypeString, Default: mysqlschema.DefaultTable},
-		Ignored: []string{
-			"url", "username", "password", "tls", "caFile", "certFile", "keyFile", "insecureSkipVerify",
-			"namespace", "poolSize", "connectTimeout", "create",
-		},
-		sql: mysqlschema.Script,
+		info: mysqlstore.Info, place: "table", sql: mysqlstore.SetupSQL, run: mysqlstore.Setup,
+		made:   "Table %q is set up: plugin mysql " + mysqlstore.Version + ".",
+		grants: func(table, role string) (string, error) { return mysqlstore.GrantSQL(table, role) + ";", nil },
 	},
 }
 
-// script returns the SQL that sets up the store that config names.
-func (p Plugin) script(config map[string]any, role string) (string, error) {
-	options := []storekit.Option{p.Object}
-	for _, name := range p.Ignored {
-		options = append(options, storekit.Option{Name: name, Type: storekit.TypeString, Secret: true})
-	}
-	cfg, err := storekit.ReadConfig(options, config)
-	if err != nil {
-		return "", cli.Usage(err)
-	}
-	return p.sql(cfg.String(p.Object.Name), role)
-}
-
-func setupCommand(runner Runner) *cobra.Command {
+func storeSetupCommand() *cobra.Command {
 	var (
 		config    cli.Config
 		role      string
@@ -95,16 +72,40 @@ The other plugins make what they need at their first start.`,
 			if run && echo {
 				return cli.Usagef("-print and -run exclude each other")
 			}
-			p, known := Plugins[args[0]]
+			s, known := setters[args[0]]
 			if !known {
 				return nothingToSetUp(args[0])
 			}
-			if run {
-				return runner(cmd, args[0], config.Values(), role)
+			values := config.Values()
+			for _, o := range s.info().Options {
+				if o.Required && !run && values[o.Name] == nil {
+					values[o.Name] = "-" // which server it is does not matter to the script
+				}
 			}
-			script, err := p.script(config.Values(), role)
-			fmt.Fprint(cmd.OutOrStdout(), script)
-			return err
+			cfg, err := storekit.ReadConfig(s.info().Options, values)
+			if err != nil {
+				return cli.Usage(err)
+			}
+			place := cfg.String(s.place)
+			if !run {
+				script, err := s.sql(place, role)
+				fmt.Fprint(cmd.OutOrStdout(), script)
+				return err
+			}
+			if err := s.run(cmd.Context(), cfg, role); err != nil {
+				return err
+			}
+			heading := fmt.Sprintf("Granted to %q:", role)
+			if role == "" {
+				heading = "A role that does not own it needs (-role NAME grants it):"
+				role = "NAME"
+			}
+			grants, err := s.grants(place, role)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), s.made+"\n%s\n  %s\n", place, heading, strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  "))
+			return nil
 		},
 	}
 	f := cmd.Flags()

@@ -1,4 +1,4 @@
-package kit
+package setup
 
 import (
 	"bytes"
@@ -9,14 +9,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/setup"
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
@@ -29,7 +27,7 @@ const testSecret = "s3cret/?"
 // storeSetup runs "anarchon store setup" and returns what it prints.
 func storeSetup(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	cmd := storeCommand()
+	cmd := Command()
 	cmd.SilenceUsage, cmd.SilenceErrors = true, true
 	var out bytes.Buffer
 	cmd.SetOut(&out)
@@ -50,22 +48,6 @@ func TestStoreSetupPrints(t *testing.T) {
 	out, err = storeSetup(t, "postgres", "-print")
 	if err != nil || !strings.Contains(out, `CREATE SCHEMA "anarchon"`) || !strings.Contains(out, "-- GRANT SELECT ON") {
 		t.Errorf("without options: %v\n%s", err, out)
-	}
-}
-
-// TestSetupKnowsAllOptions checks the driver-free copy of the option names against the plugins.
-func TestSetupKnowsAllOptions(t *testing.T) {
-	for name, p := range setup.Plugins {
-		var want []string
-		for _, o := range setters[name].info().Options {
-			if o.Name != p.Object.Name || o.Default != p.Object.Default {
-				want = append(want, o.Name)
-			}
-		}
-		slices.Sort(want)
-		if got := slices.Sorted(slices.Values(p.Ignored)); !slices.Equal(got, want) {
-			t.Errorf("setup.Plugins[%q].Ignored = %q, want %q", name, got, want)
-		}
 	}
 }
 
