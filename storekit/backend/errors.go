@@ -35,9 +35,14 @@ func (e Errors) Unknown(doing string, err error) error {
 	return e.as(store.ErrUnknown, doing, err)
 }
 
-// Connect is [Errors.NotApplied] for a first connection, with [ConnectHint].
+// Connect is [Errors.NotApplied] for a first connection, with [ConnectHint]. If the peer
+// closed the connection ([ConnectionClosed]), the error also matches [store.ErrAway].
 func (e Errors) Connect(doing string, err error, secure bool) error {
-	return e.with(store.ErrNotApplied, doing, err, func(err error) string { return ConnectHint(err, secure) })
+	class := store.ErrNotApplied
+	if ConnectionClosed(err) {
+		class = store.ErrAway
+	}
+	return e.with(class, doing, err, func(err error) string { return ConnectHint(err, secure) })
 }
 
 // Call is for a call that changes something: [Errors.NotApplied] if it is sure, else

@@ -49,7 +49,7 @@ func Hint(err error) string {
 		return "the server's certificate is not valid"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "nothing listens there; check host and port, and that the server runs"
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+	case ConnectionClosed(err):
 		return closed
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
 		return late
@@ -73,4 +73,20 @@ func ConnectHint(err error, secure bool) string {
 	default:
 		return hint
 	}
+}
+
+// ConnectionClosed reports whether err means that the peer closed or reset the connection
+// without giving a reason. A proxy does this while the server behind it is starting, so a
+// backend that gets such an error from its first connection returns store.ErrAway, as
+// [Errors.Connect] does.
+// A TLS alert or a rejected certificate is a reason, and ConnectionClosed reports false
+// even if the connection was closed afterwards.
+func ConnectionClosed(err error) bool {
+	var network *net.OpError
+	var certificate *tls.CertificateVerificationError
+	if errors.As(err, &network) && network.Op == "remote error" || errors.As(err, &certificate) {
+		return false
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ECONNABORTED) || errors.Is(err, syscall.EPIPE)
 }

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
 	"regexp"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -78,10 +76,7 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	conn, err := nats.Connect(t.servers, l.options(s, &t, end)...)
 	if err != nil {
 		end(nil)
-		if err = notApplied("connect: %w%s", err, connectRemedy(err, t.secure)); errors.Is(err, nats.ErrNoServers) {
-			err = fmt.Errorf("%w: %w", store.ErrAway, err)
-		}
-		return nil, err
+		return nil, connectError(err, t.secure, t.tlsFirst)
 	}
 	wait = func() error {
 		<-use.Done()
@@ -173,6 +168,21 @@ func (l *link) onError(err error, end func(why error)) {
 	}
 }
 
+// connectError classifies a failure to connect. The error matches [store.ErrAway] if no server
+// responded, so that a later attempt may succeed.
+func connectError(err error, secure, tlsFirst bool) error {
+	remedy := connectRemedy(err, secure)
+	switch {
+	case !tlsFirst && errors.Is(err, nats.ErrTLS) && strings.Contains(err.Error(), "after TLS handshake"):
+		// The server sent its greeting and then rejected the client's certificate. Use %v, not
+		// %w, because the host takes a reset connection for an unreachable store.
+		return notApplied("connect: %v%s", err, remedy)
+	case errors.Is(err, nats.ErrNoServers), backend.ConnectionClosed(err):
+		return fmt.Errorf("%w: %w", store.ErrAway, notApplied("connect: %w%s", err, remedy))
+	}
+	return notApplied("connect: %w%s", err, remedy)
+}
+
 // connectRemedy says what a failure to connect means, and what to do.
 func connectRemedy(err error, secure bool) string {
 	switch {
@@ -183,8 +193,8 @@ func connectRemedy(err error, secure bool) string {
 	// What the server answers to the first word, the library gives as text.
 	case strings.Contains(err.Error(), "maximum connections exceeded"), strings.Contains(err.Error(), "maximum account active connections exceeded"):
 		return ": a limit of connections is reached; raise it, each instance needs one"
-	case errors.Is(err, syscall.EPIPE), errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF):
-		return ": the server closed the connection at once; its log says why: a limit of connections may be reached, it may want TLS first (tlsFirst), or it may not accept the client's certificate (certFile)"
+	case backend.ConnectionClosed(err):
+		return ": the server closed the connection at once; it may still be starting behind a proxy, or else its log says why: a limit of connections may be reached, it may want TLS first (tlsFirst), or it may not accept the client's certificate (certFile)"
 	case errors.Is(err, nats.ErrSecureConnRequired):
 		return ": the server wants TLS; set tls, or tls:// in url"
 	case errors.Is(err, nats.ErrSecureConnWanted):

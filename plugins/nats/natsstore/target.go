@@ -18,6 +18,7 @@ type target struct {
 	options  []nats.Option
 	secure   bool // it asks for TLS, be it url or not
 	insecure bool // certificates are not checked
+	tlsFirst bool // the TLS handshake precedes the greeting of the server
 }
 
 // readTarget is called for each connection: what says who we are may have been renewed.
@@ -79,7 +80,7 @@ func readTarget(cfg storekit.Config) (target, error) {
 		t.options = append(t.options, nats.Secure(secure))
 		t.secure, t.insecure = true, secure.InsecureSkipVerify
 	}
-	if cfg.Bool("tlsFirst") {
+	if t.tlsFirst = cfg.Bool("tlsFirst"); t.tlsFirst {
 		t.options = append(t.options, nats.TLSHandshakeFirst())
 	}
 	return t, nil

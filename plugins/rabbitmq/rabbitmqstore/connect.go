@@ -84,7 +84,7 @@ func (l *link) dial(ctx context.Context, node *target) (s *session, err error) {
 // step bounds something whose only other end is that its socket is closed, and says where
 // it failed, and why.
 func (l *link) step(ctx context.Context, what string, node *target, most time.Duration, do func(context.Context) error) error {
-	silent := fmt.Errorf("no answer within %v: the node hangs, or its cluster has lost the majority of its nodes or looks for a new leader (rabbitmqctl cluster_status)", store.FormatDuration(most))
+	silent := fmt.Errorf("%w within %v: the node hangs, or its cluster has lost the majority of its nodes or looks for a new leader (rabbitmqctl cluster_status)", errNoAnswer, store.FormatDuration(most))
 	ctx, cancel := context.WithTimeoutCause(ctx, most, silent)
 	defer cancel()
 	if err := do(ctx); err != nil {

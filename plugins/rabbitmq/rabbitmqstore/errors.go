@@ -24,6 +24,22 @@ func classed(class, err error) error {
 	return fmt.Errorf("%w: rabbitmq: %w", class, err)
 }
 
+// errNoAnswer means that a node timed out, or closed the connection before it sent anything.
+var errNoAnswer = errors.New("no answer")
+
+// closedEarly describes a connection that was closed before the broker sent anything, as a
+// proxy does while the broker is starting.
+func closedEarly(err error) error { return fmt.Errorf("%w: %w", errNoAnswer, err) }
+
+// startError classifies a failure of the first connection. The error matches [store.ErrAway]
+// if a node did not respond, unless another node rejected the login.
+func startError(err error) error {
+	if errors.Is(err, errNoAnswer) && replyOf(err).Code != amqp.AccessRefused {
+		return classed(store.ErrAway, err)
+	}
+	return classed(store.ErrNotApplied, err)
+}
+
 // replyOf is what the broker said in an error; it is empty if that is none of the broker's.
 func replyOf(err error) *amqp.Error {
 	reply, _ := errors.AsType[*amqp.Error](err)

@@ -66,7 +66,7 @@ func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error
 		s, err = l.connect(ctx)
 	}
 	if err != nil {
-		return nil, classed(store.ErrNotApplied, err)
+		return nil, startError(err)
 	}
 	life, stop := context.WithCancelCause(context.Background())
 	l.stop = stop

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
 // session is one connection to the broker, from its attachment to the log to
@@ -69,14 +71,16 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	socket := net.Conn(&boundedConn{raw, set.callTimeout})
 	if t.tls != nil {
 		secure := tls.Client(socket, t.tls)
-		if err := secure.HandshakeContext(ctx); err != nil {
+		if err := secure.HandshakeContext(ctx); backend.ConnectionClosed(err) {
+			return nil, closedEarly(err)
+		} else if err != nil {
 			return nil, err
 		}
 		socket = secure
 	}
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName("anarchon " + set.namespace)
-	heard := &hearingConn{Conn: socket}
+	heard := newHearingConn(socket)
 	conn, err := amqp.Open(heard, amqp.Config{
 		SASL:       []amqp.Authentication{&amqp.PlainAuth{Username: t.username, Password: t.password}},
 		Vhost:      t.vhost,
@@ -111,13 +115,35 @@ func (c *boundedConn) Write(b []byte) (int, error) {
 // it could not write any more.
 type hearingConn struct {
 	net.Conn
-	ended atomic.Pointer[error]
+	received  atomic.Bool // the peer has sent at least one byte
+	ended     atomic.Pointer[error]
+	readEnded chan struct{} // closed when ended is set
+}
+
+func newHearingConn(conn net.Conn) *hearingConn {
+	return &hearingConn{Conn: conn, readEnded: make(chan struct{})}
 }
 
 func (c *hearingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	if err != nil {
-		c.ended.CompareAndSwap(nil, &err)
+	if n > 0 {
+		c.received.Store(true)
+	}
+	if err != nil && c.ended.CompareAndSwap(nil, &err) {
+		close(c.readEnded)
+	}
+	return n, err
+}
+
+// Write delays an error during the handshake until reading has ended too, because the driver
+// closes the connection on a write error, and a TLS alert may still be unread.
+func (c *hearingConn) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	if err != nil && !c.received.Load() {
+		select {
+		case <-c.readEnded:
+		case <-time.After(time.Second):
+		}
 	}
 	return n, err
 }
@@ -126,6 +152,9 @@ func (c *hearingConn) Read(b []byte) (int, error) {
 // said something, or else how reading ended.
 func (c *hearingConn) cause(err error) error {
 	ended := c.ended.Load()
+	if ended != nil && !c.received.Load() && backend.ConnectionClosed(*ended) {
+		return closedEarly(*ended)
+	}
 	var said *amqp.Error
 	if ended == nil || errors.As(err, &said) && said != amqp.ErrClosed {
 		return err

@@ -63,7 +63,7 @@ func (refusing) Read([]byte) (int, error) { return 0, errCertificate }
 
 // The driver may notice the end of a connection first, and not why it ended.
 func TestWhyABrokerHungUp(t *testing.T) {
-	c := &hearingConn{Conn: refusing{}}
+	c := newHearingConn(refusing{})
 	if err := c.cause(amqp.ErrClosed); err != amqp.ErrClosed {
 		t.Errorf("nothing was read, and the cause is %v", err)
 	}
