@@ -33,6 +33,7 @@ if not run and highest and at <= highest then status = endedas(slot) or at == hi
 repeat -- the first rule that applies
   if run and detail(run).id == id and run.open then -- 1
     verdict, more = 'won', run.attempt .. ' ' .. run.token .. ' ' .. (run.live and whole(run.ends - now) or '0')
+    changed = true -- Write again, because WAIT covers only the writes of its own connection.
     break
   end
   if status then -- 2

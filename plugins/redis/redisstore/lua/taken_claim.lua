@@ -27,6 +27,7 @@ end
 -- taken answers a claim of a slot that was granted.
 local function taken(run)
   if run.id == id and run.status == 'running' and run.instance == string.match(ARGV[4], '^%S+') then
+    store(slot, run) -- Write again, because WAIT covers only the writes of its own connection.
     return answer('won', '1 ' .. run.token)
   end
   return answer('finished', run.status)
