@@ -28,6 +28,11 @@ type verb[Q, A any] struct {
 	slot  func(q *Q) int64         // whose end it may ask for, which a cell's question must bring along; nil: none
 	id    func(q *Q) store.ClaimID // whose record is locked and read with the job's; nil: none
 	judge func(s *step, p *page, q *Q) (A, error)
+
+	// accepts reports whether a response tells the caller that the request is stored.
+	accepts func(answer A) bool
+	// shorten halves the request's free text and reports whether there was any. It may be nil.
+	shorten func(q *Q) bool
 }
 
 // keys are those of the records that decide on requests, in order.
@@ -51,6 +56,7 @@ func (v verb[Q, A]) all(s *step, qs []Q, results []store.Result[A]) {
 			continue
 		}
 		results[i].Answer, results[i].Err = v.judge(s, p, &qs[i])
+		p.accepted = p.accepted || v.accepts(results[i].Answer)
 	}
 }
 

@@ -47,6 +47,15 @@ type Confirmer interface {
 	Unchanged(ctx context.Context, key string, rev uint64) error
 }
 
+// SizeLimiter is implemented by [Cells] whose records have a maximum size. A job's record grows
+// with its unfinished runs. When it fills half of the limit, claims that would add a run fail
+// with [store.ErrNotApplied], so that there is room to renew, finish and pause.
+type SizeLimiter interface {
+	// MaxRecordSize returns the largest Data that Set currently accepts, in bytes, or 0 if
+	// there is no limit. It is called before every write of a job and must not block.
+	MaxRecordSize() int
+}
+
 // AnyRev has [Cells.Set] write whatever is there.
 const AnyRev = ^uint64(0)
 

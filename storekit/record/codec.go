@@ -34,6 +34,7 @@ type jobDoc struct {
 	PausedUntil ms           `json:"pausedUntil,omitzero"`
 	PausedBy    string       `json:"pausedBy,omitzero"`
 	PausedWhy   string       `json:"pausedWhy,omitzero"`
+	Repeats     uint64       `json:"repeats,omitzero"` // see [page.needsBarrier]; older versions write it back unchanged
 	Outcome     outcome      `json:",embed"`
 	Others      more         `json:",embed"`
 }

@@ -44,6 +44,8 @@ type page struct {
 	others    more                    // of the job's record
 	unknown   map[*rules.Attempt]more // of attempts
 	outcome   outcome
+	repeats   uint64 // the number of barrier writes so far
+	accepted  bool   // this step responds Won, Renewed or Recorded, or confirms a pause
 	read      found
 	err       error // it can't be read; then nothing else is here
 }
@@ -58,6 +60,21 @@ func load(f found, key, name string) *page {
 	}
 	return p
 }
+
+// modified reports whether the step's decisions changed the job.
+func (p *page) modified() bool {
+	return p.Changes.Job || p.Paused || len(p.New) > 0 || len(p.Updated) > 0
+}
+
+// needsBarrier reports whether the step accepted a request without changing the job, which
+// means that the request repeats an earlier one. The earlier write may be visible but not yet
+// durable: InnoDB, for example, releases locks before it flushes its log. The step therefore
+// writes the job's record again, and a store that has made this barrier write durable has the
+// earlier write too. The record must differ, because a store may skip an identical value.
+//
+// A refusal needs no barrier. If the write behind a refusal is lost, nobody was told that the
+// write succeeded, and the refusal has started no run.
+func (p *page) needsBarrier() bool { return p.accepted && !p.modified() }
 
 func damaged(key string, err error) error {
 	if errors.Is(err, store.ErrStoreFormat) {
@@ -74,7 +91,7 @@ func (p *page) decode(raw []byte) error {
 	if err := checkFormat(doc.Format); err != nil {
 		return err
 	}
-	p.name, p.outcome, p.others = cmp.Or(p.name, doc.Job), doc.Outcome, doc.Others
+	p.name, p.outcome, p.repeats, p.others = cmp.Or(p.name, doc.Job), doc.Outcome, doc.Repeats, doc.Others
 	switch {
 	case doc.Job == "" || doc.Job != p.name || !strings.HasSuffix(p.key, "."+escape(doc.Job)):
 		return fmt.Errorf("it is of job %q", doc.Job)
@@ -107,7 +124,7 @@ func (p *page) decode(raw []byte) error {
 func (p *page) encode() []byte {
 	doc := jobDoc{
 		Format: Format, Job: p.name, LastToken: p.LastToken, Runs: make([]attemptDoc, len(p.Runs)), Others: p.others,
-		Ended: p.Ended, HistorySize: p.HistorySize, Fingerprint: p.Fingerprint,
+		Ended: p.Ended, HistorySize: p.HistorySize, Fingerprint: p.Fingerprint, Repeats: p.repeats,
 		PausedFrom: ms(p.Pause.From), PausedUntil: ms(p.Pause.Until), PausedBy: p.Pause.By, PausedWhy: p.Pause.Why,
 	}
 	if newest := ms(p.Newest); p.Granted {

@@ -63,6 +63,9 @@ type Store interface {
 	// written one there: before this step writes one, too, or, unless it is a claim id's, before
 	// the clock was read.
 	//
+	// When Step returns nil after a write, that write and all earlier writes of the same records
+	// must be durable. Other steps may see a write sooner.
+	//
 	// A process that is frozen or dead must not keep its lock for longer than a lease.
 	Step(ctx context.Context, lock []string, read []Range, decide Decide) error
 

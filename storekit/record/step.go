@@ -56,7 +56,7 @@ func (b *backend) step(ctx context.Context, patience time.Duration, lock []strin
 			}
 			s = newStep(b.space, now, reads, index(records))
 			judge(s)
-			write := s.write()
+			write := append(s.write(), s.barriers()...)
 			if len(s.want) > 0 {
 				return nil, errMore
 			}
@@ -119,7 +119,7 @@ func (s *step) page(job string) *page {
 // changed returns the jobs that the decisions change: a refusal changes none.
 func (s *step) changed() (pages []*page) {
 	for _, key := range slices.Sorted(maps.Keys(s.pages)) {
-		if p := s.pages[key]; p.Changes.Job || p.Paused || len(p.New) > 0 || len(p.Updated) > 0 {
+		if p := s.pages[key]; p.modified() {
 			pages = append(pages, p)
 		}
 	}
@@ -153,6 +153,17 @@ func (s *step) write() (write []Record) {
 		write = append(write, Record{k, others[k]})
 	}
 	return append(write, heads...)
+}
+
+// barriers returns the records of the jobs that need a barrier write; see [page.needsBarrier].
+func (s *step) barriers() (write []Record) {
+	for _, key := range slices.Sorted(maps.Keys(s.pages)) {
+		if p := s.pages[key]; p.needsBarrier() {
+			p.repeats++
+			write = append(write, Record{key, p.encode()})
+		}
+	}
+	return write
 }
 
 // granted are the records of claim ids that a step granted: other jobs must know them from

@@ -30,8 +30,8 @@ type asking struct {
 
 // compareAndSet judges the requests of each job in a step of its own, for a few jobs at once.
 func compareAndSet[Q, A any](ctx context.Context, c *cells, in space, qs []Q, v verb[Q, A]) (results []store.Result[A]) {
-	var known *seen
-	do := func(own []Q) []store.Result[A] {
+	var do func(own []Q, known *seen) []store.Result[A]
+	do = func(own []Q, known *seen) []store.Result[A] {
 		answers := make([]store.Result[A], len(own))
 		job := v.job(&own[0])
 		a := asking{space: in, key: in.job(job), job: job, keys: v.keys(in, own), known: known}
@@ -40,16 +40,25 @@ func compareAndSet[Q, A any](ctx context.Context, c *cells, in space, qs []Q, v 
 		for i := 0; v.slot != nil && i < len(own); i++ {
 			a.runs = append(a.runs, lastUnder(slotPrefix(a.key, v.slot(&own[i])), 1))
 		}
-		return settled(answers, c.do(ctx, a))
+		err := c.do(ctx, a)
+		if errors.Is(err, errNoRoom) { // Nothing was written, and a smaller write may fit.
+			if half := len(own) / 2; half > 0 {
+				return append(do(own[:half], nil), do(own[half:], nil)...)
+			}
+			if q := own[0]; v.shorten != nil && v.shorten(&q) {
+				return do([]Q{q}, nil)
+			}
+		}
+		return settled(answers, err)
 	}
 	if len(qs) == 1 || v.sharesID(qs) { // the second with an id must read what the first wrote
 		for i := range qs {
-			results = append(results, do(qs[i:i+1])...)
+			results = append(results, do(qs[i:i+1], nil)...)
 		}
 		return results
 	}
-	known, _ = c.see(ctx, v.keys(in, qs)) // one call costs less than one for each job; if it fails, each finds out for itself
-	return sideBySide(qs, cellsAtOnce, v.job, do)
+	known, _ := c.see(ctx, v.keys(in, qs)) // one call costs less than one for each job; if it fails, each finds out for itself
+	return sideBySide(qs, cellsAtOnce, v.job, func(own []Q) []store.Result[A] { return do(own, known) })
 }
 
 // sharesID reports whether one claim id comes for two jobs.
@@ -89,29 +98,32 @@ func (c *cells) do(ctx context.Context, a asking) error {
 	return err
 }
 
-// try reads and judges, and writes what was asked if that changes the job; it is then judged
-// once more, at the time of the write. The error is ErrChanged if another one wrote meanwhile.
+// try reads the job and evaluates the requests. If they change the job or need a barrier write,
+// it writes them and evaluates them again at the time of the write. A barrier write always
+// differs from the previous cell, because Writes grows. The error is ErrChanged on a conflict.
 func (c *cells) try(ctx context.Context, a asking) error {
 	l, err := c.look(ctx, a)
 	if err != nil {
 		return notApplied(err)
 	}
-	if len(l.changed()) == 0 {
+	p := l.page(a.job)
+	if !p.modified() && !p.needsBarrier() {
 		return notApplied(c.unchanged(ctx, l.head))
+	}
+	limit := c.sizeLimit()
+	if err := checkGrowth(p, limit); err != nil {
+		return err
 	}
 
 	next := &cellDoc{Format: cellFormat, Job: l.cell.Job, Aside: l.cell.Aside, Outside: l.cell.Outside, First: l.cell.First}
 	next.Writes = append(l.cell.Writes, stamp{l.head.Rev, ms(l.head.Time)})
 	next.Writes = next.Writes[max(0, len(next.Writes)-writesKept):]
-	if next.full() {
-		if err := c.putAside(ctx, a.key, next.Aside); err != nil {
-			return notApplied(fmt.Errorf("writing runs that ended: %w", err))
-		}
-		next.leave(runPrefix(a.key))
-	}
 	next.Ask = a.question()
-	next.Ask.Read, next.Ask.Oldest = l.evidence(a, next)
-	rev, err := c.Set(ctx, Record{a.key, marshal(next)}, l.head.Rev)
+	data, err := c.encodeWithin(ctx, a, l, next, limit)
+	if err != nil {
+		return err
+	}
+	rev, err := c.Set(ctx, Record{a.key, data}, l.head.Rev)
 	if err != nil {
 		return err
 	}

@@ -60,6 +60,7 @@ var claims = verb[store.ClaimRequest, store.ClaimAnswer]{
 		}
 		return answer, err
 	},
+	accepts: func(a store.ClaimAnswer) bool { return a.Verdict == store.VerdictWon },
 }
 
 // ended returns the last attempt of a run that ended, as far as a claim looks at it, if the history
@@ -108,6 +109,7 @@ var heartbeats = verb[store.HeartbeatRequest, store.HeartbeatAnswer]{
 	judge: func(s *step, p *page, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
 		return p.Heartbeat(s.now, q), nil
 	},
+	accepts: func(a store.HeartbeatAnswer) bool { return a.Renewed },
 }
 
 // A finish may end a run, and then the oldest is dropped. Only a stale one asks for an
@@ -134,6 +136,12 @@ var finishes = verb[store.FinishRequest, store.FinishAnswer]{
 		}
 		return p.Finish(s.now, q, nil), nil
 	},
+	accepts: func(a store.FinishAnswer) bool { return a.Recorded },
+	shorten: func(q *store.FinishRequest) bool {
+		text := []rune(q.Error)
+		q.Error = string(text[:len(text)/2])
+		return len(text) > 0
+	},
 }
 
 // Pause pauses a job, or ends its pause.
@@ -148,4 +156,6 @@ var pauses = verb[store.PauseRequest, store.PauseAnswer]{
 	judge: func(s *step, p *page, q *store.PauseRequest) (store.PauseAnswer, error) {
 		return p.SetPause(s.now, q), nil
 	},
+	// A job that was never paused may have no record, and resuming it depends on no write.
+	accepts: func(a store.PauseAnswer) bool { return a.Pause.Until != 0 },
 }
