@@ -3,8 +3,17 @@
 package main
 
 import (
+	"os"
+
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
+	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
-func main() { record.Serve(mysqlstore.Plugin) }
+func main() {
+	if len(os.Args) > 1 && os.Args[1] == "tamper" { // the conformance suite's subcommand
+		record.Serve(mysqlstore.Plugin)
+		return
+	}
+	storekit.Serve(mysqlstore.New)
+}

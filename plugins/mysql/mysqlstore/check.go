@@ -5,7 +5,9 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -28,6 +30,13 @@ var settings = []string{
 	"rpl_semi_sync_master_status", "rpl_semi_sync_source_status",
 }
 
+// otherVariables are read for warnings, but not shown.
+var otherVariables = []string{
+	"ssl_cipher", "slaves_connected", "slaves_running",
+	"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_wait_point", "rpl_semi_sync_master_timeout", "rpl_semi_sync_master_wait_no_slave",
+	"rpl_semi_sync_source_enabled", "rpl_semi_sync_source_wait_point", "rpl_semi_sync_source_timeout", "rpl_semi_sync_source_wait_no_replica",
+}
+
 func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 	s := &server{vars: map[string]string{}}
 	const engine = "SELECT COALESCE(ENGINE, 'a view') FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ? LIMIT 1"
@@ -35,7 +44,7 @@ func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	in := "'ssl_cipher','group_replication_group_name','" + strings.Join(settings, "','") + "'"
+	in := "'" + strings.Join(otherVariables, "','") + "','" + strings.Join(settings, "','") + "'"
 	for _, of := range []string{"GLOBAL VARIABLES", "GLOBAL STATUS", "SESSION STATUS"} {
 		rows, err := show(ctx, db, of+" WHERE Variable_name IN ("+in+")")
 		if err != nil {
@@ -49,6 +58,12 @@ func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 	_ = db.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'").Scan(&s.replicas)
 	if rows, _ := show(ctx, db, "REPLICA STATUS"); len(rows) > 0 {
 		s.source = cmp.Or(rows[0]["Source_Host"], rows[0]["Master_Host"])
+	}
+	// MariaDB shows these two counters to every user.
+	connected, _ := strconv.Atoi(s.vars["slaves_connected"])
+	s.replicas = max(s.replicas, connected)
+	if running, _ := strconv.Atoi(s.vars["slaves_running"]); running > 0 {
+		s.source = cmp.Or(s.source, "another server")
 	}
 	return s, nil
 }
@@ -107,15 +122,40 @@ func (s *server) check() error {
 	return nil
 }
 
-// moreSQL is what a session needs on this server, after sessionSQL.
-func (s *server) moreSQL() string {
-	if s.on("wsrep_on") {
-		return "; SET wsrep_sync_wait = 7" // after a failover the next node knows all that the one before wrote
+// semiSyncName returns the name that this server has for a variable of semi-synchronous replication.
+func (s *server) semiSyncName(suffix string) string {
+	if _, ok := s.vars["rpl_semi_sync_source_enabled"]; ok {
+		return "rpl_semi_sync_source_" + suffix
 	}
-	if s.vars["group_replication_group_name"] != "" {
-		return "; SET group_replication_consistency = 'BEFORE'" // the same
+	return "rpl_semi_sync_master_" + strings.Replace(suffix, "replica", "slave", 1)
+}
+
+// semiSync returns the value of a variable of semi-synchronous replication.
+func (s *server) semiSync(suffix string) string { return s.vars[s.semiSyncName(suffix)] }
+
+// minSemiSyncTimeout is the shortest timeout that is taken to mean "never fall back".
+const minSemiSyncTimeout = time.Hour
+
+// semiSyncWarnings lists the ways in which semi-synchronous replication can lose a claim.
+func (s *server) semiSyncWarnings() (all []string) {
+	if s.semiSync("enabled") != "ON" {
+		return nil
 	}
-	return ""
+	if s.semiSync("wait_point") == "AFTER_COMMIT" {
+		all = append(all, s.semiSyncName("wait_point")+" is AFTER_COMMIT: other sessions see a claim before a replica has it, and a failover may lose it; set it to AFTER_SYNC")
+	}
+	const risk = "a failover then loses the last claims, and their slots may run again"
+	if s.semiSync("status") != "ON" {
+		all = append(all, "semi-synchronous replication has fallen back to asynchronous: "+risk+"; check the replicas")
+	}
+	if ms, err := strconv.ParseUint(s.semiSync("timeout"), 10, 64); err == nil && ms < uint64(minSemiSyncTimeout.Milliseconds()) {
+		all = append(all, fmt.Sprintf("%s is %d: replication falls back to asynchronous when no replica responds for that many milliseconds; %s; set it to %d or more",
+			s.semiSyncName("timeout"), ms, risk, minSemiSyncTimeout.Milliseconds()))
+	}
+	if s.semiSync("wait_no_replica") == "OFF" {
+		all = append(all, s.semiSyncName("wait_no_replica")+" is OFF: replication falls back to asynchronous when the replicas disconnect; "+risk+"; set it to ON")
+	}
+	return all
 }
 
 func (s *server) warnings() (all []string) {
@@ -125,7 +165,7 @@ func (s *server) warnings() (all []string) {
 		}
 	}
 	flush := s.vars["innodb_flush_log_at_trx_commit"]
-	semiSync := s.on("rpl_semi_sync_master_status") || s.on("rpl_semi_sync_source_status")
+	semiSync := s.semiSync("enabled") == "ON"
 	warn(flush != "1", "innodb_flush_log_at_trx_commit is %s: a crash forgets the last claims, and their slots may run again; set it to 1", flush)
 	warn(s.on("log_bin") && s.vars["sync_binlog"] != "1", "sync_binlog is %s: a crash of the machine may forget the last claims, and their slots may run again; set it to 1", s.vars["sync_binlog"])
 	warn(s.vars["innodb_doublewrite"] == "OFF", "innodb_doublewrite is OFF: a crash of the machine may damage the table unless the file system prevents torn pages")
@@ -133,7 +173,7 @@ func (s *server) warnings() (all []string) {
 	warn(s.source != "", "the server can write, and replicates from %s: instances that write to both would run the same slots; all must use one", s.source)
 	warn(s.on("wsrep_on") && s.vars["wsrep_cluster_size"] != "1", "the server is a node of a Galera cluster: all instances must use the same node, or a slot may run twice")
 	warn(strings.EqualFold(s.vars["group_replication_single_primary_mode"], "OFF"), "the group has several primaries: all instances must use the same one")
-	return all
+	return append(all, s.semiSyncWarnings()...)
 }
 
 func (s *server) describe(cfg storekit.Config) store.Description {

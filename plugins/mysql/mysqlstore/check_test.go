@@ -20,6 +20,7 @@ func TestBadServers(t *testing.T) {
 		{version: "11.8.2-MariaDB-log", vars: map[string]string{"innodb_flush_log_at_trx_commit": "2"}, warned: "innodb_flush_log_at_trx_commit is 2"},
 		{version: "11.8.2-MariaDB-log", vars: map[string]string{"log_bin": "ON", "sync_binlog": "0"}, warned: "sync_binlog is 0"},
 		{version: "9.6.0", vars: map[string]string{"log_bin": "ON", "binlog_format": "STATEMENT"}, refused: "binlog_format"},
+		{version: "9.6.0", vars: map[string]string{"rpl_semi_sync_source_enabled": "ON", "rpl_semi_sync_source_wait_point": "AFTER_COMMIT"}, warned: "rpl_semi_sync_source_wait_point is AFTER_COMMIT"},
 		{version: "9.6.0", engine: "MyISAM", refused: "MyISAM"},
 	} {
 		s := &server{version: test.version, vars: test.vars, engine: test.engine}

@@ -91,7 +91,11 @@ func TestGroup(t *testing.T) {
 // outlives: a run that was granted by one server goes on at the next of the url, though the first
 // closes no connection when it stops to write.
 func outlives(t *testing.T, first, next *containers.Container, failover func()) {
-	b := mustStart(t, map[string]any{"url": fmt.Sprintf("mysql://%s,%s/jobs", first.Addr(), next.Addr()), "username": "root", "password": testPassword})
+	a := newAdmin(t, serverURL(first))
+	a.exec("CREATE USER app IDENTIFIED BY 'pw'")
+	a.exec(tableSQL(defaultTable))
+	a.exec(GrantSQL(defaultTable, "app"))
+	b := mustStart(t, map[string]any{"url": fmt.Sprintf("mysql://app:pw@%s,%s/jobs", first.Addr(), next.Addr())})
 	q := claimOf("outlives")
 	won, err := b.Claim(t.Context(), q)
 	if err != nil {
@@ -114,6 +118,7 @@ func severalWriters(t *testing.T, first, second *containers.Container) {
 	for _, c := range []*containers.Container{first, second} {
 		nodes = append(nodes, mustStart(t, map[string]any{"url": serverURL(c)}))
 	}
+	mustStart(t, map[string]any{"url": fmt.Sprintf("mysql://%s,%s/jobs", first.Addr(), second.Addr()), "username": "root", "password": testPassword})
 	about, err := nodes[0].Describe(t.Context())
 	if err != nil || !strings.Contains(strings.Join(about.Warnings, "\n"), "must use the same") {
 		t.Fatalf("%+v, %v", about, err)

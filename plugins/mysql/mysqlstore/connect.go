@@ -6,7 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"slices"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -19,15 +19,34 @@ import (
 // password or certificate is noticed.
 const maxLifetime = time.Hour
 
-// silentFor is how long a server that did not let the plugin in is asked after the others:
-// a call may be over before one that does not answer is given up, and would never reach them.
-const silentFor = time.Minute
-
-// connector opens connections for a pool.
+// connector opens connections for a pool. If the url has several hosts, all connections go to
+// the host that the last host check selected; see failover.go.
 type connector struct {
-	cfg     storekit.Config
-	moreSQL string   // for each session, after sessionSQL: what this server needs
-	failed  sync.Map // address → when the server last failed to let the plugin in
+	cfg        storekit.Config
+	log        *slog.Logger
+	life       context.Context // ends background work when the connector is stopped
+	cancel     context.CancelFunc
+	background sync.WaitGroup
+
+	mu        sync.Mutex
+	selected  selection
+	check     *hostCheck // the check in flight, or nil
+	connected identity   // the server that accepted the latest connection
+}
+
+// newConnector returns a connector, which the caller must stop.
+func newConnector(cfg storekit.Config, log *slog.Logger) *connector {
+	c := &connector{cfg: cfg, log: log}
+	c.life, c.cancel = context.WithCancel(context.Background())
+	return c
+}
+
+// stop ends the connector's background work and waits for it.
+func (c *connector) stop() {
+	c.mu.Lock() // so that no host check starts during Wait
+	c.cancel()
+	c.mu.Unlock()
+	c.background.Wait()
 }
 
 func newPool(c *connector) *sql.DB {
@@ -50,53 +69,91 @@ func leave(db *sql.DB, err error) {
 // Driver is for package sql.
 func (c *connector) Driver() driver.Driver { return mysql.MySQLDriver{} }
 
-// Connect connects to the first of the servers that lets the plugin in and can write.
+// Connect connects to the url's only host, or to the primary among several hosts.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	all, err := servers(c.cfg)
 	if err != nil {
 		return nil, errors.New(err.Error()) // of no class: it is not the call that is invalid
 	}
-	var errs []error
-	for _, s := range c.order(all, time.Now()) {
-		conn, err := c.connect(ctx, s)
-		if err == nil {
-			c.failed.Delete(s.Addr)
-			return conn, nil
+	if len(all) == 1 {
+		h := c.dial(ctx, all[0], false)
+		if err := h.writeError(); err != nil {
+			h.close()
+			return nil, err
 		}
-		c.failed.Store(s.Addr, time.Now())
-		errs = append(errs, fmt.Errorf("%s: %w", s.Addr, err))
-		if ctx.Err() != nil {
-			break // the others were not asked
-		}
+		c.logServerChange(h)
+		return h.conn, nil
 	}
-	return nil, errors.Join(errs...)
+	if conn, err := c.connectSelected(ctx, all); err == nil {
+		return conn, nil
+	}
+	if err := c.checkHosts(ctx); err != nil {
+		return nil, err
+	}
+	return c.connectSelected(ctx, all)
 }
 
-// order puts those that failed a moment ago last, in the order in which they did.
-func (c *connector) order(all []*mysql.Config, now time.Time) []*mysql.Config {
-	failed := map[string]time.Time{}
-	for _, s := range all {
-		if at, ok := c.failed.Load(s.Addr); ok && now.Sub(at.(time.Time)) < silentFor {
-			failed[s.Addr] = at.(time.Time)
-		}
+// logServerChange logs a warning if h is another server than that of the previous connection.
+// A single address can lead to another server too, through DNS or a proxy.
+func (c *connector) logServerChange(h *host) {
+	c.mu.Lock()
+	previous := c.connected
+	c.connected = h.id
+	c.mu.Unlock()
+	if previous != (identity{}) && previous != h.id {
+		c.log.Warn("the MySQL server changed", "from", previous.String(), "to", h.id.String(), "address", h.addr)
 	}
-	return slices.SortedStableFunc(slices.Values(all), func(a, b *mysql.Config) int { return failed[a.Addr].Compare(failed[b.Addr]) })
 }
 
-// sessionSQL is what every session needs, whatever the server's defaults and the parameters in
-// url: text in UTF-8, since quotes are escaped as there, and others read them otherwise. A step
-// sees all that the one before it wrote. And who waits for a lock in vain soon lets go of those
-// that it has: the server does not notice that the plugin no longer waits.
+// sessionSQL sets what the backend relies on, whatever the server's defaults and the parameters
+// in url are:
+//
+//   - Text is UTF-8, because the driver escapes quotes for that encoding.
+//   - A step sees everything that the previous step wrote.
+//   - The SQL mode does not change the meaning of a statement, and no limit meant for
+//     interactive users truncates or rejects a statement.
+//   - A lock wait ends soon, because the server does not notice that the caller has timed out.
+//   - A client that is cut off loses its locks after 2 s. The net timeouts cover a partly sent
+//     request or response. MariaDB's idle timeouts would override the wait_timeout in [begin].
 const sessionSQL = `SET NAMES utf8mb4; SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED; ` +
-	`SET autocommit = 1, completion_type = 0, sql_select_limit = 18446744073709551615, ` +
-	`innodb_lock_wait_timeout = 1, lock_wait_timeout = 5`
+	`SET autocommit = 1, completion_type = 0, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION', ` +
+	`sql_select_limit = 18446744073709551615, sql_safe_updates = 0, sql_big_selects = 1, ` +
+	`innodb_lock_wait_timeout = 1, lock_wait_timeout = 5, net_read_timeout = 2, net_write_timeout = 2` +
+	` /*M! , idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0 */`
 
-var errReadOnly = errors.New("the server is read-only")
-
-func (c *connector) connect(ctx context.Context, s *mysql.Config) (driver.Conn, error) {
+// dial connects to a host, sets up the session and reads the server's state, including its
+// replication state if withRole is true. The caller must close the result or use its connection.
+func (c *connector) dial(ctx context.Context, s *mysql.Config, withRole bool) *host {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Duration("connectTimeout"))
 	defer cancel()
-	s.MultiStatements, s.InterpolateParams = true, true
+	h := &host{addr: s.Addr}
+	var err error
+	if h.conn, err = openConn(ctx, s); err == nil {
+		err = h.startSession(ctx)
+	}
+	if err == nil && withRole {
+		err = h.readRole(ctx, quote(c.cfg.String("table")))
+	}
+	if err != nil {
+		h.err = fmt.Errorf("%s: %w", s.Addr, err)
+	}
+	return h
+}
+
+// driverConn lists the methods of the driver's connections that package sql uses.
+type driverConn interface {
+	driver.Conn
+	driver.ConnBeginTx
+	driver.ConnPrepareContext
+	driver.ExecerContext
+	driver.QueryerContext
+	driver.NamedValueChecker
+	driver.SessionResetter
+	driver.Validator
+}
+
+func openConn(ctx context.Context, s *mysql.Config) (driverConn, error) {
+	s.MultiStatements, s.InterpolateParams, s.ColumnsWithAlias = true, true, false
 	s.Logger = &mysql.NopLogger{}
 	if err := s.Apply(mysql.Charset("utf8mb4", "")); err != nil {
 		return nil, err
@@ -109,26 +166,5 @@ func (c *connector) connect(ctx context.Context, s *mysql.Config) (driver.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	if err := prepare(ctx, conn, sessionSQL+c.moreSQL); err != nil {
-		return nil, errors.Join(err, conn.Close())
-	}
-	return conn, nil
-}
-
-// prepare sets a session up, on a server that can write. A node of Galera that is without its
-// cluster is not read-only, but refuses a transaction.
-func prepare(ctx context.Context, conn driver.Conn, session string) error {
-	rows, err := conn.(driver.QueryerContext).QueryContext(ctx, session+`; START TRANSACTION; ROLLBACK; SELECT CAST(@@global.read_only AS CHAR)`, nil)
-	if err != nil {
-		return err
-	}
-	defer rows.Close()
-	readOnly := make([]driver.Value, 1)
-	if err := rows.Next(readOnly); err != nil {
-		return err
-	}
-	if text := fmt.Sprintf("%s", readOnly[0]); text != "0" && text != "OFF" { // MariaDB has words for it
-		return errReadOnly
-	}
-	return nil
+	return conn.(driverConn), nil
 }

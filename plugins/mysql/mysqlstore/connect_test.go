@@ -3,28 +3,13 @@ package mysqlstore
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"testing"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
-
 	"github.com/anarchon-go/anarchon/storekit"
 )
-
-// TestOrder: in the middle of a failover no server will do. Each is then the first in turn, or one
-// that is silent would use up every call.
-func TestOrder(t *testing.T) {
-	c, now := &connector{}, time.Now()
-	all := []*mysql.Config{{Addr: "silent"}, {Addr: "promoted"}}
-	c.failed.Store("promoted", now.Add(-2*time.Second))
-	c.failed.Store("silent", now.Add(-time.Second))
-	for after, want := range map[time.Duration]string{0: "promoted", silentFor: "silent"} {
-		if got := c.order(all, now.Add(after))[0].Addr; got != want {
-			t.Errorf("after %v the first is %s; want %s", after, got, want)
-		}
-	}
-}
 
 // TestSilentServer: a server that is gone without a word does not keep the next one of the url
 // from being asked, however short the calls are.
@@ -49,7 +34,8 @@ func TestSilentServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &connector{cfg: cfg}
+	c := newConnector(cfg, slog.New(slog.DiscardHandler))
+	defer c.stop()
 	for range 100 {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		if _, err := c.Connect(ctx); err == nil {

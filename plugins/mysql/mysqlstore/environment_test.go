@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -62,29 +61,6 @@ func (a *admin) hangUp(user string) {
 	}
 }
 
-// TestReadOnlyLater: after a failover the plugin finds the server that can write.
-func TestReadOnlyLater(t *testing.T) {
-	first := privateServer(t, containers.Spec{Image: "mariadb-11.8"})
-	second := privateServer(t, containers.Spec{Image: "mariadb-11.8", Command: []string{"--read-only"}})
-	o := map[string]any{"url": fmt.Sprintf("mysql://%s,%s/jobs", second.Addr(), first.Addr()), "username": "root", "password": testPassword}
-	refused(t, with(o, "url", "mysql://"+second.Addr()+"/jobs"), store.ErrNotApplied, "name the primary")
-	b := mustStart(t, o)
-	works(t, b)
-	newAdmin(t, serverURL(second)).exec("SET GLOBAL read_only = 0")
-	mustStart(t, with(o, "url", "mysql://"+second.Addr()+"/jobs")) // as the replica would have the table
-	newAdmin(t, serverURL(first)).exec("SET GLOBAL read_only = 1")
-	newAdmin(t, serverURL(first)).hangUp("root")
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		a, err := b.Claim(t.Context(), claimOf("after"))
-		if err == nil && a.Verdict == store.VerdictWon {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%+v, %v", a, err)
-		}
-	}
-}
-
 // TestTLS: the server proves who it is, or is refused.
 func TestTLS(t *testing.T) {
 	cert, key := certtest.SelfSigned(t, "a test")
@@ -107,6 +83,7 @@ func TestTLS(t *testing.T) {
 			refused(t, with(o, "tls", true), store.ErrNotApplied, "certificate")
 			refused(t, with(o, "caFile", write("other.pem", other)), store.ErrNotApplied, "certificate")
 			works(t, mustStart(t, with(o, "caFile", write("ca.pem", cert))))
+			checkVerifyCA(t, c, write("ca.pem", cert))
 			b := mustStart(t, with(o, "url", "mysql://"+c.Addr()+"/jobs?ssl-mode=REQUIRED", "username", "root", "password", testPassword))
 			about, err := b.Describe(t.Context())
 			if err != nil || !strings.Contains(fmt.Sprint(about.Settings), "TLS_") {

@@ -1,8 +1,11 @@
 package mysqlstore
 
 import (
+	"database/sql/driver"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
@@ -59,6 +62,8 @@ func explain(doing string, err error) error {
 		}
 	} else if errors.Is(err, errReadOnly) {
 		hint = "it is a replica, or was made so; name the primary in url, or all servers"
+	} else if disconnected(err) {
+		hint = backend.Hint(io.EOF)
 	} else {
 		hint = backend.Hint(err)
 	}
@@ -75,14 +80,41 @@ func explain(doing string, err error) error {
 	return err
 }
 
-// demoted reports whether a server has become read-only, or is without its cluster.
-func demoted(err error) bool {
-	var e *mysql.MySQLError
-	return errors.As(err, &e) && (e.Number == 1047 || e.Number == 1290 || e.Number == 1836)
+// explainStart is [explain] for an error at the start. It marks conditions that can end without a
+// change of configuration as [store.ErrAway], so that StartWithoutStore waits for the server.
+func explainStart(err error) error {
+	switch {
+	case backend.Classed(err):
+		return err
+	case errors.Is(err, errSeveralWriters):
+		return backend.Invalid("%v", err)
+	case hasNumber(err, 1044, 1045, 1049): // waiting does not correct a login or a database name
+	case disconnected(err), demoted(err), hasNumber(err, 1053), // 1053: the server is shutting down
+		errors.Is(err, errReadOnly), errors.Is(err, errNotPrimary), errors.Is(err, errRecordChanged):
+		text := strings.TrimPrefix(explain("start", err).Error(), store.ErrNotApplied.Error()+": ")
+		return fmt.Errorf("%w: %s", store.ErrAway, text)
+	}
+	return explain("start", err)
 }
 
-// denied reports whether a right is missing.
-func denied(err error) bool {
-	var e *mysql.MySQLError
-	return errors.As(err, &e) && (e.Number == 1044 || e.Number == 1142)
+// disconnected reports whether the peer closed the connection. The driver replaces the network's
+// error with its own, and does not export the error for a failed write during the handshake.
+func disconnected(err error) bool {
+	return errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn) ||
+		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || strings.Contains(err.Error(), ": bad connection")
 }
+
+// hasNumber reports whether err is an error of the server with one of the numbers.
+func hasNumber(err error, numbers ...uint16) bool {
+	e, ok := errors.AsType[*mysql.MySQLError](err)
+	return ok && slices.Contains(numbers, e.Number)
+}
+
+// demoted reports whether a server has become read-only, or is without its cluster.
+func demoted(err error) bool { return hasNumber(err, 1036, 1047, 1290, 1792, 1836) }
+
+// tableUnavailable reports whether the table is missing, or the user lacks a privilege on it.
+func tableUnavailable(err error) bool { return denied(err) || hasNumber(err, 1146) }
+
+// denied reports whether a right is missing.
+func denied(err error) bool { return hasNumber(err, 1044, 1142) }

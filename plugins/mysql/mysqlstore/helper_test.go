@@ -96,7 +96,7 @@ func with(options map[string]any, more ...any) map[string]any {
 // start configures a backend, which is closed with the test.
 func start(t testing.TB, options map[string]any) (storekit.Backend, error) {
 	t.Helper()
-	b := Plugin.New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
 	cfg, err := storekit.ReadConfig(b.Info().Options, options)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,9 @@ package mysqlstore
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
+	"log/slog"
 	"regexp"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -12,28 +14,45 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// open looks at the server, makes the table if it is missing, and opens a pool.
+// openWith returns the plugin's Open function for a logger.
+func openWith(log *slog.Logger) func(context.Context, storekit.Config) (record.Store, store.Description, error) {
+	return func(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
+		return openStore(ctx, cfg, log)
+	}
+}
+
+// open is the Open function of [Plugin], which is given no logger.
 func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
+	return openStore(ctx, cfg, slog.Default())
+}
+
+// openStore inspects the server, creates the table if it is missing, and opens a pool.
+func openStore(ctx context.Context, cfg storekit.Config, log *slog.Logger) (record.Store, store.Description, error) {
 	if err := checkTable(cfg.String("table")); err != nil {
 		return nil, store.Description{}, err
 	}
 	if _, err := servers(cfg); err != nil {
 		return nil, store.Description{}, err
 	}
-	c := &connector{cfg: cfg}
-	s, err := look(ctx, c, cfg)
-	if err != nil {
-		return nil, store.Description{}, explain("start", err)
+	c := newConnector(cfg, log)
+	t := &table{db: newPool(c), connector: c, name: quote(cfg.String("table"))}
+	s, err := look(ctx, t.db, cfg)
+	if err == nil && s.engine == "" {
+		err = c.checkHosts(ctx) // records the primary in the new table
 	}
-	c.moreSQL = s.moreSQL()
-	return &table{newPool(c), quote(cfg.String("table")), s.on("wsrep_on")}, s.describe(cfg), nil
+	if err != nil {
+		t.Close()
+		return nil, store.Description{}, explainStart(err)
+	}
+	t.singly = s.on("wsrep_on")
+	m := &monitor{connector: c, db: t.db, semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON"}
+	c.background.Go(func() { m.run(c.life) })
+	return t, s.describe(cfg), nil
 }
 
-// look finds out what the server is, on a connection of its own.
-func look(ctx context.Context, c *connector, cfg storekit.Config) (*server, error) {
+// look inspects the server, and creates the table if it is missing.
+func look(ctx context.Context, pool *sql.DB, cfg storekit.Config) (*server, error) {
 	name := cfg.String("table")
-	pool := newPool(c)
-	defer pool.Close()
 	s, err := inspect(ctx, pool, name)
 	if err == nil {
 		err = s.check()

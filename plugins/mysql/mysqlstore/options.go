@@ -12,14 +12,15 @@ import (
 // Version is the plugin's version.
 const Version = "0.2.0"
 
-// Plugin is the backend.
+// Plugin is the backend. Prefer [New] to Plugin.New, which logs changes of server to
+// the default logger instead of the logger in its environment.
 var Plugin = record.Plugin{
 	Name: "mysql", Version: Version, Open: open,
 	Options: slices.Concat(
 		[]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Required: true, Secret: true,
-				Help: "The database, as mysql://[user[:password]@]host[:port]/database, or as the Go driver has it, user:password@tcp(host:3306)/database. It must exist. Hosts with commas: the one that can write is taken.",
+				Help: "The database, as mysql://[user[:password]@]host[:port]/database, or as the Go driver has it, user:password@tcp(host:3306)/database. It must exist. Hosts with commas: the primary is used, and the others must be read-only or nodes of the same cluster.",
 			},
 			{Name: "username", Type: storekit.TypeString, Help: "The user, if not in url."},
 			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url; best as @file, which is read again for each connection."},
@@ -49,7 +50,13 @@ var Plugin = record.Plugin{
 const defaultTable = "anarchon"
 
 // New makes a backend that is not configured yet. It is a [storekit.Factory].
-func New(env storekit.Env) storekit.Backend { return Plugin.New(env) }
+func New(env storekit.Env) storekit.Backend {
+	p := Plugin
+	if env.Logger != nil {
+		p.Open = openWith(env.Logger)
+	}
+	return p.New(env)
+}
 
 // Info says what the plugin is, with all of its options. It does no I/O.
 func Info() storekit.Info { return New(storekit.Env{}).Info() }

@@ -3,6 +3,7 @@ package mysqlstore
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/storekit"
@@ -49,7 +50,9 @@ func Setup(ctx context.Context, cfg storekit.Config, user string) error {
 	if err != nil {
 		return err
 	}
-	pool := newPool(&connector{cfg: cfg})
+	c := newConnector(cfg, slog.New(slog.DiscardHandler))
+	defer c.stop()
+	pool := newPool(c)
 	defer pool.Close()
 	_, err = pool.ExecContext(ctx, script)
 	return explain("set-up", err)

@@ -52,7 +52,9 @@ func TestFrozenStep(t *testing.T) {
 	}
 	t.Run("a row", func(t *testing.T) { withRow(t, on(t)) })
 	t.Run("a row of MySQL", func(t *testing.T) {
-		withRow(t, map[string]any{"url": serverURL(privateServer(t, containers.Spec{Image: "mysql-9.6"}))})
+		o := map[string]any{"url": serverURL(privateServer(t, containers.Spec{Image: "mysql-9.6"}))}
+		withRow(t, o)
+		cutOffDuringLargeResponse(t, o)
 	})
 }
 

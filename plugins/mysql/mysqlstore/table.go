@@ -15,9 +15,10 @@ import (
 // table keeps the records. A step is two packets of statements: one locks and reads, the other
 // writes and commits.
 type table struct {
-	db     *sql.DB
-	name   string // quoted
-	singly bool   // each statement is a packet: see packets
+	db        *sql.DB
+	connector *connector
+	name      string // quoted
+	singly    bool   // each statement is a packet: see packets
 }
 
 // packets are those in which statements are sent: one, but for Galera. When it undoes a
@@ -40,7 +41,10 @@ func (t *table) packets(query string, args []any) iter.Seq2[string, []any] {
 }
 
 // Close ends the connections.
-func (t *table) Close() error { return t.db.Close() }
+func (t *table) Close() error {
+	defer t.connector.stop()
+	return t.db.Close()
+}
 
 // Read reads in one statement, which sees the table as it was at one moment.
 func (t *table) Read(ctx context.Context, ranges []record.Range) ([]record.Record, int64, error) {

@@ -1,6 +1,8 @@
 package mysqlstore
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"net/url"
 	"regexp"
 	"strings"
@@ -17,9 +19,9 @@ var form = backend.Form{
 	Path:  true,
 }
 
-// driverForm is what the driver's own form has and a url has not: protocol(address), or
-// nothing, before the database.
-var driverForm = regexp.MustCompile(`^(.*@)?([a-z0-9]+\([^)]*\))?/`)
+// driverForm is what the driver's own form has and a url has not: protocol(address),
+// (address) or nothing before the database.
+var driverForm = regexp.MustCompile(`^(.*@)?([a-z0-9]*\([^)]*\))?/`)
 
 // scheme begins a url. Tools for migrations put the driver's tcp(host) into one.
 var (
@@ -34,7 +36,10 @@ var login = regexp.MustCompile(`(?i)^(user|username|password)$`)
 // servers are the configurations of connections, one for each host that the url names, as
 // the options are at this moment: secrets and certificates change while a service runs.
 func servers(cfg storekit.Config) ([]*mysql.Config, error) {
-	text, parameters := cutParameters(strings.TrimSpace(cfg.Current("url")))
+	text, parameters, verifyCA := cutParameters(strings.TrimSpace(cfg.Current("url")))
+	if strings.Contains("&"+parameters, "&strict=") { // the driver panics on it
+		return nil, backend.Invalid("url has strict after ?, which the Go driver no longer supports; leave it out")
+	}
 	secure := false
 	var all []*mysql.Config
 	if !scheme.MatchString(text) && driverForm.MatchString(text) {
@@ -77,9 +82,29 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 		}
 		if t != nil {
 			c.TLS, c.AllowFallbackToPlaintext = t, false
+			// Without caFile the name is still checked, because anyone can get a certificate
+			// from one of the system's authorities.
+			if verifyCA && t.RootCAs != nil && !t.InsecureSkipVerify {
+				verifyChainOnly(t)
+			}
 		}
 	}
 	return all, nil
+}
+
+// verifyChainOnly makes t accept a certificate for any host name, if t.RootCAs signed it.
+func verifyChainOnly(t *tls.Config) {
+	t.InsecureSkipVerify = true // replaced by VerifyConnection
+	t.VerifyConnection = func(state tls.ConnectionState) error {
+		options := x509.VerifyOptions{Roots: t.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, cert := range state.PeerCertificates[1:] {
+			options.Intermediates.AddCert(cert)
+		}
+		if _, err := state.PeerCertificates[0].Verify(options); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+		}
+		return nil
+	}
 }
 
 // modes are MySQL's words for TLS in the driver's.
@@ -88,7 +113,8 @@ var modes = map[string]string{
 }
 
 // cutParameters cuts what follows a ? after the host. Other programs call TLS by other names.
-func cutParameters(text string) (server, parameters string) {
+// The result verifyCA is true for ssl-mode=VERIFY_CA, for which the driver has no equivalent.
+func cutParameters(text string) (server, parameters string, verifyCA bool) {
 	begin := strings.LastIndexByte(text, '@') + 1
 	host, parameters, _ := strings.Cut(text[begin:], "?")
 	var all []string
@@ -96,11 +122,12 @@ func cutParameters(text string) (server, parameters string) {
 		name, value, _ := strings.Cut(p, "=")
 		switch strings.ToLower(name) {
 		case "ssl-mode", "sslmode", "ssl_mode":
-			if mode, known := modes[strings.ReplaceAll(strings.ToLower(value), "-", "_")]; known {
-				p = "tls=" + mode
+			value = strings.ReplaceAll(strings.ToLower(value), "-", "_")
+			if mode, known := modes[value]; known {
+				p, verifyCA = "tls="+mode, value == "verify_ca"
 			}
 		}
 		all = append(all, p)
 	}
-	return text[:begin] + host, strings.Join(all, "&")
+	return text[:begin] + host, strings.Join(all, "&"), verifyCA
 }

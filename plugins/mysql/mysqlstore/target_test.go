@@ -29,16 +29,19 @@ func TestURLs(t *testing.T) {
 		"mysql://app:p%40w@tcp(db:3307)/jobs":            "app:p@w tcp(db:3307) jobs",
 		"app:p://w@tcp(db)/jobs":                         "app:p://w tcp(db:3306) jobs",
 		"app:pw@tcp(db)/jobs?ssl-mode=REQUIRED":          "app:pw tcp(db:3306) jobs tls=skip",
+		"app:pw@(db:3307)/jobs":                          "app:pw tcp(db:3307) jobs",
 
-		"mysql://app:s3cret@db":              "! names no database",
-		"app:s3cret@tcp(db)/":                "! names no database",
-		"mysql://app:s3cret/x@db/jobs":       "! %2F",
-		"postgres://app:s3cret@db/jobs":      "! mysql://",
-		"jdbc:mysql://db/jobs?user=s3cret":   "! mysql://",
-		"app:s3cret@tcp(db)/jobs?tls=maybe":  "! url",
-		"mysql://db/jobs?password=s3cret":    "! before the host",
-		"app@tcp(db)/jobs?Password='s3cret'": "! before the host",
-		"mysql://app:s3cret@db/jobs?tls=%zz": "! after ?",
+		"app:s3cret@tcp(db)/jobs?strict=true":             "! strict",
+		"mysql://app:s3cret@db/jobs?loc=UTC&strict=false": "! strict",
+		"mysql://app:s3cret@db":                           "! names no database",
+		"app:s3cret@tcp(db)/":                             "! names no database",
+		"mysql://app:s3cret/x@db/jobs":                    "! %2F",
+		"postgres://app:s3cret@db/jobs":                   "! mysql://",
+		"jdbc:mysql://db/jobs?user=s3cret":                "! mysql://",
+		"app:s3cret@tcp(db)/jobs?tls=maybe":               "! url",
+		"mysql://db/jobs?password=s3cret":                 "! before the host",
+		"app@tcp(db)/jobs?Password='s3cret'":              "! before the host",
+		"mysql://app:s3cret@db/jobs?tls=%zz":              "! after ?",
 	} {
 		t.Run(url, func(t *testing.T) {
 			cfg, err := storekit.ReadConfig(Info().Options, map[string]any{"url": url})

@@ -1,0 +1,155 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/go-sql-driver/mysql"
+)
+
+// selection is the result of the last successful host check. It is zero before the first.
+type selection struct {
+	addr   string
+	record primaryRecord // Writer is set even if the table has no record yet
+}
+
+// hostCheck is one inspection of all hosts, which concurrent callers share.
+type hostCheck struct {
+	done chan struct{}
+	err  error // valid once done is closed
+}
+
+func (c *connector) selection() selection {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.selected
+}
+
+// connectSelected connects to the selected host, and verifies that the host is still the primary.
+func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (driver.Conn, error) {
+	selected := c.selection()
+	i := slices.IndexFunc(all, func(s *mysql.Config) bool { return s.Addr == selected.addr })
+	if i < 0 {
+		return nil, errors.New("no host of the url is selected")
+	}
+	h := c.dial(ctx, all[i], true)
+	err := h.writeError()
+	becameReplica := h.replication == replicationOn && h.cluster == "" && !selected.record.Replicates
+	if err == nil && (h.writer() != selected.record.Writer || becameReplica || h.record.Generation > selected.record.Generation) {
+		err = fmt.Errorf("%s: %w: its role has changed", h.addr, errNotPrimary)
+	}
+	if err != nil {
+		h.close()
+		return nil, err
+	}
+	c.logServerChange(h)
+	return &primaryConn{h.conn, c, h.addr, h.writer()}, nil
+}
+
+// primaryConn is a connection that the pool discards once another host has been selected.
+type primaryConn struct {
+	driverConn
+	connector    *connector
+	addr, writer string
+}
+
+// ResetSession is called by package sql before it reuses the connection.
+func (p *primaryConn) ResetSession(ctx context.Context) error {
+	if s := p.connector.selection(); s.addr != p.addr || s.record.Writer != p.writer {
+		return driver.ErrBadConn
+	}
+	return p.driverConn.ResetSession(ctx)
+}
+
+// checkHosts selects the primary. The check continues after ctx ends, because a call can have
+// less time than it takes to give up on an unresponsive host.
+func (c *connector) checkHosts(ctx context.Context) error {
+	c.mu.Lock()
+	if err := c.life.Err(); err != nil {
+		c.mu.Unlock()
+		return err
+	}
+	check := c.check
+	if check == nil {
+		check = &hostCheck{done: make(chan struct{})}
+		c.check = check
+		c.background.Go(func() {
+			defer close(check.done)
+			for range 5 {
+				if check.err = c.selectPrimary(c.life); !errors.Is(check.err, errRecordChanged) {
+					break
+				}
+			}
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.check = nil
+		})
+	}
+	c.mu.Unlock()
+	select {
+	case <-check.done:
+		return check.err
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// selectPrimary inspects all hosts concurrently, chooses the primary and records the choice.
+func (c *connector) selectPrimary(ctx context.Context) error {
+	all, err := servers(c.cfg)
+	if err != nil {
+		return errors.New(err.Error()) // without a class, as in Connect
+	}
+	if len(all) == 1 {
+		return nil
+	}
+	hosts := make([]*host, len(all))
+	var dials sync.WaitGroup
+	for i, s := range all {
+		dials.Go(func() { hosts[i] = c.dial(ctx, s, true) })
+	}
+	dials.Wait()
+	for _, h := range hosts {
+		defer h.close()
+	}
+	known := c.selection().record
+	h, err := choosePrimary(hosts, known)
+	if err != nil {
+		c.deselect(hosts)
+		return err
+	}
+	if err := checkSingleWriter(hosts); err != nil {
+		c.log.Error("several MySQL hosts accept writes", "using", h.addr, "error", err)
+	}
+	next := nextRecord(h, hosts, known)
+	if c.cfg.Bool("create") {
+		ctx, cancel := context.WithTimeout(ctx, c.cfg.Duration("connectTimeout"))
+		defer cancel()
+		if err := h.writeRecord(ctx, quote(c.cfg.String("table")), next); err != nil && !tableUnavailable(err) {
+			if errors.Is(err, errRecordChanged) {
+				return err
+			}
+			return fmt.Errorf("%s: %w: recording it failed: %v", h.addr, errNotPrimary, err)
+		}
+	}
+	next.Lineage, next.Generation = h.record.Lineage, h.record.Generation // as stored
+	c.mu.Lock()
+	c.selected = selection{h.addr, next}
+	c.mu.Unlock()
+	c.logServerChange(h)
+	return nil
+}
+
+// deselect retires the open connections if the selected host responded but is no longer the
+// primary. The server itself does not stop writes to a replica, or those of an administrator.
+func (c *connector) deselect(hosts []*host) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if slices.ContainsFunc(hosts, func(h *host) bool { return h.addr == c.selected.addr && h.err == nil }) {
+		c.selected.addr = ""
+	}
+}

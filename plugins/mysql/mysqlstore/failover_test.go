@@ -1,0 +1,221 @@
+package mysqlstore
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// logBuffer collects log lines.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *logBuffer) count(line string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), line)
+}
+
+func openLoggedTable(t *testing.T, options map[string]any) (*table, *logBuffer) {
+	t.Helper()
+	cfg, err := storekit.ReadConfig(Info().Options, options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := &logBuffer{}
+	s, _, err := openStore(t.Context(), cfg, slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.(*table).Close() })
+	return s.(*table), log
+}
+
+// replicatedPair is a primary and its replica, each behind a proxy that can simulate an outage.
+// Its options name both hosts, and a user with the documented least privileges.
+type replicatedPair struct {
+	primary, replica     *admin
+	toPrimary, toReplica *testproxy.Proxy
+	options              map[string]any
+}
+
+func startReplicatedPair(t *testing.T, image string) *replicatedPair {
+	var servers []*containers.Container
+	for id := 1; id <= 2; id++ {
+		servers = append(servers, privateServer(t, containers.Spec{
+			Image: image, Command: []string{"--log-bin=binlog", fmt.Sprint("--server-id=", id), "--skip-name-resolve"},
+			Files: map[string]string{"/var/lib/mysql/auto.cnf": fmt.Sprintf("[auto]\nserver-uuid=aaaaaaaa-aaaa-aaaa-aaaa-%012d\n", id)},
+		}))
+	}
+	p := &replicatedPair{
+		primary: newAdmin(t, serverURL(servers[0])), toPrimary: testproxy.Start(t, servers[0].Addr(), nil),
+		replica: newAdmin(t, serverURL(servers[1])), toReplica: testproxy.Start(t, servers[1].Addr(), nil),
+	}
+	p.options = map[string]any{"url": fmt.Sprintf("mysql://app:pw@%s,%s/jobs", p.toPrimary.Addr(), p.toReplica.Addr()), "connectTimeout": "30s"}
+	ip, err := servers[0].IP(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.primary.exec("CREATE USER copier IDENTIFIED BY 'pw'")
+	p.primary.exec("GRANT REPLICATION SLAVE ON *.* TO copier")
+	p.primary.exec("RESET MASTER")
+	source := "CHANGE MASTER TO MASTER_HOST = '" + ip + "', MASTER_USER = 'copier', MASTER_PASSWORD = 'pw'"
+	if strings.HasPrefix(image, "mysql") {
+		source += ", GET_MASTER_PUBLIC_KEY = 1"
+	}
+	p.replica.exec(source)
+	p.replica.exec("START REPLICA")
+	p.primary.exec("CREATE USER app IDENTIFIED BY 'pw'")
+	p.primary.exec(tableSQL(defaultTable))
+	p.primary.exec(GrantSQL(defaultTable, "app"))
+	p.awaitReplica(t)
+	return p
+}
+
+// awaitReplica waits until the replica has applied everything that the primary has written.
+func (p *replicatedPair) awaitReplica(t *testing.T) {
+	t.Helper()
+	status, err := show(t.Context(), p.primary.db, "MASTER STATUS")
+	if err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, "the replica has caught up", func() bool {
+		return p.replica.value(fmt.Sprintf("SELECT COALESCE(MASTER_POS_WAIT('%s', %s, 1), -1)", status[0]["File"], status[0]["Position"])) != "-1"
+	})
+}
+
+// checkNoWrite checks that steps fail, finally for the given reason.
+func checkNoWrite(t *testing.T, tab *table, reason string) {
+	t.Helper()
+	await.Success(t, "a step fails with "+reason, func() error {
+		err := put(t, tab, `"misplaced"`, func() {})
+		if err == nil {
+			t.Fatalf("a step succeeded; want an error with %q", reason)
+		}
+		if !strings.Contains(err.Error(), reason) {
+			return err
+		}
+		return nil
+	})
+}
+
+// TestPrimaryAndReplica covers MariaDB, which shows its replication state to every user, and
+// MySQL, which does not.
+func TestPrimaryAndReplica(t *testing.T) {
+	for image, replicaReason := range map[string]string{"mariadb-11.8": "it is a replica", "mysql-8.0": "it may be a replica"} {
+		t.Run(image, func(t *testing.T) {
+			p := startReplicatedPair(t, image)
+			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
+			works(t, mustStart(t, with(p.options, "url", "mysql://app:pw@"+p.toPrimary.Addr()+"/jobs")))
+
+			t.Log("the primary restarts beside a replica that accepts writes")
+			p.toReplica.SetUnreachable(true)
+			if image == "mysql-8.0" {
+				refused(t, p.options, store.ErrAway, "REPLICATION CLIENT")
+				p.toReplica.SetUnreachable(false)
+				p.replica.exec("SET GLOBAL read_only = 1")
+			}
+			tab, log := openLoggedTable(t, p.options)
+			checkHosts := func() {
+				t.Helper()
+				for range 2 { // the first call may join a check that began earlier
+					if err := tab.connector.checkHosts(t.Context()); err != nil {
+						t.Log(err)
+					}
+				}
+			}
+			write := func(data string, to *admin) {
+				t.Helper()
+				await.Success(t, "a step succeeds", func() error { return put(t, tab, data, func() {}) })
+				if got := to.value("SELECT data FROM anarchon WHERE k = 'job.default.a'"); got != data {
+					t.Fatalf("the primary has %s; want %s", got, data)
+				}
+			}
+			p.toReplica.SetUnreachable(false)
+			p.replica.exec("SET GLOBAL read_only = 0")
+			checkHosts()
+			if log.count("several MySQL hosts accept writes") == 0 {
+				t.Error("the writable replica was not logged")
+			}
+			p.awaitReplica(t)
+			p.toPrimary.SetUnreachable(true)
+			checkNoWrite(t, tab, replicaReason)
+			refused(t, p.options, store.ErrAway, replicaReason)
+			p.primary.exec("GRANT REPLICATION CLIENT ON *.* TO app")
+			p.awaitReplica(t)
+			checkNoWrite(t, tab, "it is a replica")
+			p.primary.exec("REVOKE REPLICATION CLIENT ON *.* FROM app")
+			p.toPrimary.SetUnreachable(false)
+			write("1", p.primary)
+
+			t.Log("the replica is promoted")
+			p.replica.exec("SET GLOBAL read_only = 1")
+			refused(t, with(p.options, "url", "mysql://app:pw@"+p.toReplica.Addr()+"/jobs"), store.ErrAway, "name the primary")
+			bystander, _ := openLoggedTable(t, p.options)
+			p.awaitReplica(t)
+			p.toPrimary.SetUnreachable(true)
+			checkNoWrite(t, tab, "read_only is on")
+			p.replica.exec("STOP REPLICA")
+			p.replica.exec("SET GLOBAL read_only = 0")
+			works(t, mustStart(t, p.options))
+			write("2", p.replica)
+			if n := log.count("the MySQL server changed"); n != 1 {
+				t.Errorf("%d changes of server were logged; want 1", n)
+			}
+
+			t.Log("the old primary returns and accepts writes")
+			p.toPrimary.SetUnreachable(false)
+			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
+			checkHosts()
+			write("3", p.replica)
+			p.toReplica.SetUnreachable(true)
+			checkNoWrite(t, tab, "missed a failover")
+
+			t.Log("an instance that missed the failover follows it")
+			if err := put(t, bystander, "4", func() {}); err != nil {
+				t.Log(err)
+			}
+			p.toReplica.SetUnreachable(false)
+			current := tab
+			tab = bystander
+			checkHosts()
+			write("5", p.replica)
+
+			t.Log("the other host is an unrelated server")
+			p.primary.exec("DELETE FROM anarchon")
+			p.toReplica.SetUnreachable(true)
+			checkNoWrite(t, current, "not a copy of the table")
+		})
+	}
+}
+
+// TestCircularPair checks that the active server of two that replicate from each other is used,
+// but not a writable replica whose source is briefly read-only.
+func TestCircularPair(t *testing.T) {
+	for source, wantErr := range map[replication]error{replicationOn: nil, replicationOff: errNotPrimary} {
+		_, err := choosePrimary([]*host{
+			{id: identity{ServerID: "1"}, readOnly: "read_only", replication: source},
+			{id: identity{ServerID: "2"}, replication: replicationOn},
+		}, primaryRecord{})
+		if !errors.Is(err, wantErr) {
+			t.Errorf("the read-only host has replication state %d: got %v; want %v", source, err, wantErr)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package mysqlstore
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/certtest"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/storekit/record"
+)
+
+func withParameters(options map[string]any, parameters string) map[string]any {
+	return with(options, "url", options["url"].(string)+"?"+parameters)
+}
+
+// behindProxy returns options that reach the same server through a new proxy.
+func behindProxy(t *testing.T, options map[string]any, filters testproxy.Filters) (map[string]any, *testproxy.Proxy) {
+	c, err := mysql.ParseDSN(options["url"].(string))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := testproxy.Start(t, c.Addr, filters)
+	c.Addr = p.Addr()
+	return with(options, "url", c.FormatDSN()), p
+}
+
+func warningsOf(t *testing.T, options map[string]any) string {
+	t.Helper()
+	about, err := mustStart(t, options).Describe(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.Join(about.Warnings, "\n")
+}
+
+func TestSessionSettingsAreOverridden(t *testing.T) {
+	for _, parameters := range []string{
+		"sql_safe_updates=1&max_join_size=1", "sql_mode=EMPTY_STRING_IS_NULL", "sql_mode=ORACLE", "sql_mode=NO_BACKSLASH_ESCAPES", "columnsWithAlias=true",
+	} {
+		t.Run(parameters, func(t *testing.T) {
+			o := on(t)
+			b := mustStart(t, withParameters(o, parameters))
+			for i := range 3 { // with a history of one run, a finish deletes rows
+				q := claimOf("trimmed")
+				q.Slot, q.HistorySize = q.Slot+int64(i), 1
+				won, err := b.Claim(t.Context(), q)
+				if err != nil {
+					t.Fatal(err)
+				}
+				finish(t, b, q, won.Token)
+			}
+			works(t, b)
+			if got, want := warningsOf(t, withParameters(o, parameters)), warningsOf(t, o); got != want {
+				t.Errorf("warnings = %q; want %q", got, want)
+			}
+		})
+	}
+}
+
+func TestDSNWithoutProtocol(t *testing.T) {
+	o := on(t)
+	works(t, mustStart(t, with(o, "url", strings.Replace(o["url"].(string), "@tcp(", "@(", 1))))
+}
+
+// TestIdleTimeoutsDoNotExtendLocks covers MariaDB's timeouts that take precedence over wait_timeout.
+func TestIdleTimeoutsDoNotExtendLocks(t *testing.T) {
+	tab := openTable(t, withParameters(on(t), "idle_transaction_timeout=60&idle_readonly_transaction_timeout=60&idle_write_transaction_timeout=60"))
+	if err := put(t, tab, `"first"`, func() {}); err != nil {
+		t.Fatal(err)
+	}
+	frozenStep(t, tab)
+}
+
+// TestCutOffDuringLargeResponse stops reading a response that is larger than the socket buffers.
+func TestCutOffDuringLargeResponse(t *testing.T) { cutOffDuringLargeResponse(t, on(t)) }
+
+func cutOffDuringLargeResponse(t *testing.T, o map[string]any) {
+	tab := openTable(t, o)
+	if err := put(t, tab, `1`, func() {}); err != nil {
+		t.Fatal(err)
+	}
+	a := newAdmin(t, o["url"].(string))
+	for i := range 4 {
+		a.exec(fmt.Sprintf("INSERT INTO %s VALUES ('run.%d', REPEAT('x', 8000000))", tab.name, i))
+	}
+	stalled, resume := make(chan struct{}), make(chan struct{})
+	stall := sync.OnceFunc(func() { close(stalled); <-resume })
+	proxied, _ := behindProxy(t, o, func() (_, responses testproxy.Filter) {
+		return nil, func(data []byte) ([]byte, bool) {
+			if bytes.Contains(data, []byte("xxxxxxxxxxxxxxxx")) {
+				stall()
+			}
+			return data, false
+		}
+	})
+	cutOff := openTable(t, withParameters(proxied, "net_write_timeout=600"))
+	done := make(chan struct{})
+	defer func() { close(resume); <-done }()
+	go func() {
+		defer close(done)
+		_ = cutOff.Step(t.Context(), []string{"job.default.a"}, []record.Range{{From: "run.", To: "run/", Limit: 9}},
+			func([]record.Record, int64) ([]record.Record, error) { return nil, nil })
+	}()
+	select {
+	case <-stalled:
+	case <-done:
+		t.Fatal("the step ended before the large response")
+	}
+	start := time.Now()
+	await.Within(t, "the lock is released", 30*time.Second, func() bool { return put(t, tab, `2`, func() {}) == nil })
+	t.Logf("the lock was released after %v", time.Since(start))
+}
+
+// TestStartWaitsForServer checks the error class that makes StartWithoutStore wait.
+func TestStartWaitsForServer(t *testing.T) {
+	o := on(t)
+	t.Run("a proxy accepts and closes", func(t *testing.T) {
+		proxied, p := behindProxy(t, o, nil)
+		p.SetUnreachable(true)
+		refused(t, proxied, store.ErrAway, "closed the connection")
+	})
+	t.Run("the connection closes after the login", func(t *testing.T) {
+		proxied, _ := behindProxy(t, o, func() (requests, _ testproxy.Filter) {
+			return func(data []byte) ([]byte, bool) {
+				if bytes.Contains(data, []byte("@@version")) {
+					return nil, true
+				}
+				return data, false
+			}, nil
+		})
+		refused(t, proxied, store.ErrAway, "closed the connection")
+	})
+	t.Run("transactions are read-only", func(t *testing.T) {
+		refused(t, withParameters(o, "tx_read_only=1"), store.ErrAway, "transaction_read_only is on")
+	})
+	t.Run("a wrong password fails", func(t *testing.T) {
+		if _, err := start(t, with(o, "url", as(t, o["url"].(string), "root", "wrong"))); err == nil || errors.Is(err, store.ErrAway) {
+			t.Errorf("got %v; want a permanent error", err)
+		}
+	})
+}
+
+func TestInnoDBReadOnly(t *testing.T) {
+	c := privateServer(t, containers.Spec{Image: "mariadb-11.8", Command: []string{"--innodb-read-only"}})
+	refused(t, map[string]any{"url": serverURL(c)}, store.ErrAway, "innodb_read_only is on")
+}
+
+func TestSemiSyncWarnings(t *testing.T) {
+	c := privateServer(t, containers.Spec{Image: "mariadb-11.8", Command: []string{
+		"--log-bin=binlog", "--sync-binlog=1", "--rpl-semi-sync-master-wait-point=AFTER_SYNC", "--rpl-semi-sync-master-timeout=3600000",
+	}})
+	o, a := map[string]any{"url": serverURL(c)}, newAdmin(t, serverURL(c))
+	mustStart(t, o) // creates the table while commits need no replica
+	a.exec("SET GLOBAL rpl_semi_sync_master_enabled = 1")
+	if got := warningsOf(t, o); got != "" {
+		t.Errorf("safe settings cause warnings: %s", got)
+	}
+	tab, log := openLoggedTable(t, o)
+	a.exec("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_COMMIT, GLOBAL rpl_semi_sync_master_timeout = 1")
+	works(t, mustStart(t, o)) // no replica responds
+	a.exec("SET GLOBAL rpl_semi_sync_master_wait_no_slave = 0")
+	got := warningsOf(t, o)
+	for _, want := range []string{"wait_point is AFTER_COMMIT", "timeout is 1:", "wait_no_slave is OFF", "has fallen back"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("warnings = %q; want %q", got, want)
+		}
+	}
+	m := &monitor{connector: tab.connector, db: tab.db, semiSync: true}
+	m.check(context.Background())
+	if log.count("has fallen back to asynchronous") == 0 {
+		t.Error("the fallback was not logged")
+	}
+}
+
+// checkVerifyCA connects by a name that is not in the server's certificate.
+func checkVerifyCA(t *testing.T, c *containers.Container, caFile string) {
+	_, port, _ := net.SplitHostPort(c.Addr())
+	url := "mysql://localhost:" + port + "/jobs?ssl-mode="
+	o := map[string]any{"url": url + "VERIFY_CA", "username": "root", "password": testPassword, "caFile": caFile}
+	works(t, mustStart(t, o))
+	refused(t, with(o, "url", url+"VERIFY_IDENTITY"), store.ErrNotApplied, "another name")
+	otherCA, _ := certtest.SelfSignedFiles(t, t.TempDir(), "other")
+	refused(t, with(o, "caFile", otherCA), store.ErrNotApplied, "signed by nobody known")
+}
