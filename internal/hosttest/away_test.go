@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -100,7 +101,11 @@ func wantAway(t *testing.T, p storekit.Plugin) {
 // when that lets go.
 func TestFileIsLocked(t *testing.T) {
 	path := newFile(t)
-	db, err := sql.Open("sqlite", "file:"+path+"?_txlock=exclusive")
+	driver := "sqlite3" // the backend's driver depends on the build
+	if slices.Contains(sql.Drivers(), "sqlite") {
+		driver = "sqlite"
+	}
+	db, err := sql.Open(driver, "file:"+path+"?_txlock=exclusive")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -92,12 +92,8 @@ func copyExample(t *testing.T, release *version, source string) string {
 	writeFile(t, filepath.Join(dir, "go.sum"), readFile(t, filepath.Join(root, "go.sum"))+readFile(t, filepath.Join(release.dir(t), "go.sum")))
 	run(t, dir, "go", "mod", "edit", "-module=example.org/"+filepath.Base(source), "-require="+module+"@v0.0.0", "-replace="+module+"="+root)
 
-	// An example may import the SQLite driver that this module no longer requires.
-	const cgoDriver = "github.com/mattn/go-sqlite3"
-	if strings.Contains(run(t, dir, "go", "list", "-e", "-f", "{{.Imports}} {{.TestImports}} {{.XTestImports}}", "./..."), cgoDriver) {
+	if strings.Contains(run(t, dir, "go", "list", "-e", "-f", "{{.Imports}} {{.TestImports}} {{.XTestImports}}", "./..."), "github.com/mattn/go-sqlite3") {
 		needCgo(t)
-		required := run(t, release.dir(t), "go", "list", "-m", "-f", "{{.Path}}@{{.Version}}", cgoDriver)
-		run(t, dir, "go", "mod", "edit", "-require="+strings.TrimSpace(required))
 	}
 	return dir
 }

@@ -24,6 +24,7 @@ type task struct {
 	early    bool     // does not wait for the task that compiles
 	spare    bool     // only computes, and runs at a low priority
 	noVet    bool     // go test must not vet, which would analyze all dependencies again
+	tags     string   // build tags, also for the programs that the task builds
 	// only returns a command that runs only the named tests.
 	only func(tests []string) []string
 }
@@ -40,6 +41,9 @@ func (t task) typed(command []string) string {
 		}
 	}
 	line := strings.Join(words, " ")
+	if t.tags != "" {
+		line = "GOFLAGS=-tags=" + t.tags + " " + line
+	}
 	if t.dir != "." {
 		line = "cd " + t.dir + " && " + line
 	}

@@ -24,10 +24,15 @@ var quickPackages = []string{
 }
 
 // quickTasks returns the tasks of make test: the quick packages and, in parallel with them,
-// the whole conformance suite on SQLite, which mostly waits.
+// the whole conformance suite on SQLite, which mostly waits. They use SQLite's pure Go driver,
+// so that no C is compiled. The other targets use the default driver, so CI tests both.
 func quickTasks(variants []task) []task {
 	args := append([]string{"-short"}, quickPackages...)
 	tests := task{name: "package tests", dir: ".", command: append([]string{"go", "test"}, args...), only: onlyTests(args...)}
 	suite := variants[slices.IndexFunc(variants, func(v task) bool { return v.name == "sqlite/default" })]
-	return []task{compile("./conformance", "./plugins/sqlite"), tests, suite}
+	tasks := []task{compile("./conformance", "./plugins/sqlite"), tests, suite}
+	for i := range tasks {
+		tasks[i].tags = "anarchon_modernc"
+	}
+	return tasks
 }

@@ -180,6 +180,9 @@ func (t task) cmd(ctx context.Context) *exec.Cmd {
 	// The tests link some hundred programs, which takes a quarter less time without debug
 	// information.
 	flags := "-ldflags=-w "
+	if t.tags != "" {
+		flags += "-tags=" + t.tags + " "
+	}
 	if t.noVet {
 		flags += "-vet=off "
 	}

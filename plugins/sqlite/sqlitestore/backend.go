@@ -1,9 +1,11 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -20,6 +22,8 @@ type Backend struct {
 	write  *writer
 	read   *reader
 	about  store.Description
+
+	renewals renewalMonitor
 }
 
 var (
@@ -35,8 +39,8 @@ var (
 // New makes a backend that is not configured yet. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
-func newBackend(storekit.Env) *Backend {
-	return &Backend{source: source{now: storeNow}, fsType: statFilesystem}
+func newBackend(env storekit.Env) *Backend {
+	return &Backend{source: source{now: storeNow}, fsType: statFilesystem, renewals: renewalMonitor{logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler))}}
 }
 
 // Info says what the plugin is.

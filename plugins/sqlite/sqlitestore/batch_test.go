@@ -3,13 +3,12 @@ package sqlitestore
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"modernc.org/sqlite"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -97,7 +96,12 @@ func TestCommitFails(t *testing.T) {
 	b := open(t, testSettings(t))
 	var refuse atomic.Int32
 	err := b.write.conn.Raw(func(c any) error {
-		c.(sqlite.HookRegisterer).RegisterCommitHook(func() int32 { return refuse.Load() })
+		// The drivers' hooks differ in their integer type.
+		register := reflect.ValueOf(c).MethodByName("RegisterCommitHook")
+		hook := register.Type().In(0)
+		register.Call([]reflect.Value{reflect.MakeFunc(hook, func([]reflect.Value) []reflect.Value {
+			return []reflect.Value{reflect.ValueOf(refuse.Load()).Convert(hook.Out(0))}
+		})})
 		return nil
 	})
 	if err != nil {

@@ -7,18 +7,17 @@ import (
 	"fmt"
 	"slices"
 
-	sqlite3 "modernc.org/sqlite/lib"
-
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
 // walLimit bounds the -wal file that lies around after a checkpoint, in bytes.
 // A checkpoint is made every 1000 pages (4 MiB), SQLite's default.
 const walLimit = 8 << 20
 
-// This does not compile with an SQLite before 3.51.3, which can damage a file that two
-// connections write.
-const _ = uint(sqlite3.SQLITE_VERSION_NUMBER - 3_051_003)
+// noBusyTimeout turns off SQLite's busy handler; see whileBusy. It has both spellings, because
+// each driver ignores the parameters that it does not know.
+const noBusyTimeout = "&_busy_timeout=0&_pragma=busy_timeout(0)"
 
 // connection is one of its own, outside of any pool. Its statements run without a deadline:
 // interrupting one could interrupt a commit.
@@ -29,7 +28,7 @@ type connection struct {
 
 // connect changes nothing in the file. SQLITE_BUSY is the caller's to wait for.
 func connect(l *location, params string) (*connection, error) {
-	db, err := sql.Open("sqlite", l.uri(params+"&_busy_timeout=0"))
+	db, err := sql.Open(driver.Name(), l.uri(params+noBusyTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +72,8 @@ func prepareFile(conn *connection) error {
 // makeDurable asserts that a commit of the connection is on the disk before it is told.
 func makeDurable(conn *connection) error {
 	for _, p := range []string{
-		"fullfsync = 1", // macOS: fsync alone leaves data in the drive's cache
+		"synchronous = FULL", // mattn/go-sqlite3 defaults to NORMAL
+		"fullfsync = 1",      // macOS: fsync alone leaves data in the drive's cache
 		"checkpoint_fullfsync = 1",
 		fmt.Sprintf("journal_size_limit = %d", walLimit),
 	} {
@@ -115,7 +115,7 @@ func checkCompanions(l *location) error {
 		return nil
 	}
 	// In this mode the first read takes the whole file, or finds it busy.
-	conn, err := connect(l, "mode=rw&_pragma=locking_mode(EXCLUSIVE)")
+	conn, err := connect(l, "mode=rw&_pragma=locking_mode(EXCLUSIVE)&_locking_mode=EXCLUSIVE")
 	if err == nil {
 		err = errors.Join(conn.exec(haveMeta), conn.close())
 	}
@@ -125,19 +125,43 @@ func checkCompanions(l *location) error {
 	return fmt.Errorf("no write-ahead log lies beside it; if an instance has it open by another name (a hard link, or a mount of the file alone), both would be granted the same slots: let all use one name, and mount the folder, not the file: %w", err)
 }
 
+// checkVersion returns the version of the SQLite library. Both drivers bundle a recent one, but
+// the build tag libsqlite3 links the system's library instead.
+func checkVersion(conn *connection) (version string, warnings []string, err error) {
+	if err := conn.QueryRowContext(context.Background(), "SELECT sqlite_version()").Scan(&version); err != nil {
+		return "", nil, wrap("read the version", err)
+	}
+	v := make([]int, 3)
+	if _, err := fmt.Sscanf(version, "%d.%d.%d", &v[0], &v[1], &v[2]); err != nil {
+		return "", nil, fmt.Errorf("parse SQLite version %q: %w", version, err)
+	}
+	switch {
+	case slices.Compare(v, []int{3, 42, 0}) < 0:
+		err = fmt.Errorf("SQLite %s has no clock in milliseconds; it must be 3.42.0 or newer: build without the tag libsqlite3", version)
+	case slices.Compare(v, []int{3, 51, 3}) < 0:
+		warnings = append(warnings, fmt.Sprintf("SQLite %s has a bug that can damage a file which several processes write, fixed in 3.51.3: build without the tag libsqlite3", version))
+	}
+	return version, warnings, err
+}
+
 // describe reads the settings that safety rests on from the connection that
 // writes.
 func describe(conn *connection, l *location, set settings) (store.Description, error) {
+	version, warnings, err := checkVersion(conn)
+	if err != nil {
+		return store.Description{}, err
+	}
 	d := store.Description{
 		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
 		Fenced: true, History: true,
-		Product: "SQLite " + sqlite3.SQLITE_VERSION, Format: Format,
-		Warnings: slices.Clone(l.warnings),
+		Product: "SQLite " + version, Format: Format,
+		Warnings: slices.Concat(l.warnings, warnings),
 		Settings: []store.Setting{
 			{Name: "path", Value: l.path},
 			{Name: "namespace", Value: set.namespace},
 			{Name: "busyTimeout", Value: store.FormatDuration(set.busy)},
 			{Name: "file system", Value: l.kind.name},
+			{Name: "driver", Value: driver.Name()},
 		},
 	}
 	for _, name := range []string{

@@ -6,6 +6,9 @@
 // rows, writes what changed and commits to the disk. A batch is one transaction.
 // See docs/protocol.md for the rules.
 //
+// With cgo the package uses github.com/mattn/go-sqlite3. It uses modernc.org/sqlite without cgo,
+// with the build tag anarchon_modernc, and in a program that imports that driver itself.
+//
 // The files: step.go is the I/O of a step, writer.go its transaction;
 // sql/ has all SQL of the verbs; reader.go and recall.go answer recalls beside the
 // writer; connect.go, format.go, path.go and filesystem.go are the checks at the start.

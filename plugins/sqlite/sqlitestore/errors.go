@@ -2,14 +2,11 @@ package sqlitestore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
-	"modernc.org/sqlite"
-	sqlite3 "modernc.org/sqlite/lib"
-
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
@@ -19,23 +16,23 @@ var errs = backend.Errors{Backend: "sqlite", Hint: remedy}
 
 // remedy says what a result code means for the operator, and what to do.
 func remedy(err error) string {
-	e, ok := errors.AsType[*sqlite.Error](err)
-	if !ok {
+	code := driver.Code(err)
+	if code == 0 {
 		return ""
 	}
 	text := map[int]string{
-		sqlite3.SQLITE_BUSY:     locked,
-		sqlite3.SQLITE_LOCKED:   locked,
-		sqlite3.SQLITE_FULL:     "the disk or a quota is full; free space",
-		sqlite3.SQLITE_READONLY: unwritable,
-		sqlite3.SQLITE_PERM:     unwritable,
-		sqlite3.SQLITE_CANTOPEN: "the file, or the -wal or -shm beside it, could not be opened or made, maybe on a read-only file system; instances must be able to write the file and its directory",
-		sqlite3.SQLITE_IOERR:    "the disk failed a read or a write; see the kernel's log, and free space if it is full",
-		sqlite3.SQLITE_CORRUPT:  "the file is damaged; stop all instances, keep a copy, and restore a backup",
-		sqlite3.SQLITE_NOTADB:   "the file holds something that is no SQLite database, or an encrypted one; name another file",
-		sqlite3.SQLITE_NOMEM:    "out of memory",
-	}[codeOf(e)]
-	return strings.TrimSuffix(fmt.Sprintf("SQLite code %d: %s", e.Code(), text), ": ")
+		driver.Busy:     locked,
+		driver.Locked:   locked,
+		driver.Full:     "the disk or a quota is full; free space",
+		driver.ReadOnly: unwritable,
+		driver.Perm:     unwritable,
+		driver.CantOpen: "the file, or the -wal or -shm beside it, could not be opened or made, maybe on a read-only file system; instances must be able to write the file and its directory",
+		driver.IOErr:    "the disk failed a read or a write; see the kernel's log, and free space if it is full",
+		driver.Corrupt:  "the file is damaged; stop all instances, keep a copy, and restore a backup",
+		driver.NotADB:   "the file holds something that is no SQLite database, or an encrypted one; name another file",
+		driver.NoMem:    "out of memory",
+	}[codeOf(err)]
+	return strings.TrimSuffix(fmt.Sprintf("SQLite code %d: %s", code, text), ": ")
 }
 
 const (
@@ -46,7 +43,7 @@ const (
 // isBusy reports whether somebody else holds the lock, so that asking again
 // soon is right.
 func isBusy(err error) bool {
-	return codeOf(err) == sqlite3.SQLITE_BUSY
+	return codeOf(err) == driver.Busy
 }
 
 // overdue classes a call that was given up before anything was written.
@@ -57,10 +54,7 @@ func overdue(ctx context.Context) error {
 // codeOf is the result code of SQLite (sqlite.org/rescode.html) without its extension; 0 for
 // an error that is none of SQLite's.
 func codeOf(err error) int {
-	if e, ok := errors.AsType[*sqlite.Error](err); ok {
-		return e.Code() & 0xff
-	}
-	return 0
+	return driver.Code(err) & 0xff
 }
 
 func wrap(doing string, err error) error {

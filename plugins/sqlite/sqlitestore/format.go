@@ -8,9 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	sqlite3 "modernc.org/sqlite/lib"
-
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
 // noFormat is the format of a file without our tables.
@@ -130,7 +129,7 @@ func makeTables(conn *connection) error {
 	for ; err == nil && have < len(additions); have++ {
 		err = conn.exec(sqlText(additions[have], ""))
 	}
-	if codeOf(err) == sqlite3.SQLITE_ERROR {
+	if codeOf(err) == driver.Error {
 		return fmt.Errorf("the file records no format, but %w: tables or indexes named anarchon_… of another program, or the remains of a damaged set-up, are in the way; restore the file from a backup or name another one", err)
 	}
 	return err

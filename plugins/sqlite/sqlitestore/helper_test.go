@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -69,7 +70,7 @@ func config(t testing.TB, options map[string]any) storekit.Config {
 // raw opens the file beside the backend, as another program would.
 func raw(t testing.TB, path string) *sql.DB {
 	t.Helper()
-	db, err := sql.Open("sqlite", (&location{path: path}).uri("_busy_timeout=5000"))
+	db, err := sql.Open(driver.Name(), (&location{path: path}).uri("_busy_timeout=5000"))
 	if err != nil {
 		t.Fatal(err)
 	}

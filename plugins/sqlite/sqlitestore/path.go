@@ -12,9 +12,8 @@ import (
 	"strings"
 	"time"
 
-	sqlite3 "modernc.org/sqlite/lib"
-
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
 // location is where the database is, as found at the start.
@@ -150,7 +149,7 @@ func badPath(path, what, remedy string) error {
 
 // freeze prepares for that if err says so, and tells if it did.
 func (l *location) freeze(err error) bool {
-	if !slices.Contains([]int{sqlite3.SQLITE_CANTOPEN, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_PERM}, codeOf(err)) || l.hasWAL() {
+	if !slices.Contains([]int{driver.CantOpen, driver.ReadOnly, driver.Perm}, codeOf(err)) || l.hasWAL() {
 		return false
 	}
 	info, err := os.Stat(l.path)

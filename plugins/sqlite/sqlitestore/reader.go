@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
 // readers is how many recalls are read at once; more wait.
@@ -28,7 +30,7 @@ var reading = []string{"unfinished", "history", "names_page", "names_given", "la
 
 func (r *reader) open() (err error) {
 	if r.db == nil {
-		if r.db, err = sql.Open("sqlite", r.location.uri("mode=ro&_busy_timeout=0&_query_only=1")); err != nil {
+		if r.db, err = sql.Open(driver.Name(), r.location.uri("mode=ro&_query_only=1"+noBusyTimeout)); err != nil {
 			return err
 		}
 		r.db.SetMaxOpenConns(readers)

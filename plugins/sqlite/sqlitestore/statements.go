@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"strings"
 
-	sqlite3 "modernc.org/sqlite/lib"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
 // In these files each parameter that a row is compared with stands in a CAST.
@@ -45,7 +45,7 @@ func prepare(db database, names []string, text func(name string) string) (statem
 	all := statements{}
 	for _, name := range names {
 		stmt, err := db.PrepareContext(context.Background(), text(name))
-		if codeOf(err) == sqlite3.SQLITE_ERROR { // SQLite does not understand our SQL
+		if codeOf(err) == driver.Error { // SQLite does not understand our SQL
 			err = fmt.Errorf("%w; the tables are not those of format %d, someone changed them: restore the file from a backup", err, Format)
 		}
 		if err != nil {

@@ -31,7 +31,12 @@ func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []sto
 
 // HeartbeatBatch renews leases in order in one transaction.
 func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return batch(ctx, b, qs, (*step).heartbeat)
+	stopWatching := b.renewals.watch(ctx, b.settings)
+	defer stopWatching()
+	return batch(ctx, b, qs, func(s *step, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+		stopWatching() // the transaction has the lock
+		return s.heartbeat(q)
+	})
 }
 
 // FinishBatch ends attempts in order in one transaction.

@@ -22,6 +22,8 @@ type writer struct {
 	conn *connection
 	step *step
 	file os.FileInfo // as it was when the connection was made
+
+	guard guard // nil until the first connection is ready; outlives reconnections
 }
 
 // transact runs judge inside one transaction that holds the write lock from its
@@ -40,6 +42,7 @@ func (w *writer) transact(ctx context.Context, judge func(*step) error) (err err
 	if err := w.begin(ctx); err != nil {
 		return errs.NotApplied("begin", err)
 	}
+	defer w.guard.unlock()
 	committed := false
 	defer func() {
 		if !committed && w.conn.exec("ROLLBACK") != nil { // also when judge panics
@@ -55,6 +58,9 @@ func (w *writer) transact(ctx context.Context, judge func(*step) error) (err err
 	if ctx.Err() != nil {
 		return overdue(ctx)
 	}
+	if err := w.guard.check(); err != nil {
+		return errs.NotApplied("transaction", err)
+	}
 	// From here on nothing may interrupt: a COMMIT is not told what became of it.
 	if _, err := w.step.sql["COMMIT"].Exec(); err != nil {
 		return errs.Unknown("commit", err)
@@ -68,7 +74,13 @@ func (w *writer) begin(ctx context.Context) error {
 		if err := w.ready(); err != nil {
 			return err
 		}
+		if err := w.guard.lock(); err != nil {
+			return err
+		}
 		_, err := w.step.sql["BEGIN IMMEDIATE"].Exec()
+		if err != nil {
+			w.guard.unlock()
+		}
 		return err
 	})
 }
@@ -98,6 +110,9 @@ func (w *writer) ready() error {
 		return nil
 	}
 	err := prepareFile(w.conn)
+	if err == nil && w.guard == nil {
+		w.guard, err = newGuard(w.location.path)
+	}
 	if err == nil {
 		w.step, err = newStep(w.conn, w.namespace, w.now)
 	}
@@ -144,16 +159,23 @@ func (w *writer) disconnect() (err error) {
 	return err
 }
 
+func (w *writer) shutDown() error {
+	if w.guard != nil {
+		w.guard.release()
+	}
+	return w.disconnect()
+}
+
 // close waits for the transaction under way, at most as long as ctx.
 func (w *writer) close(ctx context.Context) error {
 	select {
 	case w.turn <- struct{}{}:
-		return w.disconnect() // the turn is kept: nobody begins again
+		return w.shutDown() // the turn is kept: nobody begins again
 	default:
 	}
 	select {
 	case w.turn <- struct{}{}:
-		return w.disconnect()
+		return w.shutDown()
 	case <-ctx.Done():
 		return fmt.Errorf("sqlite: close: a transaction is still under way: %w", context.Cause(ctx))
 	}

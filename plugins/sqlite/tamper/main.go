@@ -12,14 +12,13 @@ import (
 	"os"
 	"strings"
 
-	_ "modernc.org/sqlite"
-
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 	"github.com/anarchon-go/anarchon/storekit/tamper"
 )
 
 func main() {
 	tamper.Main(func(_ context.Context, options struct{ Path, Namespace string }) (tamper.Store, error) {
-		db, err := sql.Open("sqlite", "file:"+options.Path+"?mode=rw&_busy_timeout=5000")
+		db, err := sql.Open(driver.Name(), "file:"+options.Path+"?mode=rw&_busy_timeout=5000")
 		return file{db, options.Path, cmp.Or(options.Namespace, "default")}, err
 	})
 }

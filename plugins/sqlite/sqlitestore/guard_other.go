@@ -1,0 +1,27 @@
+//go:build !linux
+
+package sqlitestore
+
+import (
+	"database/sql"
+	"runtime"
+
+	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
+)
+
+// newGuard cannot protect the file on this system, so it refuses a program that has imported a
+// second working driver itself. Windows needs no guard, because its locks belong to a handle.
+func newGuard(string) (guard, error) {
+	if runtime.GOOS == "windows" || driver.Linked == driver.Mattn {
+		return noGuard{}, nil
+	}
+	other, err := sql.Open(driver.Mattn, ":memory:")
+	if err != nil {
+		return noGuard{}, nil // not registered
+	}
+	defer other.Close()
+	if other.Ping() != nil {
+		return noGuard{}, nil // the stub that mattn/go-sqlite3 registers without cgo
+	}
+	return nil, secondLibrary(`the program also links the driver "sqlite3", which must be removed on ` + runtime.GOOS + ` unless the build uses cgo without the tag anarchon_modernc`)
+}

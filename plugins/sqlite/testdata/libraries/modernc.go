@@ -1,0 +1,5 @@
+//go:build imports_modernc
+
+package main
+
+import _ "modernc.org/sqlite"
