@@ -3,14 +3,14 @@ package natsstore
 import (
 	"context"
 	"encoding/json"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -21,10 +21,17 @@ import (
 type api struct {
 	link   *link
 	prefix string // of the subjects; ends in a dot
+
+	// localGeneration is the generation of the connection (see link.current) on which the
+	// streams were found to be local; 0 if they never were.
+	localGeneration atomic.Uint64
+	// scans bounds the concurrent calls of scanRange, because a server drops all queued
+	// requests when it has too many.
+	scans *semaphore.Weighted
 }
 
 func newAPI(l *link, domain string) *api {
-	a := &api{link: l, prefix: "$JS.API."}
+	a := &api{link: l, prefix: "$JS.API.", scans: semaphore.NewWeighted(maxConcurrentScans)}
 	if domain != "" {
 		a.prefix = "$JS." + domain + ".API."
 	}
@@ -45,8 +52,13 @@ type answer struct {
 	Streams []string
 	Ts      time.Time // the rest is of a stream
 	Config  jetstream.StreamConfig
-	State   struct{ Subjects map[string]uint64 }
-	Total   int // of the subjects
+	Cluster struct{ Name, Leader string }
+	State   struct {
+		Subjects map[string]uint64
+		FirstSeq uint64 `json:"first_seq"`
+		LastSeq  uint64 `json:"last_seq"`
+	}
+	Total int // of the subjects
 }
 
 // answered reads an answer. A refusal is a [*jetstream.APIError].
@@ -86,20 +98,6 @@ func (a *api) room(ctx context.Context, of jetstream.StorageType) (used, limit i
 		return int64(account.Memory), account.Limits.MaxMemory
 	}
 	return int64(account.Store), account.Limits.MaxStore
-}
-
-// subjects returns those that match and have messages in a stream.
-func (a *api) subjects(ctx context.Context, stream, filter string) (all []string, err error) {
-	for {
-		part, err := a.call(ctx, "INFO."+stream, map[string]any{"subjects_filter": filter, "offset": len(all)})
-		if err != nil {
-			return nil, startError("look into stream "+stream, err)
-		}
-		all = slices.AppendSeq(all, maps.Keys(part.State.Subjects))
-		if len(part.State.Subjects) == 0 || len(all) >= part.Total {
-			return all, nil
-		}
-	}
 }
 
 // purge drops messages.

@@ -52,11 +52,15 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	if err := b.connect(ctx, set); err != nil {
 		return err
 	}
-	version := b.link.conn.ConnectedServerVersion()
+	version := b.expectedVersion()
 	var h *home
 	warning, err := checkServer(version)
 	if err == nil {
 		h, err = b.setUp(ctx)
+	}
+	if err == nil {
+		version = b.streamVersion(h.claims)
+		warning, err = checkServer(version)
 	}
 	if errors.Is(err, errNothingThere) {
 		planned := &home{claims: set.claimsConfig(era(time.Now().UnixMicro())), history: set.historyConfig()}

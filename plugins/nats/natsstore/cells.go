@@ -26,8 +26,13 @@ type cells struct {
 	apiOnly   atomic.Bool // it can't: the user may not, or a mirror answers, too
 	forbidden error       // what a program that only looks may not do, and needs not
 
+	maxMsgSize atomic.Int32 // the stream's max_msg_size as last read; not positive if it has none
+
 	clock  singleflight.Group // has the request that is not sent yet
-	asking sync.Mutex         // held while one is under way
+	asking sync.Mutex         // held while one is under way; guards the fields below
+
+	recreate func(ctx context.Context, first bool) error // creates a missing stream; nil during set-up
+	missing  bool                                        // the stream has not been seen since it was found missing
 }
 
 var (
@@ -70,11 +75,27 @@ func (c *cells) readClock() (any, error) {
 	c.clock.Forget("") // who asks from now on may need a later time
 	ctx, cancel := context.WithTimeout(context.Background(), c.patience)
 	defer cancel()
-	a, err := c.call(ctx, "INFO."+c.stream, nil)
+	a, err := c.streamInfo(ctx, c.stream, nil)
+	// Every operation reads the clock, so this is the one place that handles a missing stream.
+	if hasCode(err, jetstream.JSErrCodeStreamNotFound) && c.recreate != nil {
+		err = c.recreate(ctx, !c.missing)
+		if c.missing = true; err == nil {
+			a, err = c.streamInfo(ctx, c.stream, nil)
+		}
+	}
 	if err == nil { // somebody may have changed the stream
+		c.missing = false
+		c.maxMsgSize.Store(a.Config.MaxMsgSize)
 		c.direct.Store(!c.apiOnly.Load() && a.Config.AllowDirect && a.Config.Replicas <= 1)
 	}
 	return a.Ts.UnixMilli(), startError("read the clock", err)
+}
+
+// onMissingStream sets the function that creates the stream when it is found missing.
+func (c *cells) onMissingStream(recreate func(ctx context.Context, first bool) error) {
+	c.asking.Lock()
+	defer c.asking.Unlock()
+	c.recreate = recreate
 }
 
 // Set writes a record, or removes it.

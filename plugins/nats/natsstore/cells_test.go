@@ -9,11 +9,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// TestLongReading: who reads a long history does not fill the server's queue, which would drop
-// the requests of all clients.
-func TestLongReading(t *testing.T) {
-	s := ownServer(t, &server.Options{JetStream: true, JetStreamRequestQueueLimit: askedAtOnce + 100})
-	set, err := readSettings(config(t, leased(map[string]any{"url": s.ClientURL(), "callTimeout": "1s"})))
+// openCells opens the records of the strategy lease.
+func openCells(t *testing.T, o map[string]any) *cells {
+	t.Helper()
+	set, err := readSettings(config(t, o))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,6 +25,14 @@ func TestLongReading(t *testing.T) {
 	if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
 		t.Fatal(err)
 	}
+	return c
+}
+
+// TestLongReading: who reads a long history does not fill the server's queue, which would drop
+// the requests of all clients.
+func TestLongReading(t *testing.T) {
+	s := ownServer(t, &server.Options{JetStream: true, JetStreamRequestQueueLimit: askedAtOnce + 100})
+	c := openCells(t, leased(map[string]any{"url": s.ClientURL(), "callTimeout": "1s"}))
 	keys := make([]string, 20*askedAtOnce)
 	for i := range keys {
 		keys[i] = fmt.Sprint("run.default.a.", i)

@@ -138,6 +138,7 @@ func checkServer(version string) (warning string, err error) {
 	tooOld, known := backend.Older(version, oldestServer)
 	forgets, _ := backend.Older(version, "2.10.23")
 	switch {
+	case version == versionUnknown, version == versionUnreported: // see warnings
 	case !known:
 		return fmt.Sprintf("the server's version %.40q can't be read; it must be %s or newer", version, oldestServer), nil
 	case tooOld:

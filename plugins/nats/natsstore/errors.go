@@ -93,14 +93,14 @@ var refusals = map[jetstream.ErrorCode]struct {
 	jetstream.JSErrCodeJetStreamNotEnabled:             {fateFull, "JetStream is off; start the server with -js or a jetstream block in its configuration"},
 	jetstream.JSErrCodeJetStreamNotEnabledForAccount:   {fateFull, "this account has no JetStream; enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
 	jetstream.JSErrCodeStreamMessageExceedsMaximum:     {fateFull, ""},
-	jetstream.JSErrCodeStreamNotFound:                  {fateOpen, "the stream is gone; restarting an instance makes it anew"},
+	jetstream.JSErrCodeStreamNotFound:                  {fateOpen, "the stream is gone; it is created again unless create=false"},
 	jetstream.JSErrCodeStreamWrongLastSequence:         {fateTaken, ""},
 	jetstream.JSErrCodeStreamWrongLastSequenceConstant: {fateInFlight, ""},
 
 	codeClusterUnavailable: {fateFull, "the cluster has no leader just now; ask again"},
 	codeNoPeers:            {fateOpen, tooFewServers},
 	codeStoreFailed:        {fateOpen, "the stream could not store it; a limit by count or size was put on the stream, or the disk failed"},
-	codeStreamMismatch:     {fateFull, "another stream took the subject; the claims stream is gone, and restarting an instance makes it anew"},
+	codeStreamMismatch:     {fateFull, "another stream took the subject; the plugin's stream is gone, and cannot be created again until the other stream is removed"},
 
 	10002: {fateFull, accountFull},
 	10023: {fateFull, "the servers have no room left for JetStream; free disk or raise max_file_store"},

@@ -43,7 +43,7 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 		return nil, d, err
 	}
 	c := &cells{api: b.api, patience: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
-	version := b.link.conn.ConnectedServerVersion()
+	version := b.expectedVersion()
 	have, err := b.setUpLease(ctx, c, version)
 	if errors.Is(err, errNothingThere) {
 		planned := b.observe(ctx, version, nil, set.leaseConfig())
@@ -54,7 +54,8 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 		b.link.close()
 		return nil, d, err
 	}
-	d = b.observe(ctx, version, c.forbidden, have)
+	c.onMissingStream(b.recreateLease)
+	d = b.observe(ctx, b.streamVersion(have), c.forbidden, have)
 	d.Strategy = strategyLease
 	return records.Steps(c), d, nil
 }
@@ -80,9 +81,21 @@ func (b *Backend) setUpLease(ctx context.Context, c *cells, version string) (hav
 		return err
 	})
 	if err == nil {
-		err = checkLeaseServer(version, have.Replicas)
+		err = checkLeaseServer(b.streamVersion(have), have.Replicas)
 	}
 	return have, err
+}
+
+// recreateLease creates the stream again after it was deleted or the server lost its data.
+// Fencing tokens keep rising, because a token is at least the time of its grant. first is
+// false if an earlier attempt has failed since the stream was last seen.
+func (b *Backend) recreateLease(ctx context.Context, first bool) error {
+	want := b.settings.leaseConfig()
+	if first {
+		b.log.Warn("the NATS stream is missing: leases, pauses and history are lost, and recent slots may run a second time", "stream", want.Name, "create", b.settings.create)
+	}
+	_, err := b.makeStream(ctx, want)
+	return err
 }
 
 // checkLeaseServer refuses servers on which a run could be granted twice: here each write
@@ -91,7 +104,7 @@ func checkLeaseServer(version string, replicas int) error {
 	loses, _ := backend.Older(version, "2.10.23")
 	parts, _ := backend.Older(version, "2.11")
 	switch {
-	case loses:
+	case loses && version != versionUnreported:
 		return notApplied("the server is NATS %s; the strategy lease needs 2.10.23 or newer, since older ones may lose acknowledged messages when they are killed: upgrade it", version)
 	case parts && replicas > 1:
 		return notApplied("the server is NATS %s; in a cluster the strategy lease needs 2.11 or newer, since the copies of a stream may differ after a change of leader: upgrade the servers", version)

@@ -171,29 +171,11 @@ func TestSmallPayload(t *testing.T) {
 	refuses(t, leased(map[string]any{"url": s.ClientURL()}), store.ErrNotApplied, "max_payload is 4096")
 }
 
-// TestLeaseStreamGone: who runs while the stream is removed is told what to do, and goes on with
-// greater tokens once it is there again.
-func TestLeaseStreamGone(t *testing.T) {
-	o := leased(options(t))
-	b := openAny(t, o)
-	before := asks(t, b, due("j", "a"), store.VerdictWon)
-	if err := admin(t, shared.URL(t)).DeleteStream(t.Context(), fmt.Sprintf("anarchon_%s_lease", o["namespace"])); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := b.Claim(t.Context(), due("j", "a")); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "restarting an instance") {
-		t.Errorf("without a stream: %v", err)
-	}
-	openAny(t, o)
-	time.Sleep(time.Millisecond) // tokens follow the clock
-	if after := asks(t, b, due("j", "a"), store.VerdictWon); after.Token <= before.Token {
-		t.Errorf("token %d after %d", after.Token, before.Token)
-	}
-}
-
 // TestLeaseServers: older servers are told.
 func TestLeaseServers(t *testing.T) {
 	for version, want := range map[string][2]bool{ // refused alone, in a cluster
 		"2.9.25": {true, true}, "2.10.22": {true, true}, "2.10.23": {false, true}, "2.10.27": {false, true},
+		versionUnreported: {false, true}, versionUnknown: {},
 		"2.11.0": {}, "2.15.3": {}, "3.0.0": {}, "dev": {},
 	} {
 		for i, replicas := range []int{1, 3} {

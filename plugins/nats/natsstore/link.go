@@ -82,6 +82,14 @@ func (l *link) exchange(ctx context.Context, requests []request) []reply {
 	return x.replies
 }
 
+// current returns the connection and its generation, which starts at 1 and rises whenever the
+// connection is lost, because the next one may lead to another server.
+func (l *link) current() (conn *nats.Conn, generation uint64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.conn, l.losses + 1
+}
+
 // ask is exchange for one request.
 func (l *link) ask(ctx context.Context, r request) reply { return l.exchange(ctx, []request{r})[0] }
 
@@ -207,7 +215,7 @@ func (l *link) onReply(m *nats.Msg) {
 	}
 	r := reply{data: m.Data, header: m.Header}
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		r = reply{err: notApplied("nobody listens on the subject: JetStream is off (start the server with -js), the stream is gone, or its cluster has no leader just now; if it is gone, restarting an instance makes it anew: %w", nats.ErrNoResponders)}
+		r = reply{err: notApplied("nobody listens on the subject: JetStream is off (start the server with -js), the stream is gone, or its cluster has no leader just now; a missing stream is created again unless create=false: %w", nats.ErrNoResponders)}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

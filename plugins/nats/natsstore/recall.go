@@ -99,8 +99,11 @@ type located struct {
 }
 
 // fewJobs is up to how many jobs are asked for one by one. For more the subjects of all
-// are listed at once.
+// are listed at once, unless the streams are remote, where a long list is expensive.
 const fewJobs = 8
+
+// maxConcurrentLists is the number of jobs whose subjects are listed concurrently.
+const maxConcurrentLists = 128
 
 // locate finds the runs of the jobs, or of all if there are no names; maybe of more than was asked
 // for. It looks into the claims stream first: see lastOf.
@@ -110,7 +113,7 @@ func (b *Backend) locate(ctx context.Context, names []string) (map[string][]loca
 	}
 	l := &b.settings.layout
 	filters := []string{l.everything()}
-	if len(names) > 0 && len(names) <= fewJobs {
+	if len(names) > 0 && (len(names) <= fewJobs || !b.api.isLocal()) {
 		filters = nil
 		for _, name := range names {
 			filters = append(filters, l.job(name))
@@ -118,6 +121,7 @@ func (b *Backend) locate(ctx context.Context, names []string) (map[string][]loca
 	}
 	lists := make([][]find, len(filters))
 	var all errgroup.Group
+	all.SetLimit(maxConcurrentLists)
 	for i, filter := range filters {
 		all.Go(func() error {
 			for _, stream := range []string{l.claims, l.history} {

@@ -1,0 +1,168 @@
+package natsstore
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// subjects returns the subjects that match filter and have messages in a stream.
+//
+// JetStream lists up to 100,000 subjects in one response, and a request cannot lower that
+// limit. A server delivers such a response to its own clients, but a leaf node that receives
+// more than its max_payload closes the link for all of its clients. So unless the stream is
+// known to be local, subjects counts first, and scans the stream if the list might not fit.
+func (a *api) subjects(ctx context.Context, stream, filter string) ([]string, error) {
+	if a.isLocal() {
+		return a.listSubjects(ctx, stream, filter)
+	}
+	count, err := a.countSubjects(ctx, stream, filter)
+	if err != nil || count.Total == 0 {
+		return nil, err
+	}
+	// A quarter is left for the rest of the response, and for subjects added since the count.
+	conn, _ := a.link.current()
+	if a.isLocal() || int64(count.Total)*maxEntrySize(filter) <= conn.MaxPayload()/4*3 {
+		return a.listSubjects(ctx, stream, filter)
+	}
+	return a.scanSubjects(ctx, stream, filter, count)
+}
+
+// maxEntrySize bounds the bytes that one subject matching filter adds to a list.
+func maxEntrySize(filter string) int64 {
+	const (
+		syntax    = 8   // quotes, colon, message count and comma
+		number    = 20  // an era or a slot
+		recordKey = 240 // the longest key of package record
+	)
+	size := len(filter) + syntax
+	switch {
+	case strings.HasSuffix(filter, ">"):
+		size += recordKey
+	case strings.HasSuffix(filter, "*.*.*"):
+		size += 2*number + len("=XX")*store.MaxNameBytes
+	default:
+		size += 2 * number
+	}
+	return int64(size)
+}
+
+// listSubjects has the server list the subjects, in responses of any size.
+func (a *api) listSubjects(ctx context.Context, stream, filter string) (all []string, err error) {
+	for {
+		part, err := a.subjectsFrom(ctx, stream, filter, len(all))
+		if err != nil {
+			return nil, err
+		}
+		all = slices.AppendSeq(all, maps.Keys(part.State.Subjects))
+		if len(part.State.Subjects) == 0 || len(all) >= part.Total {
+			return all, nil
+		}
+	}
+}
+
+// countSubjects returns the state of a stream and the number of matching subjects, without
+// the subjects.
+func (a *api) countSubjects(ctx context.Context, stream, filter string) (*answer, error) {
+	return a.subjectsFrom(ctx, stream, filter, math.MaxInt32)
+}
+
+// streamInfo requests the state of a stream, and records whether the stream is local.
+func (a *api) streamInfo(ctx context.Context, stream string, body any) (*answer, error) {
+	conn, generation := a.link.current()
+	info, err := a.call(ctx, "INFO."+stream, body)
+	if err != nil || a.isLocal() {
+		return info, err
+	}
+	if c := info.Cluster; c.Leader != "" && c.Leader == conn.ConnectedServerName() || c.Name != "" && c.Name == conn.ConnectedClusterName() {
+		a.localGeneration.Store(generation)
+	}
+	return info, nil
+}
+
+// isLocal reports whether the streams are known to be on the connected server or its cluster.
+func (a *api) isLocal() bool {
+	_, generation := a.link.current()
+	return a.localGeneration.Load() == generation
+}
+
+func (a *api) subjectsFrom(ctx context.Context, stream, filter string, offset int) (*answer, error) {
+	info, err := a.streamInfo(ctx, stream, map[string]any{"subjects_filter": filter, "offset": offset})
+	return info, startError("look into stream "+stream, err)
+}
+
+// scanSubjects finds the matching subjects with one request for each message. before is the
+// result of countSubjects.
+//
+// A subject that is rewritten during the scan moves to the end of the stream. The scan
+// therefore continues with the messages added meanwhile, until there are none or, because a
+// busy stream always has some, until it has found as many subjects as the server counts.
+func (a *api) scanSubjects(ctx context.Context, stream, filter string, before *answer) ([]string, error) {
+	seen := map[string]bool{}
+	first := max(1, before.State.FirstSeq)
+	for pass := 1; ; pass++ {
+		if err := a.scanRange(ctx, stream, filter, seqRange{first, before.State.LastSeq}, seen); err != nil {
+			return nil, startError("list the subjects of stream "+stream, err)
+		}
+		after, err := a.countSubjects(ctx, stream, filter)
+		if err != nil {
+			return nil, err
+		}
+		if after.State.LastSeq == before.State.LastSeq || pass > 1 && len(seen) >= min(before.Total, after.Total) {
+			return slices.Collect(maps.Keys(seen)), nil
+		}
+		first, before = before.State.LastSeq+1, after
+	}
+}
+
+const maxConcurrentScans = 4
+
+// seqRange is an inclusive range of a stream's sequence numbers.
+type seqRange struct{ first, last uint64 }
+
+// scanRange adds to seen the subjects of the matching messages in a range. A request returns
+// only the next message, so the rest of a range is halved until enough requests are in flight.
+func (a *api) scanRange(ctx context.Context, stream, filter string, whole seqRange, seen map[string]bool) error {
+	if err := a.scans.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer a.scans.Release(1)
+	for ranges := []seqRange{whole}; len(ranges) > 0; {
+		requests := make([]request, len(ranges))
+		for i, r := range ranges {
+			data, err := json.Marshal(map[string]any{"seq": r.first, "next_by_subj": filter})
+			if err != nil {
+				return err
+			}
+			requests[i] = request{subject: a.prefix + "STREAM.MSG.GET." + stream, data: data}
+		}
+		var rest []seqRange
+		spare := askedAtOnce - len(ranges)
+		for i, response := range a.link.exchange(ctx, requests) {
+			next, err := answered(response)
+			if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
+				continue
+			} else if err != nil {
+				return err
+			}
+			seen[next.Message.Subject] = true
+			switch first, last := next.Message.Seq+1, ranges[i].last; {
+			case first < last && spare > 0:
+				middle := first + (last-first)/2
+				rest = append(rest, seqRange{first, middle}, seqRange{middle + 1, last})
+				spare--
+			case first <= last:
+				rest = append(rest, seqRange{first, last})
+			}
+		}
+		ranges = rest
+	}
+	return nil
+}
