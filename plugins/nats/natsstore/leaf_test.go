@@ -1,0 +1,168 @@
+package natsstore
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/storekit"
+	records "github.com/anarchon-go/anarchon/storekit/record"
+)
+
+// startLeaf starts a hub with JetStream and returns a leaf node without it. Both have the
+// smallest supported max_payload. The test fails if the leaf node has to reconnect.
+func startLeaf(t *testing.T) *server.Server {
+	t.Helper()
+	o := &server.Options{JetStream: true, JetStreamDomain: "hub", MaxPayload: minMessageSize, LeafNode: server.LeafNodeOpts{Host: "127.0.0.1", Port: -1}}
+	ownServer(t, o)
+	link := testproxy.Start(t, net.JoinHostPort("127.0.0.1", fmt.Sprint(o.LeafNode.Port)), nil)
+	leaf := ownServer(t, &server.Options{MaxPayload: minMessageSize, LeafNode: server.LeafNodeOpts{
+		Remotes: []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: link.Addr()}}}},
+	}})
+	await.Within(t, "JetStream through the leaf node", 30*time.Second, func() bool {
+		return leaf.GlobalAccount().SubscriptionInterest("$JS.hub.API.INFO")
+	})
+	connections := link.Accepted()
+	t.Cleanup(func() {
+		if link.Accepted() != connections || leaf.NumLeafNodes() != 1 {
+			t.Error("the link of the leaf node was closed")
+		}
+	})
+	return leaf
+}
+
+func leafOptions(s *server.Server, strategy string) map[string]any {
+	return map[string]any{"url": s.ClientURL(), "domain": "hub", "strategy": strategy, "callTimeout": "30s"}
+}
+
+func TestManyJobsThroughLeafNode(t *testing.T) {
+	for _, strategy := range strategies {
+		t.Run(strategy, func(t *testing.T) {
+			leaf := startLeaf(t)
+			b := openAny(t, leafOptions(leaf, strategy))
+			names := make([]string, 1200)
+			for i := range names {
+				names[i] = fmt.Sprintf("send-the-monthly-invoice-reminders-of-tenant-%04d", i)
+			}
+			for batch := range slices.Chunk(names, 200) {
+				var claims []store.ClaimRequest
+				for _, name := range batch {
+					claims = append(claims, due(name, "a"))
+				}
+				for _, r := range b.(storekit.ClaimBatcher).ClaimBatch(t.Context(), claims) {
+					if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
+						t.Fatalf("claim: %+v", r)
+					}
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for _, q := range []store.JobsRequest{{Limit: 1000}, {Jobs: names[:200], Limit: 1000}} {
+				var got []string
+				for more := true; more; more = q.Page != "" {
+					a, err := store.Jobs(ctx, b, q)
+					if err != nil {
+						t.Fatal(err)
+					}
+					for _, job := range a.Jobs {
+						got = append(got, job.Job)
+					}
+					q.Page = a.Next
+				}
+				want := q.Jobs
+				if want == nil {
+					want = names
+				}
+				if !slices.Equal(got, want) {
+					t.Errorf("listed %d jobs; want %d, in order", len(got), len(want))
+				}
+			}
+		})
+	}
+}
+
+func TestLargestRecordThroughLeafNode(t *testing.T) {
+	leaf := startLeaf(t)
+	c := openCells(t, leafOptions(leaf, strategyLease))
+	c.apiOnly.Store(true) // as for a replicated stream
+	c.direct.Store(false)
+	record := records.Record{Key: "job.default." + strings.Repeat("j", 100), Data: make([]byte, c.MaxRecordSize())}
+	if _, err := c.Set(t.Context(), record, 0); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	if found, err := c.Get(ctx, []string{record.Key}); err != nil || len(found) != 1 {
+		t.Errorf("read of a record of %d bytes: %d records, %v", len(record.Data), len(found), err)
+	}
+}
+
+func TestScanFindsRewrittenSubjects(t *testing.T) {
+	c := openCells(t, leased(options(t)))
+	write := func(key string) {
+		t.Helper()
+		if _, err := c.Set(t.Context(), records.Record{Key: key, Data: []byte("1")}, records.AnyRev); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, key := range []string{"job.a", "job.b", "other", "job.c"} {
+		write(key)
+	}
+	filter := c.root + "job.>"
+	count, err := c.countSubjects(t.Context(), c.stream, filter)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write("job.a") // moves behind the range that was counted
+	got, err := c.scanSubjects(t.Context(), c.stream, filter, count)
+	slices.Sort(got)
+	if want := []string{c.root + "job.a", c.root + "job.b", c.root + "job.c"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("scanSubjects = %q, %v; want %q", got, err, want)
+	}
+}
+
+// replaceInResponses starts a proxy that rewrites what a server sends. The texts must have the
+// same length, because the protocol announces the size of each message.
+func replaceInResponses(t *testing.T, s *server.Server, from, to string) (url string) {
+	return "nats://" + testproxy.Start(t, s.Addr().String(), func() (_, responses testproxy.Filter) {
+		return nil, func(data []byte) ([]byte, bool) {
+			return []byte(strings.ReplaceAll(string(data), from, to)), false
+		}
+	}).Addr()
+}
+
+func TestVersionIsThatOfTheStreamServer(t *testing.T) {
+	const old = "2.10.1"
+	for _, strategy := range strategies {
+		t.Run(strategy, func(t *testing.T) {
+			leaf := startLeaf(t)
+			rewritten := func(from, to string) map[string]any {
+				o := leafOptions(leaf, strategy)
+				o["url"] = replaceInResponses(t, leaf, from, fmt.Sprintf("%-*s", len(from), to))
+				return o
+			}
+			oldLeaf := rewritten(`"version":"`+server.VERSION+`"`, `"version":"`+old+`"`)
+			if d, err := openAny(t, oldLeaf).Describe(t.Context()); err != nil || d.Product != "NATS "+server.VERSION {
+				t.Errorf("behind an old leaf node the product is %q, %v; want the hub's version", d.Product, err)
+			}
+			oldHub := rewritten(`"_nats.ver":"`+server.VERSION+`"`, `"_nats.ver":"`+old+`"`)
+			refuses(t, oldHub, store.ErrNotApplied, old, "upgrade")
+
+			unreported := rewritten(`"_nats.ver"`, `"_nats.x"`)
+			d, err := openAny(t, unreported).Describe(t.Context())
+			if err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "does not report its patch version") {
+				t.Errorf("with a 2.10 hub the warnings are %q, %v; want one about the patch version", d.Warnings, err)
+			}
+		})
+	}
+}
