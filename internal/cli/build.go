@@ -156,6 +156,13 @@ func moduleDir(ctx context.Context, dir, module string) (string, error) {
 	return found.Dir, nil
 }
 
+// buildFlags are additional flags of the go command, by folder. The demo waits for the SQLite
+// plugin, and the pure Go library without optimization compiles much faster than the C library.
+// Only the command's own calls use this build.
+var buildFlags = map[string][]string{
+	"plugins/sqlite": {"-tags=anarchon_modernc", "-gcflags=modernc.org/...=-N -l -dwarf=false"},
+}
+
 // build builds the folder's program into the cache, where it stays. Of a version it is made as
 // go install makes it, so that it knows its version.
 func build(ctx context.Context, from *source, name, folder string) (string, error) {
@@ -171,7 +178,8 @@ func build(ctx context.Context, from *source, name, folder string) (string, erro
 		return "", err
 	}
 	defer os.RemoveAll(bin)
-	if err := run(ctx, name, bin, []string{"GOBIN=" + bin}, "install", version.Module+"/"+folder+"@"+from.version); err != nil {
+	args := slices.Concat([]string{"install"}, buildFlags[folder], []string{version.Module + "/" + folder + "@" + from.version})
+	if err := run(ctx, name, bin, []string{"GOBIN=" + bin}, args...); err != nil {
 		return "", err
 	}
 	return file, os.Rename(filepath.Join(bin, filepath.Base(folder)), file)
@@ -179,8 +187,9 @@ func build(ctx context.Context, from *source, name, folder string) (string, erro
 
 // goBuild builds the folder's program; go build leaves one that is current as it is.
 func goBuild(ctx context.Context, from *source, file, folder string) error {
+	args := slices.Concat([]string{"build"}, buildFlags[folder], []string{"-o", file, "./" + folder})
 	// With this GOTMPDIR the file comes there whole, by one rename.
-	return run(ctx, filepath.Base(file), from.root, []string{"GOTMPDIR=" + filepath.Dir(file)}, "build", "-o", file, "./"+folder)
+	return run(ctx, filepath.Base(file), from.root, []string{"GOTMPDIR=" + filepath.Dir(file)}, args...)
 }
 
 // run lets the go command build what is named.

@@ -10,6 +10,17 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/subject"
 )
 
+// make test must not compile C, also in the programs that its tests build.
+func TestQuickTasksUsePureGoSQLite(t *testing.T) {
+	t.Setenv("GOFLAGS", "")
+	for _, task := range quickTasks([]task{{name: "sqlite/default", dir: ".", command: []string{"go", "test"}}}) {
+		env := task.cmd(t.Context()).Env
+		if flags := env[len(env)-1]; !strings.Contains(flags, "-tags=anarchon_modernc") {
+			t.Errorf("%s runs with %s; want the tag anarchon_modernc", task.name, flags)
+		}
+	}
+}
+
 // TestVariants: what is read of each conformance.yaml is what the suite reads of it, and
 // every variant waits for the images of the servers that it names.
 func TestVariants(t *testing.T) {
