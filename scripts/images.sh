@@ -85,10 +85,10 @@ image() {
 }
 
 # build builds an image in a folder of its own, which has what the image lacks from one that
-# it is like. What comes from conda-forge is made for the place that it has in the image.
+# it is like. Packages from conda-forge are relocated to /opt/SERVER, such as /opt/mysql.
 build() {
   { [ -z "$like" ] || cp -R "$dir/$like/." "$2"; } && cp -R "$1/." "$2" &&
-    { [ -z "$packages" ] || micromamba create -q -y -p "$2/conda" --relocate-prefix /opt/mysql --override-channels -c conda-forge $packages; } &&
+    { [ -z "$packages" ] || micromamba create -q -y -p "$2/conda" --relocate-prefix "/opt/${name%%-*}" --override-channels -c conda-forge $packages; } &&
     DOCKER_BUILDKIT=0 "$engine" build -q --build-arg "BASE=anarchon/debian:$suite" -t "anarchon/$name:local" "$2"
 }
 

@@ -34,6 +34,16 @@ containers:
     ready: database system is ready to accept connections
     space: *filled
     connections: {idle: 700}
+  # The oldest supported version.
+  postgres-14:
+    image: postgres-14
+    port: 5432
+    command: [postgres, -c, max_connections=300]
+    env: {POSTGRES_PASSWORD: conformance}
+    tmpfs: {/small: "size=32m"}
+    ready: database system is ready to accept connections
+    space: *filled
+    connections: {idle: 700}
   # Its clock runs an hour ahead of this machine's.
   skewed:
     image: postgres-18-clock
@@ -90,6 +100,13 @@ variants:
     kind: lease
     config:
       url: postgres://postgres:conformance@${postgres-15}/postgres
+    fresh: {schema: "${fresh}"}
+    tamper: [./tamper]
+    clear: true
+  postgres-14:
+    kind: lease
+    config:
+      url: postgres://postgres:conformance@${postgres-14}/postgres
     fresh: {schema: "${fresh}"}
     tamper: [./tamper]
     clear: true
