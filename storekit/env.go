@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"github.com/anarchon-go/anarchon/internal/withheldenv"
 )
 
 // passedOn are the host's variables that a plugin may see: what a program needs
@@ -32,7 +34,7 @@ func pluginEnv(extra []string, level string) []string {
 			env = append(env, kv)
 		}
 	}
-	return env
+	return withheldenv.Append(env)
 }
 
 // asMain adds the rest of the host's environment for a program that is started again to be
