@@ -67,11 +67,12 @@ func runTargets(ctx context.Context, targets []string, o options) error {
 	}
 	addReportFlags(tasks, o.reportDir)
 	r := &runner{out: os.Stdout, pace: newPace(o.maxJobs), provider: newProvider(), began: time.Now(), retries: o.retries}
+	var seedLine string
 	if o.retries > 0 {
 		// Every task inherits the seed, and so does its retry.
 		seed := strconv.FormatUint(inconclusive.Seed(), 10)
 		os.Setenv(inconclusive.SeedVariable, seed)
-		fmt.Printf("%s=%s\n", inconclusive.SeedVariable, seed)
+		seedLine = fmt.Sprintf("seed: %s=%s\n", inconclusive.SeedVariable, seed)
 	}
 	go r.provider.provide(order(tasks), os.Stdout)
 	results := r.run(ctx, tasks)
@@ -81,6 +82,7 @@ func runTargets(ctx context.Context, targets []string, o options) error {
 		printSkips(os.Stdout, results)
 	}
 	var summary strings.Builder
+	summary.WriteString(seedLine)
 	err = report(&summary, results)
 	if ctx.Err() != nil {
 		err = errInterrupted
