@@ -169,7 +169,7 @@ func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
 	}
 	var errs []error
 	for _, run := range ans.Runs {
-		ended, err := await(ctx, func() (bool, error) { return store.EndRun(ctx, s.store, run, by.Who, "stopped by "+by.String()) })
+		ended, err := await(ctx, func() (bool, error) { return store.EndRun(ctx, s.store, run, by.Who, store.StoppedBy+by.String()) })
 		if err == nil && !ended {
 			err = refusedf("its run of %s ended by itself at this moment, or was taken over; look if one runs, and ask again", slotText(run.Slot))
 		}

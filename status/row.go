@@ -62,7 +62,7 @@ func (r *row) judge(lease bool) {
 	if !r.replanned {
 		missed = r.MissedLast(r.past, lease)
 	}
-	byHand := strings.HasPrefix(last.Error, "stopped by ") || strings.HasPrefix(last.Error, "closed by ")
+	byHand := strings.HasPrefix(last.Error, store.StoppedBy) || strings.HasPrefix(last.Error, store.ClosedBy)
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
 		r.State = isBegan

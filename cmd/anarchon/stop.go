@@ -12,12 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// ending is a way to end runs by hand; done is its word in history and in JSON.
-type ending struct{ verb, done string }
+// ending is a way to end runs by hand; done is its word in the output.
+type ending struct{ verb, done, errorPrefix string }
 
 var (
-	stopping = ending{"Stop", "stopped"} // those that are held
-	closing  = ending{"Close", "closed"} // those that wait for an instance
+	stopping = ending{"Stop", "stopped", store.StoppedBy} // those that are held
+	closing  = ending{"Close", "closed", store.ClosedBy}  // those that wait for an instance
 )
 
 func stopCommand() *cobra.Command {
@@ -84,7 +84,7 @@ func (o *operator) end(ctx context.Context, how ending, jobs []string) error {
 
 // endRun ends a run as interrupted, unless it ended otherwise meanwhile, and tells so.
 func (o *operator) endRun(ctx context.Context, how ending, r store.UnfinishedRun) error {
-	reason := how.done + " by " + o.by
+	reason := how.errorPrefix + o.by
 	if o.why != "" {
 		reason += ": " + o.why
 	}

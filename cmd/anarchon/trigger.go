@@ -104,7 +104,7 @@ func (o *operator) taken(ctx context.Context, run store.UnfinishedRun, patience 
 		case err == nil && now.Attempt == 0:
 			return now, errors.New("the run was closed before an instance took it: a newer slot of the job ran, or somebody closed it")
 		case time.Now().After(end):
-			if _, err := store.EndRun(ctx, o.store, run, o.by, closing.done+" by "+o.by+": no instance took it"); err != nil {
+			if _, err := store.EndRun(ctx, o.store, run, o.by, store.ClosedBy+o.by+": no instance took it"); err != nil {
 				return now, fmt.Errorf("nobody took the run, and it could not be closed: %w", err)
 			}
 			return now, fmt.Errorf("no instance took the run within %s, so it was closed: is one alive that has the job %s, with a place to run it?", store.FormatDuration(patience), plain(run.Job))

@@ -4,20 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 )
-
-// ForAll ends the name of whoever pauses all jobs at once ([PauseRequest.By]). Who lets all
-// go on ends those pauses alone, and keeps what somebody paused by name.
-const ForAll = ", all jobs"
-
-// IsForAll reports whether the pause was made for all jobs at once.
-func (p Pause) IsForAll() bool { return strings.HasSuffix(p.By, ForAll) }
-
-// AskedBy stands, in the instance of a run, between the instance that began it and the person
-// who asked it to.
-const AskedBy = ", asked by "
 
 // ByHand returns the claim with which a person asks for a run of a job, without the instance
 // that has its settings: with those of its last claim, for a claim changes what the store
