@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -19,6 +21,10 @@ type Backend struct {
 	now    string // SQL of the store's clock
 	set    settings
 	fewest int // items that go to a function for many; 0: the constant
+
+	log               *slog.Logger
+	hostCheckInterval time.Duration
+	stopHostChecks    func() // nil unless the url names several hosts
 
 	schema  atomic.Pointer[schema] // as it was last looked at
 	looking sync.Mutex
@@ -39,8 +45,8 @@ var (
 // New makes a backend that is not configured yet. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
-func newBackend(storekit.Env) *Backend {
-	b := &Backend{now: storeNow}
+func newBackend(env storekit.Env) *Backend {
+	b := &Backend{now: storeNow, log: env.Logger, hostCheckInterval: hostCheckInterval}
 	b.schema.Store(&schema{}) // until it is configured
 	return b
 }
@@ -60,7 +66,10 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	return b.open(ctx, set)
 }
 
-func (b *Backend) open(ctx context.Context, set settings) error {
+func (b *Backend) open(ctx context.Context, set settings) (err error) {
+	if set.guard, err = guardHosts(ctx, set, b.log); err != nil {
+		return err
+	}
 	b.set = set
 	explicit := &atomic.Bool{}
 	claims, err := newPool(set, set.poolSize, 0)
@@ -80,6 +89,9 @@ func (b *Backend) open(ctx context.Context, set settings) error {
 	b.schema.Store(found)
 	b.claims = &caller{claims, set.callTimeout, explicit}
 	b.renewals = &caller{renewals, set.callTimeout, explicit}
+	if set.guard != nil {
+		b.stopHostChecks = set.guard.monitor(set, b.hostCheckInterval)
+	}
 	return nil
 }
 
@@ -100,6 +112,9 @@ func (b *Backend) Close(ctx context.Context) error {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		if b.stopHostChecks != nil {
+			b.stopHostChecks()
+		}
 		b.claims.pool.Close()
 		b.renewals.pool.Close()
 	}()

@@ -2,6 +2,7 @@ package postgresstore
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -48,6 +49,7 @@ func (f *facts) warnings(schema string) []string {
 	add(f.fsync == "off", "fsync is off: a crash of the machine loses what was granted, or the whole database; set fsync = on")
 	add(f.fullPageWrites == "off", "full_page_writes is off: a crash of the machine may damage the tables unless the file system prevents torn pages; set full_page_writes = on")
 	add(f.standbys > 0 && f.standbyNames == "", "replication is asynchronous: a failover forgets the last claims, and their slots may run again; set synchronous_standby_names, best with two standbys: commits wait while the only one is away")
+	add(f.standbysUnknown && f.standbyNames == "", "the role may not read pg_stat_replication or pg_replication_slots, so the plugin cannot check for asynchronous standbys, whose failover forgets the last claims; grant SELECT on both views, or set synchronous_standby_names if there are standbys")
 	add(f.standbyNames != "" && f.synchronousCommit == "local", "synchronous_commit is local: a failover forgets the last claims although there are synchronous standbys; set synchronous_commit = on")
 	add(f.behind != "", behind(schema, f.revision)+"; "+f.behind)
 	return all
@@ -71,11 +73,15 @@ func (f *facts) describe(set settings) store.Description {
 	if commit == "off" {
 		commit = "off (on for the plugin's own transactions)"
 	}
+	standbys := fmt.Sprint(f.standbys)
+	if f.standbysUnknown {
+		standbys = "unknown (permission denied)"
+	}
 	return store.Description{
 		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
 		Fenced: true, History: true,
 		Product: "PostgreSQL " + f.version, Format: Format,
-		Warnings: f.warnings(set.schema),
+		Warnings: slices.Concat(f.warnings(set.schema), set.withheldWarnings(), set.guard.warnings()),
 		Settings: []store.Setting{
 			setting("address", f.address),
 			setting("database", f.database),
@@ -87,7 +93,7 @@ func (f *facts) describe(set settings) store.Description {
 			setting("heartbeatPoolSize", fmt.Sprint(set.heartbeatPoolSize)),
 			setting("synchronous_commit", commit),
 			setting("synchronous_standby_names", f.standbyNames),
-			setting("standbys", fmt.Sprint(f.standbys)),
+			setting("standbys", standbys),
 			setting("fsync", f.fsync),
 			setting("full_page_writes", f.fullPageWrites),
 			setting("default_transaction_isolation", f.isolation),

@@ -29,6 +29,7 @@ func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
 	cfg.MaxConnLifetime = set.maxConnLifetime
 	cfg.MaxConnLifetimeJitter = set.maxConnLifetime / 10
 	cfg.PingTimeout = pingTimeout
+	cfg.AfterConnect = registerBytea
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		fresh, err := set.parse()
 		if err != nil {
@@ -55,10 +56,17 @@ func (s settings) complete(c *pgx.ConnConfig) {
 	// Only the primary will do; which one it is changes with a failover.
 	if several(c) {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+		if s.guard != nil {
+			c.ValidateConnect = s.guard.validate
+		}
 	}
 	// The driver makes room for 512 of each on every connection.
 	c.StatementCacheCapacity = min(c.StatementCacheCapacity, fewStatements)
 	c.DescriptionCacheCapacity = min(c.DescriptionCacheCapacity, fewStatements)
+	// The driver quotes arguments itself in this mode, and refuses a session with other settings.
+	if c.DefaultQueryExecMode == pgx.QueryExecModeSimpleProtocol {
+		c.RuntimeParams["client_encoding"], c.RuntimeParams["standard_conforming_strings"] = "UTF8", "on"
+	}
 	c.OnNotice = noteWarning
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "anarchon"

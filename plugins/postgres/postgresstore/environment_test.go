@@ -45,6 +45,10 @@ func TestEnvironments(t *testing.T) {
 		"strict PL/pgSQL":                {"plpgsql.extra_errors": "all", "plpgsql.variable_conflict": "use_column", "standard_conforming_strings": "off"},
 		"no statement cache":             {"default_query_exec_mode": "exec"},
 		"cached descriptions":            {"default_query_exec_mode": "cache_describe"},
+		"exec mode, escaped bytea":       {"default_query_exec_mode": "exec", "bytea_output": "escape"},
+		"exec mode, odd output":          {"default_query_exec_mode": "exec", "datestyle": "German", "intervalstyle": "iso_8601", "extra_float_digits": "-15", "client_encoding": "LATIN1", "standard_conforming_strings": "off", "array_nulls": "off"},
+		"simple protocol, escaped bytea": {"default_query_exec_mode": "simple_protocol", "bytea_output": "escape", "datestyle": "German"},
+		"describe_exec, escaped bytea":   {"default_query_exec_mode": "describe_exec", "bytea_output": "escape"},
 		"exec mode, serializable":        {"default_query_exec_mode": "exec", "default_transaction_isolation": "serializable"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,7 +65,7 @@ func daily(t *testing.T, b, other *Backend) {
 	job, text := "é😀\x00j", "bad 😀\x00"
 	now := time.Now().UnixMilli()
 	q := claimOf(job, now)
-	q.Instance, q.Fingerprint = "i\x00ñ", "f"
+	q.Instance, q.Fingerprint = "\\xi\x00ñ", "f"
 	won := mustClaim(t, b, q, store.VerdictWon)
 	if d := time.Duration(won.Now-time.Now().UnixMilli()) * time.Millisecond; d.Abs() > 5*time.Second {
 		t.Errorf("the store's clock is %v ahead of this machine's", d)

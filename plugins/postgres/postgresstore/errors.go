@@ -1,8 +1,10 @@
 package postgresstore
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,6 +19,7 @@ import (
 const (
 	wrongIsolation = "ZA001"
 	readOnly       = "25006"
+	noPrivilege    = "42501"
 	noFunction     = "42883"
 	noColumn       = "42703"
 )
@@ -36,6 +39,18 @@ var errs = backend.Errors{Backend: "postgres", Hint: remedy, Sure: func(err erro
 	var e *pgconn.PgError
 	return errors.As(err, &e) && rolledBack(e) || pgconn.SafeToRetry(err)
 }}
+
+// connectError classifies the failure of a first connection. The driver joins the errors of all
+// its attempts, so a closed connection counts only if no attempt got a reason from a server.
+func connectError(err error) error {
+	switch {
+	case errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err):
+		err = fmt.Errorf("%w; nothing answered in time: check host, port and firewalls, or raise connectTimeout", err)
+	case sqlState(err) == "" && backend.ConnectionClosed(err):
+		return fmt.Errorf("%w: postgres: connect: %w: the connection was closed before the login; the server may still be starting behind a proxy", store.ErrAway, err)
+	}
+	return errs.NotApplied("connect", err)
+}
 
 // rolledBack reports whether an error proves that its transaction was rolled
 // back. One that ends the connection does not: it may come right after the

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/internal/emptystore"
@@ -25,6 +24,7 @@ type facts struct {
 	synchronousCommit string
 	standbyNames      string // those that a commit waits for
 	standbys          int    // connected, without backups and subscribers
+	standbysUnknown   bool   // the role may not read the replication views
 	fsync             string
 	fullPageWrites    string
 	statementTimeout  string
@@ -64,8 +64,18 @@ func (f *inspection) readFacts(ctx context.Context) error {
 	_, f.tls = pg.Conn().(*tls.Conn)
 	return f.conn.QueryRow(ctx, f.file("facts"), f.schema, tableNames).Scan(
 		&f.versionNumber, &f.version, &f.inRecovery, &f.readOnly, &f.isolation,
-		&f.synchronousCommit, &f.standbyNames, &f.standbys, &f.fsync, &f.fullPageWrites, &f.statementTimeout, &f.lockTimeout,
+		&f.synchronousCommit, &f.standbyNames, &f.fsync, &f.fullPageWrites, &f.statementTimeout, &f.lockTimeout,
 		&f.backend, &f.role, &f.database, &f.mayMakeSchema, &f.mayMakeTables, &f.hasSchema, &f.mayUpgrade, &f.tables, &f.unlogged)
+}
+
+// readStandbys counts the standbys if the role may. It must run outside a transaction, which a
+// permission error would abort.
+func (f *inspection) readStandbys(ctx context.Context) error {
+	err := f.conn.QueryRow(ctx, f.file("standbys")).Scan(&f.standbys)
+	if f.standbysUnknown = sqlState(err) == noPrivilege; f.standbysUnknown {
+		return nil
+	}
+	return err
 }
 
 // lacking returns what the query of a file finds wanting of the schema and these functions.
@@ -78,11 +88,8 @@ func (f *inspection) lacking(ctx context.Context, file string, functions []strin
 // the store is, or why it can't be used.
 func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) (*schema, error) {
 	conn, err := pool.Acquire(ctx)
-	if errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err) {
-		err = fmt.Errorf("%w; nothing answered in time: check host, port and firewalls, or raise connectTimeout", err)
-	}
 	if err != nil {
-		return nil, errs.NotApplied("connect", err)
+		return nil, b.set.explainWithheld(connectError(err))
 	}
 	defer func() { release(ctx, conn, err) }()
 	f := inspection{conn: conn.Conn(), texts: texts{b.set.schema, b.now}}

@@ -102,6 +102,7 @@ type settings struct {
 	maxConnLifetime             time.Duration
 	noCreate                    bool
 
+	guard   *primaryGuard              // nil unless the url names several hosts
 	current func(option string) string // its value at this moment; nil: as above
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,6 +71,9 @@ func (f *inspection) prepare(ctx context.Context, create bool) error {
 	if err := f.readFacts(ctx); err != nil {
 		return err
 	}
+	if err := f.readStandbys(ctx); err != nil {
+		return err
+	}
 	switch err := f.checkServer(); {
 	case err != nil:
 		return err
@@ -120,7 +124,7 @@ func (f *inspection) build(ctx context.Context) error {
 		return err
 	})
 	switch sqlState(err) {
-	case "42501":
+	case noPrivilege:
 		return fmt.Errorf("%w: set-up: %w; %s", store.ErrNotApplied, err, f.needsToSetUp(f.schema))
 	case "42P07", "42723", "42710":
 		return fmt.Errorf("%w: set-up: schema %q records no format, but %w: tables or functions of another program, or the remains of a damaged set-up, are in the way; name another schema, or restore it from a backup", store.ErrNotApplied, f.schema, err)
@@ -224,6 +228,9 @@ func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 		err = checkRole(role)
 	}
 	if err != nil {
+		return err
+	}
+	if set.guard, err = guardHosts(ctx, set, slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
 	pool, err := newPool(set, 1, 0)

@@ -7,13 +7,6 @@ SELECT current_setting('server_version_num')::integer,
        current_setting('default_transaction_isolation'),
        current_setting('synchronous_commit'),
        current_setting('synchronous_standby_names'),
-       -- Standbys. Backups and archives of the log don't replay it, and a subscriber
-       -- has a slot of its own kind. A role without pg_monitor sees names only.
-       (SELECT count(*) FROM pg_stat_replication AS r
-        WHERE CASE WHEN r.state IS NULL THEN r.application_name !~ '^(pg_basebackup|pg_receivewal|barman)'
-                   ELSE r.replay_lsn IS NOT NULL END
-          AND NOT EXISTS (SELECT FROM pg_replication_slots AS s
-                          WHERE s.active_pid = r.pid AND s.slot_type = 'logical'))::integer,
        current_setting('fsync'),
        current_setting('full_page_writes'),
        current_setting('statement_timeout'),
