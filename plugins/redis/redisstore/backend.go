@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -32,6 +33,8 @@ type Backend struct {
 	confirm  *confirmer
 	names    jobNames
 	about    store.Description
+
+	seedTimeout time.Duration // see seedWarnings
 }
 
 var (
@@ -48,7 +51,7 @@ var (
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
 func newBackend(env storekit.Env) *Backend {
-	return &Backend{log: env.Logger, clock: luaPart("clock"), time: []any{"time"}}
+	return &Backend{log: env.Logger, clock: luaPart("clock"), time: []any{"time"}, seedTimeout: seedTimeout}
 }
 
 // Info says what the plugin is.
@@ -116,6 +119,7 @@ func (b *Backend) prepare(ctx context.Context) error {
 		}
 	}
 	b.about = b.describe(srv)
+	b.about.Warnings = append(b.about.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
 	return nil
 }
 

@@ -99,6 +99,9 @@ func (s *server) warnings(set *settings) []string {
 	case s.config["appendfsync"] == "no":
 		warn("appendfsync is no: a power cut forgets the claims that the kernel had not written; set appendfsync everysec or always")
 	}
+	if _, known := s.config["appendfsync"]; aof && !known {
+		warn("appendfsync and the other settings of the append-only file cannot be read, because CONFIG GET is not allowed: unless appendfsync is always, a power cut forgets the last claims; check the server's configuration, or grant +config|get")
+	}
 	if aof && s.config["no-appendfsync-on-rewrite"] == "yes" && s.config["appendfsync"] != "no" {
 		warn("no-appendfsync-on-rewrite is yes: while the server rewrites its log, a power cut forgets up to 30 s of claims, whatever appendfsync is; set it to no")
 	}
@@ -111,11 +114,11 @@ func (s *server) warnings(set *settings) []string {
 	if used, most := s.number("used_memory"), s.number("maxmemory"); most > 0 && used > most/10*9 && s.info["maxmemory_policy"] == "noeviction" {
 		warn("%d of the %d bytes of maxmemory are used: a full server refuses claims, and their slots are skipped; raise maxmemory or free memory", used, most)
 	}
-	replicas, least := int(s.number("connected_slaves")), s.config["min-replicas-to-write"]
-	switch n, _ := strconv.Atoi(least); {
+	replicas := int(s.number("connected_slaves"))
+	switch n, shown := s.minReplicas(); {
 	case n > 0 && n >= replicas:
-		warn("min-replicas-to-write is %d, and %d replicas follow the server: when one of them restarts, the server takes no writes, and running jobs can't renew their leases; have a replica more than that, or set it to 0 and use the option waitReplicas", n, replicas)
-	case replicas > 0 && set.waitReplicas == 0 && least == "0":
+		warn("min-replicas-to-write is %s, and %d replicas follow the server: when one of them restarts, the server takes no writes, and running jobs can't renew their leases; have a replica more than that, or set it to 0 and use the option waitReplicas", shown, replicas)
+	case replicas > 0 && set.waitReplicas == 0 && n == 0:
 		more := ""
 		if replicas > 1 {
 			more = ", and min-replicas-to-write 1 on the server"
@@ -129,6 +132,19 @@ func (s *server) warnings(set *settings) []string {
 		warn("insecureSkipVerify is set: whoever is in between can read and change everything; name the signer by caFile instead")
 	}
 	return all
+}
+
+// minReplicas returns min-replicas-to-write, as a number and as text for a warning. Without CONFIG
+// the result is a lower bound: INFO has min_slaves_good_slaves only while the setting is in effect.
+func (s *server) minReplicas() (n int, shown string) {
+	if value, known := s.config["min-replicas-to-write"]; known {
+		n, _ = strconv.Atoi(value)
+		return n, value
+	}
+	if s.info["min_slaves_good_slaves"] != "" {
+		return 1, "at least 1"
+	}
+	return 0, "0"
 }
 
 // number is a figure of INFO, 0 if it is not told.
@@ -150,7 +166,9 @@ func (s *server) observed() []store.Setting {
 	}
 	for _, key := range configKeys {
 		value, known := s.config[key]
-		if known && value == "" {
+		if !known {
+			value = "unknown (not readable with CONFIG GET)"
+		} else if value == "" {
 			value = "(empty)"
 		}
 		add(key, value)

@@ -132,3 +132,24 @@ func TestSentinel(t *testing.T) {
 		return errors.Is(err, store.ErrNotApplied)
 	})
 }
+
+// Without CONFIG the replication warnings come from INFO, and unreadable settings are named.
+func TestWarningsWithoutConfig(t *testing.T) {
+	primary := startServer(t, "--repl-diskless-sync-delay", "0", "--appendonly", "yes")
+	replicaOf(t, primary)
+	admin := driver(t, primary.url())
+	if err := admin.Do(t.Context(), "acl", "setuser", "app", "on", ">pw", "~*", "+@all", "-config").Err(); err != nil {
+		t.Fatal(err)
+	}
+	warnings := func() string {
+		o := options{"url": primary.url(), "username": "app", "password": "pw", "callTimeout": "20s"}
+		return strings.Join(open(t, o).about.Warnings, "\n")
+	}
+	wantWords(t, warnings(), []string{"a failover forgets", "appendfsync", "cannot be read", "+config|get"})
+
+	if err := admin.ConfigSet(t.Context(), "min-replicas-to-write", "1").Err(); err != nil {
+		t.Fatal(err)
+	}
+	await.Until(t, "the primary accepts writes", func() bool { return admin.Set(t.Context(), "k", "v", 0).Err() == nil })
+	wantWords(t, warnings(), []string{"min-replicas-to-write is at least 1"})
+}

@@ -1,0 +1,38 @@
+package redisstore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestUnrelatedSeedsWarn(t *testing.T) {
+	sentinelOf := func(primary *proc) string {
+		return startServer(t, housed(t, fmt.Sprintf("sentinel monitor main %s %d 2\n", primary.host(), primary.port)), "--sentinel").addr()
+	}
+	primary := startServer(t)
+	cluster := func() string {
+		node := startServer(t, "--cluster-enabled", "yes", "--cluster-announce-ip", primary.host())
+		if err := driver(t, node.url()).ClusterAddSlotsRange(t.Context(), 0, 16383).Err(); err != nil {
+			t.Fatal(err)
+		}
+		awaitCluster(t, node)
+		return node.addr()
+	}
+	sentinel, node := sentinelOf(primary), cluster()
+	for name, test := range map[string]struct {
+		options options
+		warns   bool
+	}{
+		"Sentinels of one primary":   {options{"sentinelMaster": "main", "addrs": []string{sentinel, sentinelOf(primary)}}, false},
+		"Sentinels of two primaries": {options{"sentinelMaster": "main", "addrs": []string{sentinel, sentinelOf(startServer(t))}}, true},
+		"one Cluster":                {options{"cluster": true, "addrs": []string{node, node}}, false},
+		"two Clusters":               {options{"cluster": true, "addrs": []string{node, cluster()}}, true},
+	} {
+		b := open(t, test.options.with(options{"callTimeout": "20s"}), func(b *Backend) { b.seedTimeout = 20 * time.Second })
+		if got := strings.Contains(strings.Join(b.about.Warnings, "\n"), "different primaries"); got != test.warns {
+			t.Errorf("%s: warnings are %q; want one about different primaries: %v", name, b.about.Warnings, test.warns)
+		}
+	}
+}
