@@ -110,11 +110,11 @@ func run(t *testing.T, o Options, settings testSettings) {
 			reportFailure(t, transient.Is(err), "error: %v", err)
 		}
 	})
+	if settings.noRetries {
+		ctx = transient.WithoutRetries(ctx)
+	}
 	s, err := session.Open(ctx, &kit.Suite{Subject: p, Seed: o.Seed}, p.Kind())
 	must(err)
-	if settings.noRetries {
-		s.MaxRetries = 0
-	}
 	out.Printf("built and opened after %.1f s", time.Since(began).Seconds())
 	t.Cleanup(func() {
 		passed = finish(t, s, label(o.Plugin, o.Variant), o.Report, out)

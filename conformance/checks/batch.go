@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -63,11 +64,15 @@ var batchChecks = []kit.Check{{
 				req.ID = g.Req.ID
 			}
 			a, err := c.TryClaim(req)
+			fail := r.Fatalf // a batch that its bad item spoils is often reported as not applied
+			if transient.Unavailable(err) {
+				fail = r.Overdue
+			}
 			switch bad := i%3 == 0; {
 			case bad && !errors.Is(err, store.ErrInvalid):
-				r.Unexpected(err, "a claim with the claim id of another job, among others at once: want the error invalid, got %v, error %v", a.Verdict, err)
+				fail("a claim with the claim id of another job, among others at once: want the error invalid, got %v, error %v", a.Verdict, err)
 			case !bad && (err != nil || a.Verdict != store.VerdictWon):
-				r.Unexpected(err, "a good claim among bad ones at once: want won, got %v, error %v", a.Verdict, err)
+				fail("a good claim among bad ones at once: want won, got %v, error %v", a.Verdict, err)
 			}
 		})
 		same(r, g, c.Claim(g.Req))

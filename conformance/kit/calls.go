@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -37,7 +38,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 			r.suite.silence.unheard(verb, span)
 		}
 		r.unanswered("%s through %s: %v%s", show(request), c.name, err, r.trace.pace(verb))
-	case errors.Is(err, errPanic):
+	case errors.Is(err, errPanic), transient.Crashed(err) && (over(r.ctx) || errors.Is(err, context.DeadlineExceeded) && !over(ctx)):
 		r.end(Error, crash, fmt.Sprintf("%s through %s: %v", show(request), c.name, err))
 		runtime.Goexit()
 	case err != nil && over(r.ctx):

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
@@ -164,7 +165,7 @@ func insist[A any](c *Client, verb string, ask func() (A, error)) A {
 		if err == nil {
 			return a
 		}
-		if n == most || !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
+		if n == most || !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || transient.Crashed(err) {
 			if c.run.check.Basic { // others may be about errors
 				c.run.Blame("see the error: the call failed, whatever this check is about")
 			}

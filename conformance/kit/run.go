@@ -110,8 +110,8 @@ func (r *Run) Open(n int) []*Client {
 // [ErrNoNamespace] where the subject has none.
 func (r *Run) OpenNamespace(namespace string) (*Client, error) {
 	c, err := r.TryOpenNamespace(namespace)
-	if err != nil && !errors.Is(err, ErrNoNamespace) {
-		r.Inconclusive("opening a process in namespace %q: %v", namespace, err)
+	if !errors.Is(err, ErrNoNamespace) {
+		r.must(err, "opening a process in namespace %q", namespace)
 	}
 	return c, err
 }
@@ -218,11 +218,18 @@ func (r *Run) Inconclusive(format string, args ...any) {
 	r.unanswered(format, args...)
 }
 
-// must is Inconclusive if what the check needed to have done could not be.
+// must ends the check as an error if a step that the check depends on failed. The result is
+// inconclusive unless the subject crashed or rejected the step as invalid.
 func (r *Run) must(err error, doing string, args ...any) {
-	if err != nil {
-		r.Inconclusive("%s: %v", fmt.Sprintf(doing, args...), err)
+	if err == nil {
+		return
 	}
+	reason := fmt.Sprintf("%s: %v", fmt.Sprintf(doing, args...), err)
+	if errors.Is(err, errPanic) || transient.Final(err) {
+		r.end(Error, crash, reason)
+		runtime.Goexit()
+	}
+	r.Inconclusive("%s", reason)
 }
 
 // unanswered is Inconclusive for what the subject did, or did not do: it would again.

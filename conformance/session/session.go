@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/verdict"
@@ -23,16 +24,13 @@ import (
 
 // Session is a run under way. Its methods are safe for concurrent use.
 type Session struct {
-	// MaxRetries is how often a check with a [kit.Result.Disturbed] result is run again.
-	// Open sets it to 2. Change it only before the first check runs.
-	MaxRetries int
-
 	suite       *kit.Suite
 	wantKind    store.Kind
 	description store.Description
 	expected    []verdict.Expected
 	checks      []kit.Check
 	began       time.Time
+	maxRetries  int // how often a check with a [kit.Result.Disturbed] result is run again
 
 	quiet sync.RWMutex // held alone by a check that is repeated
 
@@ -47,7 +45,7 @@ const madeAgain = "made again, alone"
 // declares. If kind is not 0 and the subject declares another one, the verdict
 // will be bad.
 func Open(ctx context.Context, suite *kit.Suite, kind store.Kind) (*Session, error) {
-	s := &Session{MaxRetries: 2, suite: suite, wantKind: kind, began: time.Now(), done: map[string]kit.Result{}}
+	s := &Session{maxRetries: transient.MaxRetries(ctx), suite: suite, wantKind: kind, began: time.Now(), done: map[string]kit.Result{}}
 	var err error
 	if s.description, err = suite.Start(ctx); err != nil {
 		return nil, err
@@ -77,7 +75,7 @@ func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
 	s.quiet.RLock()
 	res := s.suite.Run(ctx, c)
 	s.quiet.RUnlock()
-	for n := 0; n < s.MaxRetries && res.Disturbed && ctx.Err() == nil; n++ {
+	for n := 0; n < s.maxRetries && res.Disturbed && ctx.Err() == nil; n++ {
 		why, earlier := res.Reason, res.Retries
 		s.quiet.Lock()
 		res = s.suite.Run(ctx, c)

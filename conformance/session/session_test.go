@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
 	"github.com/anarchon-go/anarchon/conformance/session"
@@ -118,6 +119,43 @@ func TestDisturbedChecksAreRepeated(t *testing.T) {
 		line := s.Progress(res)
 		if res.Outcome != want || strings.Contains(line, "made again, alone: opening") != (n > 0) || strings.Contains(line, "\n") || s.Done() != 1 || len(res.Retries) != min(n, 2) {
 			t.Errorf("disturbed %d times: %v, told as %q", n, res.Outcome, line)
+		}
+	}
+}
+
+// failsOnce is a subject whose second Open, which is the first of a check, returns err.
+type failsOnce struct {
+	kit.Subject
+	opened int
+	err    error
+}
+
+func (s *failsOnce) Open(ctx context.Context, namespace string) (kit.Process, error) {
+	if s.opened++; s.opened == 2 {
+		return nil, s.err
+	}
+	return s.Subject.Open(ctx, namespace)
+}
+
+func TestOpenFailuresThatAreNotRetried(t *testing.T) {
+	for _, tc := range []struct {
+		ctx          context.Context
+		err          error
+		inconclusive bool
+	}{
+		{t.Context(), store.ErrInvalid, false},
+		{t.Context(), errors.New("configure: the plugin ended (exit status 2)"), false},
+		{transient.WithoutRetries(t.Context()), store.ErrAway, true},
+	} {
+		good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
+		s, err := session.Open(tc.ctx, &kit.Suite{Subject: &failsOnce{Subject: good, err: tc.err}}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		c, _ := checks.Get("claim/follows")
+		if res := s.Run(t.Context(), c); res.Outcome != kit.Error || res.Inconclusive != tc.inconclusive {
+			t.Errorf("%v: outcome %v, inconclusive %v; want an error, inconclusive %v", tc.err, res.Outcome, res.Inconclusive, tc.inconclusive)
 		}
 	}
 }

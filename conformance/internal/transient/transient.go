@@ -12,23 +12,73 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// phrases identify transient errors that have no type to test for. An error of a store's
-// driver reaches the host as a class and a text only.
-var phrases = []string{
-	"deadline exceeded", "i/o timeout", ": timeout", "timed out", "no answer",
-	"container of ", // a server did not start; see package containers
+// These phrases identify errors that have no type to test for. An error of a store's driver
+// reaches the host as a class and a text only.
+var (
+	timeoutPhrases = []string{
+		"deadline exceeded", "i/o timeout", ": timeout", "timed out", "no answer",
+		"container of ", // a server did not start; see package containers
+	}
+	// unavailablePhrases apply to a [store.ErrNotApplied] only.
+	unavailablePhrases = []string{
+		"the store is away", "the call was over", "timeout", "context canceled", "busy", "locked",
+		"connection", "no responders",
+	}
+	crashPhrases = []string{
+		"the backend panicked", "the plugin is gone", "the plugin dies again and again", "the plugin ended (",
+	}
+)
+
+// killed describes a plugin that did not crash by itself: a check, the host or the kernel ended it.
+const killed = "the plugin ended (signal: killed)"
+
+// Is reports whether err is a timeout, a request that the store did not apply, or a server
+// that did not start. A [Final] error and a protocol error are not transient.
+func Is(err error) bool {
+	return Unavailable(err) || errors.Is(err, store.ErrNotApplied) && !Final(err)
 }
 
-// Is reports whether err is a timeout, an unavailable store or a server that did not start.
-// A crash of the plugin, an invalid request and a protocol error are not transient.
-func Is(err error) bool {
+// Unavailable is a stricter [Is]: a [store.ErrNotApplied] counts only if it names a timeout or
+// an unavailable store. It is for checks in which a refused request is the violation.
+func Unavailable(err error) bool {
 	switch {
-	case err == nil, errors.Is(err, store.ErrInvalid), errors.Is(err, store.ErrStoreFormat):
+	case err == nil, Final(err):
 		return false
-	case errors.Is(err, store.ErrNotApplied), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, store.ErrAway), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return true
 	}
-	// Later lines quote logs and stack traces, which can contain any phrase.
-	summary, _, _ := strings.Cut(err.Error(), "\n")
-	return slices.ContainsFunc(phrases, func(p string) bool { return strings.Contains(summary, p) })
+	return containsAny(summary(err), timeoutPhrases) ||
+		errors.Is(err, store.ErrNotApplied) && containsAny(summary(err), unavailablePhrases)
+}
+
+// Final reports whether err is a crash, an invalid request or a store format that is too new.
+// No slow machine explains such an error.
+func Final(err error) bool {
+	return errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrStoreFormat) || Crashed(err)
+}
+
+// Crashed reports whether err, or an error that it wraps, reports a panic of the backend or the
+// death of the plugin.
+func Crashed(err error) bool {
+	if err == nil {
+		return false
+	}
+	if containsAny(strings.ReplaceAll(summary(err), killed, ""), crashPhrases) {
+		return true
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return slices.ContainsFunc(joined.Unwrap(), Crashed)
+	}
+	return Crashed(errors.Unwrap(err))
+}
+
+// summary returns the first line of err. Later lines quote logs and stack traces, which can
+// contain any phrase.
+func summary(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
+}
+
+func containsAny(text string, phrases []string) bool {
+	return slices.ContainsFunc(phrases, func(p string) bool { return strings.Contains(text, p) })
 }

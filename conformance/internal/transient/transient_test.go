@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
 )
 
 func TestIs(t *testing.T) {
@@ -21,6 +22,11 @@ func TestIs(t *testing.T) {
 		{store.ErrNotApplied, true},
 		{fmt.Errorf("%w: read tcp: i/o timeout", store.ErrUnknown), true},
 		{errors.New("container of redis-8.6 does not serve: EOF"), true},
+		{fmt.Errorf("%w: the plugin is down: the plugin ended (signal: killed)", context.DeadlineExceeded), true},
+		{fmt.Errorf("%w: the plugin is down: the plugin ended (exit status 2)", context.DeadlineExceeded), false},
+		{fmt.Errorf("%w: the backend panicked in History: timed out", store.ErrNotApplied), false},
+		{fmt.Errorf("%w: the plugin is gone", store.ErrNotApplied), false},
+		{errors.Join(store.ErrAway, storekit.ErrCrashLoop), false},
 		{store.ErrUnknown, false},
 		{store.ErrStoreFormat, false},
 		{fmt.Errorf("%w: option: timeout is negative", store.ErrInvalid), false},
@@ -28,6 +34,19 @@ func TestIs(t *testing.T) {
 	} {
 		if got := transient.Is(tc.err); got != tc.want {
 			t.Errorf("Is(%q) = %v; want %v", tc.err, got, tc.want)
+		}
+	}
+}
+
+func TestUnavailable(t *testing.T) {
+	for reason, want := range map[string]bool{
+		"context deadline exceeded":       true,
+		"redis: connection pool timeout":  true,
+		"database is locked":              true,
+		"the transaction was rolled back": false,
+	} {
+		if got := transient.Unavailable(fmt.Errorf("%w: %s", store.ErrNotApplied, reason)); got != want {
+			t.Errorf("Unavailable(%q) = %v; want %v", reason, got, want)
 		}
 	}
 }
