@@ -82,8 +82,34 @@ func (r *ChaosResult) judge(dir string, late []store.UnfinishedRun) {
 	for _, e := range left {
 		if strings.HasPrefix(e.Name(), "anarchon") {
 			r.violation("a socket was left: %s", e.Name())
+			// An instance that was too slow to stop (r.Err) was killed during its cleanup.
+			r.unsafe = r.unsafe || r.Err == nil && !r.Record.killedWithoutPlugin()
 		}
 	}
+}
+
+// killedWithoutPlugin reports whether an instance was killed while its plugin was starting or
+// dead. No process then removes the plugin's socket, and a stall prolongs that state.
+func (r *Record) killedWithoutPlugin() bool {
+	plugins := r.of("plugin", "")
+	previous := map[string]time.Time{} // by lane: the last start of the instance or kill of its plugin
+	for _, a := range r.Acts {
+		switch {
+		case a.What == "start", strings.Contains(a.What, "plugin"):
+			previous[a.Lane] = a.At
+		case a.What == "kill -9":
+			ready := false
+			for _, l := range plugins {
+				if laneOf(l.Instance) == a.Lane && l.At.After(previous[a.Lane]) && l.At.Before(a.At) {
+					ready = l.PID != 0
+				}
+			}
+			if !ready {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // checkSafety verifies the rules that hold however slow the machine is. It counts the attempts
@@ -103,6 +129,7 @@ func (r *ChaosResult) checkSafety() map[grantKey]store.Attempt {
 		}
 	}
 	r.oneWinner()
+	r.successIsFinal(history)
 	r.historyNamesWinners(history)
 	r.tokensRise()
 	r.outcomesStand(history)
@@ -136,6 +163,30 @@ func (r *ChaosResult) oneWinner() {
 				r.violation("%s was started twice, by %s and by %s", k.in(r.Record), other, l.Instance)
 			}
 			started[k] = l.Instance
+		}
+	}
+}
+
+// successIsFinal verifies that no later attempt of a run started after the store recorded a
+// success. A stall can delay the start of an earlier attempt, so attempts are compared, not times.
+func (r *ChaosResult) successIsFinal(history map[grantKey]store.Attempt) {
+	succeeded := map[grantKey]bool{}
+	for k, a := range history {
+		succeeded[k] = a.Status == store.StatusSuccess
+	}
+	for _, l := range r.Record.Lines {
+		if l.What == "succeeded" && !l.Unproven {
+			succeeded[grantKey{l.Job, l.Slot, l.Attempt}] = true
+		}
+	}
+	for _, l := range r.Record.Lines {
+		if l.What != "started" {
+			continue
+		}
+		for attempt := 1; attempt < l.Attempt; attempt++ {
+			if k := (grantKey{l.Job, l.Slot, attempt}); succeeded[k] {
+				r.violation("%s was recorded as a success, but %s started attempt %d", k.in(r.Record), l.Instance, l.Attempt)
+			}
 		}
 	}
 }

@@ -154,15 +154,17 @@ func (p *Play) thaw(h *host) error {
 	return sigstop.Thaw(h.Pid)
 }
 
-// orphans finds the plugins that outlived their instances, which have all ended.
+// orphans finds the plugins that outlived their instances, which have all ended. It counts
+// polls instead of reading the clock, so that a stall extends the wait and cannot explain an orphan.
 func (p *Play) orphans() error {
-	deadline := time.Now().Add(patience)
+	const interval = 10 * time.Millisecond
+	polls := patience / interval
 	for _, l := range p.rec.of("plugin", "") {
 		for l.PID != 0 && sigstop.Alive(l.PID) && p.isPlugin(l.PID) {
-			if time.Now().After(deadline) {
-				return fmt.Errorf("the plugin of %s, process %d, outlived it", l.Instance, l.PID)
+			if polls--; polls < 0 {
+				return safetyErrorf("the plugin of %s, process %d, outlived it", l.Instance, l.PID)
 			}
-			time.Sleep(10 * time.Millisecond)
+			time.Sleep(interval)
 		}
 	}
 	return nil

@@ -25,13 +25,6 @@ func (r *Record) checkSafety() error {
 	return c.safetyErr()
 }
 
-// checkOneWinner verifies that no attempt was granted or started twice.
-func (r *Record) checkOneWinner() error {
-	c := &ChaosResult{Record: r}
-	c.oneWinner()
-	return c.safetyErr()
-}
-
 func (r *ChaosResult) safetyErr() error {
 	var errs []error
 	for _, v := range r.Violations {
@@ -54,8 +47,10 @@ func (r *Record) succeeded(s run) bool {
 	})
 }
 
-// violated reports whether the play has a safety violation.
-func (r *Result) violated() bool { return errors.As(r.faults(), new(safetyError)) }
+// violated reports whether the play has a safety violation or a crash of the plugin.
+func (r *Result) violated() bool { return isFinal(r.faults()) }
+
+func isFinal(err error) bool { return errors.As(err, new(safetyError)) || transient.Crashed(err) }
 
 // inconclusive reports whether the play failed without a safety violation, and a slow
 // machine can explain the failure.
@@ -65,7 +60,8 @@ func (r *Result) inconclusive() bool {
 
 // inconclusive is [Result.inconclusive] for chaos; err is the error of [Stage.Chaos].
 func (r *ChaosResult) inconclusive(err error) bool {
-	return (!r.OK() || err != nil) && !r.unsafe && explainedByMachine(r.stall, errors.Join(err, r.Err))
+	all := errors.Join(err, r.Err)
+	return (!r.OK() || err != nil) && !r.unsafe && !isFinal(all) && explainedByMachine(r.stall, all)
 }
 
 // explainedByMachine reports whether the machine stalled during a play, or the play ended

@@ -3,6 +3,8 @@ package scenarios
 import (
 	"context"
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -41,6 +43,7 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 	}{
 		{"a double grant", plantDoubleGrant, nil, 1},
 		{"a double grant without a history", func(r *Record) { plantDoubleGrant(r); r.History = nil }, nil, 1},
+		{"a start after a recorded success", func(r *Record) { r.History["j"][1].Status = store.StatusSuccess }, nil, 1},
 		{"a token that does not rise", func(r *Record) { r.Lines[6].Token = 10 }, nil, 1},
 		{"a takeover during the lease", func(r *Record) { r.Lines[8].At = ms(13_000) }, nil, 1},
 		{"a stale finish that was recorded", func(r *Record) { r.Probes = map[string]string{"p": "recorded"} }, []Expectation{staleFinishRefused("p", "")}, 1},
@@ -75,5 +78,31 @@ func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 	plantDoubleGrant(r.Record)
 	if r.judge(nil); !r.violated() {
 		t.Errorf("got %v; want a safety violation", r.faults())
+	}
+}
+
+func TestEverySafetyRuleAppliesToAScenarioThatMeetsItsExpectations(t *testing.T) {
+	r := &Result{Record: calmRecord()}
+	r.Record.Lines[6].Token = 10 // the token does not rise
+	if r.judge(nil); !r.violated() {
+		t.Errorf("got %v; want a safety violation", r.faults())
+	}
+}
+
+func TestLeftoverSocketIsRetriedOnlyAfterAKillDuringAPluginStart(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "anarchon1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, pluginReady := range []bool{true, false} {
+		r := &ChaosResult{Record: calmRecord(), stall: time.Second}
+		r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second}}
+		if pluginReady {
+			r.Record.Lines = append(r.Record.Lines, hostprog.Line{At: ms(-2050), Instance: "A", What: "plugin", PID: 1})
+			sortLines(r.Record)
+		}
+		if r.judge(dir, nil); r.OK() || r.inconclusive(nil) == pluginReady {
+			t.Errorf("plugin ready %v: inconclusive %v, violations %q", pluginReady, r.inconclusive(nil), r.Violations)
+		}
 	}
 }

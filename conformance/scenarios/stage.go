@@ -148,9 +148,7 @@ func (r *Result) retry(why string, play func() *Result) *Result {
 	return next
 }
 
-// judge holds the record against what it must show. A double grant fails every scenario. The
-// record of a failed play is also searched for the other safety violations, because they
-// decide whether the play may be retried.
+// judge evaluates the scenario's expectations, and the safety rules that apply to every scenario.
 func (r *Result) judge(all []Expectation) {
 	r.Judged = nil
 	if r.Record == nil {
@@ -160,11 +158,7 @@ func (r *Result) judge(all []Expectation) {
 		figure, err := e.Check(r.Record)
 		r.Judged = append(r.Judged, Judged{e.Says, figure, err})
 	}
-	err := r.Record.checkOneWinner()
-	if !r.OK() {
-		err = r.Record.checkSafety()
-	}
-	if err != nil {
+	if err := r.Record.checkSafety(); err != nil {
 		r.Judged = append(r.Judged, Judged{Says: "no safety rule is violated", Err: err})
 	}
 }
