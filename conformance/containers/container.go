@@ -41,7 +41,7 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 		return nil, err
 	}
 	if isLocal(ref) {
-		if err := requireImage(ctx, ref); err != nil {
+		if err := requireImage(ctx, spec.Image, ref); err != nil {
 			return nil, err
 		}
 	}

@@ -246,6 +246,14 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 	}
 }
 
+func TestMissingOverrideNamesItsVariable(t *testing.T) {
+	t.Setenv("ANARCHON_IMAGE_REDIS_8_6", "mine/redis:8.6.1")
+	got := missingImageError("redis-8.6", "mine/redis:8.6.1").Error()
+	if !strings.Contains(got, "ANARCHON_IMAGE_REDIS_8_6") || strings.Contains(got, "make images") {
+		t.Errorf("got %q; want the variable, and no advice to run make images", got)
+	}
+}
+
 func TestReference(t *testing.T) {
 	t.Setenv("ANARCHON_IMAGE_REDIS_8_6", "mine/redis:8.6.1")
 	os.Unsetenv("ANARCHON_IMAGE_REDIS_7_0")

@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNoEngine is what [Start] and [Answers] fail with where no container engine answers.
-var ErrNoEngine = errors.New("this server runs in a container, and no engine for it answers")
+var ErrNoEngine = errors.New("cannot run the server in a container")
 
 // T is what [Need] uses of a test.
 type T interface {
@@ -44,7 +44,7 @@ func NeedImage(t T, image string) {
 	Need(t)
 	ref, err := reference(image)
 	if err == nil {
-		err = requireImage(context.Background(), ref)
+		err = requireImage(context.Background(), image, ref)
 	}
 	switch {
 	case err == nil:
@@ -55,15 +55,24 @@ func NeedImage(t T, image string) {
 	}
 }
 
-// requireImage returns an error unless the engine already has the image. It pulls nothing.
-func requireImage(ctx context.Context, ref string) error {
+// requireImage returns an error unless the engine already has ref, the reference of image.
+// It pulls nothing.
+func requireImage(ctx context.Context, image, ref string) error {
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		_, err := e.ImageInspect(ctx, ref)
 		if errdefs.IsNotFound(err) {
-			return fmt.Errorf("the container engine has no image %s; create it with: make images", ref)
+			return missingImageError(image, ref)
 		}
 		return err
 	})
+}
+
+// missingImageError returns the error for a ref that the engine lacks, with the remedy.
+func missingImageError(image, ref string) error {
+	if variable := OverrideVariable(image); os.Getenv(variable) == ref {
+		return fmt.Errorf("the container engine has no image %s, which %s names; pull or build that image, or unset the variable", ref, variable)
+	}
+	return fmt.Errorf("the container engine has no image %s; create it with: make images", ref)
 }
 
 // Answers finds the engine and asks it. The error is an [ErrNoEngine], with what to do.
@@ -74,7 +83,7 @@ func Answers(ctx context.Context) error {
 		err = ask(ctx)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w; %s; or name a running server with -config", ErrNoEngine, err, engine.Remedy)
+		return fmt.Errorf("%w: %w; run make setup in the anarchon repository, %s; to use a running server instead, pass -config", ErrNoEngine, err, engine.Remedy)
 	}
 	return nil
 }
