@@ -80,6 +80,10 @@ func TestLeaseInACluster(t *testing.T) {
 						if err == nil && a.Verdict == store.VerdictWon {
 							mu.Lock()
 							winners[job] = append(winners[job], i)
+							// Report this now, because a timeout can end the test before the final count.
+							if len(winners[job]) > 1 {
+								t.Errorf("%s: granted to %v; want one winner", job, winners[job])
+							}
 							mu.Unlock()
 						}
 						if err == nil {

@@ -51,7 +51,7 @@ func (r *contest) claim(t *testing.T, b *Backend, slot int64, caller string) {
 	unknown := false
 	for deadline := time.Now().Add(2 * time.Minute); ; {
 		a, err := b.Claim(context.Background(), q)
-		r.note(q, a, err)
+		r.note(t, q, a, err)
 		switch {
 		case err == nil:
 			return
@@ -66,7 +66,9 @@ func (r *contest) claim(t *testing.T, b *Backend, slot int64, caller string) {
 	}
 }
 
-func (r *contest) note(q store.ClaimRequest, a store.ClaimAnswer, err error) {
+// note counts an answer. It reports a double grant immediately, because a timeout can end the
+// test before the final evaluation.
+func (r *contest) note(t *testing.T, q store.ClaimRequest, a store.ClaimAnswer, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.asked = max(r.asked, q.Slot+1)
@@ -79,6 +81,9 @@ func (r *contest) note(q store.ClaimRequest, a store.ClaimAnswer, err error) {
 		r.answers[a.Verdict.String()]++
 		if a.Verdict == store.VerdictWon {
 			r.winners[q.Slot] = append(r.winners[q.Slot], q.Instance)
+			if w := r.winners[q.Slot]; len(w) > 1 {
+				t.Errorf("slot %d was won by %q; want one winner", q.Slot, w)
+			}
 			r.gap, r.lastWin = max(r.gap, time.Since(r.lastWin)), time.Now()
 		}
 	}
