@@ -79,7 +79,10 @@ func loginOf(cfg storekit.Config, username, password string) login {
 
 func (t *target) checkAddrs(form backend.Form) error {
 	for i, addr := range t.addrs {
-		urls, err := form.ParseURL(strings.ReplaceAll(addr, "%", "%25")) // a URL escapes the % before an IPv6 zone
+		urls, err := form.ParseURL(addr)
+		if err != nil { // a URL escapes the % before an IPv6 zone, and an address need not
+			urls, err = form.ParseURL(strings.ReplaceAll(addr, "%", "%25"))
+		}
 		if err != nil || urls[0].User != nil || strings.ContainsAny(addr, ",/") {
 			return backend.Invalid("address %.60q is not host:port, e.g. redis.internal:6379 or [::1]:6379", addr)
 		}
