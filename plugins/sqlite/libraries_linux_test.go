@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -55,6 +56,18 @@ func TestTwoLibraries(t *testing.T) {
 				late := startService(t, c.program, path)
 				late("open "+c.service, "ok")
 				late("start", "another SQLite library in this process has the file open")
+
+				// No other process holds locks on this file, so only the guard protects the log.
+				path := filepath.Join(t.TempDir(), "alone.db")
+				alone := startService(t, c.program, path)
+				alone("start", "{driver "+c.backend+"}")
+				alone("open "+c.service, "ok")
+				for _, step := range [][2]string{{"stop", "ok"}, {"start", "has the file open"}} {
+					alone(step[0], step[1])
+					if _, err := os.Stat(path + "-wal"); err != nil {
+						t.Fatalf("%s deleted the log that the service uses: %v", step[0], err)
+					}
+				}
 			}
 		})
 	}

@@ -85,6 +85,10 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	}
 	l, w, r := &b.location, &writer{source: &b.source, turn: make(chan struct{}, 1)}, &reader{source: &b.source}
 	err = whileBusy(ctx, set.busy, func() error {
+		// The first connection would reset shared memory that another library has mapped.
+		if err := w.guardIfOpen(); err != nil {
+			return err
+		}
 		if err := peek(l, !set.noCreate); err != nil {
 			return err
 		}
@@ -93,6 +97,12 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 		}
 		return w.connect()
 	})
+	if err == nil {
+		err = whileBusy(ctx, set.busy, w.guardIfOpen)
+	}
+	if err == nil {
+		err = checkOneLibrary(l.path)
+	}
 	if !set.noCreate && err == nil {
 		err = whileBusy(ctx, set.busy, w.ready)
 	} else if set.noCreate && l.freeze(err) {

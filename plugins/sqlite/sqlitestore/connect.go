@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -155,7 +156,7 @@ func describe(conn *connection, l *location, set settings) (store.Description, e
 		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
 		Fenced: true, History: true,
 		Product: "SQLite " + version, Format: Format,
-		Warnings: slices.Concat(l.warnings, warnings),
+		Warnings: slices.Concat(l.warnings, warnings, unguardedWarnings(runtime.GOOS, driver.Linked, driver.Name())),
 		Settings: []store.Setting{
 			{Name: "path", Value: l.path},
 			{Name: "namespace", Value: set.namespace},

@@ -16,18 +16,28 @@ type guard interface {
 	check() error
 	// unlock follows the transaction.
 	unlock()
-	// release ends the protection. It must precede the close of the last connection, which
-	// otherwise cannot checkpoint and remove the write-ahead log.
-	release()
+	// close ends the protection and calls disconnect, which closes the last connection, in the
+	// order that is safe.
+	close(disconnect func() error) error
 }
 
-// noGuard is the guard of a program that has only one SQLite library.
+// noGuard protects nothing.
 type noGuard struct{}
 
 func (noGuard) lock() error  { return nil }
 func (noGuard) check() error { return nil }
 func (noGuard) unlock()      {}
-func (noGuard) release()     {}
+
+func (noGuard) close(disconnect func() error) error { return disconnect() }
+
+// unguardedWarnings warns if the backend uses another driver than the one that it links, on a
+// system where it can neither protect the file nor detect that the program uses both.
+func unguardedWarnings(goos, linked, used string) []string {
+	if goos == "linux" || goos == "windows" || linked == used {
+		return nil
+	}
+	return []string{secondLibrary(fmt.Sprintf("the program also links the driver %q, and on %s the backend cannot detect whether that driver opens the file", linked, goos)).Error()}
+}
 
 // secondLibrary describes a problem with a second library, and adds the remedy.
 func secondLibrary(problem string) error {

@@ -34,28 +34,42 @@ type ofdGuard struct {
 // newGuard protects a file that the caller has open in WAL mode.
 func newGuard(path string) (guard, error) {
 	if !driver.Several() {
-		return noGuard{}, nil
+		return &writeGuard{path: path + "-shm"}, nil
 	}
 	return newOFDGuard(path)
+}
+
+// newGuardIfOpen protects a file that this process already has open in WAL mode, and otherwise
+// returns nil. Locking an unused -shm file would keep SQLite from resetting it after a crash.
+func newGuardIfOpen(path string) (guard, error) {
+	if !driver.Several() {
+		return nil, nil
+	}
+	if mapped, _ := countMappings(path + "-shm"); mapped == 0 {
+		return nil, nil
+	}
+	g, err := newOFDGuard(path)
+	if errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) || errors.Is(err, unix.EROFS) {
+		return nil, nil // the file was closed meanwhile, or no library in this process can change it
+	}
+	return g, err
 }
 
 func newOFDGuard(path string) (guard, error) {
 	g := &ofdGuard{}
 	var err error
 	if g.db, err = descriptors.take(path); err == nil {
+		err = setLock(g.db, unix.F_RDLCK, sharedFirst, sharedSize) // from here on, the -shm file stays
+	}
+	if err == nil {
 		g.shm, err = descriptors.take(path + "-shm")
 	}
 	if err == nil {
-		err = errors.Join(setLock(g.db, unix.F_RDLCK, sharedFirst, sharedSize), setLock(g.shm, unix.F_RDLCK, inUseByte, 1))
-	}
-	if err != nil {
-		err = fmt.Errorf("%w: %w", secondLibrary("the file cannot be protected from the program's other SQLite library"), err)
-	} else {
-		err = g.checkMappings()
+		err = setLock(g.shm, unix.F_RDLCK, inUseByte, 1)
 	}
 	if err != nil {
 		g.release()
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", secondLibrary("the file cannot be protected from the program's other SQLite library"), err)
 	}
 	return g, nil
 }
@@ -66,7 +80,7 @@ func (g *ofdGuard) lock() error { return setLock(g.shm, unix.F_WRLCK, guardByte,
 func (g *ofdGuard) unlock() { _ = setLock(g.shm, unix.F_UNLCK, guardByte, 1) }
 
 func (g *ofdGuard) check() error {
-	if err := g.checkMappings(); err != nil {
+	if err := checkMappings(g.shm.Name()); err != nil {
 		return err
 	}
 	holder := unix.Flock_t{Type: unix.F_WRLCK, Start: writeByte, Len: 1}
@@ -79,21 +93,34 @@ func (g *ofdGuard) check() error {
 	return nil
 }
 
-// checkMappings returns an error while a second library has the file open. Each library maps
-// the start of the -shm file once, however many connections it has.
-func (g *ofdGuard) checkMappings() error {
+// countMappings returns how many libraries in this process use a -shm file, and whether a
+// deleted file of that name is in use. Each library maps the start of the file once, however
+// many connections it has.
+func countMappings(shm string) (mapped int, deleted bool) {
 	maps, err := os.ReadFile("/proc/self/maps")
 	if err != nil {
-		return nil // /proc is not mounted; the locks still apply
+		return 0, false // /proc is not mounted; the locks still apply
 	}
-	name, mapped, deleted := " "+g.shm.Name(), 0, false
+	name := " " + shm
 	for line := range strings.Lines(string(maps)) {
 		if strings.HasSuffix(line, name+"\n") && strings.Contains(line, "s 00000000 ") {
 			mapped++
 		}
 		deleted = deleted || strings.HasSuffix(line, name+" (deleted)\n")
 	}
-	switch {
+	return mapped, deleted
+}
+
+// checkOneLibrary returns an error if a second library has the database open beside the caller.
+func checkOneLibrary(path string) error {
+	if !driver.Several() {
+		return nil
+	}
+	return checkMappings(path + "-shm")
+}
+
+func checkMappings(shm string) error {
+	switch mapped, deleted := countMappings(shm); {
 	case mapped > 1:
 		return secondLibrary("another SQLite library in this process has the file open")
 	case mapped == 0 && deleted:
@@ -102,9 +129,51 @@ func (g *ofdGuard) checkMappings() error {
 	return nil
 }
 
+// close normally releases the locks first, so that the last connection can checkpoint and delete
+// the write-ahead log. While a second library uses the log, the locks must prevent exactly that.
+func (g *ofdGuard) close(disconnect func() error) error {
+	if mapped, _ := countMappings(g.shm.Name()); mapped > 1 {
+		defer g.release()
+	} else {
+		g.release()
+	}
+	return disconnect()
+}
+
 func (g *ofdGuard) release() {
 	descriptors.put(g.shm)
 	descriptors.put(g.db)
+}
+
+// writeGuard is the guard of a program with one SQLite library. It only holds guardByte during
+// transactions, to exclude a process with two libraries that has lost SQLite's write lock.
+type writeGuard struct {
+	path string   // of the -shm file, which a reconnection can replace
+	shm  *os.File // nil between transactions
+}
+
+// lock fails only if the byte is locked, because this process is safe without OFD locks.
+func (g *writeGuard) lock() error {
+	if g.shm, _ = descriptors.take(g.path); g.shm == nil {
+		return nil
+	}
+	if err := setLock(g.shm, unix.F_WRLCK, guardByte, 1); isBusy(err) {
+		g.unlock()
+		return err
+	}
+	return nil
+}
+
+func (g *writeGuard) check() error { return nil }
+
+func (g *writeGuard) unlock() {
+	descriptors.put(g.shm)
+	g.shm = nil
+}
+
+func (g *writeGuard) close(disconnect func() error) error {
+	defer descriptors.closeDeleted()
+	return disconnect()
 }
 
 // lockHeldError is a conflict over an OFD lock. It has SQLite's code for a locked file.
@@ -140,21 +209,36 @@ func (p *descriptorPool) take(path string) (*os.File, error) {
 		return nil, err
 	}
 	for f, inUse := range p.inUse {
-		switch info, err := f.Stat(); {
-		case inUse || err != nil:
-		case os.SameFile(info, want) && f.Name() == path:
+		if inUse || f.Name() != path {
+			continue
+		}
+		if info, err := f.Stat(); err == nil && os.SameFile(info, want) {
 			p.inUse[f] = true
 			return f, nil
-		case hardLinks(info) == 0:
-			delete(p.inUse, f)
-			_ = f.Close() // nothing was written through it
 		}
 	}
+	p.closeDeletedLocked()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err == nil {
 		p.inUse[f] = true
 	}
 	return f, err
+}
+
+// closeDeleted closes the unused descriptors of deleted files.
+func (p *descriptorPool) closeDeleted() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closeDeletedLocked()
+}
+
+func (p *descriptorPool) closeDeletedLocked() {
+	for f, inUse := range p.inUse {
+		if info, err := f.Stat(); !inUse && err == nil && hardLinks(info) == 0 {
+			delete(p.inUse, f)
+			_ = f.Close() // nothing was written through it
+		}
+	}
 }
 
 // put removes the locks of f, which may be nil, and makes it available again.

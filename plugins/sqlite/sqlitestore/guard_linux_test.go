@@ -2,6 +2,7 @@ package sqlitestore
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -37,15 +38,18 @@ func TestGuardRefusesCommitAfterLostLock(t *testing.T) {
 
 func TestGuardsExcludeEachOther(t *testing.T) {
 	set := testSettings(t)
-	a, b := openGuarded(t, set), openGuarded(t, set)
-	err := a.write.transact(t.Context(), func(*step) error {
-		if err := b.write.guard.lock(); !isBusy(err) {
-			t.Errorf("lock during another transaction returned %v; want busy", err)
+	guarded, plain := openGuarded(t, set), open(t, set)
+	for i, pair := range [][2]*Backend{{guarded, openGuarded(t, set)}, {guarded, plain}, {plain, guarded}} {
+		a, b := pair[0], pair[1]
+		err := a.write.transact(t.Context(), func(*step) error {
+			if err := b.write.guard.lock(); !isBusy(err) {
+				t.Errorf("pair %d: lock during another transaction returned %v; want busy", i, err)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
+		mustClaim(t, b, claimOf(fmt.Sprint("j", i), time.Now().UnixMilli()), store.VerdictWon)
 	}
-	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 }

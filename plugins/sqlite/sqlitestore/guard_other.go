@@ -25,3 +25,9 @@ func newGuard(string) (guard, error) {
 	}
 	return nil, secondLibrary(`the program also links the driver "sqlite3", which must be removed on ` + runtime.GOOS + ` unless the build uses cgo without the tag anarchon_modernc`)
 }
+
+// newGuardIfOpen returns nil, because this system does not show whether the file is open.
+func newGuardIfOpen(string) (guard, error) { return nil, nil }
+
+// checkOneLibrary returns nil for the same reason.
+func checkOneLibrary(string) error { return nil }

@@ -23,7 +23,7 @@ type writer struct {
 	step *step
 	file os.FileInfo // as it was when the connection was made
 
-	guard guard // nil until the first connection is ready; outlives reconnections
+	guard guard // nil until the file is open in WAL mode; outlives reconnections
 }
 
 // transact runs judge inside one transaction that holds the write lock from its
@@ -114,6 +114,9 @@ func (w *writer) ready() error {
 		w.guard, err = newGuard(w.location.path)
 	}
 	if err == nil {
+		err = checkOneLibrary(w.location.path)
+	}
+	if err == nil {
 		w.step, err = newStep(w.conn, w.namespace, w.now)
 	}
 	if err != nil {
@@ -121,6 +124,14 @@ func (w *writer) ready() error {
 	}
 	w.used.Store(true)
 	return nil
+}
+
+// guardIfOpen sets the guard early if this process has the file open, possibly with another library.
+func (w *writer) guardIfOpen() (err error) {
+	if w.guard == nil {
+		w.guard, err = newGuardIfOpen(w.location.path)
+	}
+	return err
 }
 
 // connect makes the connection, and at the start the file. It changes nothing: see prepareFile.
@@ -161,7 +172,7 @@ func (w *writer) disconnect() (err error) {
 
 func (w *writer) shutDown() error {
 	if w.guard != nil {
-		w.guard.release()
+		return w.guard.close(w.disconnect)
 	}
 	return w.disconnect()
 }

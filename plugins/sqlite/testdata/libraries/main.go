@@ -2,6 +2,7 @@
 // file itself. It executes one command per input line and prints one line for each:
 //
 //	start          open the store and print its settings
+//	stop           close the store
 //	claim JOB SLOT claim a slot and print the verdict
 //	open DRIVER    open the file with a database/sql driver and read it
 //	close          close that connection
@@ -50,6 +51,8 @@ func (s *service) execute(ctx context.Context, args []string) (result string, er
 		}
 		d, err := s.store.Describe(ctx)
 		return fmt.Sprint(d.Settings), err
+	case "stop":
+		return "ok", s.store.Close()
 	case "claim":
 		slot, err := strconv.ParseInt(args[2], 10, 64)
 		if err != nil {
