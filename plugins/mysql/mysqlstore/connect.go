@@ -84,8 +84,10 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 		c.logServerChange(h)
 		return h.conn, nil
 	}
-	if conn, err := c.connectSelected(ctx, all); err == nil {
-		return conn, nil
+	if !c.selection().needsCheck {
+		if conn, err := c.connectSelected(ctx, all); err == nil {
+			return conn, nil
+		}
 	}
 	if err := c.checkHosts(ctx); err != nil {
 		return nil, err

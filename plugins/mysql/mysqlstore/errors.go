@@ -113,6 +113,12 @@ func hasNumber(err error, numbers ...uint16) bool {
 // demoted reports whether a server has become read-only, or is without its cluster.
 func demoted(err error) bool { return hasNumber(err, 1036, 1047, 1290, 1792, 1836) }
 
+// refusedLogin reports whether a running server refused a connection for lack of capacity or
+// privileges. The server may still serve the connections that it has.
+func refusedLogin(err error) bool {
+	return hasNumber(err, 1040, 1041, 1044, 1045, 1129, 1130, 1135, 1203, 1226)
+}
+
 // tableUnavailable reports whether the table is missing, or the user lacks a privilege on it.
 func tableUnavailable(err error) bool { return denied(err) || hasNumber(err, 1146) }
 

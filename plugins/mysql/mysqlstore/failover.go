@@ -15,6 +15,9 @@ import (
 type selection struct {
 	addr   string
 	record primaryRecord // Writer is set even if the table has no record yet
+	// needsCheck is true after a failed dial or host check. A failover may have happened since,
+	// which only the other hosts show.
+	needsCheck bool
 }
 
 // hostCheck is one inspection of all hosts, which concurrent callers share.
@@ -44,6 +47,11 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 	}
 	if err != nil {
 		h.close()
+		if ctx.Err() == nil {
+			c.mu.Lock()
+			c.selected.needsCheck = true
+			c.mu.Unlock()
+		}
 		return nil, err
 	}
 	c.logServerChange(h)
@@ -138,17 +146,20 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 	}
 	next.Lineage, next.Generation = h.record.Lineage, h.record.Generation // as stored
 	c.mu.Lock()
-	c.selected = selection{h.addr, next}
+	c.selected = selection{addr: h.addr, record: next}
 	c.mu.Unlock()
 	c.logServerChange(h)
 	return nil
 }
 
-// deselect retires the open connections if the selected host responded but is no longer the
-// primary. The server itself does not stop writes to a replica, or those of an administrator.
+// deselect records a failed host check. It retires the open connections if the selected host
+// responded but is no longer the primary.
+// The server itself does not stop writes to a replica, or those of an administrator.
 func (c *connector) deselect(hosts []*host) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.selected.needsCheck = true
+	c.selected.record.unpromoted = withoutReadOnly(c.selected.record.unpromoted, hosts)
 	if slices.ContainsFunc(hosts, func(h *host) bool { return h.addr == c.selected.addr && h.err == nil }) {
 		c.selected.addr = ""
 	}

@@ -170,7 +170,14 @@ func TestPrimaryAndReplica(t *testing.T) {
 			refused(t, with(p.options, "url", "mysql://app:pw@"+p.toReplica.Addr()+"/jobs"), store.ErrAway, "name the primary")
 			bystander, _ := openLoggedTable(t, p.options)
 			p.awaitReplica(t)
+			waiting := newConnector(tab.connector.cfg, tab.connector.log) // has no periodic check
+			defer waiting.stop()
+			await.Success(t, "a host check", func() error { return waiting.checkHosts(t.Context()) })
+			p.awaitReplica(t)
 			p.toPrimary.SetUnreachable(true)
+			if _, err := waiting.Connect(t.Context()); err == nil {
+				t.Fatal("connected although no host accepts writes")
+			}
 			checkNoWrite(t, tab, "read_only is on")
 			p.replica.exec("STOP REPLICA")
 			p.replica.exec("SET GLOBAL read_only = 0")
@@ -183,6 +190,14 @@ func TestPrimaryAndReplica(t *testing.T) {
 			t.Log("the old primary returns and accepts writes")
 			p.toPrimary.SetUnreachable(false)
 			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
+			conn, err := waiting.Connect(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			conn.Close()
+			if got := conn.(*primaryConn).addr; got != p.toReplica.Addr() {
+				t.Errorf("an instance that waited during the failover connected to %s; want the new primary", got)
+			}
 			checkHosts()
 			write("3", p.replica)
 			p.toReplica.SetUnreachable(true)

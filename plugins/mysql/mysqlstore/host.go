@@ -44,6 +44,7 @@ type host struct {
 	cluster     string // the cluster's UUID, if all of the cluster's nodes accept writes
 	inGroup     bool   // the server is a member of a replication group
 	replication replication
+	noSource    bool          // the server is known to have no replication source configured
 	record      primaryRecord // zero if the table has none
 	recordText  string        // the record as stored
 }
@@ -148,6 +149,7 @@ func (h *host) readReplication(ctx context.Context) error {
 		h.replication = replicationUnknown
 		return nil
 	}
+	h.noSource = err == nil && len(channels) == 0
 	for _, channel := range channels {
 		if channel["Replica_SQL_Running"] == "Yes" && !strings.HasPrefix(channel["Channel_Name"], "group_replication_") {
 			h.replication = replicationOn

@@ -26,6 +26,13 @@ type primaryRecord struct {
 	// Standbys are the servers that were read-only when they were last seen beside this writer.
 	// A standby that accepts writes later has been promoted.
 	Standbys []identity `json:"standbys,omitempty"`
+
+	// The remaining fields are observations of this process, and are not stored.
+
+	addr string // the writer's address in the url
+	// unpromoted are the servers that accepted writes without replicating while the writer was
+	// in use. They look promoted, but lack the writer's latest changes.
+	unpromoted []identity
 }
 
 var (
@@ -101,7 +108,20 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 			return "it has missed a failover; make it a read-only replica of the current primary"
 		}
 	}
-	if h.isRecordedPrimary() || h.replication == replicationOff {
+	if h.isRecordedPrimary() {
+		return ""
+	}
+	if h.writer() != known.Writer && h.cluster == "" && !h.inGroup {
+		if slices.Contains(known.unpromoted, h.id) && !h.noSource {
+			return "it accepted writes without replicating while the primary was in use; to promote it, set read_only = ON on it for 30 s, or restart all instances"
+		}
+		for _, other := range hosts {
+			if refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr) {
+				return other.addr + " refuses connections but is running, and may still be the primary"
+			}
+		}
+	}
+	if h.replication == replicationOff {
 		return ""
 	}
 	othersReadOnly, othersReplicate, recordedInURL := true, true, false
@@ -116,10 +136,13 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 		if othersReadOnly && othersReplicate && (recordedInURL || h.record.Writer == "") {
 			return "" // the active server of a circular pair
 		}
+		if h.record.Replicates && slices.Contains(h.record.Standbys, h.id) {
+			return "" // the passive server of a circular pair has been made writable
+		}
 		return "it is a replica; set read_only = ON on it, or stop its replication to promote it"
 	}
 	switch {
-	case h.inGroup, slices.Contains(h.record.Standbys, h.id), h.record.Writer == "" && slices.Contains(known.Standbys, h.id): // elected or promoted
+	case h.inGroup, h.cluster != "", slices.Contains(h.record.Standbys, h.id), h.record.Writer == "" && slices.Contains(known.Standbys, h.id): // elected or promoted
 	case h.id.UUID != "" && h.id.UUID == h.record.UUID: // the primary under a new host name
 	case othersReadOnly && !recordedInURL: // a new or restored table
 	default:
@@ -141,6 +164,12 @@ func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 		r.Generation++
 	}
 	r.Writer, r.Replicates = h.writer(), h.cluster == "" && h.replication == replicationOn
+	r.addr, r.unpromoted = h.addr, withoutReadOnly(known.unpromoted, hosts)
+	for _, other := range hosts {
+		if other.writeError() == nil && other.replication == replicationOff && other.writer() != h.writer() && !slices.Contains(r.unpromoted, other.id) {
+			r.unpromoted = append(r.unpromoted, other.id)
+		}
+	}
 	if h.cluster != "" {
 		r.UUID, r.Standbys = "", nil // every node must compute the same record
 		return r
@@ -157,6 +186,13 @@ func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 	}
 	r.Standbys = r.Standbys[max(0, len(r.Standbys)-maxStandbys):]
 	return r
+}
+
+// withoutReadOnly returns a copy of ids without the servers that are read-only among hosts.
+func withoutReadOnly(ids []identity, hosts []*host) []identity {
+	return slices.DeleteFunc(slices.Clone(ids), func(id identity) bool {
+		return slices.ContainsFunc(hosts, func(h *host) bool { return h.err == nil && h.id == id && h.readOnly != "" })
+	})
 }
 
 // maxStandbys bounds the record where replicas are replaced regularly. The oldest are dropped.
