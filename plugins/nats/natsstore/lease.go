@@ -91,11 +91,31 @@ func (b *Backend) setUpLease(ctx context.Context, c *cells, version string) (hav
 // false if an earlier attempt has failed since the stream was last seen.
 func (b *Backend) recreateLease(ctx context.Context, first bool) error {
 	want := b.settings.leaseConfig()
+	if b.mayBeUnrelatedServer() {
+		const remedy = "name only servers of one cluster in url; if the stream is lost, restart an instance to create it"
+		if first {
+			b.log.Error("the NATS stream is not created again, because url names several servers and the connected one is in no cluster", "stream", want.Name, "remedy", remedy)
+		}
+		return notApplied("stream %s is missing on a server that is in no cluster, and another server in url may still have it: %s", want.Name, remedy)
+	}
 	if first {
 		b.log.Warn("the NATS stream is missing: leases, pauses and history are lost, and recent slots may run a second time", "stream", want.Name, "create", b.settings.create)
 	}
 	_, err := b.makeStream(ctx, want)
 	return err
+}
+
+// mayBeUnrelatedServer reports whether the connected server may share no streams with the other
+// servers in the url. Instances with a stream on each server would run every slot twice.
+func (b *Backend) mayBeUnrelatedServer() bool {
+	conn, _ := b.link.current()
+	hasJetStream, _ := conn.ConnectedServerJetStream()
+	forwards := !hasJetStream || b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain()
+	if conn.IsConnected() && (forwards || conn.ConnectedClusterName() != "") {
+		return false
+	}
+	t, err := b.settings.target()
+	return err != nil || t.count > 1
 }
 
 // checkLeaseServer refuses servers on which a run could be granted twice: here each write

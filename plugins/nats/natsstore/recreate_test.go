@@ -73,3 +73,23 @@ func TestServerRestartsWithoutData(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaseIsNotRecreatedOnUnrelatedServer(t *testing.T) {
+	a, other := ownServer(t, &server.Options{JetStream: true}), ownServer(t, &server.Options{JetStream: true})
+	b := openAny(t, map[string]any{"url": a.ClientURL() + "," + other.ClientURL(), "strategy": strategyLease, "callTimeout": "10s"})
+	asks(t, b, due("j", "a"), store.VerdictWon)
+	if a.NumClients() == 0 {
+		a, other = other, a
+	}
+	a.Shutdown()
+	await.Within(t, "the refusal to create the stream", 30*time.Second, func() bool {
+		answer, err := b.Claim(t.Context(), due("j", "b"))
+		if err == nil && answer.Verdict == store.VerdictWon {
+			t.Fatal("the second server granted a run of a job that is running")
+		}
+		return err != nil && strings.Contains(err.Error(), "in no cluster")
+	})
+	for name := range admin(t, other.ClientURL()).StreamNames(t.Context()).Name() {
+		t.Errorf("stream %s was created on the second server", name)
+	}
+}
