@@ -2,18 +2,21 @@ package store
 
 import "context"
 
-// Batcher is a store that takes many writes in one call. Core then needs no goroutine for
-// each of a thousand claims that are due at once.
+// Batcher is implemented by stores that accept many writes in one call. With a Batcher, the
+// scheduler does not need one goroutine per claim when thousands of claims are due at the same
+// time.
 type Batcher interface {
 	Batches() Batches
 }
 
-// Batches are the writes of a store for many requests at once. Each function gives a result
-// for each request, in their order, as the verb would have given it; the results are then the
-// caller's. They are safe for concurrent use; for one that is nil the verb is called.
+// Batches holds the batch versions of a store's write methods. Each function returns one result per
+// request, in request order, and each result is what the corresponding [Store] method would have
+// returned. The caller owns the returned slice. The functions must be safe for concurrent use. If a
+// function is nil, the scheduler calls the corresponding Store method for each request.
 type Batches struct {
-	// Of is the store whose verbs these are. Core uses them for that store only: a type that
-	// embeds it inherits its method Batches, and must not have its own Claim passed by.
+	// Of is the store that the functions belong to. The scheduler uses the functions only if Of is
+	// the store that it was given, because a wrapper that embeds the store inherits the Batches
+	// method, and the wrapper's own Claim must not be bypassed.
 	Of Store
 
 	Claim     func(context.Context, []ClaimRequest) []Result[ClaimAnswer]

@@ -5,38 +5,45 @@ import (
 	"time"
 )
 
-// Description says what a store, so configured, can do. A conformance run
-// verifies each line in both directions: what is declared is there, and what is
-// not declared is refused.
+// Description declares the capabilities of a store as it is configured. The conformance suite
+// verifies each capability in both directions: a declared capability must work, and an undeclared
+// one must be refused.
 type Description struct {
 	Kind     Kind
-	Strategy string // the backend's variant, e.g. "lease"; empty if it has one only
+	Strategy string // the backend's variant, e.g. "lease"; empty if the backend has only one
 	Memory   Memory
 	Clock    Clock
-	Fenced   bool // grants carry rising tokens, and stale ones are refused
-	History  bool // finished runs can be recalled
+	Fenced   bool // grants carry increasing fencing tokens, and stale tokens are refused
+	History  bool // [Store.History] returns finished runs
 
-	Product  string    // the store's product and version as observed, e.g. "SQLite 3.53.4"
-	Settings []Setting // safety-relevant settings as observed, and the options that set the memory: who needs a longer one is told their names
-	Warnings []string  // what the operator should know; each names the setting and the remedy. The host tells it: a plugin need not log it
-	Format   int       // the store's format, from 1
+	// Product is the name and version that the server reports, e.g. "SQLite 3.53.4".
+	Product string
+	// Settings lists the observed server settings that affect safety, and the options
+	// that determine Memory. Their names are shown to a user who needs a longer memory
+	// window.
+	Settings []Setting
+	// Warnings lists problems that the operator should know about. Each warning names
+	// the setting and the remedy. The host logs them, so the plugin does not need to.
+	Warnings []string
+	// Format is the version of the stored data format, starting at 1.
+	Format int
 }
 
 // Setting is one observed setting of the store.
 type Setting struct{ Name, Value string }
 
-// Memory says how long a store remembers that a slot was granted. The zero value
-// means "not known" and is refused by core.
+// Memory is a store's memory window: how long the store remembers that a slot was granted. The zero
+// value means "not declared", and the scheduler refuses such a store.
 type Memory struct {
-	Forever bool          // whatever the age and the count
-	Window  time.Duration // at least so long, counted from the grant; 0 means not bounded by age
-	Runs    int           // at least so many runs of the job; 0 means not bounded by count
+	Forever bool          // grants are remembered regardless of their age and number
+	Window  time.Duration // minimum time that a grant is remembered; 0 means no age limit
+	Runs    int           // minimum number of runs remembered per job; 0 means no count limit
 }
 
-// IsZero reports whether nothing was declared.
+// IsZero reports whether m is the zero value, which declares no memory window.
 func (m Memory) IsZero() bool { return m == Memory{} }
 
-// String says it in words, e.g. "for ever" or "5m and 1000 runs per job".
+// String describes the memory window, e.g. "for ever" or "5m and 1000 runs per job".
 func (m Memory) String() string {
 	switch {
 	case m.Forever:

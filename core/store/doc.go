@@ -1,34 +1,36 @@
-// Package store is the protocol between the scheduler and the store that its
-// instances share: the types, the errors and [Store], the interface that core
-// consumes. It imports the standard library only and decides nothing.
+// Package store defines the protocol between the scheduler and the store that its
+// instances share: the request and response types, the errors, and the [Store] interface
+// that package core calls. It imports only the standard library and contains none of the
+// protocol's decision logic.
 //
 // # Duties of an implementation
 //
-// A store answers "may I execute this run?" for many instances at once. An
-// implementation must
+// A store decides which of many concurrent instances may execute a run. An
+// implementation must:
 //
-//   - decide each [Store.Claim], [Store.Heartbeat] and [Store.Finish] in one
-//     atomic step in the store: two callers never see the same state and both
-//     act on it;
-//   - judge leases and lateness on the store's clock, never on its own or on
-//     the caller's;
-//   - answer a repeated claim (same claim id, attempt still open) with the same
-//     grant, so that a lost answer can be asked for again;
-//   - tell what surely did not happen ([ErrInvalid], [ErrNotApplied]) from what
-//     may have happened ([ErrUnknown]), and never resend on its own;
-//   - never renew a lease that nobody asked it to renew.
+//   - Decide each [Store.Claim], [Store.Heartbeat] and [Store.Finish] in one atomic step
+//     in the store, so that two callers never both act on the same state.
+//   - Evaluate leases and lateness by the store's clock, never by the clock of the
+//     plugin or the caller.
+//   - Return the same grant for a repeated claim (same claim ID, attempt still open), so
+//     that the caller can retry after a lost response.
+//   - Distinguish requests that definitely had no effect ([ErrInvalid], [ErrNotApplied])
+//     from requests that may have taken effect ([ErrUnknown]), and never resend a request
+//     on its own.
+//   - Renew a lease only when a caller requests it.
 //
-// The rules, numbered, are in docs/protocol.md; package rules is an executable
-// form of them, and package conformance proves an implementation against them.
+// The numbered rules are in docs/protocol.md. Package rules implements them, and package
+// conformance tests an implementation against them.
 //
 // # What the protocol does not promise
 //
-// Exactly-once execution: a runner may crash half way, and a frozen one may wake
-// and go on for a moment. The fencing token protects what checks it.
+// The protocol does not provide exactly-once execution. An instance may crash in the
+// middle of a run, and a stalled instance may wake up and continue briefly after its run
+// was taken over. The fencing token protects only the resources that check it.
 //
 // # Time
 //
-// A slot and every absolute time are integers of Unix milliseconds. Durations
-// travel as whole milliseconds; a fraction of one is dropped. Only the store's
-// answers carry absolute store times.
+// Slots and all other absolute times are Unix milliseconds. Durations are transmitted as
+// whole milliseconds, and any fraction is dropped. Readings of the store's clock appear
+// only in the store's responses.
 package store

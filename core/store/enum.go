@@ -5,107 +5,107 @@ import (
 	"strings"
 )
 
-// Kind says how much a backend keeps of a run.
+// Kind identifies which part of the protocol a backend implements.
 type Kind uint8
 
 const (
-	// KindLease backends know claim, heartbeat, finish and recall: takeover,
-	// overlap guard, catch-up.
+	// KindLease backends implement claim, heartbeat, finish and recall, and so support takeover,
+	// overlap prevention and catch-up.
 	KindLease Kind = iota + 1
-	// KindClaimOnly backends decide who runs a slot and keep history where they
-	// can: a crashed run is lost, there is no overlap guard and no catch-up.
+	// KindClaimOnly backends only decide which instance runs a slot, and keep history if they can.
+	// A crashed run is lost, and there is no overlap prevention or catch-up.
 	KindClaimOnly
 )
 
-// Overlap says whether a run may start while another run of its job holds a
-// live lease.
+// Overlap determines whether a run may start while another run of the same job holds a live lease.
 type Overlap uint8
 
 const (
-	// OverlapSkip refuses a run while another run of the job is held.
+	// OverlapSkip refuses a run while another run of the job holds a live lease.
 	OverlapSkip Overlap = iota + 1
 	// OverlapAllow lets runs of a job overlap.
 	OverlapAllow
 )
 
-// Reason says why an attempt was asked for. It is recorded and decides nothing.
+// Reason is why an attempt was claimed. The store records it, but it affects no decision.
 type Reason uint8
 
 const (
-	ReasonScheduled Reason = iota + 1 // the slot fell due
-	ReasonCatchUp                     // the slot fell due while nobody could run it
-	ReasonTakeover                    // the attempt before it stopped or was handed over
+	ReasonScheduled Reason = iota + 1 // the slot became due
+	ReasonCatchUp                     // the slot became due while no instance could run it
+	ReasonTakeover                    // the previous attempt lost its lease or was released
 )
 
-// Outcome is how a runner ends its attempt.
+// Outcome is the result that an instance reports when it finishes an attempt.
 type Outcome uint8
 
 const (
-	OutcomeSuccess     Outcome = iota + 1 // the run is over
-	OutcomeFailed                         // the run is over; it is not tried again
-	OutcomeInterrupted                    // the run is over; its runner stopped half way
-	OutcomeReleased                       // handed over: the run goes on elsewhere, and the attempt does not count
+	OutcomeSuccess     Outcome = iota + 1 // the run succeeded
+	OutcomeFailed                         // the run failed and is not retried
+	OutcomeInterrupted                    // the run was stopped before it completed and is not retried
+	OutcomeReleased                       // the run is handed over to another instance; the attempt does not count towards MaxAttempts
 )
 
-// Status is what history says of an attempt.
+// Status is the state of an attempt as recorded in the history.
 type Status uint8
 
 const (
-	StatusRunning     Status = iota + 1 // open
-	StatusSuccess                       // finished
+	StatusRunning     Status = iota + 1 // granted and not yet ended
+	StatusSuccess                       // finished without an error
 	StatusFailed                        // finished with an error
-	StatusInterrupted                   // taken over, handed over, closed, or stopped on the way
+	StatusInterrupted                   // taken over, handed over, closed, or stopped before it completed
 )
 
-// Verdict is the store's answer to a claim.
+// Verdict is the store's decision on a claim. The comment on each value lists the fields of
+// [ClaimAnswer] that are set with it.
 type Verdict uint8
 
 const (
-	VerdictWon        Verdict = iota + 1 // run it: Attempt, Token, Left
-	VerdictRunning                       // another attempt of this run is held: Holder, Attempt, Left
-	VerdictOverlap                       // another run of this job is held: Slot, Holder, Left
-	VerdictFinished                      // this run ended (claim-only: was taken): Status, if remembered
+	VerdictWon        Verdict = iota + 1 // the caller may execute the run: Attempt, Token, Left
+	VerdictRunning                       // another attempt of this run holds the lease: Holder, Attempt, Left
+	VerdictOverlap                       // another run of this job holds a lease: Slot, Holder, Left
+	VerdictFinished                      // the run has ended (claim-only: was already claimed): Status, if still recorded
 	VerdictSuperseded                    // a newer slot of this job was granted first: Slot
-	VerdictExhausted                     // the run used its attempts and is closed: Attempt
+	VerdictExhausted                     // the run has used all its attempts and is closed: Attempt
 	VerdictLate                          // the claim came too late for a first attempt: By
 	VerdictEarly                         // the claim came too early for a first attempt: By
 )
 
-// Clock says who owns the clock that judges leases and lateness.
+// Clock identifies the clock by which leases and lateness are evaluated.
 type Clock uint8
 
 const (
-	ClockStore Clock = iota + 1 // the store's own; every answer carries its now
-	ClockNone                   // the store has none that can be read; answers carry no now
+	ClockStore Clock = iota + 1 // the store's clock; every response includes its current time in Now
+	ClockNone                   // the store has no readable clock; Now is 0 in every response
 )
 
 var (
-	kindNames    = names[Kind]{"kind", []string{"", "lease", "claim-only"}}
-	overlapNames = names[Overlap]{"overlap", []string{"", "skip", "allow"}}
-	reasonNames  = names[Reason]{"reason", []string{"", "scheduled", "catch-up", "takeover"}}
-	outcomeNames = names[Outcome]{"outcome", []string{"", "success", "failed", "interrupted", "released"}}
-	statusNames  = names[Status]{"status", []string{"", "running", "success", "failed", "interrupted"}}
-	verdictNames = names[Verdict]{"verdict", []string{"", "won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early"}}
-	clockNames   = names[Clock]{"clock", []string{"", "store", "none"}}
+	kindNames    = enumNames[Kind]{"kind", []string{"", "lease", "claim-only"}}
+	overlapNames = enumNames[Overlap]{"overlap", []string{"", "skip", "allow"}}
+	reasonNames  = enumNames[Reason]{"reason", []string{"", "scheduled", "catch-up", "takeover"}}
+	outcomeNames = enumNames[Outcome]{"outcome", []string{"", "success", "failed", "interrupted", "released"}}
+	statusNames  = enumNames[Status]{"status", []string{"", "running", "success", "failed", "interrupted"}}
+	verdictNames = enumNames[Verdict]{"verdict", []string{"", "won", "running", "overlap", "finished", "superseded", "exhausted", "late", "early"}}
+	clockNames   = enumNames[Clock]{"clock", []string{"", "store", "none"}}
 )
 
-func (k Kind) String() string    { return kindNames.of(k) }
-func (o Overlap) String() string { return overlapNames.of(o) }
-func (r Reason) String() string  { return reasonNames.of(r) }
-func (o Outcome) String() string { return outcomeNames.of(o) }
-func (s Status) String() string  { return statusNames.of(s) }
-func (v Verdict) String() string { return verdictNames.of(v) }
-func (c Clock) String() string   { return clockNames.of(c) }
+func (k Kind) String() string    { return kindNames.format(k) }
+func (o Overlap) String() string { return overlapNames.format(o) }
+func (r Reason) String() string  { return reasonNames.format(r) }
+func (o Outcome) String() string { return outcomeNames.format(o) }
+func (s Status) String() string  { return statusNames.format(s) }
+func (v Verdict) String() string { return verdictNames.format(v) }
+func (c Clock) String() string   { return clockNames.format(c) }
 
-// The spellings are part of the protocol: a store may keep them as text.
+// The text forms are part of the protocol, because a backend may store them.
 
-func (o Overlap) MarshalText() ([]byte, error) { return overlapNames.text(o) }
-func (r Reason) MarshalText() ([]byte, error)  { return reasonNames.text(r) }
-func (o Outcome) MarshalText() ([]byte, error) { return outcomeNames.text(o) }
-func (s Status) MarshalText() ([]byte, error)  { return statusNames.text(s) }
-func (v Verdict) MarshalText() ([]byte, error) { return verdictNames.text(v) }
-func (k Kind) MarshalText() ([]byte, error)    { return kindNames.text(k) }
-func (c Clock) MarshalText() ([]byte, error)   { return clockNames.text(c) }
+func (o Overlap) MarshalText() ([]byte, error) { return overlapNames.marshal(o) }
+func (r Reason) MarshalText() ([]byte, error)  { return reasonNames.marshal(r) }
+func (o Outcome) MarshalText() ([]byte, error) { return outcomeNames.marshal(o) }
+func (s Status) MarshalText() ([]byte, error)  { return statusNames.marshal(s) }
+func (v Verdict) MarshalText() ([]byte, error) { return verdictNames.marshal(v) }
+func (k Kind) MarshalText() ([]byte, error)    { return kindNames.marshal(k) }
+func (c Clock) MarshalText() ([]byte, error)   { return clockNames.marshal(c) }
 
 func (o *Overlap) UnmarshalText(b []byte) error { return overlapNames.parse(o, b) }
 func (r *Reason) UnmarshalText(b []byte) error  { return reasonNames.parse(r, b) }
@@ -115,8 +115,8 @@ func (v *Verdict) UnmarshalText(b []byte) error { return verdictNames.parse(v, b
 func (k *Kind) UnmarshalText(b []byte) error    { return kindNames.parse(k, b) }
 func (c *Clock) UnmarshalText(b []byte) error   { return clockNames.parse(c, b) }
 
-// Status returns what history says of an attempt that ended so. A released
-// attempt reads interrupted, handed over.
+// Status returns the status that the history records for an attempt with outcome o. A released
+// attempt is recorded as [StatusInterrupted] with [Attempt.HandedOver] set.
 func (o Outcome) Status() Status {
 	switch o {
 	case OutcomeSuccess:
@@ -128,34 +128,35 @@ func (o Outcome) Status() Status {
 	}
 }
 
-// names spells the values of one enumeration; index 0 is "unset".
-type names[T ~uint8] struct {
-	what  string
-	spell []string
+// enumNames holds the text forms of an enumeration, indexed by value. The value 0 means "unset" and
+// is invalid.
+type enumNames[T ~uint8] struct {
+	typeName string
+	texts    []string
 }
 
-func (n names[T]) valid(v T) bool { return v != 0 && int(v) < len(n.spell) }
+func (n enumNames[T]) valid(v T) bool { return v != 0 && int(v) < len(n.texts) }
 
-func (n names[T]) of(v T) string {
+func (n enumNames[T]) format(v T) string {
 	if !n.valid(v) {
-		return fmt.Sprintf("%s(%d)", n.what, v)
+		return fmt.Sprintf("%s(%d)", n.typeName, v)
 	}
-	return n.spell[v]
+	return n.texts[v]
 }
 
-func (n names[T]) text(v T) ([]byte, error) {
+func (n enumNames[T]) marshal(v T) ([]byte, error) {
 	if !n.valid(v) {
-		return nil, fmt.Errorf("store: %s(%d) has no spelling", n.what, v)
+		return nil, fmt.Errorf("store: %s(%d) is not a valid value", n.typeName, v)
 	}
-	return []byte(n.spell[v]), nil
+	return []byte(n.texts[v]), nil
 }
 
-func (n names[T]) parse(v *T, b []byte) error {
-	for i, s := range n.spell {
+func (n enumNames[T]) parse(v *T, b []byte) error {
+	for i, s := range n.texts {
 		if i > 0 && s == string(b) {
 			*v = T(i)
 			return nil
 		}
 	}
-	return fmt.Errorf("store: unknown %s %q; known are %s", n.what, clip(string(b)), strings.Join(n.spell[1:], ", "))
+	return fmt.Errorf("store: unknown %s %q; valid values are %s", n.typeName, clip(string(b)), strings.Join(n.texts[1:], ", "))
 }

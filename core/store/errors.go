@@ -5,57 +5,66 @@ import (
 	"fmt"
 )
 
-// The three classes of errors. They are different things, and a caller must
-// treat them differently; test with errors.Is.
+// The three classes of errors. A caller must handle each class differently. Test for
+// them with errors.Is.
 var (
-	// ErrInvalid: the request breaks a rule of the protocol. Nothing was
-	// written; asking again is useless. The error names the field.
+	// ErrInvalid means that the request violates a rule of the protocol. Nothing was
+	// written, and a retry would fail in the same way. The error names the field.
 	ErrInvalid = errors.New("invalid request")
 
-	// ErrNotApplied: the request surely did not take effect. Asking again is
-	// free.
+	// ErrNotApplied means that the request definitely did not take effect. It is safe
+	// to retry.
 	ErrNotApplied = errors.New("surely not applied")
 
-	// ErrUnknown: the request was sent and no answer came; it may have taken
-	// effect, or may yet. A claim is asked again with the same claim id and is
-	// never treated as won or as lost.
+	// ErrUnknown means that the request was sent but no response arrived. The request
+	// may have taken effect, or may still do so. After ErrUnknown, retry a claim with
+	// the same claim ID, and never treat the claim as won or as lost.
 	ErrUnknown = errors.New("outcome unknown")
 )
 
+// More specific errors. Each matches one of the three classes.
 var (
-	// ErrUnsupported: the backend does not have this verb. It is an
-	// [ErrInvalid].
+	// ErrUnsupported means that the backend does not implement the operation. It
+	// matches [ErrInvalid].
 	ErrUnsupported = fmt.Errorf("%w: not supported by this backend", ErrInvalid)
 
-	// ErrStoreFormat: the store holds data of a newer format than this plugin
-	// knows. Nothing was touched. Upgrade this instance. It is an
-	// [ErrNotApplied].
+	// ErrStoreFormat means that the store holds data in a newer format than the plugin
+	// supports. Nothing was modified. Upgrade this instance. It matches [ErrNotApplied].
 	ErrStoreFormat = fmt.Errorf("%w: store format is newer than this plugin", ErrNotApplied)
 
-	// ErrAway: the store can't be reached, or does not serve yet, and later may. A
-	// backend returns it from its start; from Describe it tells a scheduler to begin all
-	// the same, and to ask again. It is an [ErrNotApplied].
-	ErrAway = fmt.Errorf("%w: the store is away", ErrNotApplied)
+	// ErrUnavailable means that the store is unreachable or not yet serving requests,
+	// but may become available later. A backend returns it when it is opened. If
+	// [Store.Describe] returns it, the scheduler starts anyway and retries Describe. It
+	// matches [ErrNotApplied].
+	ErrUnavailable = fmt.Errorf("%w: the store is away", ErrNotApplied)
+
+	// ErrAway is the same error value as [ErrUnavailable].
+	//
+	// Deprecated: Use [ErrUnavailable].
+	ErrAway = ErrUnavailable
 )
 
-// InvalidError names the field that broke a rule. It is an [ErrInvalid].
+// The texts of the errors above must not change: the plugin host strips them from the
+// messages of plugins, which may be of another version.
+
+// InvalidError reports a request field that violates a rule. It matches [ErrInvalid].
 type InvalidError struct {
-	Field string // as spelled in the request, e.g. "max attempts"
-	Value string // the value, clipped
-	Rule  string // what the field must be
+	Field string // the field's name in lower-case words, e.g. "max attempts"
+	Value string // the invalid value, truncated if it is long
+	Rule  string // the requirement, phrased to follow "it must be"
 }
 
-// Error names the value and the rule.
+// Error returns a message with the field, the value and the rule.
 func (e *InvalidError) Error() string {
 	return fmt.Sprintf("invalid request: %s is %s; it must be %s", e.Field, e.Value, e.Rule)
 }
 
-// Is makes every InvalidError an [ErrInvalid].
+// Is reports whether target is [ErrInvalid].
 func (e *InvalidError) Is(target error) bool { return target == ErrInvalid }
 
-// IsUnknown reports whether err leaves open if the request took effect. That is
-// so for every error that does not say otherwise: a deadline, a cut connection,
-// an error of a class that this version does not know.
+// IsUnknown reports whether the request that returned err may have taken effect. That is true of
+// every non-nil error that matches neither [ErrInvalid] nor [ErrNotApplied], such as an expired
+// deadline, a broken connection, or an error class that this version does not know.
 func IsUnknown(err error) bool {
 	return err != nil && !errors.Is(err, ErrInvalid) && !errors.Is(err, ErrNotApplied)
 }

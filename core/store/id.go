@@ -7,29 +7,29 @@ import (
 	"time"
 )
 
-// Token is a fencing token: handed out with every grant, and within a job each
-// later grant has a greater one, for ever. 0 means that the backend can't fence.
+// Token is a fencing token. Every grant carries one, and within a job each grant has a greater
+// token than all earlier grants. 0 means that the backend does not support fencing.
 type Token int64
 
-// ClaimID identifies one wish to run: 128 random bits, made once, never derived
-// and never stored by the caller, and sent again unchanged when the answer was
-// lost. It tells a winner whose answer was lost from a loser.
+// ClaimID is the idempotency key of a claim: 128 random bits. The caller generates it once per
+// claim, never derives it from other data or persists it, and resends it unchanged if the response
+// is lost. The ID lets the store distinguish a winner that is retrying from a competitor.
 type ClaimID [16]byte
 
-// NewClaimID returns a fresh random id. It is safe for concurrent use.
+// NewClaimID returns a new random ID. It is safe for concurrent use.
 func NewClaimID() ClaimID {
 	var id ClaimID
-	rand.Read(id[:]) // never fails: crypto/rand ends the program instead
+	rand.Read(id[:]) // never returns an error; crypto/rand crashes the program instead
 	return id
 }
 
-// IsZero reports whether id was never made.
+// IsZero reports whether id is the zero value, which is not a valid ID.
 func (id ClaimID) IsZero() bool { return id == ClaimID{} }
 
 // String returns the id as 32 hexadecimal digits.
 func (id ClaimID) String() string { return hex.EncodeToString(id[:]) }
 
-// ParseClaimID reads what [ClaimID.String] wrote.
+// ParseClaimID parses the output of [ClaimID.String].
 func ParseClaimID(s string) (ClaimID, error) {
 	var id ClaimID
 	if hex.DecodedLen(len(s)) != len(id) {
@@ -41,5 +41,6 @@ func ParseClaimID(s string) (ClaimID, error) {
 	return id, nil
 }
 
-// Time returns a slot, or the store's now, as a time in UTC.
+// Time converts Unix milliseconds, such as a slot or a reading of the store's clock, to a time in
+// UTC.
 func Time(ms int64) time.Time { return time.UnixMilli(ms).UTC() }

@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// JobsRecaller is implemented by stores that can tell what they know of jobs: one
-// cheap read, which changes nothing. Ask through [Jobs].
+// JobsRecaller is implemented by stores that can report the state of their jobs in one cheap,
+// read-only call. Call it through [Jobs].
 type JobsRecaller interface {
 	Jobs(ctx context.Context, req JobsRequest) (JobsAnswer, error)
 }
 
-// Jobs recalls what the store knows of jobs. The error is [ErrUnsupported] if it can't
-// tell.
+// Jobs returns the stored state of the requested jobs. It returns [ErrUnsupported] if s does not
+// implement [JobsRecaller] or the backend does not support the call.
 func Jobs(ctx context.Context, s Store, req JobsRequest) (JobsAnswer, error) {
 	if r, ok := s.(JobsRecaller); ok {
 		return r.Jobs(ctx, req)
@@ -21,8 +21,8 @@ func Jobs(ctx context.Context, s Store, req JobsRequest) (JobsAnswer, error) {
 	return JobsAnswer{}, ErrUnsupported
 }
 
-// AllJobs recalls the jobs named, or, without names, all jobs, page by page. Now is that of
-// the last page.
+// AllJobs returns the state of the named jobs. Without names, it reads every page and returns all
+// jobs. Now in the result comes from the last page.
 func AllJobs(ctx context.Context, s Store, names ...string) (JobsAnswer, error) {
 	var all JobsAnswer
 	req := JobsRequest{Jobs: names, Limit: 1000}
@@ -36,7 +36,7 @@ func AllJobs(ctx context.Context, s Store, names ...string) (JobsAnswer, error) 
 		case ans.Next == "" || len(names) > 0:
 			return all, nil
 		case ans.Next == req.Page:
-			return JobsAnswer{}, fmt.Errorf("the plugin says that page %q follows itself; report it to its author", ans.Next)
+			return JobsAnswer{}, fmt.Errorf("the plugin returned page %q as its own next page; report this bug to the plugin's author", ans.Next)
 		case ctx.Err() != nil:
 			return JobsAnswer{}, ctx.Err()
 		}
@@ -44,42 +44,42 @@ func AllJobs(ctx context.Context, s Store, names ...string) (JobsAnswer, error) 
 	}
 }
 
-// JobsRequest recalls the named jobs, all in one answer, or, without names, a page of
-// all jobs in the namespace.
+// JobsRequest requests the state of the named jobs, which are returned in a single response. If
+// Jobs is empty, it requests one page of all jobs in the namespace.
 type JobsRequest struct {
 	Jobs  []string
-	Limit int    // of a page: jobs, 1 to 10 000
-	Page  string // empty for the first; else what the page before said in Next
+	Limit int    // maximum number of jobs per page, 1 to 10,000
+	Page  string // empty for the first page; otherwise Next from the previous page
 }
 
-// JobsAnswer has the jobs that the store knows, by name, each once. It knows a job of
-// which something was granted, or which was paused.
+// JobsAnswer lists the jobs that the store knows, sorted by name and without duplicates. The store
+// knows a job once the job has been granted a run or has been paused.
 type JobsAnswer struct {
 	Jobs []JobState
-	Next string // the page after this one; empty at the end, and where names were given
+	Next string // cursor of the next page; empty on the last page and if the request named jobs
 	Now  int64  // as in [ClaimAnswer]
 }
 
-// JobState is what a store knows of a job. What a backend does not keep is left zero.
+// JobState is the stored state of a job. Fields that a backend does not keep are zero.
 type JobState struct {
 	Job        string
-	Granted    bool  // a slot was ever granted; if not, only Pause is set
+	Granted    bool  // the job has been granted at least one slot; if false, only Job and Pause are set
 	Newest     int64 // the newest granted slot
-	Unfinished bool  // a run has begun and not ended; [Store.Unfinished] tells which. Not known to claim-only backends
+	Unfinished bool  // a run has started and not ended (see [Store.Unfinished]); always false for claim-only backends
 
-	// Last is the last attempt of the newest slot, as [Store.History] tells it. It is
-	// zero if no record is left.
+	// Last is the last attempt of the newest slot, as [Store.History] returns it. It is zero if the
+	// store no longer has the record.
 	Last Attempt
-	End  int64 // when the lease of Last ends or ended, or was given back; as in [UnfinishedRun]
+	End  int64 // when the lease of Last expires, expired or was released; as in [UnfinishedRun]
 
-	// What Last was claimed with. A run that a person asks for takes it over.
-	Schedule    string // of [ClaimRequest]; empty too if an instance granted it that does not send it
+	// The settings with which Last was claimed. A manually triggered run reuses them.
+	Schedule    string // as in [ClaimRequest]; empty if the claiming instance did not send it
 	Lease       time.Duration
 	Overlap     Overlap
 	MaxAttempts int
 
-	Fingerprint string // these two as the job's last claim said
-	HistorySize int
+	Fingerprint string // from the job's last claim
+	HistorySize int    // from the job's last claim
 
-	Pause Pause // the one that stands, or else the last one
+	Pause Pause // the active pause, or else the most recent one
 }

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Pauser is implemented by stores that can pause a job: lease stores. Ask through
+// Pauser is implemented by stores that can pause a job. Only lease stores can. Call it through
 // [SetPause].
 type Pauser interface {
 	Pause(ctx context.Context, req PauseRequest) (PauseAnswer, error)
 }
 
-// SetPause pauses a job, or ends its pause. The error is [ErrUnsupported] if the store
-// can't.
+// SetPause pauses or resumes a job. It returns [ErrUnsupported] if the store does not support
+// pauses.
 func SetPause(ctx context.Context, s Store, req PauseRequest) (PauseAnswer, error) {
 	if p, ok := s.(Pauser); ok {
 		return p.Pause(ctx, req)
@@ -20,48 +20,56 @@ func SetPause(ctx context.Context, s Store, req PauseRequest) (PauseAnswer, erro
 	return PauseAnswer{}, ErrUnsupported
 }
 
-// Forever as the end of a pause means for good: until somebody ends it.
+// Forever, as the end of a pause, means that the pause lasts until the job is resumed.
 const Forever = MaxSlot
 
-// PauseRequest puts a mark on a job, which the store keeps whatever becomes of its
-// instances: while it stands nothing is granted, but runs that a person asks for
-// ([ClaimRequest.ByHand]) and their takeovers. Runs that are held go on. The job need
-// not be known to the store.
+// PauseRequest pauses or resumes a job. The pause is kept in the store, so it outlives any
+// instance. While it is active, the store grants only manually triggered runs
+// ([ClaimRequest.ByHand]) and their takeovers. Runs in progress continue. A job can be paused
+// before the store knows it.
 //
-// Asking again is safe: it says the same again.
+// The request is idempotent, so it is safe to retry.
 type PauseRequest struct {
 	Job string
-	// Until is when the pause ends, in Unix milliseconds of the store's clock: [Forever]
-	// for good; 0, or any time that is over, ends the pause that stands. One that stands
-	// is changed, and keeps its beginning.
+	// Until is when the pause ends, in Unix milliseconds of the store's clock. [Forever] pauses the
+	// job indefinitely. 0, or any time in the past, ends the active pause. If a pause is already
+	// active, the request updates it and keeps its start time.
 	Until int64
-	By    string // who asks, 1 to 200 bytes
-	Why   string // at most 500 bytes
+	By    string // name of the requester, 1 to 200 bytes
+	Why   string // reason for the pause, at most 500 bytes
 }
 
-// PauseAnswer says how the pause stands after the request.
+// PauseAnswer holds the job's pause after the request was applied.
 type PauseAnswer struct {
 	Pause Pause
 	Now   int64 // as in [ClaimAnswer]
 }
 
-// Pause is a job's pause, or the last one that was: slots due in its span were skipped,
-// not missed. The zero value is none.
+// Pause is a job's active or most recent pause. Slots that were due between From and Until count as
+// skipped, not as missed. The zero value means that there is no pause.
 type Pause struct {
-	From, Until int64  // Unix milliseconds of the store's clock; [Forever]: for good
-	By          string // who paused; empty once somebody ended it: then it never stands again, whatever the clock does
-	Why         string // as asked for; once it was ended, who had paused, why, and who ended it
+	// From and Until are Unix milliseconds of the store's clock. Until is [Forever] for an
+	// indefinite pause.
+	From, Until int64
+	// By names the person who paused the job. Resuming the job clears By, so that the pause
+	// cannot become active again if the clock goes back.
+	By string
+	// Why is the reason for the pause. After the job is resumed, Why also names the people
+	// who paused and resumed it.
+	Why string
 }
 
-// Stands reports whether the job is paused at this time of the store's clock.
+// Stands reports whether the pause is active at now, a reading of the store's clock.
 func (p Pause) Stands(now int64) bool { return p.By != "" && now < p.Until }
 
-// Left is how long it still stands, at most [MaxLease]: no answer to a claim tells more.
+// Left returns the remaining duration of the pause, capped at [MaxLease], which is the most that
+// [ClaimAnswer.Left] can report.
 func (p Pause) Left(now int64) time.Duration {
 	return time.Duration(min(max(0, p.Until-now), MaxLease.Milliseconds())) * time.Millisecond
 }
 
-// String says who paused, and why, as a refused claim is told in the place of a holder.
+// String describes who paused the job and why. A claim that is refused because of the pause
+// receives this text in [ClaimAnswer.Holder].
 func (p Pause) String() string {
 	switch {
 	case p.By == "":

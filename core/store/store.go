@@ -2,45 +2,42 @@ package store
 
 import "context"
 
-// Store is what core needs from a backend: four verbs (Recall has two forms,
-// [Store.Unfinished] and [Store.History]) and a description of itself. What more a
-// store can do is optional: see [JobsRecaller], [Pauser] and [Batcher].
+// Store is the interface that the scheduler needs from a backend: claim, heartbeat, finish, two
+// read operations that the protocol calls recall ([Store.Unfinished] and [Store.History]), and a
+// description of the store. [JobsRecaller], [Pauser] and [Batcher] are optional extensions.
 //
-// All methods are safe for concurrent use. The context bounds the call; a call
-// that was cut off after it was sent may still take effect, which is
-// [ErrUnknown]. Errors are classed as described at [ErrInvalid],
-// [ErrNotApplied] and [ErrUnknown]; an error of none of these classes is treated
-// as unknown. A verdict is never an error.
+// All methods must be safe for concurrent use and should return when their context is done. A call
+// that is cancelled after its request was sent may still take effect, and returns [ErrUnknown].
+// Errors are classified as [ErrInvalid], [ErrNotApplied] or [ErrUnknown], and any other error is
+// treated as ErrUnknown. A refused claim is reported as a [Verdict], never as an error.
 //
-// A call that does not return when its context is done is given up a second
-// later. Its goroutine stays until it returns.
+// If a call does not return when its context is done, the scheduler abandons the call one second
+// later. The call's goroutine remains until the call returns.
 type Store interface {
-	// Describe says what this store, so configured, can do. Its answer does not
+	// Describe returns the capabilities of the store as it is configured. The result does not
 	// change while the store is open.
 	Describe(ctx context.Context) (Description, error)
 
-	// Claim asks for a run. Asking again with the same [ClaimID] is safe and is
-	// the only right answer to [ErrUnknown].
+	// Claim requests permission to execute a run. Retrying with the same [ClaimID] is safe, and is
+	// the only correct response to [ErrUnknown].
 	Claim(ctx context.Context, req ClaimRequest) (ClaimAnswer, error)
 
-	// Heartbeat renews the lease of an open attempt. Claim-only backends answer
-	// [ErrUnsupported].
+	// Heartbeat renews the lease of an open attempt. Claim-only backends return [ErrUnsupported].
 	Heartbeat(ctx context.Context, req HeartbeatRequest) (HeartbeatAnswer, error)
 
-	// Finish ends an attempt, or hands it over ([OutcomeReleased]).
+	// Finish ends an attempt. With [OutcomeReleased], it hands the run over to another instance.
 	Finish(ctx context.Context, req FinishRequest) (FinishAnswer, error)
 
-	// Unfinished recalls the runs that have begun and not ended. Claim-only
-	// backends answer [ErrUnsupported].
+	// Unfinished returns the runs that have started and not ended. Claim-only backends return
+	// [ErrUnsupported].
 	Unfinished(ctx context.Context, req UnfinishedRequest) (UnfinishedAnswer, error)
 
-	// History recalls the attempts of one job, newest first.
+	// History returns the attempts of one job, newest first.
 	History(ctx context.Context, req HistoryRequest) (HistoryAnswer, error)
 }
 
-// Result is one item's answer in a batch. Err is nil or of one of the three
-// classes, and concerns this item alone: a bad item does not fail its
-// neighbours.
+// Result is the response to one request of a batch. Err is nil or belongs to one of the three error
+// classes. It applies only to this request: an invalid request does not fail the rest of the batch.
 type Result[A any] struct {
 	Answer A
 	Err    error

@@ -6,9 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// CutError makes an error text fit to be stored: invalid UTF-8 and NUL become
-// U+FFFD (not every store can hold them), and what is longer than 2000
-// characters is cut at a character boundary.
+// CutError prepares an error message for storage. It replaces invalid UTF-8 and NUL with U+FFFD,
+// because some stores cannot hold them, and truncates the result to [MaxErrorLength] characters.
 func CutError(s string) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	s = strings.ReplaceAll(s, "\x00", "\uFFFD")
@@ -27,20 +26,20 @@ func CutError(s string) string {
 
 // clip shortens a value for an error message, at a character boundary.
 func clip(s string) string {
-	const most = 60
-	if len(s) <= most {
+	const maxBytes = 60
+	if len(s) <= maxBytes {
 		return s
 	}
-	cut := most
+	cut := maxBytes
 	for cut > 0 && !utf8.RuneStart(s[cut]) {
 		cut--
 	}
 	return s[:cut] + "…"
 }
 
-// FormatDuration writes a duration as people do: "5m" and "24h", where its String
-// method says "5m0s" and "24h0m0s". time.ParseDuration reads both. Every duration that
-// may be a minute or longer is shown by it.
+// FormatDuration formats d without trailing zero units: "5m" and "24h" instead of "5m0s" and
+// "24h0m0s". time.ParseDuration accepts both forms. Use it to display any duration that can be a
+// minute or longer.
 func FormatDuration(d time.Duration) string {
 	s := d.String()
 	if strings.HasSuffix(s, "m0s") {

@@ -17,7 +17,7 @@ func TestFormatDuration(t *testing.T) {
 			t.Errorf("%v: got %q, want %q", d, got, text)
 		}
 		if back, err := time.ParseDuration(text); err != nil || back != d {
-			t.Errorf("%q is read as %v, %v; want %v", text, back, err, d)
+			t.Errorf("ParseDuration(%q) = %v, %v; want %v", text, back, err, d)
 		}
 	}
 }

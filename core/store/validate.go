@@ -8,26 +8,26 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of the protocol, checked by [ClaimRequest.Validate] and its siblings
-// on both sides of the wire.
+// Limits of the protocol. [ClaimRequest.Validate] and the other Validate methods enforce them in
+// both the host and the plugin.
 const (
-	MaxNameBytes   = 200                  // of a job's or an instance's name
-	MaxFingerprint = 64                   // bytes
+	MaxNameBytes   = 200                  // bytes of a job or instance name
+	MaxFingerprint = 64                   // bytes of a schedule fingerprint
 	MaxSchedule    = 1200                 // bytes of a schedule as text
-	MaxWhy         = 500                  // bytes of a pause's reason
+	MaxWhy         = 500                  // bytes of the reason for a pause
 	MaxErrorLength = 2000                 // characters of an error text
 	MaxAttemptsCap = 100                  // attempts of a run
-	MaxHistory     = 10_000               // runs kept per job, and attempts read at once
-	MaxLease       = 30 * 24 * time.Hour  // a month protected without renewal is a mistake
-	MaxBound       = 366 * 24 * time.Hour // of MaxEarly and MaxLate
+	MaxHistory     = 10_000               // runs kept per job, and items per page
+	MaxLease       = 30 * 24 * time.Hour  // a longer lease is almost certainly a mistake
+	MaxBound       = 366 * 24 * time.Hour // upper limit of MaxEarly and MaxLate
 
 	MinSlot int64 = -62_135_596_800_000 // 0001-01-01T00:00:00Z
 	MaxSlot int64 = 253_402_300_799_999 // 9999-12-31T23:59:59.999Z
 )
 
-// Validate returns an [InvalidError] for the first field that breaks a rule.
+// Validate returns an [InvalidError] for the first invalid field, or nil.
 func (r *ClaimRequest) Validate() error {
-	return first(
+	return firstError(
 		CheckName("job", r.Job),
 		checkSlot(r.Slot),
 		checkID(r.ID),
@@ -45,9 +45,9 @@ func (r *ClaimRequest) Validate() error {
 	)
 }
 
-// Validate returns an [InvalidError] for the first field that breaks a rule.
+// Validate returns an [InvalidError] for the first invalid field, or nil.
 func (r *HeartbeatRequest) Validate() error {
-	return first(
+	return firstError(
 		CheckName("job", r.Job),
 		checkSlot(r.Slot),
 		checkToken(r.Token),
@@ -55,10 +55,10 @@ func (r *HeartbeatRequest) Validate() error {
 	)
 }
 
-// Validate returns an [InvalidError] for the first field that breaks a rule. The
-// error text is never refused: [CutError] makes it fit.
+// Validate returns an [InvalidError] for the first invalid field, or nil. Error is never invalid,
+// because [CutError] makes any text storable.
 func (r *FinishRequest) Validate() error {
-	return first(
+	return firstError(
 		CheckName("job", r.Job),
 		checkSlot(r.Slot),
 		checkToken(r.Token),
@@ -66,7 +66,7 @@ func (r *FinishRequest) Validate() error {
 	)
 }
 
-// Validate returns an [InvalidError] for the first name that breaks a rule.
+// Validate returns an [InvalidError] for the first invalid job name, or nil.
 func (r *UnfinishedRequest) Validate() error {
 	for _, j := range r.Jobs {
 		if err := CheckName("job", j); err != nil {
@@ -76,17 +76,17 @@ func (r *UnfinishedRequest) Validate() error {
 	return nil
 }
 
-// Validate returns an [InvalidError] for the first field that breaks a rule. The
-// page is the backend's own to judge.
+// Validate returns an [InvalidError] for the first invalid field, or nil. Page is opaque, so the
+// backend must validate it.
 func (r *HistoryRequest) Validate() error {
-	return first(
+	return firstError(
 		CheckName("job", r.Job),
 		checkInt("limit", r.Limit, 1, MaxHistory),
 	)
 }
 
-// Validate returns an [InvalidError] for the first field that breaks a rule. The
-// page is the backend's own to judge.
+// Validate returns an [InvalidError] for the first invalid field, or nil. Page is opaque, so the
+// backend must validate it.
 func (r *JobsRequest) Validate() error {
 	for _, j := range r.Jobs {
 		if err := CheckName("job", j); err != nil {
@@ -99,18 +99,17 @@ func (r *JobsRequest) Validate() error {
 	return checkInt("limit", r.Limit, 1, MaxHistory)
 }
 
-// Validate returns an [InvalidError] for the first field that breaks a rule.
+// Validate returns an [InvalidError] for the first invalid field, or nil.
 func (r *PauseRequest) Validate() error {
 	var until error
 	if r.Until < 0 || r.Until > Forever {
-		until = &InvalidError{"until", strconv.FormatInt(r.Until, 10), fmt.Sprintf("Unix milliseconds from 0 to %d, which is for good", Forever)}
+		until = &InvalidError{"until", strconv.FormatInt(r.Until, 10), fmt.Sprintf("Unix milliseconds from 0 to %d, which means indefinitely", Forever)}
 	}
-	return first(CheckName("job", r.Job), until, CheckName("by", r.By), checkText("why", r.Why, 0, MaxWhy))
+	return firstError(CheckName("job", r.Job), until, CheckName("by", r.By), checkText("why", r.Why, 0, MaxWhy))
 }
 
-// CheckName returns an [InvalidError] if a job's or an instance's name is empty,
-// longer than 200 bytes, or not UTF-8. Every other name works, NUL and emoji
-// too.
+// CheckName returns an [InvalidError] if a job or instance name is empty, longer than 200 bytes, or
+// not valid UTF-8. Any other name is valid, including one that contains NUL or emoji.
 func CheckName(field, name string) error { return checkText(field, name, 1, MaxNameBytes) }
 
 func checkText(field, s string, low, high int) error {
@@ -163,14 +162,14 @@ func checkDuration(field string, d, low, high time.Duration) error {
 	return nil
 }
 
-func checkEnum[T ~uint8](n names[T], v T) error {
+func checkEnum[T ~uint8](n enumNames[T], v T) error {
 	if !n.valid(v) {
-		return &InvalidError{n.what, n.of(v), "one of " + strings.Join(n.spell[1:], ", ")}
+		return &InvalidError{n.typeName, n.format(v), "one of " + strings.Join(n.texts[1:], ", ")}
 	}
 	return nil
 }
 
-func first(errs ...error) error {
+func firstError(errs ...error) error {
 	for _, err := range errs {
 		if err != nil {
 			return err
