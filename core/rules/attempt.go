@@ -2,29 +2,29 @@ package rules
 
 import "github.com/anarchon-go/anarchon/core/store"
 
-// Heartbeat renews the lease of an open attempt, also after it ran out (R-LEASE-4):
-// nobody took the run over, so its runner may go on. Anything else is lost and changes
-// nothing (R-TOKEN-3).
+// Heartbeat renews the lease of an open attempt. An expired lease is renewed too, because the run
+// has not been taken over and its holder may continue (R-LEASE-4). For any other token, Heartbeat
+// reports the lease as lost and renews nothing (R-TOKEN-3).
 func (j *Job) Heartbeat(now int64, q *store.HeartbeatRequest) store.HeartbeatAnswer {
 	j.CutLeases(now)
 	a := j.Run(q.Slot)
 	if a == nil || !a.Open() || a.Token != q.Token {
 		return store.HeartbeatAnswer{Now: now}
 	}
-	// (R-LEASE-5) A lease is never shortened. What is left of a longer one counts as
-	// asked for, or the next call would cut it.
+	// (R-LEASE-5) A lease is never shortened. If more time remains than was requested, record the
+	// remainder as the lease length, because the next CutLeases would otherwise shorten the lease.
 	end := max(a.LeaseEnd, now+MS(q.Lease))
 	length := max(MS(q.Lease), end-now)
 	if end != a.LeaseEnd || length != a.Lease {
 		a.LeaseEnd, a.Lease = end, length
-		j.update(a)
+		j.markUpdated(a)
 	}
 	return store.HeartbeatAnswer{Renewed: true, Now: now}
 }
 
-// Finish ends an attempt or hands it over. a is the attempt of the request's slot that
-// its token was granted to, or nil if no record of it is left; if it is a run's last,
-// it must be the one in Runs. Its record alone judges, whatever came after it.
+// Finish ends or releases an attempt. a is the attempt of q.Slot that was granted q.Token, or nil
+// if the store no longer has its record. If a is the last attempt of an unfinished run, it must be
+// the same pointer as in j.Runs. The result depends only on a, not on later attempts.
 func (j *Job) Finish(now int64, q *store.FinishRequest, a *Attempt) store.FinishAnswer {
 	j.CutLeases(now)
 	released := q.Outcome == store.OutcomeReleased
@@ -32,21 +32,22 @@ func (j *Job) Finish(now int64, q *store.FinishRequest, a *Attempt) store.Finish
 	case a == nil:
 		return store.FinishAnswer{Now: now}
 	case !a.Open():
-		// (R-FINISH-2, R-FINISH-3) Ended the same way already: the first answer was lost,
-		// and this is a repeat. Ended otherwise: lost.
+		// (R-FINISH-2, R-FINISH-3) If the attempt already ended with the same outcome, this request
+		// is a retry after a lost response. If it ended in another way, the caller has lost the
+		// lease.
 		same := a.Status == q.Outcome.Status() && a.HandedOver == released
 		return store.FinishAnswer{Recorded: same, Now: now}
 	}
 	a.Status, a.EndedAt, a.Error = q.Outcome.Status(), now, store.CutError(q.Error)
 	if released {
-		// (R-FINISH-4) The run stays unfinished, without a lease, and the attempt does not
-		// count: a stopping instance must not use the run's attempts up.
+		// (R-FINISH-4) The run stays unfinished and has no lease. The attempt does not count,
+		// because shutting down an instance must not use up the run's attempts.
 		a.HandedOver = true
 		a.Counted--
-		j.update(a)
+		j.markUpdated(a)
 	} else {
-		j.end(a, now)
-		j.trim(now)
+		j.endRun(a, now)
+		j.trimHistory(now)
 	}
 	return store.FinishAnswer{Recorded: true, Now: now}
 }

@@ -6,12 +6,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Claim decides whether the request's instance may execute the run. ended is the last
-// attempt of this run if the run ended and the history still has it, else nil; it is not
-// looked at if the run is unfinished.
+// Claim decides whether q.Instance may execute the run. ended is the run's last attempt if the run
+// has ended and is still in the history, and nil otherwise. ended is ignored if the run is
+// unfinished.
 //
-// The error is a [store.InvalidError]: the claim id belongs to another slot or instance.
-// Then nothing changed. Whether it belongs to another job is the store's to find out, see
+// Claim returns a [store.InvalidError], and changes nothing, if the claim ID is in use for another
+// slot or instance. The store itself must check whether the ID is in use for another job; see
 // [UsedID].
 func (j *Job) Claim(now int64, q *store.ClaimRequest, ended *Attempt) (store.ClaimAnswer, error) {
 	if err := j.checkID(q); err != nil {
@@ -19,33 +19,33 @@ func (j *Job) Claim(now int64, q *store.ClaimRequest, ended *Attempt) (store.Cla
 	}
 	j.CutLeases(now)
 
-	// 1. (R-CLAIM-2) The same wish again, and its attempt is open: the answer was lost,
-	// or a copy arrived late. The lease is told as it is, maybe 0: a full one would
-	// promise a protection that the store does not give.
+	// 1. (R-CLAIM-2) The claim is a duplicate and its attempt is still open: the response was lost,
+	// or a copy was delayed. Report the time that really remains, even 0, because reporting a full
+	// lease would promise protection that the store does not give.
 	if a := j.Run(q.Slot); a != nil && a.Open() && a.Claim == q.ID {
-		answer := a.won(now)
+		answer := a.wonAnswer(now)
 		answer.Fingerprint, answer.Now = j.Fingerprint, now
 		return answer, nil
 	}
 
 	fingerprint := j.Fingerprint
-	answer := j.judge(now, q, ended)
+	answer := j.evaluateClaim(now, q, ended)
 	answer.Fingerprint, answer.Now = fingerprint, now
 	if j.Granted && (j.HistorySize != q.HistorySize || j.Fingerprint != q.Fingerprint) {
 		j.HistorySize, j.Fingerprint = q.HistorySize, q.Fingerprint
 		j.Settings = true
 	}
-	j.trim(now)
+	j.trimHistory(now)
 	return answer, nil
 }
 
-// judge applies rules 2 to 8: the first that applies answers.
-func (j *Job) judge(now int64, q *store.ClaimRequest, ended *Attempt) store.ClaimAnswer {
+// evaluateClaim applies rules 2 to 8 in order. The first rule that matches gives the verdict.
+func (j *Job) evaluateClaim(now int64, q *store.ClaimRequest, ended *Attempt) store.ClaimAnswer {
 	run := j.Run(q.Slot)
-	newest := j.newest(now, q.Slot)
+	newest := j.newestFor(now, q.Slot)
 
-	// 2. (R-CLAIM-4) The run ended. The newest granted slot is known for ever, so if no
-	// unfinished run of it is there, it ended, and its record was trimmed.
+	// 2. (R-CLAIM-4) The run has ended. The newest granted slot is never forgotten, so if that slot
+	// has neither an unfinished run nor a record, its run ended and was trimmed.
 	if run == nil && ended != nil {
 		return store.ClaimAnswer{Verdict: store.VerdictFinished, Status: ended.Status}
 	}
@@ -53,50 +53,51 @@ func (j *Job) judge(now int64, q *store.ClaimRequest, ended *Attempt) store.Clai
 		return store.ClaimAnswer{Verdict: store.VerdictFinished}
 	}
 
-	// 3. (R-CLAIM-5) The run is held. A newer slot does not stop a live runner.
+	// 3. (R-CLAIM-5) The run has a live lease. This comes before rule 4 because a newer slot does
+	// not end a run whose lease is live.
 	if run != nil && run.Live(now) {
-		return run.running(now)
+		return run.runningAnswer(now)
 	}
 
-	// 4. (R-CLAIM-6) A newer slot was granted: a stale run after it helps nobody. What is
-	// left of this one is closed, or it would read unfinished for ever.
+	// 4. (R-CLAIM-6) A newer slot was granted, so this run is stale. If it is unfinished, close it,
+	// because it would otherwise be listed as unfinished forever.
 	if j.Granted && q.Slot < newest {
 		if run != nil {
-			j.end(run, now)
+			j.endRun(run, now)
 		}
 		return store.ClaimAnswer{Verdict: store.VerdictSuperseded, Slot: newest}
 	}
 
-	// 5. (R-LATE-1 to 3) Too late or too early, for a first attempt only: a run that has
-	// begun must be able to go on, however long ago it was due.
+	// 5. (R-LATE-1 to 3) The claim is too late or too early. This applies only to a first attempt,
+	// because a started run must be able to continue however long ago it was due.
 	if run == nil {
 		if answer, refused := Lateness(now, q); refused {
 			return answer
 		}
 	}
 
-	// 6. (R-OVERLAP-1 to 3) Another run of the job is held, and one of the two says
-	// skip. Any slot: an older one may run longer than a newer one.
+	// 6. (R-OVERLAP-1 to 3) Another run of the job has a live lease, and either run uses
+	// OverlapSkip. Check every slot, because an older run can outlast a newer one.
 	for _, a := range j.Runs {
 		if a != run && a.Live(now) && (q.Overlap == store.OverlapSkip || a.Overlap == store.OverlapSkip) {
 			return store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: a.Slot, Holder: a.Instance, Left: a.Left(now)}
 		}
 	}
 
-	// 7. (R-CLAIM-7, R-CLAIM-10) A claim is for the attempt after the one that it names,
-	// so that a copy which arrives late is not granted again; and a run has so many.
+	// 7. (R-CLAIM-7, R-CLAIM-10) q.After must name the run's last attempt, so that a delayed
+	// duplicate is not granted again. The run must also have attempts left.
 	switch {
 	case run == nil && q.After != 0:
 		return store.ClaimAnswer{Verdict: store.VerdictRunning}
 	case run != nil && q.After != run.Attempt:
-		return run.running(now)
+		return run.runningAnswer(now)
 	case run != nil && run.Counted >= run.Max:
-		j.end(run, now)
+		j.endRun(run, now)
 		return store.ClaimAnswer{Verdict: store.VerdictExhausted, Attempt: run.Counted}
 	}
 
-	// (R-PAUSE-1, R-PAUSE-2) What would be granted waits while the job is paused. A run
-	// that a person asked for does not, nor does its takeover.
+	// (R-PAUSE-1, R-PAUSE-2) While the job is paused, refuse a claim that would otherwise be
+	// granted. Manually triggered runs and their takeovers ignore the pause.
 	if j.Pause.Stands(now) && !q.ByHand && (run == nil || !run.ByHand) {
 		return store.ClaimAnswer{Verdict: store.VerdictOverlap, Paused: true, Slot: q.Slot, Holder: j.Pause.String(), Left: j.Pause.Left(now)}
 	}
@@ -105,7 +106,8 @@ func (j *Job) judge(now int64, q *store.ClaimRequest, ended *Attempt) store.Clai
 	return j.grant(now, q, run)
 }
 
-// grant is rule 8: the attempt after last, or the first of a new run if last is nil.
+// grant implements rule 8. It grants the attempt that follows last, or the first attempt of a new
+// run if last is nil.
 func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.ClaimAnswer {
 	a := &Attempt{
 		Entry: Entry{Slot: q.Slot, Attempt: 1, Instance: q.Instance, Reason: q.Reason, Status: store.StatusRunning, StartedAt: now, ByHand: q.ByHand},
@@ -116,18 +118,18 @@ func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.Claim
 		a.Attempt, a.Max, a.Counted, a.ByHand = last.Attempt+1, last.Max, last.Counted+1, q.ByHand || last.ByHand
 		j.interrupt(last, now)
 		last.Unfinished = false
-		j.update(last)
+		j.markUpdated(last)
 	}
 	for i := 0; i < len(j.Runs); {
 		if other := j.Runs[i]; other == last || other.Live(now) {
-			i++ // it may yet finish
+			i++ // keep the claimed run, and runs that can still finish
 		} else {
-			j.end(other, now) // rule 4 bars it for ever; a newer one there is only if the clock went back
+			j.endRun(other, now) // rule 4 would refuse every takeover; other is a newer slot only if the clock went back
 		}
 	}
-	j.noteGrant(now, a.Slot)
-	// (R-TOKEN-1, R-TOKEN-2) Tokens rise for ever, and also after a restore from a
-	// backup: the clock went on.
+	j.recordGrant(now, a.Slot)
+	// (R-TOKEN-1, R-TOKEN-2) Tokens always increase. Using the clock as a lower bound keeps them
+	// increasing even after the store is restored from a backup.
 	a.Token = max(j.LastToken+1, store.Token(now))
 	j.LastToken = a.Token
 	j.Changes.Job = true
@@ -135,13 +137,13 @@ func (j *Job) grant(now int64, q *store.ClaimRequest, last *Attempt) store.Claim
 	if last != nil {
 		j.Runs[slices.Index(j.Runs, last)] = a
 	} else {
-		j.insert(a)
+		j.insertRun(a)
 	}
-	return a.won(now)
+	return a.wonAnswer(now)
 }
 
-// Lateness is rule 5: a first attempt is refused if the store's clock is more than max
-// late, and 10 s, after its slot, or more than max early before it.
+// Lateness implements rule 5. It refuses a first attempt if now is more than q.MaxLate plus
+// [store.LateTolerance] after the slot, or more than q.MaxEarly before the slot.
 func Lateness(now int64, q *store.ClaimRequest) (answer store.ClaimAnswer, refused bool) {
 	if late := now - q.Slot; late > MS(q.MaxLate)+MS(store.LateTolerance) {
 		return store.ClaimAnswer{Verdict: store.VerdictLate, By: Span(late)}, true
@@ -152,15 +154,15 @@ func Lateness(now int64, q *store.ClaimRequest) (answer store.ClaimAnswer, refus
 	return store.ClaimAnswer{}, false
 }
 
-func (a *Attempt) won(now int64) store.ClaimAnswer {
+func (a *Attempt) wonAnswer(now int64) store.ClaimAnswer {
 	return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: a.Attempt, Token: a.Token, Left: a.Left(now)}
 }
 
-func (a *Attempt) running(now int64) store.ClaimAnswer {
+func (a *Attempt) runningAnswer(now int64) store.ClaimAnswer {
 	return store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: a.Attempt, Holder: a.Instance, Left: a.Left(now)}
 }
 
-// checkID refuses a claim id that an unfinished run holds for another wish (R-CLAIM-3).
+// checkID refuses a claim ID that an unfinished run holds for another slot or instance (R-CLAIM-3).
 func (j *Job) checkID(q *store.ClaimRequest) error {
 	for _, a := range j.Runs {
 		switch {
@@ -174,14 +176,14 @@ func (j *Job) checkID(q *store.ClaimRequest) error {
 	return nil
 }
 
-// Holds reports whether an unfinished run of the job was granted to the claim id. While
-// one does, the id is refused with another job of the namespace.
+// Holds reports whether an unfinished run of the job was granted to id. While that is true, the
+// store must refuse id in claims for other jobs of the namespace.
 func (j *Job) Holds(id store.ClaimID) bool {
 	return slices.ContainsFunc(j.Runs, func(a *Attempt) bool { return a.Claim == id })
 }
 
-// UsedID is the error of a claim id that stands for another wish already; where says
-// which, as in `for job "j"`.
+// UsedID returns the error for a claim ID that is already in use by a different claim. where
+// describes that claim, as in `for job "j"`.
 func UsedID(id store.ClaimID, where string) error {
 	return &store.InvalidError{Field: "claim id", Value: id.String(), Rule: "a fresh one: this one was used " + where}
 }

@@ -5,35 +5,38 @@ import (
 	"time"
 )
 
-// A store's clock that was ahead and is right again must not silence a job: the slots
-// that were granted meanwhile lie in the future, and rule 4 bars all before them. So a
-// job remembers where, below its newest slot, nothing was granted: there it may go on.
-// No slot inside a gap was ever granted, so none is granted twice, whatever the clock does.
+// If a store's clock runs ahead and is then corrected, the slots granted in the meantime lie in the
+// future, and rule 4 would refuse every slot before them. To keep the job running, a Job records
+// gaps: ranges below its newest slot in which nothing was granted. After the clock goes back, slots
+// inside a gap can be granted. None of them was granted before, so no slot is granted twice,
+// whatever the clock does.
 
-// Gap lies between two slots that were granted one after the other, or before the first.
-// The zero value is none.
+// Gap is the open interval between two consecutive granted slots, or before the first granted slot.
+// The zero value means no gap.
 type Gap struct{ From, To int64 }
 
-// back is by how much the store's clock must stand before the last grant to have gone
-// back. In less time a slot may well be claimed after a newer one, and rule 4 is right.
-const back = time.Minute
+// clockBackThreshold is how far the store's clock must be behind the last grant to count as having
+// gone back. Within this margin, it is normal for a slot to be claimed after a newer one, and rule
+// 4 correctly refuses it.
+const clockBackThreshold = time.Minute
 
-// beforeFirst, in ms, is the gap before a job's first slot: a day, and a little, so that it
-// does not begin at a slot of the schedule.
-const beforeFirst = 24*60*60_000 + 1
+// firstGapWidth is the width in milliseconds of the gap before a job's first slot. It is slightly
+// more than a day, so that the gap does not start on a slot of the schedule.
+const firstGapWidth = 24*60*60_000 + 1
 
-// mostGaps bounds them where a clock goes back again and again. The highest are dropped.
-const mostGaps = 16
+// maxGaps limits the number of gaps if the clock goes back repeatedly. The gaps with the highest
+// slots are dropped.
+const maxGaps = 16
 
-func (j *Job) wentBack(now int64) bool {
-	return int64(j.LastToken) > now+MS(back) // a token is at least the time of its grant
+func (j *Job) clockWentBack(now int64) bool {
+	return int64(j.LastToken) > now+MS(clockBackThreshold) // a token is at least the time of its grant
 }
 
-// gap returns the place in Gaps of the one that judges a slot: the slot lies in it or below
-// it, and so does the time, or a newer slot was granted. As a rule there is none: then it is
-// len(Gaps), for the slots above the newest.
-func (j *Job) gap(now, slot int64) int {
-	if j.wentBack(now) {
+// gapIndex returns the index of the gap against which a claim for slot is evaluated: the first gap
+// that ends after both slot and now, provided that the clock went back. Normally there is no such
+// gap, and gapIndex returns len(j.Gaps), which stands for the slots above j.Newest.
+func (j *Job) gapIndex(now, slot int64) int {
+	if j.clockWentBack(now) {
 		for i, g := range j.Gaps {
 			if max(now, slot) < g.To {
 				return i
@@ -43,35 +46,35 @@ func (j *Job) gap(now, slot int64) int {
 	return len(j.Gaps)
 }
 
-// newest is the newest granted slot as far as a claim for this slot is concerned.
-func (j *Job) newest(now, slot int64) int64 {
-	if i := j.gap(now, slot); i < len(j.Gaps) {
+// newestFor returns the slot that a claim for slot must treat as the newest granted one.
+func (j *Job) newestFor(now, slot int64) int64 {
+	if i := j.gapIndex(now, slot); i < len(j.Gaps) {
 		return j.Gaps[i].From
 	}
 	return j.Newest
 }
 
-// Latest is the job's newest granted slot as people see it: without those that were
-// granted while the store's clock was ahead.
-func (j *Job) Latest(now int64) int64 { return j.newest(now, now) }
+// Latest returns the job's newest granted slot for display. It ignores slots that were granted
+// while the store's clock was ahead.
+func (j *Job) Latest(now int64) int64 { return j.newestFor(now, now) }
 
-// noteGrant notes what lies between a slot and the granted one before it. It comes before
-// the grant's token.
+// recordGrant records the gap between slot and the granted slot before it, and drops gaps that are
+// no longer needed. It must be called before LastToken is updated for the grant.
 //
-// A clock that ran over a gap once was ahead by no more than it is wide: the true time has
-// left it when it ended as long ago. Then it is forgotten if the slots repeat themselves,
-// that is, the new gap is as wide. Others stay for four times as long, since a clock may run
-// ahead again. So a job has as many gaps as its schedule has rests of different lengths, and
-// a few more after an incident.
-func (j *Job) noteGrant(now, slot int64) {
-	if !j.Granted { // a new machine may begin with a wrong clock
-		j.Granted, j.Newest = true, slot-beforeFirst
+// A clock that jumped over a gap was ahead by at most the gap's width, so real time has left the
+// gap once the gap's end is one width in the past. From then on, the gap is dropped if the new gap
+// has the same width, which means that the schedule is repeating. Other gaps are kept for four
+// widths, because the clock may jump ahead again. A job therefore has about one gap for each
+// distinct interval in its schedule, and a few more after a clock incident.
+func (j *Job) recordGrant(now, slot int64) {
+	if !j.Granted { // the clock may already be wrong at the first grant
+		j.Granted, j.Newest = true, slot-firstGapWidth
 	}
-	at, below := j.gap(now, slot), j.newest(now, slot)
+	at, below := j.gapIndex(now, slot), j.newestFor(now, slot)
 	if slot == below {
-		return // another attempt
+		return // a further attempt of the same run
 	}
-	var gaps []Gap // clones of a job share the old ones
+	var gaps []Gap // build a new slice, because clones of the job share j.Gaps
 	for i, g := range j.Gaps {
 		if i == at {
 			gaps = append(gaps, Gap{below, slot})
@@ -85,12 +88,13 @@ func (j *Job) noteGrant(now, slot int64) {
 		gaps = append(gaps, Gap{below, slot})
 		j.Newest = slot
 	}
-	j.Gaps = gaps[:min(len(gaps), mostGaps)]
+	j.Gaps = gaps[:min(len(gaps), maxGaps)]
 }
 
-// KeptGaps are the gaps as a store keeps them: from, to, from, to. The last two have places
-// that all versions with gaps know; 0, 0 is none. The older ones go where a version that
-// knows only two leaves them as they are. That does no harm: it grants nothing in them.
+// KeptGaps returns the gaps in their stored form, as pairs of From and To. last holds the last two
+// gaps, for the fields that every version with gaps knows; the pair 0, 0 means no gap. older holds
+// the rest, for a field that versions with only two gaps leave unchanged. That is safe because
+// those versions grant no slots in the older gaps.
 func (j *Job) KeptGaps() (last [4]int64, older []int64) {
 	first := max(0, len(j.Gaps)-2)
 	for _, g := range j.Gaps[:first] {
@@ -102,10 +106,10 @@ func (j *Job) KeptGaps() (last [4]int64, older []int64) {
 	return last, older
 }
 
-// SetGaps is the inverse. The error is that of a damaged record.
+// SetGaps is the inverse of [Job.KeptGaps]. An error means that the record is corrupt.
 func (j *Job) SetGaps(last [4]int64, older []int64) error {
 	if len(older)%2 != 0 {
-		return fmt.Errorf("it has a gap without an end: %d", older)
+		return fmt.Errorf("the job's gap list has a gap without an end: %d", older)
 	}
 	j.Gaps = nil
 	for _, edges := range [][]int64{older, last[:]} {

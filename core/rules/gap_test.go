@@ -12,13 +12,12 @@ import (
 
 const hour = int64(time.Hour / time.Millisecond)
 
-// TestClockAhead plays a jump of the store's clock in a story: eight hours ahead for three
-// slots, and right again.
-func TestClockAhead(t *testing.T) {
+// The store's clock runs eight hours ahead for three slots and is then corrected.
+func TestJobContinuesAfterClockWasAhead(t *testing.T) {
 	j, at := &Job{}, 100*hour
 	claim := func(now, slot int64, want store.Verdict) store.ClaimAnswer {
 		t.Helper()
-		q := asking(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() })
+		q := claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() })
 		a, err := j.Claim(now, q, nil)
 		if err != nil || a.Verdict != want {
 			t.Fatalf("slot %d at %d: %+v, %v; want %v", slot-at, now-at, a, err, want)
@@ -34,13 +33,13 @@ func TestClockAhead(t *testing.T) {
 	}
 	now := at + 180_000
 	if got := j.Latest(now); got != at {
-		t.Errorf("the newest slot reads %d; want the last one before the clock was ahead", got-at)
+		t.Errorf("the newest slot is %d; want the last one before the clock was ahead", got-at)
 	}
 	last := store.Token(0)
-	for i := range int64(5) { // the job goes on, no slot twice, tokens rise
+	for i := range int64(5) { // the job continues, no slot is granted twice, and tokens increase
 		slot := now + i*60_000
 		if a := claim(slot, slot, store.VerdictWon); a.Token <= last {
-			t.Errorf("token %d after %d", a.Token, last)
+			t.Errorf("token %d is not greater than the previous token %d", a.Token, last)
 		} else {
 			last = a.Token
 		}
@@ -49,16 +48,16 @@ func TestClockAhead(t *testing.T) {
 			t.Errorf("superseded by %d; want %d", a.Slot-at, slot-at)
 		}
 	}
-	claim(at+8*hour, at+8*hour, store.VerdictSuperseded) // it had its run
+	claim(at+8*hour, at+8*hour, store.VerdictSuperseded) // this slot already ran
 	claim(at+8*hour+180_000, at+8*hour+180_000, store.VerdictWon)
 }
 
-// A clock that went back by less than a minute changes nothing: claims that come late are
-// no news.
-func TestClockALittleAhead(t *testing.T) {
+// If the clock goes back by less than a minute, gaps are not used, because claims that arrive out
+// of order within that margin are normal.
+func TestSmallClockStepDoesNotOpenGaps(t *testing.T) {
 	for back, want := range map[int64]store.Verdict{60_000: store.VerdictSuperseded, 60_001: store.VerdictWon} {
 		j := &Job{Granted: true, Newest: slot3, LastToken: store.Token(slot3), HistorySize: 1, Gaps: []Gap{{slot1, slot3}}}
-		if a, err := j.Claim(slot3-back, asking(slot2), nil); err != nil || a.Verdict != want {
+		if a, err := j.Claim(slot3-back, claimFor(slot2), nil); err != nil || a.Verdict != want {
 			t.Errorf("%d ms back: %v, %v; want %v", back, a.Verdict, err, want)
 		}
 	}
@@ -68,22 +67,22 @@ func TestGrantsInAGap(t *testing.T) {
 	ahead, held1 := held(slot3, slot1), held(slot3+1, slot3+30_000, allowing)
 	j := jobState(slot1, slot3+1, ahead, held1)
 	j.LastToken, j.Gaps, j.HistorySize, j.Ended = store.Token(slot3), []Gap{{0, slot3}}, 1, 1
-	q := asking(slot1, func(q *store.ClaimRequest) { q.Overlap, q.HistorySize = store.OverlapAllow, 1 })
+	q := claimFor(slot1, func(q *store.ClaimRequest) { q.Overlap, q.HistorySize = store.OverlapAllow, 1 })
 	if a, err := j.Claim(slot1, q, nil); err != nil || a.Verdict != store.VerdictWon {
 		t.Fatal(a, err)
 	}
 	if ahead.Unfinished || !held1.Unfinished {
-		t.Error("of the runs ahead the one that nobody holds must be closed, and the other stay")
+		t.Error("want the future run without a live lease closed, and the one with a live lease kept")
 	}
 	if want := []Gap{{0, slot1}, {slot1, slot3}}; j.Newest != slot3+1 || !slices.Equal(j.Gaps, want) {
-		t.Errorf("newest %d, gaps %v; want the gap to be in two: %v", j.Newest, j.Gaps, want)
+		t.Errorf("newest %d, gaps %v; want the gap split in two: %v", j.Newest, j.Gaps, want)
 	}
 	if j.Trim != 1 || !j.ByToken {
-		t.Errorf("trim %d, by token %v; want the one that was granted first to go", j.Trim, j.ByToken)
+		t.Errorf("trim %d, by token %v; want the run that was granted first to be trimmed", j.Trim, j.ByToken)
 	}
 }
 
-func TestGaps(t *testing.T) {
+func TestWhichGapsAreKept(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		slots []int64
@@ -98,7 +97,7 @@ func TestGaps(t *testing.T) {
 	} {
 		j := &Job{Granted: true, Newest: test.slots[0]}
 		for _, s := range test.slots[1:] {
-			j.noteGrant(s, s)
+			j.recordGrant(s, s)
 		}
 		if !slices.Equal(j.Gaps, test.want) {
 			t.Errorf("%s: %v; want %v", test.name, j.Gaps, test.want)
@@ -106,11 +105,11 @@ func TestGaps(t *testing.T) {
 	}
 }
 
-// A day before its first slot counts as a gap: the clock may be wrong from the beginning.
+// The day before the first slot is a gap, because the clock may be wrong from the start.
 func TestFirstSlotAhead(t *testing.T) {
 	j := &Job{}
 	for _, slot := range []int64{100 * hour, 77 * hour, 78 * hour} {
-		a, err := j.Claim(slot, asking(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() }), nil)
+		a, err := j.Claim(slot, claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() }), nil)
 		if err != nil || a.Verdict != store.VerdictWon {
 			t.Fatalf("slot %d: %+v, %v", slot/hour, a, err)
 		}
@@ -118,8 +117,8 @@ func TestFirstSlotAhead(t *testing.T) {
 	}
 }
 
-// TestJumpingClocks lets the store's clock jump ahead for a while and back, or behind and
-// right again, under five schedules: no slot is granted twice, and no job falls silent.
+// TestJumpingClocks sets the store's clock ahead or behind for a while and then corrects it, under
+// five schedules. No slot may be granted twice, and the job must keep running.
 func TestJumpingClocks(t *testing.T) {
 	office := func(at int64) bool { day, h := at/(24*hour)%7, at%(24*hour)/hour; return day < 5 && 8 <= h && h < 18 }
 	for name, s := range map[string]struct {
@@ -135,7 +134,7 @@ func TestJumpingClocks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(300) {
 				r := rand.New(rand.NewPCG(seed, 1))
-				play := &jumps{t: t, step: s.step, planned: s.at, granted: map[int64]bool{}}
+				play := &clockJumpSim{t: t, step: s.step, planned: s.at, granted: map[int64]bool{}}
 				start := 30*24*hour + r.Int64N(7*24*hour)
 				by, during := hour+r.Int64N(23*hour), 60_000+r.Int64N(3*hour)
 				if s.step >= hour {
@@ -155,24 +154,25 @@ func TestJumpingClocks(t *testing.T) {
 	}
 }
 
-type jumps struct {
+type clockJumpSim struct {
 	t       *testing.T
 	job     Job
 	step    int64
 	planned func(slot int64) bool
 	granted map[int64]bool
-	always  bool // somebody claims each slot
+	always  bool // every slot is claimed
 }
 
-// run lets time go on, with the clock ahead by so much. All instances have the store's clock.
-func (p *jumps) run(r *rand.Rand, from, to, by int64) {
+// run claims the slots between two times while the clock is ahead by the given amount. All
+// instances use the store's clock.
+func (p *clockJumpSim) run(r *rand.Rand, from, to, by int64) {
 	silent := 0
 	for slot := ((from+by)/p.step + 1) * p.step; slot <= to+by; slot += p.step {
-		if !p.planned(slot) || by == 0 && !p.always && r.IntN(20) == 0 { // nobody could
+		if !p.planned(slot) || by == 0 && !p.always && r.IntN(20) == 0 { // simulate a missed slot
 			continue
 		}
 		now := slot + r.Int64N(2000)
-		q := asking(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() })
+		q := claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() })
 		a, err := p.job.Claim(now, q, nil)
 		p.job.Changes = Changes{}
 		switch {
@@ -189,23 +189,22 @@ func (p *jumps) run(r *rand.Rand, from, to, by int64) {
 			p.job.Finish(now, &store.FinishRequest{Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}, p.job.Run(slot))
 		}
 	}
-	if by < 0 { // slots come again
+	if by < 0 { // a clock that is behind repeats slots
 		return
 	}
-	if silent > 1 || silent > 0 && p.step > MS(back) { // one may lie in the minute that counts as no jump
-		p.t.Errorf("%d slots that nobody ran are refused", silent)
+	if silent > 1 || silent > 0 && p.step > MS(clockBackThreshold) { // one slot may fall within clockBackThreshold
+		p.t.Errorf("%d slots were refused although they never ran", silent)
 	}
 }
 
-// TestAheadInOfficeHours: an hourly job rests each night and each weekend. The clock is
-// ahead for an hour at any time of the week, and comes right, at once or in two steps: no
-// slot that nobody ran is refused.
+// An hourly job skips nights and weekends. The clock is ahead for an hour at any time of the week,
+// and is corrected in one or two steps. No slot that has not run may be refused.
 func TestAheadInOfficeHours(t *testing.T) {
 	office := func(at int64) bool { day, h := at/(24*hour)%7, at%(24*hour)/hour; return day < 5 && 8 <= h && h < 18 }
 	r := rand.New(rand.NewPCG(1, 3))
 	for by := int64(1); by < 30; by++ {
 		for start := int64(30 * 24); start < 37*24; start++ {
-			play := &jumps{t: t, step: hour, planned: office, granted: map[int64]bool{}, always: true}
+			play := &clockJumpSim{t: t, step: hour, planned: office, granted: map[int64]bool{}, always: true}
 			play.run(r, (start-400)*hour, start*hour, 0)
 			play.run(r, start*hour, (start+1)*hour, by*hour)
 			step := int64(1)
@@ -221,10 +220,10 @@ func TestAheadInOfficeHours(t *testing.T) {
 	}
 }
 
-// TestAheadTwice: the clock is eight hours ahead for an hour, right for three, and ahead again.
+// The clock is eight hours ahead for an hour, correct for three hours, and then ahead again.
 func TestAheadTwice(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 4))
-	play := &jumps{t: t, step: 60_000, planned: func(int64) bool { return true }, granted: map[int64]bool{}, always: true}
+	play := &clockJumpSim{t: t, step: 60_000, planned: func(int64) bool { return true }, granted: map[int64]bool{}, always: true}
 	at := 1000 * hour
 	for _, spell := range []struct{ hours, by int64 }{{5, 0}, {1, 8}, {3, 0}, {1, 8}, {20, 0}} {
 		play.run(r, at, at+spell.hours*hour, spell.by*hour)
@@ -232,21 +231,21 @@ func TestAheadTwice(t *testing.T) {
 	}
 }
 
-// A clock that goes back again and again makes many gaps, and a record has an end.
-func TestMostGaps(t *testing.T) {
+// A clock that goes back repeatedly creates many gaps, but the record's size must stay bounded.
+func TestGapCountIsBounded(t *testing.T) {
 	j := &Job{}
 	for i := range int64(100) {
 		slot := (1000 - 2*i) * hour
-		j.noteGrant(slot, slot)
+		j.recordGrant(slot, slot)
 		j.LastToken = store.Token(1000 * hour)
-		if len(j.Gaps) > mostGaps || j.Newest != 1000*hour || j.Latest(slot) != slot {
+		if len(j.Gaps) > maxGaps || j.Newest != 1000*hour || j.Latest(slot) != slot {
 			t.Fatalf("after %d grants: newest %d, latest %d, gaps %v", i+1, j.Newest/hour, j.Latest(slot)/hour, j.Gaps)
 		}
 	}
 }
 
-// Whoever looks at a store sees no gap that a slot was granted in.
-func TestGapsHoldNothing(t *testing.T) {
+// Invariant: no granted slot lies inside a gap.
+func TestGapsContainNoGrantedSlot(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		var j Job
@@ -258,7 +257,7 @@ func TestGapsHoldNothing(t *testing.T) {
 				now += r.Int64N(40*hour) - 20*hour
 			}
 			slot := now / 60_000 * 60_000
-			if a, _ := j.Claim(now, asking(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() }), nil); a.Verdict == store.VerdictWon {
+			if a, _ := j.Claim(now, claimFor(slot, func(q *store.ClaimRequest) { q.ID = store.NewClaimID() }), nil); a.Verdict == store.VerdictWon {
 				j.Finish(now, &store.FinishRequest{Slot: slot, Token: a.Token, Outcome: store.OutcomeSuccess}, j.Run(slot))
 				if slices.Contains(granted, slot) {
 					t.Fatalf("seed %d: slot %d is granted twice", seed, slot)

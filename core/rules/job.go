@@ -1,14 +1,15 @@
-// Package rules is the one home of the protocol's rules for lease stores: what is
-// answered to a claim, a heartbeat and a finish, and what each changes.
+// Package rules is the reference implementation of the protocol's rules for lease stores.
+// It computes the response to a claim, heartbeat or finish, and the resulting changes.
 //
-// It is written to be read beside docs/protocol.md, chapter 5: straight code, the
-// numbers of the rules in the margin. It does no I/O and reads no clock: a store loads
-// a [Job], with its lock held or its revision noted, reads its clock, calls a verb, and
-// writes what [Changes] says. The verbs expect requests that their Validate accepts.
+// The code follows chapter 5 of docs/protocol.md, and its comments cite the rule numbers.
+// It does no I/O and reads no clock. To handle a request, a backend loads a [Job] (holding
+// a lock or recording its revision), reads the store's clock, calls the method for the
+// request, and writes what [Changes] lists. Requests must have passed their Validate
+// method.
 //
-// Who uses it: package model and the store in memory, record backends
-// (storekit/record), SQLite. Stores that decide in a script of their own, Redis and
-// PostgreSQL, are compared with it.
+// Package model, the in-memory store, record backends (storekit/record) and the SQLite
+// backend use this package. The Redis and PostgreSQL backends implement the rules in
+// server-side code, and are tested against this package.
 package rules
 
 import (
@@ -21,64 +22,69 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Job is what a decision needs of a job, and after it, what changed. The zero value is
-// a job that nothing was granted of yet. It is not safe for concurrent use.
+// Job holds the state of a job that the rules need, and the changes that they made. The zero value
+// is a job that has never been granted a run. A Job is not safe for concurrent use.
 type Job struct {
-	Granted     bool        // a slot was ever granted
-	Newest      int64       // the highest slot ever granted: the whole claim memory, for ever
-	LastToken   store.Token // the highest token ever handed out
-	HistorySize int         // ended runs to keep
-	Fingerprint string      // of the schedule that planned the last slot
-	Ended       int         // ended runs that are kept
+	Granted     bool        // at least one slot has been granted
+	Newest      int64       // the highest slot ever granted; kept forever, and sufficient to refuse repeated grants
+	LastToken   store.Token // the highest token ever issued
+	HistorySize int         // number of ended runs to keep
+	Fingerprint string      // fingerprint of the schedule in the last claim
+	Ended       int         // number of ended runs in the history
 
-	// A store that does not keep these yet, or whose job an older instance wrote last,
-	// leaves them zero: then the rules are those without them.
-	Gaps  []Gap       // between granted slots, the oldest first, see gap.go. They are replaced, never changed
-	Pause store.Pause // the one that stands, or the last one. A job may have one before anything was granted of it
+	// Gaps and Pause are zero if the store does not keep them yet, or if an older version
+	// wrote the job last. The rules then work without them.
 
-	Runs []*Attempt // the last attempts of the unfinished runs, by slot
+	// Gaps lists the gaps between granted slots, oldest first; see gap.go. The slice is
+	// replaced, never modified in place.
+	Gaps []Gap
+	// Pause is the active pause, or else the most recent one. It can be set before the
+	// job's first grant.
+	Pause store.Pause
+
+	Runs []*Attempt // the last attempt of each unfinished run, sorted by slot
 
 	Changes
 }
 
-// Changes are what a store must write after one verb or several. Who keeps a Job
-// longer than that sets them to zero.
+// Changes lists what a store must write after one or more calls. A caller that keeps using the Job
+// must reset Changes after writing.
 type Changes struct {
-	Job      bool       // the job's own fields
-	Settings bool       // HistorySize or Fingerprint, by a claim that was refused: a store may leave that out
-	New      []*Attempt // granted
-	Updated  []*Attempt // changed; one that is not [Attempt.Unfinished] belongs to the history, and changes no more
-	Paused   bool       // Pause
-	Trim     int        // so many ended runs to drop from the history, oldest slot first
-	ByToken  bool       // with Trim: those whose last attempt has the lowest token first. It differs only after the clock went back
+	Job      bool       // the job's own fields changed
+	Settings bool       // HistorySize or Fingerprint changed; writing them is optional if the claim was refused
+	New      []*Attempt // newly granted attempts
+	Updated  []*Attempt // modified attempts; an attempt without [Attempt.Unfinished] is history and never changes again
+	Paused   bool       // Job.Pause changed
+	Trim     int        // number of ended runs to delete from the history, oldest slot first
+	ByToken  bool       // trim by lowest token of the last attempt instead of by slot; the orders differ only after the clock went back
 }
 
-// Entry is what history says of an attempt.
+// Entry is the history record of an attempt.
 type Entry = store.Attempt
 
-// Attempt is one granted execution. The last one of a run stands for the run.
+// Attempt is one granted execution of a run. A run's last attempt holds the state of the run.
 type Attempt struct {
 	Entry
 
 	Claim      store.ClaimID
 	Overlap    store.Overlap
-	Lease      int64 // its length as the holder asked last, in ms
+	Lease      int64 // the lease length that the holder last requested, in ms
 	LeaseEnd   int64 // on the store's clock, in Unix ms
-	Max        int   // attempts that count before the run is closed, as its first claim asked
-	Counted    int   // attempts of the run that count, with this one
-	Unfinished bool  // it is the last attempt of a run that goes on
+	Max        int   // MaxAttempts of the run's first claim
+	Counted    int   // number of the run's attempts that count towards Max, including this one
+	Unfinished bool  // this is the last attempt of a run that has not ended
 
-	Schedule string // as the claim sent it; kept at least with the last attempt of the newest slot
+	Schedule string // from the claim; a store must keep it at least for the last attempt of the newest slot
 }
 
 // Open reports whether the attempt was granted and has not ended. Only then is its
 // token current.
 func (a *Attempt) Open() bool { return a.Status == store.StatusRunning }
 
-// Live reports whether its lease protects it now.
+// Live reports whether the attempt is open and its lease has not expired at now.
 func (a *Attempt) Live(now int64) bool { return a.Open() && now < a.LeaseEnd }
 
-// Left is how long it is still protected.
+// Left returns the time until the lease expires, or 0 if the attempt is not live.
 func (a *Attempt) Left(now int64) time.Duration {
 	if !a.Live(now) {
 		return 0
@@ -86,7 +92,7 @@ func (a *Attempt) Left(now int64) time.Duration {
 	return Span(a.LeaseEnd - now)
 }
 
-// End is when the lease ends or ended, or was given back.
+// End returns when the lease expires, expired or was released.
 func (a *Attempt) End() int64 {
 	if a.Open() {
 		return a.LeaseEnd
@@ -96,7 +102,7 @@ func (a *Attempt) End() int64 {
 
 // Run returns the last attempt of an unfinished run, or nil.
 func (j *Job) Run(slot int64) *Attempt {
-	for i := len(j.Runs) - 1; i >= 0 && j.Runs[i].Slot >= slot; i-- { // the newest is asked for most
+	for i := len(j.Runs) - 1; i >= 0 && j.Runs[i].Slot >= slot; i-- { // search backwards, because most requests are for the newest run
 		if j.Runs[i].Slot == slot {
 			return j.Runs[i]
 		}
@@ -104,7 +110,8 @@ func (j *Job) Run(slot int64) *Attempt {
 	return nil
 }
 
-// Recall is what a recall says of an unfinished run. Its Job is the caller's to fill in.
+// Recall returns the [store.UnfinishedRun] for the run whose last attempt is a. The caller must set
+// its Job field.
 func (j *Job) Recall(a *Attempt, now int64) store.UnfinishedRun {
 	return store.UnfinishedRun{
 		Slot: a.Slot, Attempt: a.Attempt, Open: a.Open(), Holder: a.Instance, Token: a.Token,
@@ -112,8 +119,8 @@ func (j *Job) Recall(a *Attempt, now int64) store.UnfinishedRun {
 	}
 }
 
-// State is what a recall of jobs says of this one. last is the last attempt of its
-// [Job.Latest] slot, or nil if no record of it is left. Job is the caller's to fill in.
+// State returns the [store.JobState] of the job. last is the last attempt of the [Job.Latest] slot,
+// or nil if the store no longer has its record. The caller must set the result's Job field.
 func (j *Job) State(last *Attempt, now int64) store.JobState {
 	s := store.JobState{Pause: j.Pause}
 	if !j.Granted {
@@ -128,20 +135,20 @@ func (j *Job) State(last *Attempt, now int64) store.JobState {
 	return s
 }
 
-// CutLeases comes before every decision, and before a recall: a lease with more left
-// than its length means that the store's clock went back. It must not protect a dead
-// runner until the clock has caught up.
+// CutLeases shortens every lease that has more time left than its length, which happens when the
+// store's clock goes back. Otherwise the lease of a crashed instance would block a takeover until
+// the clock caught up. CutLeases must run before every decision and every recall.
 func (j *Job) CutLeases(now int64) {
 	for _, a := range j.Runs {
 		if a.Open() && a.LeaseEnd > now+a.Lease {
 			a.LeaseEnd = now + a.Lease
-			j.update(a)
+			j.markUpdated(a)
 		}
 	}
 }
 
-// insert adds an unfinished run at its place.
-func (j *Job) insert(a *Attempt) {
+// insertRun adds an unfinished run to j.Runs, keeping the slice sorted by slot.
+func (j *Job) insertRun(a *Attempt) {
 	i := len(j.Runs)
 	for i > 0 && j.Runs[i-1].Slot > a.Slot {
 		i--
@@ -149,61 +156,61 @@ func (j *Job) insert(a *Attempt) {
 	j.Runs = slices.Insert(j.Runs, i, a)
 }
 
-func (j *Job) update(a *Attempt) {
+func (j *Job) markUpdated(a *Attempt) {
 	if !slices.Contains(j.Updated, a) && !slices.Contains(j.New, a) {
 		j.Updated = append(j.Updated, a)
 	}
 }
 
-// interrupt ends an attempt that is open. One that was handed over stays so.
+// interrupt marks an open attempt as interrupted. It leaves a released attempt unchanged.
 func (j *Job) interrupt(a *Attempt, now int64) {
 	if a.Open() {
 		a.Status, a.EndedAt = store.StatusInterrupted, now
 	}
 }
 
-// end moves a run to the history.
-func (j *Job) end(a *Attempt, now int64) {
+// endRun moves the run whose last attempt is a to the history.
+func (j *Job) endRun(a *Attempt, now int64) {
 	j.interrupt(a, now)
 	a.Unfinished = false
-	j.update(a)
+	j.markUpdated(a)
 	i := slices.Index(j.Runs, a)
 	j.Runs = slices.Delete(j.Runs, i, i+1)
 	j.Ended++
 	j.Changes.Job = true
 }
 
-// trim drops the oldest ended runs beyond the history's size. That is at least 1, so
-// the newest stays.
-func (j *Job) trim(now int64) {
+// trimHistory marks the oldest ended runs beyond HistorySize for deletion. HistorySize is at least
+// 1, so the newest run is always kept.
+func (j *Job) trimHistory(now int64) {
 	if n := j.Ended - j.HistorySize; n > 0 {
 		j.Trim += n
-		j.ByToken = j.wentBack(now)
+		j.ByToken = j.clockWentBack(now)
 		j.Ended -= n
 		j.Changes.Job = true
 	}
 }
 
-// MS is a duration in the protocol's unit; what is finer is dropped.
+// MS converts d to whole milliseconds, the protocol's unit, dropping any fraction.
 func MS(d time.Duration) int64 { return int64(d / time.Millisecond) }
 
-// Span is the inverse of [MS]. The years 1 to 9999 are further apart than a
-// time.Duration reaches (292 years), so it stops at the longest one.
+// Span is the inverse of [MS]. It saturates at the maximum time.Duration (292 years), because
+// slots, which range over the years 1 to 9999, can be further apart than that.
 func Span(ms int64) time.Duration {
-	const longest = math.MaxInt64 / int64(time.Millisecond)
-	return time.Duration(min(ms, longest)) * time.Millisecond
+	const maxMS = math.MaxInt64 / int64(time.Millisecond)
+	return time.Duration(min(ms, maxMS)) * time.Millisecond
 }
 
-// Check refuses an attempt that no store writes by these rules: people and disks change
-// what is stored, and a wrong decision would follow.
+// Check returns an error if the attempt is in a state that the rules never produce. Manual edits or
+// disk corruption can cause such a state, and it would lead to wrong decisions.
 func (a *Attempt) Check() error {
 	switch {
 	case a.Unfinished && !a.Open() && !a.HandedOver:
-		return fmt.Errorf("unfinished, %v and not handed over", a.Status)
+		return fmt.Errorf("the run is unfinished, but its last attempt has status %v and was not handed over", a.Status)
 	case a.Open() && (!a.Unfinished || a.HandedOver):
-		return errors.New("running, and ended or handed over")
+		return errors.New("the attempt has status running, but is also marked as ended or handed over")
 	case a.Attempt < 1 || a.Token < 1 || a.Counted < 0 || a.Max < 1 || a.Lease < 1:
-		return fmt.Errorf("attempt %d, token %d, counted %d, max attempts %d, lease %d ms", a.Attempt, a.Token, a.Counted, a.Max, a.Lease)
+		return fmt.Errorf("a value is out of range: attempt %d, token %d, counted %d, max attempts %d, lease %d ms", a.Attempt, a.Token, a.Counted, a.Max, a.Lease)
 	}
 	return nil
 }

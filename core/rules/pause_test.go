@@ -10,7 +10,7 @@ import (
 var byHand = func(q *store.ClaimRequest) { q.ByHand = true }
 
 func TestPausedJob(t *testing.T) {
-	paused := func(runs ...*Attempt) *at {
+	paused := func(runs ...*Attempt) *jobAt {
 		j := jobState(slot2, slot1, runs...)
 		j.Pause = store.Pause{From: slot1, Until: slot3, By: "ann", Why: "moving house"}
 		return j
@@ -19,19 +19,19 @@ func TestPausedJob(t *testing.T) {
 	refused := store.ClaimAnswer{Verdict: store.VerdictOverlap, Paused: true, Slot: slot2, Holder: "paused by ann: moving house", Left: time.Minute}
 	for _, test := range []struct {
 		name  string
-		state *at
+		state *jobAt
 		ask   *store.ClaimRequest
 		want  store.ClaimAnswer
 	}{
-		{"a slot falls due", paused(), asking(slot2), refused},
-		{"a takeover waits", paused(held(slot2, slot2)), asking(slot2, after(1)), refused},
-		{"a person asks", paused(), asking(slot2, byHand),
+		{"a slot falls due", paused(), claimFor(slot2), refused},
+		{"a takeover waits", paused(held(slot2, slot2)), claimFor(slot2, after(1)), refused},
+		{"manual run", paused(), claimFor(slot2, byHand),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2), Left: 20 * time.Second}},
-		{"that run crashed", paused(held(slot2, slot2, begunByHand)), asking(slot2, after(1)),
+		{"that run crashed", paused(held(slot2, slot2, begunByHand)), claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 2, Token: store.Token(slot2), Left: 20 * time.Second}},
-		{"a person asks, and another run is held", paused(held(slot1, slot2+1)), asking(slot2, byHand),
+		{"manual run, and another run is held", paused(held(slot1, slot2+1)), claimFor(slot2, byHand),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"what is refused anyway is refused as ever", paused(), asking(slot1), store.ClaimAnswer{Verdict: store.VerdictFinished}},
+		{"what is refused anyway is refused as ever", paused(), claimFor(slot1), store.ClaimAnswer{Verdict: store.VerdictFinished}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			before := test.state.Pause
@@ -43,22 +43,21 @@ func TestPausedJob(t *testing.T) {
 				t.Errorf("the pause became %+v", test.state.Pause)
 			}
 			if a := test.state.Run(slot2); test.want.Verdict == store.VerdictWon && !a.ByHand {
-				t.Errorf("%+v is not by hand", a)
+				t.Errorf("%+v does not have ByHand set", a)
 			}
 		})
 	}
 }
 
-// Runs that are held go on.
-func TestPauseLeavesRunners(t *testing.T) {
+func TestPauseDoesNotAffectRunningAttempts(t *testing.T) {
 	a := held(slot1, slot2+1)
 	j := jobState(slot2, slot1, a)
 	j.SetPause(slot2, &store.PauseRequest{Until: store.Forever, By: "ann"})
 	if !j.Heartbeat(slot2, &store.HeartbeatRequest{Slot: slot1, Token: 77, Lease: time.Minute}).Renewed {
-		t.Error("a heartbeat is lost")
+		t.Error("the heartbeat was refused during the pause")
 	}
 	if !j.Finish(slot2, &store.FinishRequest{Slot: slot1, Token: 77, Outcome: store.OutcomeSuccess}, a).Recorded {
-		t.Error("a finish is lost")
+		t.Error("the finish was not recorded during the pause")
 	}
 }
 
@@ -74,7 +73,7 @@ func TestSetPause(t *testing.T) {
 		changed bool
 	}{
 		{"for a while", nil, ann(3000), store.Pause{From: 2000, Until: 3000, By: "ann", Why: "a"}, true},
-		{"for good", nil, ann(store.Forever), store.Pause{From: 2000, Until: store.Forever, By: "ann", Why: "a"}, true},
+		{"indefinitely", nil, ann(store.Forever), store.Pause{From: 2000, Until: store.Forever, By: "ann", Why: "a"}, true},
 		{"longer, by another", ann(3000), bob(day), store.Pause{From: 1000, Until: day, By: "bob"}, true},
 		{"the same again", ann(3000), ann(3000), store.Pause{From: 1000, Until: 3000, By: "ann", Why: "a"}, false},
 		{"ended", ann(3000), bob(0), store.Pause{From: 1000, Until: 2000, Why: "paused by ann: a; ended by bob"}, true},
@@ -108,12 +107,12 @@ func TestState(t *testing.T) {
 		t.Errorf("finished: %+v", got)
 	}
 	if got := (&Job{}).State(nil, slot2); got != (store.JobState{}) {
-		t.Errorf("of an unknown job: %+v", got)
+		t.Errorf("state of an unknown job: %+v", got)
 	}
 }
 
-// A lease that ran out ended then, whenever its run was closed.
-func TestEnd(t *testing.T) {
+// End returns the expiry of an expired lease, regardless of when the run was closed.
+func TestAttemptEnd(t *testing.T) {
 	for name, test := range map[string]struct {
 		a    *Attempt
 		want int64

@@ -9,31 +9,32 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Place is where a page of history ended: at its last attempt. The next page is what is
-// older. It names a place and not a count, so that pages stay whole while runs come and go.
+// Place is a cursor into a job's history. It identifies the last attempt of a page, and the next
+// page holds the older attempts. A cursor, unlike an offset, stays correct while runs are added and
+// trimmed.
 type Place struct {
 	Slot    int64
 	Attempt int // from 1
 }
 
-// First is before every attempt: where the first page begins.
+// First is the cursor of the first page. It precedes every attempt.
 var First = Place{math.MaxInt64, math.MaxInt32}
 
-// PlaceOf is the place of an attempt.
+// PlaceOf returns the cursor that identifies a.
 func PlaceOf(a *store.Attempt) Place { return Place{a.Slot, a.Attempt} }
 
-// Precedes reports whether an attempt is on a page that begins after p.
+// Precedes reports whether a comes after p in history order, that is, whether a is older.
 func (p Place) Precedes(a *store.Attempt) bool {
 	return a.Slot < p.Slot || a.Slot == p.Slot && a.Attempt < p.Attempt
 }
 
-// String is what a page says in Next. It is opaque to callers.
+// String encodes p for [store.HistoryAnswer.Next]. The encoding is opaque to callers.
 func (p Place) String() string {
 	return strconv.FormatInt(p.Slot, 10) + "." + strconv.Itoa(p.Attempt)
 }
 
-// ParsePlace reads what [Place.String] wrote; an empty text is [First], and a slot alone the
-// place of its first attempt. The error is a [store.InvalidError].
+// ParsePlace parses the output of [Place.String]. An empty string means [First], and a slot without
+// an attempt number means the slot's first attempt. Any error is a [store.InvalidError].
 func ParsePlace(page string) (Place, error) {
 	if page == "" {
 		return First, nil
@@ -48,7 +49,7 @@ func ParsePlace(page string) (Place, error) {
 	p.Slot, errSlot = strconv.ParseInt(slot, 10, 64)
 	p.Attempt, errAttempt = strconv.Atoi(attempt)
 	if errSlot != nil || errAttempt != nil || p.Attempt < 1 || p.String() != whole {
-		return Place{}, &store.InvalidError{Field: "page", Value: fmt.Sprintf("%.60q", page), Rule: "empty, or what the page before said in Next"}
+		return Place{}, &store.InvalidError{Field: "page", Value: fmt.Sprintf("%.60q", page), Rule: "empty, or the value of Next from the previous page"}
 	}
 	return p, nil
 }

@@ -9,24 +9,24 @@ import (
 )
 
 func TestPlace(t *testing.T) {
-	// As stores of the first release write it: during a deploy an old instance may be
-	// asked for the next page.
+	// The encoding must match the first release, because during a deploy an old instance may
+	// receive the request for the next page.
 	if got := (Place{-5, 2}).String(); got != "-5.2" {
-		t.Errorf("a place is written %q", got)
+		t.Errorf("Place.String() = %q", got)
 	}
 	for _, p := range []Place{{0, 1}, {-5, 2}, {1_700_000_000_000, 100}, {store.MaxSlot, 100}, {store.MinSlot, 1}} {
 		if got, err := ParsePlace(p.String()); err != nil || got != p {
 			t.Errorf("%v: got %v, %v", p, got, err)
 		}
 	}
-	// Where a slot has one attempt the first release left it out.
+	// The first release omitted the attempt number if the slot had only one attempt.
 	if got, err := ParsePlace("-5"); err != nil || got != (Place{-5, 1}) {
 		t.Errorf("a slot alone: got %v, %v", got, err)
 	}
 	for _, bad := range []string{".", "1.", ".1", "1.0", "1.-1", "01.1", "1.1 ", "+1.1", "x.1", "x", "99999999999999999999.1", "1.1.1", "1/1", strings.Repeat("9", 1000)} {
 		p, err := ParsePlace(bad)
 		if !errors.Is(err, store.ErrInvalid) || len(err.Error()) > 500 {
-			t.Errorf("%.100q: got %v, %v; want an invalid page, told shortly", bad, p, err)
+			t.Errorf("%.100q: got %v, %v; want a short InvalidError for the page", bad, p, err)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func FuzzParsePlace(f *testing.F) {
 	f.Fuzz(func(t *testing.T, page string) {
 		p, err := ParsePlace(page)
 		if err == nil && page != "" && p.String() != page && p.String() != page+".1" {
-			t.Errorf("%q reads as %v", page, p)
+			t.Errorf("%q was parsed as %v", page, p)
 		}
 	})
 }

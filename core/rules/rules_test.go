@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The tables below tell single stories of the rules; the stories and the soup of
-// package model walk through all of them.
+// These tables test individual cases of the rules. The scripts and the randomized test of package
+// model cover the rules in full.
 
 const (
 	slot1 = int64(1_000_000)
@@ -20,7 +20,7 @@ const (
 
 var id1, id2 = store.ClaimID{1}, store.ClaimID{2}
 
-// held is an open attempt of a run that says skip, with a lease of 30 s.
+// held returns an open attempt with OverlapSkip and a lease of 30 s.
 func held(slot, leaseEnd int64, change ...func(*Attempt)) *Attempt {
 	a := &Attempt{
 		Entry: Entry{Slot: slot, Attempt: 1, Token: 77, Instance: "holder", Reason: store.ReasonScheduled, Status: store.StatusRunning, StartedAt: slot},
@@ -37,17 +37,17 @@ func released(a *Attempt) {
 }
 func allowing(a *Attempt) { a.Overlap = store.OverlapAllow }
 
-// at is a job at a time of the store's clock.
-type at struct {
+// jobAt is a job together with a reading of the store's clock.
+type jobAt struct {
 	Job
 	now int64
 }
 
-func jobState(now, newest int64, runs ...*Attempt) *at {
-	return &at{Job{Granted: true, Newest: newest, LastToken: 77, HistorySize: 100, Fingerprint: "f0", Runs: runs}, now}
+func jobState(now, newest int64, runs ...*Attempt) *jobAt {
+	return &jobAt{Job{Granted: true, Newest: newest, LastToken: 77, HistorySize: 100, Fingerprint: "f0", Runs: runs}, now}
 }
 
-func asking(slot int64, change ...func(*store.ClaimRequest)) *store.ClaimRequest {
+func claimFor(slot int64, change ...func(*store.ClaimRequest)) *store.ClaimRequest {
 	q := &store.ClaimRequest{
 		Job: "j", Slot: slot, ID: id2, Instance: "asker", Reason: store.ReasonScheduled, Lease: 20 * time.Second,
 		MaxEarly: 10 * time.Second, MaxLate: time.Minute, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100, Fingerprint: "f1",
@@ -64,58 +64,58 @@ func TestClaim(t *testing.T) {
 	ended := held(slot2, 0, func(a *Attempt) { a.Unfinished, a.Status = false, store.StatusFailed })
 	tests := []struct {
 		name  string
-		state *at
+		state *jobAt
 		ended *Attempt
 		ask   *store.ClaimRequest
 		want  store.ClaimAnswer // Fingerprint "f0" and Now are filled in
 	}{
-		{"first of a run", jobState(slot2, slot1), nil, asking(slot2),
+		{"first of a run", jobState(slot2, slot1), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2), Left: 20 * time.Second}},
-		{"token rises though the clock went back", &at{Job{Granted: true, Newest: slot1, LastToken: 5e12, HistorySize: 100, Fingerprint: "f0"}, slot2}, nil, asking(slot2),
+		{"token rises though the clock went back", &jobAt{Job{Granted: true, Newest: slot1, LastToken: 5e12, HistorySize: 100, Fingerprint: "f0"}, slot2}, nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 5e12 + 1, Left: 20 * time.Second}},
-		{"1: the same wish", jobState(slot2+10_000, slot2, held(slot2, slot2+30_000)), nil,
-			asking(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
+		{"1: duplicate claim", jobState(slot2+10_000, slot2, held(slot2, slot2+30_000)), nil,
+			claimFor(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 77, Left: 20 * time.Second}},
-		{"1: the same wish, lease over", jobState(slot2+40_000, slot2, held(slot2, slot2+30_000)), nil,
-			asking(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
+		{"1: duplicate claim, lease over", jobState(slot2+40_000, slot2, held(slot2, slot2+30_000)), nil,
+			claimFor(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 77}},
-		{"2: ended", jobState(slot2, slot2), ended, asking(slot2),
+		{"2: ended", jobState(slot2, slot2), ended, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictFinished, Status: store.StatusFailed}},
-		{"2: ended, record gone", jobState(slot2, slot2), nil, asking(slot2),
+		{"2: ended, record gone", jobState(slot2, slot2), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictFinished}},
-		{"3: held", jobState(slot2+29_999, slot2, held(slot2, slot2+30_000)), nil, asking(slot2),
+		{"3: held", jobState(slot2+29_999, slot2, held(slot2, slot2+30_000)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "holder", Left: time.Millisecond}},
-		{"3 before 4: held, though a newer one was granted", jobState(slot1, slot2, held(slot1, slot1+1)), nil, asking(slot1),
+		{"3 before 4: held, though a newer one was granted", jobState(slot1, slot2, held(slot1, slot1+1)), nil, claimFor(slot1),
 			store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "holder", Left: time.Millisecond}},
-		{"3: the clock went back", jobState(slot2, slot2, held(slot2, slot2+3_600_000)), nil, asking(slot2),
+		{"3: the clock went back", jobState(slot2, slot2, held(slot2, slot2+3_600_000)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "holder", Left: 30 * time.Second}},
-		{"4: never granted, a newer one was", jobState(slot2, slot2), nil, asking(slot1),
+		{"4: never granted, a newer one was", jobState(slot2, slot2), nil, claimFor(slot1),
 			store.ClaimAnswer{Verdict: store.VerdictSuperseded, Slot: slot2}},
-		{"4: unfinished, a newer one was granted", jobState(slot2, slot2, held(slot1, slot1)), nil, asking(slot1),
+		{"4: unfinished, a newer one was granted", jobState(slot2, slot2, held(slot1, slot1)), nil, claimFor(slot1),
 			store.ClaimAnswer{Verdict: store.VerdictSuperseded, Slot: slot2}},
-		{"5: at the last moment", jobState(slot2+70_000, slot1), nil, asking(slot2),
+		{"5: at the last moment", jobState(slot2+70_000, slot1), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2 + 70_000), Left: 20 * time.Second}},
-		{"5: late", jobState(slot2+70_001, slot1), nil, asking(slot2),
+		{"5: late", jobState(slot2+70_001, slot1), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictLate, By: 70_001 * time.Millisecond}},
-		{"5: early", jobState(slot2-10_001, slot1), nil, asking(slot2),
+		{"5: early", jobState(slot2-10_001, slot1), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictEarly, By: 10_001 * time.Millisecond}},
-		{"5: not asked of a second attempt", jobState(slot2+9_000_000, slot2, held(slot2, slot2+30_000)), nil, asking(slot2, after(1)),
+		{"5: does not apply to a second attempt", jobState(slot2+9_000_000, slot2, held(slot2, slot2+30_000)), nil, claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 2, Token: store.Token(slot2 + 9_000_000), Left: 20 * time.Second}},
-		{"6: another slot is held", jobState(slot2, slot1, held(slot1, slot2+1)), nil, asking(slot2),
+		{"6: another slot is held", jobState(slot2, slot1, held(slot1, slot2+1)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"6: the holder says skip", jobState(slot2, slot1, held(slot1, slot2+1)), nil, asking(slot2, func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }),
+		{"6: the holder has OverlapSkip", jobState(slot2, slot1, held(slot1, slot2+1)), nil, claimFor(slot2, func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"6: the asker says skip", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, asking(slot2),
+		{"6: the claim has OverlapSkip", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"6: both allow", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, asking(slot2, func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }),
+		{"6: both allow", jobState(slot2, slot1, held(slot1, slot2+1, allowing)), nil, claimFor(slot2, func(q *store.ClaimRequest) { q.Overlap = store.OverlapAllow }),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2), Left: 20 * time.Second}},
-		{"7: a late copy of the first claim", jobState(slot2, slot2, held(slot2, slot2, released)), nil, asking(slot2),
+		{"7: a late copy of the first claim", jobState(slot2, slot2, held(slot2, slot2, released)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "holder"}},
-		{"7: follows an attempt that never was", jobState(slot2, slot1), nil, asking(slot2, after(1)),
+		{"7: follows an attempt that never was", jobState(slot2, slot1), nil, claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictRunning}},
-		{"7: exhausted", jobState(slot2+30_000, slot2, held(slot2, slot2+30_000, func(a *Attempt) { a.Attempt, a.Counted, a.Max = 2, 1, 1 })), nil, asking(slot2, after(2)),
+		{"7: exhausted", jobState(slot2+30_000, slot2, held(slot2, slot2+30_000, func(a *Attempt) { a.Attempt, a.Counted, a.Max = 2, 1, 1 })), nil, claimFor(slot2, after(2)),
 			store.ClaimAnswer{Verdict: store.VerdictExhausted, Attempt: 1}},
-		{"8: handed over", jobState(slot2, slot2, held(slot2, slot2+30_000, released)), nil, asking(slot2, after(1)),
+		{"8: handed over", jobState(slot2, slot2, held(slot2, slot2+30_000, released)), nil, claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 2, Token: store.Token(slot2), Left: 20 * time.Second}},
 	}
 	for _, test := range tests {
@@ -129,11 +129,11 @@ func TestClaim(t *testing.T) {
 	}
 }
 
-func TestClaimCloses(t *testing.T) {
+func TestGrantClosesOlderRuns(t *testing.T) {
 	old, dead, last := held(slot1, slot1), held(slot2, slot2, released), held(slot3, slot3)
 	s := jobState(slot3, slot3, old, dead, last)
 	s.HistorySize = 1
-	q := asking(slot3, after(1))
+	q := claimFor(slot3, after(1))
 	q.HistorySize = 1
 	if a, err := s.Claim(s.now, q, nil); err != nil || a.Verdict != store.VerdictWon {
 		t.Fatal(a, err)
@@ -157,12 +157,12 @@ func TestClaimCloses(t *testing.T) {
 
 func TestClaimRefusesUsedIDs(t *testing.T) {
 	tests := map[string]*store.ClaimRequest{
-		"another slot":     asking(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
-		"another instance": asking(slot1, func(q *store.ClaimRequest) { q.ID = id1 }),
+		"another slot":     claimFor(slot2, func(q *store.ClaimRequest) { q.ID, q.Instance = id1, "holder" }),
+		"another instance": claimFor(slot1, func(q *store.ClaimRequest) { q.ID = id1 }),
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := jobState(slot2, slot1, held(slot1, slot2+3_600_000)) // a lease that a valid call would cut
+			s := jobState(slot2, slot1, held(slot1, slot2+3_600_000)) // a valid call would shorten this lease
 			_, err := s.Claim(s.now, test, nil)
 			var invalid *store.InvalidError
 			if !errors.As(err, &invalid) || invalid.Field != "claim id" {
@@ -200,7 +200,7 @@ func TestHeartbeat(t *testing.T) {
 				t.Errorf("got %+v, lease end %d; want renewed %v, lease end %d", a, test.run.LeaseEnd, test.renewed, test.end)
 			}
 			if left := test.run.LeaseEnd - slot1; test.run.Lease < left {
-				t.Errorf("lease length %d is shorter than the %d left: the next call would cut it", test.run.Lease, left)
+				t.Errorf("lease length %d is shorter than the %d left, so the next call would shorten the lease", test.run.Lease, left)
 			}
 		})
 	}
