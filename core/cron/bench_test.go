@@ -19,7 +19,8 @@ var benchRows = []struct{ expr, zone string }{
 	{"*/5 * 29 2 *", "America/New_York"},
 }
 
-// benchFrom is in another season than most runs of this benchmark, so that nothing is gained by a cache for the present.
+// benchFrom is unlikely to be in the current daylight saving period, so that time.Location's cache
+// of the current offset does not help.
 var benchFrom = time.Date(2031, 7, 15, 13, 37, 12, 0, time.UTC)
 
 func BenchmarkNext(b *testing.B) {
@@ -60,7 +61,7 @@ func BenchmarkParse(b *testing.B) {
 	}
 }
 
-// BenchmarkFirstParse includes the table of the zone's clock changes, which is made once per location.
+// BenchmarkFirstParse includes building the zone table, which happens once per location.
 func BenchmarkFirstParse(b *testing.B) {
 	for _, source := range zoneSources(b) {
 		for _, z := range source.zones {

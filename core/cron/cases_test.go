@@ -14,7 +14,7 @@ import (
 type nextCase struct {
 	expr, zone string
 	from       time.Time
-	want       []time.Time // three runs, or none:
+	want       []time.Time // the next three runs; empty if refused is set
 	refused    string      // "never" or "reject"
 	note       string
 }
@@ -96,7 +96,8 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// TestOracleAgreesWithCases holds the oracle of the other tests to the same answers, where the walk is not too long.
+// TestOracleAgreesWithCases checks the oracle itself against the cases that are short enough for
+// brute force.
 func TestOracleAgreesWithCases(t *testing.T) {
 	checked := 0
 	for _, c := range readCases(t) {

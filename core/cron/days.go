@@ -7,11 +7,13 @@ import (
 	"weak"
 )
 
-// A dayTable holds the days of the month on which a schedule fires, as bits 1 to 31. Whatever the two day fields say, L, W and #
-// included, depends only on how long a month is (28 to 31 days) and on which weekday it begins, so 28 masks say it all.
+// A dayTable holds the days of the month on which a schedule fires, as bits 1 to 31. The days that
+// the two day fields select, even with L, W and #, depend only on the month's length (28 to 31
+// days) and on its first weekday, so 28 masks cover every month.
 type dayTable [4][7]uint32
 
-// A calendar is what many schedules have in common: their days, where these are counted, and the like.
+// A calendar holds the parts of a schedule that many schedules have in common, so that they can
+// share one copy.
 type calendar struct {
 	days    dayTable
 	loc     *time.Location
@@ -20,17 +22,17 @@ type calendar struct {
 	minGap  time.Duration
 }
 
-// calendars holds those that are in use: most schedules have one of a few.
+// calendars interns the calendars that are in use. Most programs need only a few.
 var calendars sync.Map // calendar -> weak.Pointer[calendar]
 
-// shared gives the calendar that is equal to c and in use, or a new one.
-func (c calendar) shared() *calendar {
+// intern returns the shared calendar that equals c, creating it if necessary.
+func (c calendar) intern() *calendar {
 	for {
 		if found, there := calendars.Load(c); there {
 			if in := found.(weak.Pointer[calendar]).Value(); in != nil {
 				return in
 			}
-			calendars.CompareAndDelete(c, found) // it was let go just now
+			calendars.CompareAndDelete(c, found) // the calendar was just garbage collected
 		}
 		own := new(c)
 		p := weak.Make(own)
@@ -41,24 +43,25 @@ func (c calendar) shared() *calendar {
 	}
 }
 
-// validDays gives bits 1 to length.
+// validDays returns a mask with bits 1 to length set.
 func validDays(length int) uint32 { return uint32(uint64(1)<<(length+1) - 2) }
 
-// dayRule is what the day-of-month and the day-of-week field ask for.
+// dayRule is the combined content of the day-of-month and day-of-week fields.
 type dayRule struct {
 	anyDom, anyDow bool // a plain * or ?
 
-	dom     uint32 // days, bits 1 to 31
-	last    uint32 // bit n: L-n, the n-th day before the last; bit 0: L
-	near    uint32 // bit n: nW
-	lastBiz bool   // LW
+	dom         uint32 // days, bits 1 to 31
+	last        uint32 // bit n: L-n, the n-th day before the last; bit 0: L
+	near        uint32 // bit n: nW
+	lastWorkday bool   // LW
 
 	dow     uint32    // weekdays, bits 0 to 6
 	lastDow uint32    // bit n: nL
 	nthDow  [5]uint32 // nthDow[k] bit n: n#k+1
 }
 
-// table applies the rule of POSIX and Vixie cron: if both day fields are restricted a day needs to match only one of them.
+// table computes the dayTable. As in POSIX and Vixie cron, if both day fields are restricted, a day
+// needs to match only one of them.
 func (r *dayRule) table() (t dayTable) {
 	for length := 28; length <= 31; length++ {
 		for w := range 7 {
@@ -78,7 +81,7 @@ func (r *dayRule) table() (t dayTable) {
 	return t
 }
 
-// byDate gives the days that the day-of-month field asks for; w is the weekday of the 1st.
+// byDate returns the days that the day-of-month field selects. w is the weekday of the 1st.
 func (r *dayRule) byDate(length, w int) uint32 {
 	days := r.dom
 	if r.last|r.near != 0 {
@@ -91,13 +94,13 @@ func (r *dayRule) byDate(length, w int) uint32 {
 			}
 		}
 	}
-	if r.lastBiz {
+	if r.lastWorkday {
 		days |= 1 << nearestWorkday(length, length, w)
 	}
 	return days
 }
 
-// nearestWorkday gives the day from Monday to Friday that is nearest to a day, within the same month.
+// nearestWorkday returns the Monday to Friday that is nearest to day within the same month.
 func nearestWorkday(day, length, w int) int {
 	switch (w + day - 1) % 7 {
 	case 6: // Saturday
@@ -114,7 +117,7 @@ func nearestWorkday(day, length, w int) int {
 	return day
 }
 
-// byWeekday gives the days that the day-of-week field asks for.
+// byWeekday returns the days that the day-of-week field selects. w is the weekday of the 1st.
 func (r *dayRule) byWeekday(length, w int) uint32 {
 	const weekly = 1 | 1<<7 | 1<<14 | 1<<21 | 1<<28
 	days := uint32(uint64(rotate(r.dow, w)) * weekly << 1)
@@ -125,18 +128,18 @@ func (r *dayRule) byWeekday(length, w int) uint32 {
 	return days
 }
 
-// rotate turns a set of weekdays into a set of days of a week that begins on weekday w.
+// rotate converts a set of weekdays to a set of offsets into a week that starts on weekday w.
 func rotate(set uint32, w int) uint32 { return (set>>w | set<<(7-w)) & 0x7f }
 
-// fires says whether there is any month of the set in which the table has a day.
+// fires reports whether the table selects a day in at least one of the months.
 func (t *dayTable) fires(months uint16) bool {
 	for month := 1; month <= 12; month++ {
 		if months>>month&1 == 0 {
 			continue
 		}
-		for _, year := range [2]int{2000, 2001} { // one leap, one not
+		for _, year := range [2]int{2000, 2001} { // a leap year and a common year
 			for w := range 7 {
-				if t[lengthOf(year, month)-28][w] != 0 {
+				if t[daysInMonth(year, month)-28][w] != 0 {
 					return true
 				}
 			}

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// TestCalendarsAreShared by schedules that name the same days, and let go with the last of them.
+// Schedules with the same days share a calendar, which is freed when the last of them is.
 func TestCalendarsAreShared(t *testing.T) {
 	a, b := MustParse("0 9 13 * 5L", time.UTC), MustParse("30 5 13 * 5L", time.UTC)
 	if a.calendar != b.calendar {
-		t.Error("two schedules of the same days have a table each")
+		t.Error("two schedules of the same days do not share a table")
 	}
 	table := *a.calendar
 	runtime.KeepAlive(b)
@@ -21,7 +21,7 @@ func TestCalendarsAreShared(t *testing.T) {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatal("the table is kept although nobody uses it")
+			t.Fatal("the unused table was not freed")
 		}
 	}
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 
-// TestDays compares L, W, #, their mixtures and the OR rule with the oracle's reading of each day of 1999 to 2027: all 14 kinds of year.
+// TestDays compares L, W, #, their combinations and the either-field rule with the oracle for each
+// day from 1999 to 2027, which covers all 14 kinds of year.
 func TestDays(t *testing.T) {
 	exprs := []string{
 		"0 0 L * *", "0 0 L-1 * *", "0 0 L-27 * *", "0 0 L-28 * *", "0 0 L-30 * *",

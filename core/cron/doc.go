@@ -1,12 +1,15 @@
-// Package cron turns cron expressions into times: the next firing after an instant, and the latest one at or before it.
+// Package cron parses cron expressions and computes their firing times: the next firing
+// after an instant, and the latest firing at or before an instant.
 //
-// It is made for schedulers whose instances must agree without talking to each other. The times of a schedule depend on nothing but the
-// expression and the rules of its time zone, not on when or how often it is asked. A clock change neither loses nor repeats the run
-// of a job that names its times, and what can never fire does not parse.
+// It is designed for schedulers whose instances must agree without communicating. Firing
+// times depend only on the expression and the rules of its time zone, not on when or how
+// often they are computed. A clock change, such as daylight saving time, neither skips nor
+// repeats a job with fixed times. An expression that can never fire is a parse error.
 //
 // # Expressions
 //
-// An expression has five fields, or six with the seconds first. Without seconds a firing is at second 0.
+// An expression has five fields, or six with the seconds first. With five fields, the
+// schedule fires at second 0.
 //
 //	second        0-59
 //	minute        0-59
@@ -15,22 +18,23 @@
 //	month         1-12 or JAN-DEC
 //	day of week   0-7 or SUN-SAT, 0 and 7 are Sunday  ? L #
 //
-// Each is * (every value) or a list of elements, separated by commas:
+// Each field is * (every value) or a list of elements, separated by commas:
 //
 //	5          a value; names are three letters, in any case
 //	9-17       a range
-//	22-2       a range that wraps: 22, 23, 0, 1, 2; as well FRI-MON, NOV-FEB, 25-5
-//	*/15       every fifteenth value from the first on: 0, 15, 30, 45
+//	22-2       a range that wraps: 22, 23, 0, 1, 2; likewise FRI-MON, NOV-FEB, 25-5
+//	*/15       every fifteenth value from the field's minimum: 0, 15, 30, 45
 //	10-40/15   the same in a range: 10, 25, 40
 //
-// A step starts anew with each round of its field: */7 in the minute field fires at 56 and then at 0, four minutes later. For an
-// interval that does not divide its field use core.Every instead of an expression.
+// A step restarts with each cycle of its field: */7 in the minute field fires at minute 56
+// and then at minute 0, four minutes later. For an interval that does not divide its field
+// evenly, use core.Every instead of an expression.
 //
-// In a day field ? is the same as *, and there are these elements:
+// In the two day fields, ? is the same as *, and these elements are also allowed:
 //
 //	L      day of month: the last day
 //	L-3    day of month: the third day before the last
-//	15W    day of month: the Monday to Friday nearest to the 15th, never in another month; no day in a month without such a date
+//	15W    day of month: the Monday to Friday nearest to the 15th, within the month; nothing if the month has no such date
 //	LW     day of month: the last Monday to Friday
 //	5L     day of week: the last Friday of the month; also FRIL
 //	5#3    day of week: the third Friday of the month, 1 to 5; also FRI#3
@@ -45,10 +49,12 @@
 //
 // # Clock changes
 //
-// They are treated as cronie treats them, and it depends on the job. A fixed job names its times: there is no * and no / in its
-// seconds, minutes and hours. It runs once for each: a time that the clock skips runs at the first instant after the gap, a time
-// that the clock shows twice runs the first time. All other jobs are interval jobs. They follow real time: they have no run in a
-// gap, and run in both passes of an hour that comes twice. In New York:
+// Clock changes are handled as in cronie, which distinguishes two kinds of job. A fixed job
+// has neither * nor / in its second, minute and hour fields. It runs once for each of its
+// times: a time that the clock skips runs at the first instant after the gap, and a time
+// that occurs twice runs at its first occurrence. All other jobs are interval jobs, which
+// follow real time: they do not run in a gap, and they run in both occurrences of a
+// repeated hour. For example, in New York:
 //
 //	                 2024-03-10, 02:00 becomes 03:00     2024-11-03, 02:00 becomes 01:00
 //	30 2 * * *       03:00, for 02:30                    02:30
@@ -58,30 +64,39 @@
 //	*/30 1,2 * * *   01:00, 01:30                        01:00, 01:30, 01:00, 01:30, 02:00, 02:30
 //	0 * * * *        each hour of real time              each hour of real time
 //
-// Gaps and repeated times of any length follow the same rule. Samoa had no 30 December 2011: what a fixed job should have run that
-// day runs once, at the first instant of the 31st, and the runs of the 31st follow at their own times. An interval job has no runs
-// for that day.
+// The same rule applies to gaps and repeats of any length. Samoa skipped 30 December 2011.
+// A fixed job that was due on that day runs once, at the first instant of the 31st, and then
+// at its usual times on the 31st. An interval job has no runs for the skipped day.
 //
-// # What is refused
+// # Rejected expressions
 //
-// [Parse] refuses what can be read in two ways or is surely a mistake; its errors say what to write instead.
+// [Parse] rejects expressions that are ambiguous or almost certainly a mistake. Its errors
+// suggest a correction.
 //
-//   - 5/15: some read it as 5-59/15, some as 5, and some refuse it. Write the range.
-//   - A step greater than its field, an empty place in a list, * beside other elements.
-//   - An expression that can never fire, such as 30 February, with [ErrNever]; also an interval job all of whose times lie in a gap.
-//   - @every: counted from the start of a process, so no two instances agree. @reboot: no time at all.
-//   - CRON_TZ= and TZ=: the time zone is an argument.
-//   - A year field. AWS and some packages read the last of six fields as the year; here the first is the second.
-//   - What follows the fields in a crontab: a user, a command, a comment.
-//   - Typographic characters, such as a dash or a space that does not break the line.
+//   - A step without a range, such as 5/15. Other parsers read it as 5-59/15 or as 5, or
+//     reject it. Write the range.
+//   - A step larger than its field, an empty list element, or * in a list.
+//   - An expression that can never fire, such as 30 February, or an interval job whose times
+//     all fall in a gap. The error matches [ErrNever].
+//   - @every, which counts from process start, so that instances would disagree.
+//   - @reboot, which has no scheduled time.
+//   - CRON_TZ= and TZ=. Pass the time zone as an argument.
+//   - A year field. AWS and some packages read the last of six fields as the year, but this
+//     package reads the first of six as the seconds.
+//   - The rest of a crontab line: a user, a command or a comment.
+//   - Typographic characters, such as an en dash or a non-breaking space.
 //   - More than 1024 characters.
 //
-// # Traps
+// # Pitfalls
 //
-//   - In cronie a day must match both day fields if one of them begins with *, so "0 0 */31,1-7 * MON" is the first Monday of a month
-//     there. Here, as in most packages, it is each of the first seven days and each Monday. Write MON#1.
-//   - "0,30 1 * * *" and "*/30 1 * * *" fire at the same times on most days, but the first is a fixed job and the second an interval job.
-//   - A clock change can bring two firings closer together than [Schedule.MinGap], which ignores it: "30 2 * * *" and its run at 03:00.
-//   - time.Local is the zone that a machine is set to. Instances that must agree should name theirs.
-//   - Machines may have different versions of the tz database, and then compute different times. [Schedule.Fingerprint] tells.
+//   - In cronie, a day must match both day fields if either starts with *, so
+//     "0 0 */31,1-7 * MON" means the first Monday of the month. In this package, as in most
+//     others, it means each of the first seven days and every Monday. Write MON#1.
+//   - "0,30 1 * * *" and "*/30 1 * * *" fire at the same times on most days, but the first is
+//     a fixed job and the second is an interval job.
+//   - [Schedule.MinGap] ignores clock changes, so two firings can be closer than MinGap, as
+//     when "30 2 * * *" is moved to 03:00.
+//   - time.Local differs between machines. Instances that must agree should name their zone.
+//   - Machines with different versions of the tz database can compute different times.
+//     Compare [Schedule.Fingerprint] to detect this.
 package cron

@@ -6,20 +6,21 @@ import (
 	"strings"
 )
 
-// ErrNever is wrapped by the [ParseError] of an expression that is well formed but names no time that exists, such as
-// "0 0 30 2 *".
+// ErrNever is wrapped by the [ParseError] for an expression that is well formed but matches no
+// existing time, such as "0 0 30 2 *".
 var ErrNever = errors.New("the schedule never fires")
 
-// ParseError says what is wrong with an expression, where, and what to write instead. [Parse] returns no other error type.
+// ParseError describes an invalid expression and suggests a correction. [Parse] returns no other
+// error type.
 type ParseError struct {
-	Expr   string // the expression as given; its first 1024 bytes if it is longer
-	Column int    // where, 1-based; bytes and characters are the same here: the first character that is not ASCII is an error itself
+	Expr   string // the expression as given, truncated to 1024 bytes
+	Column int    // position of the error, starting at 1; counts both bytes and characters, because non-ASCII is itself an error
 	Msg    string // what is wrong
-	Hint   string // what to do about it
+	Hint   string // how to fix it
 	err    error  // a sentinel for errors.Is, or nil
 }
 
-// Error gives all fields in one line. Of a long expression it shows the surroundings of the column.
+// Error returns a one-line message. For a long expression, it quotes only the part around Column.
 func (e *ParseError) Error() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cron: %s, column %d: %s", e.excerpt(), e.Column, e.Msg)
@@ -30,7 +31,7 @@ func (e *ParseError) Error() string {
 	return b.String()
 }
 
-// Unwrap gives [ErrNever] for an expression that can never fire, else nil.
+// Unwrap returns [ErrNever] if the expression can never fire, and nil otherwise.
 func (e *ParseError) Unwrap() error { return e.err }
 
 func (e *ParseError) excerpt() string {
@@ -50,8 +51,8 @@ func (e *ParseError) excerpt() string {
 	return text
 }
 
-// short cuts a piece of the expression for a message.
-func short(text string) string {
+// truncate shortens a part of the expression for an error message.
+func truncate(text string) string {
 	const longest = 20
 	if len(text) <= longest {
 		return text

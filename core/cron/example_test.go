@@ -38,12 +38,13 @@ func ExampleParse_error() {
 	_, err = cron.Parse("0 0 30 2 *", time.UTC)
 	fmt.Println(errors.Is(err, cron.ErrNever))
 	// Output:
-	// 8 use 1 to 24; for an interval that cron can't say, use core.Every
-	// cron: "5/15 * * * *", column 1: "5/15" has a step but no range: write 5-59/15 to go on to the end of the field, or */15
+	// 8 use 1 to 24; for an interval that cron cannot express, use core.Every
+	// cron: "5/15 * * * *", column 1: "5/15" has a step but no range: write 5-59/15 to continue to the end of the field, or */15
 	// true
 }
 
-// The clock skips 02:30 on 10 March: a fixed job runs at the first instant after the gap, so that no night is without its run.
+// The clock skips 02:30 on 10 March. A fixed job runs at the first instant after the gap, so it
+// still runs once that night.
 func ExampleSchedule_Next() {
 	newYork, err := time.LoadLocation("America/New_York")
 	if err != nil {

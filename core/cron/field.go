@@ -15,13 +15,13 @@ const (
 	fieldCount
 )
 
-// A fieldSpec says what one field of an expression may hold.
+// A fieldSpec describes the values that one field of an expression accepts.
 type fieldSpec struct {
 	field    int
 	name     string
 	min, max int
-	values   string // the same for a hint
-	names    string // three letters each, the first stands for min; empty if the field takes numbers only
+	values   string // the valid values as text, for hints
+	names    string // concatenated three-letter names, starting with the name of min; empty for a numeric field
 }
 
 var fieldSpecs = [fieldCount]fieldSpec{
@@ -33,23 +33,23 @@ var fieldSpecs = [fieldCount]fieldSpec{
 	{fieldDow, "day-of-week", 0, 6, "0 to 7 (0 and 7 are Sunday) or SUN to SAT", "SUNMONTUEWEDTHUFRISAT"},
 }
 
-// count gives the number of different values of the field.
+// count returns the number of distinct values of the field.
 func (f *fieldSpec) count() int { return f.max - f.min + 1 }
 
-// isDay says whether the field takes ?, L, W and #.
+// isDay reports whether f is one of the day fields, which accept ?, L, W and #.
 func (f *fieldSpec) isDay() bool { return f.field == fieldDom || f.field == fieldDow }
 
 type itemKind uint8
 
 const (
-	kindAny      itemKind   = iota // * or ?, with a step: */n
-	kindRange                      // lo-hi, with a step: lo-hi/n; lo = hi without a step is a single value; hi < lo wraps
-	kindLast                       // L, L-lo: a day before the last of the month
-	kindNearest                    // loW: the workday nearest to day lo
-	kindLastBiz                    // LW: the last workday of the month
-	kindLastDow                    // loL: the last weekday lo of the month
-	kindNthDow                     // lo#hi: the hi-th weekday lo of the month
-	kindSpecials = kindLast        // this and all later kinds are for day fields
+	kindAny         itemKind   = iota // * or ?, with a step: */n
+	kindRange                         // lo-hi, with a step: lo-hi/n; lo = hi without a step is a single value; hi < lo wraps
+	kindLast                          // L, L-lo: a day before the last of the month
+	kindNearest                       // loW: the workday nearest to day lo
+	kindLastWorkday                   // LW: the last workday of the month
+	kindLastDow                       // loL: the last weekday lo of the month
+	kindNthDow                        // lo#hi: the hi-th weekday lo of the month
+	kindSpecials    = kindLast        // this and all later kinds are for day fields
 )
 
 // An item is one element of a field's list.
@@ -59,7 +59,7 @@ type item struct {
 	step   uint8 // 0: none
 }
 
-// parseItem reads one element of a list; at is its 0-based place in the expression.
+// parseItem parses one element of a list. at is the element's byte offset in the expression.
 func (p *parser) parseItem(f *fieldSpec, text string, at int) (item, error) {
 	base, _, hasStep := strings.Cut(text, "/")
 	if base == "*" || base == "?" {
@@ -81,15 +81,15 @@ func (p *parser) parseItem(f *fieldSpec, text string, at int) (item, error) {
 		if err != nil {
 			return item{}, err
 		}
-		hint := fmt.Sprintf("write %s, or */%d", short(base), step)
+		hint := fmt.Sprintf("write %s, or */%d", truncate(base), step)
 		if int(step) <= f.max-int(f.fold(lo)) {
-			hint = fmt.Sprintf("write %s-%d/%d to go on to the end of the field, or */%d", short(base), f.max, step, step)
+			hint = fmt.Sprintf("write %s-%d/%d to continue to the end of the field, or */%d", truncate(base), f.max, step, step)
 		}
-		return item{}, p.fail(at, fmt.Sprintf("%q has a step but no range", short(text)), hint)
+		return item{}, p.fail(at, fmt.Sprintf("%q has a step but no range", truncate(text)), hint)
 	}
 	hiAt := at + len(loText) + 1
 	if i := strings.IndexByte(hiText, '-'); i >= 0 {
-		return item{}, p.fail(hiAt+i, fmt.Sprintf("%q has more than one -", short(base)), "a range is FIRST-LAST; separate several by commas")
+		return item{}, p.fail(hiAt+i, fmt.Sprintf("%q has more than one -", truncate(base)), "a range is FIRST-LAST; separate several by commas")
 	}
 	hi, err := p.parseValue(f, hiText, hiAt)
 	if err != nil {
@@ -105,7 +105,7 @@ func (p *parser) parseItem(f *fieldSpec, text string, at int) (item, error) {
 	return it, err
 }
 
-// fold turns weekday 7 into 0.
+// fold normalizes weekday 7 to 0.
 func (f *fieldSpec) fold(value int) uint8 {
 	if f.field == fieldDow {
 		value %= 7
@@ -113,7 +113,7 @@ func (f *fieldSpec) fold(value int) uint8 {
 	return uint8(value)
 }
 
-// size gives the number of values that a range covers.
+// size returns the number of values that a range covers.
 func (it item) size(f *fieldSpec) int {
 	if it.kind == kindAny {
 		return f.count()
@@ -121,7 +121,7 @@ func (it item) size(f *fieldSpec) int {
 	return (int(it.hi)-int(it.lo)+f.count())%f.count() + 1
 }
 
-// parseAny reads *, ? and */n.
+// parseAny parses *, ? and */n.
 func (p *parser) parseAny(f *fieldSpec, text string, at int, hasStep bool) (item, error) {
 	it := item{kind: kindAny}
 	if text[0] == '?' {
@@ -129,7 +129,7 @@ func (p *parser) parseAny(f *fieldSpec, text string, at int, hasStep bool) (item
 			return it, p.fail(at, fmt.Sprintf("? is for the two day fields, not for the %s field", f.name), "write *")
 		}
 		if hasStep {
-			return it, p.fail(at, fmt.Sprintf("%q puts a step on ?", short(text)), "write * instead of ?")
+			return it, p.fail(at, fmt.Sprintf("%q puts a step on ?", truncate(text)), "write * instead of ?")
 		}
 	}
 	var err error
@@ -139,45 +139,45 @@ func (p *parser) parseAny(f *fieldSpec, text string, at int, hasStep bool) (item
 	return it, err
 }
 
-// parseStep reads what follows the / of an item. One that is more than the field has values is refused: */90 minutes
-// would be every hour.
+// parseStep parses the step after the / of an item. It rejects a step that exceeds the field's
+// number of values, because */90 in the minute field would actually fire every hour.
 func (p *parser) parseStep(f *fieldSpec, text string, at int, base string) (uint8, error) {
 	size := f.count()
 	i := strings.IndexByte(text, '/') + 1
 	stepText := text[i:]
 	at += i
-	step, ok := number(stepText)
+	step, ok := parseNumber(stepText)
 	switch {
 	case stepText == "":
-		return 0, p.fail(at, fmt.Sprintf("%q lacks its step", short(text)), fmt.Sprintf("write %s/2 for every second one", base))
+		return 0, p.fail(at, fmt.Sprintf("%q has no step after the /", truncate(text)), fmt.Sprintf("write %s/2 for every second one", base))
 	case !ok:
-		return 0, p.fail(at, fmt.Sprintf("%q is not a step", short(stepText)), "a step is a whole number from 1 on")
+		return 0, p.fail(at, fmt.Sprintf("%q is not a step", truncate(stepText)), "a step is a whole number, at least 1")
 	case step == 0:
-		return 0, p.fail(at, "a step of 0 would stand still", fmt.Sprintf("use 1 to %d", size))
+		return 0, p.fail(at, "the step must not be 0", fmt.Sprintf("use 1 to %d", size))
 	case step > size:
 		hint := fmt.Sprintf("use 1 to %d", size)
 		if f.field <= fieldHour {
-			hint += "; for an interval that cron can't say, use core.Every"
-		} else if f.field == fieldDom { // as cronie's */100,1-7 * MON, where a * makes both day fields count
-			hint += "; the first Monday of a month is * in this field and MON#1 as the day of the week"
+			hint += "; for an interval that cron cannot express, use core.Every"
+		} else if f.field == fieldDom { // cronie users write */100,1-7 * MON, because a leading * makes cronie require both day fields
+			hint += "; for the first Monday of a month, write * in this field and MON#1 as the day of the week"
 		}
-		return 0, p.fail(at, fmt.Sprintf("a step of %s is more than the %d values of the %s field", short(stepText), size, f.name), hint)
+		return 0, p.fail(at, fmt.Sprintf("a step of %s is more than the %d values of the %s field", truncate(stepText), size, f.name), hint)
 	}
 	return uint8(step), nil
 }
 
-// parseValue reads a number or a name.
+// parseValue parses a number or a name.
 func (p *parser) parseValue(f *fieldSpec, text string, at int) (int, error) {
 	if text == "" {
 		return 0, p.fail(at, fmt.Sprintf("a value is missing in the %s field", f.name), "a range is FIRST-LAST")
 	}
-	if n, ok := number(text); ok {
+	if n, ok := parseNumber(text); ok {
 		top := f.max
 		if f.field == fieldDow {
 			top = 7
 		}
 		if n < f.min || n > top {
-			return 0, p.fail(at, fmt.Sprintf("%s is out of the range of the %s field", short(text), f.name), "use "+f.values)
+			return 0, p.fail(at, fmt.Sprintf("%s is out of range for the %s field", truncate(text), f.name), "use "+f.values)
 		}
 		return n, nil
 	}
@@ -186,11 +186,11 @@ func (p *parser) parseValue(f *fieldSpec, text string, at int) (int, error) {
 			return f.min + i/3, nil
 		}
 	}
-	return 0, p.fail(at, fmt.Sprintf("%q is not a value of the %s field", short(text), f.name), "use "+f.values)
+	return 0, p.fail(at, fmt.Sprintf("%q is not a value of the %s field", truncate(text), f.name), "use "+f.values)
 }
 
-// number reads a whole number without a sign; 99999 stands for everything with more than four digits.
-func number(text string) (int, bool) {
+// parseNumber parses an unsigned decimal integer. It returns 99999 for any value above 9999.
+func parseNumber(text string) (int, bool) {
 	n := 0
 	for i := range len(text) {
 		c := text[i]

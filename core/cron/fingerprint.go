@@ -7,36 +7,39 @@ import (
 	"time"
 )
 
-// The years whose clock changes go into a fingerprint. They are fixed, not counted from now, so that instances that ask at
-// different times agree; and they start late, so that a correction of the far past in a newer tz database changes nothing.
+// A fingerprint covers the clock changes in this period. The period is constant so that instances
+// compute the same fingerprint at any time. It starts in 2025 so that corrections of historical
+// data in the tz database do not change fingerprints.
 var (
-	printFrom  = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
-	printUntil = time.Date(2050, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
+	fingerprintFrom  = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
+	fingerprintUntil = time.Date(2050, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 )
 
-// Fingerprint gives 12 hexadecimal digits that tell schedules apart by what they do: which times match, whether the job is fixed
-// or follows real time, and the offsets of the zone with every change in the years 2025 to 2049. Instances whose fingerprints
-// for the same job differ have another expression or another version of the tz database, and compute different slots.
-// Two spellings of the same times, or two names of the same rules, have the same fingerprint. It is short: use it for warnings,
-// not for decisions.
+// Fingerprint returns 12 hexadecimal digits that identify the schedule's behaviour: the times that
+// match, whether it is a fixed or an interval job, and the zone's UTC offsets from 2025 to 2049. If
+// two instances have different fingerprints for a job, they have different expressions or tz
+// database versions, and compute different slots. Equivalent expressions, and different names for
+// the same zone rules, have the same fingerprint. The fingerprint is short and can collide, so use
+// it for warnings, not for decisions.
 //
-// It is computed at the first call; later calls take no time to speak of.
+// The fingerprint is computed on the first call and then cached.
 func (s *Schedule) Fingerprint() string {
 	if s.calendar == nil {
 		return ""
 	}
-	print := s.print.Load()
-	if print == 0 { // whoever computes it at the same time finds the same
-		print = s.computePrint()
-		s.print.Store(print)
+	sum := s.fingerprint.Load()
+	if sum == 0 { // concurrent callers compute the same value, so no lock is needed
+		sum = s.computeFingerprint()
+		s.fingerprint.Store(sum)
 	}
-	return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, print)[:printSize])
+	return hex.EncodeToString(binary.BigEndian.AppendUint64(nil, sum)[:fingerprintSize])
 }
 
-const printSize = 6
+const fingerprintSize = 6
 
-// computePrint gives a fingerprint's bytes, first ones highest, and a bit below them that says that it was computed.
-func (s *Schedule) computePrint() uint64 {
+// computeFingerprint returns the fingerprint in the high 6 bytes. The lowest bit is always set, so
+// that the result differs from 0, which means "not computed".
+func (s *Schedule) computeFingerprint() uint64 {
 	h := sha256.New()
 	put := func(v ...uint64) {
 		for _, x := range v {
@@ -54,8 +57,8 @@ func (s *Schedule) computePrint() uint64 {
 			put(uint64(days))
 		}
 	}
-	for _, g := range s.zone.changes(printFrom, printUntil) {
-		put(uint64(max(g.start, printFrom)), uint64(g.offset))
+	for _, g := range s.zone.changes(fingerprintFrom, fingerprintUntil) {
+		put(uint64(max(g.start, fingerprintFrom)), uint64(g.offset))
 	}
 	return binary.BigEndian.Uint64(h.Sum(nil))>>16<<16 | 1
 }

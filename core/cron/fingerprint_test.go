@@ -11,7 +11,7 @@ func TestFingerprint(t *testing.T) {
 	athens, newYork := mustLoad(t, "Europe/Athens"), mustLoad(t, "America/New_York")
 	base := cron.MustParse("30 2 * * *", athens).Fingerprint()
 	if len(base) != 12 {
-		t.Errorf("fingerprint %q has not 12 digits", base)
+		t.Errorf("fingerprint %q does not have 12 digits", base)
 	}
 	same := map[string]*cron.Schedule{
 		"a second load of the zone": cron.MustParse("30 2 * * *", mustLoad(t, "Europe/Athens")),
@@ -46,16 +46,16 @@ func TestFingerprint(t *testing.T) {
 	}
 }
 
-// TestFingerprintIsStable: it travels between versions of a service, so it must not change by accident. Neither expression nor zone
-// depends on the tz database here. Whoever changes this value changes what it is for.
+// Different versions of a service compare fingerprints, so the value must not change. This
+// expression and zone do not depend on the tz database.
 func TestFingerprintIsStable(t *testing.T) {
 	if got, want := cron.MustParse("30 2 * * MON-FRI", time.UTC).Fingerprint(), "bb99576d667e"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
-// TestFingerprintAcrossDatabases: the two forms in which a zone's rules are compiled (every change listed, or a rule in the footer) make
-// no difference where the rules are the same.
+// A zone's rules can be compiled as a list of transitions or as a rule in the footer. Both forms
+// must give the same fingerprint.
 func TestFingerprintAcrossDatabases(t *testing.T) {
 	byName := map[string]map[string]string{}
 	for _, source := range zoneSources(t) {
@@ -74,10 +74,11 @@ func TestFingerprintAcrossDatabases(t *testing.T) {
 		both++
 		if prints["system"] != prints["bundled"] {
 			differ++
-			t.Logf("%s has other rules in the two databases", name)
+			t.Logf("%s has different rules in the two databases", name)
 		}
 	}
-	// Versions of the database differ in a few zones; a difference of form would show in all with summer time.
+	// Database versions differ in a few zones. A dependence on the form would affect every zone
+	// with daylight saving time.
 	if differ*10 > both {
 		t.Errorf("%d of %d zones differ", differ, both)
 	}

@@ -10,7 +10,8 @@ import (
 
 var fuzzZones = []string{"UTC", "America/New_York", "Europe/Athens", "Europe/Dublin", "Australia/Lord_Howe", "Pacific/Apia", "Africa/Casablanca", "Asia/Tokyo"}
 
-// FuzzParse: any text gives a ParseError or a schedule that keeps all promises.
+// FuzzParse checks that any input yields either a ParseError or a schedule that satisfies all
+// invariants.
 func FuzzParse(f *testing.F) {
 	for _, c := range readCases(f) {
 		f.Add(c.expr, uint8(0), c.from.Unix())
@@ -24,7 +25,7 @@ func FuzzParse(f *testing.F) {
 	locs := loadAll(f, fuzzZones)
 	f.Fuzz(func(t *testing.T, expr string, zone uint8, unix int64) {
 		loc := locs[int(zone)%len(locs)]
-		callOff := hurry("parsing %q", expr)
+		callOff := startWatchdog("parsing %q", expr)
 		s, err := cron.Parse(expr, loc)
 		callOff()
 		if err != nil {
@@ -51,7 +52,8 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// FuzzNext: any instant, from the smallest to the greatest that time.Time holds, gets a right answer or none.
+// FuzzNext checks that any instant in the range of time.Time yields a correct result or the zero
+// time.
 func FuzzNext(f *testing.F) {
 	exprs := []string{"* * * * * *", "*/5 * * * *", "30 2 * * *", "0 0 1 * *", "0 0 29 2 *", "*/30 1,2,3 * * *", "15 0-3 * * SUN", "0 12 L * 5L", "0 0 * 2 MON#5", "7 */9 LW 1-3 *"}
 	for i, unix := range []int64{0, -1, -62135596800, -62167219200, 253402300799, 1710054000, 1730613600, 1325242800, 1735603200, 1861876800, 16725225600, 1 << 40, -1 << 40, 1<<63 - 1, -1 << 63} {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// MinGap gives the smallest time between two consecutive firings, as the calendar has it: clock changes are ignored, so around one
-// of them two firings may be closer. It is exact over the whole 400-year cycle of the calendar ("0 0 29 2 *" gives 1461 days)
-// and costs nothing: Parse has computed it.
+// MinGap returns the shortest interval between two consecutive firings. It ignores clock changes,
+// around which two firings may be closer. The result is exact over the whole 400-year calendar
+// cycle: for "0 0 29 2 *" it is 1461 days. Parse computes the value, so the call is cheap.
 func (s *Schedule) MinGap() time.Duration {
 	if s.calendar == nil {
 		return 0
@@ -15,34 +15,36 @@ func (s *Schedule) MinGap() time.Duration {
 	return s.minGap
 }
 
-// nominalGap computes MinGap. Two consecutive firings are neighbours in exactly one of four ways: in the same minute, in the same
-// hour, on the same day, or from the last of a day to the first of the next day that fires. In each way the smallest gap is
-// the one between the closest neighbours of that field.
+// nominalGap computes MinGap. Two consecutive firings are in the same minute, in the same hour, on
+// the same day, or are the last firing of one day and the first firing of the next matching day. In
+// each case, the shortest gap comes from the two closest values of the corresponding field.
 func (s *Schedule) nominalGap() time.Duration {
 	const none = int(^uint(0) >> 1)
 	gap := none
 	spanSeconds := span(s.seconds)
 	spanMinutes := span(s.minutes)*60 + spanSeconds
-	if n := closest(s.seconds); n > 0 {
+	if n := minDistance(s.seconds); n > 0 {
 		gap = n
 	}
-	if n := closest(s.minutes); n > 0 {
+	if n := minDistance(s.minutes); n > 0 {
 		gap = min(gap, n*60-spanSeconds)
 	}
-	if n := closest(uint64(s.hours)); n > 0 {
+	if n := minDistance(uint64(s.hours)); n > 0 {
 		gap = min(gap, n*3600-spanMinutes)
 	}
 	if between := secondsPerDay - (s.lastTime() - s.firstTime()); gap > between {
-		// Only then can the step from day to day be the smallest, as no two days are closer than one.
-		if days := s.closestDays(); gap == none || int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime()) < int64(gap) {
+		// Matching days are at least one day apart, so only in this case can the gap between days
+		// be the shortest.
+		if days := s.minDayDistance(); gap == none || int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime()) < int64(gap) {
 			return time.Duration(int64(days)*secondsPerDay-int64(s.lastTime()-s.firstTime())) * time.Second
 		}
 	}
 	return time.Duration(gap) * time.Second
 }
 
-// closest gives the smallest distance between two neighbours of a set, 0 if there are no two.
-func closest(set uint64) int {
+// minDistance returns the smallest distance between two members of a bit set, or 0 if the set has
+// fewer than two.
+func minDistance(set uint64) int {
 	if set&(set>>1) != 0 {
 		return 1
 	}
@@ -55,25 +57,28 @@ func closest(set uint64) int {
 	return gap
 }
 
-// span gives the distance between the first and the last of a set.
+// span returns the distance between the lowest and the highest member of a bit set.
 func span(set uint64) int { return bits.Len64(set) - 1 - bits.TrailingZeros64(set) }
 
-// closestDays gives the smallest distance between two days that fire, over all 400 years of the calendar's cycle.
+// minDayDistance returns the smallest distance between two matching days in the 400-year calendar
+// cycle.
 //
-// A year is one of 14 kinds (leap or not, weekday of 1 January), so each kind is looked at once. Years are then put side by side:
-// 28 in a row without a century hold each kind followed by each kind that can follow it, which is enough if every year
-// fires. Else it takes the cycle, and 40 years of the next one, so that the step from the last day of a cycle to the first of the next counts.
-func (s *Schedule) closestDays() int {
+// There are 14 kinds of year (leap or common, times the weekday of 1 January), and each kind is
+// analysed once. Gaps that cross a year boundary depend on the order of the years. If every year
+// has a firing, 28 consecutive years without a century year suffice, because they contain every
+// possible pair of kinds. Otherwise the loop covers the whole cycle plus 40 years, to include the
+// gap from one cycle into the next.
+func (s *Schedule) minDayDistance() int {
 	type kind struct {
 		known       bool
-		first, last int // days of the year, 0-based; last < 0: none
+		first, last int // 0-based days of the year; last < 0 if no day matches
 	}
 	var kinds [2][7]kind
 	gap, prev := daysPerEra, -daysPerEra
 	everyYear := true
-	start := firstOf(2001, 1)
+	start := monthStart(2001, 1)
 	for year := 2001; gap > 1 && (year <= 2001+28 || !everyYear && year <= 2001+yearsPerEra+40); year++ {
-		leap := lengthOf(year, 2) - 28
+		leap := daysInMonth(year, 2) - 28
 		w := weekdayOf(start)
 		k := &kinds[leap][w]
 		if !k.known {
@@ -93,15 +98,16 @@ func (s *Schedule) closestDays() int {
 	return gap
 }
 
-// daysInYear gives the first and the last day that fire in a year of 365+leap days that begins on weekday w (0-based; last < 0 if none
-// does) and the smallest distance between two.
+// daysInYear analyses a year of 365+leap days that starts on weekday w. It returns the first and
+// last matching day (0-based, negative if no day matches) and the smallest distance between two
+// matching days.
 func (s *Schedule) daysInYear(leap, w int) (first, last, gap int) {
 	first, last, gap = -1, -1, daysPerEra
 	start := 0
 	for month := 1; month <= 12 && gap > 1; month++ {
-		length := lengthOf(2000+1-leap, month)
+		length := daysInMonth(2000+1-leap, month)
 		if days := uint64(s.days[length-28][(w+start)%7]); days != 0 && s.months>>month&1 != 0 {
-			if n := closest(days); n > 0 {
+			if n := minDistance(days); n > 0 {
 				gap = min(gap, n)
 			}
 			if head := start + bits.TrailingZeros64(days) - 1; first < 0 {

@@ -79,7 +79,7 @@ func TestMinGapAgainstOracle(t *testing.T) {
 	}
 }
 
-// bruteGap looks at all firings of a day and all days of many years.
+// bruteGap computes MinGap by enumerating all firings of a day and all days of many years.
 func bruteGap(o *oracleExpr, years int32) time.Duration {
 	first, prev, gap := -1, -1, 0
 	closer := func(d int) {

@@ -6,19 +6,22 @@ import (
 )
 
 const (
-	// searchSpan bounds every search. The rarest thing that can be written is 29 February on a given weekday, as in
-	// "0 0 * 2 MON#5": it comes after 12, 28 or 40 years.
+	// searchSpan limits every search. The rarest possible firing is 29 February on a given weekday,
+	// as in "0 0 * 2 MON#5", which recurs after 12, 28 or 40 years.
 	searchSpan = int64(40*366) * secondsPerDay
 
-	// Times outside are neither taken nor given; inside no sum in this package can overflow.
+	// Times outside this range are neither accepted nor returned, so that no arithmetic in this
+	// package can overflow.
 	maxUnix = int64(1) << 40 // about the year 36 800
 	minUnix = -maxUnix       // about the year -32 800
 )
 
-// Next gives the first firing strictly after a time, in the schedule's location, at a whole second.
+// Next returns the first firing strictly after the given time. The result is a whole second in the
+// schedule's location. Next does not allocate.
 //
-// It gives the zero time if there is none in the 40 years that follow, which needs a zone whose rules swallow every firing (Parse
-// refuses what does so from 2025 on), or if after is some 30 000 years away. It does not allocate.
+// Next returns the zero time if after is more than about 30,000 years from now, or if there is no
+// firing in the following 40 years. The latter happens only if the zone's clock changes skip every
+// firing, which Parse rules out for the years from 2025.
 func (s *Schedule) Next(after time.Time) time.Time {
 	unix := after.Unix()
 	if s.calendar == nil || unix >= maxUnix || unix <= minUnix {
@@ -30,8 +33,9 @@ func (s *Schedule) Next(after time.Time) time.Time {
 	return time.Time{}
 }
 
-// Prev gives the latest firing at or before a time, in the schedule's location: the newest slot that is due at that time. So
-// Prev(Next(t)) equals Next(t). It gives the zero time where [Schedule.Next] would, looking back. It does not allocate.
+// Prev returns the latest firing at or before the given time, in the schedule's location. That is
+// the newest slot that is due at that time, so Prev(Next(t)) equals Next(t). Prev returns the zero
+// time under the same conditions as [Schedule.Next], searching backwards. It does not allocate.
 func (s *Schedule) Prev(at time.Time) time.Time {
 	unix := at.Unix()
 	if s.calendar == nil || unix >= maxUnix || unix <= minUnix {
@@ -43,16 +47,17 @@ func (s *Schedule) Prev(at time.Time) time.Time {
 	return time.Time{}
 }
 
-// next gives the first firing at or after an instant.
+// next returns the first firing at or after unix.
 //
-// A fixed job is searched on the civil line: find the first civil second that an instant >= unix could stand for, the next civil
-// second that matches, and the instant at which that one runs. An interval job is searched in real time, segment by segment.
+// For a fixed job, the search is in civil time: next finds the first civil second that can map to
+// an instant >= unix, then the next matching civil second, and maps that back to an instant. For an
+// interval job, the search is in real time, one zone segment at a time.
 func (s *Schedule) next(unix int64) (int64, bool) {
 	g := s.zone.at(unix)
 	if s.fixed {
 		from := max(unix+g.offset, g.from)
 		if unix == g.start {
-			from = g.from // this instant stands for the whole gap before it
+			from = g.from // every civil second in the preceding gap maps to this instant
 		}
 		civil, ok := s.nextCivil(from, from+searchSpan)
 		if !ok {
@@ -71,7 +76,7 @@ func (s *Schedule) next(unix int64) (int64, bool) {
 	}
 }
 
-// prev gives the last firing at or before an instant; the mirror of next.
+// prev returns the last firing at or before unix. It mirrors next.
 func (s *Schedule) prev(unix int64) (int64, bool) {
 	g := s.zone.at(unix)
 	if s.fixed {
@@ -93,7 +98,7 @@ func (s *Schedule) prev(unix int64) (int64, bool) {
 	}
 }
 
-// nextCivil gives the first civil second in [from, limit] that matches.
+// nextCivil returns the first matching civil second in [from, limit].
 func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 	day, second := splitDay(from)
 	if s.daily {
@@ -114,7 +119,8 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 	}
 	lastDay, _ := splitDay(limit)
 	for later := dom + 1; ; later = 1 {
-		// A day that the month does not have is in no mask, so later may be one too many.
+		// later may be past the end of the month, which is harmless because the mask has no bits
+		// there.
 		if rest := s.daysOf(year, month, first) >> later; rest != 0 {
 			day = first + later - 1 + bits.TrailingZeros32(rest)
 			civil := int64(day)*secondsPerDay + int64(s.firstTime())
@@ -125,13 +131,13 @@ func (s *Schedule) nextCivil(from, limit int64) (int64, bool) {
 		} else {
 			year, month = year+1, bits.TrailingZeros16(s.months)
 		}
-		if first = firstOf(year, month); first > lastDay {
+		if first = monthStart(year, month); first > lastDay {
 			return 0, false
 		}
 	}
 }
 
-// prevCivil gives the last civil second in [limit, from] that matches.
+// prevCivil returns the last matching civil second in [limit, from].
 func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 	day, second := splitDay(from)
 	year, month, dom := dateOf(day)
@@ -157,19 +163,20 @@ func (s *Schedule) prevCivil(from, limit int64) (int64, bool) {
 		} else {
 			year, month = year-1, bits.Len16(s.months)-1
 		}
-		first = firstOf(year, month)
+		first = monthStart(year, month)
 	}
 }
 
-// daysOf gives the days of a month on which the schedule fires, as bits 1 to 31.
+// daysOf returns the matching days of a month as bits 1 to 31. first is the day on which the month
+// starts.
 func (s *Schedule) daysOf(year, month, first int) uint32 {
 	if s.months>>month&1 == 0 {
 		return 0
 	}
-	return s.days[lengthOf(year, month)-28][weekdayOf(first)]
+	return s.days[daysInMonth(year, month)-28][weekdayOf(first)]
 }
 
-// timeFrom gives the first second of the day at or after one that matches.
+// timeFrom returns the first matching second of the day at or after second.
 func (s *Schedule) timeFrom(second int) (int, bool) {
 	h, m, sec := second/3600, second/60%60, second%60
 	if s.hours>>h&1 != 0 {
@@ -188,7 +195,7 @@ func (s *Schedule) timeFrom(second int) (int, bool) {
 	return 0, false
 }
 
-// timeUpTo gives the last second of the day at or before one that matches.
+// timeUpTo returns the last matching second of the day at or before second.
 func (s *Schedule) timeUpTo(second int) (int, bool) {
 	h, m, sec := second/3600, second/60%60, second%60
 	if s.hours>>h&1 != 0 {

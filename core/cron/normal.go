@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// sortItems sorts the items from start on and drops repeated ones.
+// sortItems sorts items[start:] and removes duplicates from that part.
 func sortItems(items []item, start int) []item {
 	if len(items)-start < 2 {
 		return items
@@ -17,7 +17,8 @@ func sortItems(items []item, start int) []item {
 	return items[:start+len(slices.Compact(items[start:]))]
 }
 
-// normalForm writes the items of sorted fields; it gives the expression itself if that is the normal form already.
+// normalForm formats sorted fields as an expression. If the result equals expr, it returns expr to
+// avoid an allocation.
 func normalForm(fields *fieldItems, expr string) string {
 	var buf [128]byte
 	out := buf[:0]
@@ -41,7 +42,7 @@ func normalForm(fields *fieldItems, expr string) string {
 	return string(out)
 }
 
-// append writes an item as it would be parsed.
+// append appends the item to out in expression syntax.
 func (it item) append(out []byte) []byte {
 	num := func(n uint8) { out = strconv.AppendInt(out, int64(n), 10) }
 	switch it.kind {
@@ -62,7 +63,7 @@ func (it item) append(out []byte) []byte {
 	case kindNearest:
 		num(it.lo)
 		out = append(out, 'W')
-	case kindLastBiz:
+	case kindLastWorkday:
 		out = append(out, 'L', 'W')
 	case kindLastDow:
 		num(it.lo)

@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// The oracle answers by brute force and shares no code with the package: it reads the expression by asking of each value of each
-// field whether the text allows it, takes dates from package time, and walks real time tick by tick as a cron daemon does.
+// The oracle is a brute-force implementation that shares no code with the package. It tests each
+// value of each field against the expression's text, takes dates from package time, and steps
+// through real time tick by tick like a cron daemon.
 
 // An oracleExpr is an expression as the oracle understands it.
 type oracleExpr struct {
@@ -46,7 +47,8 @@ var (
 	dayNames   = strings.Fields("SUN MON TUE WED THU FRI SAT")
 )
 
-// allows says whether a plain list (values, ranges, steps) allows a value. The first name stands for lowest.
+// allows reports whether a list of values, ranges and steps includes value. names[0] is the name of
+// lowest.
 func allows(list string, value, lowest, highest int, names []string) bool {
 	number := func(s string) int {
 		if i := slices.Index(names, strings.ToUpper(s)); i >= 0 {
@@ -60,7 +62,7 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 	}
 	for _, elem := range strings.Split(list, ",") {
 		if isSpecial(strings.ToUpper(elem)) {
-			continue // looked at in allowsDayOfMonth
+			continue // handled by allowsDayOfMonth
 		}
 		base, stepText, _ := strings.Cut(elem, "/")
 		step := 1
@@ -91,13 +93,15 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 	return false
 }
 
-// isSpecial says whether an element is one of those with L, W or #. JUL is the one name that ends like them.
+// isSpecial reports whether an element uses L, W or #. The month name JUL also ends in L, but is
+// not special.
 func isSpecial(elem string) bool {
 	return elem[0] == 'L' || strings.HasSuffix(elem, "W") || strings.Contains(elem, "#") ||
 		strings.HasSuffix(elem, "L") && !strings.HasSuffix(elem, "JUL")
 }
 
-// allowsDay says whether the two day fields and the month allow a day (counted from 1970-01-01).
+// allowsDay reports whether the day fields and the month field match a day, counted from
+// 1970-01-01.
 func (o *oracleExpr) allowsDay(day int32) bool {
 	if ok, known := o.dayMemo[day]; known {
 		return ok
@@ -178,21 +182,23 @@ func specialDow(elem string, date time.Time) bool {
 	return false
 }
 
-// A tick is a civil time that a clock on the wall shows or skips, and the instants at which jobs of that time run.
+// A tick is a civil time that the wall clock shows or skips, with the instants at which jobs for
+// that time run.
 type tick struct {
 	hour, min, sec uint8
 	day            int32 // counted from 1970-01-01
 	interval       int64 // Unix seconds, or none: the time was skipped
-	fixed          int64 // Unix seconds, or none: the time had been there before
+	fixed          int64 // Unix seconds, or none if the civil time is a repeat
 }
 
 const none = int64(-1) << 62
 
-// walkClock goes through real time in steps and keeps, as cronie does, a civil time that only goes forward: times that the clock
-// jumps over run at once, times that it shows again don't run again. Interval jobs see each real tick.
+// walkClock steps through real time. Like cronie, it tracks a civil time that only moves forward:
+// for fixed jobs, skipped times run immediately and repeated times do not run again. Interval jobs
+// see every real tick.
 func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tick {
 	ticks := make([]tick, 0, int(to.Sub(from)/step)*6/5)
-	add := func(civil, interval, fixed int64) { // civil: what the clock shows, counted from 1970-01-01 00:00; the walks start later
+	add := func(civil, interval, fixed int64) { // civil is the wall clock in seconds since 1970-01-01 00:00; all walks start after that
 		s := civil % (24 * 60 * 60)
 		ticks = append(ticks, tick{uint8(s / 3600), uint8(s / 60 % 60), uint8(s % 60), int32(civil / (24 * 60 * 60)), interval, fixed})
 	}
@@ -200,8 +206,8 @@ func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tic
 		_, offset := t.In(loc).Zone()
 		return offset
 	}
-	offset, until := 0, from // until then; no clock changes twice within an hour
-	reached := none          // the civil time that fixed jobs have got to
+	offset, until := 0, from // offset is valid up to until; no clock changes twice within an hour
+	reached := none          // the latest civil time that fixed jobs have processed
 	for t := from; t.Before(to); t = t.Add(step) {
 		unix := t.Unix()
 		if !t.Before(until) {
@@ -227,7 +233,7 @@ func walkClock(loc *time.Location, from, to time.Time, step time.Duration) []tic
 	return ticks
 }
 
-// firings gives the instants in [from, to) at which the expression fires.
+// firings returns the instants in [from, to) at which the expression fires.
 func (o *oracleExpr) firings(ticks []tick, from, to int64) []int64 {
 	var out []int64
 	for _, t := range ticks {

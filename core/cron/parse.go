@@ -5,23 +5,23 @@ import (
 	"strings"
 )
 
-// maxLength bounds an expression, so that text from a user can't cost much.
+// maxLength limits the length of an expression, and so the cost of parsing untrusted input.
 const maxLength = 1024
 
 // fieldItems holds the list of each field.
 type fieldItems [fieldCount][]item
 
-// secondZero is the seconds field of an expression that has none.
+// secondZero is the seconds field of a five-field expression.
 var secondZero = []item{{kind: kindRange}}
 
-// A parser reads one expression; its errors quote it.
+// A parser parses one expression, which its errors quote.
 type parser struct{ expr string }
 
 func (p *parser) fail(at int, msg, hint string) error {
 	return &ParseError{Expr: p.expr[:min(len(p.expr), maxLength)], Column: at + 1, Msg: msg, Hint: hint}
 }
 
-func (p *parser) never(why, hint string) error {
+func (p *parser) neverFiresError(why, hint string) error {
 	return &ParseError{Expr: p.expr, Column: 1, Msg: ErrNever.Error() + ", " + why, Hint: hint, err: ErrNever}
 }
 
@@ -40,11 +40,11 @@ const macroNames = "@yearly, @annually, @monthly, @weekly, @daily, @midnight or 
 func (p *parser) parse() (fieldItems, error) {
 	var fields fieldItems
 	if len(p.expr) > maxLength {
-		return fields, p.fail(maxLength, fmt.Sprintf("the expression has %d characters", len(p.expr)), fmt.Sprintf("at most %d are read", maxLength))
+		return fields, p.fail(maxLength, fmt.Sprintf("the expression has %d characters", len(p.expr)), fmt.Sprintf("the limit is %d", maxLength))
 	}
 	for i := range len(p.expr) {
 		if c := p.expr[i]; c > '~' || c < ' ' && !isSpace(c) {
-			return fields, p.foreign(i)
+			return fields, p.invalidCharError(i)
 		}
 	}
 	text, at := p.expr, 0
@@ -79,9 +79,9 @@ func (p *parser) parseMacro(at int) (string, error) {
 	case name == "@reboot":
 		return "", p.fail(at, "@reboot has no planned time", "call the function when the program starts")
 	case macros[first] != "" && isCommand(strings.TrimSpace(rest)):
-		return "", p.fail(at+len(first)+1, "a command, a user or a comment is no part of an expression", fmt.Sprintf("write %q", first))
+		return "", p.fail(at+len(first)+1, "a command, a user or a comment is not part of an expression", fmt.Sprintf("write %q", first))
 	}
-	return "", p.fail(at, fmt.Sprintf("%q is not known", short(name)), "use "+macroNames)
+	return "", p.fail(at, fmt.Sprintf("%q is not a known macro", truncate(name)), "use "+macroNames)
 }
 
 func (p *parser) parseFields(at int) (fields fieldItems, err error) {
@@ -98,7 +98,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 			i++
 		}
 	}
-	if err := p.checkMarks(tokens[:n]); err != nil {
+	if err := p.checkQuoting(tokens[:n]); err != nil {
 		return fields, err
 	}
 	if err := p.checkCommand(tokens[:n]); err != nil {
@@ -136,14 +136,14 @@ func (p *parser) parseList(f *fieldSpec, text string, at int, items []item) ([]i
 		var elem string
 		elem, rest, more = strings.Cut(rest, ",")
 		if elem == "" {
-			return nil, p.fail(at, fmt.Sprintf("the list of the %s field has an empty place", f.name), "write one value between two commas")
+			return nil, p.fail(at, fmt.Sprintf("the list of the %s field has an empty element", f.name), "write one value between two commas")
 		}
 		it, err := p.parseItem(f, elem, at)
 		if err != nil {
 			return nil, err
 		}
 		if it.kind == kindAny && it.step == 0 && len(elem) != len(text) {
-			return nil, p.fail(at, fmt.Sprintf("%s stands in a list and makes the rest of it pointless", elem), "write it alone, or leave it out")
+			return nil, p.fail(at, fmt.Sprintf("%s in a list makes the other elements redundant", elem), "write it alone, or leave it out")
 		}
 		items = append(items, it)
 		at += len(elem) + 1

@@ -74,7 +74,7 @@ func TestNormalForm(t *testing.T) {
 
 var update = flag.Bool("cron.update", false, "rewrite the golden file of error messages")
 
-// refused holds what Parse refuses; testdata/errors.golden has the messages.
+// refused lists expressions that Parse rejects. testdata/errors.golden has the messages.
 var refused = []string{
 	"", "   ", "30", "30 2 * *", "0 30 2 * * * 2026", "30 2 * * * * ? x",
 	"60 * * * *", "* 24 * * *", "* * 0 * *", "* * 32 * *", "* * * 0 *", "* * * 13 *", "* * * * 8", "60 0 0 * * *",
@@ -110,9 +110,9 @@ func TestErrors(t *testing.T) {
 		case err == nil:
 			t.Errorf("%q is accepted as %q", expr, s)
 		case !errors.As(err, &parseErr):
-			t.Errorf("%q: %T is no *ParseError", expr, err)
+			t.Errorf("%q: %T is not a *ParseError", expr, err)
 		case s != nil:
-			t.Errorf("%q: a schedule with an error", expr)
+			t.Errorf("%q: Parse returned both a schedule and an error", expr)
 		case parseErr.Column < 1 || parseErr.Column > len(parseErr.Expr)+1 || parseErr.Msg == "" || parseErr.Hint == "":
 			t.Errorf("%q: incomplete error %#v", expr, parseErr)
 		}
@@ -136,8 +136,8 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// TestAdviceIsEnough: an expression that a hint says to write is accepted.
-func TestAdviceIsEnough(t *testing.T) {
+// Every expression that a hint suggests must parse.
+func TestSuggestedExpressionsParse(t *testing.T) {
 	quoted, advised := regexp.MustCompile(`"[^"]+"`), 0
 	for _, expr := range refused {
 		_, err := cron.Parse(expr, time.UTC)
@@ -153,12 +153,13 @@ func TestAdviceIsEnough(t *testing.T) {
 		}
 	}
 	if advised < 5 {
-		t.Errorf("only %d expressions are advised", advised)
+		t.Errorf("only %d hints suggest an expression", advised)
 	}
 }
 
-// TestStepBesideDays: a step restricts its day field, also in a list, and a day needs to match only one of two restricted fields.
-func TestStepBesideDays(t *testing.T) {
+// A step restricts its day field, even inside a list, and a day needs to match only one of two
+// restricted fields.
+func TestStepRestrictsDayField(t *testing.T) {
 	from, to := time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC), time.Date(2028, 1, 1, 0, 0, 0, 0, time.UTC)
 	ticks := walkClock(time.UTC, from, to, time.Hour)
 	for _, expr := range []string{
@@ -207,10 +208,10 @@ func TestNever(t *testing.T) {
 	}
 }
 
-// TestZeroSchedule: the zero value is of no use, but harmless.
+// The zero Schedule never fires and does not panic.
 func TestZeroSchedule(t *testing.T) {
 	var s cron.Schedule
 	if !s.Next(time.Now()).IsZero() || !s.Prev(time.Now()).IsZero() || s.MinGap() != 0 || s.String() == "" || s.Fingerprint() != "" {
-		t.Error("the zero schedule answers")
+		t.Error("the zero Schedule returned a non-zero result")
 	}
 }

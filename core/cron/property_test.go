@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 
-// A schedule is what core takes.
+// A schedule is the interface that package core requires.
 var _ interface {
 	Next(after time.Time) time.Time
 	Prev(at time.Time) time.Time
@@ -20,17 +20,18 @@ var _ interface {
 	String() string
 } = (*cron.Schedule)(nil)
 
-// hurry ends the test, with what it was about, if it is not called off in time. What it watches takes microseconds.
-func hurry(format string, about ...any) (callOff func()) {
+// startWatchdog aborts the test with the given message unless the returned function is called in
+// time. The watched calls normally take microseconds.
+func startWatchdog(format string, about ...any) (callOff func()) {
 	const most = 5 * time.Second
 	timer := time.AfterFunc(most, func() { panic(fmt.Sprintf("longer than %v: "+format, append([]any{most}, about...)...)) })
 	return func() { timer.Stop() }
 }
 
-// checkSchedule asserts what holds for every schedule and every time.
+// checkSchedule checks the invariants that hold for every schedule and time.
 func checkSchedule(t *testing.T, s *cron.Schedule, at time.Time) {
 	t.Helper()
-	defer hurry("%s at %s", s, at)()
+	defer startWatchdog("%s at %s", s, at)()
 	const far = 40 * 366 * 24 * time.Hour
 	next := s.Next(at)
 	if next.IsZero() {
@@ -90,8 +91,9 @@ func TestProperties(t *testing.T) {
 	}
 }
 
-// TestOddTimes: instants at the edges of what time.Time can hold neither hang nor panic nor go backwards.
-func TestOddTimes(t *testing.T) {
+// Instants at the limits of time.Time must not cause a hang, a panic or a result in the wrong
+// direction.
+func TestExtremeTimes(t *testing.T) {
 	for _, zone := range []string{"UTC", "America/New_York", "Asia/Tokyo"} {
 		loc := mustLoad(t, zone)
 		for _, expr := range []string{"* * * * * *", "*/5 * * * *", "30 2 * * *", "0 0 29 2 *", "0 0 * 2 MON#5", "*/5 * L 2 *"} {
@@ -121,7 +123,7 @@ func TestOddTimes(t *testing.T) {
 	}
 }
 
-// TestYearsApart: the search goes far enough, forwards and backwards.
+// The search must find firings that are decades apart, in both directions.
 func TestYearsApart(t *testing.T) {
 	for _, c := range []struct {
 		expr     string
@@ -143,8 +145,9 @@ func TestYearsApart(t *testing.T) {
 	}
 }
 
-// TestRulesEndlessly: beyond the table of clock changes the zone's rule goes on, so New York's gap is on the second Sunday of March.
-func TestRulesEndlessly(t *testing.T) {
+// The zone's yearly rule still applies beyond the end of the table, so New York's gap stays on the
+// second Sunday of March.
+func TestZoneRulesApplyBeyondTable(t *testing.T) {
 	loc := mustLoad(t, "America/New_York")
 	s := cron.MustParse("30 2 * * SUN#2", loc)
 	for _, year := range []int{2099, 2100, 2101, 2499, 2500, 2501, 2899, 2900, 9999} {

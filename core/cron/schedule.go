@@ -7,31 +7,34 @@ import (
 	"time"
 )
 
-// A Schedule is a parsed expression in a time zone. It never changes and is safe for concurrent use; it must not be copied.
-// [Parse] makes it. The zero value never fires.
+// A Schedule is a parsed expression in a time zone, created by [Parse]. It is immutable and safe
+// for concurrent use, and must not be copied. The zero value never fires.
 type Schedule struct {
 	minutes   uint64 // bits 0 to 59
 	hours     uint32 // bits 0 to 23
 	months    uint16 // bits 1 to 12
-	daily     bool   // it fires on every day: no date need be computed
+	daily     bool   // every day matches, so searches can skip the date calculation
 	fixed     bool
 	*calendar // nil in the zero Schedule
 
 	expr string // in normal form
 
-	print atomic.Uint64 // see Fingerprint; 0 until it was asked for
+	fingerprint atomic.Uint64 // cached result of computeFingerprint; 0 until first used
 }
 
-// Parse reads an expression, which means times in a location. The package documentation has the syntax.
+// Parse parses an expression whose times are in loc. The package documentation describes the
+// syntax.
 //
-// Every error is a [*ParseError]. An expression that can never fire is refused with one that wraps [ErrNever]: there is no such
-// date, or, for a job that follows real time, the location's clock changes swallow each of its firings in the 40 years from 2025 on.
+// Every error is a [*ParseError]. The error wraps [ErrNever] if the expression can never fire,
+// either because its date does not exist or, for an interval job, because the location's clock
+// changes skip every firing in the 40 years from 2025.
 //
-// time.Local is taken, but means what each machine is set to: instances that must agree should name their zone.
+// time.Local is accepted, but it differs between machines. Instances that must agree should name
+// their zone.
 func Parse(expr string, loc *time.Location) (*Schedule, error) {
 	p := parser{expr: expr}
 	if loc == nil {
-		return nil, p.fail(0, "the location is nil", "pass time.UTC or what time.LoadLocation gave")
+		return nil, p.fail(0, "the location is nil", "pass time.UTC or the result of time.LoadLocation")
 	}
 	fields, err := p.parse()
 	if err != nil {
@@ -40,20 +43,20 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 	s := &Schedule{expr: normalForm(&fields, expr)}
 	s.compile(&fields, loc)
 	if !s.days.fires(s.months) {
-		return nil, p.never("none of its months has such a day", "correct the day-of-month or the month field")
+		return nil, p.neverFiresError("none of its months has such a day", "correct the day-of-month or the month field")
 	}
 	if !s.fixed {
-		if _, ok := s.next(printFrom); !ok {
-			return nil, p.never(fmt.Sprintf("in %s the clock is put forward over each of its times", loc),
-				"choose another hour, or name hours and minutes without * and /: such a job makes up for skipped times")
+		if _, ok := s.next(fingerprintFrom); !ok {
+			return nil, p.neverFiresError(fmt.Sprintf("in %s clock changes skip all of its times", loc),
+				"choose another hour, or write the hours and minutes without * and /, so that a skipped time runs after the gap")
 		}
 	}
 	s.minGap = s.nominalGap()
-	s.calendar = s.calendar.shared()
+	s.calendar = s.calendar.intern()
 	return s, nil
 }
 
-// MustParse is [Parse] for expressions in the source of a program: it panics if there is an error.
+// MustParse is like [Parse] but panics on error. It is intended for constant expressions.
 func MustParse(expr string, loc *time.Location) *Schedule {
 	s, err := Parse(expr, loc)
 	if err != nil {
@@ -62,9 +65,10 @@ func MustParse(expr string, loc *time.Location) *Schedule {
 	return s
 }
 
-// String gives the expression in a normal form and the name of the location, such as "30 2 * * 1-5 Europe/Athens". It is the same
-// on each instance, and the expression in it parses to an equal schedule. Numbers stand for names, lists are sorted, macros
-// and ? are spelled out, and a seconds field that says 0 is left out.
+// String returns the normalized expression followed by the location's name, such as "30 2 * * 1-5
+// Europe/Athens". The result is the same on every instance, and its expression parses to an equal
+// schedule. Normalization replaces names with numbers, sorts lists, expands macros, replaces ? with
+// *, and omits a seconds field of 0.
 func (s *Schedule) String() string {
 	if s.calendar == nil {
 		return "never"
@@ -109,15 +113,15 @@ func (s *Schedule) lastTime() int {
 	return (bits.Len32(s.hours)-1)*3600 + (bits.Len64(s.minutes)-1)*60 + bits.Len64(s.seconds) - 1
 }
 
-// add takes L, W and # into the rule.
+// add adds an L, W or # item to the rule, and ignores other items.
 func (r *dayRule) add(it item) {
 	switch it.kind {
 	case kindLast:
 		r.last |= 1 << it.lo
 	case kindNearest:
 		r.near |= 1 << it.lo
-	case kindLastBiz:
-		r.lastBiz = true
+	case kindLastWorkday:
+		r.lastWorkday = true
 	case kindLastDow:
 		r.lastDow |= 1 << it.lo
 	case kindNthDow:
@@ -125,7 +129,7 @@ func (r *dayRule) add(it item) {
 	}
 }
 
-// setOf gives the set of values of a field; L, W and # add none.
+// setOf returns the values of a field as a bit set, ignoring L, W and # items.
 func setOf(field int, items []item) uint64 {
 	f := &fieldSpecs[field]
 	var set uint64

@@ -16,13 +16,14 @@ import (
 )
 
 var (
-	full = flag.Bool("cron.full", false, "compare with the oracle by five expressions at each clock change, not by one")
+	full = flag.Bool("cron.full", false, "compare with the oracle using five expressions per clock change instead of one")
 	seed = flag.Uint64("cron.seed", 1, "seed of the random expressions")
 )
 
-// TestAgainstOracle compares Next and Prev with the oracle around every clock change from 1975 to 2040, in every zone of each tz
-// database on this machine: by one random expression at each change, or by five with -cron.full. Which ones depends on the seed,
-// the zone and the change alone.
+// TestAgainstOracle compares Next and Prev with the oracle around every clock change from 1975 to
+// 2040, in every zone of each tz database on this machine. It uses one random expression per
+// change, or five with -cron.full. The expressions depend only on the seed, the zone and the
+// change.
 func TestAgainstOracle(t *testing.T) {
 	each := 1
 	if *full {
@@ -55,7 +56,8 @@ func TestAgainstOracle(t *testing.T) {
 	}
 }
 
-// compareAround compares so many random expressions around a clock change by minutes, and around some by seconds.
+// compareAround compares the given number of random expressions around a clock change at minute
+// resolution, and around some changes also at second resolution.
 func compareAround(t *testing.T, rng *rand.Rand, loc *time.Location, change time.Time, each int) (firings int) {
 	const day = 24 * time.Hour
 	ticks := walkClock(loc, change.Add(-3*day), change.Add(3*day), time.Minute)
@@ -120,7 +122,7 @@ func nth(want []int64, i int, loc *time.Location) string {
 	return stamp(want[i], loc)
 }
 
-// randomExpr writes an expression that has a good chance to fire near a local time.
+// randomExpr returns an expression that is likely to fire near the given local time.
 func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 	pick := func(choices ...string) string { return choices[rng.IntN(len(choices))] }
 	around := func(value, spread, lowest, count int) string {
@@ -138,7 +140,7 @@ func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 	month := pick("*", "*", "*", around(int(near.Month()), 1, 1, 12), "OCT-MAR", "*/2")
 	dow := pick("*", "*", "*", "?", around(int(near.Weekday()), 1, 0, 7), "SAT-MON", "5-7", "SUN", "0#1,0#2", "7L", "MON-FRI", "*/2")
 	if month != "*" {
-		dom = "*" // some dates never come
+		dom = "*" // avoid dates that do not exist
 	}
 	fields := []string{minute, hour, dom, month, dow}
 	if seconds {
@@ -147,8 +149,8 @@ func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 	return strings.Join(fields, " ")
 }
 
-// TestOracleSeesFaults makes sure that the comparison can fail: an oracle that is told to take a fixed job for an interval job, or
-// the other way round, must disagree with the package around a clock change.
+// TestOracleSeesFaults verifies that the comparison can fail: an oracle that treats a fixed job as
+// an interval job, or the reverse, must disagree with the package around a clock change.
 func TestOracleSeesFaults(t *testing.T) {
 	loc := mustLoad(t, "America/New_York")
 	for _, expr := range []string{"30 2 * * *", "*/30 2 * * *", "30 1 * * *", "*/30 1 * * *"} {
@@ -170,7 +172,7 @@ func TestOracleSeesFaults(t *testing.T) {
 			differ = differ || !slices.Equal(got, wrong)
 		}
 		if !differ {
-			t.Errorf("%q: the wrong oracle was not noticed", expr)
+			t.Errorf("%q: the deliberately wrong oracle agrees with the package", expr)
 		}
 	}
 }

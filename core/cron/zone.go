@@ -10,40 +10,45 @@ import (
 	"weak"
 )
 
-// A segment is a stretch of real time in which a zone's offset stays the same.
+// A segment is a period of real time during which a zone's UTC offset is constant.
 type segment struct {
 	start, end int64 // Unix seconds, [start, end)
 	offset     int64 // seconds east of UTC
 
-	// from is the first civil second that fixed jobs take from this segment: the one after the last that any earlier segment
-	// showed. After a gap it is the first skipped civil second, after an overlap the first that comes only once. So the windows
-	// [from, end+offset) of all segments tile the civil line: each civil second belongs to one, whatever the clock did.
+	// from is the first civil second that this segment owns for fixed jobs: the first that no
+	// earlier segment displayed. After a gap, it is the first skipped civil second. After an
+	// overlap, it is the first civil second that is not repeated. The windows [from, end+offset) of
+	// all segments therefore partition civil time: every civil second belongs to exactly one
+	// segment.
 	from int64
 }
 
-// instant maps a civil second of this segment's window to real time: a skipped one to the first instant after the gap.
+// instant maps a civil second in the segment's window to real time. A skipped civil second maps to
+// the first instant after the gap.
 func (g segment) instant(civil int64) int64 { return max(civil-g.offset, g.start) }
 
-// A zone is the table of a location's segments, with neighbours of equal offset merged. It is made once per location and shared:
-// asking the location each time is several times slower where its rules come from the footer of the zone file.
+// A zone is the table of a location's segments, in which adjacent segments with the same offset are
+// merged. It is built once per location and shared, because querying a time.Location is several
+// times slower for the years whose rules come from the zone file's footer.
 type zone struct {
 	segments []segment
 	horizon  int64    // from here on the table repeats every 400 years
-	index    []uint32 // the segment in which each stretch of 1<<indexShift seconds since 1970 begins
+	index    []uint32 // for each bucket of 1<<indexShift seconds since 1970, the segment in which the bucket starts
 }
 
-// indexShift makes stretches of 194 days: few have more than one clock change.
+// indexShift gives buckets of 194 days, so few buckets contain more than one clock change.
 const indexShift = 24
 
-// The table reaches from the beginning of time to repeatUntil. Explicit transitions of the tz database end before repeatFrom
-// (the last are Morocco's, in 2087); from there on zones follow a yearly rule, and the Gregorian calendar, weekdays included,
-// repeats every 400 years.
+// The table covers all time up to repeatUntil. The explicit transitions of the tz database end
+// before repeatFrom (the last are Morocco's, in 2087). After that, zones follow a yearly rule, and
+// the Gregorian calendar, including weekdays, repeats every 400 years.
 var (
 	repeatFrom  = time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).Unix()
 	repeatUntil = repeatFrom + cycleSeconds
 )
 
-// forever stands for an end that never comes; small enough that adding offsets and spans can't overflow.
+// forever represents an infinite bound. It is small enough that adding offsets and spans cannot
+// overflow.
 const forever = int64(1) << 50
 
 // zones holds the tables of the locations that are still in use.
@@ -54,22 +59,22 @@ func zoneOf(loc *time.Location) *zone {
 	if z, ok := zones.Load(key); ok {
 		return z.(*zone)
 	}
-	z, loaded := zones.LoadOrStore(key, shared(newZone(loc)))
+	z, loaded := zones.LoadOrStore(key, internZone(newZone(loc)))
 	if !loaded {
 		runtime.AddCleanup(loc, func(k weak.Pointer[time.Location]) { zones.Delete(k) }, key)
 	}
 	return z.(*zone)
 }
 
-// tables finds a table by its hash, so that equal locations share one: each call of time.LoadLocation gives another, and a table
-// takes up to some 40 KB.
+// tables maps a hash to a zone table, so that equal locations share one table. Every call of
+// time.LoadLocation returns a new Location, and a table takes up to about 40 KB.
 var (
 	tables    sync.Map // uint64 -> weak.Pointer[zone]
 	tableSeed = maphash.MakeSeed()
 )
 
-// shared gives the table that is equal to z and in use, or z.
-func shared(z *zone) *zone {
+// internZone returns an existing table that equals z, or else registers and returns z.
+func internZone(z *zone) *zone {
 	var h maphash.Hash
 	h.SetSeed(tableSeed)
 	for _, g := range z.segments {
@@ -103,7 +108,7 @@ func newZone(loc *time.Location) *zone {
 		}
 		z.segments = append(z.segments, g)
 	}
-	z.segments = append([]segment(nil), z.segments...) // drop the spare capacity: the table stays for long
+	z.segments = append([]segment(nil), z.segments...) // drop the spare capacity, because the table is long-lived
 	if z.segments[len(z.segments)-1].end != forever {
 		z.horizon = repeatUntil
 	}
@@ -115,7 +120,8 @@ func newZone(loc *time.Location) *zone {
 	return z
 }
 
-// probe gives the offset at an instant and an instant after it up to which the offset surely holds.
+// probe returns the UTC offset at the instant at, and a later instant until which that offset is
+// guaranteed to hold.
 func probe(loc *time.Location, at int64) (offset, end int64) {
 	t := time.Unix(max(at, minUnix), 0).In(loc)
 	_, o := t.Zone()
@@ -125,14 +131,15 @@ func probe(loc *time.Location, at int64) (offset, end int64) {
 	}
 	end = e.Unix()
 	if end <= at {
-		// ZoneBounds takes each year to have 365 days where a zone follows its yearly rule, so on 31 December of a leap year its
-		// end is not after t (golang/go#81583). The true end of that year is a day later.
+		// Where a zone follows its yearly rule, ZoneBounds assumes that every year has 365 days. On
+		// 31 December of a leap year it therefore returns an end that is not after t
+		// (golang/go#81583). The real end of that year is one day later.
 		end += secondsPerDay
 	}
-	return int64(o), max(end, at+1) // a boundary that does not move must never stop the walk
+	return int64(o), max(end, at+1) // always advance, so that newZone terminates
 }
 
-// at gives the segment that holds an instant.
+// at returns the segment that contains unix.
 func (z *zone) at(unix int64) segment {
 	if unix >= z.horizon {
 		shift := (unix - repeatFrom) / cycleSeconds * cycleSeconds
@@ -143,8 +150,8 @@ func (z *zone) at(unix int64) segment {
 	i := len(z.segments) - 1
 	if unix < 0 {
 		i = 0
-	} else if stretch := unix >> indexShift; stretch < int64(len(z.index)) {
-		i = int(z.index[stretch])
+	} else if bucket := unix >> indexShift; bucket < int64(len(z.index)) {
+		i = int(z.index[bucket])
 	}
 	for unix >= z.segments[i].end {
 		i++
@@ -152,7 +159,8 @@ func (z *zone) at(unix int64) segment {
 	return z.segments[i]
 }
 
-// instant maps a civil second to the real time at which a fixed job runs. The segment near is where to look first.
+// instant maps a civil second to the real time at which a fixed job runs. The search starts at the
+// segment near.
 func (z *zone) instant(civil int64, near segment) int64 {
 	g := near
 	if civil < g.from || civil >= g.end+g.offset {
@@ -167,7 +175,7 @@ func (z *zone) instant(civil int64, near segment) int64 {
 	return g.instant(civil)
 }
 
-// changes gives the segments that start in [from, until), after the one that holds from.
+// changes returns the segments that overlap [from, until).
 func (z *zone) changes(from, until int64) []segment {
 	lo := sort.Search(len(z.segments), func(i int) bool { return z.segments[i].end > from })
 	hi := sort.Search(len(z.segments), func(i int) bool { return z.segments[i].start >= until })

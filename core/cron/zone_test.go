@@ -11,8 +11,8 @@ import (
 var tableZones = []string{"UTC", "America/New_York", "Europe/Athens", "Europe/Dublin", "Australia/Lord_Howe", "America/Santiago", "Africa/Casablanca",
 	"Asia/Gaza", "Asia/Tokyo", "America/Nuuk", "Pacific/Apia", "Pacific/Kwajalein", "Africa/Monrovia", "Asia/Kathmandu"}
 
-// TestZoneTable compares the table with the location, around each change, on the last days of years and at random, before and after the
-// point from which it repeats.
+// TestZoneTable compares the table with the time.Location around each change, at the ends of years
+// and at random times, both before and after the table starts to repeat.
 func TestZoneTable(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for _, name := range tableZones {
@@ -57,7 +57,7 @@ func TestZoneTable(t *testing.T) {
 	}
 }
 
-// TestZonesAreForgotten: the table of a location goes when the location goes.
+// A location's table is freed when the location is garbage collected.
 func TestZonesAreForgotten(t *testing.T) {
 	load := func() weak.Pointer[time.Location] {
 		loc, err := time.LoadLocation("Asia/Gaza")
@@ -79,13 +79,13 @@ func TestZonesAreForgotten(t *testing.T) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatal("the table is still there")
+			t.Fatal("the table was not freed")
 		}
 		runtime.Gosched()
 	}
 }
 
-// TestEqualZonesShareATable: each call of LoadLocation gives another location.
+// Each call of LoadLocation returns a new Location, but equal locations must share one table.
 func TestEqualZonesShareATable(t *testing.T) {
 	load := func(name string) *Schedule {
 		loc, err := time.LoadLocation(name)
@@ -101,18 +101,18 @@ func TestEqualZonesShareATable(t *testing.T) {
 	if a.zone == other.zone {
 		t.Error("Athens and Helsinki have one table")
 	}
-	// The table outlives the first of its locations, and goes with the last.
+	// The table outlives its first location and is freed with the last.
 	kept := weak.Make(a.zone)
 	a, other = nil, nil
 	runtime.GC()
 	if kept.Value() == nil || b.zone != kept.Value() {
-		t.Error("the table of a location in use is gone")
+		t.Error("the table of a location in use was freed")
 	}
 	runtime.KeepAlive(b)
 	b = nil
 	for deadline := time.Now().Add(10 * time.Second); kept.Value() != nil; runtime.Gosched() {
 		if runtime.GC(); time.Now().After(deadline) {
-			t.Fatal("the table is still there")
+			t.Fatal("the table was not freed")
 		}
 	}
 }
@@ -126,13 +126,13 @@ func TestCalendar(t *testing.T) {
 		if year != y || month != int(m) || dom != d {
 			t.Fatalf("day %d is %d-%d-%d, want %s", day, year, month, dom, date)
 		}
-		if got := firstOf(year, month); got != day-dom+1 {
+		if got := monthStart(year, month); got != day-dom+1 {
 			t.Fatalf("%d-%d begins on day %d, want %d", year, month, got, day-dom+1)
 		}
 		if got := weekdayOf(day); got != int(date.Weekday()) {
 			t.Fatalf("day %d is weekday %d, want %s", day, got, date.Weekday())
 		}
-		if got, want := lengthOf(year, month), time.Date(y, m+1, 0, 0, 0, 0, 0, time.UTC).Day(); got != want {
+		if got, want := daysInMonth(year, month), time.Date(y, m+1, 0, 0, 0, 0, 0, time.UTC).Day(); got != want {
 			t.Fatalf("%d-%d has %d days, want %d", year, month, got, want)
 		}
 	}

@@ -14,8 +14,9 @@ import (
 	_ "time/tzdata" // so that the named zones of the tests exist on every machine
 )
 
-// A zoneSource is one copy of the tz database. Two are tested because they are compiled differently: Go's own leaves years after
-// 2007 or so to the rule in the file's footer, those of most systems list every change up to 2037.
+// A zoneSource is one copy of the tz database. Two copies are tested because they are compiled
+// differently: Go's copy uses the footer rule for years after about 2007, while most system copies
+// list every transition up to 2037.
 type zoneSource struct {
 	name  string
 	zones []namedZone
@@ -34,7 +35,8 @@ func (z namedZone) load(t testing.TB) *time.Location {
 	return loc
 }
 
-// zoneSources gives the copies that this machine has, without zones that are other names of an earlier one.
+// zoneSources returns the copies on this machine, omitting zones that are aliases of an earlier
+// zone.
 func zoneSources(t testing.TB) []zoneSource {
 	var sources []zoneSource
 	if s := systemZones(t); len(s.zones) > 0 {
@@ -61,10 +63,10 @@ func systemZones(t testing.TB) zoneSource {
 	s, seen := zoneSource{name: "system"}, map[string]bool{}
 	_ = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
-			return nil // no such directory: no such source
+			return nil // this machine has no system tz database
 		}
 		if d.IsDir() {
-			if d.Name() == "right" || d.Name() == "posix" { // with leap seconds, which Go does not know; the same again
+			if d.Name() == "right" || d.Name() == "posix" { // "right" has leap seconds, which Go does not support, and "posix" is a duplicate
 				return fs.SkipDir
 			}
 			return nil
@@ -105,7 +107,8 @@ func bundledZones(t testing.TB) zoneSource {
 	return s
 }
 
-// transitions gives the instants from 1975 to 2040 at which the zone's offset changes, found by bisection from day to day.
+// transitions returns the instants from 1975 to 2040 at which the zone's offset changes. It checks
+// each day and bisects those with a change.
 func transitions(loc *time.Location) []time.Time {
 	offset := func(unix int64) int {
 		_, o := time.Unix(unix, 0).In(loc).Zone()

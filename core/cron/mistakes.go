@@ -7,10 +7,12 @@ import (
 	"unicode/utf8"
 )
 
-// What people copy from elsewhere is named for what it is: a hint that only tells the rule of a field leads from one mistake into
-// another, up to an expression that parses and means something else.
+// This file recognizes common mistakes in expressions that were copied from elsewhere, and reports
+// each one specifically. A generic hint about a field's syntax could lead the user to an expression
+// that parses but means something else.
 
-// lookalikes are the characters that word processors, web pages and keyboards put in the place of an expression's own.
+// lookalikes lists characters that word processors, web pages and keyboards substitute for the
+// ASCII characters of an expression.
 var lookalikes = []struct{ chars, hint string }{
 	{"\u2010\u2011\u2012\u2013\u2014\u2015\u2212\ufe63\uff0d", "write -, the plain hyphen"},
 	{"\u2217\u204e\u2731\u066d\uff0a", "write *"},
@@ -19,13 +21,13 @@ var lookalikes = []struct{ chars, hint string }{
 	{"\u201c\u201d\u201e\u00ab\u00bb\u2018\u2019", "leave the quotes out"},
 }
 
-// foreign says of the character at a place of the expression that no expression has it.
-func (p *parser) foreign(at int) error {
+// invalidCharError returns the error for the invalid character at offset at.
+func (p *parser) invalidCharError(at int) error {
 	r, size := utf8.DecodeRuneInString(p.expr[at:])
 	hint := "remove it; an expression is plain ASCII"
 	switch {
 	case r == utf8.RuneError && size == 1:
-		return p.fail(at, "a byte that is no UTF-8", "save the text as UTF-8; an expression is plain ASCII")
+		return p.fail(at, "a byte is not valid UTF-8", "save the text as UTF-8; an expression is plain ASCII")
 	case unicode.IsSpace(r):
 		hint = "write a plain space"
 	case r > '\uff00' && r < '\uff5f':
@@ -36,28 +38,30 @@ func (p *parser) foreign(at int) error {
 			hint = l.hint
 		}
 	}
-	return p.fail(at, fmt.Sprintf("%q (%U) is a character that no expression has", r, r), hint)
+	return p.fail(at, fmt.Sprintf("%q (%U) is not a valid character in an expression", r, r), hint)
 }
 
-// A token is a field's place in the expression.
+// A token is the byte range of a field in the expression.
 type token struct{ from, to int }
 
-// checkCommand refuses what follows the fields in a crontab: a user, a command, a comment.
+// checkCommand rejects what can follow the fields in a crontab line: a time zone, a user, a command
+// or a comment.
 func (p *parser) checkCommand(tokens []token) error {
 	for _, t := range tokens[min(fieldCount-1, len(tokens)):] {
 		word := p.expr[t.from:t.to]
-		if _, place, _ := strings.Cut(word, "/"); word == "UTC" || isLetter(word[0]) && place != "" && isLetter(place[0]) { // and not MON-FRI/2
-			return p.fail(t.from, fmt.Sprintf("the time zone, %s, is not part of an expression", short(word)), "give it as the location argument")
+		if _, place, _ := strings.Cut(word, "/"); word == "UTC" || isLetter(word[0]) && place != "" && isLetter(place[0]) { // matches Europe/Athens but not MON-FRI/2
+			return p.fail(t.from, fmt.Sprintf("the time zone, %s, is not part of an expression", truncate(word)), "give it as the location argument")
 		}
 		if isCommand(word) {
-			return p.fail(t.from, fmt.Sprintf("%q is no field: a command, a user or a comment is no part of an expression", short(word)),
+			return p.fail(t.from, fmt.Sprintf("%q is not a field: a command, a user or a comment is not part of an expression", truncate(word)),
 				fmt.Sprintf("write %q", strings.TrimSpace(p.expr[tokens[0].from:t.from])))
 		}
 	}
 	return nil
 }
 
-// isCommand tells a word of a command line from a field, also from a wrong one such as MONDAY.
+// isCommand reports whether word appears to be part of a command line rather than a field. A
+// misspelled field such as MONDAY is not a command.
 func isCommand(word string) bool {
 	switch {
 	case strings.ContainsAny(word, ".$~=\"'`\\&|;<>_:%@()[]{}") || word[0] == '#':
@@ -82,35 +86,36 @@ func isName(field int, upper string) bool {
 
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' }
 
-// checkMarks refuses what quotes an expression elsewhere: in a shell, in Markdown, in the console of a cloud.
-func (p *parser) checkMarks(fields []token) error {
+// checkQuoting rejects quotes and wrappers that were copied with the expression from a shell, from
+// Markdown or from a cloud console.
+func (p *parser) checkQuoting(fields []token) error {
 	at := fields[0].from
 	text := strings.ToLower(p.expr[at:fields[min(len(fields), fieldCount-1)-1].to])
 	switch i := strings.IndexAny(text, "\"'`\\"); {
 	case i >= 0:
-		return p.fail(at+i, fmt.Sprintf("%c is no part of an expression", text[i]), "leave it out")
+		return p.fail(at+i, fmt.Sprintf("%c is not part of an expression", text[i]), "leave it out")
 	case strings.HasPrefix(text, "cron("):
-		return p.fail(at, "cron(…) is AWS's wrapping, and the last field in it a year", "write the first five fields alone; where 1 is Sunday, as at AWS, write weekdays by name")
+		return p.fail(at, "cron(…) is AWS syntax, whose last field is a year", "write only the first five fields; write weekdays by name, because AWS numbers Sunday as 1")
 	case strings.HasPrefix(text, "rate("):
 		return p.fail(at, "rate(…) is an interval, not a calendar", "use core.Every, which is aligned so that all instances agree")
 	}
 	return nil
 }
 
-// checkYear refuses six fields whose last is a year: AWS has them so, and some libraries. Read with the seconds first they would
-// fire every few minutes.
+// checkYear rejects six fields of which the last is a year, as in AWS and some libraries. Parsed
+// with the seconds first, such an expression would fire far too often.
 func (p *parser) checkYear(tokens []token) error {
 	text := func(i int) string { return p.expr[tokens[i].from:tokens[i].to] }
 	if len(tokens) != fieldCount {
 		return nil
 	}
-	year, _ := number(text(5)[:min(4, len(text(5)))])
+	year, _ := parseNumber(text(5)[:min(4, len(text(5)))])
 	if text(2) != "?" && text(4) != "?" && (year < 1970 || year > 2199) {
 		return nil
 	}
 	hint := fmt.Sprintf("leave the year out: %q", strings.Join(strings.Fields(p.expr[tokens[0].from:tokens[4].to]), " "))
 	if strings.ContainsAny(text(4), "01234567") {
-		hint += "; where 1 is Sunday, as at AWS, write weekdays by name"
+		hint += "; write weekdays by name, because AWS numbers Sunday as 1"
 	}
-	return p.fail(tokens[5].from, "the last of the six fields is a year, as AWS has it; here the first would be the second", hint)
+	return p.fail(tokens[5].from, "the last of the six fields is a year, as in AWS syntax; here six fields start with the seconds", hint)
 }
