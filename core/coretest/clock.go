@@ -7,21 +7,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 )
 
-// Clock is a clock that stands still until a test sets it. Give it to a store with
-// [WithClock], to an instance with [core.Options.Now], or to both. It is safe for
-// concurrent use; the zero value shows the zero time.
+// Clock is a fake clock that changes only when a test sets it. Pass it to a store with [WithClock],
+// to an instance with [core.Options.Now], or to both. It is safe for concurrent use. The zero value
+// reads the zero time.
 //
-// It moves no timer: an instance notices at its next one that the clock was set, at most
-// a minute later, as in production.
+// Setting a Clock does not fire timers. As in production, an instance notices the change when its
+// next timer fires, at most a minute later.
 type Clock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-// NewClock returns a clock that shows the given time.
+// NewClock returns a clock set to now.
 func NewClock(now time.Time) *Clock { return &Clock{now: now} }
 
-// Now returns what the clock shows.
+// Now returns the clock's current time.
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,18 +35,17 @@ func (c *Clock) Set(now time.Time) {
 	c.now = now
 }
 
-// Advance moves the clock on; a negative duration moves it back.
+// Advance moves the clock forward by d, or back if d is negative.
 func (c *Clock) Advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
 }
 
-// Option changes how [NewStore] makes a store.
+// Option configures [NewStore].
 type Option struct{ apply func(*model.Options) }
 
-// WithClock lets the store go by a clock of the test: it judges leases and lateness by
-// it, and every answer shows it.
+// WithClock makes the store use c to evaluate leases and lateness, and to set Now in its responses.
 func WithClock(c *Clock) Option {
 	return Option{func(o *model.Options) { o.Now = c.Now }}
 }

@@ -65,7 +65,7 @@ func TestRunSlot(t *testing.T) {
 	}
 }
 
-// TestRunSlotInRealTime: it does not wait for the slot.
+// Outside a synctest bubble, RunSlot must not wait for the slot's time.
 func TestRunSlotInRealTime(t *testing.T) {
 	begin := time.Now()
 	for _, at := range []time.Time{slot, slot.AddDate(50, 0, 0), time.Date(1960, 1, 1, 0, 0, 0, 0, time.UTC)} {
@@ -74,7 +74,7 @@ func TestRunSlotInRealTime(t *testing.T) {
 			t.Errorf("slot %v: %+v, %v", at, res, err)
 		}
 	}
-	if took := time.Since(begin); took > 10*time.Second { // some milliseconds on an idle machine
+	if took := time.Since(begin); took > 10*time.Second { // takes milliseconds on an idle machine
 		t.Errorf("three slots took %v", took)
 	}
 }
@@ -106,7 +106,7 @@ func TestRunSlotIsStopped(t *testing.T) {
 	})
 }
 
-func TestRunSlotRefuses(t *testing.T) {
+func TestRunSlotRejectsInvalidInput(t *testing.T) {
 	nop := func(context.Context, core.Run) error { return nil }
 	good := core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop}
 	for _, tt := range []struct {
@@ -118,8 +118,8 @@ func TestRunSlotRefuses(t *testing.T) {
 	}{
 		{"no handler", core.Job{Name: "job", Schedule: core.Every(time.Hour)}, slot, 1, "handler is nil"},
 		{"a broken rule", core.Job{Name: "job", Schedule: core.Every(time.Hour), Handler: nop, Timing: core.Timing{Jitter: time.Hour}}, slot, 1, "jitter"},
-		{"no slot", good, slot.Add(time.Minute), 1, "2026-03-01T10:01:00Z is no slot of every 1h; the ones around it are 2026-03-01T10:00:00Z and 2026-03-01T11:00:00Z"},
-		{"too late", good, time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC), 1, "2262-04-11T00:00:00Z is no slot that a scheduler plans"},
+		{"no slot", good, slot.Add(time.Minute), 1, "2026-03-01T10:01:00Z is not a slot of every 1h; the nearest slots are 2026-03-01T10:00:00Z and 2026-03-01T11:00:00Z"},
+		{"too late", good, time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC), 1, "2262-04-11T00:00:00Z is out of range"},
 		{"far too late", good, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC), 1, "years 1678 to 2262"},
 		{"too early", good, time.Date(1600, 1, 1, 0, 0, 0, 0, time.UTC), 1, "years 1678 to 2262"},
 		{"attempt 0", good, slot, 0, "attempt is 0"},
@@ -148,7 +148,7 @@ func TestRunSlotNamesAStuckHandler(t *testing.T) {
 	})
 }
 
-// TestStore: two instances share it, also through an outage.
+// Two instances share the store, including during an outage.
 func TestStore(t *testing.T) {
 	for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 		t.Run(kind.String(), func(t *testing.T) {
@@ -180,18 +180,18 @@ func TestStore(t *testing.T) {
 				if err := errors.Join(<-done, <-done); err != nil {
 					t.Error(err)
 				}
-				// Each minute until 5:00, then that of 10:00, still in time when the
-				// store was back at 10:30, and again each minute until 15:00.
+				// Expect one run per minute until 5:00, then the 10:00 slot, which is still within
+				// MaxLate when the store recovers at 10:30, and then one run per minute until
+				// 15:00.
 				if len(runs) != 11 {
-					t.Errorf("%d runs", len(runs))
+					t.Errorf("unexpected number of runs: %d", len(runs))
 				}
 			})
 		})
 	}
 }
 
-// TestClock: an instance and its store go by clocks that the test sets; the instance says
-// that they differ.
+// An instance and its store use different fake clocks, and the instance reports the skew.
 func TestClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		theirs := coretest.NewClock(time.Now())
@@ -222,7 +222,7 @@ func TestClock(t *testing.T) {
 				t.Errorf("the clocks differ by %v", e.By)
 			}
 		default:
-			t.Error("nobody says that the clocks differ")
+			t.Error("no event reported the clock skew")
 		}
 	})
 }
@@ -230,18 +230,18 @@ func TestClock(t *testing.T) {
 func TestNewStorePanics(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("a store of no kind was made")
+			t.Error("NewStore did not panic for an invalid kind")
 		}
 	}()
 	coretest.NewStore(0)
 }
 
-// TestRunSlotWithAShortMaxLate: what is late is the scheduler's matter, not the job's.
+// RunSlot ignores the job's MaxLate, because lateness does not depend on the handler.
 func TestRunSlotWithAShortMaxLate(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	var over atomic.Bool
 	defer over.Store(true)
-	for range 4 { // a machine that is so busy that every timer is late
+	for range 4 { // load the CPU so that timers fire late
 		go func() {
 			for !over.Load() {
 			}
@@ -255,7 +255,7 @@ func TestRunSlotWithAShortMaxLate(t *testing.T) {
 	}
 }
 
-// slow is a schedule on a machine that is busy.
+// slow is a schedule with a delay, to simulate a busy machine.
 type slow struct{ core.Schedule }
 
 func (s slow) String() string {
@@ -263,7 +263,7 @@ func (s slow) String() string {
 	return s.Schedule.String()
 }
 
-// TestRunSlotOnASlowMachine: the slot does not pass before the job was planned.
+// The slot must not pass before the scheduler has planned the job.
 func TestRunSlotOnASlowMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -1,20 +1,20 @@
-// Package coretest helps to test jobs and the services that run them. It imports
-// the standard library and package core only.
+// Package coretest helps to test jobs and the services that run them. It depends only on
+// the standard library and on core and its subpackages.
 //
-// # One run
+// # Testing a handler
 //
-// [RunSlot] executes a job's handler for one slot as a scheduler would: with a
-// [core.Run], the job's timeout, panics recovered, and the same judgement of what
-// the handler returns. It is the test of what a job does.
+// [RunSlot] executes a job's handler for one slot as a scheduler would: it passes a
+// [core.Run], applies the job's timeout, recovers panics, and classifies the handler's
+// result in the same way.
 //
-// # A service
+// # Testing a service
 //
-// [NewStore] is a store in memory. Give it to [core.New] in the place of the
-// plugin, as many times as the service has instances.
+// [NewStore] returns an in-memory store. Pass it to [core.New] instead of a plugin. To
+// test several instances, pass the same store to each.
 //
-// Inside of testing/synctest everything runs on virtual time: the scheduler, the
-// store's clock, and the handlers' timers. A test of a nightly job takes no
-// longer than its handler:
+// Inside a testing/synctest bubble, the scheduler, the store's clock and the handlers'
+// timers all use virtual time, so a test of a nightly job takes no longer than its
+// handler:
 //
 //	synctest.Test(t, func(t *testing.T) {
 //		s, _ := core.New(coretest.NewStore(store.KindLease), core.Options{})
@@ -29,12 +29,13 @@
 //		}
 //	})
 //
-// Virtual time begins at midnight of 2000-01-01, UTC, and moves only while every
-// goroutine of the test waits for another, a timer or a channel; a handler that
-// waits for the network stops it.
+// Virtual time starts at midnight UTC on 2000-01-01. It advances only while every
+// goroutine in the bubble is blocked on another goroutine, a timer or a channel, so it
+// stands still while a handler waits for the network.
 //
 // # Clocks
 //
-// A [Clock] is one that the test sets: the store's ([WithClock]), to let a lease end or
-// to be off, or an instance's ([core.Options.Now]), to differ from the store's.
+// A [Clock] is a fake clock. Use it as the store's clock ([WithClock]) to expire a lease
+// or to simulate a wrong clock, or as an instance's clock ([core.Options.Now]) to simulate
+// skew between the instance and the store.
 package coretest

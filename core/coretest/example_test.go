@@ -11,8 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The test of what a job does: its handler runs for one slot, and for the second
-// attempt of one.
+// This example tests a handler by running the first and the second attempt of one slot.
 func ExampleRunSlot() {
 	job := core.Job{
 		Name:     "report",
@@ -38,8 +37,8 @@ func ExampleRunSlot() {
 	// failed half of it was sent already <nil>
 }
 
-// The store's clock is the test's: a lease ends when the test says so, and another
-// instance takes the run over.
+// This example advances the store's clock until a lease expires, so that another instance can take
+// the run over.
 func ExampleWithClock() {
 	slot := time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
 	clock := coretest.NewClock(slot)

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Store is a store in memory, which follows the protocol to the letter and
-// remembers for ever. It is safe for concurrent use; nothing outlives it.
+// Store is an in-memory store that implements the protocol exactly and has an unlimited memory
+// window. It is safe for concurrent use and needs no cleanup.
 type Store struct {
 	st   *model.Store
 	down atomic.Bool
@@ -23,9 +23,8 @@ var (
 	_ store.Pauser       = (*Store)(nil)
 )
 
-// NewStore returns an empty store of the kind, on the wall clock (in a synctest
-// bubble: on its clock) unless [WithClock] gives it another. It panics if the kind is
-// none.
+// NewStore returns an empty store of the given kind. The store uses the wall clock (virtual time in
+// a synctest bubble) unless [WithClock] sets another. NewStore panics if kind is invalid.
 func NewStore(kind store.Kind, options ...Option) *Store {
 	var o model.Options
 	switch kind {
@@ -33,7 +32,7 @@ func NewStore(kind store.Kind, options ...Option) *Store {
 	case store.KindClaimOnly:
 		o.ClaimOnly = &model.ClaimOnly{}
 	default:
-		panic(fmt.Sprintf("coretest: %v is no kind of store; use store.KindLease or store.KindClaimOnly", kind))
+		panic(fmt.Sprintf("coretest: %v is not a valid store kind; use store.KindLease or store.KindClaimOnly", kind))
 	}
 	for _, option := range options {
 		if option.apply != nil {
@@ -43,9 +42,8 @@ func NewStore(kind store.Kind, options ...Option) *Store {
 	return &Store{st: model.New(o)}
 }
 
-// SetDown takes the store away from its instances, or gives it back. While it is
-// down every call fails at once with [store.ErrNotApplied], as of a server that
-// refuses connections. Its clock goes on.
+// SetDown starts or ends a simulated outage. While the store is down, calls fail immediately with
+// [store.ErrNotApplied], as if the server refused connections. The store's clock keeps running.
 func (s *Store) SetDown(down bool) { s.down.Store(down) }
 
 var errDown = fmt.Errorf("%w: %w", store.ErrNotApplied, errors.New("coretest: the store is down"))
@@ -58,44 +56,44 @@ func unlessDown[Q, A any](s *Store, verb func(context.Context, Q) (A, error), ct
 	return verb(ctx, req)
 }
 
-// Describe works also while the store is down.
+// Describe implements [store.Store]. It succeeds even while the store is down.
 func (s *Store) Describe(ctx context.Context) (store.Description, error) {
 	d, err := s.st.Describe(ctx)
-	d.Warnings = nil // that it is for tests, whoever imports this package knows
+	d.Warnings = nil // users of this package do not need the warning that the store is only for tests
 	return d, err
 }
 
-// Claim is a verb of [store.Store].
+// Claim implements [store.Store].
 func (s *Store) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	return unlessDown(s, s.st.Claim, ctx, req)
 }
 
-// Heartbeat is a verb of [store.Store].
+// Heartbeat implements [store.Store].
 func (s *Store) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
 	return unlessDown(s, s.st.Heartbeat, ctx, req)
 }
 
-// Finish is a verb of [store.Store].
+// Finish implements [store.Store].
 func (s *Store) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
 	return unlessDown(s, s.st.Finish, ctx, req)
 }
 
-// Unfinished is a verb of [store.Store].
+// Unfinished implements [store.Store].
 func (s *Store) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	return unlessDown(s, s.st.Unfinished, ctx, req)
 }
 
-// History is a verb of [store.Store].
+// History implements [store.Store].
 func (s *Store) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
 	return unlessDown(s, s.st.History, ctx, req)
 }
 
-// Jobs recalls what the store knows of jobs, see [store.JobsRecaller].
+// Jobs implements [store.JobsRecaller].
 func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
 	return unlessDown(s, s.st.Jobs, ctx, req)
 }
 
-// Pause pauses a job, or ends its pause, see [store.Pauser].
+// Pause implements [store.Pauser].
 func (s *Store) Pause(ctx context.Context, req store.PauseRequest) (store.PauseAnswer, error) {
 	return unlessDown(s, s.st.Pause, ctx, req)
 }
