@@ -7,7 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A run from its claim to its finish, the history full.
+// BenchmarkRun measures a claim and its finish with a full history.
 func BenchmarkRun(b *testing.B) {
 	j := &Job{}
 	req := request("j", time.UnixMilli(0), 1)
@@ -24,7 +24,7 @@ func BenchmarkRun(b *testing.B) {
 	}
 }
 
-// What all but one instance get to hear.
+// BenchmarkClaimRefused measures the path that every instance except the winner takes.
 func BenchmarkClaimRefused(b *testing.B) {
 	j := &Job{}
 	req := request("j", time.UnixMilli(0), 1)
@@ -53,7 +53,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 }
 
-// Clones share the history.
+// BenchmarkClone measures Clone, which shares the history instead of copying it.
 func BenchmarkClone(b *testing.B) {
 	j := &Job{}
 	for n := range 101 {
@@ -71,7 +71,7 @@ func BenchmarkClone(b *testing.B) {
 	}
 }
 
-// Through the store: validation, lock, many jobs.
+// BenchmarkStoreClaimRefused includes the Store's overhead: validation, locking and job lookup.
 func BenchmarkStoreClaimRefused(b *testing.B) {
 	s := New(Options{Now: func() time.Time { return time.UnixMilli(0) }})
 	req := request("j", time.UnixMilli(0), 1)

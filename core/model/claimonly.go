@@ -8,26 +8,24 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// ClaimOnly says how much a claim-only store can do. The zero value remembers
-// for ever, has a clock and fences.
+// ClaimOnly configures the capabilities of a claim-only store. The zero value has an unlimited
+// memory window, a clock, and fencing tokens.
 //
-// A claim-only store decides the winner of a slot and keeps what became of it.
-// It knows no leases: a run whose runner died stays running, [Store.Heartbeat]
-// and [Store.Unfinished] are unsupported, and overlap, after and max attempts
-// are not looked at. Nor is a newer slot: it may grant slots in any order.
-// Lateness is judged if it has a clock. A won slot's lease left is 0. A claim id
-// is compared with the one that won the slot, and with nothing else: it is never
+// A claim-only store decides which instance wins a slot and records the outcome. It has no leases:
+// a run whose instance died stays running, [Store.Heartbeat] and [Store.Unfinished] are
+// unsupported, and Left is 0 in a grant. It does not apply Overlap or MaxAttempts, never grants a
+// second attempt, and may grant slots in any order. It checks lateness only if it has a clock. It
+// compares a claim ID only with the ID that won the same slot, so it never refuses an ID as
 // invalid.
 type ClaimOnly struct {
-	// Memory bounds how long a granted slot is remembered, by age since the
-	// grant, by count of the job's later grants, or both (what ends first).
-	// Without bounds it is for ever. What is forgotten is not in the history
-	// either.
+	// Memory limits how long a granted slot is remembered: by the time since the grant, by the
+	// number of later grants of the job, or by whichever limit is reached first. Without limits,
+	// slots are remembered forever. A forgotten slot also disappears from the history.
 	Memory store.Memory
-	// NoClock: answers carry no now, history no times, and Late and Early are
-	// not judged. Memory is still measured on the store's Now.
+	// NoClock simulates a store without a readable clock: responses have no Now, history has no
+	// times, and no claim is late or early. Memory is still measured by [Options.Now].
 	NoClock bool
-	// NoFence: all tokens are 0, and Finish tells the winner by its claim id.
+	// NoFence disables fencing: all tokens are 0, and Finish identifies the winner by its claim ID.
 	NoFence bool
 }
 
@@ -39,81 +37,81 @@ func (c *ClaimOnly) memory() store.Memory {
 	return m
 }
 
-// shown is what the store tells of a time; c is nil for a lease store.
-func (c *ClaimOnly) shown(now int64) int64 {
+// reportedTime returns now, or 0 if the store has no clock. c is nil for a lease store.
+func (c *ClaimOnly) reportedTime(now int64) int64 {
 	if c != nil && c.NoClock {
 		return 0
 	}
 	return now
 }
 
-// taken is what a claim-only store remembers of one job.
-type taken struct {
+// claimOnlyJob is the state of one job in a claim-only store.
+type claimOnlyJob struct {
 	ClaimOnly
-	do          *takenSteps
-	also        *bends // those that both kinds have in common
+	hooks       *claimOnlyHooks
+	commonHooks *jobHooks // the hooks that apply to both kinds of store
 	memory      store.Memory
 	granted     bool
 	lastToken   store.Token
 	historySize int
 	fingerprint string
-	runs        []*takenRun // in the order of their grants
-	bySlot      map[int64]*takenRun
+	runs        []*claimOnlyRun // in the order of their grants
+	bySlot      map[int64]*claimOnlyRun
 }
 
-// takenRun is one granted slot.
-type takenRun struct {
+// claimOnlyRun is one granted slot.
+type claimOnlyRun struct {
 	id store.ClaimID
-	at int64 // of the grant, on the store's clock also if that isn't shown
+	at int64 // time of the grant by the store's clock, even with NoClock
 	store.Attempt
 	schedule string
 }
 
-// takenSteps are to a claim-only store what steps are to a lease store.
-type takenSteps struct {
+// claimOnlyHooks are the steps of a claimOnlyJob that a fault can replace.
+type claimOnlyHooks struct {
 	memory   func(declared store.Memory) store.Memory
-	runs     func(memory, historySize int) int // how many are remembered; 0 for all
-	winner   func(r *takenRun, id store.ClaimID, instance string) bool
-	finish   func(t *taken, r *takenRun, req *store.FinishRequest) bool // may it?
-	record   func(r *takenRun, o store.Outcome, now int64, text string)
+	runs     func(memory, historySize int) int // number of runs to remember; 0 means all
+	winner   func(r *claimOnlyRun, id store.ClaimID, instance string) bool
+	finish   func(t *claimOnlyJob, r *claimOnlyRun, req *store.FinishRequest) bool // reports whether req may finish r
+	record   func(r *claimOnlyRun, o store.Outcome, now int64, text string)
 	cutError func(text string) string
-	endedAs  func(r *takenRun, o store.Outcome) bool
-	listed   func(r *takenRun) bool
+	endedAs  func(r *claimOnlyRun, o store.Outcome) bool
+	listed   func(r *claimOnlyRun) bool
 }
 
-var takenTruth = takenSteps{
+var referenceClaimOnlyHooks = claimOnlyHooks{
 	memory: func(m store.Memory) store.Memory { return m },
 	runs:   func(memory, _ int) int { return memory },
-	winner: func(r *takenRun, id store.ClaimID, instance string) bool {
+	winner: func(r *claimOnlyRun, id store.ClaimID, instance string) bool {
 		return r.id == id && r.Instance == instance
 	},
-	finish: func(t *taken, r *takenRun, req *store.FinishRequest) bool {
+	finish: func(t *claimOnlyJob, r *claimOnlyRun, req *store.FinishRequest) bool {
 		if t.NoFence {
 			return req.Token == 0 && r.id == req.ID
 		}
 		return r.Token == req.Token
 	},
-	record: func(r *takenRun, o store.Outcome, now int64, text string) {
+	record: func(r *claimOnlyRun, o store.Outcome, now int64, text string) {
 		r.Status, r.EndedAt, r.Error = o.Status(), now, text
 	},
 	cutError: store.CutError,
-	endedAs:  func(r *takenRun, o store.Outcome) bool { return r.Status == o.Status() },
-	listed:   func(*takenRun) bool { return true },
+	endedAs:  func(r *claimOnlyRun, o store.Outcome) bool { return r.Status == o.Status() },
+	listed:   func(*claimOnlyRun) bool { return true },
 }
 
-func newTaken(c ClaimOnly, f Fault) *taken {
-	do := &takenRules[f]
-	return &taken{ClaimOnly: c, do: do, also: &jobBends[f], memory: do.memory(c.memory()), bySlot: map[int64]*takenRun{}}
+func newClaimOnlyJob(c ClaimOnly, f Fault) *claimOnlyJob {
+	hooks := &claimOnlyHooksByFault[f]
+	return &claimOnlyJob{ClaimOnly: c, hooks: hooks, commonHooks: &jobHooksByFault[f], memory: hooks.memory(c.memory()), bySlot: map[int64]*claimOnlyRun{}}
 }
 
-func (t *taken) used() bool { return t.granted }
+func (t *claimOnlyJob) used() bool { return t.granted }
 
-// holds: a claim id is compared with the one that won the slot, and with nothing else.
-func (t *taken) holds(store.ClaimID) bool { return false }
+// holds always returns false, because a claim-only store does not refuse reused claim IDs.
+func (t *claimOnlyJob) holds(store.ClaimID) bool { return false }
 
-func (t *taken) clone() state {
+func (t *claimOnlyJob) clone() jobData {
 	c := *t
-	c.runs, c.bySlot = nil, map[int64]*takenRun{}
+	c.runs, c.bySlot = nil, map[int64]*claimOnlyRun{}
 	for _, r := range t.runs {
 		r := *r
 		c.runs, c.bySlot[r.Slot] = append(c.runs, &r), &r
@@ -121,27 +119,27 @@ func (t *taken) clone() state {
 	return &c
 }
 
-// Claim grants the slot to the first who asks.
-func (t *taken) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+// Claim grants the slot to the first claim for it.
+func (t *claimOnlyJob) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	t.forget(now)
-	req = t.also.ask(req)
+	req = t.commonHooks.rewriteClaim(req)
 	r := t.bySlot[req.Slot]
-	a := t.judge(r, now, &req)
-	a.Fingerprint, a.Now = t.fingerprint, t.shown(now)
+	a := t.evaluateClaim(r, now, &req)
+	a.Fingerprint, a.Now = t.fingerprint, t.reportedTime(now)
 	if t.granted {
 		t.fingerprint, t.historySize = req.Fingerprint, req.HistorySize
 	}
 	return a, nil
 }
 
-func (t *taken) judge(r *takenRun, now int64, req *store.ClaimRequest) store.ClaimAnswer {
+func (t *claimOnlyJob) evaluateClaim(r *claimOnlyRun, now int64, req *store.ClaimRequest) store.ClaimAnswer {
 	switch {
-	case r != nil && t.do.winner(r, req.ID, req.Instance) && r.Status == store.StatusRunning:
+	case r != nil && t.hooks.winner(r, req.ID, req.Instance) && r.Status == store.StatusRunning:
 		return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: r.Token}
 	case r != nil:
 		return store.ClaimAnswer{Verdict: store.VerdictFinished, Status: r.Status}
 	case req.After > 0:
-		// The claim says itself that the slot was granted; it was forgotten.
+		// The claim names an earlier attempt, so the slot was granted and has been forgotten.
 		return store.ClaimAnswer{Verdict: store.VerdictFinished}
 	case !t.NoClock:
 		if a, refused := rules.Lateness(now, req); refused {
@@ -149,9 +147,9 @@ func (t *taken) judge(r *takenRun, now int64, req *store.ClaimRequest) store.Cla
 		}
 	}
 	t.granted, t.lastToken = true, max(t.lastToken+1, store.Token(now))
-	r = &takenRun{id: req.ID, at: now, Attempt: store.Attempt{
+	r = &claimOnlyRun{id: req.ID, at: now, Attempt: store.Attempt{
 		Slot: req.Slot, Attempt: 1, Token: t.lastToken, Instance: req.Instance, Reason: req.Reason,
-		Status: store.StatusRunning, StartedAt: t.shown(now), ByHand: req.ByHand,
+		Status: store.StatusRunning, StartedAt: t.reportedTime(now), ByHand: req.ByHand,
 	}, schedule: req.Schedule}
 	if t.NoFence {
 		r.Token = 0
@@ -162,30 +160,30 @@ func (t *taken) judge(r *takenRun, now int64, req *store.ClaimRequest) store.Cla
 	return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: r.Token}
 }
 
-// Finish adds the outcome to the record, if the token, or where there is none
-// the claim id, is the winner's.
-func (t *taken) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
+// Finish records the outcome if the request has the winner's token or, with NoFence, the winner's
+// claim ID.
+func (t *claimOnlyJob) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
 	t.forget(now)
-	a := store.FinishAnswer{Now: t.shown(now)}
+	a := store.FinishAnswer{Now: t.reportedTime(now)}
 	r := t.bySlot[req.Slot]
 	switch {
-	case r == nil || !t.do.finish(t, r, &req):
+	case r == nil || !t.hooks.finish(t, r, &req):
 	case r.Status == store.StatusRunning:
-		t.do.record(r, req.Outcome, t.shown(now), t.do.cutError(req.Error))
+		t.hooks.record(r, req.Outcome, t.reportedTime(now), t.hooks.cutError(req.Error))
 		a.Recorded = true
 	default:
-		a.Recorded = t.do.endedAs(r, req.Outcome)
+		a.Recorded = t.hooks.endedAs(r, req.Outcome)
 	}
 	return a
 }
 
 // History returns a page of the runs that are remembered.
-func (t *taken) History(now int64, req store.HistoryRequest) (store.HistoryAnswer, error) {
+func (t *claimOnlyJob) History(now int64, req store.HistoryRequest) (store.HistoryAnswer, error) {
 	t.forget(now)
-	runs := slices.DeleteFunc(slices.Clone(t.runs), func(r *takenRun) bool { return !t.do.listed(r) })
-	slices.SortFunc(runs, func(a, b *takenRun) int { return cmp.Compare(b.Slot, a.Slot) })
+	runs := slices.DeleteFunc(slices.Clone(t.runs), func(r *claimOnlyRun) bool { return !t.hooks.listed(r) })
+	slices.SortFunc(runs, func(a, b *claimOnlyRun) int { return cmp.Compare(b.Slot, a.Slot) })
 	runs = runs[:min(len(runs), t.historySize)]
-	return page(t.also, t.shown(now), req, func(yield func(store.Attempt) bool) {
+	return historyPage(t.commonHooks, t.reportedTime(now), req, func(yield func(store.Attempt) bool) {
 		for _, r := range runs {
 			if !yield(r.Attempt) {
 				return
@@ -194,24 +192,23 @@ func (t *taken) History(now int64, req store.HistoryRequest) (store.HistoryAnswe
 	})
 }
 
-// State says what is remembered of the newest slot. Of leases a claim-only store knows
-// nothing.
-func (t *taken) State(now int64) store.JobState {
+// State returns the job's state, based on the newest remembered slot. The lease fields are zero.
+func (t *claimOnlyJob) State(now int64) store.JobState {
 	t.forget(now)
 	if len(t.runs) == 0 {
 		return store.JobState{}
 	}
-	last := slices.MaxFunc(t.runs, func(a, b *takenRun) int { return cmp.Compare(a.Slot, b.Slot) })
+	last := slices.MaxFunc(t.runs, func(a, b *claimOnlyRun) int { return cmp.Compare(a.Slot, b.Slot) })
 	return store.JobState{
 		Granted: true, Newest: last.Slot, Last: last.Attempt, Schedule: last.schedule,
 		Fingerprint: t.fingerprint, HistorySize: t.historySize,
 	}
 }
 
-// forget drops what the memory does not reach any more.
-func (t *taken) forget(now int64) {
-	window, most := rules.MS(t.memory.Window), t.do.runs(t.memory.Runs, t.historySize)
-	for len(t.runs) > 0 && (window > 0 && now-t.runs[0].at >= window || most > 0 && len(t.runs) > most) {
+// forget drops the runs that are outside the memory window.
+func (t *claimOnlyJob) forget(now int64) {
+	window, maxRuns := rules.MS(t.memory.Window), t.hooks.runs(t.memory.Runs, t.historySize)
+	for len(t.runs) > 0 && (window > 0 && now-t.runs[0].at >= window || maxRuns > 0 && len(t.runs) > maxRuns) {
 		delete(t.bySlot, t.runs[0].Slot)
 		t.runs = t.runs[1:]
 	}

@@ -14,18 +14,18 @@ import (
 // Newest returns the highest slot ever granted, and false if none was.
 func (j *Job) Newest() (slot int64, granted bool) { return j.job.Newest, j.job.Granted }
 
-// Equal reports whether both remember the same: no sequence of calls could tell
-// them apart. Faults are not compared.
+// Equal reports whether j and o have the same observable state, so that no sequence of calls could
+// distinguish them. Faults are not compared.
 func (j *Job) Equal(o *Job) bool {
 	a, b := &j.job, &o.job
 	return a.Granted == b.Granted && a.Newest == b.Newest && a.LastToken == b.LastToken &&
 		a.HistorySize == b.HistorySize && a.Fingerprint == b.Fingerprint && a.Ended == b.Ended && slices.Equal(a.Gaps, b.Gaps) && a.Pause == b.Pause &&
 		slices.EqualFunc(a.Runs, b.Runs, func(x, y *rules.Attempt) bool { return *x == *y }) &&
-		slices.EqualFunc(j.past, o.past, func(x, y *rules.Attempt) bool { return x == y || told(x) == told(y) })
+		slices.EqualFunc(j.past, o.past, func(x, y *rules.Attempt) bool { return x == y || observe(x) == observe(y) })
 }
 
-// past is what can still be told of an attempt that is over.
-type past struct {
+// observableAttempt holds the fields of an ended attempt that can still affect a response.
+type observableAttempt struct {
 	entry      store.Attempt
 	schedule   string
 	overlap    store.Overlap
@@ -33,8 +33,8 @@ type past struct {
 	max        int
 }
 
-func told(a *rules.Attempt) past {
-	return past{a.Entry, a.Schedule, a.Overlap, a.Lease, a.End(), a.Max}
+func observe(a *rules.Attempt) observableAttempt {
+	return observableAttempt{a.Entry, a.Schedule, a.Overlap, a.Lease, a.End(), a.Max}
 }
 
 // Key returns a string that is the same for equal jobs and differs for others.
@@ -74,7 +74,7 @@ func (j *Job) AppendKey(b []byte) []byte {
 }
 
 func appendAttempt(b []byte, of *rules.Attempt) []byte {
-	t := told(of)
+	t := observe(of)
 	b = appendText(b, t.schedule)
 	b = append(b, byte(t.overlap))
 	b = binary.AppendVarint(b, t.lease)
@@ -104,8 +104,8 @@ func appendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// String describes the job in a line, for reports: its newest slot, and its
-// runs as slot: attempt, who, and until when or how.
+// String returns a one-line summary of the job for reports: its newest slot and last token, and for
+// each run the slot, the attempt, and either the holder and lease end or the status.
 func (j *Job) String() string {
 	var b strings.Builder
 	if p := j.job.Pause; p != (store.Pause{}) {

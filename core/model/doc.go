@@ -1,41 +1,40 @@
-// Package model is the protocol as a program: the rules of package rules with a
-// memory around them. It imports the standard library only.
+// Package model is an in-memory reference implementation of the store protocol. It adds
+// storage to the rules of package rules, and has no dependencies outside the standard
+// library and the subpackages of core.
 //
-// [Job] is what a store remembers of one job: pure state with one method per
-// verb, no clock, no I/O, no locks. The simulation steps it, and a checker
-// explores histories with it. [Store] is a [store.Store] over many jobs, in
-// memory, with a clock of the caller's choice: for simulations and for the
-// tests of services that embed the scheduler. [ClaimOnly] makes it a claim-only
-// store.
+// [Job] is the stored state of one job, with one method per operation and no clock, I/O or
+// locks. The simulation and the history checker use it directly. [Store] is a
+// [store.Store] that holds many jobs and uses a clock that the caller provides. It is meant
+// for simulations and for tests of services that embed the scheduler. [ClaimOnly] turns it
+// into a claim-only store.
 //
-// Each rule is there because leaving it out breaks a promise; the scripts under
-// testdata tell for each rule the story that goes wrong without it.
+// For each rule, a script in testdata shows what would go wrong without the rule.
 //
-// # What the protocol leaves open, and what the model does
+// # Choices that the protocol leaves open
 //
-// A backend may differ here, and a checker must allow it:
+// The model makes the following choices. A backend may choose differently, and a checker
+// must allow that.
 //
-//   - A claim id is remembered with the last attempt of an unfinished run.
-//     While it is, the id is refused with another job, slot or instance; an id
-//     whose run ended is forgotten.
-//   - History size and fingerprint are those of the last claim of the job that
-//     was judged, granted or not. A repeat (rule 1) is not judged, an invalid
-//     claim neither, and a claim that is refused leaves nothing behind in a job
-//     that had no grant yet. A backend may keep them with grants only.
-//   - Recall of unfinished runs cuts leases as every call does (the store's
-//     clock went back). A backend may cut in the answer only, and at the next
-//     call that writes.
-//   - History is trimmed at once, by the claim or finish after which there is
-//     too much of it.
-//   - History size counts ended runs; unfinished runs come on top.
-//   - Of several leases in the way (rule 6) the oldest slot is named.
-//   - A duration too long for [time.Duration] (a claim for the year 9999) is
-//     answered as the longest one.
-//   - An attempt that was taken over or closed reads interrupted, so a Finish
-//     that reports interrupted for it is a repeat of what stands: recorded.
+//   - A claim ID is stored with the last attempt of an unfinished run. Until the run ends,
+//     the ID is refused for any other job, slot or instance. After that it is forgotten.
+//   - HistorySize and Fingerprint come from the job's last evaluated claim, whether or not
+//     it was granted. Duplicates (rule 1) and invalid claims are not evaluated, and a
+//     refused claim stores nothing for a job that has had no grant. A backend may store
+//     these settings only with grants.
+//   - If the store's clock went back, Unfinished shortens the stored leases, as the write
+//     operations do. A backend may shorten them only in the response, and store the change
+//     at the next write.
+//   - History is trimmed immediately, by the claim or finish that exceeds HistorySize.
+//   - HistorySize counts only ended runs. Unfinished runs are kept in addition.
+//   - If several leases conflict with a claim (rule 6), the response names the oldest slot.
+//   - A duration that overflows [time.Duration], as for a claim for the year 9999, is
+//     reported as the maximum duration.
+//   - An attempt that was taken over or closed has the status interrupted. A Finish that
+//     reports interrupted for such an attempt therefore counts as a retry, and is recorded.
 //
 // # Faults
 //
-// [Fault] names ways to be wrong, one at a time. They are for testing tests: a
-// suite that passes a store with a fault switched on has a hole.
+// Faults support the conformance suite; backend authors need only conformance.Run. Each
+// [Fault] injects one bug into the model. If a test suite passes a store with a fault
+// enabled, the suite is missing a check.
 package model

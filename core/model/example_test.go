@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A store with a clock of the test's own: A runs the job and dies; B is refused
-// while A's lease lasts, and takes over when it is over.
+// In this example, instance A wins a run and crashes. Instance B is refused until A's lease
+// expires, and then takes the run over.
 func Example() {
 	now := time.Date(2026, 3, 1, 2, 30, 0, 0, time.UTC)
 	s := model.New(model.Options{Now: func() time.Time { return now }})
@@ -39,7 +39,7 @@ func Example() {
 	// B: won attempt 2 <nil>
 }
 
-// A fault, to see whether a test notices.
+// This example injects a fault, to check whether a test detects it.
 func ExampleNew_fault() {
 	f, err := model.ParseFault("lease-half")
 	fmt.Println(f.Doc(), err)

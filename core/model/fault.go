@@ -7,21 +7,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Fault is one way for a store to be wrong: it switches one rule off or bends
-// it. Faults are for testing tests: a suite that passes a store with a fault
-// switched on has a hole. The zero value is no fault.
+// Fault supports the conformance suite by injecting one bug into the model; backend authors need
+// only conformance.Run. Each fault disables or alters one rule. If a test suite passes a store with
+// a fault enabled, the suite is missing a check. The zero value means no fault.
 type Fault uint8
 
-// fault describes one of them. Exactly what it bends differs from the truth.
-type fault struct {
+// faultSpec defines a Fault. Hooks that the fault does not replace keep their reference behaviour.
+type faultSpec struct {
 	name   string
 	doc    string // what goes wrong, in a sentence
-	breaks string // the promise of docs/protocol.md that it breaks first
-	kinds  kinds  // where it can be seen
+	breaks string // the first promise of docs/protocol.md that the fault breaks
+	kinds  kinds  // the kinds of store in which the fault is observable
 
-	job   func(*bends)      // bends the rules of a lease store's job
-	taken func(*takenSteps) // bends the rules of a claim-only store's job
-	store func(*storeSteps) // bends what a store does around its jobs
+	job          func(*jobHooks)       // modifies the hooks of a job
+	claimOnlyJob func(*claimOnlyHooks) // modifies the hooks that only a claim-only job has
+	store        func(*storeHooks)     // modifies the hooks of the store
 }
 
 type kinds uint8
@@ -32,30 +32,30 @@ const (
 	both            = lease | claimOnly
 )
 
-// The rules with each fault; index 0 is the truth. They are filled at start
-// because faults refer to the rules, and the rules to these.
+// The hooks for each fault. Index 0 (NoFault) is the reference behaviour. They are filled by init
+// to avoid an initialization cycle: faults call the job's methods, which read these tables.
 var (
-	jobBends   [faultCount]bends
-	takenRules [faultCount]takenSteps
-	storeRules [faultCount]storeSteps
+	jobHooksByFault       [faultCount]jobHooks
+	claimOnlyHooksByFault [faultCount]claimOnlyHooks
+	storeHooksByFault     [faultCount]storeHooks
 )
 
 func init() {
 	for f := range faultCount {
-		jobBends[f], takenRules[f], storeRules[f] = truth, takenTruth, storeTruth
-		if bend := faults[f].job; bend != nil {
-			bend(&jobBends[f])
+		jobHooksByFault[f], claimOnlyHooksByFault[f], storeHooksByFault[f] = referenceJobHooks, referenceClaimOnlyHooks, referenceStoreHooks
+		if mutate := faults[f].job; mutate != nil {
+			mutate(&jobHooksByFault[f])
 		}
-		if bend := faults[f].taken; bend != nil {
-			bend(&takenRules[f])
+		if mutate := faults[f].claimOnlyJob; mutate != nil {
+			mutate(&claimOnlyHooksByFault[f])
 		}
-		if bend := faults[f].store; bend != nil {
-			bend(&storeRules[f])
+		if mutate := faults[f].store; mutate != nil {
+			mutate(&storeHooksByFault[f])
 		}
 	}
 }
 
-// Faults returns all faults of stores of this kind.
+// Faults returns the faults that apply to stores of the given kind.
 func Faults(kind store.Kind) []Fault {
 	var list []Fault
 	for f := Fault(1); f < faultCount; f++ {
@@ -68,9 +68,9 @@ func Faults(kind store.Kind) []Fault {
 
 func (f Fault) appliesTo(kind store.Kind) bool { return faults[f].kinds&(1<<kind) != 0 }
 
-// ParseFault reads what [Fault.String] wrote.
+// ParseFault parses the output of [Fault.String].
 func ParseFault(name string) (Fault, error) {
-	i := slices.IndexFunc(faults[:], func(f fault) bool { return f.name == name })
+	i := slices.IndexFunc(faults[:], func(f faultSpec) bool { return f.name == name })
 	if i < 0 {
 		return 0, fmt.Errorf("model: unknown fault %.60q; see model.Faults", name)
 	}
@@ -85,17 +85,17 @@ func (f Fault) String() string {
 	return faults[f].name
 }
 
-// Doc says in a sentence what goes wrong.
-func (f Fault) Doc() string { f.must(); return faults[f].doc }
+// Doc returns a one-sentence description of the bug.
+func (f Fault) Doc() string { f.mustBeValid(); return faults[f].doc }
 
-// Breaks returns the id of the promise, in docs/protocol.md, that the fault
-// breaks; empty for no fault.
-func (f Fault) Breaks() string { f.must(); return faults[f].breaks }
+// Breaks returns the ID of the promise in docs/protocol.md that the fault breaks, or "" for
+// NoFault.
+func (f Fault) Breaks() string { f.mustBeValid(); return faults[f].breaks }
 
-// must stops a program that made up a fault: to go on without it would let a
-// test of tests pass for nothing.
-func (f Fault) must() {
+// mustBeValid panics if f is not a declared fault. Ignoring an unknown fault would silently test a
+// correct store instead of a faulty one.
+func (f Fault) mustBeValid() {
 	if f >= faultCount {
-		panic(fmt.Sprintf("model: %v is none of the faults that this package declares", f))
+		panic(fmt.Sprintf("model: %v is not a fault that this package declares", f))
 	}
 }

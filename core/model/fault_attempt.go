@@ -8,13 +8,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The faults of attempts (rules 7 and 8) and tokens.
+// This file has the faults in attempts (rules 7 and 8) and tokens.
 
-var attemptFaults = map[Fault]fault{
+var attemptFaults = map[Fault]faultSpec{
 	FaultAfterIgnored: {
 		name: "after-ignored", breaks: "R-CLAIM-7", kinds: lease,
-		doc: "a copy of a claim that arrives late is granted a second time",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a delayed duplicate of a claim is granted a second time",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			req.After = 0
 			if r := j.job.Run(req.Slot); r != nil {
 				req.After = r.Attempt
@@ -24,39 +24,39 @@ var attemptFaults = map[Fault]fault{
 	},
 	FaultMaxAttemptsPlusOne: {
 		name: "max-attempts-plus-one", breaks: "R-CLAIM-10", kinds: lease,
-		doc: "a run gets one attempt more than it may",
-		job: maxAttempts(func(r *rules.Attempt, _ int) int { return r.Max + 1 }),
+		doc: "a run gets one attempt more than MaxAttempts",
+		job: overrideMaxAttempts(func(r *rules.Attempt, _ int) int { return r.Max + 1 }),
 	},
 	FaultMaxAttemptsMinusOne: {
 		name: "max-attempts-minus-one", breaks: "R-CLAIM-10", kinds: lease,
-		doc: "a run gets one attempt less than it may, but one",
-		job: maxAttempts(func(r *rules.Attempt, _ int) int { return max(1, r.Max-1) }),
+		doc: "a run gets one attempt less than MaxAttempts, but at least one",
+		job: overrideMaxAttempts(func(r *rules.Attempt, _ int) int { return max(1, r.Max-1) }),
 	},
 	FaultMaxAttemptsAskers: {
 		name: "max-attempts-askers", breaks: "R-CLAIM-10", kinds: lease,
-		doc: "the asker's max attempts decides, not that of the run's first claim",
-		job: maxAttempts(func(_ *rules.Attempt, asked int) int { return asked }),
+		doc: "MaxAttempts is taken from the current claim instead of the run's first claim",
+		job: overrideMaxAttempts(func(_ *rules.Attempt, requested int) int { return requested }),
 	},
 	FaultReleaseCounts: {
 		name: "release-counts", breaks: "R-CLAIM-10", kinds: lease,
-		doc: "a handed-over attempt counts: a rolling deploy uses a run's attempts up",
-		job: releasing(func(_ *Job, a *rules.Attempt) { a.Counted++ }),
+		doc: "a released attempt counts, so a rolling deploy uses up a run's attempts",
+		job: afterRelease(func(_ *Job, a *rules.Attempt) { a.Counted++ }),
 	},
 	FaultCrashFree: {
 		name: "crash-free", breaks: "R-CLAIM-10", kinds: lease,
-		doc: "an attempt whose runner died does not count: a run that kills its runners is started for ever",
-		job: maxAttempts(func(r *rules.Attempt, _ int) int { return r.Counted + 1 }),
+		doc: "a crashed attempt does not count, so a run that crashes its instance is restarted forever",
+		job: overrideMaxAttempts(func(r *rules.Attempt, _ int) int { return r.Counted + 1 }),
 	},
 	FaultExhaustedStaysOpen: {
 		name: "exhausted-stays-open", breaks: "R-CLAIM-10", kinds: lease,
 		doc: "an exhausted run is not closed",
-		job: undone(store.VerdictExhausted),
+		job: discardChangesOn(store.VerdictExhausted),
 	},
 	FaultReleaseNumberAgain: {
 		name: "release-number-again", breaks: "R-CLAIM-8", kinds: lease,
-		doc: "the attempt after a hand-over has the number of the one before",
-		job: answered(func(j *Job, _ int64, req *store.ClaimRequest, a *store.ClaimAnswer, fresh bool) {
-			from, to := j.span(req.Slot)
+		doc: "the attempt after a hand-over reuses the previous attempt's number",
+		job: afterClaim(func(j *Job, _ int64, req *store.ClaimRequest, a *store.ClaimAnswer, fresh bool) {
+			from, to := j.pastRange(req.Slot)
 			if fresh && from < to && j.past[to-1].HandedOver {
 				a.Attempt = j.past[to-1].Attempt
 				j.job.Run(req.Slot).Attempt = a.Attempt
@@ -65,22 +65,22 @@ var attemptFaults = map[Fault]fault{
 	},
 	FaultPreviousStaysRunning: {
 		name: "previous-stays-running", breaks: "R-CLAIM-8", kinds: lease,
-		doc: "the attempt that was taken over reads running for ever",
-		job: func(do *bends) {
-			answered(func(j *Job, _ int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
-				if from, to := j.span(req.Slot); fresh && from < to && !j.past[to-1].HandedOver {
+		doc: "an attempt that was taken over keeps the status running forever",
+		job: func(hooks *jobHooks) {
+			afterClaim(func(j *Job, _ int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
+				if from, to := j.pastRange(req.Slot); fresh && from < to && !j.past[to-1].HandedOver {
 					j.past[to-1].Status, j.past[to-1].EndedAt = store.StatusRunning, 0
 				}
-			})(do)
-			finishing(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
+			})(hooks)
+			replaceFinish(func(j *Job, now int64, req store.FinishRequest, a *rules.Attempt, open bool) bool {
 				return (!open || a.Unfinished) && j.finish(now, req).Recorded
-			})(do)
+			})(hooks)
 		},
 	},
 	FaultOlderStayOpen: {
 		name: "older-stay-open", breaks: "R-CLAIM-9", kinds: lease,
-		doc: "a grant leaves older runs unfinished, though nothing can grant them any more",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a grant leaves older runs unfinished although they can no longer be taken over",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			all := j.job.Runs
 			dead := func(r *rules.Attempt) bool { return r.Slot < req.Slot && !r.Live(now) }
 			j.job.Runs = slices.DeleteFunc(slices.Clone(all), dead)
@@ -97,7 +97,7 @@ var attemptFaults = map[Fault]fault{
 	FaultOlderLiveClosed: {
 		name: "older-live-closed", breaks: "R-CLAIM-9", kinds: lease,
 		doc: "a grant closes older runs that are still held",
-		job: answered(func(j *Job, now int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
+		job: afterClaim(func(j *Job, now int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
 			for fresh && j.job.Runs[0].Slot < req.Slot {
 				j.job.Runs[0].EndedAt = now
 				j.endAs(j.job.Runs[0], store.StatusInterrupted)
@@ -107,12 +107,12 @@ var attemptFaults = map[Fault]fault{
 	FaultTokenSame: {
 		name: "token-same", breaks: "R-TOKEN-1", kinds: lease,
 		doc: "two grants within a millisecond, or after the store's clock went back, get the same token",
-		job: tokens(func(_ *Job, last store.Token, now int64, _ int) store.Token { return max(last, store.Token(now), 1) }),
+		job: overrideToken(func(_ *Job, last store.Token, now int64, _ int) store.Token { return max(last, store.Token(now), 1) }),
 	},
 	FaultTokenKept: {
 		name: "token-kept", breaks: "R-TOKEN-1", kinds: lease,
-		doc: "a takeover keeps the run's token: the stale runner's calls work",
-		job: tokens(func(_ *Job, last store.Token, now int64, attempt int) store.Token {
+		doc: "a takeover keeps the run's token, so calls from the previous holder are accepted",
+		job: overrideToken(func(_ *Job, last store.Token, now int64, attempt int) store.Token {
 			if attempt > 1 {
 				return last
 			}
@@ -122,48 +122,48 @@ var attemptFaults = map[Fault]fault{
 	FaultTokenPerRun: {
 		name: "token-per-run", breaks: "R-TOKEN-1", kinds: lease,
 		doc: "each run counts its tokens from 1",
-		job: tokens(func(_ *Job, _ store.Token, _ int64, attempt int) store.Token { return store.Token(attempt) }),
+		job: overrideToken(func(_ *Job, _ store.Token, _ int64, attempt int) store.Token { return store.Token(attempt) }),
 	},
 	FaultTokenByHistory: {
 		name: "token-by-history", breaks: "R-TOKEN-1", kinds: lease,
-		doc: "a token is one more than the attempts held: it stops rising once history is trimmed",
-		job: tokens(func(j *Job, _ store.Token, _ int64, _ int) store.Token {
+		doc: "tokens are derived from the number of stored attempts, so they stop increasing once history is trimmed",
+		job: overrideToken(func(j *Job, _ store.Token, _ int64, _ int) store.Token {
 			return store.Token(len(j.past) + len(j.job.Runs))
 		}),
 	},
 	FaultTokenCounter: {
 		name: "token-counter", breaks: "R-TOKEN-2", kinds: lease,
-		doc: "tokens count from 1 without regard to the clock: a restore from backup repeats them",
-		job: tokens(func(_ *Job, last store.Token, _ int64, _ int) store.Token { return last + 1 }),
+		doc: "tokens count from 1 and ignore the clock, so they repeat after a restore from backup",
+		job: overrideToken(func(_ *Job, last store.Token, _ int64, _ int) store.Token { return last + 1 }),
 	},
 	FaultTokenClock: {
 		name: "token-clock", breaks: "R-TOKEN-1", kinds: lease,
-		doc: "a token is the store's clock, which stands still and goes back",
-		job: tokens(func(_ *Job, _ store.Token, now int64, _ int) store.Token { return store.Token(now) }),
+		doc: "the token is just the store's clock, which can stand still or go back",
+		job: overrideToken(func(_ *Job, _ store.Token, now int64, _ int) store.Token { return store.Token(now) }),
 	},
 }
 
-// maxAttempts decides otherwise how many attempts a run has, when its next is asked for.
-func maxAttempts(bend func(r *rules.Attempt, asked int) int) func(*bends) {
-	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+// overrideMaxAttempts changes the attempt limit that applies when a run's next attempt is claimed.
+func overrideMaxAttempts(mutate func(r *rules.Attempt, requested int) int) func(*jobHooks) {
+	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 		r := j.job.Run(req.Slot)
 		if r == nil {
 			return j.claim(now, req)
 		}
-		right := r.Max
-		r.Max = bend(r, req.MaxAttempts)
+		original := r.Max
+		r.Max = mutate(r, req.MaxAttempts)
 		a, err := j.claim(now, req)
-		r.Max = right
+		r.Max = original
 		if next := j.job.Run(req.Slot); next != nil {
-			next.Max = right
+			next.Max = original
 		}
 		return a, err
 	})
 }
 
-// tokens hands out other tokens. last is the job's last one before the grant.
-func tokens(next func(j *Job, last store.Token, now int64, attempt int) store.Token) func(*bends) {
-	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+// overrideToken replaces the token of each grant. last is the job's last token before the grant.
+func overrideToken(next func(j *Job, last store.Token, now int64, attempt int) store.Token) func(*jobHooks) {
+	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 		last := j.job.LastToken
 		a, err := j.claim(now, req)
 		if err == nil && j.job.LastToken != last {

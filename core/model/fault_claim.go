@@ -8,20 +8,20 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The faults of claims up to rule 6: identity (rule 1), memory (rules 2 to 4),
-// lateness (rule 5), overlap (rule 6).
+// This file has the faults in claim rules 1 to 6: duplicates (rule 1), ended, held and superseded
+// runs (rules 2 to 4), lateness (rule 5) and overlap (rule 6).
 
-var claimFaults = map[Fault]fault{
+var claimFaults = map[Fault]faultSpec{
 	FaultClaimNotAtomic: {
 		name: "claim-not-atomic", breaks: "R-CLAIM-1", kinds: both,
-		doc:   "a claim reads, thinks for a millisecond, and writes over what others wrote meanwhile",
-		store: func(do *storeSteps) { do.claim = readThenWrite },
+		doc:   "a claim reads the job, waits a millisecond, and overwrites concurrent changes",
+		store: func(hooks *storeHooks) { hooks.claim = readThenWrite },
 	},
 	FaultRepeatRefused: {
 		name: "repeat-refused", breaks: "R-CLAIM-2", kinds: lease,
-		doc: "the winner who asks again is told that the run is held",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			if j.repeated(&req) != nil {
+		doc: "a retry of the winning claim is refused because the run is held",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+			if j.duplicateOf(&req) != nil {
 				req.ID[7] ^= 0xff
 			}
 			return j.claim(now, req)
@@ -29,42 +29,42 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultRepeatNewToken: {
 		name: "repeat-new-token", breaks: "R-CLAIM-2", kinds: lease,
-		doc: "the winner who asks again gets the attempt with a new token",
-		job: repeating(func(j *Job, r *rules.Attempt, now int64, _ *store.ClaimRequest, a *store.ClaimAnswer) {
+		doc: "a retry of the winning claim gets a new token",
+		job: afterDuplicate(func(j *Job, r *rules.Attempt, now int64, _ *store.ClaimRequest, a *store.ClaimAnswer) {
 			r.Token = max(j.job.LastToken+1, store.Token(now))
 			j.job.LastToken, a.Token = r.Token, r.Token
 		}),
 	},
 	FaultRepeatRenews: {
 		name: "repeat-renews", breaks: "R-CLAIM-2", kinds: lease,
-		doc: "asking again renews the lease",
-		job: repeating(func(_ *Job, r *rules.Attempt, now int64, req *store.ClaimRequest, a *store.ClaimAnswer) {
+		doc: "a retry of the winning claim renews the lease",
+		job: afterDuplicate(func(_ *Job, r *rules.Attempt, now int64, req *store.ClaimRequest, a *store.ClaimAnswer) {
 			renew(r, now, rules.MS(req.Lease))
 			a.Left = r.Left(now)
 		}),
 	},
 	FaultRepeatFullLease: {
 		name: "repeat-full-lease", breaks: "R-CLAIM-2", kinds: lease,
-		doc: "asking again is answered with the whole lease, not with what is left",
-		job: repeating(func(_ *Job, _ *rules.Attempt, _ int64, req *store.ClaimRequest, a *store.ClaimAnswer) {
+		doc: "a retry of the winning claim reports the full lease instead of the time left",
+		job: afterDuplicate(func(_ *Job, _ *rules.Attempt, _ int64, req *store.ClaimRequest, a *store.ClaimAnswer) {
 			a.Left = req.Lease
 		}),
 	},
 	FaultRepeatWhenOver: {
 		name: "repeat-when-over", breaks: "R-CLAIM-2", kinds: lease,
-		doc: "asking again is answered won also when the attempt was finished, handed over or closed",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a retry of the winning claim wins even after the attempt was finished, released or closed",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			r := cmp.Or(j.job.Run(req.Slot), j.ended(req.Slot))
 			if r == nil || r.Claim != req.ID || r.Instance != req.Instance {
 				return j.claim(now, req)
 			}
-			return j.saying(now, store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: r.Attempt, Token: r.Token, Left: r.Left(now)}), nil
+			return j.completeAnswer(now, store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: r.Attempt, Token: r.Token, Left: r.Left(now)}), nil
 		}),
 	},
 	FaultRepeatByInstance: {
 		name: "repeat-by-instance", breaks: "R-CLAIM-5", kinds: lease,
-		doc: "a claim counts as repeated if the holder's instance asks, whatever the claim id",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "any claim from the holder's instance counts as a retry, regardless of its claim ID",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if r := j.job.Run(req.Slot); r != nil && r.Open() && r.Instance == req.Instance {
 				req.ID = r.Claim
 			}
@@ -73,8 +73,8 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultIDAnyInstance: {
 		name: "id-any-instance", breaks: "R-CLAIM-3", kinds: lease,
-		doc: "a claim id works for another instance too: it gets the winner's grant",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "another instance that sends the winner's claim ID gets the winner's grant",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if r := j.job.Run(req.Slot); r != nil && r.Claim == req.ID {
 				req.Instance = r.Instance
 			}
@@ -83,8 +83,8 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultIDAnySlot: {
 		name: "id-any-slot", breaks: "R-CLAIM-3", kinds: lease,
-		doc: "a claim id that won one slot is taken for another slot of the job",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a claim ID that won one slot is accepted for another slot of the job",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if j.job.Run(req.Slot) != nil {
 				return j.claim(now, req)
 			}
@@ -99,14 +99,14 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultIDAnyJob: {
 		name: "id-any-job", breaks: "R-CLAIM-3", kinds: lease,
-		doc:   "a claim id that won a run of one job is taken for another job",
-		store: func(do *storeSteps) { do.checkID = func(*Store, jobKey, store.ClaimID) error { return nil } },
+		doc:   "a claim ID that won a run of one job is accepted for another job",
+		store: func(hooks *storeHooks) { hooks.checkID = func(*Store, jobKey, store.ClaimID) error { return nil } },
 	},
 
 	FaultFailedAgain: {
 		name: "failed-again", breaks: "R-FINISH-5", kinds: lease,
 		doc: "a failed run is tried again",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if r := j.ended(req.Slot); r != nil && r.Status == store.StatusFailed {
 				j.reopen(r, store.StatusFailed)
 			}
@@ -115,8 +115,8 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultFinishedStatus: {
 		name: "finished-status", breaks: "R-CLAIM-4", kinds: lease,
-		doc: "a claim of any run that ended is told that it succeeded",
-		job: answered(func(_ *Job, _ int64, _ *store.ClaimRequest, a *store.ClaimAnswer, _ bool) {
+		doc: "a claim for an ended run always reports that the run succeeded",
+		job: afterClaim(func(_ *Job, _ int64, _ *store.ClaimRequest, a *store.ClaimAnswer, _ bool) {
 			if a.Verdict == store.VerdictFinished {
 				a.Status = store.StatusSuccess
 			}
@@ -124,21 +124,21 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultMemoryIsHistory: {
 		name: "memory-is-history", breaks: "R-CLAIM-4", kinds: lease,
-		doc: "a run is known to be over only while history holds it, which drops first what ended first",
-		job: func(do *bends) {
-			do.trim = trimFirstEnded
-			do.claim = func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "an ended run is remembered only while it is in the history, which is trimmed in order of end time",
+		job: func(hooks *jobHooks) {
+			hooks.trim = trimFirstEnded
+			hooks.claim = func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 				if j.job.Run(req.Slot) != nil || j.ended(req.Slot) != nil {
 					return j.claim(now, req)
 				}
-				return j.forgetting(now, req, func(newest int64) bool { return req.Slot == newest })
+				return j.claimIgnoringNewest(now, req, func(newest int64) bool { return req.Slot == newest })
 			}
 		},
 	},
 	FaultMemoryExpires: {
 		name: "memory-expires", breaks: "R-MEMORY-1", kinds: lease,
 		doc: "a job without unfinished runs is forgotten a minute after its last grant",
-		job: always(func(j *Job, now int64) {
+		job: beforeEach(func(j *Job, now int64) {
 			if n := len(j.past); n > 0 && len(j.job.Runs) == 0 && now-j.past[n-1].StartedAt >= rules.MS(time.Minute) {
 				*j = Job{fault: j.fault}
 			}
@@ -147,20 +147,20 @@ var claimFaults = map[Fault]fault{
 	FaultSupersededNever: {
 		name: "superseded-never", breaks: "R-CLAIM-6", kinds: lease,
 		doc: "a slot is granted after a newer one",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			return j.forgetting(now, req, func(newest int64) bool { return req.Slot < newest })
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+			return j.claimIgnoringNewest(now, req, func(newest int64) bool { return req.Slot < newest })
 		}),
 	},
 	FaultSupersededStaysOpen: {
 		name: "superseded-stays-open", breaks: "R-CLAIM-6", kinds: lease,
-		doc: "a superseded run is not closed and reads running for ever",
-		job: undone(store.VerdictSuperseded),
+		doc: "a superseded run is not closed and keeps the status running forever",
+		job: discardChangesOn(store.VerdictSuperseded),
 	},
 	FaultSupersededFirst: {
 		name: "superseded-first", breaks: "R-CLAIM-5", kinds: lease,
-		doc: "a newer slot counts before a live lease: asking for an old run closes it under its runner",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			if r := j.job.Run(req.Slot); r != nil && req.Slot < j.job.Newest && j.repeated(&req) == nil {
+		doc: "rule 4 is applied before rule 3, so a claim for an older run closes it despite its live lease",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+			if r := j.job.Run(req.Slot); r != nil && req.Slot < j.job.Newest && j.duplicateOf(&req) == nil {
 				r.LeaseEnd = min(r.LeaseEnd, now)
 			}
 			return j.claim(now, req)
@@ -170,20 +170,20 @@ var claimFaults = map[Fault]fault{
 	FaultLateNever: {
 		name: "late-never", breaks: "R-LATE-1", kinds: both,
 		doc: "no claim is too late",
-		job: asking(func(req *store.ClaimRequest) { req.MaxLate = never }),
+		job: rewriteClaim(func(req *store.ClaimRequest) { req.MaxLate = unlimited }),
 	},
 	FaultLateNoTolerance: {
 		name: "late-no-tolerance", breaks: "R-LATE-1", kinds: both,
-		doc: "late is judged without the 10 s of tolerance",
-		job: asking(func(req *store.ClaimRequest) { req.MaxLate -= store.LateTolerance }),
+		doc: "lateness is evaluated without the 10 s tolerance",
+		job: rewriteClaim(func(req *store.ClaimRequest) { req.MaxLate -= store.LateTolerance }),
 	},
 	FaultLateTakeover: {
 		name: "late-takeover", breaks: "R-LATE-3", kinds: lease,
 		doc: "a takeover is refused as late",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-			if r := j.job.Run(req.Slot); r != nil && !r.Live(now) && j.repeated(&req) == nil && req.Slot == j.job.Newest {
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+			if r := j.job.Run(req.Slot); r != nil && !r.Live(now) && j.duplicateOf(&req) == nil && req.Slot == j.job.Newest {
 				if a, _ := rules.Lateness(now, &req); a.Verdict == store.VerdictLate {
-					return j.saying(now, a), nil
+					return j.completeAnswer(now, a), nil
 				}
 			}
 			return j.claim(now, req)
@@ -192,52 +192,52 @@ var claimFaults = map[Fault]fault{
 	FaultEarlyNever: {
 		name: "early-never", breaks: "R-LATE-2", kinds: both,
 		doc: "no claim is too early",
-		job: asking(func(req *store.ClaimRequest) { req.MaxEarly = never }),
+		job: rewriteClaim(func(req *store.ClaimRequest) { req.MaxEarly = unlimited }),
 	},
 	FaultEarlyAsLate: {
 		name: "early-as-late", breaks: "R-LATE-2", kinds: both,
-		doc: "a claim may be as early as it may be late",
-		job: asking(func(req *store.ClaimRequest) { req.MaxEarly = req.MaxLate + store.LateTolerance }),
+		doc: "the limit for late claims is also used for early claims",
+		job: rewriteClaim(func(req *store.ClaimRequest) { req.MaxEarly = req.MaxLate + store.LateTolerance }),
 	},
 
 	FaultOverlapNotAtomic: {
 		name: "overlap-not-atomic", breaks: "R-OVERLAP-1", kinds: lease,
-		doc:   "whether another run is in the way is looked up a millisecond before the claim is decided",
-		store: func(do *storeSteps) { do.claim = overlapFirst },
+		doc:   "the overlap check runs a millisecond before the rest of the claim",
+		store: func(hooks *storeHooks) { hooks.claim = checkOverlapSeparately },
 	},
 	FaultOverlapNever: {
 		name: "overlap-never", breaks: "R-OVERLAP-1", kinds: lease,
-		doc: "nothing is ever in the way",
-		job: inTheWay(func(_ *Job, _, _ *rules.Attempt, _ bool) bool { return false }),
+		doc: "overlap is never checked",
+		job: overrideOverlap(func(_ *Job, _, _ *rules.Attempt, _ bool) bool { return false }),
 	},
 	FaultOverlapNewestOnly: {
 		name: "overlap-newest-only", breaks: "R-OVERLAP-1", kinds: lease,
-		doc: "only the newest run can be in the way, not an older one that runs longer",
-		job: inTheWay(func(j *Job, other, _ *rules.Attempt, skip bool) bool {
+		doc: "only the newest run is checked for overlap, not an older run that is still running",
+		job: overrideOverlap(func(j *Job, other, _ *rules.Attempt, skip bool) bool {
 			return other.Slot == j.job.Newest && (skip || other.Overlap == store.OverlapSkip)
 		}),
 	},
 	FaultOverlapHolderIgnored: {
 		name: "overlap-holder-ignored", breaks: "R-OVERLAP-1", kinds: lease,
-		doc: "a claim that allows overlap is granted beside a holder that said skip",
-		job: inTheWay(func(_ *Job, _, _ *rules.Attempt, skip bool) bool { return skip }),
+		doc: "a claim with OverlapAllow is granted although a running attempt has OverlapSkip",
+		job: overrideOverlap(func(_ *Job, _, _ *rules.Attempt, skip bool) bool { return skip }),
 	},
 	FaultOverlapClaimerIgnored: {
 		name: "overlap-claimer-ignored", breaks: "R-OVERLAP-1", kinds: lease,
-		doc: "a claim that says skip is granted beside a holder that allows overlap",
-		job: inTheWay(func(_ *Job, other, _ *rules.Attempt, _ bool) bool { return other.Overlap == store.OverlapSkip }),
+		doc: "a claim with OverlapSkip is granted if the running attempt has OverlapAllow",
+		job: overrideOverlap(func(_ *Job, other, _ *rules.Attempt, _ bool) bool { return other.Overlap == store.OverlapSkip }),
 	},
 	FaultOverlapFirstOnly: {
 		name: "overlap-first-only", breaks: "R-OVERLAP-1", kinds: lease,
-		doc: "a takeover is granted whatever else runs",
-		job: inTheWay(func(_ *Job, other, run *rules.Attempt, skip bool) bool {
+		doc: "takeovers skip the overlap check",
+		job: overrideOverlap(func(_ *Job, other, run *rules.Attempt, skip bool) bool {
 			return run == nil && (skip || other.Overlap == store.OverlapSkip)
 		}),
 	},
 	FaultOverlapDead: {
 		name: "overlap-dead", breaks: "R-OVERLAP-2", kinds: lease,
-		doc: "a run whose lease is over, or that was handed over, is in the way until it ends",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a run whose lease expired or was released blocks other runs until it ends",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			for _, r := range j.job.Runs {
 				if r.Slot == req.Slot || r.Live(now) || req.Overlap != store.OverlapSkip && r.Overlap != store.OverlapSkip {
 					continue
@@ -245,7 +245,7 @@ var claimFaults = map[Fault]fault{
 				try := j.Clone()
 				a, err := try.claim(now, req)
 				if fresh := try.job.LastToken != j.job.LastToken; err == nil && (fresh || a.Verdict == store.VerdictExhausted) {
-					return j.saying(now, store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: r.Slot, Holder: r.Instance}), nil
+					return j.completeAnswer(now, store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: r.Slot, Holder: r.Instance}), nil
 				}
 			}
 			return j.claim(now, req)
@@ -253,57 +253,57 @@ var claimFaults = map[Fault]fault{
 	},
 	FaultOverlapOtherJobs: {
 		name: "overlap-other-jobs", breaks: "R-OVERLAP-2", kinds: lease,
-		doc:   "a run of another job is in the way",
-		store: func(do *storeSteps) { do.claim = overlapAnyJob },
+		doc:   "a run of another job counts as an overlap",
+		store: func(hooks *storeHooks) { hooks.claim = overlapAnyJob },
 	},
 	FaultOverlapAlways: {
 		name: "overlap-always", breaks: "R-OVERLAP-3", kinds: lease,
-		doc: "runs never overlap, even if all say allow",
-		job: inTheWay(func(*Job, *rules.Attempt, *rules.Attempt, bool) bool { return true }),
+		doc: "runs never overlap, even if all use OverlapAllow",
+		job: overrideOverlap(func(*Job, *rules.Attempt, *rules.Attempt, bool) bool { return true }),
 	},
 }
 
-// inTheWay decides otherwise which live lease is in the way: that of other, when run is
-// claimed (nil: a first attempt) by an asker who says skip or not.
-func inTheWay(blocks func(j *Job, other, run *rules.Attempt, skip bool) bool) func(*bends) {
-	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		run, asked := j.job.Run(req.Slot), req.Overlap
+// overrideOverlap replaces rule 6. blocks reports whether the live lease of other blocks the claim.
+// run is the claimed run (nil for a first attempt), and skip is whether the claim uses OverlapSkip.
+func overrideOverlap(blocks func(j *Job, other, run *rules.Attempt, skip bool) bool) func(*jobHooks) {
+	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		run, requested := j.job.Run(req.Slot), req.Overlap
 		for _, r := range j.job.Runs {
-			says := store.OverlapAllow
-			if r != run && blocks(j, r, run, asked == store.OverlapSkip) {
-				says = store.OverlapSkip
+			overlap := store.OverlapAllow
+			if r != run && blocks(j, r, run, requested == store.OverlapSkip) {
+				overlap = store.OverlapSkip
 			}
-			defer set(&r.Overlap, says)()
+			defer override(&r.Overlap, overlap)()
 		}
 		req.Overlap = store.OverlapAllow
 		a, err := j.claim(now, req)
 		if r := j.job.Run(req.Slot); r != nil && r != run {
-			r.Overlap = asked
+			r.Overlap = requested
 		}
 		return a, err
 	})
 }
 
-// repeated returns the open attempt that was granted to the claim's id.
-func (j *Job) repeated(req *store.ClaimRequest) *rules.Attempt {
+// duplicateOf returns the open attempt that was granted to the claim's ID, or nil.
+func (j *Job) duplicateOf(req *store.ClaimRequest) *rules.Attempt {
 	if r := j.job.Run(req.Slot); r != nil && r.Open() && r.Claim == req.ID {
 		return r
 	}
 	return nil
 }
 
-// repeating bends the answer to a claim that is asked again.
-func repeating(bend func(j *Job, r *rules.Attempt, now int64, req *store.ClaimRequest, a *store.ClaimAnswer)) func(*bends) {
-	return answered(func(j *Job, now int64, req *store.ClaimRequest, a *store.ClaimAnswer, fresh bool) {
-		if r := j.repeated(req); r != nil && !fresh {
-			bend(j, r, now, req, a)
+// afterDuplicate calls mutate with the response to each duplicate claim.
+func afterDuplicate(mutate func(j *Job, r *rules.Attempt, now int64, req *store.ClaimRequest, a *store.ClaimAnswer)) func(*jobHooks) {
+	return afterClaim(func(j *Job, now int64, req *store.ClaimRequest, a *store.ClaimAnswer, fresh bool) {
+		if r := j.duplicateOf(req); r != nil && !fresh {
+			mutate(j, r, now, req, a)
 		}
 	})
 }
 
-// forgetting judges a claim as if its slot were newer than the newest granted one, if
-// that is to be forgotten.
-func (j *Job) forgetting(now int64, req store.ClaimRequest, forget func(newest int64) bool) (store.ClaimAnswer, error) {
+// claimIgnoringNewest evaluates a claim as if its slot were newer than every granted slot, if
+// forget returns true for the newest granted slot.
+func (j *Job) claimIgnoringNewest(now int64, req store.ClaimRequest, forget func(newest int64) bool) (store.ClaimAnswer, error) {
 	newest := j.job.Newest
 	if !j.job.Granted || !forget(newest) {
 		return j.claim(now, req)
@@ -314,9 +314,9 @@ func (j *Job) forgetting(now int64, req store.ClaimRequest, forget func(newest i
 	return a, err
 }
 
-// undone does not write what a verdict changed.
-func undone(v store.Verdict) func(*bends) {
-	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+// discardChangesOn rolls back the changes of every claim that receives the verdict v.
+func discardChangesOn(v store.Verdict) func(*jobHooks) {
+	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 		before := j.Clone()
 		a, err := j.claim(now, req)
 		if a.Verdict == v {
@@ -326,11 +326,12 @@ func undone(v store.Verdict) func(*bends) {
 	})
 }
 
-// saying fills in what every answer to a claim has.
-func (j *Job) saying(now int64, a store.ClaimAnswer) store.ClaimAnswer {
+// completeAnswer sets the fields that every claim response has.
+func (j *Job) completeAnswer(now int64, a store.ClaimAnswer) store.ClaimAnswer {
 	a.Fingerprint, a.Now = j.job.Fingerprint, now
 	return a
 }
 
-// never is longer than any bound.
-const never = time.Duration(1<<63 - 1 - int64(store.LateTolerance))
+// unlimited exceeds every valid MaxLate and MaxEarly, and does not overflow when LateTolerance is
+// added.
+const unlimited = time.Duration(1<<63 - 1 - int64(store.LateTolerance))

@@ -6,14 +6,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The faults that only claim-only stores have.
+// This file has the faults that apply only to claim-only stores.
 
-var claimOnlyFaults = map[Fault]fault{
+var claimOnlyFaults = map[Fault]faultSpec{
 	FaultTakenWindowHalf: {
 		name: "taken-window-half", breaks: "R-MEMORY-1", kinds: claimOnly,
-		doc: "a taken slot is remembered for half as long as declared, or for a minute if that is for ever",
-		taken: func(do *takenSteps) {
-			do.memory = func(m store.Memory) store.Memory {
+		doc: "a granted slot is remembered for half the declared window, or for a minute if the window is unlimited",
+		claimOnlyJob: func(hooks *claimOnlyHooks) {
+			hooks.memory = func(m store.Memory) store.Memory {
 				if m.Forever {
 					return store.Memory{Window: time.Minute}
 				}
@@ -24,9 +24,9 @@ var claimOnlyFaults = map[Fault]fault{
 	},
 	FaultTakenCountHalf: {
 		name: "taken-count-half", breaks: "R-MEMORY-1", kinds: claimOnly,
-		doc: "half as many taken slots are remembered as declared, or 10 if that is for ever",
-		taken: func(do *takenSteps) {
-			do.memory = func(m store.Memory) store.Memory {
+		doc: "half the declared number of slots is remembered, or 10 slots if the number is unlimited",
+		claimOnlyJob: func(hooks *claimOnlyHooks) {
+			hooks.memory = func(m store.Memory) store.Memory {
 				if m.Forever {
 					return store.Memory{Runs: 10}
 				}
@@ -39,31 +39,35 @@ var claimOnlyFaults = map[Fault]fault{
 	},
 	FaultTakenMemoryIsHistory: {
 		name: "taken-memory-is-history", breaks: "R-MEMORY-1", kinds: claimOnly,
-		doc:   "only as many taken slots are remembered as history shows",
-		taken: func(do *takenSteps) { do.runs = func(_, historySize int) int { return historySize } },
+		doc:          "only HistorySize granted slots are remembered",
+		claimOnlyJob: func(hooks *claimOnlyHooks) { hooks.runs = func(_, historySize int) int { return historySize } },
 	},
 	FaultTakenRepeatRefused: {
 		name: "taken-repeat-refused", breaks: "R-CLAIM-2", kinds: claimOnly,
-		doc:   "the winner who asks again is told that the slot is taken",
-		taken: func(do *takenSteps) { do.winner = func(*takenRun, store.ClaimID, string) bool { return false } },
+		doc: "a retry of the winning claim is refused because the slot is taken",
+		claimOnlyJob: func(hooks *claimOnlyHooks) {
+			hooks.winner = func(*claimOnlyRun, store.ClaimID, string) bool { return false }
+		},
 	},
 	FaultTakenAnyInstance: {
 		name: "taken-any-instance", breaks: "R-CLAIM-1", kinds: claimOnly,
 		doc: "the winner's claim id wins for another instance too",
-		taken: func(do *takenSteps) {
-			do.winner = func(r *takenRun, id store.ClaimID, _ string) bool { return r.id == id }
+		claimOnlyJob: func(hooks *claimOnlyHooks) {
+			hooks.winner = func(r *claimOnlyRun, id store.ClaimID, _ string) bool { return r.id == id }
 		},
 	},
 	FaultTakenNoRecord: {
 		name: "taken-no-record", breaks: "R-CLAIM-11", kinds: claimOnly,
 		doc: "a taken slot is not in the history before it is finished",
-		taken: func(do *takenSteps) {
-			do.listed = func(r *takenRun) bool { return r.Status != store.StatusRunning }
+		claimOnlyJob: func(hooks *claimOnlyHooks) {
+			hooks.listed = func(r *claimOnlyRun) bool { return r.Status != store.StatusRunning }
 		},
 	},
 	FaultTakenFinishAnyone: {
 		name: "taken-finish-anyone", breaks: "R-FINISH-1", kinds: claimOnly,
-		doc:   "a stranger's finish is recorded",
-		taken: func(do *takenSteps) { do.finish = func(*taken, *takenRun, *store.FinishRequest) bool { return true } },
+		doc: "a finish from an instance that did not win the run is recorded",
+		claimOnlyJob: func(hooks *claimOnlyHooks) {
+			hooks.finish = func(*claimOnlyJob, *claimOnlyRun, *store.FinishRequest) bool { return true }
+		},
 	},
 }

@@ -5,24 +5,24 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The faults of what comes after a clock that was ahead, of pauses and runs by hand, and of
-// what is told of jobs.
+// This file has the faults in the recovery from a clock that was ahead, in pauses and manual runs,
+// and in the reported state of jobs.
 
-var controlFaults = map[Fault]fault{
+var controlFaults = map[Fault]faultSpec{
 	FaultAheadSilences: {
 		name: "ahead-silences", breaks: "R-CLOCK-1", kinds: lease,
-		doc: "after the store's clock was ahead, a job is silent until it is as late again",
-		job: always(func(j *Job, _ int64) { j.job.Gaps = nil }),
+		doc: "after the store's clock was ahead, a job does not run until the clock reaches that time again",
+		job: beforeEach(func(j *Job, _ int64) { j.job.Gaps = nil }),
 	},
 	FaultAheadTwoGaps: {
 		name: "ahead-two-gaps", breaks: "R-CLOCK-1", kinds: lease,
-		doc: "only two gaps are kept: after the store's clock was ahead, a job that rests each night and each weekend is silent",
-		job: always(func(j *Job, _ int64) { j.job.Gaps = j.job.Gaps[:min(2, len(j.job.Gaps))] }),
+		doc: "only two gaps are kept, so a job that skips nights and weekends does not run after the store's clock was ahead",
+		job: beforeEach(func(j *Job, _ int64) { j.job.Gaps = j.job.Gaps[:min(2, len(j.job.Gaps))] }),
 	},
 	FaultAheadForgotten: {
 		name: "ahead-forgotten", breaks: "R-CLOCK-1", kinds: lease,
-		doc: "after the store's clock was ahead, what was granted then is forgotten, and runs again",
-		job: always(func(j *Job, now int64) {
+		doc: "slots that were granted while the store's clock was ahead are forgotten and run again",
+		job: beforeEach(func(j *Job, now int64) {
 			if latest := j.job.Latest(now); latest < j.job.Newest && len(j.job.Runs) == 0 {
 				for len(j.past) > 0 && j.past[len(j.past)-1].Slot > latest {
 					j.drop(j.past[len(j.past)-1].Slot)
@@ -34,8 +34,8 @@ var controlFaults = map[Fault]fault{
 	},
 	FaultAheadAlways: {
 		name: "ahead-always", breaks: "R-CLAIM-6", kinds: lease,
-		doc: "a slot between two granted ones is granted, though the clock never was ahead",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a slot between two granted slots is granted although the clock was never ahead",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			for i := range j.job.Gaps {
 				if g := j.job.Gaps[i]; g.From < req.Slot && req.Slot < g.To && j.job.Run(req.Slot) == nil {
 					newest := j.job.Newest
@@ -49,33 +49,33 @@ var controlFaults = map[Fault]fault{
 
 	FaultPauseIgnored: {
 		name: "pause-ignored", breaks: "R-PAUSE-1", kinds: lease,
-		doc: "a pause stops nothing",
-		job: pausing(func(*Job, *store.ClaimRequest) bool { return false }),
+		doc: "pauses have no effect",
+		job: applyPauseIf(func(*Job, *store.ClaimRequest) bool { return false }),
 	},
 	FaultPauseTakeovers: {
 		name: "pause-takeovers", breaks: "R-PAUSE-1", kinds: lease,
-		doc: "a pause stops new runs, and crashed ones go on",
-		job: pausing(func(_ *Job, req *store.ClaimRequest) bool { return req.After == 0 }),
+		doc: "a pause blocks new runs but not takeovers",
+		job: applyPauseIf(func(_ *Job, req *store.ClaimRequest) bool { return req.After == 0 }),
 	},
 	FaultPauseStopsByHand: {
 		name: "pause-stops-by-hand", breaks: "R-PAUSE-2", kinds: lease,
-		doc: "a run that a person asks for waits until the pause is over",
-		job: asking(func(req *store.ClaimRequest) { req.ByHand = false }),
+		doc: "a pause blocks manually triggered runs",
+		job: rewriteClaim(func(req *store.ClaimRequest) { req.ByHand = false }),
 	},
 	FaultPauseStopsItsTakeover: {
 		name: "pause-stops-its-takeover", breaks: "R-PAUSE-2", kinds: lease,
-		doc: "a run that a person asked for crashed, and waits until the pause is over",
-		job: claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		doc: "a pause blocks the takeover of a manually triggered run",
+		job: replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if r := j.job.Run(req.Slot); r != nil && r.ByHand {
-				defer set(&r.ByHand, false)()
+				defer override(&r.ByHand, false)()
 			}
 			return j.claim(now, req)
 		}),
 	},
 	FaultPauseEndedByHand: {
 		name: "pause-ended-by-hand", breaks: "R-PAUSE-2", kinds: lease,
-		doc: "a run that a person asks for ends the pause",
-		job: answered(func(j *Job, now int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
+		doc: "a manually triggered run ends the pause",
+		job: afterClaim(func(j *Job, now int64, req *store.ClaimRequest, _ *store.ClaimAnswer, fresh bool) {
 			if fresh && req.ByHand && j.job.Pause.Stands(now) {
 				j.job.Pause.Until = now
 			}
@@ -83,15 +83,15 @@ var controlFaults = map[Fault]fault{
 	},
 	FaultPauseStopsRunners: {
 		name: "pause-stops-runners", breaks: "R-PAUSE-3", kinds: lease,
-		doc: "runs that are held are not renewed while their job is paused",
-		job: unrenewed(func(j *Job, _ *rules.Attempt, now int64) bool { return j.job.Pause.Stands(now) }),
+		doc: "heartbeats are refused while the job is paused",
+		job: refuseHeartbeatIf(func(j *Job, _ *rules.Attempt, now int64) bool { return j.job.Pause.Stands(now) }),
 	},
 
 	FaultJobsScheduleBefore: {
 		name: "jobs-schedule-before", breaks: "R-RECALL-3", kinds: lease,
-		doc: "recall of jobs tells the schedule of the grant before the last",
-		job: func(do *bends) {
-			do.state = func(j *Job, s *store.JobState) {
+		doc: "Jobs reports the schedule of the previous grant instead of the last",
+		job: func(hooks *jobHooks) {
+			hooks.state = func(j *Job, s *store.JobState) {
 				s.Schedule = ""
 				for _, a := range j.past {
 					if a.Token < s.Last.Token {
@@ -103,16 +103,16 @@ var controlFaults = map[Fault]fault{
 	},
 	FaultRecallEndAsAsked: {
 		name: "recall-end-as-asked", breaks: "R-RECALL-1", kinds: lease,
-		doc: "recall says of a lease that was given back when it would have ended",
-		job: recall(func(u *store.UnfinishedRun, a *rules.Attempt) bool { u.End = a.LeaseEnd; return true }),
+		doc: "for a released lease, Unfinished reports the original expiry instead of the release time",
+		job: rewriteUnfinished(func(u *store.UnfinishedRun, a *rules.Attempt) bool { u.End = a.LeaseEnd; return true }),
 	},
 }
 
-// pausing heeds a pause only for some claims.
-func pausing(heeds func(*Job, *store.ClaimRequest) bool) func(*bends) {
-	return claiming(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		if !heeds(j, &req) {
-			defer set(&j.job.Pause, store.Pause{})()
+// applyPauseIf applies a pause only to the claims for which applies returns true.
+func applyPauseIf(applies func(*Job, *store.ClaimRequest) bool) func(*jobHooks) {
+	return replaceClaim(func(j *Job, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		if !applies(j, &req) {
+			defer override(&j.job.Pause, store.Pause{})()
 		}
 		return j.claim(now, req)
 	})

@@ -1,10 +1,11 @@
 package model
 
-// The faults, by what they bend; [Fault.Doc] says what goes wrong.
+// These faults support the conformance suite; backend authors need only conformance.Run. They are
+// grouped by the rule that they break, and [Fault.Doc] describes each one.
 const (
 	NoFault Fault = iota
 
-	// Atomicity, and rule 1: a claim asked again.
+	// Atomicity, and rule 1: duplicate claims.
 	FaultClaimNotAtomic
 	FaultRepeatRefused
 	FaultRepeatNewToken
@@ -16,7 +17,7 @@ const (
 	FaultIDAnySlot
 	FaultIDAnyJob
 
-	// Rules 2 to 4: what is over, held, or superseded.
+	// Rules 2 to 4: ended, held and superseded runs.
 	FaultFailedAgain
 	FaultFinishedStatus
 	FaultMemoryIsHistory
@@ -62,7 +63,7 @@ const (
 	FaultTokenCounter
 	FaultTokenClock
 
-	// Leases, heartbeats, and whose token is current.
+	// Leases, heartbeats and token checks.
 	FaultLeaseHalf
 	FaultLeaseSeconds
 	FaultLeaseFromSlot
@@ -97,7 +98,7 @@ const (
 	FaultErrorUncut
 	FaultErrorBytes
 
-	// History: what is kept and shown.
+	// History: trimming and listing.
 	FaultTrimUnfinished
 	FaultTrimAcrossJobs
 	FaultTrimNever
@@ -130,7 +131,7 @@ const (
 	FaultTakenNoRecord
 	FaultTakenFinishAnyone
 
-	// Names, slots, refusals, the clock.
+	// Names, slots, validation and the clock.
 	FaultNamesFolded
 	FaultNamesCut
 	FaultNamesTrimmed
@@ -142,13 +143,13 @@ const (
 	FaultInvalidAccepted
 	FaultNowMissing
 
-	// After the store's clock was ahead.
+	// Recovery after the store's clock was ahead.
 	FaultAheadSilences
 	FaultAheadForgotten
 	FaultAheadAlways
 	FaultAheadTwoGaps
 
-	// Pauses, and runs by hand.
+	// Pauses and manually triggered runs.
 	FaultPauseIgnored
 	FaultPauseTakeovers
 	FaultPauseStopsByHand
@@ -156,17 +157,17 @@ const (
 	FaultPauseEndedByHand
 	FaultPauseStopsRunners
 
-	// What is told of jobs, and of leases that are over.
+	// The reported state of jobs and of released leases.
 	FaultJobsScheduleBefore
 	FaultRecallEndAsAsked
 
 	faultCount // not a fault
 )
 
-// faults is the table that the groups make up; index 0 is the truth.
-var faults = func() (all [faultCount]fault) {
-	all[NoFault] = fault{name: "none", doc: "nothing: the rules as they are", kinds: both}
-	for _, group := range []map[Fault]fault{
+// faults merges the groups into one table, indexed by Fault.
+var faults = func() (all [faultCount]faultSpec) {
+	all[NoFault] = faultSpec{name: "none", doc: "nothing: the rules as they are", kinds: both}
+	for _, group := range []map[Fault]faultSpec{
 		claimFaults, attemptFaults, leaseFaults, finishFaults, recallFaults, claimOnlyFaults, nameFaults, controlFaults,
 	} {
 		for f, what := range group {

@@ -8,78 +8,77 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The faults of what a store does around the rules of its jobs: names, slots,
-// refusals, and steps that are not atomic.
+// This file has the faults in the store's own steps: names, slots, validation and atomicity.
 
-var nameFaults = map[Fault]fault{
+var nameFaults = map[Fault]faultSpec{
 	FaultNamesFolded: {
 		name: "names-folded", breaks: "R-NAME-1", kinds: both,
-		doc:   "upper and lower case are the same",
-		store: names(strings.ToLower),
+		doc:   "job names are case-insensitive",
+		store: rewriteName(strings.ToLower),
 	},
 	FaultNamesCut: {
 		name: "names-cut", breaks: "R-NAME-1", kinds: both,
 		doc:   "only the first 64 bytes of a name count",
-		store: names(func(s string) string { return s[:min(len(s), 64)] }),
+		store: rewriteName(func(s string) string { return s[:min(len(s), 64)] }),
 	},
 	FaultNamesTrimmed: {
 		name: "names-trimmed", breaks: "R-NAME-1", kinds: both,
 		doc:   "spaces around a name do not count",
-		store: names(strings.TrimSpace),
+		store: rewriteName(strings.TrimSpace),
 	},
 	FaultNamesCString: {
 		name: "names-c-string", breaks: "R-NAME-1", kinds: both,
 		doc: "a name ends at its first NUL",
-		store: names(func(s string) string {
+		store: rewriteName(func(s string) string {
 			s, _, _ = strings.Cut(s, "\x00")
 			return s
 		}),
 	},
 	FaultNamesJoined: {
 		name: "names-joined", breaks: "R-NAME-2", kinds: both,
-		doc: "namespace and job are joined by a colon: a:b with c is a with b:c",
-		store: func(do *storeSteps) {
-			do.key = func(namespace, job string) jobKey { return jobKey{"", namespace + ":" + job} }
+		doc: "namespace and job are joined by a colon, so job c in namespace a:b collides with job b:c in namespace a",
+		store: func(hooks *storeHooks) {
+			hooks.key = func(namespace, job string) jobKey { return jobKey{"", namespace + ":" + job} }
 		},
 	},
 	FaultNamespaceIgnored: {
 		name: "namespace-ignored", breaks: "R-NAME-2", kinds: both,
-		doc:   "all namespaces are one",
-		store: func(do *storeSteps) { do.key = func(_, job string) jobKey { return jobKey{"", job} } },
+		doc:   "namespaces are ignored",
+		store: func(hooks *storeHooks) { hooks.key = func(_, job string) jobKey { return jobKey{"", job} } },
 	},
 	FaultSlotSeconds: {
 		name: "slot-seconds", breaks: "R-NAME-3", kinds: both,
-		doc:   "slots are cut to the second",
-		store: func(do *storeSteps) { do.slot = func(slot int64) int64 { return slot / 1000 * 1000 } },
+		doc:   "slots are truncated to whole seconds",
+		store: func(hooks *storeHooks) { hooks.slot = func(slot int64) int64 { return slot / 1000 * 1000 } },
 	},
 	FaultSlot32Bits: {
 		name: "slot-32-bits", breaks: "R-NAME-3", kinds: both,
-		doc: "the second of a slot is kept in 32 bits, which end in the year 2038",
-		store: func(do *storeSteps) {
-			do.slot = func(slot int64) int64 { return int64(int32(slot/1000))*1000 + slot%1000 }
+		doc: "slots are stored as 32-bit seconds, which overflow in 2038",
+		store: func(hooks *storeHooks) {
+			hooks.slot = func(slot int64) int64 { return int64(int32(slot/1000))*1000 + slot%1000 }
 		},
 	},
 	FaultInvalidAccepted: {
 		name: "invalid-accepted", breaks: "R-ERROR-1", kinds: both,
 		doc:   "requests that break the protocol's bounds are not refused",
-		store: func(do *storeSteps) { do.refuse = onlyUnsupported },
+		store: func(hooks *storeHooks) { hooks.refuse = skipValidation },
 	},
 	FaultNowMissing: {
 		name: "now-missing", breaks: "R-DESCRIBE-2", kinds: both,
-		doc:   "answers do not carry the store's clock",
-		store: func(do *storeSteps) { do.shown = func(int64) int64 { return 0 } },
+		doc:   "responses do not include the store's clock",
+		store: func(hooks *storeHooks) { hooks.reportedTime = func(int64) int64 { return 0 } },
 	},
 }
 
-func names(bend func(string) string) func(*storeSteps) {
-	return func(do *storeSteps) {
-		do.key = func(namespace, job string) jobKey { return jobKey{namespace, bend(job)} }
+func rewriteName(mutate func(string) string) func(*storeHooks) {
+	return func(hooks *storeHooks) {
+		hooks.key = func(namespace, job string) jobKey { return jobKey{namespace, mutate(job)} }
 	}
 }
 
-// onlyUnsupported lets pass what is out of the protocol's bounds, but for sizes:
-// no code could serve those.
-func onlyUnsupported(err error) error {
+// skipValidation discards validation errors, except for sizes, because the model cannot run with an
+// invalid size.
+func skipValidation(err error) error {
 	var invalid *store.InvalidError
 	if errors.As(err, &invalid) && invalid.Field != "limit" && invalid.Field != "history size" {
 		return nil
@@ -87,25 +86,26 @@ func onlyUnsupported(err error) error {
 	return err
 }
 
-// pause lets others in between two steps that should have been one.
-func (s *Store) pause() {
+// yieldLock releases the lock briefly, so that other calls can run in the middle of a step that
+// should be atomic.
+func (s *Store) yieldLock() {
 	s.mu.Unlock()
 	time.Sleep(time.Millisecond)
 	s.mu.Lock()
 }
 
-// readThenWrite decides on a copy that may be stale when it is written.
+// readThenWrite decides a claim on a copy of the job, which may be stale when it is written back.
 func readThenWrite(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	if err := s.do.checkID(s, key, req.ID); err != nil {
+	if err := s.hooks.checkID(s, key, req.ID); err != nil {
 		return store.ClaimAnswer{}, err
 	}
 	j := s.job(key).clone()
-	s.pause()
+	s.yieldLock()
 	return s.decide(j, key, now, req)
 }
 
-// overlapFirst asks for rule 6 in a step of its own.
-func overlapFirst(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
+// checkOverlapSeparately evaluates rule 6 in a separate step before the rest of the claim.
+func checkOverlapSeparately(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	before, known := s.job(key).clone().(*Job)
 	if !known {
 		return s.claim(key, now, req)
@@ -113,16 +113,16 @@ func overlapFirst(s *Store, key jobKey, now int64, req store.ClaimRequest) (stor
 	if a, err := before.Claim(now, req); err != nil || a.Verdict != store.VerdictWon {
 		return s.claim(key, now, req)
 	}
-	s.pause()
+	s.yieldLock()
 	j := s.job(key).(*Job)
-	defer set(&j.fault, FaultOverlapNever)()
+	defer override(&j.fault, FaultOverlapNever)()
 	return s.decide(j, key, now, req)
 }
 
-// overlapAnyJob looks for runs in the way in all jobs of the namespace.
+// overlapAnyJob applies rule 6 across all jobs of the namespace.
 func overlapAnyJob(s *Store, key jobKey, now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	before := s.job(key).clone()
-	if a, err := before.Claim(now, req); err == nil && a.Verdict == store.VerdictWon && !remembers(s.job(key), req.ID) {
+	if a, err := before.Claim(now, req); err == nil && a.Verdict == store.VerdictWon && !holdsID(s.job(key), req.ID) {
 		for other, state := range s.jobs {
 			j, ok := state.(*Job)
 			if !ok || other == key || other.namespace != key.namespace {
@@ -138,8 +138,8 @@ func overlapAnyJob(s *Store, key jobKey, now int64, req store.ClaimRequest) (sto
 	return s.claim(key, now, req)
 }
 
-// trimAll keeps as many ended runs of all jobs as the job just written asked
-// for, the ones that ended last, and forgets jobs of which nothing is left.
+// trimAll applies the HistorySize of the job that was just written to all jobs together. It keeps
+// the runs that ended last, and deletes jobs that have no runs left.
 func trimAll(s *Store, key jobKey) {
 	written, ok := s.jobs[key].(*Job)
 	if !ok {

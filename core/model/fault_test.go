@@ -14,7 +14,7 @@ func TestFaultTable(t *testing.T) {
 	for f := NoFault + 1; f < faultCount; f++ {
 		what := faults[f]
 		if what.name == "" || what.doc == "" || names[what.name] {
-			t.Errorf("fault %d: name %q, doc %q: want both, and the name once", f, what.name, what.doc)
+			t.Errorf("fault %d: name %q, doc %q: want a unique name and a doc", f, what.name, what.doc)
 		}
 		names[what.name] = true
 		if !promise.MatchString(f.Breaks()) {
@@ -23,33 +23,33 @@ func TestFaultTable(t *testing.T) {
 		if got, err := ParseFault(f.String()); got != f || err != nil {
 			t.Errorf("ParseFault(%q) = %v, %v", f, got, err)
 		}
-		if what.job == nil && what.taken == nil && what.store == nil {
-			t.Errorf("fault %v bends nothing", f)
+		if what.job == nil && what.claimOnlyJob == nil && what.store == nil {
+			t.Errorf("fault %v replaces no hook", f)
 		}
-		if what.kinds == 0 || what.taken != nil && what.kinds&claimOnly == 0 {
+		if what.kinds == 0 || what.claimOnlyJob != nil && what.kinds&claimOnly == 0 {
 			t.Errorf("fault %v: wrong kinds", f)
 		}
 	}
 	if _, err := ParseFault("lease-hlaf"); err == nil {
-		t.Error("an unknown name is parsed")
+		t.Error("ParseFault accepted an unknown name")
 	}
 	if n := len(Faults(store.KindLease)); n < 80 {
-		t.Errorf("%d faults of lease stores", n)
+		t.Errorf("got %d faults for lease stores, want at least 80", n)
 	}
 	if Faults(0) != nil {
 		t.Error("a kind that does not exist has faults")
 	}
 	if got := Fault(255).String(); got != "fault(255)" {
-		t.Errorf("String of no fault: %q", got)
+		t.Errorf("Fault(255).String() = %q, want fault(255)", got)
 	}
 }
 
-// Every step can be bent: one that no fault bends is needless indirection.
-func TestEveryStepIsBent(t *testing.T) {
+// A hook that no fault replaces is needless indirection.
+func TestEveryHookIsUsedByAFault(t *testing.T) {
 	bent := map[string]bool{}
 	for f := NoFault + 1; f < faultCount; f++ {
 		for _, pair := range [][2]any{
-			{jobBends[f], truth}, {takenRules[f], takenTruth}, {storeRules[f], storeTruth},
+			{jobHooksByFault[f], referenceJobHooks}, {claimOnlyHooksByFault[f], referenceClaimOnlyHooks}, {storeHooksByFault[f], referenceStoreHooks},
 		} {
 			is, was := reflect.ValueOf(pair[0]), reflect.ValueOf(pair[1])
 			for i := range is.NumField() {
@@ -63,7 +63,7 @@ func TestEveryStepIsBent(t *testing.T) {
 	}
 	for name, ok := range bent {
 		if !ok {
-			t.Errorf("no fault bends %s", name)
+			t.Errorf("no fault replaces %s", name)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func TestUnknownFaultPanics(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			defer func() {
 				if recover() == nil {
-					t.Error("a made-up fault is taken for the truth")
+					t.Error("no panic for an undeclared fault")
 				}
 			}()
 			call()

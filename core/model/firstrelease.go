@@ -2,23 +2,25 @@ package model
 
 import "github.com/anarchon-go/anarchon/core/store"
 
-// FirstRelease returns a view of the same store as a plugin of the first release has it.
-// Such a plugin knows no [store.JobsRecaller] and no [store.Pauser], pauses do not stop
-// it, a clock that was ahead silences its jobs, and what it does not know it keeps as it
-// is. Instances of both versions share a store during a deploy.
+// FirstRelease returns a view of the same store that behaves like a plugin of the first release,
+// for testing deploys in which two versions share a store. The view does not support
+// [store.JobsRecaller] or [store.Pauser] and ignores pauses. After the store's clock was ahead, it
+// refuses a job's slots until the clock catches up. It preserves stored fields that it does not
+// know.
 func (s *Store) FirstRelease() *Store { return &Store{s.shared, s.namespace, true} }
 
-func (s *Store) sinceFirst() error {
-	if s.first {
+func (s *Store) requireNewerRelease() error {
+	if s.firstRelease {
 		return store.ErrUnsupported
 	}
 	return nil
 }
 
-// hide takes out of a job, for one call, what a plugin of the first release does not know.
-func (s *Store) hide(of state) (restore func()) {
+// hideNewerFields removes the fields that the first release does not know from a job, until restore
+// is called. It does nothing unless s is a FirstRelease view.
+func (s *Store) hideNewerFields(of jobData) (restore func()) {
 	j, ok := of.(*Job)
-	if !ok || !s.first {
+	if !ok || !s.firstRelease {
 		return func() {}
 	}
 	gaps, pause, token := j.job.Gaps, j.job.Pause, j.job.LastToken
@@ -26,7 +28,7 @@ func (s *Store) hide(of state) (restore func()) {
 	return func() {
 		j.job.Gaps, j.job.Pause = gaps, pause
 		for _, a := range j.job.Runs {
-			a.ByHand = a.ByHand && a.Token <= token // a new attempt had it of the one before
+			a.ByHand = a.ByHand && a.Token <= token // the first release does not pass ByHand on to a new attempt
 		}
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestFirstRelease: an instance of the first release may write the same store between
-// others. It does as it ever did, and loses nothing of what it does not know.
+// An instance of the first release may write to a store that newer instances also use. It must
+// behave as it always did, and preserve the fields that it does not know.
 func TestFirstRelease(t *testing.T) {
 	now := time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
 	s := New(Options{Now: func() time.Time { return now }})
-	old := s.FirstRelease().Namespace("") // of either
+	old := s.FirstRelease().Namespace("") // Namespace must keep the FirstRelease behaviour
 	claim := func(s *Store, change func(*store.ClaimRequest)) store.ClaimAnswer {
 		t.Helper()
 		q := store.ClaimRequest{
@@ -56,27 +56,27 @@ func TestFirstRelease(t *testing.T) {
 
 	now = now.Add(time.Minute)
 	if a := claim(old, nil); a.Verdict != store.VerdictWon {
-		t.Errorf("a pause stops it: %+v", a)
+		t.Errorf("the first release did not ignore the pause: %+v", a)
 	}
 	if s := state(); s.Pause != paused.Pause || s.Schedule != "" || s.Last.ByHand {
-		t.Errorf("after its grant: %+v; want the pause as it was, and nothing that it did not say", s)
+		t.Errorf("after a grant by the first release: %+v; want the pause unchanged and no newer fields set", s)
 	}
 
-	// The clock jumps ahead for a grant of the newer one, and is right again.
+	// The clock jumps ahead for one grant by the current release, and is then corrected.
 	now = now.Add(8 * time.Hour)
 	claim(s, nil)
 	now = now.Add(time.Minute - 8*time.Hour)
 	if a := claim(old, nil); a.Verdict != store.VerdictSuperseded {
-		t.Errorf("after the clock was ahead: %+v", a)
+		t.Errorf("first release, after the clock was ahead: %+v", a)
 	}
 	now = now.Add(time.Second)
 	if a := claim(s, nil); a.Verdict != store.VerdictWon {
-		t.Errorf("and the newer one: %+v", a)
+		t.Errorf("current release, after the clock was ahead: %+v", a)
 	}
 }
 
-// TestMixedReleases: instances of both releases claim and finish in turn, while the clock
-// jumps ahead and back, and jobs are paused. Nothing runs twice, and tokens rise.
+// Instances of both releases claim and finish in turn while the clock jumps ahead and back and jobs
+// are paused. No attempt may be granted twice, and tokens must increase.
 func TestMixedReleases(t *testing.T) {
 	grants, older := 0, 0
 	for seed := range uint64(400) {
@@ -138,6 +138,6 @@ func TestMixedReleases(t *testing.T) {
 		}
 	}
 	if grants < 4000 || older < 400 {
-		t.Errorf("only %d grants, %d of them after one of a newer slot", grants, older)
+		t.Errorf("only %d grants, %d of them after a grant of a newer slot", grants, older)
 	}
 }

@@ -8,36 +8,36 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// idIndex finds the job of a namespace that a claim id was granted to, so that it
-// can be refused with another one. Entries of ids that no job remembers any more
-// are swept when the index has doubled.
+// idIndex maps a claim ID to the job that it was granted for, so that the ID can be refused for
+// other jobs of the namespace. Entries that no job holds any more are removed whenever the index
+// has doubled in size.
 type idIndex struct {
-	of      map[ownID]string // the job's name
+	jobByID map[scopedID]string // the job's name
 	sweepAt int
 }
 
-// ownID is a claim id in its namespace: they don't see each other's.
-type ownID struct {
+// scopedID is a claim ID qualified by its namespace, because namespaces are independent.
+type scopedID struct {
 	namespace string
 	id        store.ClaimID
 }
 
-func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]state) {
-	x.of[ownID{key.namespace, id}] = key.job
-	if len(x.of) > x.sweepAt {
-		maps.DeleteFunc(x.of, func(own ownID, job string) bool { return !remembers(jobs[jobKey{own.namespace, job}], own.id) })
-		x.sweepAt = max(1024, 2*len(x.of))
+func (x *idIndex) add(id store.ClaimID, key jobKey, jobs map[jobKey]jobData) {
+	x.jobByID[scopedID{key.namespace, id}] = key.job
+	if len(x.jobByID) > x.sweepAt {
+		maps.DeleteFunc(x.jobByID, func(own scopedID, job string) bool { return !holdsID(jobs[jobKey{own.namespace, job}], own.id) })
+		x.sweepAt = max(1024, 2*len(x.jobByID))
 	}
 }
 
-// checkJob refuses an id that another job of the namespace remembers
-// (R-CLAIM-3); a job checks its own slots and instances itself.
-func checkJob(s *Store, key jobKey, id store.ClaimID) error {
-	used, found := s.ids.of[ownID{key.namespace, id}]
-	if !found || used == key.job || !remembers(s.jobs[jobKey{key.namespace, used}], id) {
+// checkIDAcrossJobs refuses an ID that another job of the namespace holds (R-CLAIM-3). Reuse within
+// one job is checked by that job.
+func checkIDAcrossJobs(s *Store, key jobKey, id store.ClaimID) error {
+	used, found := s.ids.jobByID[scopedID{key.namespace, id}]
+	if !found || used == key.job || !holdsID(s.jobs[jobKey{key.namespace, used}], id) {
 		return nil
 	}
 	return rules.UsedID(id, fmt.Sprintf("for job %q", used))
 }
 
-func remembers(j state, id store.ClaimID) bool { return j != nil && j.holds(id) }
+func holdsID(j jobData, id store.ClaimID) bool { return j != nil && j.holds(id) }

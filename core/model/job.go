@@ -8,26 +8,25 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Job is what a store remembers of one job, and the rules that change it, which are
-// those of package rules. The zero value is a job that nothing was granted of yet.
+// Job is the stored state of one job, which changes according to package rules. The zero value is a
+// job that has never been granted a run.
 //
-// Its methods are the verbs, each one atomic step: they are told the store's
-// now (Unix milliseconds) and expect requests that their Validate accepts. They
-// are deterministic and touch nothing else. A Job is not safe for concurrent
-// use and must not be copied; [Job.Clone] copies it.
+// Each protocol operation is a method that performs one atomic step. The methods take the store's
+// clock as now (Unix milliseconds), and require requests that have passed Validate. They are
+// deterministic and have no other side effects. A Job is not safe for concurrent use. Copy it only
+// with [Job.Clone].
 type Job struct {
-	fault Fault // which verbs are bent; 0 is the truth
+	fault Fault // the injected fault, or NoFault
 	job   rules.Job
-	// past has every other attempt that is remembered, by slot and number: of ended
-	// runs, and the earlier ones of unfinished runs. They never change, so clones share
-	// them.
+	// past holds all stored attempts that are not in job.Runs, sorted by slot and attempt number:
+	// those of ended runs, and the earlier attempts of unfinished runs. These attempts are
+	// immutable, so clones share them.
 	past []*rules.Attempt
 }
 
-// NewJob returns a job whose rules have one fault. It is for testing tests, and
-// panics if the fault is none of the package's.
+// NewJob returns a job with the fault f injected. It panics if f is not a declared fault.
 func NewJob(f Fault) *Job {
-	f.must()
+	f.mustBeValid()
 	return &Job{fault: f}
 }
 
@@ -45,29 +44,28 @@ func (j *Job) Clone() *Job {
 	return &c
 }
 
-func (j *Job) clone() state { return j.Clone() }
+func (j *Job) clone() jobData { return j.Clone() }
 
 func (j *Job) used() bool { return j.job.Granted || j.job.Pause != store.Pause{} }
 
 func (j *Job) holds(id store.ClaimID) bool { return j.job.Holds(id) }
 
-// Claim decides whether the request's instance may execute the run. The error is a
-// [store.InvalidError]: the claim id belongs to another slot or instance; nothing
-// changed.
+// Claim decides whether req.Instance may execute the run. It returns a [store.InvalidError], and
+// changes nothing, if the claim ID is in use for another slot or instance.
 func (j *Job) Claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	do := j.begin(now)
-	return do.claim(j, now, do.ask(req))
+	hooks := j.begin(now)
+	return hooks.claim(j, now, hooks.rewriteClaim(req))
 }
 
 func (j *Job) claim(now int64, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	a, err := j.job.Claim(now, &req, j.ended(req.Slot))
-	j.keep()
+	j.applyChanges()
 	return a, err
 }
 
-// ClaimSeen is Claim for a checker that saw a store grant this token: a store may
-// hand out greater tokens than rule 8 asks for. A grant's token is the one seen,
-// or, if the rules do not allow it, the least that they allow.
+// ClaimSeen is like Claim, for a checker that observed a real store granting token. A store may
+// issue greater tokens than rule 8 requires, so the grant uses the observed token if the rules
+// allow it, and otherwise the smallest token that they allow.
 func (j *Job) ClaimSeen(now int64, req store.ClaimRequest, token store.Token) (store.ClaimAnswer, error) {
 	last := j.job.LastToken
 	a, err := j.Claim(now, req)
@@ -85,52 +83,53 @@ func (j *Job) Heartbeat(now int64, req store.HeartbeatRequest) store.HeartbeatAn
 
 func (j *Job) heartbeat(now int64, req store.HeartbeatRequest) store.HeartbeatAnswer {
 	a := j.job.Heartbeat(now, &req)
-	j.keep()
+	j.applyChanges()
 	return a
 }
 
-// Finish ends an attempt or hands it over. It is judged by the record of the attempt
-// that the token was granted to; if that was trimmed, it is lost.
+// Finish ends or releases an attempt. The result depends on the record of the attempt that
+// req.Token was granted to. If that record has been trimmed, the outcome is not recorded.
 func (j *Job) Finish(now int64, req store.FinishRequest) store.FinishAnswer {
 	return j.begin(now).finish(j, now, req)
 }
 
 func (j *Job) finish(now int64, req store.FinishRequest) store.FinishAnswer {
-	a := j.job.Finish(now, &req, j.granted(req.Slot, req.Token))
-	j.keep()
+	a := j.job.Finish(now, &req, j.attemptByToken(req.Slot, req.Token))
+	j.applyChanges()
 	return a
 }
 
-// Pause pauses the job, or ends its pause.
+// Pause pauses or resumes the job.
 func (j *Job) Pause(now int64, req store.PauseRequest) store.PauseAnswer {
 	a := j.job.SetPause(now, &req)
-	j.keep()
+	j.applyChanges()
 	return a
 }
 
-// keep puts into the history what a verb made of it.
-func (j *Job) keep() {
+// applyChanges moves the attempts that an operation ended to j.past, trims the history, and resets
+// the change list.
+func (j *Job) applyChanges() {
 	for _, a := range j.job.Updated {
 		if !a.Unfinished {
-			j.remember(a)
+			j.addPast(a)
 		}
 	}
-	j.bends().trim(j)
+	j.hooks().trim(j)
 	j.job.Changes = rules.Changes{Updated: j.job.Updated[:0], New: j.job.New[:0]}
 }
 
-// remember adds an attempt to the past, at its place. It never moves others: a clone may
-// share the array.
-func (j *Job) remember(a *rules.Attempt) {
-	if _, i := j.span(a.Slot); i == len(j.past) { // the attempts of a run end in their order
+// addPast inserts a into j.past in sorted order. It never shifts elements in place, because a clone
+// may share the array.
+func (j *Job) addPast(a *rules.Attempt) {
+	if _, i := j.pastRange(a.Slot); i == len(j.past) { // the attempts of a run end in order, so a goes after the others of its slot
 		j.past = append(j.past, a)
 	} else {
 		j.past = slices.Insert(slices.Clip(j.past), i, a)
 	}
 }
 
-// trim drops as many ended runs as the rules say: of the oldest slots, or those that were
-// granted first.
+// trim drops the number of ended runs that the rules requested: those with the oldest slots or,
+// with ByToken, those that were granted first.
 func (j *Job) trim() {
 	for range j.job.Trim {
 		i := slices.IndexFunc(j.past, func(a *rules.Attempt) bool { return j.job.Run(a.Slot) == nil })
@@ -142,14 +141,14 @@ func (j *Job) trim() {
 	}
 }
 
-// endedRuns returns the last attempts of the ended runs, by slot.
+// endedRuns returns the last attempt of each ended run, sorted by slot.
 func (j *Job) endedRuns() []*rules.Attempt {
 	return slices.DeleteFunc(slices.Clone(j.past), func(a *rules.Attempt) bool { return a != j.ended(a.Slot) })
 }
 
-// drop forgets the attempts of an ended run.
+// drop deletes the attempts of an ended run.
 func (j *Job) drop(slot int64) {
-	from, to := j.span(slot)
+	from, to := j.pastRange(slot)
 	if from == 0 {
 		j.past = j.past[to:]
 	} else {
@@ -157,9 +156,9 @@ func (j *Job) drop(slot int64) {
 	}
 }
 
-// span is where the attempts of a slot are in the past.
-func (j *Job) span(slot int64) (from, to int) {
-	// The newest is asked for most.
+// pastRange returns the index range of a slot's attempts in j.past.
+func (j *Job) pastRange(slot int64) (from, to int) {
+	// Fast path: most requests are for a new slot.
 	if n := len(j.past); n == 0 || j.past[n-1].Slot < slot {
 		return n, n
 	}
@@ -169,20 +168,20 @@ func (j *Job) span(slot int64) (from, to int) {
 	return from, to
 }
 
-// ended returns the last attempt of a run that ended, or nil.
+// ended returns the last attempt of the slot's run if that run has ended, or nil.
 func (j *Job) ended(slot int64) *rules.Attempt {
-	if from, to := j.span(slot); from < to && j.job.Run(slot) == nil {
+	if from, to := j.pastRange(slot); from < to && j.job.Run(slot) == nil {
 		return j.past[to-1]
 	}
 	return nil
 }
 
-// granted returns the attempt that a token was granted to, or nil.
-func (j *Job) granted(slot int64, token store.Token) *rules.Attempt {
+// attemptByToken returns the slot's attempt that token was granted to, or nil.
+func (j *Job) attemptByToken(slot int64, token store.Token) *rules.Attempt {
 	if a := j.job.Run(slot); a != nil && a.Token == token {
 		return a
 	}
-	from, to := j.span(slot)
+	from, to := j.pastRange(slot)
 	for i := to - 1; i >= from; i-- {
 		if j.past[i].Token == token {
 			return j.past[i]

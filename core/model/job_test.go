@@ -7,11 +7,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A clone and its original go different ways without touching each other, also
-// where they share what can't change.
+// Changes to a clone and to its original must not affect each other, although the two share
+// immutable attempts.
 func TestClone(t *testing.T) {
 	for seed := range uint64(40) {
-		s := newSoup(seed, NoFault)
+		s := newRandomWalk(seed, NoFault)
 		s.run(30)
 		for range 30 {
 			key, clone := s.job.Key(), s.job.Clone()
@@ -22,12 +22,12 @@ func TestClone(t *testing.T) {
 			other.job = clone
 			other.run(20)
 			if s.job.Key() != key {
-				t.Fatalf("seed %d: what its clone did changed the job", seed)
+				t.Fatalf("seed %d: a call on the clone changed the original", seed)
 			}
 			again, before := s.job.Clone(), clone.Key()
 			s.step()
 			if clone.Key() != before || again.Key() != key {
-				t.Fatalf("seed %d: what the job did changed its clone", seed)
+				t.Fatalf("seed %d: a call on the original changed the clone", seed)
 			}
 		}
 	}
@@ -55,7 +55,7 @@ func TestEqualSeesEverything(t *testing.T) {
 		"not granted":  func(r *store.ClaimRequest) { r.Slot = -int64(time.Hour) },
 	} {
 		if other := job(change); other.Equal(same) || other.Key() == same.Key() {
-			t.Errorf("another %s is not seen", name)
+			t.Errorf("a difference in %s was not detected", name)
 		}
 	}
 	if other := job(func(r *store.ClaimRequest) { r.Lease += time.Microsecond }); !other.Equal(same) {
@@ -81,8 +81,8 @@ func TestJobString(t *testing.T) {
 	}
 }
 
-// A checker follows a store whose tokens rise by more than they have to, and not
-// one whose tokens don't rise.
+// ClaimSeen accepts tokens that increase by more than required, but not tokens that fail to
+// increase.
 func TestClaimSeen(t *testing.T) {
 	ask := func(slot int64) store.ClaimRequest {
 		return store.ClaimRequest{

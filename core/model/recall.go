@@ -8,54 +8,53 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Unfinished returns the runs that have begun and not ended, by slot. The job's
-// name is the caller's to fill in.
+// Unfinished returns the runs that have started and not ended, sorted by slot. The caller must set
+// their Job fields.
 func (j *Job) Unfinished(now int64) []store.UnfinishedRun {
 	return j.appendUnfinished(nil, "", now)
 }
 
 func (j *Job) appendUnfinished(runs []store.UnfinishedRun, name string, now int64) []store.UnfinishedRun {
-	do := j.begin(now)
+	hooks := j.begin(now)
 	j.job.CutLeases(now)
-	j.keep()
+	j.applyChanges()
 	for _, a := range j.job.Runs {
 		u := j.job.Recall(a, now)
 		u.Job = name
-		if do.recall(&u, a) {
+		if hooks.recall(&u, a) {
 			runs = append(runs, u)
 		}
 	}
 	return runs
 }
 
-// State returns what a recall of jobs says of this one. The job's name is the caller's to
-// fill in.
+// State returns the [store.JobState] of the job. The caller must set its Job field.
 func (j *Job) State(now int64) store.JobState {
-	do := j.begin(now)
+	hooks := j.begin(now)
 	j.job.CutLeases(now)
-	j.keep()
+	j.applyChanges()
 	slot := j.job.Latest(now)
 	state := j.job.State(cmp.Or(j.job.Run(slot), j.ended(slot)), now)
-	do.state(j, &state)
+	hooks.state(j, &state)
 	return state
 }
 
-// History returns a page of the job's attempts, newest first: by slot, then by
-// attempt. An unfinished run's attempts are among them. The error is a
-// [store.InvalidError]: the page is none of this model's.
+// History returns a page of the job's attempts, including those of unfinished runs, in descending
+// order of slot and attempt number. It returns a [store.InvalidError] if req.Page is not a valid
+// cursor.
 func (j *Job) History(now int64, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	return page(j.bends(), now, req, j.attempts)
+	return historyPage(j.hooks(), now, req, j.attempts)
 }
 
-// page picks the request's page from all attempts.
-func page(do *bends, now int64, req store.HistoryRequest, attempts iter.Seq[store.Attempt]) (store.HistoryAnswer, error) {
-	after, err := do.parsePage(req.Page)
+// historyPage returns the page of attempts that req selects.
+func historyPage(hooks *jobHooks, now int64, req store.HistoryRequest, attempts iter.Seq[store.Attempt]) (store.HistoryAnswer, error) {
+	after, err := hooks.parsePage(req.Page)
 	if err != nil {
 		return store.HistoryAnswer{}, err
 	}
 	page := store.HistoryAnswer{Now: now}
-	for a := range do.shown(attempts) {
-		if !do.precedes(after, a) {
+	for a := range hooks.listHistory(attempts) {
+		if !hooks.precedes(after, a) {
 			continue
 		}
 		if len(page.Attempts) == req.Limit {
@@ -67,7 +66,7 @@ func page(do *bends, now int64, req store.HistoryRequest, attempts iter.Seq[stor
 	return page, nil
 }
 
-// attempts yields all attempts held, newest first.
+// attempts yields all stored attempts, newest first.
 func (j *Job) attempts(yield func(store.Attempt) bool) {
 	u, p := len(j.job.Runs)-1, len(j.past)-1
 	for u >= 0 || p >= 0 {

@@ -14,11 +14,11 @@ import (
 
 var (
 	_ store.Store = (*Store)(nil)
-	_ state       = (*Job)(nil)
-	_ state       = (*taken)(nil)
+	_ jobData     = (*Job)(nil)
+	_ jobData     = (*claimOnlyJob)(nil)
 )
 
-// request is a claim that a store at this clock grants.
+// request returns a claim that is granted if the store's clock is at slot.
 func request(job string, slot time.Time, n int) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: job, Slot: slot.UnixMilli(), ID: store.ClaimID{0: 1, 14: byte(n >> 8), 15: byte(n)}, Instance: fmt.Sprintf("i%d", n),
@@ -27,8 +27,8 @@ func request(job string, slot time.Time, n int) store.ClaimRequest {
 	}
 }
 
-// claimAll claims each request from a goroutine of its own, each so much later than the
-// one before it, and returns how many won.
+// claimAll sends each request from its own goroutine, at intervals of apart, and returns the number
+// of grants.
 func claimAll(t *testing.T, s *Store, requests []store.ClaimRequest, apart time.Duration) int {
 	won := make([]bool, len(requests))
 	var wg sync.WaitGroup
@@ -52,9 +52,9 @@ func claimAll(t *testing.T, s *Store, requests []store.ClaimRequest, apart time.
 	return n
 }
 
-// TestNotAtomic: of many claims at once exactly one is granted, of one slot and
-// of several slots of a skip job; with the two faults it is not so.
-func TestNotAtomic(t *testing.T) {
+// Of many concurrent claims, exactly one is granted, whether they are for one slot or for several
+// slots of an OverlapSkip job. The two atomicity faults must break this.
+func TestConcurrentClaimsHaveOneWinner(t *testing.T) {
 	oneSlot := func(int) time.Duration { return 0 }
 	slots := func(n int) time.Duration { return time.Duration(n) * time.Second }
 	tests := []struct {
@@ -80,10 +80,10 @@ func TestNotAtomic(t *testing.T) {
 				for n := range 8 {
 					requests = append(requests, request("j", time.Now().Add(test.slot(n)), n))
 				}
-				var apart time.Duration // all at once
+				var apart time.Duration // 0 sends all claims concurrently
 				if test.fault != NoFault {
-					// Still before the first has thought for its millisecond; but were the
-					// newest slot decided first, by chance, the others would be superseded.
+					// Send the claims in slot order, within the fault's one-millisecond delay. If
+					// the newest slot happened to be decided first, the others would be superseded.
 					apart = time.Microsecond
 				}
 				if won := claimAll(t, s, requests, apart); (won == 1) != test.one || won == 0 {
@@ -94,9 +94,9 @@ func TestNotAtomic(t *testing.T) {
 	}
 }
 
-// The two faults are visible only at the same time: one after the other, their
-// stores answer rightly.
-func TestNotAtomicOneByOne(t *testing.T) {
+// The two atomicity faults are observable only with concurrent claims. Sequential claims get
+// correct responses.
+func TestAtomicityFaultsNeedConcurrency(t *testing.T) {
 	for _, f := range []Fault{FaultClaimNotAtomic, FaultOverlapNotAtomic} {
 		synctest.Test(t, func(t *testing.T) {
 			s := New(Options{Fault: f})
@@ -114,7 +114,7 @@ func TestNotAtomicOneByOne(t *testing.T) {
 	}
 }
 
-func TestCallThatIsOver(t *testing.T) {
+func TestCancelledCallIsNotApplied(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	s := New(Options{})
@@ -160,7 +160,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// An id that another namespace uses too is still refused with another job.
+// An ID is still refused for a second job when another namespace also uses that ID.
 func TestIDOfTwoNamespaces(t *testing.T) {
 	one := New(Options{Namespace: "one"})
 	claim := func(s *Store, job string) (store.ClaimAnswer, error) {
@@ -175,11 +175,11 @@ func TestIDOfTwoNamespaces(t *testing.T) {
 		}
 	}
 	if a, err := claim(one, "k"); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("the id of job j claims job k: %+v, %v", a, err)
+		t.Errorf("the claim ID of job j was accepted for job k: %+v, %v", a, err)
 	}
 }
 
-// The index of claim ids does not grow with the runs that ended.
+// The claim ID index must not grow with the number of ended runs.
 func TestIDIndexIsSwept(t *testing.T) {
 	now := time.UnixMilli(0)
 	s := New(Options{Now: func() time.Time { return now }})
@@ -199,16 +199,16 @@ func TestIDIndexIsSwept(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := len(s.ids.of); n > 1100 {
-		t.Errorf("%d ids are indexed, and 1 is remembered", n)
+	if n := len(s.ids.jobByID); n > 1100 {
+		t.Errorf("%d ids are indexed, but only 1 is in use", n)
 	}
 	kept.Job = "other"
 	if _, err := s.Claim(t.Context(), kept); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("an id that is remembered was swept: %v", err)
+		t.Errorf("an id that is in use was swept: %v", err)
 	}
 }
 
-// Many callers, jobs and verbs at once; the race detector watches.
+// TestConcurrentUse runs many operations on many jobs concurrently, for the race detector.
 func TestConcurrentUse(t *testing.T) {
 	for _, c := range []*ClaimOnly{nil, {}} {
 		s := New(Options{ClaimOnly: c})

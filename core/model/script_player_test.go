@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// player plays the calls of a story:
+// player executes the calls of a script:
 //
 //	at TIME WHO claims SLOT [name=value …]
 //	at TIME WHO beats SLOT [name=value …]
@@ -24,17 +24,17 @@ import (
 //	at TIME jobs [name=value …]
 //	at TIME history [name=value …]
 //
-// Times, slots and tokens are times of day, hours:minutes:seconds, of the first
-// day of 1970; the clock may go back, and hours may be more than 24. A claim's
-// id is by default its own for each instance, slot and after; a token the last
-// one that the instance was granted for the slot.
+// Times, slots and tokens are written as hours:minutes:seconds since midnight of
+// 1970-01-01. Hours may exceed 24, and the clock may go back. By default, each combination
+// of instance, slot and after has its own claim ID, and the token is the last one that the
+// instance was granted for the slot.
 type player struct {
 	t     *testing.T
 	now   int64
 	store *Store
 	token map[string]store.Token // by job, slot, instance
 	id    map[string]store.ClaimID
-	next  string // page of history
+	next  string // cursor of the next history page
 }
 
 func newPlayer(t *testing.T, words []string, f Fault) *player {
@@ -61,7 +61,7 @@ func newPlayer(t *testing.T, words []string, f Fault) *player {
 	return p
 }
 
-// do plays one call and returns the lines of its answer.
+// do executes one call and returns the lines of its response.
 func (p *player) do(words []string) ([]string, error) {
 	plain, args, err := parseArgs(words)
 	if err != nil {
@@ -99,7 +99,7 @@ func (p *player) do(words []string) ([]string, error) {
 	case verb == "finishes" && len(plain) == 6:
 		return p.finish(s, args, who, slot, plain[5])
 	}
-	return nil, fmt.Errorf("can't read %q", strings.Join(plain, " "))
+	return nil, fmt.Errorf("cannot parse %q", strings.Join(plain, " "))
 }
 
 func (p *player) claim(s *Store, args args, who string, slot int64) ([]string, error) {
@@ -336,7 +336,7 @@ func (p *player) jobs(s *Store, args args) ([]string, error) {
 	return append(all, end.lines()...), nil
 }
 
-// claimID numbers the ids of a story.
+// claimID returns a distinct, stable ID for each name in a script.
 func (p *player) claimID(name string) store.ClaimID {
 	id, ok := p.id[name]
 	if !ok {
@@ -367,7 +367,7 @@ func refusal(err error) ([]string, error) {
 	return []string{"error: " + err.Error()}, nil
 }
 
-// line is the parts of an answer.
+// line collects the parts of a formatted response.
 type line []string
 
 func (b *line) add(format string, a ...any) { *b = append(*b, fmt.Sprintf(format, a...)) }
@@ -378,7 +378,7 @@ func (b *line) when(ok bool, format string, a ...any) {
 	}
 }
 
-// now adds the store's clock, where it is not what the story says.
+// now adds the response's Now if it differs from the script's time.
 func (b *line) now(got, want int64) { b.when(got != want, "now %s", clock(got)) }
 
 func (b *line) lines() []string {
@@ -388,7 +388,7 @@ func (b *line) lines() []string {
 	return []string{strings.Join(*b, ", ")}
 }
 
-// clock writes a time of day, with milliseconds if there are some.
+// clock formats a time of day, with milliseconds unless they are 0.
 func clock(at int64) string {
 	sign := ""
 	if at < 0 {
@@ -405,7 +405,7 @@ func parseClock(s string) (int64, error) {
 	rest, negative := strings.CutPrefix(s, "-")
 	parts := strings.SplitN(rest, ":", 3)
 	if len(parts) != 3 {
-		return 0, fmt.Errorf("%q is no time of day", s)
+		return 0, fmt.Errorf("%q is not a time of day", s)
 	}
 	h, err1 := strconv.ParseInt(parts[0], 10, 64)
 	m, err2 := strconv.ParseInt(parts[1], 10, 64)
@@ -417,7 +417,7 @@ func parseClock(s string) (int64, error) {
 	return at, cmp.Or(err1, err2, err3)
 }
 
-// summary quotes a text, a long one by its size and beginning.
+// summary quotes s. A long text is abbreviated to its length and beginning.
 func summary(s string) string {
 	if len(s) < 40 {
 		return strconv.Quote(s)

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// args are the name=value words of a call. Those that are read are removed.
+// args holds the name=value arguments of a call. Reading an argument removes it.
 type args map[string]string
 
 // splitWords splits a line at spaces that are not within quotes.
@@ -35,7 +35,7 @@ func splitWords(line string) ([]string, error) {
 		word.WriteRune(r)
 	}
 	if quoted {
-		return nil, fmt.Errorf("a quote is left open in %s", line)
+		return nil, fmt.Errorf("unterminated quote in %s", line)
 	}
 	return append(words, word.String()), nil
 }
@@ -55,7 +55,7 @@ func parseArgs(words []string) (plain []string, a args, err error) {
 	return plain, a, nil
 }
 
-// unquote reads a plain word, or quoted strings, repeated and joined as in
+// unquote parses a plain word, or quoted strings with repetition and concatenation, as in
 // "é"*1999+"x".
 func unquote(s string) (string, error) {
 	if !strings.HasPrefix(s, `"`) {
@@ -97,7 +97,7 @@ func (a args) text(name, or string) string {
 	return s
 }
 
-// number and duration leave what they can't read, for unused to report.
+// number and duration leave an unparsable argument in a, so that unused reports it.
 func (a args) number(name string, or int) int {
 	n, err := strconv.Atoi(a[name])
 	if err != nil {
@@ -118,7 +118,7 @@ func (a args) duration(name string, or time.Duration) time.Duration {
 
 func (a args) unused() error {
 	if len(a) > 0 {
-		return fmt.Errorf("can't use %q", slices.Sorted(maps.Keys(a)))
+		return fmt.Errorf("unknown or invalid arguments %q", slices.Sorted(maps.Keys(a)))
 	}
 	return nil
 }

@@ -7,34 +7,34 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// check judges the state after any step.
-func (s *soup) check(before *Job, was []store.UnfinishedRun) {
+// check validates the job's state after each step.
+func (s *randomWalk) check(before *Job, was []store.UnfinishedRun) {
 	is := s.job.Unfinished(s.now)
 	newest, _ := s.job.Newest()
 	for _, r := range was {
 		g := s.byToken(r.Token)
 		over := g != nil && (g.recorded != 0 && g.recorded != store.OutcomeReleased)
-		if find1(is, r.Slot) == nil && !over && r.Left > 0 {
-			s.fail("a live run is not unfinished any more")
+		if findRun(is, r.Slot) == nil && !over && r.Left > 0 {
+			s.fail("a run with a live lease is no longer listed as unfinished")
 		}
-		if find1(is, r.Slot) == nil && !over && s.job.Equal(before) {
+		if findRun(is, r.Slot) == nil && !over && s.job.Equal(before) {
 			s.fail("an unfinished run disappeared")
 		}
 	}
 	for i, r := range is {
 		if r.Left > maxLease {
-			s.fail("%v are left of a lease", r.Left)
+			s.fail("impossible remaining lease time %v", r.Left)
 		}
 		if !s.isNewest(r.Newest, newest) || r.Counted != s.counted(s.ofSlot(r.Slot)) {
-			s.fail("recall is not true: %+v", r)
+			s.fail("Unfinished does not match the grant: %+v", r)
 		}
 		g := s.byToken(r.Token)
 		if over := g != nil && g.recorded == store.OutcomeReleased; over && r.End > g.ended || !over && r.End-s.now > rules.MS(maxLease) || r.ByHand != (g != nil && g.byHand) {
-			s.fail("recall is not true of the lease, or of who asked: %+v", r)
+			s.fail("Unfinished reports a wrong lease or ByHand: %+v", r)
 		}
 		for _, other := range is[:i] {
-			if r.Left > 0 && other.Left > 0 && (s.saidSkip(&r) || s.saidSkip(&other)) {
-				s.fail("two live leases, and one of them said skip")
+			if r.Left > 0 && other.Left > 0 && (s.usesOverlapSkip(&r) || s.usesOverlapSkip(&other)) {
+				s.fail("two leases are live although one has OverlapSkip")
 			}
 		}
 	}
@@ -45,8 +45,8 @@ func (s *soup) check(before *Job, was []store.UnfinishedRun) {
 	}
 }
 
-// checkState judges what a recall of jobs says.
-func (s *soup) checkState(newest int64, is []store.UnfinishedRun) {
+// checkState validates the result of Job.State.
+func (s *randomWalk) checkState(newest int64, is []store.UnfinishedRun) {
 	state := s.job.State(s.now)
 	if state.Pause.Stands(s.now) != (s.now < s.pausedUntil) {
 		s.fail("the pause is until %d, and recalled as %+v", s.pausedUntil, state.Pause)
@@ -57,20 +57,20 @@ func (s *soup) checkState(newest int64, is []store.UnfinishedRun) {
 	g := s.byToken(state.Last.Token)
 	switch {
 	case !s.isNewest(state.Newest, newest) || state.Unfinished != (len(is) > 0):
-		s.fail("recall of jobs is not true: %+v", state)
+		s.fail("State does not match the grants: %+v", state)
 	case state.Last == (store.Attempt{}):
-		if !s.mixed() {
+		if !s.outOfOrder() {
 			s.fail("the newest run has no record")
 		}
 	case g == nil || g.req.Slot != state.Newest || g.req.Schedule != state.Schedule || g.req.Overlap != state.Overlap || state.HistorySize != s.history:
-		s.fail("recall of jobs is not true of the last attempt: %+v", state)
+		s.fail("State reports a wrong last attempt: %+v", state)
 	}
 }
 
-func (s *soup) checkHistory(before *Job, is []store.UnfinishedRun) {
+func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 	all := s.read(s.job, store.MaxHistory)
 	if !slices.Equal(all, s.read(s.job, 2)) {
-		s.fail("history in pages differs from history at once")
+		s.fail("the paged history differs from the history read in one call")
 	}
 	oldest := int64(0)
 	if len(all) > 0 {
@@ -86,7 +86,7 @@ func (s *soup) checkHistory(before *Job, is []store.UnfinishedRun) {
 		case kept:
 		case slots[a.Slot]:
 			s.fail("history lost an attempt of a run that it still has")
-		case a.Slot > oldest && find1(is, oldest) == nil && !s.mixed():
+		case a.Slot > oldest && findRun(is, oldest) == nil && !s.outOfOrder():
 			s.fail("history lost slot %d, and still has %d", a.Slot, oldest)
 		case len(slots) < s.history:
 			s.fail("history lost slot %d, and has %d runs of %d", a.Slot, len(slots), s.history)
@@ -99,7 +99,7 @@ func (s *soup) checkHistory(before *Job, is []store.UnfinishedRun) {
 				s.fail("history is not newest first")
 			}
 		}
-		u := find1(is, a.Slot)
+		u := findRun(is, a.Slot)
 		if u == nil {
 			ended[a.Slot] = true
 		}
@@ -108,7 +108,7 @@ func (s *soup) checkHistory(before *Job, is []store.UnfinishedRun) {
 		}
 		if g := s.byToken(a.Token); g == nil || g.attempt != a.Attempt || g.req.Instance != a.Instance || g.at != a.StartedAt ||
 			g.recorded != 0 && g.recorded.Status() != a.Status || a.HandedOver != (g.recorded == store.OutcomeReleased) || a.ByHand != g.byHand {
-			s.fail("history is not true: %+v", a)
+			s.fail("a history record does not match its grant: %+v", a)
 		}
 	}
 	if len(ended) > s.history {
@@ -121,8 +121,8 @@ func (s *soup) checkHistory(before *Job, is []store.UnfinishedRun) {
 	}
 }
 
-// read returns all of history, in pages of limit.
-func (s *soup) read(j *Job, limit int) (all []store.Attempt) {
+// read returns the whole history, reading it in pages of limit attempts.
+func (s *randomWalk) read(j *Job, limit int) (all []store.Attempt) {
 	req := store.HistoryRequest{Job: "j", Limit: limit}
 	for len(all) < 1000 {
 		page, err := j.History(s.now, req)
@@ -138,7 +138,7 @@ func (s *soup) read(j *Job, limit int) (all []store.Attempt) {
 	return nil
 }
 
-func (s *soup) ofSlot(slot int64) (mine []grant) {
+func (s *randomWalk) ofSlot(slot int64) (mine []grant) {
 	for _, g := range s.grants {
 		if g.req.Slot == slot {
 			mine = append(mine, g)
@@ -147,7 +147,7 @@ func (s *soup) ofSlot(slot int64) (mine []grant) {
 	return mine
 }
 
-func (s *soup) counted(grants []grant) int {
+func (s *randomWalk) counted(grants []grant) int {
 	n := 0
 	for _, g := range grants {
 		if g.recorded != store.OutcomeReleased {
@@ -157,7 +157,7 @@ func (s *soup) counted(grants []grant) int {
 	return n
 }
 
-func (s *soup) byToken(t store.Token) *grant {
+func (s *randomWalk) byToken(t store.Token) *grant {
 	for i := range s.grants {
 		if s.grants[i].token == t {
 			return &s.grants[i]
@@ -166,16 +166,16 @@ func (s *soup) byToken(t store.Token) *grant {
 	return nil
 }
 
-func (s *soup) saidSkip(r *store.UnfinishedRun) bool {
+func (s *randomWalk) usesOverlapSkip(r *store.UnfinishedRun) bool {
 	g := s.byToken(r.Token)
 	return g != nil && g.req.Overlap == store.OverlapSkip
 }
 
-func (s *soup) remembered(g *grant) bool {
+func (s *randomWalk) remembered(g *grant) bool {
 	return slices.ContainsFunc(s.read(s.job, store.MaxHistory), func(a store.Attempt) bool { return a.Token == g.token })
 }
 
-func find1(runs []store.UnfinishedRun, slot int64) *store.UnfinishedRun {
+func findRun(runs []store.UnfinishedRun, slot int64) *store.UnfinishedRun {
 	i := slices.IndexFunc(runs, func(r store.UnfinishedRun) bool { return r.Slot == slot })
 	if i < 0 {
 		return nil
@@ -184,6 +184,6 @@ func find1(runs []store.UnfinishedRun, slot int64) *store.UnfinishedRun {
 }
 
 func isOpen(runs []store.UnfinishedRun, g *grant) bool {
-	r := find1(runs, g.req.Slot)
+	r := findRun(runs, g.req.Slot)
 	return r != nil && r.Open && r.Token == g.token && r.Attempt == g.attempt
 }

@@ -11,36 +11,36 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A soup throws claims, heartbeats and finishes at one job: fresh ones, and any
-// that was ever sent, at any time, any number of times. It judges the answers by
-// what was promised, not by the rules, and looks at the job from outside only.
-type soup struct {
+// A randomWalk sends random claims, heartbeats and finishes to one job, including duplicates of any
+// earlier request at any time. It uses only the job's public methods, and checks the responses
+// against the protocol's promises instead of against package rules.
+type randomWalk struct {
 	rng  *rand.Rand
 	job  *Job
 	now  int64
-	by   int64 // by how much the clock is ahead
+	by   int64 // how far the clock is ahead
 	last store.Token
 
 	pausedUntil int64
 
-	overlaps []store.Overlap // that claims of this soup draw from
+	overlaps []store.Overlap // the policies from which claims choose
 	history  int
 	sent     []store.ClaimRequest
 	grants   []grant
-	older    int // grants after one of a newer slot
+	older    int // number of grants that followed a grant of a newer slot
 	trace    []string
 	broken   string // the first promise that was broken
 }
 
-// grant is what the runner of an attempt knows.
+// grant is what the holder of an attempt knows about it.
 type grant struct {
 	req      store.ClaimRequest
 	attempt  int
 	token    store.Token
-	at       int64         // of the grant
+	at       int64         // time of the grant
 	recorded store.Outcome // of the finish that was recorded
-	ended    int64         // when that was
-	byHand   bool          // the run, up to here
+	ended    int64         // time of that finish
+	byHand   bool          // this or an earlier attempt of the run was triggered manually
 	lost     bool          // a heartbeat was refused
 }
 
@@ -48,11 +48,11 @@ const (
 	second = int64(1000)
 	gap    = 10 * second // between slots
 
-	maxLease = 30 * time.Second // that anybody asks for
+	maxLease = 30 * time.Second // the longest lease that a request uses
 )
 
-func newSoup(seed uint64, f Fault) *soup {
-	s := &soup{rng: rand.New(rand.NewPCG(seed, 1)), job: NewJob(f), now: 1000 * second}
+func newRandomWalk(seed uint64, f Fault) *randomWalk {
+	s := &randomWalk{rng: rand.New(rand.NewPCG(seed, 1)), job: NewJob(f), now: 1000 * second}
 	s.overlaps = [][]store.Overlap{
 		{store.OverlapSkip}, {store.OverlapAllow}, {store.OverlapSkip, store.OverlapAllow},
 	}[s.rng.IntN(3)]
@@ -60,31 +60,31 @@ func newSoup(seed uint64, f Fault) *soup {
 	return s
 }
 
-// wentBack reports whether the clock stands well before the last grant. Then what was
-// granted ahead of it bars nothing.
-func (s *soup) wentBack() bool { return int64(s.last) > s.now+60*second }
+// wentBack reports whether the clock is more than a minute behind the last grant. In that case,
+// slots granted in the future do not supersede earlier ones.
+func (s *randomWalk) wentBack() bool { return int64(s.last) > s.now+60*second }
 
-// mixed reports whether slots were not granted in their order. Then the record of a newer
-// one may be dropped before that of an older one.
-func (s *soup) mixed() bool { return s.older > 0 || s.wentBack() }
+// outOfOrder reports whether slots may have been granted out of order. In that case, a newer slot's
+// record may be trimmed before an older one's.
+func (s *randomWalk) outOfOrder() bool { return s.older > 0 || s.wentBack() }
 
-// isNewest reports whether the job may call this slot its newest granted one.
-func (s *soup) isNewest(slot, newest int64) bool {
+// isNewest reports whether the job may report slot as its newest granted slot.
+func (s *randomWalk) isNewest(slot, newest int64) bool {
 	known := len(s.ofSlot(slot)) > 0 || slot == s.grants[0].req.Slot-beforeFirst
 	return slot == newest || s.wentBack() && slot < newest && known
 }
 
-// beforeFirst: so long before its first slot a job may say that it had one.
+// beforeFirst is how long before its first slot a job may report a newest slot; see rules.Gap.
 const beforeFirst = 24*3600*second + 1
 
-func (s *soup) fail(format string, a ...any) {
+func (s *randomWalk) fail(format string, a ...any) {
 	if s.broken == "" {
 		s.broken = fmt.Sprintf(format, a...)
 	}
 }
 
 // run takes steps until a promise is broken.
-func (s *soup) run(steps int) {
+func (s *randomWalk) run(steps int) {
 	for range steps {
 		s.step()
 		if s.broken != "" {
@@ -93,7 +93,7 @@ func (s *soup) run(steps int) {
 	}
 }
 
-func (s *soup) step() {
+func (s *randomWalk) step() {
 	switch n := s.rng.IntN(100); {
 	case n < 60:
 		s.now += s.rng.Int64N(13) * second / 2
@@ -110,7 +110,7 @@ func (s *soup) step() {
 		s.pause()
 	}
 	before := s.job.Clone()
-	open := before.Unfinished(s.now) // which also cuts leases, as any call does
+	open := before.Unfinished(s.now) // this also shortens leases, as every call does
 	switch n := s.rng.IntN(10); {
 	case n < 4:
 		s.claim(before, open, s.fresh())
@@ -121,13 +121,13 @@ func (s *soup) step() {
 	case n < 9 && len(s.grants) > 0:
 		s.finish(before, open, s.draw())
 	case n < 10 && len(s.grants) > 0:
-		s.stray(before, s.draw())
+		s.sendWrongToken(before, s.draw())
 	}
 	s.check(before, open)
 }
 
-// draw picks a grant, mostly a recent one.
-func (s *soup) draw() *grant {
+// draw picks a random grant, usually a recent one.
+func (s *randomWalk) draw() *grant {
 	n := len(s.grants)
 	if s.rng.IntN(3) > 0 {
 		return &s.grants[n-1-s.rng.IntN(min(3, n))]
@@ -135,7 +135,7 @@ func (s *soup) draw() *grant {
 	return &s.grants[s.rng.IntN(n)]
 }
 
-func (s *soup) fresh() store.ClaimRequest {
+func (s *randomWalk) fresh() store.ClaimRequest {
 	slot := s.now/gap*gap + gap*(s.rng.Int64N(5)-3)
 	after := 0
 	for _, g := range s.grants {
@@ -159,7 +159,7 @@ func (s *soup) fresh() store.ClaimRequest {
 	return req
 }
 
-func (s *soup) claim(before *Job, open []store.UnfinishedRun, req store.ClaimRequest) {
+func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.ClaimRequest) {
 	a, err := s.job.Claim(s.now, req)
 	s.trace = append(s.trace, fmt.Sprintf("%d: claim %d id %x after %d lease %v %v max %d -> %v attempt %d token %d left %v",
 		s.now, req.Slot, req.ID[:2], req.After, req.Lease, req.Overlap, req.MaxAttempts, a.Verdict, a.Attempt, a.Token, a.Left))
@@ -169,16 +169,16 @@ func (s *soup) claim(before *Job, open []store.UnfinishedRun, req store.ClaimReq
 	}
 	own := slices.IndexFunc(s.grants, func(g grant) bool { return g.req.ID == req.ID })
 	mine := s.ofSlot(req.Slot)
-	held := find1(open, req.Slot)
+	held := findRun(open, req.Slot)
 	switch a.Verdict {
 	case store.VerdictWon:
 		if own >= 0 {
 			g := s.grants[own]
 			if !isOpen(open, &g) {
-				s.fail("won again, though the attempt is over")
+				s.fail("a duplicate claim won although its attempt has ended")
 			}
 			if g.attempt != a.Attempt || g.token != a.Token || held == nil || held.Left != a.Left || !s.job.Equal(before) {
-				s.fail("a repeated claim is answered otherwise, or changes something")
+				s.fail("a duplicate claim got a different grant or changed the job")
 			}
 			return
 		}
@@ -188,52 +188,52 @@ func (s *soup) claim(before *Job, open []store.UnfinishedRun, req store.ClaimReq
 	case store.VerdictRunning:
 		live := held != nil && held.Left > 0
 		if !live && req.After == len(mine) || live && (held.Left != a.Left || held.Holder != a.Holder) {
-			s.fail("running is not true")
+			s.fail("incorrect Running verdict")
 		}
 	case store.VerdictOverlap:
 		if a.Paused {
 			if s.now >= s.pausedUntil || req.ByHand || byHand(mine) || a.Slot != req.Slot || rules.MS(a.Left) != s.pausedUntil-s.now {
-				s.fail("paused is not true")
+				s.fail("incorrect refusal for a pause")
 			}
 			break
 		}
-		other := find1(open, a.Slot)
-		if other == nil || other.Left != a.Left || other.Left <= 0 || a.Slot == req.Slot || req.Overlap != store.OverlapSkip && !s.saidSkip(other) {
-			s.fail("overlap is not true")
+		other := findRun(open, a.Slot)
+		if other == nil || other.Left != a.Left || other.Left <= 0 || a.Slot == req.Slot || req.Overlap != store.OverlapSkip && !s.usesOverlapSkip(other) {
+			s.fail("incorrect Overlap verdict")
 		}
 	case store.VerdictFinished:
 		if held != nil || len(mine) == 0 {
-			s.fail("finished is not true")
-		} else if last := mine[len(mine)-1].recorded; last != 0 && last.Status() != a.Status && (a.Status != 0 || !s.mixed()) {
-			s.fail("a run that ended with %v is finished with %v", last, a.Status)
+			s.fail("incorrect Finished verdict")
+		} else if last := mine[len(mine)-1].recorded; last != 0 && last.Status() != a.Status && (a.Status != 0 || !s.outOfOrder()) {
+			s.fail("a run that ended with %v is reported as %v", last, a.Status)
 		}
 	case store.VerdictSuperseded:
-		if newest, ok := before.Newest(); !ok || newest <= req.Slot || !s.isNewest(a.Slot, newest) || a.Slot <= req.Slot || find1(s.job.Unfinished(s.now), req.Slot) != nil {
-			s.fail("superseded is not true, or leaves the run unfinished")
+		if newest, ok := before.Newest(); !ok || newest <= req.Slot || !s.isNewest(a.Slot, newest) || a.Slot <= req.Slot || findRun(s.job.Unfinished(s.now), req.Slot) != nil {
+			s.fail("incorrect Superseded verdict, or the run was not closed")
 		}
 	case store.VerdictExhausted:
-		if len(mine) == 0 || s.counted(mine) < mine[0].req.MaxAttempts || find1(s.job.Unfinished(s.now), req.Slot) != nil {
-			s.fail("exhausted is not true, or leaves the run unfinished")
+		if len(mine) == 0 || s.counted(mine) < mine[0].req.MaxAttempts || findRun(s.job.Unfinished(s.now), req.Slot) != nil {
+			s.fail("incorrect Exhausted verdict, or the run was not closed")
 		}
 	case store.VerdictLate:
 		if len(mine) > 0 || s.now-req.Slot <= rules.MS(req.MaxLate+store.LateTolerance) {
-			s.fail("late is not true")
+			s.fail("incorrect Late verdict")
 		}
 	case store.VerdictEarly:
 		if len(mine) > 0 || req.Slot-s.now <= rules.MS(req.MaxEarly) {
-			s.fail("early is not true")
+			s.fail("incorrect Early verdict")
 		}
 	}
 	if own >= 0 && isOpen(open, &s.grants[own]) && a.Verdict != store.VerdictWon {
-		s.fail("the holder's repeat is answered %v", a.Verdict)
+		s.fail("the holder's retry got the verdict %v", a.Verdict)
 	}
 	if a.Verdict != store.VerdictWon && a.Verdict != store.VerdictSuperseded && a.Verdict != store.VerdictExhausted && !s.job.Equal(before) {
 		s.fail("a refused claim changes something")
 	}
 }
 
-// checkGrant judges a new grant.
-func (s *soup) checkGrant(before *Job, open []store.UnfinishedRun, req store.ClaimRequest, a store.ClaimAnswer, mine []grant) {
+// checkGrant validates a new grant.
+func (s *randomWalk) checkGrant(before *Job, open []store.UnfinishedRun, req store.ClaimRequest, a store.ClaimAnswer, mine []grant) {
 	if a.Attempt != len(mine)+1 {
 		s.fail("attempt %d granted after %d others", a.Attempt, len(mine))
 	}
@@ -258,9 +258,9 @@ func (s *soup) checkGrant(before *Job, open []store.UnfinishedRun, req store.Cla
 		switch {
 		case r.Left <= 0:
 		case r.Slot == req.Slot:
-			s.fail("a live runner is replaced")
-		case req.Overlap == store.OverlapSkip || s.saidSkip(&r):
-			s.fail("granted beside a live run, though one of them said skip")
+			s.fail("an attempt with a live lease was taken over")
+		case req.Overlap == store.OverlapSkip || s.usesOverlapSkip(&r):
+			s.fail("granted while another run is live, although one of them has OverlapSkip")
 		}
 	}
 	if len(mine) > 0 && s.counted(mine) >= mine[0].req.MaxAttempts {
@@ -268,7 +268,7 @@ func (s *soup) checkGrant(before *Job, open []store.UnfinishedRun, req store.Cla
 	}
 	for _, r := range s.job.Unfinished(s.now) {
 		if r.Slot != req.Slot && r.Left == 0 {
-			s.fail("a grant leaves another run unfinished that nobody holds")
+			s.fail("a grant did not close another run that has no live lease")
 		}
 	}
 	for _, g := range mine {
@@ -278,7 +278,7 @@ func (s *soup) checkGrant(before *Job, open []store.UnfinishedRun, req store.Cla
 	}
 }
 
-func (s *soup) heartbeat(before *Job, open []store.UnfinishedRun, g *grant) {
+func (s *randomWalk) heartbeat(before *Job, open []store.UnfinishedRun, g *grant) {
 	lease := time.Duration(1+s.rng.IntN(30)) * time.Second
 	a := s.job.Heartbeat(s.now, store.HeartbeatRequest{Job: "j", Slot: g.req.Slot, Token: g.token, Lease: lease})
 	s.trace = append(s.trace, fmt.Sprintf("%d: heartbeat %d token %d lease %v -> %v", s.now, g.req.Slot, g.token, lease, a.Renewed))
@@ -287,48 +287,48 @@ func (s *soup) heartbeat(before *Job, open []store.UnfinishedRun, g *grant) {
 		return
 	}
 	if a.Renewed && g.lost {
-		s.fail("renewed after lost")
+		s.fail("a heartbeat was accepted after an earlier one was refused")
 	}
 	g.lost = !a.Renewed
 	if !a.Renewed {
 		if !s.job.Equal(before) {
-			s.fail("a heartbeat that is lost changes something")
+			s.fail("a refused heartbeat changed the job")
 		}
 		return
 	}
-	want := max(lease, find1(open, g.req.Slot).Left)
-	if now := find1(s.job.Unfinished(s.now), g.req.Slot); now == nil || now.Left != want {
-		s.fail("a renewed lease has not %v left", want)
+	want := max(lease, findRun(open, g.req.Slot).Left)
+	if now := findRun(s.job.Unfinished(s.now), g.req.Slot); now == nil || now.Left != want {
+		s.fail("a renewed lease does not have %v left", want)
 	}
 }
 
-func (s *soup) finish(before *Job, open []store.UnfinishedRun, g *grant) {
+func (s *randomWalk) finish(before *Job, open []store.UnfinishedRun, g *grant) {
 	o := []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeReleased}[s.rng.IntN(3)]
 	if g.recorded != 0 && s.rng.IntN(4) > 0 {
-		o = g.recorded // a runner repeats itself
+		o = g.recorded // retry the recorded finish
 	}
 	a := s.job.Finish(s.now, store.FinishRequest{Job: "j", Slot: g.req.Slot, Token: g.token, Outcome: o})
 	s.trace = append(s.trace, fmt.Sprintf("%d: finish %d token %d %v -> %v", s.now, g.req.Slot, g.token, o, a.Recorded))
 	switch {
 	case isOpen(open, g):
 		if !a.Recorded {
-			s.fail("the finish of an open attempt is lost")
+			s.fail("the finish of an open attempt was not recorded")
 		}
 		if isOpen(s.job.Unfinished(s.now), g) {
 			s.fail("a recorded finish leaves the attempt open")
 		}
 		g.recorded, g.ended = o, s.now
 	case !s.job.Equal(before):
-		s.fail("the finish of an attempt that is over changes something")
+		s.fail("the finish of an ended attempt changed the job")
 	case a.Recorded && g.recorded != o:
 		s.fail("%v is recorded after the attempt ended otherwise", o)
 	case !a.Recorded && g.recorded == o && s.remembered(g):
-		s.fail("a repeated finish is lost, though its record is there")
+		s.fail("a retried finish was not recorded although the attempt is still in the history")
 	}
 }
 
-// pause pauses the job, or ends its pause.
-func (s *soup) pause() {
+// pause pauses or resumes the job.
+func (s *randomWalk) pause() {
 	until := s.now + s.rng.Int64N(40)*second
 	if s.rng.IntN(3) == 0 {
 		until = 0
@@ -338,18 +338,18 @@ func (s *soup) pause() {
 	if until > s.now {
 		s.pausedUntil = until
 	} else if s.pausedUntil > s.now {
-		s.pausedUntil = 0 // ended, whatever the clock does
+		s.pausedUntil = 0 // the pause stays ended even if the clock goes back
 	}
 	if a.Pause.Stands(s.now) != (s.now < s.pausedUntil) {
 		s.fail("%v until %d, not %d", a.Pause, a.Pause.Until, s.pausedUntil)
 	}
 }
 
-// byHand reports whether a person asked for one of the attempts.
+// byHand reports whether the run of these grants was triggered manually.
 func byHand(grants []grant) bool { return len(grants) > 0 && grants[len(grants)-1].byHand }
 
-// stray sends what no runner has: a token that is one off, or of another slot.
-func (s *soup) stray(before *Job, g *grant) {
+// sendWrongToken sends a request with a token that is off by one or belongs to another slot.
+func (s *randomWalk) sendWrongToken(before *Job, g *grant) {
 	slot, token := g.req.Slot, g.token+store.Token(s.rng.IntN(3)-1)
 	if token == g.token {
 		slot += gap
@@ -367,28 +367,26 @@ func (s *soup) stray(before *Job, g *grant) {
 	}
 }
 
-// TestSoup: no soup breaks a promise.
-func TestSoup(t *testing.T) {
+func TestRandomWalkKeepsPromises(t *testing.T) {
 	won, older := 0, 0
 	for seed := range uint64(300) {
-		s := newSoup(seed, NoFault)
+		s := newRandomWalk(seed, NoFault)
 		s.run(150)
 		won += len(s.grants)
 		older += s.older
 		if s.broken != "" {
-			t.Fatalf("seed %d: %s\n%s\n%v", seed, s.broken, s.story(), s.job)
+			t.Fatalf("seed %d: %s\n%s\n%v", seed, s.broken, s.recentCalls(), s.job)
 		}
 	}
 	if won < 2000 || older < 200 {
-		t.Errorf("only %d grants, %d of them after the clock went back: the soup is too thin to prove much", won, older)
+		t.Errorf("only %d grants, %d of them after the clock went back: the random walk has too little coverage", won, older)
 	}
 }
 
-// TestSoupFindsFaults: the soup is no formality. It finds each fault of the
-// rules, but for those named below.
-func TestSoupFindsFaults(t *testing.T) {
-	const granted = "the soup judges what is granted, and not what could have been"
-	const ids, oneSize, text = "each claim has its own id", "each soup has one history size", "no errors, and no pages but its own"
+// The random walk must detect every fault in the rules, except those listed below.
+func TestRandomWalkFindsFaults(t *testing.T) {
+	const granted = "the walk checks grants, not whether a superseded slot could have been granted"
+	const ids, oneSize, text = "each claim has its own id", "each walk uses one history size", "the walk sends no error texts and no invalid cursors"
 	invisible := map[Fault]string{
 		FaultAheadSilences: granted, FaultAheadTwoGaps: granted,
 		FaultIDAnyInstance: ids, FaultIDAnySlot: ids, FaultHistorySizeFirst: oneSize,
@@ -396,7 +394,7 @@ func TestSoupFindsFaults(t *testing.T) {
 	}
 	for _, f := range Faults(store.KindLease) {
 		if faults[f].job == nil {
-			continue // the soup has one job and no store
+			continue // the walk uses a Job without a Store
 		}
 		why, unseen := invisible[f]
 		seeds := uint64(400)
@@ -405,7 +403,7 @@ func TestSoupFindsFaults(t *testing.T) {
 		}
 		found := false
 		for seed := range seeds {
-			s := newSoup(seed, f)
+			s := newRandomWalk(seed, f)
 			s.run(150)
 			if s.broken != "" {
 				found = true
@@ -416,13 +414,13 @@ func TestSoupFindsFaults(t *testing.T) {
 			}
 		}
 		if found == unseen {
-			t.Errorf("fault %v (%s): found=%v; it can't be seen because %q", f, f.Doc(), found, why)
+			t.Errorf("fault %v (%s): found=%v; reason for which it is listed as undetectable: %q", f, f.Doc(), found, why)
 		}
 	}
 }
 
-// story is the last calls, for a failure's report.
-func (s *soup) story() string {
+// recentCalls formats the last calls for a failure message.
+func (s *randomWalk) recentCalls() string {
 	text := ""
 	for _, line := range s.trace[max(0, len(s.trace)-30):] {
 		text += line + "\n"

@@ -12,11 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-var update = flag.Bool("update", false, "write the answers that the model gives into testdata")
+var update = flag.Bool("update", false, "rewrite the expected responses in testdata")
 
-// A story is a script of calls to an empty store, each followed by its answer
-// in indented lines. It says which faults change an answer.
-type story struct {
+// A script is a sequence of calls to an empty store, each followed by its expected response in
+// indented lines. It also lists the faults that must change a response. In testdata, each script
+// starts with a "story:" line.
+type script struct {
 	title  string
 	intro  []string // comments and directives
 	faults []string
@@ -32,23 +33,23 @@ type call struct {
 	number int
 }
 
-func (s *story) kind() store.Kind {
+func (s *script) kind() store.Kind {
 	if slices.Contains(s.store, "claim-only") {
 		return store.KindClaimOnly
 	}
 	return store.KindLease
 }
 
-// TestStories plays each story under testdata: the model must answer as written
-// there, and differently with each of the faults named there.
-func TestStories(t *testing.T) {
+// TestScripts runs each script in testdata. The model must give the expected responses, and each
+// fault that the script lists must change at least one of them.
+func TestScripts(t *testing.T) {
 	type shown struct {
 		fault string
 		kind  store.Kind
 	}
 	seen := map[shown]bool{}
-	for _, file := range storyFiles(t) {
-		stories := readStories(t, file)
+	for _, file := range scriptFiles(t) {
+		stories := readScripts(t, file)
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			for i := range stories {
 				s := &stories[i]
@@ -58,21 +59,21 @@ func TestStories(t *testing.T) {
 				}
 			}
 			if *update {
-				writeStories(t, file, stories)
+				writeScripts(t, file, stories)
 			}
 		})
 	}
 	for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 		for _, f := range Faults(kind) {
-			needsMany := f == FaultClaimNotAtomic || f == FaultOverlapNotAtomic // see TestNotAtomic
+			needsMany := f == FaultClaimNotAtomic || f == FaultOverlapNotAtomic // see TestConcurrentClaimsHaveOneWinner
 			if !needsMany && !seen[shown{f.String(), kind}] {
-				t.Errorf("no story of a %v store shows fault %v: %s", kind, f, f.Doc())
+				t.Errorf("no script for a %v store detects fault %v: %s", kind, f, f.Doc())
 			}
 		}
 	}
 }
 
-func (s *story) check(t *testing.T) {
+func (s *script) check(t *testing.T) {
 	got := s.play(t, NoFault)
 	for i := range s.calls {
 		c := &s.calls[i]
@@ -89,16 +90,16 @@ func (s *story) check(t *testing.T) {
 			continue
 		}
 		if !f.appliesTo(s.kind()) {
-			t.Errorf("fault %v is not one of %v stores", f, s.kind())
+			t.Errorf("fault %v does not apply to %v stores", f, s.kind())
 		}
 		if slices.EqualFunc(s.play(t, f), got, slices.Equal) {
-			t.Errorf("fault %v changes no answer of this story: %s", f, f.Doc())
+			t.Errorf("fault %v changes no response in this script: %s", f, f.Doc())
 		}
 	}
 }
 
-// play returns the lines of each call's answer.
-func (s *story) play(t *testing.T, f Fault) [][]string {
+// play runs the script and returns the lines of each call's response.
+func (s *script) play(t *testing.T, f Fault) [][]string {
 	p := newPlayer(t, s.store, f)
 	var answers [][]string
 	for _, c := range s.calls {
@@ -111,29 +112,29 @@ func (s *story) play(t *testing.T, f Fault) [][]string {
 	return answers
 }
 
-func storyFiles(t *testing.T) []string {
+func scriptFiles(t *testing.T) []string {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("no stories: %v", err)
+		t.Fatalf("no scripts: %v", err)
 	}
 	return files
 }
 
-func readStories(t *testing.T, file string) []story {
+func readScripts(t *testing.T, file string) []script {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var stories []story
-	var s *story
+	var stories []script
+	var s *script
 	for i, line := range strings.Split(strings.TrimRight(string(data), "\n"), "\n") {
 		directive, rest, _ := strings.Cut(line, ":")
 		switch {
 		case directive == "story":
-			stories = append(stories, story{title: strings.TrimSpace(rest)})
+			stories = append(stories, script{title: strings.TrimSpace(rest)})
 			s = &stories[len(stories)-1]
 		case s == nil:
-			t.Fatalf("%s:%d: a story must begin with \"story: its title\"", file, i+1)
+			t.Fatalf("%s:%d: a script must begin with \"story: its title\"", file, i+1)
 		case strings.HasPrefix(line, "    "):
 			c := &s.calls[len(s.calls)-1]
 			c.answer = append(c.answer, strings.TrimSpace(line))
@@ -153,7 +154,7 @@ func readStories(t *testing.T, file string) []story {
 				s.store = strings.Fields(rest)
 			default:
 				if !strings.HasPrefix(line, "#") {
-					t.Fatalf("%s:%d: %q is no call, comment or directive", file, i+1, line)
+					t.Fatalf("%s:%d: %q is not a call, comment or directive", file, i+1, line)
 				}
 			}
 		}
@@ -161,7 +162,7 @@ func readStories(t *testing.T, file string) []story {
 	return stories
 }
 
-func writeStories(t *testing.T, file string, stories []story) {
+func writeScripts(t *testing.T, file string, stories []script) {
 	var b strings.Builder
 	for i, s := range stories {
 		if i > 0 {
