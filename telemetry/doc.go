@@ -1,53 +1,53 @@
-// Package telemetry gives OpenTelemetry metrics and traces of a scheduler. Nothing
-// else imports it: a service that wants none does not carry it.
+// Package telemetry exports OpenTelemetry metrics and traces for a scheduler. No other
+// library package imports it, so a service that does not use it does not link it.
 //
 //	tel, err := telemetry.New(telemetry.Config{}) // the global providers
 //	plugin, err := storekit.Open(ctx, storekit.Plugin{Name: "redis", OnEvent: tel.OnPluginEvent, …})
 //	s, err := core.New(tel.Store(plugin), core.Options{OnEvent: tel.OnEvent})
 //	err = s.Add(core.Job{Handler: tel.Handler(send), …})
 //
-// Each of the four connections may be left out; what it feeds is then missing.
+// Each of the four hooks is optional. Omitting a hook omits only the data that it provides.
 //
 // # Metrics
 //
-// Durations are in seconds. The attribute anarchon.job.name is on all that belong to a
-// job, unless [Config.NoJobNames] is set.
+// Durations are in seconds. Every per-job metric has the attribute anarchon.job.name,
+// unless [Config.NoJobNames] is set.
 //
 //	anarchon.runs                      ended runs; anarchon.outcome: success, failed, handed_over,
 //	                                   interrupted, lost, unrecorded
-//	anarchon.job.last_success          when a run of the job last ended well, Unix time, as far as
-//	                                   this instance knows: by its own runs, and by
-//	                                   [Telemetry.Seed] from the store; always by job
-//	anarchon.runs.active               runs whose handler runs, in this instance
-//	anarchon.run.duration              from handler's start to its end; anarchon.outcome
-//	anarchon.start.lateness            from slot to handler's start; anarchon.reason: scheduled,
-//	                                   catch-up, takeover
+//	anarchon.job.last_success          Unix time of the job's last successful run that this instance
+//	                                   executed or that [Telemetry.Seed] read from the store;
+//	                                   always has the job name
+//	anarchon.runs.active               handlers currently running in this instance
+//	anarchon.run.duration              handler execution time; anarchon.outcome
+//	anarchon.start.lateness            delay from the slot to the handler's start; anarchon.reason:
+//	                                   scheduled, catch-up, takeover
 //	anarchon.takeovers                 runs that this instance took over
-//	anarchon.skips                     slots that this instance did not run; anarchon.reason as
+//	anarchon.skips                     slots that this instance did not run; anarchon.reason is a
 //	                                   core.SkipReason; slots skipped together count once
-//	anarchon.unconfirmed               running handlers whose lease ran out unrenewed
-//	anarchon.stuck                     handlers that ignored their context past the stop timeout
-//	anarchon.store.operation.duration  of a call; anarchon.store.operation, and error.type
-//	                                   (invalid, not_applied, unknown) if it failed
-//	anarchon.claims                    answered claims; anarchon.verdict
-//	anarchon.lease.margin              how much of a lease was left when its renewal was answered
-//	anarchon.lease.remaining           the same as a share of the lease, 0 to 1
-//	anarchon.store.outages             times that the store began to fail
-//	anarchon.store.failing             1 while it fails, as this instance sees it
-//	anarchon.store.refusals            jobs whose takeover or history the store refuses
-//	anarchon.plugin.starts             times that the plugin's process became ready
-//	anarchon.plugin.failures           times that it died, hung or did not start
-//	anarchon.events.dropped            events that were lost because telemetry was too slow
+//	anarchon.unconfirmed               running handlers whose lease expired before it was renewed
+//	anarchon.stuck                     handlers that were still running after StopTimeout
+//	anarchon.store.operation.duration  duration of a store call; anarchon.store.operation, and
+//	                                   error.type (invalid, not_applied, unknown) if the call failed
+//	anarchon.claims                    claims that received a verdict; anarchon.verdict
+//	anarchon.lease.margin              time left on a lease when its renewal was confirmed
+//	anarchon.lease.remaining           the margin as a fraction of the lease, 0 to 1
+//	anarchon.store.outages             store outages that this instance observed
+//	anarchon.store.failing             1 while this instance's store calls are failing, otherwise 0
+//	anarchon.store.refusals            jobs whose takeover or history request the store refuses
+//	anarchon.plugin.starts             times that the plugin process became ready
+//	anarchon.plugin.failures           times that the plugin process died, hung or failed to start
+//	anarchon.events.dropped            events that were dropped because their consumer was too slow
 //
-// What an alert counts is there at 0 from the moment that a job is added, for the first 100
-// jobs: a counter that first appears with its first fault shows no increase. The SDK keeps
-// 2000 series of each metric, and adds up the others without their jobs' names; with many
-// hundred jobs give its MeterProvider a greater limit (WithCardinalityLimit).
+// For the first 100 jobs, the counters that alerts use are initialized to 0 when the job is
+// added, because a series that first appears with the value 1 shows no increase. The SDK
+// keeps 2000 series per metric and merges any others into one series without a job name. If
+// you have several hundred jobs, raise the MeterProvider's limit with WithCardinalityLimit.
 //
 // # Traces
 //
-// [Telemetry.Handler] makes a span per run, which the handler's context carries: what
-// it calls becomes its children. The span is named "run JOB" and says slot, attempt,
-// token and reason; an error or a panic makes its status Error, and the cause of a
-// cancelled context is an event of it.
+// [Telemetry.Handler] starts a span for each run and puts it in the handler's context, so
+// the handler's own spans become its children. The span is named "run JOB" and has the
+// slot, attempt, token and reason as attributes. An error or a panic sets its status to
+// Error. If the context is cancelled, the cause is recorded as a span event.
 package telemetry

@@ -11,15 +11,14 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// Handler makes a span for each run of a handler and counts it among the active ones.
-// What the span says is what the handler did; what the store recorded of it is in the
-// metrics.
+// Handler wraps h so that each run gets a span and is counted in anarchon.runs.active. The span
+// reflects the handler's own result. The metrics reflect the outcome that the store recorded.
 func (t *Telemetry) Handler(h core.Handler) core.Handler {
 	if h == nil {
-		return nil // core.Scheduler.Add says it better
+		return nil // let core.Scheduler.Add report the nil handler
 	}
 	return func(ctx context.Context, run core.Run) (err error) {
-		where := t.of(run.Job)
+		attrs := t.jobAttrs(run.Job)
 		ctx, span := t.tracer.Start(ctx, "run "+run.Job, trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(
 			keyJob.String(run.Job),
 			attribute.String("anarchon.run.slot", run.ScheduledAt.Format(time.RFC3339Nano)),
@@ -28,15 +27,15 @@ func (t *Telemetry) Handler(h core.Handler) core.Handler {
 			keyReason.String(run.Reason.String()),
 			attribute.String("anarchon.instance", run.Instance),
 		))
-		t.m.active.Add(ctx, 1, where)
+		t.m.active.Add(ctx, 1, attrs)
 		returned := false
 		defer func() {
-			t.m.active.Add(ctx, -1, where)
+			t.m.active.Add(ctx, -1, attrs)
 			if cause := context.Cause(ctx); cause != nil {
 				span.AddEvent("context cancelled", trace.WithAttributes(attribute.String("anarchon.cause", cause.Error())))
 			}
 			switch {
-			case !returned: // core reports the panic; here it is only seen passing
+			case !returned: // do not recover: core reports the panic
 				span.SetStatus(codes.Error, "the handler panicked or called runtime.Goexit")
 			case err != nil:
 				span.RecordError(err)

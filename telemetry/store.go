@@ -12,34 +12,34 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// Store measures the calls to s: give the result to core.New in its place. It changes
-// nothing of what goes through.
+// Store returns a wrapper that measures the calls to s. Pass the wrapper to core.New instead of s.
+// Requests and responses pass through unchanged.
 func (t *Telemetry) Store(s store.Store) store.Store {
 	if s == nil {
-		return nil // core.New says it better
+		return nil // let core.New report the nil store
 	}
-	return wrap.Observe(s, newMeasured(t).answered)
+	return wrap.Observe(s, newStoreObserver(t).onResponse)
 }
 
-// measured times the calls of a store.
-type measured struct {
+// storeObserver records metrics for the calls to a store.
+type storeObserver struct {
 	t *Telemetry
 
 	mu     sync.Mutex
-	leases map[attempt]lease // of the runs that this instance holds
-	// sweepAt is the number of leases at which those that ended are dropped: a run
-	// whose finish was never answered leaves one behind.
+	leases map[attemptKey]lease // the leases that this instance holds
+	// sweepAt is the size of leases at which expired entries are removed. An entry leaks when a
+	// run's Finish call never succeeds.
 	sweepAt int
 }
 
-const fewLeases = 1024
+const minSweepSize = 1024
 
-func newMeasured(t *Telemetry) *measured {
-	return &measured{t: t, leases: map[attempt]lease{}, sweepAt: fewLeases}
+func newStoreObserver(t *Telemetry) *storeObserver {
+	return &storeObserver{t: t, leases: map[attemptKey]lease{}, sweepAt: minSweepSize}
 }
 
-// hold keeps a grant. m.mu is not held.
-func (m *measured) hold(a attempt, l lease) {
+// trackLease records a granted lease. The caller must not hold m.mu.
+func (m *storeObserver) trackLease(a attemptKey, l lease) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.leases[a] = l
@@ -51,23 +51,25 @@ func (m *measured) hold(a attempt, l lease) {
 			delete(m.leases, a)
 		}
 	}
-	m.sweepAt = max(fewLeases, 2*len(m.leases))
+	m.sweepAt = max(minSweepSize, 2*len(m.leases))
 }
 
-type attempt struct {
+type attemptKey struct {
 	job   string
 	slot  int64
 	token store.Token
 }
 
-// lease is a grant or a renewal, as its holder may count it: from when it was asked for.
+// lease is a granted or renewed lease. Its length counts from when the request was sent, which is
+// all that the holder can rely on.
 type lease struct {
 	sent   time.Time
 	length time.Duration
 }
 
-// timed records how long a call took, by the caller's clock, and how it ended.
-func (m *measured) timed(ctx context.Context, operation string, sent time.Time, err error) {
+// recordDuration records the duration of a store call by the local clock, with the error class if
+// the call failed.
+func (m *storeObserver) recordDuration(ctx context.Context, operation string, sent time.Time, err error) {
 	attrs := []attribute.KeyValue{keyOperation.String(operation)}
 	if err != nil {
 		attrs = append(attrs, keyError.String(errorType(err)))
@@ -75,41 +77,41 @@ func (m *measured) timed(ctx context.Context, operation string, sent time.Time, 
 	m.t.m.operation.Record(ctx, time.Since(sent).Seconds(), metric.WithAttributeSet(attribute.NewSet(attrs...)))
 }
 
-func (m *measured) answered(ctx context.Context, sent time.Time, request, a any, err error) {
+func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request, a any, err error) {
 	switch q := request.(type) {
 	case store.ClaimRequest:
-		m.timed(ctx, "claim", sent, err)
+		m.recordDuration(ctx, "claim", sent, err)
 		if err == nil {
-			m.claimed(ctx, q, a.(store.ClaimAnswer), sent)
+			m.recordClaim(ctx, q, a.(store.ClaimAnswer), sent)
 		}
 	case store.HeartbeatRequest:
-		m.timed(ctx, "heartbeat", sent, err)
+		m.recordDuration(ctx, "heartbeat", sent, err)
 		if err == nil {
-			m.beaten(ctx, q, a.(store.HeartbeatAnswer), sent)
+			m.recordHeartbeat(ctx, q, a.(store.HeartbeatAnswer), sent)
 		}
 	case store.FinishRequest:
-		m.timed(ctx, "finish", sent, err)
+		m.recordDuration(ctx, "finish", sent, err)
 		if err == nil {
 			m.mu.Lock()
-			delete(m.leases, attempt{q.Job, q.Slot, q.Token})
+			delete(m.leases, attemptKey{q.Job, q.Slot, q.Token})
 			m.mu.Unlock()
 		}
 	case store.UnfinishedRequest:
-		m.timed(ctx, "unfinished", sent, err)
+		m.recordDuration(ctx, "unfinished", sent, err)
 	case store.HistoryRequest:
-		m.timed(ctx, "history", sent, err)
+		m.recordDuration(ctx, "history", sent, err)
 	}
 }
 
-func (m *measured) claimed(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
-	m.t.m.claims.Add(ctx, 1, m.t.of(req.Job, keyVerdict.String(ans.Verdict.String())))
+func (m *storeObserver) recordClaim(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
+	m.t.m.claims.Add(ctx, 1, m.t.jobAttrs(req.Job, keyVerdict.String(ans.Verdict.String())))
 	if ans.Verdict == store.VerdictWon && ans.Token != 0 {
-		m.hold(attempt{req.Job, req.Slot, ans.Token}, lease{sent, ans.Left})
+		m.trackLease(attemptKey{req.Job, req.Slot, ans.Token}, lease{sent, ans.Left})
 	}
 }
 
-func (m *measured) beaten(ctx context.Context, req store.HeartbeatRequest, ans store.HeartbeatAnswer, sent time.Time) {
-	key := attempt{req.Job, req.Slot, req.Token}
+func (m *storeObserver) recordHeartbeat(ctx context.Context, req store.HeartbeatRequest, ans store.HeartbeatAnswer, sent time.Time) {
+	key := attemptKey{req.Job, req.Slot, req.Token}
 	m.mu.Lock()
 	before, known := m.leases[key]
 	if ans.Renewed {
@@ -120,7 +122,7 @@ func (m *measured) beaten(ctx context.Context, req store.HeartbeatRequest, ans s
 	m.mu.Unlock()
 	if known && ans.Renewed {
 		left := before.length - time.Since(before.sent)
-		m.t.m.margin.Record(ctx, left.Seconds(), m.t.of(req.Job))
-		m.t.m.remaining.Record(ctx, max(left.Seconds(), 0)/before.length.Seconds(), m.t.of(req.Job))
+		m.t.m.margin.Record(ctx, left.Seconds(), m.t.jobAttrs(req.Job))
+		m.t.m.remaining.Record(ctx, max(left.Seconds(), 0)/before.length.Seconds(), m.t.jobAttrs(req.Job))
 	}
 }

@@ -18,49 +18,48 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// scope names this package to OpenTelemetry.
+// scope is the OpenTelemetry instrumentation scope of this package.
 const scope = "github.com/anarchon-go/anarchon/telemetry"
 
-// Config says where metrics and spans go. The zero value works.
+// Config configures where metrics and spans are sent. The zero value uses the global providers.
 type Config struct {
-	MeterProvider  metric.MeterProvider // default: the global one
-	TracerProvider trace.TracerProvider // default: the global one
-	// NoJobNames leaves the attribute anarchon.job.name out of the metrics: for
-	// services with so many jobs that a series for each is too much.
+	MeterProvider  metric.MeterProvider // nil means the global provider
+	TracerProvider trace.TracerProvider // nil means the global provider
+	// NoJobNames omits the attribute anarchon.job.name from the metrics. Set it if the service has
+	// too many jobs for one series per job.
 	NoJobNames bool
 }
 
-// Telemetry turns what happens in one scheduler into metrics and spans. Its methods are
-// safe for concurrent use.
+// Telemetry records metrics and spans for one scheduler. Its methods are safe for concurrent use.
 type Telemetry struct {
 	cfg    Config
 	tracer trace.Tracer
 	m      instruments
 
-	failing atomic.Bool // the store, as the scheduler sees it
+	failing atomic.Bool // the scheduler has reported a store outage that has not ended
 
-	zeroed *zeroed
+	zeroed *zeroedJobs
 }
 
-// zeroed are the jobs whose counters stand at 0 at least. A Telemetry holds it by pointer
-// to stay comparable.
-type zeroed struct {
+// zeroedJobs is the set of jobs whose counters have been initialized to 0. Telemetry holds it by
+// pointer so that Telemetry remains a comparable type.
+type zeroedJobs struct {
 	mu   sync.Mutex
 	jobs map[string]struct{}
 }
 
-// add says whether job is new, and there is still room for its zeros.
-func (z *zeroed) add(job string) bool {
+// add adds job to the set. It returns false if job is already present or the set is full.
+func (z *zeroedJobs) add(job string) bool {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	if _, done := z.jobs[job]; done || len(z.jobs) == mostZeroed {
+	if _, done := z.jobs[job]; done || len(z.jobs) == maxZeroedJobs {
 		return false
 	}
 	z.jobs[job] = struct{}{}
 	return true
 }
 
-// New makes the instruments. It fails only if a provider refuses one.
+// New creates the metric instruments. It fails only if the MeterProvider refuses an instrument.
 func New(cfg Config) (*Telemetry, error) {
 	if cfg.MeterProvider == nil {
 		cfg.MeterProvider = otel.GetMeterProvider()
@@ -68,7 +67,7 @@ func New(cfg Config) (*Telemetry, error) {
 	if cfg.TracerProvider == nil {
 		cfg.TracerProvider = otel.GetTracerProvider()
 	}
-	t := &Telemetry{zeroed: &zeroed{jobs: map[string]struct{}{}}, cfg: cfg, tracer: cfg.TracerProvider.Tracer(scope)}
+	t := &Telemetry{zeroed: &zeroedJobs{jobs: map[string]struct{}{}}, cfg: cfg, tracer: cfg.TracerProvider.Tracer(scope)}
 	var err error
 	if t.m, err = newInstruments(cfg.MeterProvider.Meter(scope)); err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
@@ -81,31 +80,32 @@ func New(cfg Config) (*Telemetry, error) {
 	return t, nil
 }
 
-// faults are the reasons for a skip that no rule of the job asks for.
-var faults = []core.SkipReason{
+// abnormalSkips lists the skip reasons that indicate a problem, as opposed to skips that the job's
+// configuration calls for.
+var abnormalSkips = []core.SkipReason{
 	core.SkipLate, core.SkipEarly, core.SkipCapacity, core.SkipUnreachable, core.SkipUnknown, core.SkipRefused, core.SkipExhausted,
 }
 
-// mostZeroed is for how many jobs zero does something. Of a counter the SDK keeps 2000
-// series, and adds up later ones without the job's name: what happened must find room
-// beside the zeros.
-const mostZeroed = 100
+// maxZeroedJobs limits the number of jobs whose counters initCounters initializes. The SDK keeps
+// 2000 series per counter and merges later ones without the job name, so the zero series must leave
+// room for the series of real events.
+const maxZeroedJobs = 100
 
-// zero makes the job's counters of what an alert looks for: one that first appears at 1
-// shows no increase.
-func (t *Telemetry) zero(job string) {
+// initCounters initializes the job's alerting counters to 0, because a series that first appears
+// with the value 1 shows no increase.
+func (t *Telemetry) initCounters(job string) {
 	if !t.zeroed.add(job) {
 		return
 	}
 	ctx := context.Background()
 	for _, outcome := range []string{"success", "failed", "handed_over", "interrupted", "lost", "unrecorded"} {
-		t.m.runs.Add(ctx, 0, t.of(job, keyOutcome.String(outcome)))
+		t.m.runs.Add(ctx, 0, t.jobAttrs(job, keyOutcome.String(outcome)))
 	}
-	for _, reason := range faults {
-		t.m.skips.Add(ctx, 0, t.of(job, keyReason.String(string(reason))))
+	for _, reason := range abnormalSkips {
+		t.m.skips.Add(ctx, 0, t.jobAttrs(job, keyReason.String(string(reason))))
 	}
 	for _, c := range []metric.Int64Counter{t.m.takeovers, t.m.unconfirmed, t.m.stuck, t.m.refusals} {
-		c.Add(ctx, 0, t.of(job))
+		c.Add(ctx, 0, t.jobAttrs(job))
 	}
 }
 
@@ -116,55 +116,56 @@ const (
 	keyReason    = attribute.Key("anarchon.reason")
 	keyVerdict   = attribute.Key("anarchon.verdict")
 	keyOperation = attribute.Key("anarchon.store.operation")
-	keyError     = attribute.Key("error.type") // of the OpenTelemetry conventions
+	keyError     = attribute.Key("error.type") // from the OpenTelemetry semantic conventions
 )
 
-// of returns the attributes of something that belongs to a job.
-func (t *Telemetry) of(job string, more ...attribute.KeyValue) metric.MeasurementOption {
+// jobAttrs returns the attributes of a per-job measurement: more, and the job name unless
+// NoJobNames is set.
+func (t *Telemetry) jobAttrs(job string, more ...attribute.KeyValue) metric.MeasurementOption {
 	if !t.cfg.NoJobNames {
 		more = append(more, keyJob.String(job))
 	}
 	return metric.WithAttributeSet(attribute.NewSet(more...))
 }
 
-// OnEvent counts an event of the scheduler: give it to [core.Options.OnEvent].
+// OnEvent records the metrics for a scheduler event. Use it as [core.Options.OnEvent].
 func (t *Telemetry) OnEvent(e core.Event) {
 	ctx := context.Background()
 	switch e := e.(type) {
 	case core.Added:
-		t.zero(e.Job)
+		t.initCounters(e.Job)
 	case core.Started:
 		reason := keyReason.String(e.Run.Reason.String())
-		t.m.lateness.Record(ctx, e.At.Sub(e.Run.ScheduledAt).Seconds(), t.of(e.Run.Job, reason))
+		t.m.lateness.Record(ctx, e.At.Sub(e.Run.ScheduledAt).Seconds(), t.jobAttrs(e.Run.Job, reason))
 		if e.Run.Reason == store.ReasonTakeover {
-			t.m.takeovers.Add(ctx, 1, t.of(e.Run.Job))
+			t.m.takeovers.Add(ctx, 1, t.jobAttrs(e.Run.Job))
 		}
 	case core.Succeeded:
-		t.ended(e.Run.Job, "success", e.Took)
-		t.succeeded(e.Run.Job, time.Now())
+		t.recordRunEnd(e.Run.Job, "success", e.Took)
+		t.recordSuccess(e.Run.Job, time.Now())
 	case core.Failed:
-		t.ended(e.Run.Job, "failed", e.Took)
+		t.recordRunEnd(e.Run.Job, "failed", e.Took)
 	case core.Interrupted:
 		outcome := "interrupted"
 		if e.HandedOver {
 			outcome = "handed_over"
 		}
-		t.ended(e.Run.Job, outcome, e.Took)
+		t.recordRunEnd(e.Run.Job, outcome, e.Took)
 	case core.Lost:
-		t.m.runs.Add(ctx, 1, t.of(e.Run.Job, keyOutcome.String("lost")))
+		t.m.runs.Add(ctx, 1, t.jobAttrs(e.Run.Job, keyOutcome.String("lost")))
 	case core.Unrecorded:
-		t.m.runs.Add(ctx, 1, t.of(e.Run.Job, keyOutcome.String("unrecorded")))
+		t.m.runs.Add(ctx, 1, t.jobAttrs(e.Run.Job, keyOutcome.String("unrecorded")))
 	case core.Skipped:
-		t.m.skips.Add(ctx, 1, t.of(e.Job, keyReason.String(string(e.Reason))))
+		t.m.skips.Add(ctx, 1, t.jobAttrs(e.Job, keyReason.String(string(e.Reason))))
 	case core.Unconfirmed:
-		t.m.unconfirmed.Add(ctx, 1, t.of(e.Run.Job))
+		t.m.unconfirmed.Add(ctx, 1, t.jobAttrs(e.Run.Job))
 	case core.Stuck:
-		t.m.stuck.Add(ctx, 1, t.of(e.Run.Job))
+		t.m.stuck.Add(ctx, 1, t.jobAttrs(e.Run.Job))
 	case core.StoreFailed:
 		switch {
 		case e.Job != "":
-			t.m.refusals.Add(ctx, 1, t.of(e.Job))
-		case !t.failing.Swap(true): // else it is another cause of the same outage
+			t.m.refusals.Add(ctx, 1, t.jobAttrs(e.Job))
+		case !t.failing.Swap(true): // count an outage once, even if its cause changes
 			t.m.outages.Add(ctx, 1)
 			t.m.failing.Add(ctx, 1)
 		}
@@ -177,44 +178,44 @@ func (t *Telemetry) OnEvent(e core.Event) {
 	}
 }
 
-func (t *Telemetry) ended(job, outcome string, took time.Duration) {
+func (t *Telemetry) recordRunEnd(job, outcome string, took time.Duration) {
 	ctx := context.Background()
-	how := t.of(job, keyOutcome.String(outcome))
+	how := t.jobAttrs(job, keyOutcome.String(outcome))
 	t.m.runs.Add(ctx, 1, how)
 	t.m.duration.Record(ctx, took.Seconds(), how)
 }
 
-func (t *Telemetry) succeeded(job string, at time.Time) {
+func (t *Telemetry) recordSuccess(job string, at time.Time) {
 	t.m.lastSuccess.Record(context.Background(), float64(at.UnixMilli())/1000, metric.WithAttributes(keyJob.String(job)))
 }
 
-// seedRuns is how many attempts of a job Seed looks through for a success.
-const seedRuns = 100
+// seedHistoryLimit is the number of a job's most recent attempts that Seed searches for a success.
+const seedHistoryLimit = 100
 
-// Seed reads from the store when the jobs last ended well, and begins their counters at
-// 0, so that an alert on a job that did not run is neither silent nor false after a
-// start. Call it once the jobs are known. A backend without history seeds the counters
-// only.
+// Seed reads the time of each job's last success from the store and initializes the job's counters
+// to 0. Without it, an alert for a job that has not run could fail to fire, or fire wrongly, after
+// a restart. Call Seed once the jobs are known. If the backend keeps no history, Seed only
+// initializes the counters.
 func (t *Telemetry) Seed(ctx context.Context, s store.Store, jobs ...string) error {
 	d, err := s.Describe(ctx)
 	if err != nil {
 		return fmt.Errorf("telemetry: %w", err)
 	}
 	for _, job := range jobs {
-		t.zero(job)
+		t.initCounters(job)
 		for _, outcome := range []string{"success", "failed"} {
-			t.m.runs.Add(ctx, 0, t.of(job, keyOutcome.String(outcome)))
+			t.m.runs.Add(ctx, 0, t.jobAttrs(job, keyOutcome.String(outcome)))
 		}
 		if !d.History {
 			continue
 		}
-		ans, err := s.History(ctx, store.HistoryRequest{Job: job, Limit: seedRuns})
+		ans, err := s.History(ctx, store.HistoryRequest{Job: job, Limit: seedHistoryLimit})
 		if err != nil {
 			return fmt.Errorf("telemetry: history of %q: %w", job, err)
 		}
 		for _, a := range ans.Attempts {
 			if a.Status == store.StatusSuccess && a.EndedAt != 0 {
-				t.succeeded(job, store.Time(a.EndedAt))
+				t.recordSuccess(job, store.Time(a.EndedAt))
 				break
 			}
 		}
@@ -222,7 +223,7 @@ func (t *Telemetry) Seed(ctx context.Context, s store.Store, jobs ...string) err
 	return nil
 }
 
-// OnPluginEvent counts an event of a plugin's life: give it to
+// OnPluginEvent records the metrics for a plugin lifecycle event. Use it as
 // [storekit.Plugin.OnEvent].
 func (t *Telemetry) OnPluginEvent(e storekit.Event) {
 	ctx := context.Background()
@@ -236,7 +237,7 @@ func (t *Telemetry) OnPluginEvent(e storekit.Event) {
 	}
 }
 
-// errorType is the class of a store's error.
+// errorType returns the value of the error.type attribute for a store error.
 func errorType(err error) string {
 	switch {
 	case errors.Is(err, store.ErrInvalid):

@@ -41,8 +41,8 @@ func newProbe(t *testing.T, cfg Config) probe {
 	return p
 }
 
-// read returns each series as NAME{key=value,…} with its value: a counter's sum, a
-// histogram's count.
+// read returns the value of each series, keyed by NAME{key=value,…}. The value is the sum for a
+// counter and the count for a histogram.
 func (p probe) read(t *testing.T) map[string]float64 {
 	t.Helper()
 	var all metricdata.ResourceMetrics
@@ -77,7 +77,7 @@ func (p probe) read(t *testing.T) map[string]float64 {
 	return got
 }
 
-// TestScheduler: a day of a service, in virtual time, from schedule to metrics.
+// TestScheduler runs a real scheduler in virtual time and checks its metrics and spans.
 func TestScheduler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProbe(t, Config{})
@@ -132,12 +132,12 @@ func TestScheduler(t *testing.T) {
 			t.Errorf("the first span is %s, %v, %v", ok.Name(), ok.Status(), ok.EndTime().Sub(ok.StartTime()))
 		}
 		if bad.Status().Code != codes.Error || bad.Status().Description != "second one fails" {
-			t.Errorf("the second span ends %v", bad.Status())
+			t.Errorf("the second span has status %v", bad.Status())
 		}
 	})
 }
 
-// TestSeed: what the store remembers of the jobs is known before one runs here.
+// Seed reports a job's last success from the store before this instance has run the job.
 func TestSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := coretest.NewStore(store.KindLease)
@@ -175,12 +175,12 @@ func TestSeed(t *testing.T) {
 		}
 		mem.SetDown(true)
 		if err := p.Seed(t.Context(), mem, "old"); err == nil {
-			t.Error("no error of a store that is down")
+			t.Error("Seed returned no error although the store is down")
 		}
 	})
 }
 
-// TestEvents: each event is counted where doc.go says.
+// Each event must update the metric that the package documentation describes.
 func TestEvents(t *testing.T) {
 	p := newProbe(t, Config{NoJobNames: true})
 	at := time.Now()
@@ -219,11 +219,11 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// TestHandler: panics pass through, the cause of a cancelled context is told.
+// The wrapper passes panics through and records the cause of a cancelled context.
 func TestHandler(t *testing.T) {
 	p := newProbe(t, Config{})
 	if p.Handler(nil) != nil || p.Store(nil) != nil {
-		t.Error("nil became something")
+		t.Error("Handler(nil) is not nil")
 	}
 	func() {
 		defer func() {
@@ -245,22 +245,22 @@ func TestHandler(t *testing.T) {
 	if len(spans) != 2 || spans[0].Status().Code != codes.Error {
 		t.Fatalf("spans %v", spans)
 	}
-	told := false
+	hasCause := false
 	for _, e := range spans[1].Events() {
 		for _, a := range e.Attributes {
-			told = told || strings.Contains(a.Value.AsString(), core.ErrLost.Error())
+			hasCause = hasCause || strings.Contains(a.Value.AsString(), core.ErrLost.Error())
 		}
 	}
-	if !told {
+	if !hasCause {
 		t.Errorf("the cause is not among %v", spans[1].Events())
 	}
 	if v := p.read(t)["anarchon.runs.active{anarchon.job.name=j}"]; v != 0 {
-		t.Errorf("%v are active", v)
+		t.Errorf("%v runs are still counted as active", v)
 	}
 }
 
-// What alerts look for is there before the first fault, and an outage counts once,
-// whatever its causes; a refusal for one job is none.
+// Alerting counters exist before the first failure. An outage counts once even if its cause
+// changes, and a refusal for a single job is not an outage.
 func TestCountersBeginAtZero(t *testing.T) {
 	p := newProbe(t, Config{})
 	p.OnEvent(core.Added{Job: "j"})
@@ -291,8 +291,8 @@ func TestCountersBeginAtZero(t *testing.T) {
 	}
 }
 
-// TestManyJobs: the zeros leave room for what happened, within the SDK's own limit.
-func TestManyJobs(t *testing.T) {
+// The zero series must leave room for real events within the SDK's default cardinality limit.
+func TestManyJobsStayWithinCardinalityLimit(t *testing.T) {
 	p := newProbe(t, Config{})
 	const jobs = 1000
 	for n := range jobs {
@@ -310,8 +310,7 @@ func TestManyJobs(t *testing.T) {
 	}
 }
 
-// TestStoreErrors: failed calls are timed by their class, and their answers are not
-// counted.
+// Failed calls are timed with their error class, and their responses are not counted.
 func TestStoreErrors(t *testing.T) {
 	p := newProbe(t, Config{})
 	mem := coretest.NewStore(store.KindLease)
@@ -341,12 +340,12 @@ func TestStoreErrors(t *testing.T) {
 	}
 }
 
-// TestStoreHidesNothing: what a store can do beside the verbs, it can do when it is measured.
-// It can still be compared, and be the key of a map.
-func TestStoreHidesNothing(t *testing.T) {
+// The wrapper must support the optional interfaces of the wrapped store. It must also be
+// comparable, so that it can be a map key.
+func TestStoreKeepsOptionalInterfaces(t *testing.T) {
 	s := newProbe(t, Config{}).Store(coretest.NewStore(store.KindLease))
 	if same := map[store.Store]bool{s: true}; !same[s] {
-		t.Error("it is not equal to itself")
+		t.Error("the wrapped store is not equal to itself")
 	}
 	if _, err := store.SetPause(t.Context(), s, store.PauseRequest{Job: "j", Until: store.Forever, By: "ann"}); err != nil {
 		t.Error(err)
@@ -356,17 +355,17 @@ func TestStoreHidesNothing(t *testing.T) {
 	}
 }
 
-// TestLeasesAreSwept: runs whose finish was never answered don't pile up.
+// Leases of runs whose Finish never succeeded must not accumulate.
 func TestLeasesAreSwept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProbe(t, Config{})
-		m := newMeasured(p.Telemetry)
-		for i := range 10 * fewLeases {
-			m.hold(attempt{"j", int64(i), 1}, lease{time.Now(), time.Second})
+		m := newStoreObserver(p.Telemetry)
+		for i := range 10 * minSweepSize {
+			m.trackLease(attemptKey{"j", int64(i), 1}, lease{time.Now(), time.Second})
 			time.Sleep(time.Second)
 		}
-		if len(m.leases) > 2*fewLeases {
-			t.Errorf("%d leases are held", len(m.leases))
+		if len(m.leases) > 2*minSweepSize {
+			t.Errorf("%d leases are still tracked", len(m.leases))
 		}
 	})
 }
