@@ -46,7 +46,7 @@ func TestFaultTable(t *testing.T) {
 
 // A hook that no fault replaces is needless indirection.
 func TestEveryHookIsUsedByAFault(t *testing.T) {
-	bent := map[string]bool{}
+	replaced := map[string]bool{}
 	for f := NoFault + 1; f < faultCount; f++ {
 		for _, pair := range [][2]any{
 			{jobHooksByFault[f], referenceJobHooks}, {claimOnlyHooksByFault[f], referenceClaimOnlyHooks}, {storeHooksByFault[f], referenceStoreHooks},
@@ -54,14 +54,14 @@ func TestEveryHookIsUsedByAFault(t *testing.T) {
 			is, was := reflect.ValueOf(pair[0]), reflect.ValueOf(pair[1])
 			for i := range is.NumField() {
 				if name := is.Type().String() + "." + is.Type().Field(i).Name; is.Field(i).Pointer() != was.Field(i).Pointer() {
-					bent[name] = true
-				} else if !bent[name] {
-					bent[name] = false
+					replaced[name] = true
+				} else if !replaced[name] {
+					replaced[name] = false
 				}
 			}
 		}
 	}
-	for name, ok := range bent {
+	for name, ok := range replaced {
 		if !ok {
 			t.Errorf("no fault replaces %s", name)
 		}

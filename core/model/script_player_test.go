@@ -86,27 +86,27 @@ func (p *player) do(words []string) ([]string, error) {
 	case len(plain) < 5:
 		return nil, errors.New("too few words")
 	}
-	who, verb := plain[2], plain[3]
+	instance, verb := plain[2], plain[3]
 	slot, err := parseClock(plain[4])
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case verb == "claims" && len(plain) == 5:
-		return p.claim(s, args, who, slot)
+		return p.claim(s, args, instance, slot)
 	case verb == "beats" && len(plain) == 5:
-		return p.beat(s, args, who, slot)
+		return p.beat(s, args, instance, slot)
 	case verb == "finishes" && len(plain) == 6:
-		return p.finish(s, args, who, slot, plain[5])
+		return p.finish(s, args, instance, slot, plain[5])
 	}
 	return nil, fmt.Errorf("cannot parse %q", strings.Join(plain, " "))
 }
 
-func (p *player) claim(s *Store, args args, who string, slot int64) ([]string, error) {
+func (p *player) claim(s *Store, args args, instance string, slot int64) ([]string, error) {
 	job, after := args.text("job", "j"), args.number("after", 0)
 	req := store.ClaimRequest{
-		Job: job, Slot: slot, Instance: who, After: after,
-		ID:          p.claimID(args.text("id", fmt.Sprintf("%s %s %d %d", who, job, slot, after))),
+		Job: job, Slot: slot, Instance: instance, After: after,
+		ID:          p.claimID(args.text("id", fmt.Sprintf("%s %s %d %d", instance, job, slot, after))),
 		Reason:      store.ReasonScheduled,
 		Lease:       args.duration("lease", 30*time.Second),
 		MaxEarly:    args.duration("early", 10*time.Second),
@@ -149,14 +149,14 @@ func (p *player) claim(s *Store, args args, who string, slot int64) ([]string, e
 	b.when(a.Fingerprint != "", "fingerprint %s", a.Fingerprint)
 	b.now(a.Now, p.now)
 	if a.Verdict == store.VerdictWon {
-		p.token[tokenKey(job, slot, who)] = a.Token
+		p.token[tokenKey(job, slot, instance)] = a.Token
 	}
 	return b.lines(), nil
 }
 
-func (p *player) beat(s *Store, args args, who string, slot int64) ([]string, error) {
+func (p *player) beat(s *Store, args args, instance string, slot int64) ([]string, error) {
 	job := args.text("job", "j")
-	req := store.HeartbeatRequest{Job: job, Slot: slot, Token: p.tokenOf(args, job, slot, who), Lease: args.duration("lease", 30*time.Second)}
+	req := store.HeartbeatRequest{Job: job, Slot: slot, Token: p.tokenOf(args, job, slot, instance), Lease: args.duration("lease", 30*time.Second)}
 	if err := args.unused(); err != nil {
 		return nil, err
 	}
@@ -171,11 +171,11 @@ func (p *player) beat(s *Store, args args, who string, slot int64) ([]string, er
 	return b.lines(), nil
 }
 
-func (p *player) finish(s *Store, args args, who string, slot int64, outcome string) ([]string, error) {
+func (p *player) finish(s *Store, args args, instance string, slot int64, outcome string) ([]string, error) {
 	job := args.text("job", "j")
 	req := store.FinishRequest{
-		Job: job, Slot: slot, Token: p.tokenOf(args, job, slot, who), Error: args.text("error", ""),
-		ID: p.claimID(args.text("id", fmt.Sprintf("%s %s %d 0", who, job, slot))),
+		Job: job, Slot: slot, Token: p.tokenOf(args, job, slot, instance), Error: args.text("error", ""),
+		ID: p.claimID(args.text("id", fmt.Sprintf("%s %s %d 0", instance, job, slot))),
 	}
 	if err := req.Outcome.UnmarshalText([]byte(outcome)); err != nil {
 		return nil, err
@@ -263,8 +263,8 @@ func (p *player) history(s *Store, args args) ([]string, error) {
 	return append(all, end.lines()...), nil
 }
 
-func (p *player) pause(s *Store, args args, who string) ([]string, error) {
-	req := store.PauseRequest{Job: args.text("job", "j"), By: who, Why: args.text("why", "")}
+func (p *player) pause(s *Store, args args, instance string) ([]string, error) {
+	req := store.PauseRequest{Job: args.text("job", "j"), By: instance, Why: args.text("why", "")}
 	if until := args.text("until", ""); until == "resumed" {
 		req.Until = store.Forever
 	} else if until != "" {
@@ -347,7 +347,7 @@ func (p *player) claimID(name string) store.ClaimID {
 	return id
 }
 
-func (p *player) tokenOf(args args, job string, slot int64, who string) store.Token {
+func (p *player) tokenOf(args args, job string, slot int64, instance string) store.Token {
 	if at, given := args["token"]; given {
 		delete(args, "token")
 		token, err := parseClock(at)
@@ -356,11 +356,11 @@ func (p *player) tokenOf(args args, job string, slot int64, who string) store.To
 		}
 		return store.Token(token)
 	}
-	return p.token[tokenKey(job, slot, who)]
+	return p.token[tokenKey(job, slot, instance)]
 }
 
-func tokenKey(job string, slot int64, who string) string {
-	return fmt.Sprintf("%q %d %s", job, slot, who)
+func tokenKey(job string, slot int64, instance string) string {
+	return fmt.Sprintf("%q %d %s", job, slot, instance)
 }
 
 func refusal(err error) ([]string, error) {

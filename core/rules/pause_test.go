@@ -20,7 +20,7 @@ func TestPausedJob(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		state *jobAt
-		ask   *store.ClaimRequest
+		req   *store.ClaimRequest
 		want  store.ClaimAnswer
 	}{
 		{"a slot falls due", paused(), claimFor(slot2), refused},
@@ -36,7 +36,7 @@ func TestPausedJob(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			before := test.state.Pause
 			test.want.Fingerprint, test.want.Now = "f0", slot2
-			if a, err := test.state.Claim(slot2, test.ask, nil); err != nil || a != test.want {
+			if a, err := test.state.Claim(slot2, test.req, nil); err != nil || a != test.want {
 				t.Errorf("\n got %+v, %v\nwant %+v", a, err, test.want)
 			}
 			if test.state.Pause != before {
@@ -68,7 +68,7 @@ func TestSetPause(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		before  *store.PauseRequest // at 1000
-		ask     *store.PauseRequest // at 2000
+		req     *store.PauseRequest // at 2000
 		want    store.Pause
 		changed bool
 	}{
@@ -79,14 +79,14 @@ func TestSetPause(t *testing.T) {
 		{"ended", ann(3000), bob(0), store.Pause{From: 1000, Until: 2000, Why: "paused by ann: a; ended by bob"}, true},
 		{"ended, though it was over", ann(1500), bob(0), store.Pause{From: 1000, Until: 1500, By: "ann", Why: "a"}, false},
 		{"ended, though there was none", nil, bob(0), store.Pause{}, false},
-		{"anew", ann(1500), bob(day), store.Pause{From: 2000, Until: day, By: "bob"}, true},
+		{"after an expired pause", ann(1500), bob(day), store.Pause{From: 2000, Until: day, By: "bob"}, true},
 	} {
 		var j Job
 		if test.before != nil {
 			j.SetPause(1000, test.before)
 		}
 		j.Changes = Changes{}
-		if a := j.SetPause(2000, test.ask); a.Pause != test.want || j.Pause != test.want || j.Paused != test.changed || a.Now != 2000 {
+		if a := j.SetPause(2000, test.req); a.Pause != test.want || j.Pause != test.want || j.Paused != test.changed || a.Now != 2000 {
 			t.Errorf("%s: %+v, changed %v; want %+v, %v", test.name, a, j.Paused, test.want, test.changed)
 		}
 	}

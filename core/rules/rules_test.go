@@ -66,7 +66,7 @@ func TestClaim(t *testing.T) {
 		name  string
 		state *jobAt
 		ended *Attempt
-		ask   *store.ClaimRequest
+		req   *store.ClaimRequest
 		want  store.ClaimAnswer // Fingerprint "f0" and Now are filled in
 	}{
 		{"first of a run", jobState(slot2, slot1), nil, claimFor(slot2),
@@ -120,7 +120,7 @@ func TestClaim(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			got, err := test.state.Claim(test.state.now, test.ask, test.ended)
+			got, err := test.state.Claim(test.state.now, test.req, test.ended)
 			test.want.Fingerprint, test.want.Now = "f0", test.state.now
 			if err != nil || got != test.want {
 				t.Errorf("\n got %+v, %v\nwant %+v", got, err, test.want)
@@ -182,7 +182,7 @@ func TestHeartbeat(t *testing.T) {
 	tests := []struct {
 		name    string
 		run     *Attempt
-		ask     *store.HeartbeatRequest
+		req     *store.HeartbeatRequest
 		renewed bool
 		end     int64
 	}{
@@ -195,7 +195,7 @@ func TestHeartbeat(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			a := jobState(slot1, slot1, test.run).Heartbeat(slot1, test.ask)
+			a := jobState(slot1, slot1, test.run).Heartbeat(slot1, test.req)
 			if a.Renewed != test.renewed || test.run.LeaseEnd != test.end {
 				t.Errorf("got %+v, lease end %d; want renewed %v, lease end %d", a, test.run.LeaseEnd, test.renewed, test.end)
 			}
