@@ -190,7 +190,7 @@ func (endless) Jobs(context.Context, store.JobsRequest) (store.JobsAnswer, error
 }
 
 func TestOverviewEnds(t *testing.T) {
-	if _, _, err := overview.Jobs(t.Context(), endless{}, nil); err == nil || !strings.Contains(err.Error(), "follows itself") {
+	if _, _, err := overview.Jobs(t.Context(), endless{}, nil); err == nil || !strings.Contains(err.Error(), "as its own next page") {
 		t.Error(err)
 	}
 }

@@ -51,7 +51,7 @@ func TestSettingsErrors(t *testing.T) {
 		"- a":                                    "line 1: there must be keys",
 		"varaints: {a: {}}":                      `line 1: unknown key "varaints"; did you mean "variants"?`,
 		"variants: {a: {confg: {}}}":             `unknown key "confg"; did you mean "config"?`,
-		"variants:\n  a: {kind: leas}":           `line 2: store: unknown kind "leas"; known are lease, claim-only`,
+		"variants:\n  a: {kind: leas}":           `line 2: store: unknown kind "leas"; valid values are lease, claim-only`,
 		"variants: {a: {}, a: {}}":               `"a"`,
 		"variants: {a: {config: {p: '${tpm}'}}}": `unknown placeholder "${tpm}"`,
 		"variants: {a: {config: {p: ['${x}']}}}": `unknown placeholder "${x}"`,
