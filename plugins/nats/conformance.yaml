@@ -1,4 +1,4 @@
-# How the conformance suite runs this plugin; see package conformance/subject.
+# Settings of the conformance suite for this plugin. See package conformance/subject.
 containers:
   nats:
     image: nats-2.15
@@ -10,9 +10,9 @@ containers:
         accounts {ANY {jetstream {max_file: -1, max_mem: -1}, users [{user: any, password: any}]}}
         no_auth_user: any
         max_connections: 500
-        authorization {timeout: 120} # for connections that say nothing
+        authorization {timeout: 120} # keeps the suite's idle connections open
     ready: Server is ready
-    space: &space # what the account may store
+    space: &space # commands that remove and restore the account's storage quota
       take:
         - sh
         - -ec
@@ -34,8 +34,8 @@ containers:
     ready: Server is ready
     space: *space
     connections: {idle: 500}
-  # Three nodes in one container. They don't tell clients of each other, so that the way
-  # to the first is the only one, and can be broken; the streams' leaders are anywhere.
+  # Three nodes in one container. The nodes do not advertise each other, so clients can reach
+  # only the first, and the suite can cut that connection. Any node may lead a stream.
   cluster:
     image: nats-2.15
     port: 4222
@@ -48,13 +48,13 @@ containers:
           nats-server -c /tmp/$n.conf &
         done
         until grep -qs 'metadata leader' /tmp/2.log; do sleep 0.1; done
-        for stream in /data/2/jetstream/ANY/streams/*; do # those of before a restart
+        for stream in /data/2/jetstream/ANY/streams/*; do # streams that existed before a restart
           until [ ! -d "$stream" ] || grep -qF "new stream leader for 'ANY > ${stream##*/}'" /tmp/*.log; do sleep 0.1; done
         done
         echo the cluster is complete
         exec tail -n +1 -f /tmp/2.log /tmp/3.log /tmp/4.log
     files:
-      /node.conf: | # of node %
+      /node.conf: | # % is replaced by the node's number
         server_name: node-%
         port: 422%
         pid_file: /tmp/%.pid
@@ -69,7 +69,7 @@ containers:
         accounts {ANY {jetstream {max_file: -1, max_mem: -1}, users [{user: any, password: any}]}}
         no_auth_user: any
         max_connections: 500
-        authorization {timeout: 120} # for connections that say nothing
+        authorization {timeout: 120} # keeps the suite's idle connections open
     ready: the cluster is complete
     space:
       take:
@@ -125,7 +125,7 @@ variants:
     clear: true
     damage: true
     faults:
-      crash: streams in memory are gone with their server; that is said, and natsstore's TestMemoryIsLost shows it
+      crash: in-memory streams are lost when the server stops; the plugin warns about this, and TestMemoryIsLost in natsstore covers it
   nats-older:
     kind: claim-only
     config:

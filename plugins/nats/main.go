@@ -1,5 +1,5 @@
-// Command nats is the plugin that keeps a service's jobs in NATS JetStream. Run
-// it by hand to learn its options.
+// Command nats is the plugin that stores a service's jobs in NATS JetStream. Run it from a shell to
+// print its options.
 package main
 
 import (

@@ -15,12 +15,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// api asks JetStream. All of it is answered by a stream's leader, which knows
-// every write that was acknowledged; the faster "direct" reads may come from a
-// follower that does not.
+// api is a client of the JetStream API. A stream's leader serves these requests, so they reflect
+// every acknowledged write. The faster "direct" reads may be served by a follower that lags behind.
 type api struct {
 	link   *link
-	prefix string // of the subjects; ends in a dot
+	prefix string // prefix of the API subjects; ends in a dot
 
 	// localGeneration is the generation of the connection (see link.current) on which the
 	// streams were found to be local; 0 if they never were.
@@ -38,11 +37,11 @@ func newAPI(l *link, domain string) *api {
 	return a
 }
 
-// answer is what JetStream says, whatever it was asked.
-type answer struct {
+// apiResponse is the union of the JetStream responses that this package reads.
+type apiResponse struct {
 	Error   *jetstream.APIError
-	Stream  string // that took a message,
-	Seq     uint64 // and as which
+	Stream  string // publish acknowledgement: the stream that stored the message
+	Seq     uint64 // publish acknowledgement: the sequence number of the message
 	Message struct {
 		Subject    string
 		Seq        uint64
@@ -50,7 +49,7 @@ type answer struct {
 		Time       time.Time
 	}
 	Streams []string
-	Ts      time.Time // the rest is of a stream
+	Ts      time.Time // the server's time; this and the following fields belong to stream info
 	Config  jetstream.StreamConfig
 	Cluster struct{ Name, Leader string }
 	State   struct {
@@ -58,17 +57,18 @@ type answer struct {
 		FirstSeq uint64 `json:"first_seq"`
 		LastSeq  uint64 `json:"last_seq"`
 	}
-	Total int // of the subjects
+	Total int // number of subjects that match the filter
 }
 
-// answered reads an answer. A refusal is a [*jetstream.APIError].
-func answered(r reply) (*answer, error) {
-	a := new(answer)
+// parseResponse decodes a JetStream response. If the server refused the request, the error is a
+// [*jetstream.APIError]. The response is never nil.
+func parseResponse(r reply) (*apiResponse, error) {
+	a := new(apiResponse)
 	if r.err != nil {
 		return a, r.err
 	}
 	if err := json.Unmarshal(r.data, a); err != nil {
-		return new(answer), unknown("the answer is no JSON of JetStream: %w", err)
+		return new(apiResponse), unknown("the JetStream response is not valid JSON: %w", err)
 	}
 	if a.Error != nil {
 		return a, a.Error
@@ -76,92 +76,95 @@ func answered(r reply) (*answer, error) {
 	return a, nil
 }
 
-// call asks for something about streams, such as INFO.NAME. The body may be nil.
-func (a *api) call(ctx context.Context, what string, body any) (_ *answer, err error) {
-	r := request{subject: a.prefix + "STREAM." + what}
+// call sends a request to the stream API. endpoint is the rest of the subject, such as INFO.NAME.
+// The body may be nil.
+func (a *api) call(ctx context.Context, endpoint string, body any) (_ *apiResponse, err error) {
+	r := request{subject: a.prefix + "STREAM." + endpoint}
 	if body != nil {
 		if r.data, err = json.Marshal(body); err != nil {
 			return nil, err
 		}
 	}
-	return answered(a.link.ask(ctx, r))
+	return parseResponse(a.link.roundTrip(ctx, r))
 }
 
-// room returns the bytes that the account uses of a storage, and may use; below 1: any. Nobody
-// needs the right to ask: without an answer there is no limit.
-func (a *api) room(ctx context.Context, of jetstream.StorageType) (used, limit int64) {
-	ctx, cancel := context.WithTimeout(ctx, minSetUpPatience)
+// accountUsage returns the bytes that the account uses of a storage type, and its limit. A limit
+// below 1 means unlimited. A failed request is also reported as unlimited, because the permission
+// for it is optional.
+func (a *api) accountUsage(ctx context.Context, of jetstream.StorageType) (used, limit int64) {
+	ctx, cancel := context.WithTimeout(ctx, minAttemptTimeout)
 	defer cancel()
 	var account jetstream.Tier
-	_ = json.Unmarshal(a.link.ask(ctx, request{subject: a.prefix + "INFO"}).data, &account)
+	_ = json.Unmarshal(a.link.roundTrip(ctx, request{subject: a.prefix + "INFO"}).data, &account)
 	if of == jetstream.MemoryStorage {
 		return int64(account.Memory), account.Limits.MaxMemory
 	}
 	return int64(account.Store), account.Limits.MaxStore
 }
 
-// purge drops messages.
+// purge deletes the selected messages from a stream.
 func (a *api) purge(ctx context.Context, stream string, which jetstream.StreamPurgeRequest) error {
 	_, err := a.call(ctx, "PURGE."+stream, which)
 	return err
 }
 
-// find is one look-up of the last message on a subject.
-type find struct{ stream, subject string }
+// lookup identifies the last message on a subject of a stream.
+type lookup struct{ stream, subject string }
 
-func (a *api) find(f find) request {
+func (a *api) lookupRequest(f lookup) request {
 	return request{subject: a.prefix + "STREAM.MSG.GET." + f.stream, data: []byte(`{"last_by_subj":` + strconv.Quote(f.subject) + `}`)}
 }
 
-// found is what a look-up found: neither record nor error if there is no message.
-type found struct {
-	*stored
-	err error // about this one; changed nothing
+// lookupResult is the result of a lookup. Both fields are nil if the subject has no message.
+type lookupResult struct {
+	*storedRecord
+	err error // matches store.ErrNotApplied, because a lookup changes nothing
 }
 
-// last looks up many last messages at once.
-func (a *api) last(ctx context.Context, finds []find) []found {
+// lastMessages performs the lookups in one pipelined batch and returns their results in the same
+// order.
+func (a *api) lastMessages(ctx context.Context, finds []lookup) []lookupResult {
 	requests := make([]request, len(finds))
 	for i, f := range finds {
-		requests[i] = a.find(f)
+		requests[i] = a.lookupRequest(f)
 	}
-	all := make([]found, len(finds))
+	all := make([]lookupResult, len(finds))
 	for i, r := range a.link.exchange(ctx, requests) {
 		if r.err != nil {
 			all[i].err = asRead(r.err)
 			continue
 		}
-		all[i].stored, all[i].err = parseStored(r.data, finds[i])
+		all[i].storedRecord, all[i].err = parseStored(r.data, finds[i])
 	}
 	return all
 }
 
-// parseStored reads an answer to STREAM.MSG.GET; nil if there is no message.
-func parseStored(data []byte, f find) (*stored, error) {
-	a, err := answered(reply{data: data})
+// parseStored decodes a response to STREAM.MSG.GET. It returns nil if there is no message.
+func parseStored(data []byte, f lookup) (*storedRecord, error) {
+	a, err := parseResponse(reply{data: data})
 	m := a.Message
 	switch {
 	case hasCode(err, jetstream.JSErrCodeMessageNotFound):
 		return nil, nil
 	case a.Error != nil:
-		return nil, notApplied("read stream %s: %w%s", f.stream, a.Error, remedy(a.Error))
+		return nil, notApplied("read stream %s: %w%s", f.stream, a.Error, remedySuffix(a.Error))
 	case err != nil:
-		return nil, notApplied("the answer about %q: %w", f.subject, bare(err))
+		return nil, notApplied("read the last message on %q: %w", f.subject, stripClass(err))
 	case m.Seq == 0:
-		return nil, notApplied("the answer about %q has neither a message nor an error", f.subject)
+		return nil, notApplied("the response for subject %q has neither a message nor an error", f.subject)
 	}
 	r, err := decodeRecord(m.Data)
 	if err != nil {
-		return nil, notApplied("message %d of stream %s, on %q, is no record of this plugin: %w; another program wrote it, or a newer version", m.Seq, f.stream, f.subject, err)
+		return nil, notApplied("message %d of stream %s, on %q, is not a valid record: %w; another program wrote it, or a newer version of this plugin", m.Seq, f.stream, f.subject, err)
 	}
-	s := &stored{record: r, seq: m.Seq, tok: r.Token, time: m.Time.UnixMilli()}
+	s := &storedRecord{record: r, seq: m.Seq, tok: r.Token, time: m.Time.UnixMilli()}
 	e, _, _ := parseSubject(m.Subject)
-	origin, copied := originOf(m.Hdrs)
+	origin, copied := sourceSequence(m.Hdrs)
 	if copied {
 		s.seq = 0
 	}
 	switch {
-	case r.Status != store.StatusRunning: // it names its token
+	case r.Status != store.StatusRunning: // a finished record contains its token
 	case copied:
 		s.tok = e.token(origin)
 	default:
@@ -170,12 +173,12 @@ func parseStored(data []byte, f find) (*stored, error) {
 	return s, nil
 }
 
-// sourceHeader is where the server notes whence it copied a message: stream,
-// sequence, and more.
+// sourceHeader is the header that the server adds to a message that it copies from another stream.
+// Its first two fields are the source stream and the sequence number there.
 const sourceHeader = "Nats-Stream-Source"
 
-// originOf returns the sequence that a copied message had in its first stream.
-func originOf(headers []byte) (seq uint64, copied bool) {
+// sourceSequence returns the sequence number that a copied message had in its source stream.
+func sourceSequence(headers []byte) (seq uint64, copied bool) {
 	if len(headers) == 0 {
 		return 0, false
 	}

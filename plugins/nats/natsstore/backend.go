@@ -12,19 +12,19 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Backend is a claim-only backend on NATS JetStream. Its verbs are safe for
-// concurrent use; their errors are classed as package store says. Heartbeat and
-// Unfinished are [store.ErrUnsupported].
+// Backend is a claim-only backend on NATS JetStream. Its methods are safe for concurrent use, and
+// their errors match the error classes of package store. Heartbeat and Unfinished return
+// [store.ErrUnsupported].
 type Backend struct {
 	storekit.Unimplemented
 
-	log      *slog.Logger
-	settings settings
-	link     *link
-	api      *api
-	trimmer  *trimmer
-	homes    homes
-	about    store.Description
+	log         *slog.Logger
+	settings    settings
+	link        *link
+	api         *api
+	trimmer     *trimmer
+	streamCache streamCache
+	description store.Description
 }
 
 var (
@@ -37,13 +37,14 @@ var (
 
 func newClaims(env storekit.Env) *Backend { return &Backend{log: env.Logger} }
 
-// Info says what the plugin is.
+// Info returns the plugin's name, version and options.
 func (b *Backend) Info() storekit.Info { return Info() }
 
-// Configure connects, makes the two streams of the namespace if they are not
-// there, and tries what the verbs need. It fails within 5 s if there is no server,
-// and within 20 s in all. A newer format is [store.ErrStoreFormat]; a setting that
-// can't be is [store.ErrInvalid]; the rest is [store.ErrNotApplied].
+// Configure connects, creates the namespace's two streams if they are missing, and verifies the
+// user's permissions. It fails within 5 s if no server is reachable, and within 20 s in any case.
+//
+// The error matches [store.ErrStoreFormat] if the streams have a newer format, [store.ErrInvalid]
+// if an option is invalid, and [store.ErrNotApplied] otherwise.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
@@ -53,7 +54,7 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		return err
 	}
 	version := b.expectedVersion()
-	var h *home
+	var h *streamPair
 	warning, err := checkServer(version)
 	if err == nil {
 		h, err = b.setUp(ctx)
@@ -62,8 +63,8 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		version = b.streamVersion(h.claims)
 		warning, err = checkServer(version)
 	}
-	if errors.Is(err, errNothingThere) {
-		planned := &home{claims: set.claimsConfig(era(time.Now().UnixMicro())), history: set.historyConfig()}
+	if errors.Is(err, errCreateDisabled) {
+		planned := &streamPair{claims: set.claimsConfig(era(time.Now().UnixMicro())), history: set.historyConfig()}
 		d := b.describe(ctx, version, planned)
 		if warning != "" {
 			d.Warnings = append(d.Warnings, warning)
@@ -74,17 +75,17 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 		b.link.close()
 		return err
 	}
-	b.homes.now.Store(h)
-	if b.about = b.describe(ctx, version, h); warning != "" {
-		b.about.Warnings = append(b.about.Warnings, warning)
+	b.streamCache.current.Store(h)
+	if b.description = b.describe(ctx, version, h); warning != "" {
+		b.description.Warnings = append(b.description.Warnings, warning)
 	}
 	b.trimmer = newTrimmer(b.log, func(ctx context.Context, job string, size int) error {
-		return b.api.purge(ctx, set.layout.history, jetstream.StreamPurgeRequest{Subject: set.layout.job(job), Keep: uint64(size)})
+		return b.api.purge(ctx, set.layout.history, jetstream.StreamPurgeRequest{Subject: set.layout.jobFilter(job), Keep: uint64(size)})
 	})
 	return nil
 }
 
-// connect is the beginning of a start: the connection, and nothing on it.
+// connect opens the connection. It does not touch any stream.
 func (b *Backend) connect(ctx context.Context, set settings) (err error) {
 	b.settings = set
 	b.link, err = connect(ctx, b.log, &b.settings)
@@ -92,10 +93,10 @@ func (b *Backend) connect(ctx context.Context, set settings) (err error) {
 	return err
 }
 
-// Describe says what the store can do, as observed at the start.
-func (b *Backend) Describe(context.Context) (store.Description, error) { return b.about, nil }
+// Describe returns the store's capabilities, as Configure observed them.
+func (b *Backend) Describe(context.Context) (store.Description, error) { return b.description, nil }
 
-// Close ends the connection.
+// Close closes the connection.
 func (b *Backend) Close(context.Context) error {
 	if b.trimmer == nil {
 		return nil

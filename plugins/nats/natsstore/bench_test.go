@@ -7,7 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Give -server=nats-2.15 for a server in a process of its own.
+// Pass -server=nats-2.15 to run the benchmarks against a server in a separate process.
 
 // BenchmarkClaim measures granted claims, one alone and in batches; ns/op is per
 // claim.
@@ -26,8 +26,8 @@ func BenchmarkClaim(b *testing.B) {
 	}
 }
 
-// BenchmarkTaken measures claims of slots that are taken, which is what all
-// instances but one do: a publish that is refused, and a read.
+// BenchmarkTaken measures claims of slots that are already taken, which is the case for all
+// instances but one. Each costs a refused publish and a read.
 func BenchmarkTaken(b *testing.B) {
 	for _, size := range []int{1, 64} {
 		b.Run(fmt.Sprint("batch=", size), func(b *testing.B) {
@@ -77,11 +77,11 @@ func BenchmarkHistory(b *testing.B) {
 	}
 }
 
-// load is a service with many jobs.
+// load simulates a service with many jobs.
 type load struct {
 	*Backend
 	jobs []string
-	next int // job
+	next int // index of the next job to claim
 	slot int64
 	want store.Verdict
 }
@@ -94,7 +94,7 @@ func newLoad(b *testing.B) *load {
 	return l
 }
 
-// claim asks for one slot of the next jobs.
+// claim claims one slot for each of the next size jobs.
 func (l *load) claim(b *testing.B, size int) (finishes []store.FinishRequest) {
 	var qs []store.ClaimRequest
 	for range size {

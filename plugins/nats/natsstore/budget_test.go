@@ -14,9 +14,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
-// What callers get through the plugin's process, against the client library that
-// publishes the same messages to the same stream with as many acknowledgements
-// under way. Both have one connection.
+// TestThroughputBudget compares the claim rate through the plugin process with that of the bare
+// client library, which publishes the same messages to the same stream with as many in flight. Each
+// uses one connection.
 func TestThroughputBudget(t *testing.T) {
 	budget.Only(t)
 	url := budgetServer(t)
@@ -45,10 +45,10 @@ func budgetServer(t testing.TB) string {
 // slots gives every claim and publish of a run a slot of its own.
 var slots atomic.Int64
 
-// publisher is the client library, used as its documentation shows.
+// publisher publishes with the bare client library, as the library's documentation recommends.
 type publisher struct {
 	js      jetstream.JetStream
-	backend *Backend // for the form of its messages
+	backend *Backend // provides the subjects of the messages
 	pending int
 }
 
@@ -66,31 +66,31 @@ func newPublisher(t testing.TB, b *Backend, url string, pending int) *publisher 
 	return &publisher{js, b, pending}
 }
 
-// rate is how many messages a second are acknowledged.
+// rate returns the acknowledged messages per second.
 func (p *publisher) rate(t testing.TB, span time.Duration) float64 {
 	t.Helper()
 	start, sent := time.Now(), 0
-	var flying []jetstream.PubAckFuture
-	land := func(left int) {
-		for ; len(flying) > left; flying = flying[1:] {
+	var inFlight []jetstream.PubAckFuture
+	awaitAcks := func(left int) {
+		for ; len(inFlight) > left; inFlight = inFlight[1:] {
 			select {
-			case <-flying[0].Ok():
-			case err := <-flying[0].Err():
+			case <-inFlight[0].Ok():
+			case err := <-inFlight[0].Err():
 				t.Fatal(err)
 			}
 		}
 	}
 	l := p.backend.settings.layout
 	for ; time.Since(start) < span; sent++ {
-		land(p.pending - 1)
+		awaitAcks(p.pending - 1)
 		q := claimOf(fmt.Sprint("reports/customer-", sent%p.pending), noon+slots.Add(1))
-		r := conditional(l.slot(eraOf(p.backend), q.Job, q.Slot), 0, l.claims, claimRecord(&q).encode())
+		r := conditionalPublish(l.slotSubject(eraOf(p.backend), q.Job, q.Slot), 0, l.claims, claimRecord(&q).encode())
 		ack, err := p.js.PublishMsgAsync(&nats.Msg{Subject: r.subject, Header: r.header, Data: r.data})
 		if err != nil {
 			t.Fatal(err)
 		}
-		flying = append(flying, ack)
+		inFlight = append(inFlight, ack)
 	}
-	land(0)
+	awaitAcks(0)
 	return float64(sent) / time.Since(start).Seconds()
 }

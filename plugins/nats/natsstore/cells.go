@@ -15,21 +15,21 @@ import (
 	records "github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// cells keeps records in a stream, each as the last message of a subject of its own. A
-// record's revision is the sequence of its message, and its time the message's.
+// cells stores each record as the last message on its own subject of a stream. A record's revision
+// is the sequence number of that message, and its time is the message's timestamp.
 type cells struct {
 	*api
-	patience  time.Duration // for one answer
-	stream    string
-	root      string      // of the subjects; ends in a dot
-	direct    atomic.Bool // reading goes past the JetStream API: see Get
-	apiOnly   atomic.Bool // it can't: the user may not, or a mirror answers, too
-	forbidden error       // what a program that only looks may not do, and needs not
+	callTimeout time.Duration // timeout of one round trip
+	stream      string
+	root        string      // prefix of the subjects; ends in a dot
+	direct      atomic.Bool // Get uses direct gets instead of the JetStream API
+	apiOnly     atomic.Bool // direct gets are ruled out: the probe failed, or a mirror serves them too
+	writeDenied error       // the missing write permission, if create=false tolerated one
 
 	maxMsgSize atomic.Int32 // the stream's max_msg_size as last read; not positive if it has none
 
-	clock  singleflight.Group // has the request that is not sent yet
-	asking sync.Mutex         // held while one is under way; guards the fields below
+	clock   singleflight.Group // lets callers of Now share the next clock request
+	clockMu sync.Mutex         // held while a clock request is in flight; guards the fields below
 
 	recreate func(ctx context.Context, first bool) error // creates a missing stream; nil during set-up
 	missing  bool                                        // the stream has not been seen since it was found missing
@@ -40,15 +40,15 @@ var (
 	_ records.Confirmer = (*cells)(nil)
 )
 
-// Close ends the connection.
+// Close closes the connection.
 func (c *cells) Close() error { c.link.close(); return nil }
 
-// again asks what changes nothing. What is asked while a leader is lost may never be
-// answered, so it is asked again.
-func again[T any](ctx context.Context, c *cells, ask func(context.Context) (T, error)) (T, error) {
+// retryRead calls read, which must have no side effects, and retries after each timeout until ctx
+// is done. A request that is sent while the cluster has no leader may never get a response.
+func retryRead[T any](ctx context.Context, c *cells, read func(context.Context) (T, error)) (T, error) {
 	for {
-		patience, cancel := context.WithTimeout(ctx, c.patience)
-		answer, err := ask(patience)
+		attemptCtx, cancel := context.WithTimeout(ctx, c.callTimeout)
+		answer, err := read(attemptCtx)
 		cancel()
 		if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
 			return answer, asRead(err)
@@ -56,10 +56,10 @@ func again[T any](ctx context.Context, c *cells, ask func(context.Context) (T, e
 	}
 }
 
-// Now returns the clock of the stream's leader, which its messages have their time by. All
-// who ask while a request is under way share the next one.
+// Now returns the time of the stream's leader, which also timestamps the messages. Callers that
+// arrive while a request is in flight share the next request.
 func (c *cells) Now(ctx context.Context) (int64, error) {
-	return again(ctx, c, func(ctx context.Context) (int64, error) {
+	return retryRead(ctx, c, func(ctx context.Context) (int64, error) {
 		select {
 		case r := <-c.clock.DoChan("", c.readClock):
 			return r.Val.(int64), r.Err
@@ -70,10 +70,10 @@ func (c *cells) Now(ctx context.Context) (int64, error) {
 }
 
 func (c *cells) readClock() (any, error) {
-	c.asking.Lock()
-	defer c.asking.Unlock()
-	c.clock.Forget("") // who asks from now on may need a later time
-	ctx, cancel := context.WithTimeout(context.Background(), c.patience)
+	c.clockMu.Lock()
+	defer c.clockMu.Unlock()
+	c.clock.Forget("") // later callers need a time read after their call began
+	ctx, cancel := context.WithTimeout(context.Background(), c.callTimeout)
 	defer cancel()
 	a, err := c.streamInfo(ctx, c.stream, nil)
 	// Every operation reads the clock, so this is the one place that handles a missing stream.
@@ -83,63 +83,65 @@ func (c *cells) readClock() (any, error) {
 			a, err = c.streamInfo(ctx, c.stream, nil)
 		}
 	}
-	if err == nil { // somebody may have changed the stream
+	if err == nil { // the stream's configuration may have changed
 		c.missing = false
 		c.maxMsgSize.Store(a.Config.MaxMsgSize)
 		c.direct.Store(!c.apiOnly.Load() && a.Config.AllowDirect && a.Config.Replicas <= 1)
 	}
-	return a.Ts.UnixMilli(), startError("read the clock", err)
+	return a.Ts.UnixMilli(), setUpOrReadError("read the clock", err)
 }
 
 // onMissingStream sets the function that creates the stream when it is found missing.
 func (c *cells) onMissingStream(recreate func(ctx context.Context, first bool) error) {
-	c.asking.Lock()
-	defer c.asking.Unlock()
+	c.clockMu.Lock()
+	defer c.clockMu.Unlock()
 	c.recreate = recreate
 }
 
-// Set writes a record, or removes it.
+// Set writes a record, or deletes it if its data is empty.
 func (c *cells) Set(ctx context.Context, r records.Record, rev uint64) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.patience)
+	ctx, cancel := context.WithTimeout(ctx, c.callTimeout)
 	defer cancel()
 	if len(r.Data) == 0 {
-		// What comes later stays. After AnyRev that is 0, no bound.
+		// Purge only up to rev, so that a later write survives. For AnyRev, rev+1 overflows to 0,
+		// which means no bound.
 		return 0, c.purge(ctx, c.stream, jetstream.StreamPurgeRequest{Subject: c.root + r.Key, Sequence: rev + 1})
 	}
-	m := conditional(c.root+r.Key, rev, c.stream, r.Data)
+	m := conditionalPublish(c.root+r.Key, rev, c.stream, r.Data)
 	if rev == records.AnyRev {
 		m.header.Del(jetstream.ExpectedLastSubjSeqHeader)
 	}
-	p := parseAck(c.link.ask(ctx, m))
-	if p.contested() {
+	p := parseAck(c.link.roundTrip(ctx, m))
+	if p.conflicted() {
 		return 0, records.ErrChanged
 	}
 	return p.seq, p.failure()
 }
 
-// Unchanged tries to write after a message that no stream ever gets. The refusal names the
-// last one, or says in another way that there is one to come: in a cluster a write has its
-// time before it can be read.
+// Unchanged returns [records.ErrChanged] unless the record still has revision rev. It sends a
+// publish that always fails, and inspects the refusal, which either names the last sequence number
+// or reports a write in progress. A read is weaker, because in a cluster a write gets its timestamp
+// before it becomes readable.
 func (c *cells) Unchanged(ctx context.Context, key string, rev uint64) error {
-	if c.forbidden != nil { // then a reading must do
+	if c.writeDenied != nil { // a read-only user cannot publish, so fall back to a read
 		found, err := c.Get(ctx, []string{key})
 		if err == nil && (len(found) == 0 && rev != 0 || len(found) > 0 && found[0].Rev != rev) {
 			err = records.ErrChanged
 		}
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.patience)
+	ctx, cancel := context.WithTimeout(ctx, c.callTimeout)
 	defer cancel()
-	refusal, err := c.sound(ctx, c.stream, c.root+key)
+	refusal, err := c.probePublish(ctx, c.stream, c.root+key)
 	if err == nil && refusal != fmt.Sprintf("wrong last sequence: %d", rev) {
 		err = records.ErrChanged
 	}
 	return err
 }
 
-// Keys lists the subjects that have a message.
+// Keys returns the keys that start with prefix and have a record.
 func (c *cells) Keys(ctx context.Context, prefix string) ([]string, error) {
-	keys, err := again(ctx, c, func(ctx context.Context) ([]string, error) { return c.subjects(ctx, c.stream, c.root+prefix+">") })
+	keys, err := retryRead(ctx, c, func(ctx context.Context) ([]string, error) { return c.subjects(ctx, c.stream, c.root+prefix+">") })
 	for i, subject := range keys {
 		keys[i] = strings.TrimPrefix(subject, c.root)
 	}

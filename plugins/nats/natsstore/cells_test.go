@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// openCells opens the records of the strategy lease.
+// openCells opens the record store of the lease strategy.
 func openCells(t *testing.T, o map[string]any) *cells {
 	t.Helper()
 	set, err := readSettings(config(t, o))
@@ -21,19 +21,19 @@ func openCells(t *testing.T, o map[string]any) *cells {
 		t.Fatal(err)
 	}
 	t.Cleanup(b.link.close)
-	c := &cells{api: b.api, patience: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
+	c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 	if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-// TestLongReading: who reads a long history does not fill the server's queue, which would drop
-// the requests of all clients.
-func TestLongReading(t *testing.T) {
-	s := ownServer(t, &server.Options{JetStream: true, JetStreamRequestQueueLimit: askedAtOnce + 100})
-	c := openCells(t, leased(map[string]any{"url": s.ClientURL(), "callTimeout": "1s"}))
-	keys := make([]string, 20*askedAtOnce)
+// TestLargeReadDoesNotOverflowQueue checks that reading many records does not overflow the server's
+// request queue, which would drop the requests of all clients.
+func TestLargeReadDoesNotOverflowQueue(t *testing.T) {
+	s := ownServer(t, &server.Options{JetStream: true, JetStreamRequestQueueLimit: maxInFlightReads + 100})
+	c := openCells(t, withLease(map[string]any{"url": s.ClientURL(), "callTimeout": "1s"}))
+	keys := make([]string, 20*maxInFlightReads)
 	for i := range keys {
 		keys[i] = fmt.Sprint("run.default.a.", i)
 	}

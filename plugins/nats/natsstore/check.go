@@ -13,16 +13,16 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// checkStream compares a stream that is there with what this plugin would make.
-// It must be ours, of a format that we know, and keep at least what we want kept;
-// more of it (a longer age, more replicas) is welcome.
+// checkStream compares an existing stream with the configuration that this plugin would create. The
+// stream must belong to this plugin, have a known format, and retain at least as much as want.
+// Stronger settings, such as a longer age or more replicas, are accepted.
 func checkStream(have, want *jetstream.StreamConfig) error {
 	if err := checkOwner(have, want); err != nil {
 		return err
 	}
-	if drift := drifts(have, want); len(drift) > 0 {
-		return notApplied("stream %s is not as this plugin needs it: %s. It is not changed by itself, since a change may forget slots: put it right with \"nats stream edit %s%s\"%s, or give another streamPrefix and subjectPrefix",
-			have.Name, strings.Join(drift, "; "), have.Name, editFlags(have, want), waitAfter(have, want))
+	if drift := configDrift(have, want); len(drift) > 0 {
+		return notApplied("stream %s has an incompatible configuration: %s. The plugin does not change it, because a change may lose slots: fix it with \"nats stream edit %s%s\"%s, or use another streamPrefix and subjectPrefix",
+			have.Name, strings.Join(drift, "; "), have.Name, editFlags(have, want), waitAdvice(have, want))
 	}
 	return nil
 }
@@ -30,24 +30,24 @@ func checkStream(have, want *jetstream.StreamConfig) error {
 func checkOwner(have, want *jetstream.StreamConfig) error {
 	text, ours := have.Metadata[metaFormat]
 	if !ours {
-		return notApplied("stream %s was made by another program (it has no metadata %s); it is not touched: name another streamPrefix, or remove it if nobody needs it", have.Name, metaFormat)
+		return notApplied("stream %s was created by another program (it has no metadata %s) and is left unchanged; use another streamPrefix, or remove the stream if it is unused", have.Name, metaFormat)
 	}
 	switch format, err := strconv.Atoi(text); {
 	case err != nil || format < 1:
-		return notApplied("stream %s records the format %.40q; it must be a number from 1: its metadata was changed by hand", have.Name, text)
+		return notApplied("stream %s has the format %.40q, which must be a positive integer; its metadata was edited manually", have.Name, text)
 	case format > Format:
-		return fmt.Errorf("%w: stream %s has format %d, plugin nats %s knows 1 to %d; upgrade this instance", store.ErrStoreFormat, have.Name, format, Version, Format)
+		return fmt.Errorf("%w: stream %s has format %d, but plugin nats %s supports 1 to %d; upgrade this instance", store.ErrStoreFormat, have.Name, format, Version, Format)
 	}
 	for _, key := range []string{metaRole, metaNamespace} {
 		if have.Metadata[key] != want.Metadata[key] {
-			return notApplied("stream %s belongs to something else: its metadata %s is %.100q, and here it would be %.100q; name another streamPrefix", have.Name, key, have.Metadata[key], want.Metadata[key])
+			return notApplied("stream %s belongs to another namespace or role: its metadata %s is %.100q instead of %.100q; use another streamPrefix", have.Name, key, have.Metadata[key], want.Metadata[key])
 		}
 	}
 	return nil
 }
 
-// drifts says in what a stream falls short of what is wanted.
-func drifts(have, want *jetstream.StreamConfig) []string {
+// configDrift describes each setting in which have is incompatible with want.
+func configDrift(have, want *jetstream.StreamConfig) []string {
 	var all []string
 	differ := func(wrong bool, name string, is, must any) {
 		if wrong {
@@ -61,7 +61,7 @@ func drifts(have, want *jetstream.StreamConfig) []string {
 	differ(have.MaxBytes > 0, "max_bytes", have.MaxBytes, noLimit)
 	differ(have.MaxMsgSize > 0 && have.MaxMsgSize < minMessageSize, "max_msg_size", have.MaxMsgSize, fmt.Sprintf("%d, or %d or more", noLimit, minMessageSize))
 	differ(max(have.MaxMsgsPerSubject, 0) != max(want.MaxMsgsPerSubject, 0), "max_msgs_per_subject", have.MaxMsgsPerSubject, want.MaxMsgsPerSubject)
-	differ(shorter(have, want), "max_age", store.FormatDuration(have.MaxAge), ageWanted(want))
+	differ(expiresTooSoon(have, want), "max_age", store.FormatDuration(have.MaxAge), describeWantedAge(want))
 	differ(have.Storage != want.Storage && have.Storage != jetstream.FileStorage, "storage", have.Storage, want.Storage)
 	differ(have.Replicas < want.Replicas, "num_replicas", have.Replicas, fmt.Sprintf("%d or more, as the option replicas says", want.Replicas))
 	differ(have.FirstSeq > 1, "first_seq", have.FirstSeq, 0)
@@ -81,23 +81,23 @@ func drifts(have, want *jetstream.StreamConfig) []string {
 	return all
 }
 
-func ageWanted(want *jetstream.StreamConfig) string {
+func describeWantedAge(want *jetstream.StreamConfig) string {
 	if want.MaxAge == 0 {
 		return "0, which is no limit"
 	}
 	return fmt.Sprintf("%s or more (duplicateWindow and a margin)", store.FormatDuration(want.MaxAge))
 }
 
-// shorter reports whether a stream forgets sooner than it must.
-func shorter(have, want *jetstream.StreamConfig) bool {
+// expiresTooSoon reports whether have drops messages by age earlier than want allows.
+func expiresTooSoon(have, want *jetstream.StreamConfig) bool {
 	return have.MaxAge > 0 && (want.MaxAge == 0 || have.MaxAge < want.MaxAge)
 }
 
-// editFlags are those of "nats stream edit" for what follows from options, which people
-// change.
+// editFlags returns the flags of "nats stream edit" that fix max_age and the replicas. These two
+// settings follow from plugin options, so they are the ones that commonly differ.
 func editFlags(have, want *jetstream.StreamConfig) (flags string) {
-	if shorter(have, want) {
-		flags += fmt.Sprintf(" --max-age=%ds", (want.MaxAge+time.Second-1)/time.Second) // which it takes as they are
+	if expiresTooSoon(have, want) {
+		flags += fmt.Sprintf(" --max-age=%ds", (want.MaxAge+time.Second-1)/time.Second) // whole seconds, which the nats command parses exactly
 	}
 	if have.Replicas < want.Replicas {
 		flags += fmt.Sprintf(" --replicas=%d", want.Replicas)
@@ -105,15 +105,17 @@ func editFlags(have, want *jetstream.StreamConfig) (flags string) {
 	return flags
 }
 
-// waitAfter: what a stream forgot before it was edited stays forgotten.
-func waitAfter(have, want *jetstream.StreamConfig) string {
-	if !shorter(have, want) || want.MaxAge == 0 {
+// waitAdvice returns the part of an error message that says how long to wait after raising max_age.
+// The wait is needed because messages that have already expired do not come back.
+func waitAdvice(have, want *jetstream.StreamConfig) string {
+	if !expiresTooSoon(have, want) || want.MaxAge == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", wait %s, since what is older was forgotten, and start again", store.FormatDuration(want.MaxAge-have.MaxAge))
+	return fmt.Sprintf(", wait %s, because older slots have already expired, and restart the instance", store.FormatDuration(want.MaxAge-have.MaxAge))
 }
 
-// sameSources compares what the history is filled from: one stream, all of it.
+// sameSources reports whether have copies the same streams as want, completely and without
+// transformations.
 func sameSources(have, want []*jetstream.StreamSource) bool {
 	return slices.EqualFunc(have, want, func(h, w *jetstream.StreamSource) bool {
 		return h.Name == w.Name && h.FilterSubject == "" && len(h.SubjectTransforms) == 0 && h.External == nil &&
@@ -129,21 +131,22 @@ func sourceNames(sources []*jetstream.StreamSource) []string {
 	return names
 }
 
-// oldestServer is the first that takes the condition off when it copies a message
-// into the history; before, the copy would be refused.
+// oldestServer is the first version that removes the publish condition from a message when it
+// copies the message into the history stream. Older servers reject the copy.
 const oldestServer = "2.10.16"
 
-// checkServer refuses servers that can't do, and warns of one that forgets.
+// checkServer returns an error for an unsupported server version, and a warning for a version that
+// may lose messages or cannot be parsed.
 func checkServer(version string) (warning string, err error) {
 	tooOld, known := backend.Older(version, oldestServer)
-	forgets, _ := backend.Older(version, "2.10.23")
+	mayLoseMessages, _ := backend.Older(version, "2.10.23")
 	switch {
-	case version == versionUnknown, version == versionUnreported: // see warnings
+	case version == versionUnknown, version == versionUnreported: // see collectWarnings
 	case !known:
-		return fmt.Sprintf("the server's version %.40q can't be read; it must be %s or newer", version, oldestServer), nil
+		return fmt.Sprintf("cannot parse the server's version %.40q; it must be %s or newer", version, oldestServer), nil
 	case tooOld:
 		return "", notApplied("the server is NATS %s; it must be %s or newer: upgrade it", version, oldestServer)
-	case forgets:
+	case mayLoseMessages:
 		return fmt.Sprintf("NATS %s may lose acknowledged messages when its process is killed; upgrade it to 2.10.23 or newer", version), nil
 	}
 	return "", nil

@@ -19,14 +19,14 @@ func testSettings(t *testing.T) *settings {
 	return &s
 }
 
-// TestDrift: what is weaker than we make it is named, what is stronger is let be.
+// TestDrift checks that weaker stream settings are reported and stronger ones are accepted.
 func TestDrift(t *testing.T) {
 	s := testSettings(t)
 	claims, history := func() *jetstream.StreamConfig { return s.claimsConfig(7) }, s.historyConfig
 	for name, c := range map[string]struct {
 		make   func() *jetstream.StreamConfig
 		change func(*jetstream.StreamConfig)
-		want   string // empty: it is let be
+		want   string // empty if the change is accepted
 	}{
 		"as made":              {claims, func(*jetstream.StreamConfig) {}, ""},
 		"history as made":      {history, func(*jetstream.StreamConfig) {}, ""},
@@ -42,7 +42,7 @@ func TestDrift(t *testing.T) {
 		"history per subject":  {history, func(c *jetstream.StreamConfig) { c.MaxMsgsPerSubject = 5 }, "max_msgs_per_subject"},
 		"shorter":              {claims, func(c *jetstream.StreamConfig) { c.MaxAge -= time.Second }, "max_age is 5m29s"},
 		"longer":               {claims, func(c *jetstream.StreamConfig) { c.MaxAge *= 2 }, ""},
-		"for ever":             {claims, func(c *jetstream.StreamConfig) { c.MaxAge = 0 }, ""},
+		"no age limit":         {claims, func(c *jetstream.StreamConfig) { c.MaxAge = 0 }, ""},
 		"history with an age":  {history, func(c *jetstream.StreamConfig) { c.MaxAge = time.Hour }, "max_age"},
 		"memory":               {claims, func(c *jetstream.StreamConfig) { c.Storage = jetstream.MemoryStorage }, "storage"},
 		"fewer replicas":       {claims, func(c *jetstream.StreamConfig) { c.Replicas = 1 }, "num_replicas"},
@@ -71,7 +71,7 @@ func TestDrift(t *testing.T) {
 	} {
 		have := c.make()
 		c.change(have)
-		got := strings.Join(drifts(have, c.make()), "; ")
+		got := strings.Join(configDrift(have, c.make()), "; ")
 		if (got != "") != (c.want != "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q; want %q", name, got, c.want)
 		}
@@ -94,7 +94,7 @@ func TestDriftIsRefused(t *testing.T) {
 			if name == "allow_rollup_hdrs" {
 				stream = b.settings.layout.history // deny_purge can't be taken back
 			}
-			edit(t, js, stream, change)
+			editStream(t, js, stream, change)
 			before := streamState(t, js, stream)
 			refusedWith(t, o, store.ErrNotApplied, stream, name, "nats stream edit")
 			if after := streamState(t, js, stream); after != before {
@@ -104,8 +104,8 @@ func TestDriftIsRefused(t *testing.T) {
 	}
 }
 
-// An instance that wants a longer window is refused; one that wants a shorter one
-// is let in, and changes nothing.
+// TestWindowsThatDiffer checks that an instance with a longer duplicateWindow than the stream's is
+// refused, and that one with a shorter window starts without changing the stream.
 func TestWindowsThatDiffer(t *testing.T) {
 	js := admin(t, shared.URL(t))
 	o := options(t)
@@ -121,7 +121,7 @@ func TestWindowsThatDiffer(t *testing.T) {
 	if after := streamState(t, js, b.settings.layout.claims); after != before {
 		t.Errorf("the stream was\n%s\nand is\n%s", before, after)
 	}
-	// The advice is enough.
+	// Following the advice in the error must fix the problem.
 	_, err = tryOpen(t, o)
 	_, flag, _ := strings.Cut(err.Error(), "nats stream edit "+b.settings.layout.claims+" --max-age=")
 	flag, _, _ = strings.Cut(flag, `"`)
@@ -129,19 +129,19 @@ func TestWindowsThatDiffer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	edit(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = age })
+	editStream(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = age })
 	open(t, o)
 }
 
 func TestWindowOf(t *testing.T) {
 	for _, window := range []time.Duration{time.Second, 9 * time.Second, 10 * time.Second, 11 * time.Second, time.Minute, 299 * time.Second, 5 * time.Minute, 301 * time.Second, time.Hour} {
-		if got := windowOf(window + margin(window)); got != window {
+		if got := windowOf(window + ageMargin(window)); got != window {
 			t.Errorf("a stream made for %v keeps slots for %v", window, got)
 		}
 	}
 	for age := time.Second; age < 10*time.Minute; age += 777 * time.Millisecond {
-		if w := windowOf(age); w > time.Millisecond && w+margin(w) > age {
-			t.Errorf("a stream that keeps messages for %v is said to carry a window of %v", age, w)
+		if w := windowOf(age); w > time.Millisecond && w+ageMargin(w) > age {
+			t.Errorf("a stream that keeps messages for %v reportedly supports a window of %v", age, w)
 		}
 	}
 }

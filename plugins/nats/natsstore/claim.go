@@ -9,31 +9,31 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Claim judges one claim.
+// Claim decides one claim.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	r := b.ClaimBatch(ctx, []store.ClaimRequest{q})[0]
 	return r.Answer, r.Err
 }
 
-// ClaimBatch judges claims in order, each by a publish of its own; the publishes
-// are pipelined. Whose publish is refused, the record that is in the way answers.
+// ClaimBatch decides claims in order, with one pipelined conditional publish for each. If a publish
+// is refused, the slot's existing record determines the answer.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 	results := make([]store.Result[store.ClaimAnswer], len(qs))
-	h, err := b.home(ctx)
+	h, err := b.currentStreams(ctx)
 	if err != nil {
 		return allFailed(results, err)
 	}
 	var requests []request
-	var sent, left []int // left are those that wait for a look at their slot
+	var sent, left []int // indexes into qs; left holds the claims whose slot must be read
 	subjects, refusedBy := make([]string, len(qs)), make([]*jetstream.APIError, len(qs))
 	for i, q := range qs {
-		if subjects[i] = b.settings.layout.slot(h.era, q.Job, q.Slot); q.After > 0 {
+		if subjects[i] = b.settings.layout.slotSubject(h.era, q.Job, q.Slot); q.After > 0 {
 			left = append(left, i)
 			continue
 		}
-		requests = append(requests, conditional(subjects[i], 0, h.claims.Name, claimRecord(&q).encode()))
+		requests = append(requests, conditionalPublish(subjects[i], 0, h.claims.Name, claimRecord(&q).encode()))
 		sent = append(sent, i)
 	}
 	for n, p := range b.publish(ctx, requests) {
@@ -43,18 +43,18 @@ func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []sto
 		case p.refusal != nil:
 			left, refusedBy[i] = append(left, i), p.refusal
 		default:
-			results[i].Answer = won(h.era.token(p.seq))
-			b.trimmer.granted(qs[i].Job, qs[i].HistorySize)
+			results[i].Answer = wonAnswer(h.era.token(p.seq))
+			b.trimmer.onGrant(qs[i].Job, qs[i].HistorySize)
 		}
 	}
-	untilSettled(ctx, left, func(left []int) (again []int) {
-		finds := make([]find, len(left))
+	pollUntilResolved(ctx, left, func(left []int) (again []int) {
+		finds := make([]lookup, len(left))
 		for n, i := range left {
-			finds[n] = find{h.claims.Name, subjects[i]}
+			finds[n] = lookup{h.claims.Name, subjects[i]}
 		}
-		for n, f := range b.api.last(ctx, finds) {
+		for n, f := range b.api.lastMessages(ctx, finds) {
 			i := left[n]
-			if results[i].Answer, results[i].Err = f.answer(&qs[i], refusedBy[i]); errors.Is(results[i].Err, errInFlight) {
+			if results[i].Answer, results[i].Err = f.claimAnswer(&qs[i], refusedBy[i]); errors.Is(results[i].Err, errInFlight) {
 				again = append(again, i)
 			}
 		}
@@ -63,24 +63,25 @@ func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []sto
 	return results
 }
 
-var errInFlight = errors.New("another claim of it is being stored, and the server does not say whose yet; ask again with the same claim id")
+var errInFlight = errors.New("a claim of this slot is still being stored, so its winner is not known yet; retry with the same claim id")
 
-// answer is what a look at its slot tells a claim that was refused, or was not published since it
-// says itself that the slot was granted before.
-func (f found) answer(q *store.ClaimRequest, refusal *jetstream.APIError) (none store.ClaimAnswer, err error) {
+// claimAnswer derives the answer to q from the lookup of its slot. refusal is the server's refusal
+// of the publish. It is nil if q was not published, because q.After shows that the slot was granted
+// before.
+func (f lookupResult) claimAnswer(q *store.ClaimRequest, refusal *jetstream.APIError) (none store.ClaimAnswer, err error) {
 	switch {
-	case f.err != nil && refusal != nil: // it may be this claim, sent before, that is in the way
-		return none, asUnknown("the claim was refused, and the record in its way could not be read", f.err)
+	case f.err != nil && refusal != nil: // the existing record may be an earlier attempt of this same claim
+		return none, asUnknown("the claim was refused, and the slot's existing record could not be read", f.err)
 	case f.err != nil:
 		return none, f.err
-	case f.stored != nil:
-		return decideClaim(f.stored, q), nil
-	case refusal == nil: // the slot was forgotten
+	case f.storedRecord != nil:
+		return decideClaim(f.storedRecord, q), nil
+	case refusal == nil: // the slot's record has expired
 		return store.ClaimAnswer{Verdict: store.VerdictFinished}, nil
-	case fateOf(refusal) == fateInFlight:
+	case classifyRefusal(refusal) == refusalInFlight:
 		return none, unknown("claim of slot %d of job %.60q: %w: %w", q.Slot, q.Job, errInFlight, refusal)
-	case fateOf(refusal) == fateTaken:
-		return none, notApplied("claim of slot %d of job %.60q: it was taken, and forgotten just now: %w", q.Slot, q.Job, refusal)
+	case classifyRefusal(refusal) == refusalConflict:
+		return none, notApplied("claim of slot %d of job %.60q: the slot was taken, but its record has just expired: %w", q.Slot, q.Job, refusal)
 	}
-	return none, refused(refusal)
+	return none, refusalError(refusal)
 }

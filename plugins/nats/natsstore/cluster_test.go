@@ -17,9 +17,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// cluster is three servers in this process. Their options may be changed; the ports are
-// those of their routes.
-func cluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options)) []*server.Server {
+// startCluster starts three embedded servers. Each change function may modify a server's options,
+// and receives the route ports of all three.
+func startCluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options)) []*server.Server {
 	t.Helper()
 	var ports [3]int
 	var routes []string
@@ -32,7 +32,7 @@ func cluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options
 		l.Close()
 		routes = append(routes, fmt.Sprint("nats://127.0.0.1:", ports[i]))
 	}
-	// All at once: none is ready without the others.
+	// Start the servers concurrently, because none becomes ready without the others.
 	var starting sync.WaitGroup
 	all := make([]*server.Server, 3)
 	errs := make([]error, 3)
@@ -70,13 +70,12 @@ func cluster(t *testing.T, change ...func(i int, ports [3]int, o *server.Options
 	return all
 }
 
-// TestCluster: in a cluster every slot has one winner, while leaders change and
-// one server goes away.
+// TestCluster checks that every slot has one winner while leaders change and one server shuts down.
 func TestCluster(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: a cluster of three")
 	}
-	servers := cluster(t)
+	servers := startCluster(t)
 	options := func(s *server.Server) map[string]any {
 		return map[string]any{"url": s.ClientURL(), "replicas": 3, "callTimeout": "5s"}
 	}
@@ -90,13 +89,13 @@ func TestCluster(t *testing.T) {
 	}
 
 	t.Run("refused while another is stored", func(t *testing.T) {
-		b, seen := backends[0], map[fate]int{}
+		b, seen := backends[0], map[refusalKind]int{}
 		for i := range int64(200) {
-			subject := b.settings.layout.slot(eraOf(b), "in flight", noon+i)
+			subject := b.settings.layout.slotSubject(eraOf(b), "in flight", noon+i)
 			var requests []request
 			for range 3 {
 				q := claimOf("in flight", noon+i)
-				requests = append(requests, conditional(subject, 0, b.settings.layout.claims, claimRecord(&q).encode()))
+				requests = append(requests, conditionalPublish(subject, 0, b.settings.layout.claims, claimRecord(&q).encode()))
 			}
 			stored := 0
 			for _, p := range b.publish(t.Context(), requests) {
@@ -106,17 +105,17 @@ func TestCluster(t *testing.T) {
 				case p.refusal == nil:
 					stored++
 				default:
-					seen[fateOf(p.refusal)]++
+					seen[classifyRefusal(p.refusal)]++
 				}
 			}
 			if stored != 1 {
 				t.Fatalf("%d messages were stored on one subject", stored)
 			}
 		}
-		if seen[fateInFlight] == 0 || seen[fateOpen]+seen[fateFull] > 0 {
-			t.Errorf("refusals by fate: %v; want some in flight, and none but taken else", seen)
+		if seen[refusalInFlight] == 0 || seen[refusalAmbiguous]+seen[refusalNotStored] > 0 {
+			t.Errorf("refusals by kind: %v; want some in flight, and otherwise only conflicts", seen)
 		}
-		t.Logf("refusals by fate: %v", seen)
+		t.Logf("refusals by kind: %v", seen)
 	})
 
 	t.Run("more replicas", func(t *testing.T) {
@@ -127,7 +126,7 @@ func TestCluster(t *testing.T) {
 		o["replicas"] = 3
 		refusedWith(t, o, store.ErrNotApplied, "num_replicas is 1 and must be 3 or more")
 		for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
-			edit(t, admin(t, servers[0].ClientURL()), stream, func(c *jetstream.StreamConfig) { c.Replicas = 3 })
+			editStream(t, admin(t, servers[0].ClientURL()), stream, func(c *jetstream.StreamConfig) { c.Replicas = 3 })
 		}
 		mustClaimWithin(t, open(t, o), claimOf("j", noon), store.VerdictFinished)
 		mustClaimWithin(t, b, claimOf("j", noon+1), store.VerdictWon)
@@ -184,7 +183,7 @@ func TestCluster(t *testing.T) {
 	}
 	once("leaders changed")
 
-	// One server goes away; who is connected to it goes to another.
+	// Shut down one server. Its clients reconnect to another.
 	gone := servers[0]
 	for n := range claimers {
 		all.Go(func() { claims(n, backends[n%3], slots, 2*slots) })
@@ -199,7 +198,7 @@ func TestCluster(t *testing.T) {
 	if len(winners) != 2*slots {
 		t.Errorf("%d of %d slots were won", len(winners), 2*slots)
 	}
-	once("a server went away")
+	once("a server shut down")
 	for slot := range winners {
 		mustClaimWithin(t, backends[1], claimOf("j", noon+slot), store.VerdictFinished)
 	}
@@ -208,7 +207,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// mustClaimWithin asks again what has no answer.
+// mustClaimWithin retries a claim until it succeeds, and checks the verdict.
 func mustClaimWithin(t *testing.T, b *Backend, q store.ClaimRequest, want store.Verdict) {
 	t.Helper()
 	await.Within(t, "an answer", 30*time.Second, func() bool {

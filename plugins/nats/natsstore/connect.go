@@ -20,23 +20,23 @@ import (
 const (
 	// connectTimeout bounds the first connection, over all servers.
 	connectTimeout = 5 * time.Second
-	// Pauses between attempts to connect again grow between these.
+	// The delay between reconnection attempts grows from the minimum to the maximum.
 	minReconnectWait = 100 * time.Millisecond
 	maxReconnectWait = 2 * time.Second
-	// A connection that answers no ping for this long is dead.
+	// A connection is considered dead after maxPingsOut unanswered pings.
 	pingInterval = 3 * time.Second
-	pingsOut     = 2
+	maxPingsOut  = 2
 )
 
-// connect makes the first connection of a link.
+// connect returns a new link after its first connection attempt has ended.
 func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err error) {
 	life, stop := context.WithCancel(context.Background())
-	l = &link{log: log, inbox: s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".", stop: stop, waiting: map[uint64]place{}}
+	l = &link{log: log, inbox: s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".", stop: stop, waiting: map[uint64]pendingRequest{}}
 	first := make(chan error, 1)
-	l.kept.Go(func() { l.keep(life, s, first) })
+	l.maintainer.Go(func() { l.maintainConnection(life, s, first) })
 	select {
 	case err = <-first:
-	case <-ctx.Done(): // the attempt ends by its own timeout
+	case <-ctx.Done(): // the attempt continues in the background until its own timeout
 		err = notApplied("connect: %w", context.Cause(ctx))
 	}
 	if err != nil {
@@ -45,28 +45,33 @@ func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err e
 	return l, err
 }
 
-// keep has a connection as long as the link lives. The library mends one that breaks. A new one
-// is made after an error of the server's that it does not know, and when answers may no longer be
-// heard: the server tells nobody when they may again.
-func (l *link) keep(life context.Context, s *settings, first chan<- error) {
+// maintainConnection keeps the link connected until life is done, and sends the result of the first
+// attempt to first.
+//
+// The client library reconnects after network failures by itself. This loop dials a new connection
+// in the other two cases: after a server error that the library does not recognize, and after
+// losing the permission to subscribe to the inbox, because the server does not announce when that
+// permission returns.
+func (l *link) maintainConnection(life context.Context, s *settings, first chan<- error) {
 	wait, err := l.dial(life, s)
 	for first <- err; err == nil; {
 		err = wait()
 		for attempts := 0; err != nil && life.Err() == nil; attempts++ {
-			l.stillDown(err)
-			l.log.Warn("the connection to NATS was ended and is being made again", "error", err)
+			l.updateDownReason(err)
+			l.log.Warn("the connection to NATS was closed; opening a new one", "error", err)
 			if sleep(life, reconnectWait(attempts)) {
 				wait, err = l.dial(life, s)
 			}
 		}
 		if err == nil {
-			l.log.Info("connected to NATS again", "server", l.conn.ConnectedAddr())
+			l.log.Info("reconnected to NATS", "server", l.conn.ConnectedAddr())
 		}
 	}
 }
 
-// dial makes a connection on which answers are heard, and uses it from then on. wait closes it
-// when it is over, and says why. An error says what to do.
+// dial opens a connection, subscribes to the inbox, and makes the connection the link's current
+// one. The returned function blocks until the connection is unusable, closes it, and returns the
+// cause. Errors include a remedy.
 func (l *link) dial(life context.Context, s *settings) (wait func() error, err error) {
 	t, err := s.target()
 	if err != nil {
@@ -80,18 +85,18 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	}
 	wait = func() error {
 		<-use.Done()
-		l.changed(conn, context.Cause(use))
+		l.setConnectionState(conn, context.Cause(use))
 		conn.Close()
 		return context.Cause(use)
 	}
 	answers, err := conn.Subscribe(l.inbox+"*", l.onReply)
-	if err == nil { // none must be dropped because there are many; a refusal comes before the flush is answered
+	if err == nil { // never drop replies; the flush waits for a possible permission error
 		err = errors.Join(answers.SetPendingLimits(-1, -1), conn.FlushTimeout(connectTimeout))
 	}
 	if err != nil {
-		end(fmt.Errorf("subscribe to the answers: %w", err))
+		end(fmt.Errorf("subscribe to the reply inbox: %w", err))
 	} else if err := conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
-		l.onError(err, end) // the library tells it late
+		l.onError(err, end) // the library calls the error handler asynchronously, which is too late
 	}
 	if use.Err() != nil {
 		return nil, asRead(wait())
@@ -102,23 +107,25 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 	return wait, nil
 }
 
-// reconnectWait is the pause after so many attempts, the same for no two
-// instances: all of them lose a server at the same moment.
+// reconnectWait returns the delay after the given number of attempts. The delay has jitter, because
+// all instances lose a server at the same moment.
 func reconnectWait(attempts int) time.Duration {
 	d := min(minReconnectWait<<min(attempts, 10), maxReconnectWait)
 	return d/2 + rand.N(d/2)
 }
 
-// close ends the connection. No request may be made any more.
+// close closes the connection. The link must not be used afterwards.
 func (l *link) close() {
 	l.stop()
-	l.kept.Wait()
+	l.maintainer.Wait()
 }
 
-// options are those of every connection. What matters: while there is no
-// connection nothing is kept to be sent later, since its sender may have given
-// up; it is made again for ever; a write that hangs ends. A server that refuses us twice
-// ends the connection, and the next one reads again who we are.
+// options returns the client options of every connection. The important ones are:
+//   - Nothing is buffered while disconnected, because the caller may have given up
+//     by the time the message would be sent.
+//   - The client reconnects indefinitely, and a blocked write times out.
+//   - The client closes the connection after two authentication failures. The link
+//     then dials again and rereads the credentials.
 func (l *link) options(s *settings, t *target, end func(why error)) []nats.Option {
 	return append([]nats.Option{
 		nats.Name("anarchon " + s.namespace),
@@ -130,41 +137,41 @@ func (l *link) options(s *settings, t *target, end func(why error)) []nats.Optio
 		nats.FlusherTimeout(s.callTimeout),
 		nats.ReconnectOnFlusherError(),
 		nats.PingInterval(pingInterval),
-		nats.MaxPingsOutstanding(pingsOut),
+		nats.MaxPingsOutstanding(maxPingsOut),
 		nats.NoCallbacksAfterClientClose(),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { l.onError(err, end) }),
 		nats.DisconnectErrHandler(func(c *nats.Conn, err error) {
 			if err != nil {
-				l.log.Warn("the connection to NATS is lost and is being made again", "error", err)
+				l.log.Warn("the connection to NATS is lost; reconnecting", "error", err)
 			}
-			l.changed(c, cmp.Or(err, nats.ErrConnectionClosed))
+			l.setConnectionState(c, cmp.Or(err, nats.ErrConnectionClosed))
 		}),
 		nats.ReconnectHandler(func(c *nats.Conn) {
-			l.changed(c, nil)
-			l.log.Info("connected to NATS again", "server", c.ConnectedAddr())
+			l.setConnectionState(c, nil)
+			l.log.Info("reconnected to NATS", "server", c.ConnectedAddr())
 		}),
 		nats.ClosedHandler(func(c *nats.Conn) { end(cmp.Or(c.LastError(), nats.ErrConnectionClosed)) }),
 	}, t.options...)
 }
 
-var denied = regexp.MustCompile(`(?i)violation for (publish to|publish with reply of|subscription to) "([^"]*)"`)
+var permissionViolation = regexp.MustCompile(`(?i)violation for (publish to|publish with reply of|subscription to) "([^"]*)"`)
 
-// onError is told what the server says apart from answers. A request that is not
-// permitted gets no answer but this.
+// onError handles an asynchronous error from the server. Such an error is the only response to a
+// request that the user lacks the permission for.
 func (l *link) onError(err error, end func(why error)) {
-	m := denied.FindStringSubmatch(err.Error())
+	m := permissionViolation.FindStringSubmatch(err.Error())
 	if m == nil {
-		l.stillDown(err)
+		l.updateDownReason(err)
 		l.log.Warn("NATS reports an error", "error", err)
 		return
 	}
 	switch subject := m[2]; strings.ToLower(m[1]) {
 	case "publish to":
-		l.deny(subject, notApplied("the user may not publish to %q: %w; grant it, docs/nats.md lists what the plugin needs", subject, err))
+		l.failDenied(subject, notApplied("the user may not publish to %q: %w; grant the permission (docs/nats.md lists the required subjects)", subject, err))
 	case "publish with reply of":
-		l.deny(subject, notApplied("the user may not name %q as reply: %w; grant it, or set inboxPrefix to what is granted", subject, err))
+		l.failDenied(subject, notApplied("the user may not use %q as a reply subject: %w; grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
 	default:
-		end(notApplied("the user may not subscribe to %q, where answers come: %w; grant it, or set inboxPrefix to what is granted", subject, err))
+		end(notApplied("the user may not subscribe to the reply inbox %q: %w; grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
 	}
 }
 
@@ -183,22 +190,22 @@ func connectError(err error, secure, tlsFirst bool) error {
 	return notApplied("connect: %w%s", err, remedy)
 }
 
-// connectRemedy says what a failure to connect means, and what to do.
+// connectRemedy returns advice to append to a connection error, or "" if there is none.
 func connectRemedy(err error, secure bool) string {
 	switch {
 	case errors.Is(err, nats.ErrNoServers):
-		return ": no server listens there; look at url, and whether the server runs"
+		return ": no server listens there; check url, and that the server is running"
 	case errors.Is(err, nats.ErrAuthorization), errors.Is(err, nats.ErrAuthExpired), errors.Is(err, nats.ErrAuthRevoked):
-		return ": the server does not let us in; look at user and password, token, credsFile or nkeySeedFile"
-	// What the server answers to the first word, the library gives as text.
+		return ": the server rejected the credentials; check user and password, token, credsFile or nkeySeedFile"
+	// The library returns the server's response to CONNECT only as text.
 	case strings.Contains(err.Error(), "maximum connections exceeded"), strings.Contains(err.Error(), "maximum account active connections exceeded"):
-		return ": a limit of connections is reached; raise it, each instance needs one"
+		return ": the connection limit is reached; raise it, because each instance needs one"
 	case backend.ConnectionClosed(err):
-		return ": the server closed the connection at once; it may still be starting behind a proxy, or else its log says why: a limit of connections may be reached, it may want TLS first (tlsFirst), or it may not accept the client's certificate (certFile)"
+		return ": the server closed the connection immediately; it may still be starting behind a proxy. Otherwise check its log: the connection limit may be reached, it may require the TLS handshake first (tlsFirst), or it may not accept the client's certificate (certFile)"
 	case errors.Is(err, nats.ErrSecureConnRequired):
-		return ": the server wants TLS; set tls, or tls:// in url"
+		return ": the server requires TLS; set tls, or use tls:// in url"
 	case errors.Is(err, nats.ErrSecureConnWanted):
-		return ": the server has no TLS; take tls, and tls:// in url, away"
+		return ": the server does not support TLS; unset tls, and do not use tls:// in url"
 	}
 	if hint := backend.ConnectHint(err, secure); hint != "" {
 		return ": " + hint
@@ -206,7 +213,7 @@ func connectRemedy(err error, secure bool) string {
 	return ""
 }
 
-// sleep waits, unless ctx is over first, and reports whether it is not.
+// sleep waits for d or until ctx is done, and reports whether ctx is still active.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

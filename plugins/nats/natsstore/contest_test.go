@@ -10,19 +10,18 @@ import (
 	"time"
 )
 
-// contest is many processes that claim the same slots while something happens to the
-// store.
+// contest runs many processes that claim the same slots while faults are injected into the store.
 type contest struct {
 	options          map[string]any
 	processes, slots int
-	happens          map[int]func() // once so many slots were won
+	faults           map[int]func() // maps a number of won slots to the fault to inject at that point
 }
 
-// result is what the processes said.
-// gates are the slots that wait until something has happened, so that it is felt however
-// long it took: those in the middle between it and the next. The first is the start.
+// gates returns the slots at which the processes wait for a signal: slot 0, and one slot halfway
+// between each fault and the next. Waiting ensures that claims remain to be made after a fault,
+// however long its injection takes.
 func (c contest) gates() []int {
-	at := slices.Sorted(maps.Keys(c.happens))
+	at := slices.Sorted(maps.Keys(c.faults))
 	gates := []int{0}
 	for i, begin := range at {
 		end := c.slots
@@ -35,13 +34,13 @@ func (c contest) gates() []int {
 }
 
 type result struct {
-	again, unknown int             // claims that had no answer, and those of them that were unknown
-	pauses         []time.Duration // the longest time in which nobody won: at first, and after each thing that happened
+	again, unknown int             // number of retried claims, and how many of them had an unknown outcome
+	pauses         []time.Duration // longest time without a grant, before the first fault and after each fault
 }
 
-// run fails the test unless each slot has one winner, which is the one that the store
-// names. A claim that was surely not applied is asked anew as another, so a winner that
-// was told so is missed.
+// run fails the test unless each slot has exactly one winner, which matches the stored record. A
+// claim that failed as not applied is retried with a new claim id, so a wrong classification shows
+// up as a slot without a winner.
 func (c contest) run(t *testing.T) result {
 	t.Helper()
 	options, err := json.Marshal(c.options)
@@ -61,7 +60,7 @@ func (c contest) run(t *testing.T) result {
 			t.Fatalf("child printed %q", got)
 		}
 	}
-	pass := func() time.Time { // the next gate
+	pass := func() time.Time { // opens the next gate
 		at := time.Now().Add(200 * time.Millisecond)
 		for _, p := range all {
 			fmt.Fprintln(p.stdin, at.UnixMilli())
@@ -106,7 +105,7 @@ func (c contest) run(t *testing.T) result {
 			*pause = max(*pause, time.Duration(at-last)*time.Millisecond)
 			last = max(last, at)
 			won++
-			if f := c.happens[won]; f != nil {
+			if f := c.faults[won]; f != nil {
 				f()
 				r.pauses = append(r.pauses, 0)
 				pass()
@@ -130,14 +129,14 @@ func (c contest) run(t *testing.T) result {
 	if len(tokens) != c.slots {
 		t.Errorf("%d different tokens for %d slots", len(tokens), c.slots)
 	}
-	t.Logf("%d processes, %d claims in %v, what happened included; %d were asked again, %d of them as unknown; nobody won for %v at most; %d processes won something",
+	t.Logf("%d processes, %d claims in %v, including faults; %d retries, %d of them after an unknown outcome; longest gaps between grants %v; %d processes won something",
 		c.processes, c.processes*c.slots, time.Since(start).Round(time.Millisecond), r.again, r.unknown, r.pauses, len(names))
 
 	b := open(t, c.options)
 	for slot, w := range winners {
-		f := b.api.last(t.Context(), []find{{b.settings.layout.claims, b.settings.layout.slot(eraOf(b), "j", noon+int64(slot))}})[0]
-		if f.err != nil || f.stored == nil || len(w) == 0 || f.Instance != w[0] || tokens[int64(f.tok)] != 1 {
-			t.Fatalf("slot %d was won by %q; the store says %+v, %v", slot, w, f.stored, f.err)
+		f := b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, b.settings.layout.slotSubject(eraOf(b), "j", noon+int64(slot))}})[0]
+		if f.err != nil || f.storedRecord == nil || len(w) == 0 || f.Instance != w[0] || tokens[int64(f.tok)] != 1 {
+			t.Fatalf("slot %d was won by %q; the store says %+v, %v", slot, w, f.storedRecord, f.err)
 		}
 	}
 	return r

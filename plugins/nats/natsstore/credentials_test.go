@@ -19,8 +19,8 @@ import (
 )
 
 func TestCredentials(t *testing.T) {
-	byUser := configured(t, `jetstream: enabled, authorization: {user: u, password: right}`)
-	byToken := configured(t, `jetstream: enabled, authorization: {token: right}`)
+	byUser := serverWithConfig(t, `jetstream: enabled, authorization: {user: u, password: right}`)
+	byToken := serverWithConfig(t, `jetstream: enabled, authorization: {token: right}`)
 	url := strings.Replace(byUser.ClientURL(), "nats://", "nats://u:right@", 1)
 	for name, o := range map[string]map[string]any{
 		"user":        {"url": byUser.ClientURL(), "user": "u", "password": "right"},
@@ -34,7 +34,7 @@ func TestCredentials(t *testing.T) {
 		"wrong password": {"url": byUser.ClientURL(), "user": "u", "password": "wrong"},
 		"wrong token":    {"url": byToken.ClientURL(), "token": "wrong"},
 	} {
-		t.Run(name, func(t *testing.T) { refusedWith(t, o, store.ErrNotApplied, "does not let us in") })
+		t.Run(name, func(t *testing.T) { refusedWith(t, o, store.ErrNotApplied, "rejected the credentials") })
 	}
 }
 
@@ -52,13 +52,13 @@ func TestNKey(t *testing.T) {
 	if err := os.WriteFile(file, seed, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s := configured(t, `jetstream: enabled, authorization: {users: [{nkey: `+public+`}]}`)
+	s := serverWithConfig(t, `jetstream: enabled, authorization: {users: [{nkey: `+public+`}]}`)
 	b := open(t, map[string]any{"url": s.ClientURL(), "nkeySeedFile": file})
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 	refusedWith(t, map[string]any{"url": s.ClientURL()}, store.ErrNotApplied, "nkeySeedFile")
 }
 
-// TestCredsFile: an account whose user proves itself by a JWT.
+// TestCredsFile checks authentication with a JWT.
 func TestCredsFile(t *testing.T) {
 	pair := func(create func() (nkeys.KeyPair, error)) (nkeys.KeyPair, string) {
 		k, err := create()
@@ -88,7 +88,7 @@ func TestCredsFile(t *testing.T) {
 	claims.Limits.JetStreamLimits = jwt.JetStreamLimits{DiskStorage: -1, MemoryStorage: -1, Streams: -1, Consumer: -1}
 	operatorClaims := jwt.NewOperatorClaims(operatorID)
 	operatorClaims.SystemAccount = systemID
-	s := configured(t, fmt.Sprintf(`
+	s := serverWithConfig(t, fmt.Sprintf(`
 		jetstream: enabled
 		operator: %s
 		system_account: %s
@@ -114,15 +114,15 @@ func TestCredsFile(t *testing.T) {
 }
 
 func TestDomain(t *testing.T) {
-	s := configured(t, `jetstream: {domain: hub}`)
+	s := serverWithConfig(t, `jetstream: {domain: hub}`)
 	b := open(t, map[string]any{"url": s.ClientURL(), "domain": "hub"})
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
-	refusedWith(t, map[string]any{"url": s.ClientURL(), "domain": "spoke"}, store.ErrNotApplied, "nobody listens")
+	refusedWith(t, map[string]any{"url": s.ClientURL(), "domain": "spoke"}, store.ErrNotApplied, "no JetStream server responds")
 }
 
-// TestPasswordIsChanged: the server takes another password from one moment to the next,
-// and ends the connections that were made with the old one. Running jobs go on with what
-// the file says then, wherever the password stands, and whichever comes first.
+// TestPasswordIsChanged rotates the server's credentials, which closes existing connections. For
+// each way to configure the secret, the backend must reconnect with the file's new content and lose
+// no slot.
 func TestPasswordIsChanged(t *testing.T) {
 	user := func(t *testing.T) (first, second string) {
 		k, err := nkeys.CreateUser()
@@ -160,7 +160,7 @@ func TestPasswordIsChanged(t *testing.T) {
 			t.Parallel()
 			conf := "jetstream: {store_dir: '" + t.TempDir() + "'}\nauthorization: " + c.conf
 			file := filepath.Join(t.TempDir(), "nats.conf")
-			s := configuredBy(t, file, fmt.Sprintf(conf, c.server[0]))
+			s := serverWithConfigFile(t, file, fmt.Sprintf(conf, c.server[0]))
 			address := strings.TrimPrefix(s.ClientURL(), "nats://")
 			client := func(i int) string {
 				if name == "url" {

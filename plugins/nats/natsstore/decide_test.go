@@ -6,10 +6,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func storedOf(q store.ClaimRequest, status store.Status) *stored {
+func storedOf(q store.ClaimRequest, status store.Status) *storedRecord {
 	r := claimRecord(&q)
 	r.Status = status
-	return &stored{record: r, seq: 42, tok: 42, time: noon}
+	return &storedRecord{record: r, seq: 42, tok: 42, time: noon}
 }
 
 func TestDecideClaim(t *testing.T) {
@@ -44,7 +44,7 @@ func TestDecideFinish(t *testing.T) {
 	q := claimOf("j", noon)
 	for _, c := range []struct {
 		name            string
-		s               *stored
+		s               *storedRecord
 		token           store.Token
 		outcome         store.Outcome
 		write, recorded bool

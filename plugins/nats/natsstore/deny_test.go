@@ -10,10 +10,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A right may be taken away between two requests, and the server names only their subject.
+// TestDenialOfOneAmongSeveral checks that a denial is an unknown outcome if several pending
+// requests share its subject, because the permission may have been revoked between them.
 func TestDenialOfOneAmongSeveral(t *testing.T) {
-	x := &exchange{requests: []request{{subject: "a"}, {subject: "a"}, {subject: "b"}}, replies: make([]reply, 3), open: 3, done: make(chan struct{})}
-	l := &link{waiting: map[uint64]place{1: {x, 0}, 2: {x, 1}, 3: {x, 2}}}
+	x := &exchange{requests: []request{{subject: "a"}, {subject: "a"}, {subject: "b"}}, replies: make([]reply, 3), remaining: 3, done: make(chan struct{})}
+	l := &link{waiting: map[uint64]pendingRequest{1: {x, 0}, 2: {x, 1}, 3: {x, 2}}}
 	for _, subject := range []string{"a", "b"} {
 		l.onError(fmt.Errorf("%w for Publish to %q", nats.ErrPermissionViolation, subject), nil)
 	}

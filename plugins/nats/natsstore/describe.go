@@ -13,23 +13,23 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// describe says what the claim-only strategy can do. It has no clock: the time of a message
-// is the server's, but the answer to a publish does not tell it.
-func (b *Backend) describe(ctx context.Context, version string, h *home) store.Description {
-	s, d := &b.settings, b.observe(ctx, version, h.forbidden, h.claims, h.history)
+// describe returns the description of the claims strategy. It declares no clock, because a publish
+// acknowledgement does not include the server's timestamp of the message.
+func (b *Backend) describe(ctx context.Context, version string, h *streamPair) store.Description {
+	s, d := &b.settings, b.describeStreams(ctx, version, h.writeDenied, h.claims, h.history)
 	d.Kind, d.Memory, d.Clock = store.KindClaimOnly, store.Memory{Window: min(s.window, windowOf(h.claims.MaxAge))}, store.ClockNone
 	d.Fenced, d.History, d.Format = true, true, Format
 	d.Settings = append(d.Settings, store.Setting{Name: "duplicateWindow", Value: store.FormatDuration(s.window)})
 	return d
 }
 
-// observe says what is seen of a server and of the streams of a strategy, the deciding one
-// first.
-func (b *Backend) observe(ctx context.Context, version string, forbidden error, streams ...*jetstream.StreamConfig) store.Description {
+// describeStreams returns the product, settings and warnings, which both strategies report alike.
+// The first stream must be the one that decides claims.
+func (b *Backend) describeStreams(ctx context.Context, version string, writeDenied error, streams ...*jetstream.StreamConfig) store.Description {
 	s := &b.settings
 	d := store.Description{
 		Product:  "NATS " + version,
-		Warnings: warnings(s, version, streams...),
+		Warnings: collectWarnings(s, version, streams...),
 		Settings: []store.Setting{
 			{Name: "namespace", Value: s.namespace},
 			{Name: "subjects", Value: strings.Join(streams[0].Subjects, " ")},
@@ -43,11 +43,11 @@ func (b *Backend) observe(ctx context.Context, version string, forbidden error, 
 			store.Setting{Name: c.Name + " max_age", Value: ageText(c)},
 		)
 	}
-	if forbidden != nil {
-		d.Warnings = append(d.Warnings, "this user may look, and run no jobs: "+bare(forbidden).Error())
+	if writeDenied != nil {
+		d.Warnings = append(d.Warnings, "this user has read-only access and cannot run jobs: "+stripClass(writeDenied).Error())
 	}
-	if used, limit := b.api.room(ctx, streams[0].Storage); limit > 0 && used >= limit/5*4 {
-		d.Warnings = append(d.Warnings, fmt.Sprintf("the account uses %d of the %d bytes that it may store; when it is full no slot is granted: raise its limit, or remove streams that nobody needs", used, limit))
+	if used, limit := b.api.accountUsage(ctx, streams[0].Storage); limit > 0 && used >= limit/5*4 {
+		d.Warnings = append(d.Warnings, fmt.Sprintf("the account uses %d of the %d bytes that it may store; when it is full no slot is granted: raise its limit, or remove unused streams", used, limit))
 	}
 	return d
 }
@@ -56,16 +56,16 @@ func (b *Backend) observe(ctx context.Context, version string, forbidden error, 
 // that has none of them. If one of the streams exists, the namespace is damaged or is being
 // set up, and the refusal is returned unchanged.
 func (b *Backend) describeEmpty(ctx context.Context, refusal error, d store.Description, planned ...*jetstream.StreamConfig) error {
-	ctx, cancel := context.WithTimeout(ctx, maxSetUpPatience)
+	ctx, cancel := context.WithTimeout(ctx, maxAttemptTimeout)
 	defer cancel()
 	for _, stream := range planned {
-		if have, err := b.lookUp(ctx, stream.Name); have != nil || err != nil {
+		if have, err := b.lookUpStream(ctx, stream.Name); have != nil || err != nil {
 			return refusal
 		}
 	}
 	// A read-only user may not list streams, which says nothing about the service.
-	if names, err := b.neighbours(ctx, planned[0]); err == nil && len(names) > 0 {
-		d.Warnings = append(d.Warnings, emptystore.CannotStart+bare(b.neighbourError(planned[0], names)).Error())
+	if names, err := b.overlappingStreams(ctx, planned[0]); err == nil && len(names) > 0 {
+		d.Warnings = append(d.Warnings, emptystore.CannotStart+stripClass(b.overlapError(planned[0], names)).Error())
 	}
 	hasJetStream, _ := b.link.conn.ConnectedServerJetStream()
 	if s := &b.settings; s.replicas > 1 && s.domain == "" && hasJetStream && b.link.conn.ConnectedClusterName() == "" {
@@ -81,10 +81,10 @@ func ageText(c *jetstream.StreamConfig) string {
 	return store.FormatDuration(c.MaxAge)
 }
 
-func warnings(s *settings, version string, streams ...*jetstream.StreamConfig) (all []string) {
+func collectWarnings(s *settings, version string, streams ...*jetstream.StreamConfig) (all []string) {
 	for _, have := range streams {
-		if err := s.check(have); err != nil { // all but a program that only looks are refused for it
-			all = append(all, emptystore.CannotStart+bare(err).Error())
+		if err := s.validateStream(have); err != nil { // with create=true, set-up has already failed with this error
+			all = append(all, emptystore.CannotStart+stripClass(err).Error())
 		}
 	}
 	claims, history := streams[0], streams[len(streams)-1]
@@ -94,14 +94,14 @@ func warnings(s *settings, version string, streams ...*jetstream.StreamConfig) (
 		}
 	}
 	memory := claims.Storage == jetstream.MemoryStorage
-	warn(memory, "storage: stream "+claims.Name+" lies in memory: if all servers that hold it stop, every slot is forgotten and may run a second time, and the history is gone; for a memory that outlives them remove the streams and set storage to file")
-	warn(!memory && history.Storage == jetstream.MemoryStorage, "storage: stream "+history.Name+" lies in memory: if all servers that hold it stop, the history is gone; remove it, and set storage to file")
-	warn(!memory && claims.Replicas < 2, "sync_interval: the server answers before it syncs to the disk (every 2 minutes by default; a client can't see the setting). A process that is killed forgets nothing, but a host that loses power forgets the slots of that time, and they may run a second time; set sync_interval: always in the server's jetstream block")
-	warn(!memory && claims.Replicas >= 2, "sync_interval: servers answer before they sync to the disk (every 2 minutes by default; a client can't see the setting), and replicas do not make up for it: one host that loses power and comes back while another is slow or cut off can make the cluster forget slots, which may then run a second time; set sync_interval: always in the jetstream block of every server")
+	warn(memory, "storage: stream "+claims.Name+" is stored in memory: if all servers that hold it stop, every slot is forgotten and may run a second time, and the history is lost; to survive a restart, remove the streams and set storage to file")
+	warn(!memory && history.Storage == jetstream.MemoryStorage, "storage: stream "+history.Name+" is stored in memory: if all servers that hold it stop, the history is lost; remove the stream and set storage to file")
+	warn(!memory && claims.Replicas < 2, "sync_interval: the server acknowledges writes before it syncs them to disk (every 2 minutes by default; a client cannot read the setting). Killing the process loses nothing, but a power failure loses the slots since the last sync, and they may run a second time; set sync_interval: always in the server's jetstream block")
+	warn(!memory && claims.Replicas >= 2, "sync_interval: servers acknowledge writes before they sync them to disk (every 2 minutes by default; a client cannot read the setting), and replicas do not make up for it: one host that loses power and comes back while another is slow or cut off can make the cluster forget slots, which may then run a second time; set sync_interval: always in the jetstream block of every server")
 	warn(version == versionUnreported, "version: stream "+claims.Name+" is on another server, which runs NATS 2.10 and does not report its patch version; releases before 2.10.23 may lose acknowledged messages when they are killed: check that server, or upgrade it to 2.11 or newer")
-	parts, _ := backend.Older(version, "2.11")
-	warn(parts && claims.Replicas >= 2, "replicas: in a cluster of NATS "+version+" conditional publishes, which claims are, can make the copies of a stream differ when a leader changes, and then a slot may be granted twice; upgrade the servers to 2.11 or newer")
-	warn(claims.Replicas < 2, "replicas: stream "+claims.Name+" lies on one server: while it is down no slot is granted, and a lost disk forgets them all; in a cluster set replicas to 3")
-	warn(s.insecure, "insecureSkipVerify: the server's certificate is not checked, so whoever is in between can read and change everything; name its authority in caFile instead")
+	mayDiverge, _ := backend.Older(version, "2.11")
+	warn(mayDiverge && claims.Replicas >= 2, "replicas: in a cluster of NATS "+version+" conditional publishes, which claims use, can make the replicas of a stream diverge when a leader changes, and then a slot may be granted twice; upgrade the servers to 2.11 or newer")
+	warn(claims.Replicas < 2, "replicas: stream "+claims.Name+" is stored on one server: no slot is granted while that server is down, and all slots are forgotten if its disk is lost; in a cluster set replicas to 3")
+	warn(s.insecure, "insecureSkipVerify: the server's certificate is not verified, so an attacker on the network can read and modify all traffic; set caFile to the server's certificate authority instead")
 	return all
 }

@@ -1,32 +1,45 @@
-// Package natsstore is the backend on NATS JetStream. Its strategy lease is package record on a
-// stream: lease.go, cells.go and cellget.go. What follows is of the strategy claims.
+// Package natsstore implements the backend on NATS JetStream. It has two strategies.
 //
-// A claim is one message on the subject of its slot, published with the demand
-// that the subject has no message yet: the server stores it for exactly one of
-// all claimers. The message is the record of the run, its sequence gives the
-// fencing token, and the server's memory of the slot is that message and nothing
-// else, so a restart forgets nothing. A finish is a second message on the subject,
-// with the demand that the claim is the last one there.
+// The lease strategy runs package record on one stream; see lease.go and cells*.go.
+// The rest of this comment describes the claims strategy. See docs/nats.md for the
+// requirements on the server.
 //
-// Nats-Msg-Id, which is made for duplicates, can't decide: the server keeps ids in memory
-// and makes them again from the messages that are left, so a slot whose message went by a
-// limit or a purge can be won again after a restart; a duplicate's answer does not say
-// whose the first is; and a cluster may say that an id is "in process", which tells
-// nothing. See primitive_test.go.
+// # Claims and finishes
 //
-// An era is the life of a claims stream. It is part of the subjects, so that tokens rise
-// also when the streams are made anew, and an instance that has not noticed gets no answer
-// in place of an old token.
+// A claim is a message on the subject of its slot, published on the condition that the
+// subject has no message yet. The server therefore stores exactly one of several competing
+// claims. The message is the record of the run, and the fencing token is derived from its
+// sequence number. The server needs no other state to remember the slot, so a restart
+// loses nothing. A finish is a second message on the same subject, published on the
+// condition that the claim is still the last message.
 //
-// Two streams per namespace. The claims stream drops messages by age only, and
-// so remembers every slot for the window. The history stream is filled by the
-// server itself, from the claims stream: a record that was stored reaches it
-// whatever happens to the claimer. It keeps the last message of each slot, and
-// is cut to the history size by this package.
+// JetStream's deduplication by Nats-Msg-Id is not suitable, for three reasons (see
+// primitive_test.go):
 //
-// The files: subject.go, streams.go and record.go say how things are laid out,
-// decide.go and check.go decide and do no I/O; link.go carries requests, connect.go
-// keeps it connected, and api.go asks JetStream; claim.go, finish.go and recall.go
-// are the verbs; setup.go is the start, and home.go the start again when streams
-// are gone. See docs/nats.md for what the server must be.
+//   - The server keeps ids in memory and rebuilds them from the remaining messages after a
+//     restart. A slot whose message was removed by a limit or a purge could be won again.
+//   - The response to a duplicate does not identify the sender of the first message.
+//   - A cluster may report that an id is "in process", which leaves the outcome open.
+//
+// # Streams
+//
+// Each namespace has two streams. The claims stream drops messages only by age, so it
+// remembers every slot for the memory window. The history stream has the claims stream as
+// its source: the server copies every stored record, even if the claiming instance crashes.
+// The history stream keeps the last message of each slot, and this package trims it to each
+// job's history size.
+//
+// An era is the lifetime of one claims stream. The era is part of every subject and token,
+// so tokens keep rising when the streams are recreated. An instance that still uses the old
+// era gets an error instead of a token that was already issued.
+//
+// # Files
+//
+//   - subject.go, streams.go and record.go define the stored layout.
+//   - decide.go and check.go hold the decisions that need no I/O.
+//   - link.go sends requests, connect.go maintains the connection, and api.go wraps the
+//     JetStream API.
+//   - claim.go, finish.go and recall.go implement the store operations.
+//   - setup.go creates and checks the streams, and streamcache.go repeats the set-up when
+//     they disappear.
 package natsstore

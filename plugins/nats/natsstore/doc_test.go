@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// TestPageListsOptions: the page's table of options is made of their schema.
+// TestPageListsOptions checks that the options table in the docs matches the schema.
 func TestPageListsOptions(t *testing.T) {
 	const page = "docs/nats.md"
 	text, err := os.ReadFile("../../../" + page)

@@ -12,43 +12,43 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// classed is an error of one of the classes of package store.
-type classed struct{ class, err error }
+// classifiedError attaches one of the error classes of package store to an error.
+type classifiedError struct{ class, err error }
 
-func (e *classed) Error() string   { return fmt.Sprintf("%v: nats: %v", e.class, e.err) }
-func (e *classed) Unwrap() []error { return []error{e.class, e.err} }
+func (e *classifiedError) Error() string   { return fmt.Sprintf("%v: nats: %v", e.class, e.err) }
+func (e *classifiedError) Unwrap() []error { return []error{e.class, e.err} }
 
-// notApplied classes an error of something that surely left no trace.
+// notApplied formats an error for a request that definitely had no effect.
 func notApplied(format string, args ...any) error {
-	return &classed{store.ErrNotApplied, fmt.Errorf(format, args...)}
+	return &classifiedError{store.ErrNotApplied, fmt.Errorf(format, args...)}
 }
 
-// unknown classes an error of something that was sent and may have been done.
+// unknown formats an error for a request that was sent and may have taken effect.
 func unknown(format string, args ...any) error {
-	return &classed{store.ErrUnknown, fmt.Errorf(format, args...)}
+	return &classifiedError{store.ErrUnknown, fmt.Errorf(format, args...)}
 }
 
-// bare takes the class off an error, so that another can be put on.
-func bare(err error) error {
-	var e *classed
+// stripClass removes the class from an error, so that the caller can assign another.
+func stripClass(err error) error {
+	var e *classifiedError
 	if errors.As(err, &e) {
 		return e.err
 	}
 	return err
 }
 
-// asRead classes an error of a request that only reads: answered or not, it
-// changed nothing.
+// asRead classifies the error of a read as not applied, because a read changes nothing even if its
+// response is lost.
 func asRead(err error) error {
 	if err == nil || errors.Is(err, store.ErrNotApplied) {
 		return err
 	}
-	return notApplied("%w", bare(err))
+	return notApplied("%w", stripClass(err))
 }
 
-// asUnknown classes an error of a step after which nobody knows.
+// asUnknown reclassifies err as an unknown outcome, and prefixes it with doing.
 func asUnknown(doing string, err error) error {
-	return unknown("%s: %w", doing, bare(err))
+	return unknown("%s: %w", doing, stripClass(err))
 }
 
 // Error codes of JetStream that the client library has no name for.
@@ -65,94 +65,96 @@ func hasCode(err error, code jetstream.ErrorCode) bool {
 	return ok && e.ErrorCode == code
 }
 
-// fate is what a refusal of a conditional publish says of the message.
-type fate uint8
+// refusalKind says what happened to a conditional publish that the server refused.
+type refusalKind uint8
 
 const (
-	// fateTaken: the subject has another message than the one expected.
-	fateTaken fate = iota + 1
-	// fateInFlight: another message to the subject is being stored, which may
-	// be an earlier one of our own.
-	fateInFlight
-	// fateFull: nothing was stored.
-	fateFull
-	// fateOpen: the code does not say.
-	fateOpen
+	// refusalConflict means that the subject's last message is not the expected one.
+	refusalConflict refusalKind = iota + 1
+	// refusalInFlight means that another message on the subject is being stored. That message may
+	// be an earlier attempt of the same request.
+	refusalInFlight
+	// refusalNotStored means that the message was definitely not stored, for example because a
+	// limit is reached.
+	refusalNotStored
+	// refusalAmbiguous means that the message may have been stored.
+	refusalAmbiguous
 )
 
 const (
-	accountFull   = "the account's JetStream limit is reached; raise it, or remove streams that nobody needs"
-	tooFewServers = "the cluster has too few servers that run for so many replicas; start or add servers, or lower replicas"
+	accountFull   = "the account's JetStream limit is reached; raise it, or remove unused streams"
+	tooFewServers = "the cluster has fewer running servers than the stream needs replicas; start or add servers, or lower replicas"
 )
 
-// refusals say what became of a message, and what an operator can do.
+// refusals maps a JetStream error code to its kind and to advice for the operator.
 var refusals = map[jetstream.ErrorCode]struct {
-	fate   fate
+	kind   refusalKind
 	remedy string
 }{
-	jetstream.JSErrCodeJetStreamNotEnabled:             {fateFull, "JetStream is off; start the server with -js or a jetstream block in its configuration"},
-	jetstream.JSErrCodeJetStreamNotEnabledForAccount:   {fateFull, "this account has no JetStream; enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
-	jetstream.JSErrCodeStreamMessageExceedsMaximum:     {fateFull, ""},
-	jetstream.JSErrCodeStreamNotFound:                  {fateOpen, "the stream is gone; it is created again unless create=false"},
-	jetstream.JSErrCodeStreamWrongLastSequence:         {fateTaken, ""},
-	jetstream.JSErrCodeStreamWrongLastSequenceConstant: {fateInFlight, ""},
+	jetstream.JSErrCodeJetStreamNotEnabled:             {refusalNotStored, "JetStream is off; start the server with -js or a jetstream block in its configuration"},
+	jetstream.JSErrCodeJetStreamNotEnabledForAccount:   {refusalNotStored, "this account has no JetStream; enable it for the account (jetstream: enabled, or limits in its JWT), or use another user"},
+	jetstream.JSErrCodeStreamMessageExceedsMaximum:     {refusalNotStored, ""},
+	jetstream.JSErrCodeStreamNotFound:                  {refusalAmbiguous, "the stream is gone; it is created again unless create=false"},
+	jetstream.JSErrCodeStreamWrongLastSequence:         {refusalConflict, ""},
+	jetstream.JSErrCodeStreamWrongLastSequenceConstant: {refusalInFlight, ""},
 
-	codeClusterUnavailable: {fateFull, "the cluster has no leader just now; ask again"},
-	codeNoPeers:            {fateOpen, tooFewServers},
-	codeStoreFailed:        {fateOpen, "the stream could not store it; a limit by count or size was put on the stream, or the disk failed"},
-	codeStreamMismatch:     {fateFull, "another stream took the subject; the plugin's stream is gone, and cannot be created again until the other stream is removed"},
+	codeClusterUnavailable: {refusalNotStored, "the cluster currently has no leader; retry later"},
+	codeNoPeers:            {refusalAmbiguous, tooFewServers},
+	codeStoreFailed:        {refusalAmbiguous, "the stream could not store the message; either the stream has a limit by count or size, or the disk failed"},
+	codeStreamMismatch:     {refusalNotStored, "another stream took the subject; the plugin's stream is gone, and cannot be created again until the other stream is removed"},
 
-	10002: {fateFull, accountFull},
-	10023: {fateFull, "the servers have no room left for JetStream; free disk or raise max_file_store"},
-	10027: {fateOpen, "the account may have no more streams; this plugin needs two per namespace"},
-	10028: {fateFull, accountFull},
-	10047: {fateFull, accountFull},
-	10065: {fateOpen, "another stream takes the subjects; give another subjectPrefix"},
-	10074: {fateOpen, tooFewServers},
-	10097: {fateFull, ""}, // the header is too large
-	10109: {fateFull, "the stream was sealed and can't be used any more; remove it, which forgets its runs, or name another streamPrefix"},
-	10113: {fateOpen, "the account wants every stream bounded in bytes, and a bounded store would forget or refuse; take max_bytes_required off the account"},
-	10158: {fateInFlight, ""}, // a duplicate is in process
-	10167: {fateFull, "the server has more messages waiting for the stream than it keeps, and dropped this one; ask again"},
+	10002: {refusalNotStored, accountFull},
+	10023: {refusalNotStored, "the servers have no JetStream storage left; free disk space or raise max_file_store"},
+	10027: {refusalAmbiguous, "the account has reached its stream limit; this plugin needs two per namespace"},
+	10028: {refusalNotStored, accountFull},
+	10047: {refusalNotStored, accountFull},
+	10065: {refusalAmbiguous, "another stream already uses the subjects; set another subjectPrefix"},
+	10074: {refusalAmbiguous, tooFewServers},
+	10097: {refusalNotStored, ""}, // the header is too large
+	10109: {refusalNotStored, "the stream is sealed and accepts no writes; remove it, which deletes its runs, or use another streamPrefix"},
+	10113: {refusalAmbiguous, "the account requires max_bytes on every stream, but a bounded stream would drop or reject claims; remove max_bytes_required from the account"},
+	10158: {refusalInFlight, ""}, // a duplicate is in process
+	10167: {refusalNotStored, "the server dropped the message because the stream's inbound queue is full; retry later"},
 }
 
-// fateOf judges the refusal of a conditional publish.
-func fateOf(e *jetstream.APIError) fate {
-	// One code for every failure to store. A limit is looked at before; a
-	// disk that failed may have part of it.
+// classifyRefusal returns the kind of a refused conditional publish.
+func classifyRefusal(e *jetstream.APIError) refusalKind {
+	// The server uses one code for all storage failures. It checks limits before it writes, but
+	// after a disk failure part of the message may be stored.
 	if e.ErrorCode == codeStoreFailed && (strings.HasPrefix(e.Description, "maximum ") || e.Description == "message too large") {
-		return fateFull
+		return refusalNotStored
 	}
-	return cmp.Or(refusals[e.ErrorCode].fate, fateOpen)
+	return cmp.Or(refusals[e.ErrorCode].kind, refusalAmbiguous)
 }
 
-// refused is an error of a publish that the server refused for good.
-func refused(e *jetstream.APIError) error {
-	if fateOf(e) == fateOpen {
-		return unknown("%w%s", e, remedy(e))
+// refusalError converts the final refusal of a publish to a classified error with a remedy.
+func refusalError(e *jetstream.APIError) error {
+	if classifyRefusal(e) == refusalAmbiguous {
+		return unknown("%w%s", e, remedySuffix(e))
 	}
-	return notApplied("%w%s", e, remedy(e))
+	return notApplied("%w%s", e, remedySuffix(e))
 }
 
-// remedy says what an error of JetStream means for the operator, and what to do.
-func remedy(e *jetstream.APIError) string {
+// remedySuffix returns advice to append to a JetStream error, or "" if there is none.
+func remedySuffix(e *jetstream.APIError) string {
 	if text := refusals[e.ErrorCode].remedy; text != "" {
 		return ": " + text
 	}
 	return ""
 }
 
-// startError is an error of the start, or of a reading: neither leaves anything open.
-func startError(doing string, err error) error {
+// setUpOrReadError classifies an error of set-up or of a read as not applied, and adds context and
+// a remedy. It returns nil for nil, and leaves ErrInvalid and ErrNotApplied errors unchanged.
+func setUpOrReadError(doing string, err error) error {
 	var e *jetstream.APIError
 	switch {
 	case err == nil || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrNotApplied):
 		return err
 	case errors.As(err, &e):
-		return notApplied("%s: %w%s", doing, e, remedy(e))
+		return notApplied("%s: %w%s", doing, e, remedySuffix(e))
 	case errors.Is(err, context.DeadlineExceeded):
-		return notApplied("%s: %w: a cluster that lost a server answers again when it has elected a leader, for which most of its servers must run", doing, bare(err))
+		return notApplied("%s: %w: a cluster that lost a server responds again once it has elected a leader, which requires a majority of its servers", doing, stripClass(err))
 	}
-	// The streams are made by whoever comes next.
-	return notApplied("%s: %w", doing, bare(err))
+	// An interrupted set-up is harmless, because the next start completes it.
+	return notApplied("%s: %w", doing, stripClass(err))
 }

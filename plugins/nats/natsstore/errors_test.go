@@ -11,33 +11,33 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func TestFates(t *testing.T) {
+func TestClassifyRefusal(t *testing.T) {
 	for _, c := range []struct {
 		code jetstream.ErrorCode
 		text string
-		want fate
+		want refusalKind
 	}{
-		{10071, "wrong last sequence: 7", fateTaken},
-		{10164, "wrong last sequence", fateInFlight},
-		{10158, "duplicate message id is in process", fateInFlight},
-		{10077, "maximum messages per subject exceeded", fateFull},
-		{10077, "maximum messages exceeded", fateFull},
-		{10077, "maximum bytes exceeded", fateFull},
-		{10077, "message too large", fateFull},
-		{10077, "write /data/1.blk: no space left on device", fateOpen},
-		{10077, "store is closed", fateOpen},
-		{10047, "insufficient storage resources available", fateFull},
-		{10008, "JetStream system temporarily unavailable", fateFull},
-		{10060, "expected stream does not match", fateFull},
-		{10167, "too many requests", fateFull},
-		{10999, "a code of a later server", fateOpen},
+		{10071, "wrong last sequence: 7", refusalConflict},
+		{10164, "wrong last sequence", refusalInFlight},
+		{10158, "duplicate message id is in process", refusalInFlight},
+		{10077, "maximum messages per subject exceeded", refusalNotStored},
+		{10077, "maximum messages exceeded", refusalNotStored},
+		{10077, "maximum bytes exceeded", refusalNotStored},
+		{10077, "message too large", refusalNotStored},
+		{10077, "write /data/1.blk: no space left on device", refusalAmbiguous},
+		{10077, "store is closed", refusalAmbiguous},
+		{10047, "insufficient storage resources available", refusalNotStored},
+		{10008, "JetStream system temporarily unavailable", refusalNotStored},
+		{10060, "expected stream does not match", refusalNotStored},
+		{10167, "too many requests", refusalNotStored},
+		{10999, "a code of a later server", refusalAmbiguous},
 	} {
 		e := &jetstream.APIError{ErrorCode: c.code, Description: c.text}
-		if got := fateOf(e); got != c.want {
+		if got := classifyRefusal(e); got != c.want {
 			t.Errorf("%d %q: %d; want %d", c.code, c.text, got, c.want)
 		}
-		err := refused(e)
-		if errors.Is(err, store.ErrUnknown) != (c.want == fateOpen) || store.IsUnknown(err) != (c.want == fateOpen) {
+		err := refusalError(e)
+		if errors.Is(err, store.ErrUnknown) != (c.want == refusalAmbiguous) || store.IsUnknown(err) != (c.want == refusalAmbiguous) {
 			t.Errorf("%d %q: %v", c.code, c.text, err)
 		}
 	}
@@ -57,7 +57,7 @@ func TestPublishErrors(t *testing.T) {
 	}
 }
 
-// The class that stands outside must be the only one.
+// TestClassesAreNotMixed checks that a reclassified error matches only its new class.
 func TestClassesAreNotMixed(t *testing.T) {
 	inner := unknown("no answer")
 	if err := asRead(inner); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrUnknown) {
@@ -67,7 +67,7 @@ func TestClassesAreNotMixed(t *testing.T) {
 		t.Errorf("unknown: %v", err)
 	}
 	if asRead(nil) != nil {
-		t.Error("no error became one")
+		t.Error("asRead(nil) returned an error")
 	}
 }
 
@@ -97,23 +97,23 @@ func TestCheckServer(t *testing.T) {
 	}
 }
 
-// What a cluster's replicas do not make up for is said: servers that sync late, and
-// servers whose replicas conditional publishes can part.
-func TestReplicasAreWarnedOf(t *testing.T) {
+// TestClusterWarnings checks the warnings about the two risks that replication does not remove:
+// delayed syncs, and replicas that diverge before NATS 2.11.
+func TestClusterWarnings(t *testing.T) {
 	s := testSettings(t)
 	for _, c := range []struct {
 		version  string
 		replicas int
-		parts    bool // the copies
+		parts    bool // the replicas may diverge
 	}{{"2.10.27", 3, true}, {"2.10.27", 1, false}, {"2.11.0", 3, false}, {"2.15.1", 3, false}} {
 		claims := s.claimsConfig(7)
 		claims.Replicas = c.replicas
-		said := strings.Join(warnings(s, c.version, claims, s.historyConfig()), "\n")
+		said := strings.Join(collectWarnings(s, c.version, claims, s.historyConfig()), "\n")
 		if got := strings.Contains(said, "2.11 or newer"); got != c.parts {
-			t.Errorf("NATS %s, %d replicas: copies that differ are warned of: %v; want %v", c.version, c.replicas, got, c.parts)
+			t.Errorf("NATS %s, %d replicas: warning about diverging replicas: %v; want %v", c.version, c.replicas, got, c.parts)
 		}
 		if !strings.Contains(said, "sync_interval: always") || strings.Contains(said, "or replicas") {
-			t.Errorf("NATS %s, %d replicas: replicas are offered in place of sync_interval: always, or neither is:\n%s", c.version, c.replicas, said)
+			t.Errorf("NATS %s, %d replicas: the warnings must recommend sync_interval: always, and not replicas as an alternative:\n%s", c.version, c.replicas, said)
 		}
 	}
 }

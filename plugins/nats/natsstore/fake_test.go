@@ -17,18 +17,18 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// fake answers as JetStream does, but what a test says: for what a real server
-// says seldom, or only in a cluster and a certain moment.
+// fake imitates the JetStream API with scripted responses. It covers responses that a real server
+// sends rarely, or only in a cluster at a particular moment.
 type fake struct {
 	t  *testing.T
 	nc *nats.Conn
 
 	mu      sync.Mutex
-	publish func(n int) string // the answer to publish number n; "" for none
-	get     func(n int) string // to look-up number n
+	publish func(n int) string // response to the nth publish; "" for no response
+	get     func(n int) string // response to the nth lookup
 	counts  [2]int
-	early   []string // the answers to the first looks at a stream; then both are there
-	created string   // the answer to the making of one
+	early   []string // responses to the first stream info requests; afterwards both streams exist
+	created string   // response to a request to create a stream
 }
 
 // newFake opens a backend that talks to a fake.
@@ -71,7 +71,7 @@ func startFake(t *testing.T, early ...string) (*fake, map[string]any) {
 	f.serve("$JS.API.STREAM.PURGE.*", func(*nats.Msg) string { return `{"success":true}` })
 	f.serve("$JS.API.STREAM.MSG.GET.*", func(m *nats.Msg) string {
 		if strings.Contains(string(m.Data), "=probe") {
-			return nothing(0)
+			return noMessage(0)
 		}
 		return f.next(1)
 	})
@@ -106,7 +106,7 @@ func (f *fake) next(which int) string {
 	return []func(int) string{f.publish, f.get}[which](f.counts[which])
 }
 
-// script says what comes next; the numbers begin with 1.
+// script sets the next responses, and restarts the numbering of requests at 1.
 func (f *fake) script(publish, get func(n int) string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -119,13 +119,13 @@ func refusalOf(code int, text string) string {
 
 func always(answer string) func(int) string { return func(int) string { return answer } }
 
-// nothing is the answer about a subject without a message.
-func nothing(int) string {
+// noMessage returns the response to a lookup of an empty subject.
+func noMessage(int) string {
 	return `{"error":{"code":404,"err_code":10037,"description":"no message found"}}`
 }
 
-// message is the answer about a subject with one.
-func message(seq uint64, r *record) string {
+// messageResponse returns the response to a lookup that finds r.
+func messageResponse(seq uint64, r *record) string {
 	b, err := json.Marshal(map[string]any{"message": map[string]any{"subject": "anarchon.default.1000.j.0", "seq": seq, "data": r.encode(), "time": time.UnixMilli(noon)}})
 	if err != nil {
 		panic(err)
@@ -133,19 +133,19 @@ func message(seq uint64, r *record) string {
 	return string(b)
 }
 
-// after answers with nothing n times, then with that.
+// after returns a script that responds with noMessage n times, and then with answer.
 func after(n int, answer string) func(int) string {
 	return func(i int) string {
 		if i <= n {
-			return nothing(i)
+			return noMessage(i)
 		}
 		return answer
 	}
 }
 
-// patient is the context of a call: where no answer will come it is over soon, yet late
-// enough for the answers that do come.
-func patient(t *testing.T, silent bool) context.Context {
+// callContext returns the context for a call. If a response will be missing, the context has a
+// short timeout that still leaves time for the other responses.
+func callContext(t *testing.T, silent bool) context.Context {
 	if !silent {
 		return t.Context()
 	}
@@ -160,7 +160,7 @@ func TestRefusedClaims(t *testing.T) {
 	stranger := claimOf("j", noon)
 	stranger.Instance = "b"
 	const base = 1000 // the era
-	own, others := message(7, claimRecord(&q)), message(7, claimRecord(&stranger))
+	own, others := messageResponse(7, claimRecord(&q)), messageResponse(7, claimRecord(&stranger))
 	const constant, inProcess, taken = "wrong last sequence", "duplicate message id is in process", "wrong last sequence: 7"
 	const full, disk = "maximum messages per subject exceeded", "write 1.blk: no space left on device"
 	won := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: base + 7}
@@ -173,33 +173,33 @@ func TestRefusedClaims(t *testing.T) {
 		class   error
 		text    string
 	}{
-		{"granted", `{"stream":"anarchon_default_claims","seq":7}`, nothing, won, nil, ""},
+		{"granted", `{"stream":"anarchon_default_claims","seq":7}`, noMessage, won, nil, ""},
 		{"10071, another's", refusalOf(10071, taken), always(others), lost, nil, ""},
 		{"10071, our own, whose answer was lost", refusalOf(10071, taken), always(own), won, nil, ""},
-		{"10071, forgotten just now", refusalOf(10071, taken), nothing, store.ClaimAnswer{}, store.ErrNotApplied, "forgotten just now"},
+		{"10071, expired just now", refusalOf(10071, taken), noMessage, store.ClaimAnswer{}, store.ErrNotApplied, "has just expired"},
 		{"10071, and the record can't be read", refusalOf(10071, taken), always(""), store.ClaimAnswer{}, store.ErrUnknown, "could not be read"},
 		{"10071, and the stream is gone", refusalOf(10071, taken), always(refusalOf(10059, "stream not found")), store.ClaimAnswer{}, store.ErrUnknown, "stream not found"},
 		{"10164, another's at last", refusalOf(10164, constant), after(3, others), lost, nil, ""},
 		{"10164, our own at last", refusalOf(10164, constant), after(3, own), won, nil, ""},
-		{"10164, never seen", refusalOf(10164, constant), nothing, store.ClaimAnswer{}, store.ErrUnknown, "same claim id"},
+		{"10164, never seen", refusalOf(10164, constant), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "same claim id"},
 		{"10158, another's at last", refusalOf(10158, inProcess), after(1, others), lost, nil, ""},
 		{"10158, our own at last", refusalOf(10158, inProcess), after(1, own), won, nil, ""},
-		{"10158, never seen", refusalOf(10158, inProcess), nothing, store.ClaimAnswer{}, store.ErrUnknown, "10158"},
+		{"10158, never seen", refusalOf(10158, inProcess), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "10158"},
 		{"10077, another's", refusalOf(10077, full), always(others), lost, nil, ""},
 		{"10077, our own", refusalOf(10077, full), always(own), won, nil, ""},
-		{"10077, a limit", refusalOf(10077, full), nothing, store.ClaimAnswer{}, store.ErrNotApplied, "limit by count or size"},
-		{"10077, the disk", refusalOf(10077, disk), nothing, store.ClaimAnswer{}, store.ErrUnknown, "no space left"},
-		{"10047, no room", refusalOf(10047, "insufficient storage resources available"), nothing, store.ClaimAnswer{}, store.ErrNotApplied, "raise it"},
-		{"another stream took it", refusalOf(10060, "expected stream does not match"), nothing, store.ClaimAnswer{}, store.ErrNotApplied, "another stream"},
-		{"a code of a later server", refusalOf(10999, "new"), nothing, store.ClaimAnswer{}, store.ErrUnknown, "new"},
-		{"no answer", "", nothing, store.ClaimAnswer{}, store.ErrUnknown, "no answer"},
-		{"no JSON", "hello", nothing, store.ClaimAnswer{}, store.ErrUnknown, "JSON"},
-		{"an empty answer", "{}", nothing, store.ClaimAnswer{}, store.ErrUnknown, "another program"},
+		{"10077, a limit", refusalOf(10077, full), noMessage, store.ClaimAnswer{}, store.ErrNotApplied, "limit by count or size"},
+		{"10077, the disk", refusalOf(10077, disk), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "no space left"},
+		{"10047, no room", refusalOf(10047, "insufficient storage resources available"), noMessage, store.ClaimAnswer{}, store.ErrNotApplied, "raise it"},
+		{"another stream took it", refusalOf(10060, "expected stream does not match"), noMessage, store.ClaimAnswer{}, store.ErrNotApplied, "another stream"},
+		{"a code of a later server", refusalOf(10999, "new"), noMessage, store.ClaimAnswer{}, store.ErrUnknown, "new"},
+		{"no answer", "", noMessage, store.ClaimAnswer{}, store.ErrUnknown, "no response"},
+		{"no JSON", "hello", noMessage, store.ClaimAnswer{}, store.ErrUnknown, "JSON"},
+		{"an empty answer", "{}", noMessage, store.ClaimAnswer{}, store.ErrUnknown, "another program"},
 		{"no record of ours", refusalOf(10071, taken), always(`{"message":{"seq":7,"data":"aGVsbG8="}}`), store.ClaimAnswer{}, store.ErrUnknown, "another program wrote it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f.script(always(c.publish), c.get)
-			a, err := b.Claim(patient(t, c.publish == "" || c.get(1) == ""), q)
+			a, err := b.Claim(callContext(t, c.publish == "" || c.get(1) == ""), q)
 			if a != c.want || (err == nil) != (c.class == nil) || err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text)) {
 				t.Errorf("%+v, %v; want %+v, %v", a, err, c.want, c.class)
 			}
@@ -215,7 +215,8 @@ func TestRefusedClaims(t *testing.T) {
 	}
 }
 
-// A batch's items fare each as it must, and one that must wait holds up none.
+// TestRefusedBatch checks that each claim of a batch gets its own answer, even if another claim has
+// to be polled.
 func TestRefusedBatch(t *testing.T) {
 	f, b := newFake(t)
 	qs := []store.ClaimRequest{claimOf("a", noon), claimOf("b", noon), claimOf("c", noon), claimOf("d", noon)}
@@ -225,11 +226,11 @@ func TestRefusedBatch(t *testing.T) {
 	}, func(n int) string {
 		switch n {
 		case 1: // d, which was not published
-			return nothing(n)
+			return noMessage(n)
 		case 2: // a
-			return message(1, claimRecord(&qs[0]))
+			return messageResponse(1, claimRecord(&qs[0]))
 		default: // c
-			return after(5, message(3, claimRecord(&qs[2])))(n)
+			return after(5, messageResponse(3, claimRecord(&qs[2])))(n)
 		}
 	})
 	rs := b.ClaimBatch(t.Context(), qs)
@@ -260,29 +261,29 @@ func TestRefusedFinishes(t *testing.T) {
 		class    error
 		text     string
 	}{
-		{"recorded", always(ok), always(message(7, running)), true, nil, ""},
-		{"nothing known", always(ok), nothing, false, nil, ""},
+		{"recorded", always(ok), always(messageResponse(7, running)), true, nil, ""},
+		{"nothing known", always(ok), noMessage, false, nil, ""},
 		{"in flight, then free", func(n int) string {
 			if n < 3 {
 				return refusalOf(10164, "wrong last sequence")
 			}
 			return ok
-		}, always(message(7, running)), true, nil, ""},
-		{"somebody was faster", always(refusalOf(10071, "wrong last sequence: 8")), func(n int) string {
+		}, always(messageResponse(7, running)), true, nil, ""},
+		{"another finish was faster", always(refusalOf(10071, "wrong last sequence: 8")), func(n int) string {
 			if n == 1 {
-				return message(7, running)
+				return messageResponse(7, running)
 			}
-			return message(8, &failed)
+			return messageResponse(8, &failed)
 		}, false, nil, ""},
-		{"never free", always(refusalOf(10071, "wrong last sequence: 8")), always(message(7, running)), false, store.ErrNotApplied, "ask again"},
-		{"full", always(refusalOf(10077, "maximum messages per subject exceeded")), always(message(7, running)), false, store.ErrNotApplied, "limit"},
-		{"the disk", always(refusalOf(10077, "no space left on device")), always(message(7, running)), false, store.ErrUnknown, "space"},
-		{"no answer to the read", always(ok), always(""), false, store.ErrNotApplied, "no answer"},
-		{"no answer to the write", always(""), always(message(7, running)), false, store.ErrUnknown, "no answer"},
+		{"never free", always(refusalOf(10071, "wrong last sequence: 8")), always(messageResponse(7, running)), false, store.ErrNotApplied, "retry later"},
+		{"full", always(refusalOf(10077, "maximum messages per subject exceeded")), always(messageResponse(7, running)), false, store.ErrNotApplied, "limit"},
+		{"the disk", always(refusalOf(10077, "no space left on device")), always(messageResponse(7, running)), false, store.ErrUnknown, "space"},
+		{"no answer to the read", always(ok), always(""), false, store.ErrNotApplied, "no response"},
+		{"no answer to the write", always(""), always(messageResponse(7, running)), false, store.ErrUnknown, "no response"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f.script(c.publish, c.get)
-			a, err := b.Finish(patient(t, c.publish(1) == "" || c.get(1) == ""), req)
+			a, err := b.Finish(callContext(t, c.publish(1) == "" || c.get(1) == ""), req)
 			if a.Recorded != c.recorded || (err == nil) != (c.class == nil) || err != nil && (!errors.Is(err, c.class) || !strings.Contains(err.Error(), c.text)) {
 				t.Errorf("%+v, %v; want %v, %v", a, err, c.recorded, c.class)
 			}
@@ -290,15 +291,15 @@ func TestRefusedFinishes(t *testing.T) {
 	}
 }
 
-// The real server's 10077: an operator put a limit on the stream while we ran. A
-// slot that is taken stays taken, and a finish says what is wrong.
+// TestLimitWhileRunning provokes error 10077 from a real server by adding a limit to the stream at
+// run time. A taken slot must stay taken, and a finish must report the limit.
 func TestLimitWhileRunning(t *testing.T) {
 	js := admin(t, shared.URL(t))
 	o := options(t)
 	b := open(t, o)
 	q := claimOf("j", noon)
 	w := mustClaim(t, b, q, store.VerdictWon)
-	edit(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxMsgsPerSubject, c.DiscardNewPerSubject = 1, true })
+	editStream(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxMsgsPerSubject, c.DiscardNewPerSubject = 1, true })
 	mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 	if again := mustClaim(t, b, q, store.VerdictWon); again != w {
 		t.Errorf("%+v; want %+v", again, w)

@@ -24,7 +24,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-var serverFlag = flag.String("server", "embedded", "what tests that need no server of their own use: embedded, an image such as nats-2.10, or an URL")
+var serverFlag = flag.String("server", "embedded", "the server that tests share: embedded, an image such as nats-2.10, or a URL")
 
 // shared is the server that most tests share, each with a namespace of its own.
 var shared = testserver.Server{Start: func(testing.TB) (string, func() error, error) {
@@ -77,7 +77,7 @@ func startServer(o *server.Options) (*server.Server, error) {
 	return s, nil
 }
 
-// ownServer is a server of the test's own, stopped with it.
+// ownServer starts an embedded server that is stopped when the test ends.
 func ownServer(t testing.TB, o *server.Options) *server.Server {
 	t.Helper()
 	if o.StoreDir == "" {
@@ -93,12 +93,12 @@ func ownServer(t testing.TB, o *server.Options) *server.Server {
 
 var namespaces atomic.Int64
 
-// freshNamespace is one that no test used before, on a server that may be kept.
+// freshNamespace returns a namespace that is unique even on a server that outlives the test run.
 func freshNamespace() string {
 	return fmt.Sprintf("t%d-%d", time.Now().UnixNano(), namespaces.Add(1))
 }
 
-// options are those of a fresh namespace of the shared server.
+// options returns the options for a fresh namespace on the shared server.
 func options(t testing.TB) map[string]any {
 	t.Helper()
 	return map[string]any{"url": shared.URL(t), "namespace": freshNamespace(), "callTimeout": "10s"}
@@ -141,7 +141,7 @@ func tryOpen(t testing.TB, o map[string]any) (*Backend, error) {
 	return b, nil
 }
 
-// admin is JetStream as an operator sees it.
+// admin returns a separate JetStream client for inspecting and modifying streams.
 func admin(t testing.TB, url string) jetstream.JetStream {
 	t.Helper()
 	nc, err := nats.Connect(url)
@@ -156,8 +156,8 @@ func admin(t testing.TB, url string) jetstream.JetStream {
 	return js
 }
 
-// edit changes a stream behind the backend's back.
-func edit(t testing.TB, js jetstream.JetStream, stream string, change func(*jetstream.StreamConfig)) {
+// editStream changes a stream's configuration without involving the backend.
+func editStream(t testing.TB, js jetstream.JetStream, stream string, change func(*jetstream.StreamConfig)) {
 	t.Helper()
 	s, err := js.Stream(t.Context(), stream)
 	if err != nil {
@@ -170,9 +170,9 @@ func edit(t testing.TB, js jetstream.JetStream, stream string, change func(*jets
 	}
 }
 
-func eraOf(b *Backend) era { return b.homes.now.Load().era }
+func eraOf(b *Backend) era { return b.streamCache.current.Load().era }
 
-const noon = 1_790_000_000_000 // some noon, Unix milliseconds
+const noon = 1_790_000_000_000 // an arbitrary slot, in Unix milliseconds
 
 func claimOf(job string, slot int64) store.ClaimRequest {
 	return store.ClaimRequest{

@@ -14,10 +14,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// The permission to hear answers is taken, and comes back, by reloads of the
-// server. Meanwhile nothing is sent; then claims are answered again without a
-// restart of ours.
-func TestHearsAgain(t *testing.T) {
+// TestInboxPermissionRestored revokes and restores the permission to subscribe to the inbox by
+// reloading the server. Nothing may be sent in between, and claims must then succeed without a
+// restart of the backend.
+func TestInboxPermissionRestored(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "nats.conf")
 	parse := func(subscribe string) *server.Options {
 		t.Helper()
@@ -55,7 +55,7 @@ authorization: {users: [{user: u, password: p, permissions: {publish: ">", subsc
 			_, err := b.Claim(t.Context(), deaf)
 			return err != nil && strings.Contains(err.Error(), "may not subscribe") && !store.IsUnknown(err)
 		})
-		// What is said not to be applied is not.
+		// The claim that was reported as not applied must have left the slot free.
 		mustClaim(t, beside, claimOf("deaf", deaf.Slot), store.VerdictWon)
 		allow("_INBOX.>")
 		await.Within(t, "answers again", 30*time.Second, func() bool {

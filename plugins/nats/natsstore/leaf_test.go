@@ -57,7 +57,7 @@ func TestManyJobsThroughLeafNode(t *testing.T) {
 			for batch := range slices.Chunk(names, 200) {
 				var claims []store.ClaimRequest
 				for _, name := range batch {
-					claims = append(claims, due(name, "a"))
+					claims = append(claims, dueClaim(name, "a"))
 				}
 				for _, r := range b.(storekit.ClaimBatcher).ClaimBatch(t.Context(), claims) {
 					if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
@@ -108,7 +108,7 @@ func TestLargestRecordThroughLeafNode(t *testing.T) {
 }
 
 func TestScanFindsRewrittenSubjects(t *testing.T) {
-	c := openCells(t, leased(options(t)))
+	c := openCells(t, withLease(options(t)))
 	write := func(key string) {
 		t.Helper()
 		if _, err := c.Set(t.Context(), records.Record{Key: key, Data: []byte("1")}, records.AnyRev); err != nil {
@@ -156,7 +156,7 @@ func TestVersionIsThatOfTheStreamServer(t *testing.T) {
 				t.Errorf("behind an old leaf node the product is %q, %v; want the hub's version", d.Product, err)
 			}
 			oldHub := rewritten(`"_nats.ver":"`+server.VERSION+`"`, `"_nats.ver":"`+old+`"`)
-			refuses(t, oldHub, store.ErrNotApplied, old, "upgrade")
+			refusedAnyWith(t, oldHub, store.ErrNotApplied, old, "upgrade")
 
 			unreported := rewritten(`"_nats.ver"`, `"_nats.x"`)
 			d, err := openAny(t, unreported).Describe(t.Context())

@@ -14,12 +14,12 @@ import (
 	records "github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// Lease is the strategy lease, without the other one: for programs that work on its
-// records. A plugin serves [New].
+// Lease returns the lease strategy alone, for tools that work on its records. A plugin should serve
+// [New] instead.
 func Lease(log *slog.Logger) records.Plugin {
 	return records.Plugin{
 		Name: "nats", Version: Version,
-		// The namespace is an option of every records.Plugin.
+		// records.Plugin adds the namespace option itself.
 		Options: slices.DeleteFunc(Info().Options, func(o storekit.Option) bool { return o.Name == "namespace" }),
 		Open: func(ctx context.Context, cfg storekit.Config) (records.Store, store.Description, error) {
 			return openLease(ctx, log, cfg)
@@ -27,13 +27,13 @@ func Lease(log *slog.Logger) records.Plugin {
 	}
 }
 
-// openLease connects, makes the stream of the namespace if it is not there, and tries what
-// will be asked of it.
+// openLease connects, creates the namespace's stream if it is missing, and verifies the user's
+// permissions.
 func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (records.Store, store.Description, error) {
 	var d store.Description
 	set, err := readSettings(cfg)
 	if err == nil && set.memory {
-		err = backend.Invalid("storage is memory, and the strategy lease keeps for ever which slots ran; take storage away, or set strategy to %s", strategyClaims)
+		err = backend.Invalid("storage is memory, but the lease strategy must remember slots permanently; remove the storage option, or set strategy to %s", strategyClaims)
 	}
 	if err != nil {
 		return nil, d, err
@@ -42,11 +42,11 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 	if err := b.connect(ctx, set); err != nil {
 		return nil, d, err
 	}
-	c := &cells{api: b.api, patience: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
+	c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 	version := b.expectedVersion()
 	have, err := b.setUpLease(ctx, c, version)
-	if errors.Is(err, errNothingThere) {
-		planned := b.observe(ctx, version, nil, set.leaseConfig())
+	if errors.Is(err, errCreateDisabled) {
+		planned := b.describeStreams(ctx, version, nil, set.leaseConfig())
 		planned.Strategy = strategyLease
 		err = b.describeEmpty(ctx, err, planned, set.leaseConfig())
 	}
@@ -55,28 +55,29 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 		return nil, d, err
 	}
 	c.onMissingStream(b.recreateLease)
-	d = b.observe(ctx, b.streamVersion(have), c.forbidden, have)
+	d = b.describeStreams(ctx, b.streamVersion(have), c.writeDenied, have)
 	d.Strategy = strategyLease
 	return records.Steps(c), d, nil
 }
 
-// setUpLease is setUp for the one stream of the strategy lease.
+// setUpLease checks the server, creates or validates the stream of the lease strategy, and verifies
+// the user's permissions. It is the counterpart of setUp.
 func (b *Backend) setUpLease(ctx context.Context, c *cells, version string) (have *jetstream.StreamConfig, err error) {
 	if err := checkLeaseServer(version, b.settings.replicas); err != nil {
 		return nil, err
 	}
-	if most := b.link.conn.MaxPayload(); most < minMessageSize {
-		return nil, notApplied("the server's max_payload is %d; the strategy lease needs %d or more for the record of a job: raise it", most, minMessageSize)
+	if maxPayload := b.link.conn.MaxPayload(); maxPayload < minMessageSize {
+		return nil, notApplied("the server's max_payload is %d; the strategy lease needs %d or more for the record of a job: raise it", maxPayload, minMessageSize)
 	}
-	err = patiently(ctx, func(ctx context.Context) (err error) {
-		if have, err = b.lookUp(ctx, c.stream); have == nil && err == nil {
-			have, err = b.makeStream(ctx, b.settings.leaseConfig())
+	err = retrySetUp(ctx, func(ctx context.Context) (err error) {
+		if have, err = b.lookUpStream(ctx, c.stream); have == nil && err == nil {
+			have, err = b.createStream(ctx, b.settings.leaseConfig())
 		}
 		if err == nil {
-			c.forbidden, err = b.probe(ctx, c.root+probeKey, c.stream)
+			c.writeDenied, err = b.probePermissions(ctx, c.root+probeKey, c.stream)
 		}
 		if err == nil {
-			err = thereYet(c.tryDirect(ctx))
+			err = markNotReady(c.probeDirectReads(ctx))
 		}
 		return err
 	})
@@ -101,7 +102,7 @@ func (b *Backend) recreateLease(ctx context.Context, first bool) error {
 	if first {
 		b.log.Warn("the NATS stream is missing: leases, pauses and history are lost, and recent slots may run a second time", "stream", want.Name, "create", b.settings.create)
 	}
-	_, err := b.makeStream(ctx, want)
+	_, err := b.createStream(ctx, want)
 	return err
 }
 
@@ -118,16 +119,17 @@ func (b *Backend) mayBeUnrelatedServer() bool {
 	return err != nil || t.count > 1
 }
 
-// checkLeaseServer refuses servers on which a run could be granted twice: here each write
-// is a conditional one, and what is lost is not forgotten after minutes anyway.
+// checkLeaseServer rejects server versions that could grant a run twice. It is stricter than
+// checkServer, because the lease strategy makes every write conditional and keeps its records
+// permanently rather than for minutes.
 func checkLeaseServer(version string, replicas int) error {
-	loses, _ := backend.Older(version, "2.10.23")
-	parts, _ := backend.Older(version, "2.11")
+	mayLoseMessages, _ := backend.Older(version, "2.10.23")
+	mayDiverge, _ := backend.Older(version, "2.11")
 	switch {
-	case loses && version != versionUnreported:
+	case mayLoseMessages && version != versionUnreported:
 		return notApplied("the server is NATS %s; the strategy lease needs 2.10.23 or newer, since older ones may lose acknowledged messages when they are killed: upgrade it", version)
-	case parts && replicas > 1:
-		return notApplied("the server is NATS %s; in a cluster the strategy lease needs 2.11 or newer, since the copies of a stream may differ after a change of leader: upgrade the servers", version)
+	case mayDiverge && replicas > 1:
+		return notApplied("the server is NATS %s; in a cluster the strategy lease needs 2.11 or newer, because the replicas of a stream may diverge after a leader change: upgrade the servers", version)
 	}
 	return nil
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
-// What a claim costs through the plugin's process, against the client library that makes only
-// the calls without which there is no claim, with records as long, and decides nothing: it reads
-// job and claim id, writes the job if it is unchanged, and then the id, and reads when the job was
-// written. Who claims alone asks for the clock, too, which a batch shares. Both have one connection.
+// TestLeaseBudget compares a claim through the plugin process with the bare client library making
+// only the essential calls, with records of the same size: read the job and the claim id, write the
+// job conditionally, write the claim id, and read the job's timestamp. A single claim also reads
+// the clock, which a batch shares. Each side uses one connection.
 func TestLeaseBudget(t *testing.T) {
 	budget.Only(t)
 	url := budgetServer(t)
-	o := leased(map[string]any{"url": url, "namespace": freshNamespace(), "callTimeout": "10s"})
+	o := withLease(map[string]any{"url": url, "namespace": freshNamespace(), "callTimeout": "10s"})
 	plugin, bare := testplugin.Open(t, "nats", o), newBareCells(t, o)
 	newJob := func() string { return fmt.Sprint("reports/customer-", slots.Add(1)) }
 	alone := func(claim func(job string)) float64 { return budget.Latency(200, func() { claim(newJob()) }) }
@@ -33,7 +33,7 @@ func TestLeaseBudget(t *testing.T) {
 	bareAlone := func(job string) { bare.claim(job, true) }
 	bareMany := func(job string) { bare.claim(job, false) }
 	claims := func(job string) {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // as core's calls have one
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // core's calls also have a deadline
 		defer cancel()
 		q := claimOf(job, time.Now().UnixMilli())
 		if a, err := plugin.Claim(ctx, q); err != nil || a.Verdict != store.VerdictWon {
@@ -60,8 +60,8 @@ func TestLeaseBudget(t *testing.T) {
 	budget.LatencyRow(t, "nats", "lease: one claim alone through the plugin, to the client library making its six calls, medians", times, bareTimes, 2)
 }
 
-// wholeRuns returns how many runs a second some jobs get through, with what goes to their histories
-// and leaves them.
+// wholeRuns returns the runs per second that the jobs complete, including the upkeep of their
+// histories.
 func wholeRuns(t *testing.T, plugin store.Store, jobs int) float64 {
 	const each = 16
 	start := time.Now()
@@ -86,11 +86,11 @@ func wholeRuns(t *testing.T, plugin store.Store, jobs int) float64 {
 	return float64(jobs*each) / time.Since(start).Seconds()
 }
 
-// bareCells makes the calls of a claim, and judges nothing.
+// bareCells sends the requests of a claim with the bare client library, and ignores the responses.
 type bareCells struct {
 	t     testing.TB
 	nc    *nats.Conn
-	cells *cells // for the form of its messages
+	cells *cells // provides the subjects of the messages
 	body  []byte
 }
 
@@ -126,18 +126,18 @@ func (b *bareCells) send(requests ...request) {
 // write makes the writes of a claim, and reads nothing.
 func (b *bareCells) write(job string) {
 	c := b.cells
-	b.send(conditional(c.root+"bare."+job, 0, c.stream, b.body))
-	b.send(conditional(c.root+"bare.claim."+store.NewClaimID().String(), 0, c.stream, []byte(`{"format":1,"job":"reports/customer-1"}`)))
+	b.send(conditionalPublish(c.root+"bare."+job, 0, c.stream, b.body))
+	b.send(conditionalPublish(c.root+"bare.claim."+store.NewClaimID().String(), 0, c.stream, []byte(`{"format":1,"job":"reports/customer-1"}`)))
 }
 
 func (b *bareCells) claim(job string, clock bool) {
 	c := b.cells
 	key, id := c.root+"bare."+job, c.root+"bare.claim."+store.NewClaimID().String()
-	look := []request{c.findDirect(key), c.findDirect(id)}
+	look := []request{c.directRequest(key), c.directRequest(id)}
 	if clock {
 		look = append(look, request{subject: c.prefix + "STREAM.INFO." + c.stream})
 	}
 	b.send(look...)
-	b.send(conditional(key, 0, c.stream, b.body))
-	b.send(conditional(id, 0, c.stream, []byte(`{"format":1,"job":"reports/customer-1"}`)), c.findDirect(key))
+	b.send(conditionalPublish(key, 0, c.stream, b.body))
+	b.send(conditionalPublish(id, 0, c.stream, []byte(`{"format":1,"job":"reports/customer-1"}`)), c.directRequest(key))
 }

@@ -17,8 +17,8 @@ import (
 	records "github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// leased are options with the strategy lease.
-func leased(o map[string]any) map[string]any {
+// withLease returns a copy of o in which strategy defaults to lease.
+func withLease(o map[string]any) map[string]any {
 	l := map[string]any{"strategy": strategyLease}
 	for k, v := range o {
 		l[k] = v
@@ -26,7 +26,7 @@ func leased(o map[string]any) map[string]any {
 	return l
 }
 
-// openAny opens the backend that the options ask for, as a plugin does.
+// openAny opens the backend of the strategy that the options select, as the plugin does.
 func openAny(t testing.TB, o map[string]any) storekit.Backend {
 	t.Helper()
 	b, err := tryAny(t, o)
@@ -46,14 +46,14 @@ func tryAny(t testing.TB, o map[string]any) (storekit.Backend, error) {
 	return b, nil
 }
 
-// due is a claim of a slot that is due, which a store with a clock wants.
-func due(job, instance string) store.ClaimRequest {
+// dueClaim returns a claim of a slot at the current time, as a store with a clock requires.
+func dueClaim(job, instance string) store.ClaimRequest {
 	q := claimOf(job, time.Now().UnixMilli())
 	q.Instance = instance
 	return q
 }
 
-func asks(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
+func mustClaimAny(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil || a.Verdict != want {
@@ -62,7 +62,7 @@ func asks(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict)
 	return a
 }
 
-func refuses(t testing.TB, o map[string]any, class error, words ...string) {
+func refusedAnyWith(t testing.TB, o map[string]any, class error, words ...string) {
 	t.Helper()
 	_, err := tryAny(t, o)
 	if !errors.Is(err, class) {
@@ -70,34 +70,34 @@ func refuses(t testing.TB, o map[string]any, class error, words ...string) {
 	}
 	for _, w := range words {
 		if !strings.Contains(err.Error(), w) {
-			t.Errorf("open: %v; it should speak of %q", err, w)
+			t.Errorf("open: %v; want an error that contains %q", err, w)
 		}
 	}
 }
 
-// TestStrategiesKeepApart: who changes the strategy of a service that runs is refused, in
-// both directions, and what is there goes on.
-func TestStrategiesKeepApart(t *testing.T) {
+// TestStrategiesCannotShareNamespace checks that an instance with the other strategy is refused, in
+// both directions, and that the running instance is unaffected.
+func TestStrategiesCannotShareNamespace(t *testing.T) {
 	for _, first := range strategies {
 		t.Run(first, func(t *testing.T) {
 			o, second := options(t), options(t)
 			o["strategy"] = first
 			b := openAny(t, o)
-			asks(t, b, due("j", "a"), store.VerdictWon)
+			mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
 			for _, other := range strategies {
 				second["namespace"], second["strategy"] = o["namespace"], other
 				if other != first {
-					refuses(t, second, store.ErrNotApplied, fmt.Sprintf("%q is used with the strategy %s", o["namespace"], first), "configured for "+other, "another namespace")
+					refusedAnyWith(t, second, store.ErrNotApplied, fmt.Sprintf("%q is used with the strategy %s", o["namespace"], first), "configured for "+other, "another namespace")
 				}
-				// A program that only looks need not know.
+				// A read-only tool need not know the strategy.
 				second["create"] = false
 				h, err := openAny(t, second).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 9})
 				if err != nil || len(h.Attempts) != 1 {
-					t.Errorf("looking with strategy %s: %+v, %v; want one run", other, h, err)
+					t.Errorf("read-only history with strategy %s: %+v, %v; want one run", other, h, err)
 				}
 				delete(second, "create")
 			}
-			asks(t, b, due("k", "a"), store.VerdictWon)
+			mustClaimAny(t, b, dueClaim("k", "a"), store.VerdictWon)
 			if err := New(testEnv(t)).(storekit.Remover).Remove(t.Context(), config(t, second)); err != nil {
 				t.Fatal(err)
 			}
@@ -106,8 +106,9 @@ func TestStrategiesKeepApart(t *testing.T) {
 	}
 }
 
-// TestLeaseStreams: what a stream must be, and whose.
-func TestLeaseStreams(t *testing.T) {
+// TestLeaseRejectsIncompatibleStreams checks that a stream with the wrong owner, limits or format
+// is refused and left unchanged.
+func TestLeaseRejectsIncompatibleStreams(t *testing.T) {
 	js := admin(t, shared.URL(t))
 	for name, c := range map[string]struct {
 		change func(*jetstream.StreamConfig)
@@ -120,7 +121,7 @@ func TestLeaseStreams(t *testing.T) {
 		"a newer version's": {func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "2" }, []string{"format 2", "upgrade"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := leased(options(t))
+			o := withLease(options(t))
 			set, err := readSettings(config(t, o))
 			if err != nil {
 				t.Fatal(err)
@@ -135,29 +136,29 @@ func TestLeaseStreams(t *testing.T) {
 			if strings.HasPrefix(name, "a newer") {
 				class = store.ErrStoreFormat
 			}
-			refuses(t, o, class, c.want...)
+			refusedAnyWith(t, o, class, c.want...)
 			if after := streamState(t, js, made.Name); after != before {
 				t.Errorf("it was changed from\n%s\nto\n%s", before, after)
 			}
 		})
 	}
 	t.Run("in memory", func(t *testing.T) {
-		o := leased(options(t))
+		o := withLease(options(t))
 		o["storage"] = storageMemory
-		refuses(t, o, store.ErrInvalid, "storage", "for ever")
+		refusedAnyWith(t, o, store.ErrInvalid, "storage", "permanently")
 	})
 }
 
-// TestLongErrors: a job that fails with long texts, run after run, stays within the smallest
-// message that a stream may be limited to.
+// TestLongErrors checks that the record of a job that keeps failing with long errors stays within
+// minMessageSize.
 func TestLongErrors(t *testing.T) {
-	o := leased(options(t))
+	o := withLease(options(t))
 	b := openAny(t, o)
-	edit(t, admin(t, shared.URL(t)), fmt.Sprintf("anarchon_%s_lease", o["namespace"]), func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
+	editStream(t, admin(t, shared.URL(t)), fmt.Sprintf("anarchon_%s_lease", o["namespace"]), func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
 	for n := range int64(40) {
-		q := due("j", "a")
+		q := dueClaim("j", "a")
 		q.Slot += n
-		f := finishOf(q, asks(t, b, q, store.VerdictWon).Token, store.OutcomeFailed)
+		f := finishOf(q, mustClaimAny(t, b, q, store.VerdictWon).Token, store.OutcomeFailed)
 		f.Error = strings.Repeat("🙂", 2000)
 		if r, err := b.Finish(t.Context(), f); err != nil || !r.Recorded {
 			t.Fatalf("run %d: %+v, %v", n, r, err)
@@ -165,14 +166,15 @@ func TestLongErrors(t *testing.T) {
 	}
 }
 
-// TestSmallPayload: a server that would refuse a job's record some day is refused at the start.
+// TestSmallPayload checks that a server whose max_payload is too small for a job's record is
+// refused at startup.
 func TestSmallPayload(t *testing.T) {
 	s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir(), MaxPayload: 4096})
-	refuses(t, leased(map[string]any{"url": s.ClientURL()}), store.ErrNotApplied, "max_payload is 4096")
+	refusedAnyWith(t, withLease(map[string]any{"url": s.ClientURL()}), store.ErrNotApplied, "max_payload is 4096")
 }
 
-// TestLeaseServers: older servers are told.
-func TestLeaseServers(t *testing.T) {
+// TestCheckLeaseServer checks which server versions the lease strategy refuses.
+func TestCheckLeaseServer(t *testing.T) {
 	for version, want := range map[string][2]bool{ // refused alone, in a cluster
 		"2.9.25": {true, true}, "2.10.22": {true, true}, "2.10.23": {false, true}, "2.10.27": {false, true},
 		versionUnreported: {false, true}, versionUnknown: {},
@@ -187,51 +189,51 @@ func TestLeaseServers(t *testing.T) {
 	}
 }
 
-// looksAtLeases is what docs/nats.md says that a user must be allowed to publish who only
-// looks, and runs what one who runs jobs must be, too.
+// The publish permissions that docs/nats.md lists for the lease strategy: leaseReadSubjects for
+// reading, and additionally leaseWriteSubjects for running jobs.
 var (
-	looksAtLeases = []string{"$JS.API.STREAM.INFO.anarchon_default_lease", "$JS.API.STREAM.MSG.GET.anarchon_default_lease"}
-	runsLeases    = []string{"anarchon.default.>", "$JS.API.STREAM.PURGE.anarchon_default_lease"}
+	leaseReadSubjects  = []string{"$JS.API.STREAM.INFO.anarchon_default_lease", "$JS.API.STREAM.MSG.GET.anarchon_default_lease"}
+	leaseWriteSubjects = []string{"anarchon.default.>", "$JS.API.STREAM.PURGE.anarchon_default_lease"}
 )
 
-func TestLeaseRights(t *testing.T) {
+func TestLeasePermissions(t *testing.T) {
 	list := func(subjects ...string) string { return `"` + strings.Join(subjects, `", "`) + `"` }
-	s := configured(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
+	s := serverWithConfig(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
 		{user: makes, password: p}, {user: looks, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}},
-		{user: runs, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`, list(looksAtLeases...), list(append(runsLeases, looksAtLeases...)...)))
+		{user: runs, password: p, permissions: {publish: [%s], subscribe: "_INBOX.>"}}]}`, list(leaseReadSubjects...), list(append(leaseWriteSubjects, leaseReadSubjects...)...)))
 	as := func(user string) map[string]any {
-		return leased(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"})
+		return withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"})
 	}
 	openAny(t, as("makes"))
 	b := openAny(t, as("runs"))
-	for range 20 { // some runs leave the job's record
-		q := due("j", "a")
+	for range 20 { // enough runs that some move out of the job's record
+		q := dueClaim("j", "a")
 		q.Overlap = store.OverlapAllow
-		a := asks(t, b, q, store.VerdictWon)
+		a := mustClaimAny(t, b, q, store.VerdictWon)
 		if r, err := b.Finish(t.Context(), finishOf(q, a.Token, store.OutcomeSuccess)); err != nil || !r.Recorded {
 			t.Fatal(r, err)
 		}
 		time.Sleep(time.Until(time.UnixMilli(q.Slot + 1))) // each slot is later than the one before
 	}
-	refuses(t, as("looks"), store.ErrNotApplied, "may not publish", "anarchon.default.")
+	refusedAnyWith(t, as("looks"), store.ErrNotApplied, "may not publish", "anarchon.default.")
 	o := as("looks")
 	o["create"] = false
 	look := openAny(t, o)
 	if h, err := look.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 100}); err != nil || len(h.Attempts) != 20 {
 		t.Errorf("%d runs, %v; want 20", len(h.Attempts), err)
 	}
-	if d, err := look.Describe(t.Context()); err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "may look, and run no jobs") {
+	if d, err := look.Describe(t.Context()); err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "read-only access and cannot run jobs") {
 		t.Errorf("%q, %v", d.Warnings, err)
 	}
 }
 
-// TestDirectReads: where one server has the stream it is read directly, by who may; and no longer
-// once others have it, too, or it does not let anybody.
+// TestDirectReads checks that an unreplicated stream is read directly if the user has the
+// permission, and that direct reads stop when the stream disallows them.
 func TestDirectReads(t *testing.T) {
-	s := configured(t, `jetstream: enabled, authorization: {users: [{user: may, password: p},
+	s := serverWithConfig(t, `jetstream: enabled, authorization: {users: [{user: may, password: p},
 		{user: not, password: p, permissions: {publish: {deny: "$JS.API.DIRECT.>"}}}]}`)
 	cellsAs := func(user string) *cells {
-		cfg := config(t, leased(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"}))
+		cfg := config(t, withLease(map[string]any{"url": s.ClientURL(), "user": user, "password": "p"}))
 		set, err := readSettings(cfg)
 		if err != nil {
 			t.Fatal(err)
@@ -241,7 +243,7 @@ func TestDirectReads(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(b.link.close)
-		c := &cells{api: b.api, patience: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
+		c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 		if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
 			t.Fatal(err)
 		}
@@ -249,7 +251,7 @@ func TestDirectReads(t *testing.T) {
 	}
 	may, not := cellsAs("may"), cellsAs("not")
 	if !may.direct.Load() || not.direct.Load() {
-		t.Errorf("read directly: %v by who may, %v by who may not", may.direct.Load(), not.direct.Load())
+		t.Errorf("direct reads: %v with the permission, %v without; want true, false", may.direct.Load(), not.direct.Load())
 	}
 	rev, err := may.Set(t.Context(), records.Record{Key: "a", Data: []byte("1")}, 0)
 	if err != nil {
@@ -282,10 +284,10 @@ func TestDirectReads(t *testing.T) {
 	same(may)
 }
 
-// TestMirror: a mirror of the stream answers whoever reads it directly, and is behind.
+// TestMirror checks that runs keep succeeding when a lagging mirror serves direct reads.
 func TestMirror(t *testing.T) {
 	s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir()})
-	b := openAny(t, leased(map[string]any{"url": s.ClientURL()}))
+	b := openAny(t, withLease(map[string]any{"url": s.ClientURL()}))
 	js := admin(t, s.ClientURL())
 	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "copy", Mirror: &jetstream.StreamSource{Name: "anarchon_default_lease"}})
 	if err != nil {
@@ -293,7 +295,7 @@ func TestMirror(t *testing.T) {
 	}
 	unknown := 0
 	for n := range 300 {
-		q := due(fmt.Sprint("j", n%10), "a")
+		q := dueClaim(fmt.Sprint("j", n%10), "a")
 		q.Slot += int64(n)
 		q.Overlap = store.OverlapAllow
 		a, err := b.Claim(t.Context(), q)
@@ -310,18 +312,18 @@ func TestMirror(t *testing.T) {
 	}
 }
 
-// TestLeaseOutlivesItsServer: what was granted is known to a server that starts again.
+// TestLeaseOutlivesItsServer checks that a lease survives a server restart.
 func TestLeaseOutlivesItsServer(t *testing.T) {
 	dir := t.TempDir()
 	s := ownServer(t, &server.Options{JetStream: true, StoreDir: dir})
-	o := leased(map[string]any{"url": s.ClientURL()})
+	o := withLease(map[string]any{"url": s.ClientURL()})
 	b := openAny(t, o)
-	q := due("j", "a")
-	won := asks(t, b, q, store.VerdictWon)
+	q := dueClaim("j", "a")
+	won := mustClaimAny(t, b, q, store.VerdictWon)
 	port := s.Addr().String()
 	s.Shutdown()
 	s.WaitForShutdown()
-	if _, err := b.Claim(t.Context(), due("k", "a")); !errors.Is(err, store.ErrNotApplied) {
+	if _, err := b.Claim(t.Context(), dueClaim("k", "a")); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("without a server: %v; want not applied", err)
 	}
 	var at int
@@ -338,5 +340,5 @@ func TestLeaseOutlivesItsServer(t *testing.T) {
 	})
 	other := q
 	other.ID, other.Instance = store.NewClaimID(), "b"
-	asks(t, b, other, store.VerdictRunning)
+	mustClaimAny(t, b, other, store.VerdictRunning)
 }

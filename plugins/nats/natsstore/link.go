@@ -12,60 +12,58 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// link is the connection, and the requests on it that wait for an answer. Many
-// may wait at once: what is sent together is pipelined, in its order. It never
-// sends anything twice. Safe for concurrent use.
+// link owns the connection and matches replies to pending requests. The requests of one exchange
+// are pipelined in order, and no request is ever sent twice. A link is safe for concurrent use.
 type link struct {
-	log   *slog.Logger
-	inbox string // of the answers; ends in a dot
-	stop  context.CancelFunc
-	kept  sync.WaitGroup // done when the last connection is closed
+	log        *slog.Logger
+	inbox      string // prefix of the reply subjects; ends in a dot
+	stop       context.CancelFunc
+	maintainer sync.WaitGroup // done when the last connection is closed
 
-	mu      sync.Mutex
-	conn    *nats.Conn
-	down    error  // why there is no connection; it is being made again
-	losses  uint64 // of connections
-	last    uint64 // number given to a request
-	inHand  uint64 // that of the one which is being sent
-	waiting map[uint64]place
-	unsent  []*exchange // while there are any, one goroutine sends the first
+	mu        sync.Mutex
+	conn      *nats.Conn
+	down      error  // why the link is disconnected; nil while it is connected
+	losses    uint64 // number of times that the connection was lost
+	lastID    uint64 // id of the most recent request
+	sendingID uint64 // id of the request inside PublishMsg; 0 if there is none
+	waiting   map[uint64]pendingRequest
+	unsent    []*exchange // send queue; one sendAll goroutine runs while it is not empty
 }
 
-// request is a message that wants an answer.
+// request is a message that expects a reply.
 type request struct {
 	subject string
 	header  nats.Header
 	data    []byte
 }
 
-// reply is the answer to a request, or an error of one of the classes.
+// reply is the response to a request, or a classified error.
 type reply struct {
 	data   []byte
 	header nats.Header
 	err    error
 }
 
-// exchange is a number of requests that were asked for together. The link's lock
-// guards it.
+// exchange is a batch of requests and their replies. It is guarded by link.mu.
 type exchange struct {
-	ctx      context.Context // of who waits
-	requests []request
-	replies  []reply
-	ids      []uint64 // of the requests that were sent
-	open     int      // replies that are missing
-	done     chan struct{}
+	ctx       context.Context // the caller's context
+	requests  []request
+	replies   []reply
+	ids       []uint64 // ids of the requests that were sent, in order
+	remaining int      // number of missing replies
+	done      chan struct{}
 }
 
-// place is one request of an exchange.
-type place struct {
+// pendingRequest identifies request i of an exchange.
+type pendingRequest struct {
 	*exchange
 	i int
 }
 
-// exchange sends the requests in their order, and waits for all answers until
-// ctx is over. There are as many replies, in the same order.
+// exchange sends the requests in order and waits until all have a reply or ctx is done. It returns
+// one reply per request, in the same order.
 func (l *link) exchange(ctx context.Context, requests []request) []reply {
-	x := &exchange{ctx: ctx, requests: requests, replies: make([]reply, len(requests)), open: len(requests), done: make(chan struct{})}
+	x := &exchange{ctx: ctx, requests: requests, replies: make([]reply, len(requests)), remaining: len(requests), done: make(chan struct{})}
 	if len(requests) == 0 {
 		return x.replies
 	}
@@ -77,7 +75,7 @@ func (l *link) exchange(ctx context.Context, requests []request) []reply {
 	select {
 	case <-x.done:
 	case <-ctx.Done():
-		l.giveUp(x, context.Cause(ctx))
+		l.abandonExchange(x, context.Cause(ctx))
 	}
 	return x.replies
 }
@@ -90,16 +88,19 @@ func (l *link) current() (conn *nats.Conn, generation uint64) {
 	return l.conn, l.losses + 1
 }
 
-// ask is exchange for one request.
-func (l *link) ask(ctx context.Context, r request) reply { return l.exchange(ctx, []request{r})[0] }
+// roundTrip sends one request and returns its reply.
+func (l *link) roundTrip(ctx context.Context, r request) reply {
+	return l.exchange(ctx, []request{r})[0]
+}
 
-// sendAll sends what there is. The library may block while a server does not read; a caller
-// must not wait for that.
+// sendAll drains the send queue. It runs in its own goroutine, because the client library blocks if
+// the server stops reading, and callers must still return at their deadline.
 func (l *link) sendAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for ; len(l.unsent) > 0; l.unsent = l.unsent[1:] {
-		// Of those that are left when nobody waits, giveUp says that they were not sent.
+		// Stop when the caller has given up. abandonExchange reports the remaining requests as not
+		// sent.
 		for x := l.unsent[0]; len(x.ids) < len(x.requests) && x.ctx.Err() == nil; {
 			l.sendNext(x)
 		}
@@ -107,21 +108,22 @@ func (l *link) sendAll() {
 	l.unsent = nil
 }
 
-// sendNext sends a request. The lock is held, but not while the library has it.
+// sendNext sends the next request of x. The caller must hold l.mu, which sendNext releases while it
+// publishes.
 func (l *link) sendNext(x *exchange) {
-	l.last++
-	id, r, conn, losses := l.last, x.requests[len(x.ids)], l.conn, l.losses
-	l.waiting[id] = place{x, len(x.ids)}
+	l.lastID++
+	id, r, conn, losses := l.lastID, x.requests[len(x.ids)], l.conn, l.losses
+	l.waiting[id] = pendingRequest{x, len(x.ids)}
 	x.ids = append(x.ids, id)
 	if l.down != nil {
-		l.resolve(id, reply{err: notApplied("not sent: %w, and is being made again: %w", errConnectionLost, bare(l.down))})
+		l.resolve(id, reply{err: notApplied("not sent: %w (reconnecting): %w", errConnectionLost, stripClass(l.down))})
 		return
 	}
-	l.inHand = id
+	l.sendingID = id
 	l.mu.Unlock()
 	err := conn.PublishMsg(&nats.Msg{Subject: r.subject, Reply: l.replyTo(id), Header: r.header, Data: r.data})
 	l.mu.Lock()
-	l.inHand = 0
+	l.sendingID = 0
 	if err == nil && l.losses != losses {
 		err = nats.ErrDisconnected
 	}
@@ -132,10 +134,10 @@ func (l *link) sendNext(x *exchange) {
 
 func (l *link) replyTo(id uint64) string { return l.inbox + strconv.FormatUint(id, 36) }
 
-// changed notes that a connection is lost, and why, or with nil that it is there again. What was
-// sent will not be answered. Only the sender knows of what is being sent whether it was: the
-// library tells of a loss late.
-func (l *link) changed(conn *nats.Conn, why error) {
+// setConnectionState records that conn was lost because of why, or that it is restored if why is
+// nil. A loss fails all pending requests as unknown, except the one that is being published. The
+// library reports losses late, so only sendNext can determine whether that request was sent.
+func (l *link) setConnectionState(conn *nats.Conn, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.conn != conn {
@@ -146,14 +148,15 @@ func (l *link) changed(conn *nats.Conn, why error) {
 	}
 	l.losses++
 	for id := range l.waiting {
-		if id != l.inHand {
-			l.resolve(id, reply{err: unknown("%w, and no answer had come: %w", errConnectionLost, bare(why))})
+		if id != l.sendingID {
+			l.resolve(id, reply{err: unknown("%w and no response was received: %w", errConnectionLost, stripClass(why))})
 		}
 	}
 }
 
-// stillDown notes why the connection could not be made again.
-func (l *link) stillDown(why error) {
+// updateDownReason records why a reconnection attempt failed. It does nothing while the link is
+// connected.
+func (l *link) updateDownReason(why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.down != nil {
@@ -161,26 +164,27 @@ func (l *link) stillDown(why error) {
 	}
 }
 
-// errConnectionLost is of a request that was under way, or made, without a connection. A
-// new one is made by itself.
+// errConnectionLost reports that there was no connection for a request, or that the connection
+// broke while the request was in flight. The link reconnects automatically.
 var errConnectionLost = errors.New("the connection is lost")
 
-// unsent are more errors by which the client library says that it sent nothing.
-var unsent = []error{nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrBadSubject, nats.ErrHeadersNotSupported, nats.ErrInvalidConnection}
+// notSentErrors are further errors that the client library returns only if it sent nothing.
+var notSentErrors = []error{nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrBadSubject, nats.ErrHeadersNotSupported, nats.ErrInvalidConnection}
 
 func publishError(err error) error {
 	switch {
 	case errors.Is(err, nats.ErrReconnectBufExceeded):
-		return notApplied("not sent: %w, and is being made again", errConnectionLost)
+		return notApplied("not sent: %w (reconnecting)", errConnectionLost)
 	case errors.Is(err, nats.ErrMaxPayload):
 		return notApplied("not sent: %w; raise the server's max_payload", err)
-	case slices.ContainsFunc(unsent, func(e error) bool { return errors.Is(err, e) }):
+	case slices.ContainsFunc(notSentErrors, func(e error) bool { return errors.Is(err, e) }):
 		return notApplied("not sent: %w", err)
 	}
-	return unknown("%w, while it was sent: %w", errConnectionLost, err)
+	return unknown("%w and the request may have been sent: %w", errConnectionLost, err)
 }
 
-// resolve gives a request its reply, unless it has one or nobody waits for it. The lock is held.
+// resolve delivers the reply to a request, unless the request is no longer pending. The caller must
+// hold l.mu.
 func (l *link) resolve(id uint64, r reply) {
 	p, ok := l.waiting[id]
 	if !ok {
@@ -188,26 +192,26 @@ func (l *link) resolve(id uint64, r reply) {
 	}
 	delete(l.waiting, id)
 	p.replies[p.i] = r
-	if p.open--; p.open == 0 {
+	if p.remaining--; p.remaining == 0 {
 		close(p.done)
 	}
 }
 
-// giveUp ends an exchange: what was sent and not answered is unknown, the rest
-// was not sent and never will be.
-func (l *link) giveUp(x *exchange, cause error) {
+// abandonExchange ends an exchange whose caller has stopped waiting. Requests that were sent and
+// have no reply fail as unknown. The unsent requests fail as not applied and are never sent.
+func (l *link) abandonExchange(x *exchange, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, id := range x.ids {
 		subject := x.requests[i].subject
-		l.resolve(id, reply{err: unknown("no answer to a request on %q: %w", subject, cause)})
+		l.resolve(id, reply{err: unknown("no response to a request on %q: %w", subject, cause)})
 	}
 	for i := len(x.ids); i < len(x.requests); i++ {
-		x.replies[i].err = notApplied("given up before it was sent: %w", cause)
+		x.replies[i].err = notApplied("not sent before the call ended: %w", cause)
 	}
 }
 
-// onReply is called by the connection for each answer.
+// onReply handles a message on the inbox subscription.
 func (l *link) onReply(m *nats.Msg) {
 	id, err := strconv.ParseUint(m.Subject[strings.LastIndexByte(m.Subject, '.')+1:], 36, 64)
 	if err != nil {
@@ -215,17 +219,17 @@ func (l *link) onReply(m *nats.Msg) {
 	}
 	r := reply{data: m.Data, header: m.Header}
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		r = reply{err: notApplied("nobody listens on the subject: JetStream is off (start the server with -js), the stream is gone, or its cluster has no leader just now; a missing stream is created again unless create=false: %w", nats.ErrNoResponders)}
+		r = reply{err: notApplied("no JetStream server responds on the subject: JetStream is off (start the server with -js), the stream is gone, or its cluster currently has no leader; a missing stream is created again unless create=false: %w", nats.ErrNoResponders)}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.resolve(id, r)
 }
 
-// deny fails the requests that the server did not take because of a subject, their own or that
-// of their reply. Of several on one subject it does not say which: it may have taken some before
-// the right was gone.
-func (l *link) deny(subject string, err error) {
+// failDenied fails the pending requests whose subject or reply subject the server has denied. If
+// several requests match, they fail as unknown: the server does not say which one it denied, and
+// may have accepted some before the permission was revoked.
+func (l *link) failDenied(subject string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var ids []uint64
@@ -235,7 +239,7 @@ func (l *link) deny(subject string, err error) {
 		}
 	}
 	if len(ids) > 1 {
-		err = unknown("%w", bare(err))
+		err = unknown("%w", stripClass(err))
 	}
 	for _, id := range ids {
 		l.resolve(id, reply{err: err})

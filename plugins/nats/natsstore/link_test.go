@@ -17,7 +17,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// throughProxy opens a backend behind a proxy, and one beside it.
+// throughProxy returns a proxy, a backend that connects through it, and a backend that connects
+// directly.
 func throughProxy(t *testing.T, change ...func(map[string]any)) (*proxy, *Backend, *Backend) {
 	t.Helper()
 	o := options(t)
@@ -39,8 +40,8 @@ func awaitConnected(t *testing.T, b *Backend, connected bool) {
 	})
 }
 
-// reconnected does what breaks the connection, and waits for the next one.
-func reconnected(t *testing.T, b *Backend, breaks func()) {
+// awaitReconnect calls breaks, which must break the connection, and waits for the next connection.
+func awaitReconnect(t *testing.T, b *Backend, breaks func()) {
 	t.Helper()
 	awaitConnected(t, b, true)
 	before := lossesOf(b)
@@ -55,21 +56,21 @@ func lossesOf(b *Backend) uint64 {
 	return b.link.losses
 }
 
-// A server that has no connection left is named as one.
-func TestServerWithoutConnections(t *testing.T) {
+// TestConnectionLimit checks that the error names the server's connection limit.
+func TestConnectionLimit(t *testing.T) {
 	s := ownServer(t, &server.Options{MaxConn: 1})
 	only, err := nats.Connect(s.ClientURL())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer only.Close()
-	if _, err := tryOpen(t, map[string]any{"url": s.ClientURL(), "namespace": freshNamespace()}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "a limit of connections ") {
+	if _, err := tryOpen(t, map[string]any{"url": s.ClientURL(), "namespace": freshNamespace()}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the connection limit ") {
 		t.Errorf("a start on a server that has no connection left: %v", err)
 	}
 }
 
-// A claim whose answer is lost is unknown; asked again it is the same grant, for
-// everybody else the slot is taken.
+// TestLostAnswer checks that a claim whose response is lost is unknown. A retry must get the same
+// grant, and other claims must find the slot taken.
 func TestLostAnswer(t *testing.T) {
 	for name, end := range map[string]func(*proxy, context.CancelFunc){
 		"the caller gives up":   func(_ *proxy, cancel context.CancelFunc) { cancel() },
@@ -78,7 +79,7 @@ func TestLostAnswer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p, b, beside := throughProxy(t)
 			q := claimOf("j", noon)
-			p.mute.Store(true)
+			p.dropResponses.Store(true)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			result := make(chan error, 1)
@@ -86,18 +87,18 @@ func TestLostAnswer(t *testing.T) {
 				_, err := b.Claim(ctx, q)
 				result <- err
 			}()
-			// The server has it, and said so.
+			// Wait until the server has stored the claim. The proxy drops the acknowledgement.
 			await.Within(t, "the claim is stored", 10*time.Second, func() bool { return len(history(t, beside, "j")) == 1 })
 			end(p, cancel)
 			start := time.Now()
 			if err := <-result; !store.IsUnknown(err) || !errors.Is(err, store.ErrUnknown) {
 				t.Fatalf("the answer was lost: %v; want unknown", err)
 			}
-			if took := time.Since(start); took > 5*time.Second { // of the 10 s that a call has
+			if took := time.Since(start); took > 5*time.Second { // callTimeout is 10 s
 				inconclusive.Errorf(t, "it took %v to notice", took)
 			}
-			p.mute.Store(false)
-			reconnected(t, b, p.Disconnect)
+			p.dropResponses.Store(false)
+			awaitReconnect(t, b, p.Disconnect)
 			other := claimOf("j", noon)
 			mustClaim(t, beside, other, store.VerdictFinished)
 			first := mustClaim(t, beside, q, store.VerdictWon)
@@ -110,21 +111,22 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// A finish whose answer is lost is unknown, and recorded when asked again.
+// TestLostFinish checks that a finish whose response is lost is unknown, and that a retry reports
+// it as recorded.
 func TestLostFinish(t *testing.T) {
 	p, b, beside := throughProxy(t, func(o map[string]any) { o["callTimeout"] = "10s" })
 	q := claimOf("j", noon)
 	w := mustClaim(t, b, q, store.VerdictWon)
 	f := finishOf(q, w.Token, store.OutcomeFailed)
-	// The read goes through, the write's answer does not.
-	write, recorded := decideFinish(b.api.last(t.Context(), []find{{b.settings.layout.claims, b.settings.layout.slot(eraOf(b), "j", noon)}})[0].stored, &f)
+	// Perform the steps of a finish separately, so that only the response to the write is lost.
+	write, recorded := decideFinish(b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, b.settings.layout.slotSubject(eraOf(b), "j", noon)}})[0].storedRecord, &f)
 	if !recorded {
 		t.Fatal("the finish is not recorded")
 	}
-	p.mute.Store(true)
+	p.dropResponses.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	r := conditional(b.settings.layout.slot(eraOf(b), "j", noon), uint64(int64(w.Token)-int64(eraOf(b))), b.settings.layout.claims, write.encode())
+	r := conditionalPublish(b.settings.layout.slotSubject(eraOf(b), "j", noon), uint64(int64(w.Token)-int64(eraOf(b))), b.settings.layout.claims, write.encode())
 	if got := b.publish(ctx, []request{r})[0]; !errors.Is(got.err, store.ErrUnknown) {
 		t.Fatalf("%+v; want unknown", got)
 	}
@@ -133,20 +135,20 @@ func TestLostFinish(t *testing.T) {
 	if _, err := b.Finish(short, f); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a finish that could not read: %v; want not applied", err)
 	}
-	p.mute.Store(false)
-	reconnected(t, b, p.Disconnect)
+	p.dropResponses.Store(false)
+	awaitReconnect(t, b, p.Disconnect)
 	mustFinish(t, b, f, true)
 	f.Outcome = store.OutcomeSuccess
 	mustFinish(t, beside, f, false)
 }
 
-// While there is no connection a claim is surely not applied, at once, and it is
-// not kept to be sent when there is one again.
+// TestNothingIsSentLater checks that a claim without a connection fails immediately as not applied,
+// and is not sent after the reconnection.
 func TestNothingIsSentLater(t *testing.T) {
 	p, b, beside := throughProxy(t)
 	p.SetUnreachable(true)
 	awaitConnected(t, b, false)
-	var asked []store.ClaimRequest
+	var claims []store.ClaimRequest
 	for i := range 20 {
 		q := claimOf("j", noon+int64(i))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -154,26 +156,26 @@ func TestNothingIsSentLater(t *testing.T) {
 		_, err := b.Claim(ctx, q)
 		cancel()
 		if !errors.Is(err, store.ErrNotApplied) {
-			t.Fatalf("claim without a connection: %v after %v; want not applied, at once", err, time.Since(start))
+			t.Fatalf("claim without a connection: %v after %v; want not applied, immediately", err, time.Since(start))
 		} else if time.Since(start) > 4*time.Second {
-			inconclusive.Fatalf(t, "claim without a connection: %v after %v; want not applied, at once", err, time.Since(start))
+			inconclusive.Fatalf(t, "claim without a connection: %v after %v; want not applied, immediately", err, time.Since(start))
 		}
-		asked = append(asked, q)
+		claims = append(claims, q)
 	}
 	p.SetUnreachable(false)
 	awaitConnected(t, b, true)
-	mustClaim(t, b, claimOf("another", noon), store.VerdictWon) // what was kept would have gone first
+	mustClaim(t, b, claimOf("another", noon), store.VerdictWon) // buffered claims would be sent before this one
 	if h := history(t, beside, "j"); len(h) != 0 {
 		t.Fatalf("claims were sent later: %+v", h)
 	}
-	for _, q := range asked {
+	for _, q := range claims {
 		mustClaim(t, beside, q, store.VerdictWon)
 	}
 }
 
-// The library tells of a loss late. What is asked for at that moment is not sent, and the
-// news must not make it unknown.
-func TestLateNewsOfALoss(t *testing.T) {
+// TestLateDisconnectCallback checks that a claim made between a disconnection and the library's
+// callback is reported as not applied rather than unknown.
+func TestLateDisconnectCallback(t *testing.T) {
 	p, b, _ := throughProxy(t)
 	for range 8 {
 		p.SetUnreachable(true)
@@ -191,11 +193,11 @@ func TestLateNewsOfALoss(t *testing.T) {
 	}
 }
 
-// What the caller gave up while the network swallowed it is not sent again on
-// the next connection.
-func TestSwallowedIsNotSentAgain(t *testing.T) {
+// TestDroppedRequestsAreNotResent checks that abandoned requests that the network dropped are not
+// sent again on the next connection.
+func TestDroppedRequestsAreNotResent(t *testing.T) {
 	p, b, beside := throughProxy(t)
-	p.hold.Store(true)
+	p.dropRequests.Store(true)
 	var qs []store.ClaimRequest
 	for i := range 500 { // more than one write
 		qs = append(qs, claimOf("j", noon+int64(i)))
@@ -207,20 +209,20 @@ func TestSwallowedIsNotSentAgain(t *testing.T) {
 			t.Fatalf("item %d: %+v", i, r)
 		}
 	}
-	reconnected(t, b, func() { p.Disconnect(); p.hold.Store(false) })
+	awaitReconnect(t, b, func() { p.Disconnect(); p.dropRequests.Store(false) })
 	mustClaim(t, b, claimOf("another", noon), store.VerdictWon)
 	if h := history(t, beside, "j"); len(h) != 0 {
 		t.Fatalf("%d claims were sent again", len(h))
 	}
 }
 
-// A server that does not read blocks nobody beyond the caller's own deadline, and
-// what was not written by then is never sent.
+// TestServerThatDoesNotRead checks that a server that stops reading does not block callers beyond
+// their deadline, and that requests not written by then fail as not applied.
 func TestServerThatDoesNotRead(t *testing.T) {
 	p, b, _ := throughProxy(t, func(o map[string]any) { o["callTimeout"] = "60s" })
 	stuck := make(chan struct{})
 	t.Cleanup(func() { close(stuck) })
-	// A connection of which nobody reads: the kernel's buffers fill.
+	// The proxy stops reading, so the kernel's buffers fill up.
 	p.stall(stuck)
 	var qs []store.ClaimRequest
 	for i := range 1024 {
@@ -237,7 +239,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 		took := time.Since(start)
 		cancel()
 		for i, r := range rs {
-			// What was being read when it stalled still gets through.
+			// Data that the proxy was reading when it stalled still gets through.
 			if r.Err == nil && round == rounds-1 || errors.Is(r.Err, store.ErrInvalid) {
 				t.Fatalf("round %d, item %d: %+v", round, i, r)
 			}
@@ -245,7 +247,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 				unsent++
 			}
 		}
-		if took > 30*time.Second { // a busy machine, but no wait for the 60 s of a write
+		if took > 30*time.Second { // generous for a busy machine, but below the write timeout of 60 s
 			inconclusive.Fatalf(t, "round %d: a call with 100 ms took %v", round, took)
 		}
 	}
@@ -254,9 +256,8 @@ func TestServerThatDoesNotRead(t *testing.T) {
 	}
 }
 
-// A batch's items that were not sent when the caller's time was over are said to
-// be so.
-func TestOverBeforeItBegins(t *testing.T) {
+// TestCanceledContextSendsNothing checks that calls with a canceled context fail as not applied.
+func TestCanceledContextSendsNothing(t *testing.T) {
 	b := open(t, options(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -274,9 +275,9 @@ func TestOverBeforeItBegins(t *testing.T) {
 	}
 }
 
-// The library ends a connection for good on an error that it does not know. The
-// plugin makes another.
-func TestConnectionEndedForGood(t *testing.T) {
+// TestRedialAfterUnknownServerError checks that the plugin dials a new connection when the library
+// closes one permanently because of an unrecognized server error.
+func TestRedialAfterUnknownServerError(t *testing.T) {
 	p, b, _ := throughProxy(t)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 	b.link.mu.Lock()
@@ -295,8 +296,8 @@ func TestConnectionEndedForGood(t *testing.T) {
 	mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 }
 
-// Close does not wait for a connection that can't be made.
-func TestCloseWhileAway(t *testing.T) {
+// TestCloseWhileUnreachable checks that Close does not wait for a reconnection.
+func TestCloseWhileUnreachable(t *testing.T) {
 	p, b, _ := throughProxy(t)
 	p.SetUnreachable(true)
 	awaitConnected(t, b, false)

@@ -54,7 +54,8 @@ func maxEntrySize(filter string) int64 {
 	return int64(size)
 }
 
-// listSubjects has the server list the subjects, in responses of any size.
+// listSubjects requests the list of subjects from the server, without limiting the size of a
+// response.
 func (a *api) listSubjects(ctx context.Context, stream, filter string) (all []string, err error) {
 	for {
 		part, err := a.subjectsFrom(ctx, stream, filter, len(all))
@@ -70,12 +71,12 @@ func (a *api) listSubjects(ctx context.Context, stream, filter string) (all []st
 
 // countSubjects returns the state of a stream and the number of matching subjects, without
 // the subjects.
-func (a *api) countSubjects(ctx context.Context, stream, filter string) (*answer, error) {
+func (a *api) countSubjects(ctx context.Context, stream, filter string) (*apiResponse, error) {
 	return a.subjectsFrom(ctx, stream, filter, math.MaxInt32)
 }
 
 // streamInfo requests the state of a stream, and records whether the stream is local.
-func (a *api) streamInfo(ctx context.Context, stream string, body any) (*answer, error) {
+func (a *api) streamInfo(ctx context.Context, stream string, body any) (*apiResponse, error) {
 	conn, generation := a.link.current()
 	info, err := a.call(ctx, "INFO."+stream, body)
 	if err != nil || a.isLocal() {
@@ -93,9 +94,9 @@ func (a *api) isLocal() bool {
 	return a.localGeneration.Load() == generation
 }
 
-func (a *api) subjectsFrom(ctx context.Context, stream, filter string, offset int) (*answer, error) {
+func (a *api) subjectsFrom(ctx context.Context, stream, filter string, offset int) (*apiResponse, error) {
 	info, err := a.streamInfo(ctx, stream, map[string]any{"subjects_filter": filter, "offset": offset})
-	return info, startError("look into stream "+stream, err)
+	return info, setUpOrReadError("get info of stream "+stream, err)
 }
 
 // scanSubjects finds the matching subjects with one request for each message. before is the
@@ -104,12 +105,12 @@ func (a *api) subjectsFrom(ctx context.Context, stream, filter string, offset in
 // A subject that is rewritten during the scan moves to the end of the stream. The scan
 // therefore continues with the messages added meanwhile, until there are none or, because a
 // busy stream always has some, until it has found as many subjects as the server counts.
-func (a *api) scanSubjects(ctx context.Context, stream, filter string, before *answer) ([]string, error) {
+func (a *api) scanSubjects(ctx context.Context, stream, filter string, before *apiResponse) ([]string, error) {
 	seen := map[string]bool{}
 	first := max(1, before.State.FirstSeq)
 	for pass := 1; ; pass++ {
 		if err := a.scanRange(ctx, stream, filter, seqRange{first, before.State.LastSeq}, seen); err != nil {
-			return nil, startError("list the subjects of stream "+stream, err)
+			return nil, setUpOrReadError("list the subjects of stream "+stream, err)
 		}
 		after, err := a.countSubjects(ctx, stream, filter)
 		if err != nil {
@@ -144,9 +145,9 @@ func (a *api) scanRange(ctx context.Context, stream, filter string, whole seqRan
 			requests[i] = request{subject: a.prefix + "STREAM.MSG.GET." + stream, data: data}
 		}
 		var rest []seqRange
-		spare := askedAtOnce - len(ranges)
+		spare := maxInFlightReads - len(ranges)
 		for i, response := range a.link.exchange(ctx, requests) {
-			next, err := answered(response)
+			next, err := parseResponse(response)
 			if hasCode(err, jetstream.JSErrCodeMessageNotFound) {
 				continue
 			} else if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// nodes are the cluster of conformance.yaml, with each of its nodes reachable.
+// nodes is the cluster of conformance.yaml, with every node reachable from the test.
 type nodes struct {
 	t  *testing.T
 	c  *containers.Container
@@ -53,7 +53,7 @@ func (n nodes) kill(node string) { n.do(node, "kill -9 $(cat /tmp/%.pid)") }
 
 func (n nodes) start(node string) { n.do(node, "nats-server -c /tmp/%.conf >/dev/null 2>&1 &") }
 
-// leader returns the node that decides the claims, once there is one other than that.
+// leader waits until the stream has a leader that differs from other, and returns it.
 func (n nodes) leader(js jetstream.JetStream, stream, other string) (leader string) {
 	n.t.Helper()
 	await.Within(n.t, "another leader", 30*time.Second, func() bool {
@@ -66,20 +66,20 @@ func (n nodes) leader(js jetstream.JetStream, stream, other string) (leader stri
 	return leader
 }
 
-// TestOneWinnerThroughLostNodes: many processes claim the same slots while the node that
-// decides them is killed, the next one as soon as the first is started again, and then
-// one more. Every slot has one winner, two nodes go on, and one alone grants nothing.
+// TestOneWinnerThroughLostNodes runs a contest while it kills the leader, then restarts that node
+// and kills the next leader, and then kills a further leader. Every slot must have one winner, two
+// nodes must keep granting, and a single node must grant nothing.
 func TestOneWinnerThroughLostNodes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster in a container, and eight processes")
 	}
-	t.Parallel() // it waits for elections, mostly
+	t.Parallel() // the test mostly waits for elections
 	n := startNodes(t)
 	c := contest{options: map[string]any{"url": n.urls(), "replicas": 3}, processes: 8, slots: 400}
 	b := open(t, c.options)
 	js, claims := admin(t, n.urls()), b.settings.layout.claims
 	var first, second, third string
-	c.happens = map[int]func(){
+	c.faults = map[int]func(){
 		c.slots / 4: func() {
 			first = n.leader(js, claims, "")
 			n.kill(first)
@@ -102,9 +102,9 @@ func TestOneWinnerThroughLostNodes(t *testing.T) {
 		},
 	}
 	r := c.run(t)
-	// No leader is elected sooner than three seconds after the last was heard.
+	// An election starts at least three seconds after the last contact with the leader.
 	if len(r.pauses) != 4 || slices.Min(r.pauses[1:]) < time.Second {
-		t.Errorf("a kill was not felt: nobody won for %v after each", r.pauses)
+		t.Errorf("a kill did not interrupt the grants: longest gaps between grants are %v", r.pauses)
 	}
 	// An instance may start while there is no leader.
 	n.kill(n.leader(js, claims, ""))

@@ -13,8 +13,8 @@ import (
 // Version is the plugin's version.
 const Version = "0.2.0"
 
-// Format is the newest store format that this version reads and writes. Within
-// a major version a format only grows.
+// Format is the newest store format that this version reads and writes. Within a major version, the
+// format changes only by additions.
 const Format = 1
 
 const (
@@ -22,7 +22,7 @@ const (
 	storageMemory = "memory"
 )
 
-// Info says what the plugin is. It does no I/O.
+// Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
 	return storekit.Info{
 		Name:       "nats",
@@ -31,71 +31,71 @@ func Info() storekit.Info {
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Required: true, Secret: true,
-				Help: "One or more servers of one cluster, with commas, as nats://[user[:password]@]host[:port], tls://, ws:// or wss://.",
+				Help: "One or more servers of one cluster, separated by commas, as nats://[user[:password]@]host[:port], tls://, ws:// or wss://.",
 			},
-			{Name: "user", Type: storekit.TypeString, Help: "The user, where the server asks for one with a password."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password; best as @file, which is read again for each connection."},
-			{Name: "token", Type: storekit.TypeString, Secret: true, Help: "The token, where the server asks for one; best as @file, too."},
+			{Name: "user", Type: storekit.TypeString, Help: "The user name for password authentication."},
+			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password. Prefer @file, which is read again for each connection."},
+			{Name: "token", Type: storekit.TypeString, Secret: true, Help: "The token for token authentication. Prefer @file, which is read again for each connection."},
 			{Name: "credsFile", Type: storekit.TypeString, Help: "A credentials file (JWT and seed) of a decentralised account; read again for each connection."},
-			{Name: "nkeySeedFile", Type: storekit.TypeString, Help: "A file with an NKey seed, where the server knows users by NKey; read again for each connection."},
+			{Name: "nkeySeedFile", Type: storekit.TypeString, Help: "A file with an NKey seed for NKey authentication; read again for each connection."},
 		}, backend.TLSOptions("tls"), []storekit.Option{
-			{Name: "tlsFirst", Type: storekit.TypeBool, Help: "Begin with the TLS handshake, as a server with handshake_first wants it. Implies tls."},
-			{Name: "domain", Type: storekit.TypeString, Help: "The JetStream domain, if the streams are behind a leaf node; empty: that of the server."},
+			{Name: "tlsFirst", Type: storekit.TypeBool, Help: "Perform the TLS handshake before the server's greeting, as handshake_first requires. Implies tls."},
+			{Name: "domain", Type: storekit.TypeString, Help: "The JetStream domain, if the streams are behind a leaf node. By default, the domain of the connected server."},
 			{
 				Name: "inboxPrefix", Type: storekit.TypeString, Default: "_INBOX",
-				Help: "The start of the subjects that answers come on; the default is what users may subscribe to unless they are restricted.",
+				Help: "The prefix of reply subjects. Change it if the user may not subscribe to the default.",
 			},
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: "default",
-				Help: "Services that share an account don't see the jobs of another namespace; the default is good for one service per account.",
+				Help: "Separates the jobs of services that share an account. The default suits one service per account.",
 			},
 			{
 				Name: "strategy", Type: storekit.TypeString, Default: strategyClaims, Enum: strategies,
-				Help: "What is kept: claims only, for minutes, or leases, with takeover, overlap guard and catch-up. All instances of a namespace give the same.",
+				Help: "With claims, slots are only remembered for duplicateWindow; lease adds takeover, overlap guard and catch-up. All instances of a namespace must use the same strategy.",
 			},
 			{
 				Name: "streamPrefix", Type: storekit.TypeString, Default: "anarchon",
-				Help: "The start of the names of a namespace's streams: letters, digits, - and _.",
+				Help: "The prefix of stream names: letters, digits, - and _.",
 			},
 			{
 				Name: "subjectPrefix", Type: storekit.TypeString, Default: "anarchon",
-				Help: "The start of the subjects of claims: letters, digits, - and _, with dots between parts.",
+				Help: "The prefix of the streams' subjects: letters, digits, - and _, with dots between parts.",
 			},
 			{
 				Name: "duplicateWindow", Type: storekit.TypeDuration, Default: "5m", Min: new(int64(1000)), Max: new(store.MaxBound.Milliseconds()),
-				Help: "Strategy claims: how long a slot is remembered after it was granted; it must be more than jitter and max late of every job and 20 s. The default covers the scheduler's defaults.",
+				Help: "Strategy claims: how long a slot is remembered after it was granted. It must exceed Jitter + MaxLate + 20 s for every job. The default covers the scheduler's defaults.",
 			},
 			{
 				Name: "storage", Type: storekit.TypeString, Default: storageFile, Enum: []string{storageFile, storageMemory},
-				Help: "Strategy claims: where new streams lie; memory forgets every slot when the server stops, unless replicas outlive it.",
+				Help: "Strategy claims: the storage type of new streams. With memory, every slot is forgotten when all servers that hold the stream stop.",
 			},
 			{
 				Name: "replicas", Type: storekit.TypeInt, Default: "1", Min: new(int64(1)), Max: new(int64(5)),
-				Help: "How many servers of a cluster hold new streams; 3 survive the loss of one.",
+				Help: "The number of replicas of new streams; 3 tolerate the loss of one server.",
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: new(int64(10)), Max: new(time.Minute.Milliseconds()),
-				Help: "How long one verb may take, at most the caller's own deadline; the default outlasts a slow disk, not an election of a leader.",
+				Help: "The timeout of one store call, unless the caller's deadline is earlier. The default allows for a slow disk, but not for a leader election.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Make the streams if they are not there; false refuses to, for programs that only look.",
+				Help: "Create missing streams. Set it to false for read-only tools, which then fail if the streams are missing.",
 			},
 		}),
 	}
 }
 
-// settings are the options, checked.
+// settings holds the validated options.
 type settings struct {
-	target      func() (target, error) // as its options and their files are at this moment
-	insecure    bool                   // certificates are not checked
+	target      func() (target, error) // rereads the connection options and their files
+	insecure    bool                   // certificates are not verified
 	create      bool
 	namespace   string
 	layout      layout
 	domain      string
 	inboxPrefix string
 	window      time.Duration
-	memory      bool // storage
+	memory      bool // new streams use memory storage
 	replicas    int
 	callTimeout time.Duration
 }
@@ -107,8 +107,8 @@ var (
 	domainOK        = regexp.MustCompile(`^[A-Za-z0-9_-]*$`)
 )
 
-// readSettings checks what the schema can't. It reads the files of certificates
-// and credentials.
+// readSettings validates the rules that the option schema cannot express. It reads the certificate
+// and credential files.
 func readSettings(cfg storekit.Config) (settings, error) {
 	s := settings{
 		namespace:   cfg.String("namespace"),

@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// needed is what docs/nats.md says that a user must be allowed to publish, for the
-// default namespace and prefixes.
-var needed = []string{
+// requiredSubjects are the publish permissions that docs/nats.md lists, for the default namespace
+// and prefixes.
+var requiredSubjects = []string{
 	"anarchon.default.*.*.*",
 	"$JS.API.STREAM.INFO.anarchon_default_claims", "$JS.API.STREAM.INFO.anarchon_default_history",
 	"$JS.API.STREAM.NAMES", "$JS.API.STREAM.CREATE.anarchon_default_claims", "$JS.API.STREAM.CREATE.anarchon_default_history",
@@ -23,15 +23,15 @@ var needed = []string{
 	"$JS.API.STREAM.PURGE.anarchon_default_history",
 }
 
-// TestPermissions: with what is needed it works; with one of it missing the start
-// fails, soon, and names it.
+// TestPermissions checks that the documented permissions suffice, and that startup quickly fails
+// and names the subject if one is missing.
 func TestPermissions(t *testing.T) {
 	user := func(name string, publish []string, subscribe string) string {
 		return fmt.Sprintf(`{user: %s, password: p, permissions: {publish: ["%s"], subscribe: ["%s"]}}`, name, strings.Join(publish, `", "`), subscribe)
 	}
-	users := []string{user("enough", needed, "_INBOX.>"), user("deaf", needed, "nothing"), user("own", needed, "_INBOX_own.>")}
-	for i := range needed {
-		users = append(users, user(fmt.Sprint("less", i), slices.Delete(slices.Clone(needed), i, i+1), "_INBOX.>"))
+	users := []string{user("enough", requiredSubjects, "_INBOX.>"), user("deaf", requiredSubjects, "nothing"), user("own", requiredSubjects, "_INBOX_own.>")}
+	for i := range requiredSubjects {
+		users = append(users, user(fmt.Sprint("less", i), slices.Delete(slices.Clone(requiredSubjects), i, i+1), "_INBOX.>"))
 	}
 	conf := "jetstream: enabled\nauthorization: {users: [\n" + strings.Join(users, "\n") + "\n]}"
 
@@ -39,7 +39,7 @@ func TestPermissions(t *testing.T) {
 		return map[string]any{"url": url, "user": name, "password": "p"}
 	}
 	t.Run("enough", func(t *testing.T) {
-		s := configured(t, conf)
+		s := serverWithConfig(t, conf)
 		b := open(t, as(s.ClientURL(), "enough"))
 		q := claimOf("j", noon)
 		w := mustClaim(t, b, q, store.VerdictWon)
@@ -48,27 +48,27 @@ func TestPermissions(t *testing.T) {
 		if h := history(t, b, "j"); len(h) != 1 {
 			t.Errorf("%+v", h)
 		}
-		// Once the streams are there, nobody needs to make them.
+		// Once the streams exist, the permissions to create them are not needed.
 		for _, n := range []string{"less3", "less4", "less5"} {
 			open(t, as(s.ClientURL(), n))
 		}
 	})
-	for i, subject := range needed {
+	for i, subject := range requiredSubjects {
 		t.Run("without "+subject, func(t *testing.T) {
 			t.Parallel()
-			s := configured(t, conf)
+			s := serverWithConfig(t, conf)
 			start := time.Now()
 			refusedWith(t, as(s.ClientURL(), fmt.Sprint("less", i)), store.ErrNotApplied, "may not publish", strings.TrimSuffix(subject, "*.*.*"))
-			if took := time.Since(start); took > 15*time.Second { // a verb may take 2 s, a test of a busy machine more
+			if took := time.Since(start); took > 15*time.Second { // callTimeout is 2 s; the rest allows for a busy machine
 				inconclusive.Errorf(t, "it took %v", took)
 			}
 		})
 	}
 	t.Run("inbox", func(t *testing.T) {
-		s := configured(t, conf)
+		s := serverWithConfig(t, conf)
 		start := time.Now()
 		refusedWith(t, as(s.ClientURL(), "deaf"), store.ErrNotApplied, "may not subscribe", "inboxPrefix")
-		if took := time.Since(start); took > 15*time.Second { // a verb may take 2 s, a test of a busy machine more
+		if took := time.Since(start); took > 15*time.Second { // callTimeout is 2 s; the rest allows for a busy machine
 			inconclusive.Errorf(t, "it took %v", took)
 		}
 		o := as(s.ClientURL(), "own")
@@ -78,17 +78,17 @@ func TestPermissions(t *testing.T) {
 	})
 }
 
-// Permissions that change while we run are named too, at once, and of the call
-// that needs them only.
+// TestPermissionsTakenWhileRunning checks that a permission error at run time immediately fails the
+// call with the denied subject, and that a denial of another subject does not.
 func TestPermissionsTakenWhileRunning(t *testing.T) {
 	p, b, _ := throughProxy(t, func(o map[string]any) { o["callTimeout"] = "20s" })
-	p.mute.Store(true)
+	p.dropResponses.Store(true)
 	result := make(chan error, 1)
 	go func() {
 		_, err := b.Claim(t.Context(), claimOf("j", noon))
 		result <- err
 	}()
-	subject := b.settings.layout.slot(eraOf(b), "j", noon)
+	subject := b.settings.layout.slotSubject(eraOf(b), "j", noon)
 	awaitWaiting(t, b, subject)
 	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", "another.subject"))
 	p.SendToClients(t, fmt.Sprintf("-ERR 'Permissions Violation for Publish to %q'\r\n", subject))
@@ -98,11 +98,11 @@ func TestPermissionsTakenWhileRunning(t *testing.T) {
 			t.Errorf("%v; want not applied, and the subject", err)
 		}
 	case <-time.After(10 * time.Second):
-		t.Error("the claim waits for its answer")
+		t.Error("the claim is still pending after the permission error")
 	}
 }
 
-// awaitWaiting waits until a request on the subject waits for its answer.
+// awaitWaiting waits until a request on the subject is pending.
 func awaitWaiting(t *testing.T, b *Backend, subject string) {
 	t.Helper()
 	await.Within(t, "a request on "+subject, 10*time.Second, func() bool {

@@ -10,11 +10,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// TestWhyNotMessageIDs keeps the reasons for the primitive that claims use. The
-// other candidate, the server's table of message ids, is rebuilt after a restart
-// from the messages that are still there, and it does not say whose the message
-// is. If this fails, the server became better at it, and doc.go is to be
-// changed.
+// TestWhyNotMessageIDs demonstrates why claims use conditional publishes instead of message ids.
+// After a restart, the server rebuilds its table of ids only from the remaining messages, and a
+// duplicate's response does not identify the winner. If this test fails, the server has improved
+// and doc.go needs an update.
 func TestWhyNotMessageIDs(t *testing.T) {
 	dir := t.TempDir()
 	start := func() (*server.Server, jetstream.JetStream) {
@@ -25,22 +24,22 @@ func TestWhyNotMessageIDs(t *testing.T) {
 		return s, admin(t, s.ClientURL())
 	}
 	s, js := start()
-	// A history limit on the stream, as one would have with one stream for both.
+	// Limit the message count, as a single stream for both claims and history would have to.
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ids", Subjects: []string{"ids"}, MaxMsgs: 3}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "subjects", Subjects: []string{"subjects.*"}}); err != nil {
 		t.Fatal(err)
 	}
-	byID := func(js jetstream.JetStream, slot int, who string) bool {
-		a, err := js.Publish(t.Context(), "ids", []byte(who), jetstream.WithMsgID(fmt.Sprint(slot)))
+	byID := func(js jetstream.JetStream, slot int, instance string) bool {
+		a, err := js.Publish(t.Context(), "ids", []byte(instance), jetstream.WithMsgID(fmt.Sprint(slot)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return !a.Duplicate
 	}
-	bySubject := func(js jetstream.JetStream, slot int, who string) bool {
-		_, err := js.Publish(t.Context(), fmt.Sprint("subjects.", slot), []byte(who), jetstream.WithExpectLastSequencePerSubject(0))
+	bySubject := func(js jetstream.JetStream, slot int, instance string) bool {
+		_, err := js.Publish(t.Context(), fmt.Sprint("subjects.", slot), []byte(instance), jetstream.WithExpectLastSequencePerSubject(0))
 		return err == nil
 	}
 	for slot := range 10 {
@@ -50,7 +49,8 @@ func TestWhyNotMessageIDs(t *testing.T) {
 			}
 		}
 	}
-	// Whose it is: by id only the sequence is known, and its message may be gone.
+	// A duplicate's response gives only the winner's sequence number, and that message may be
+	// deleted.
 	a, err := js.Publish(t.Context(), "ids", []byte("b"), jetstream.WithMsgID("0"))
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestWhyNotMessageIDs(t *testing.T) {
 	if st, err := js.Stream(t.Context(), "ids"); err != nil {
 		t.Fatal(err)
 	} else if _, err := st.GetMsg(t.Context(), a.Sequence); err == nil {
-		t.Error("the message that won is there after all")
+		t.Error("the winning message still exists; want it removed by the limit")
 	}
 
 	s.Shutdown()

@@ -24,9 +24,9 @@ import (
 // running tests.
 const roleEnv = "NATSSTORE_TEST_CLAIMER"
 
-// serversOwn is a goroutine of the embedded server, which outlives its shutdown by the
-// time in which a stream waits for its source.
-var serversOwn = goleak.IgnoreAnyFunction("github.com/nats-io/nats-server/v2/server.(*stream).trySetupSourceConsumer.func3")
+// ignoreServerGoroutine ignores a goroutine of the embedded server that outlives the shutdown while
+// a stream waits for its source.
+var ignoreServerGoroutine = goleak.IgnoreAnyFunction("github.com/nats-io/nats-server/v2/server.(*stream).trySetupSourceConsumer.func3")
 
 func TestMain(m *testing.M) {
 	if os.Getenv(roleEnv) != "" {
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	}
 	code := shared.Run(m)
 	if code == 0 {
-		if err := goleak.Find(serversOwn); err != nil {
+		if err := goleak.Find(ignoreServerGoroutine); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			code = 1
 		}
@@ -46,14 +46,13 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// pace is the time between two slots. All claimers keep it, so that they ask for
-// a slot at the same time.
+// pace is the interval between two slots. All claimers use it, so that they claim each slot at the
+// same time.
 const pace = 20 * time.Millisecond
 
-// claimer asks for all slots of one job, one after the other. It prints what was
-// won, and when. What has no answer is asked again: with the same claim id if the claim
-// may have been applied, else with another. Before some slots, the gates, it waits to be
-// told when to claim them.
+// claimer claims all slots of one job in order, and prints each grant with its time. It retries a
+// failed claim with the same claim id if the claim may have been applied, and otherwise with a new
+// id. Before each slot in gates, it reads from stdin when to continue.
 func claimer(args []string) error {
 	var options, name, gatesJSON string
 	var slots int
@@ -98,7 +97,7 @@ func claimAll(ctx context.Context, b *Backend, instance string, slots int, gates
 			if err == nil {
 				if a.Verdict == store.VerdictWon {
 					fmt.Println("won", i, a.Token, instance, time.Now().UnixMilli())
-					time.Sleep(2 * pace) // or the one who is ahead wins them all
+					time.Sleep(2 * pace) // otherwise the fastest process wins every slot
 				}
 				break
 			}
@@ -115,12 +114,12 @@ func claimAll(ctx context.Context, b *Backend, instance string, slots int, gates
 	return nil
 }
 
-// child is a process that claims.
+// child is a process that runs claimer.
 type child struct {
 	t     testing.TB
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
-	lines chan string // what it prints; closed at its end
+	lines chan string // lines of stdout; closed at EOF
 	err   strings.Builder
 }
 
@@ -155,8 +154,8 @@ func spawn(t testing.TB, args ...any) *child {
 	return c
 }
 
-// line is the next line, within a generous bound for a busy machine; "" at the
-// end, which must be a good one.
+// line returns the child's next line, with a generous timeout for a busy machine. At EOF it returns
+// "", and fails the test if the child failed.
 func (c *child) line() string {
 	c.t.Helper()
 	select {

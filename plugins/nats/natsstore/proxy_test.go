@@ -11,9 +11,9 @@ import (
 // proxy drops or delays the traffic between a client and a server.
 type proxy struct {
 	*testproxy.Proxy
-	mute    atomic.Bool // drop what the server sends
-	hold    atomic.Bool // drop what the client sends
-	stalled atomic.Pointer[<-chan struct{}]
+	dropResponses atomic.Bool // drop what the server sends
+	dropRequests  atomic.Bool // drop what the client sends
+	stalled       atomic.Pointer[<-chan struct{}]
 }
 
 // newProxy starts a proxy for the server at url.
@@ -35,14 +35,14 @@ func (p *proxy) filterRequest(data []byte) ([]byte, bool) {
 	if until := p.stalled.Load(); until != nil {
 		<-*until
 	}
-	if p.hold.Load() {
+	if p.dropRequests.Load() {
 		return nil, false
 	}
 	return data, false
 }
 
 func (p *proxy) filterResponse(data []byte) ([]byte, bool) {
-	if p.mute.Load() {
+	if p.dropResponses.Load() {
 		return nil, false
 	}
 	return data, false

@@ -13,76 +13,77 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// published is what became of a conditional publish: a sequence, a refusal by
-// the stream, or a classed error.
-type published struct {
+// publishResult is the result of a conditional publish. Exactly one field is set: the sequence
+// number of the stored message, the stream's refusal, or a classified error.
+type publishResult struct {
 	seq     uint64
 	refusal *jetstream.APIError
 	err     error
 }
 
-// conditional is a publish that is stored only if the last message on its subject
-// has that sequence, 0 for none.
-func conditional(subject string, last uint64, stream string, data []byte) request {
+// conditionalPublish returns a request that the stream stores only if the last message on the
+// subject has the sequence number last. If last is 0, the subject must have no message.
+func conditionalPublish(subject string, last uint64, stream string, data []byte) request {
 	return request{subject: subject, data: data, header: nats.Header{
 		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
 		jetstream.ExpectedStreamHeader:      {stream},
 	}}
 }
 
-// contested reports whether another message of the subject was in the way.
-func (p published) contested() bool {
-	return p.refusal != nil && (fateOf(p.refusal) == fateTaken || fateOf(p.refusal) == fateInFlight)
+// conflicted reports whether the publish was refused because of another message on its subject.
+func (p publishResult) conflicted() bool {
+	return p.refusal != nil && (classifyRefusal(p.refusal) == refusalConflict || classifyRefusal(p.refusal) == refusalInFlight)
 }
 
-// failure is why the message was not stored, or may not be; nil if it was.
-func (p published) failure() error {
+// failure returns nil if the message was stored, and a classified error otherwise.
+func (p publishResult) failure() error {
 	if p.refusal != nil {
-		return refused(p.refusal)
+		return refusalError(p.refusal)
 	}
 	return p.err
 }
 
-// sound publishes after a message that no stream ever gets. That is refused, by the stream and
-// after all else; it returns in which words.
-func (a *api) sound(ctx context.Context, stream, subject string) (string, error) {
-	p := parseAck(a.link.ask(ctx, conditional(subject, math.MaxInt64, stream, []byte("{}"))))
+// probePublish sends a publish that expects a sequence number that no stream ever reaches, and
+// returns the description of the refusal. It stores nothing. The stream checks this condition last,
+// so the refusal shows that a real publish would pass all other checks.
+func (a *api) probePublish(ctx context.Context, stream, subject string) (string, error) {
+	p := parseAck(a.link.roundTrip(ctx, conditionalPublish(subject, math.MaxInt64, stream, []byte("{}"))))
 	switch {
-	case p.contested():
+	case p.conflicted():
 		return p.refusal.Description, nil
 	case p.seq > 0:
-		return "", notApplied("stream %s took a message that expected the sequence %d; what answers on %q is no JetStream of version %s or newer", stream, int64(math.MaxInt64), subject, oldestServer)
+		return "", notApplied("stream %s accepted a message that expected the impossible sequence %d; the responder on %q is not JetStream %s or newer", stream, int64(math.MaxInt64), subject, oldestServer)
 	}
-	return "", startError("try a claim", p.failure())
+	return "", setUpOrReadError("send a test publish", p.failure())
 }
 
-func parseAck(r reply) published {
+func parseAck(r reply) publishResult {
 	if r.err != nil {
-		return published{err: r.err}
+		return publishResult{err: r.err}
 	}
-	if seq, ok := plainAck(r.data); ok {
-		return published{seq: seq}
+	if seq, ok := parsePlainAck(r.data); ok {
+		return publishResult{seq: seq}
 	}
 	return decodeAck(r.data)
 }
 
-func decodeAck(data []byte) published {
-	switch ack, err := answered(reply{data: data}); {
+func decodeAck(data []byte) publishResult {
+	switch ack, err := parseResponse(reply{data: data}); {
 	case ack.Error != nil:
-		return published{refusal: ack.Error}
+		return publishResult{refusal: ack.Error}
 	case err != nil:
-		return published{err: err}
+		return publishResult{err: err}
 	case ack.Stream == "" || ack.Seq == 0:
-		return published{err: unknown("the acknowledgement %.100q names no stream and sequence; another program answered", data)}
+		return publishResult{err: unknown("the acknowledgement %.100q has no stream or sequence; another program responded", data)}
 	default:
-		return published{seq: ack.Seq}
+		return publishResult{seq: ack.Seq}
 	}
 }
 
-// plainAck reads the usual acknowledgement, {"stream":"NAME","seq":1}: it is
-// most of what the plugin reads under load. What looks in any way different is left to
-// the decoder.
-func plainAck(data []byte) (seq uint64, ok bool) {
+// parsePlainAck is a fast path for the usual acknowledgement, {"stream":"NAME","seq":1}, which is
+// most of what the plugin reads under load. It returns false for anything else, which is then left
+// to the JSON decoder.
+func parsePlainAck(data []byte) (seq uint64, ok bool) {
 	rest, ok := bytes.CutPrefix(data, []byte(`{"stream":"`))
 	if !ok {
 		return 0, false
@@ -100,32 +101,32 @@ func plainAck(data []byte) (seq uint64, ok bool) {
 }
 
 // publish sends conditional publishes, pipelined and in order.
-func (b *Backend) publish(ctx context.Context, requests []request) []published {
-	all := make([]published, len(requests))
+func (b *Backend) publish(ctx context.Context, requests []request) []publishResult {
+	all := make([]publishResult, len(requests))
 	for i, r := range b.link.exchange(ctx, requests) {
-		if all[i] = parseAck(r); !all[i].contested() {
-			b.homes.doubt(all[i].failure())
+		if all[i] = parseAck(r); !all[i].conflicted() {
+			b.streamCache.invalidateIfMissing(all[i].failure())
 		}
 	}
 	return all
 }
 
-// Where a refusal may be due to a message that is still being stored, the
-// subject is looked at this often, with growing pauses, before it is said that
-// nobody knows.
-const inFlightLooks = 6
+// maxInFlightPolls limits how often a subject is read while a conflicting message may still be
+// being stored. After that, the operation fails.
+const maxInFlightPolls = 6
 
-// untilSettled has the items of a batch looked at again that a look leaves open.
-func untilSettled(ctx context.Context, left []int, look func(left []int) (again []int)) {
-	for n := 0; len(left) > 0 && n < inFlightLooks; n++ {
+// pollUntilResolved calls poll with the indexes of a batch's unresolved items until poll returns
+// none, at most maxInFlightPolls times and with growing delays.
+func pollUntilResolved(ctx context.Context, left []int, poll func(left []int) (again []int)) {
+	for n := 0; len(left) > 0 && n < maxInFlightPolls; n++ {
 		if n > 0 {
 			sleep(ctx, 5*time.Millisecond<<n)
 		}
-		left = look(left)
+		left = poll(left)
 	}
 }
 
-// allFailed gives every item the same error.
+// allFailed sets the error of every result to err.
 func allFailed[A any](results []store.Result[A], err error) []store.Result[A] {
 	for i := range results {
 		results[i].Err = err

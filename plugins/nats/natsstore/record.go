@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// record is the body of a message: what is known of a run. The claim leaves it
-// with the status running, the finish leaves it again with the outcome.
+// record is the body of a message and describes one run. A claim writes it with the status running,
+// and a finish writes it again with the outcome.
 type record struct {
 	ID          string       `json:"id"` // claim id, hexadecimal
 	Instance    string       `json:"instance"`
@@ -18,19 +18,19 @@ type record struct {
 	Status      store.Status `json:"status"`
 	HistorySize int          `json:"historySize"`
 	Fingerprint string       `json:"fingerprint,omitempty"`
-	Schedule    string       `json:"schedule,omitempty"` // these two came after the first release
+	Schedule    string       `json:"schedule,omitempty"` // Schedule and ByHand were added after the first release
 	ByHand      bool         `json:"byHand,omitempty"`
 
-	// The finish adds these. Token and StartedAt repeat what the claim's message
-	// said by its era and sequence, and by its time.
+	// A finish adds the following fields. Token and StartedAt preserve the values that were derived
+	// from the era, sequence number and timestamp of the claim's message.
 	Token     store.Token `json:"token,omitempty"`
 	StartedAt int64       `json:"startedAt,omitempty"`
 	Error     string      `json:"error,omitempty"`
 
-	// all holds every field of the message, also those that this version does
-	// not know: they are written back, as is a reason that it does not know.
-	all         map[string]json.RawMessage
-	laterReason bool
+	// rawFields holds every field of the decoded message. encode uses it to preserve fields, and a
+	// reason, that this version does not know.
+	rawFields        map[string]json.RawMessage
+	hasUnknownReason bool
 }
 
 func claimRecord(q *store.ClaimRequest) *record {
@@ -40,14 +40,15 @@ func claimRecord(q *store.ClaimRequest) *record {
 	}
 }
 
-// encode writes the record. It can't fail: statuses and reasons are valid.
+// encode returns the record as JSON. It panics on an invalid status or reason, which callers have
+// ruled out.
 func (r *record) encode() []byte {
 	b, err := json.Marshal(r)
-	if err == nil && len(r.all) > 0 {
-		fields := maps.Clone(r.all)
+	if err == nil && len(r.rawFields) > 0 {
+		fields := maps.Clone(r.rawFields)
 		if err = json.Unmarshal(b, &fields); err == nil {
-			if r.laterReason {
-				fields["reason"] = r.all["reason"]
+			if r.hasUnknownReason {
+				fields["reason"] = r.rawFields["reason"]
 			}
 			b, err = json.Marshal(fields)
 		}
@@ -58,22 +59,22 @@ func (r *record) encode() []byte {
 	return b
 }
 
-// decodeRecord reads a record. A later version may know more reasons; one that this
-// version does not know decides nothing, and reads as scheduled. A status that it
-// does not know would decide, and is an error.
+// decodeRecord parses a record, which a later version may have written. An unknown reason is read
+// as scheduled, because no decision depends on the reason. An unknown status is an error, because
+// decisions do depend on the status.
 func decodeRecord(b []byte) (*record, error) {
 	var r struct {
 		record
-		Reason string `json:"reason"` // takes the place of the record's own
+		Reason string `json:"reason"` // shadows record.Reason, to accept unknown values
 	}
 	if err := json.Unmarshal(b, &r); err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(b, &r.all); err != nil {
+	if err := json.Unmarshal(b, &r.rawFields); err != nil {
 		return nil, err
 	}
 	if r.Reason != "" && r.record.Reason.UnmarshalText([]byte(r.Reason)) != nil {
-		r.record.Reason, r.laterReason = store.ReasonScheduled, true
+		r.record.Reason, r.hasUnknownReason = store.ReasonScheduled, true
 	}
 	if r.ID == "" || r.Instance == "" || r.Status == 0 || r.record.Reason == 0 {
 		return nil, errors.New("id, instance, status or reason is missing")
@@ -81,24 +82,24 @@ func decodeRecord(b []byte) (*record, error) {
 	return &r.record, nil
 }
 
-// stored is a record as it lies in a stream.
-type stored struct {
+// storedRecord is a record together with the metadata of its message.
+type storedRecord struct {
 	*record
-	seq  uint64      // in the claims stream; 0 if the history stream has it only
-	tok  store.Token // of the grant
-	time int64       // of the message, Unix milliseconds
+	seq  uint64      // sequence number in the claims stream; 0 if read from the history stream
+	tok  store.Token // fencing token of the grant
+	time int64       // timestamp of the message, in Unix milliseconds
 }
 
-// startedAt is when the slot was granted, on the server's clock.
-func (s *stored) startedAt() int64 {
+// startedAt returns the time at which the slot was granted, on the server's clock.
+func (s *storedRecord) startedAt() int64 {
 	if s.Status == store.StatusRunning {
 		return s.time
 	}
 	return s.StartedAt
 }
 
-// attempt is what the history says.
-func (s *stored) attempt(slot int64) store.Attempt {
+// attempt converts the record to a history entry.
+func (s *storedRecord) attempt(slot int64) store.Attempt {
 	a := store.Attempt{
 		Slot: slot, Attempt: 1, Token: s.tok, Instance: s.Instance, Reason: s.Reason, Status: s.Status,
 		StartedAt: s.startedAt(), Error: s.Error, ByHand: s.ByHand,

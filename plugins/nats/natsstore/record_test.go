@@ -9,7 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// golden is what format 1 looks like; a change of it is a change of the format.
+// golden is a record in format 1. Changing it changes the store format.
 const golden = `{"id":"000102030405060708090a0b0c0d0e0f","instance":"i\u0000<1>","reason":"scheduled","status":"running","historySize":7,"fingerprint":"f"}`
 
 func TestRecordFormat(t *testing.T) {
@@ -37,7 +37,7 @@ func TestRecordKeepsUnknownFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &stored{record: r, seq: 5, tok: 5, time: 1000}
+	s := &storedRecord{record: r, seq: 5, tok: 5, time: 1000}
 	w, recorded := decideFinish(s, &store.FinishRequest{Token: 5, Outcome: store.OutcomeFailed, Error: "new"})
 	if w == nil || !recorded {
 		t.Fatal("the finish writes nothing")
@@ -57,7 +57,8 @@ func TestRecordKeepsUnknownFields(t *testing.T) {
 	}
 }
 
-// A reason of a later version costs no record, and is written back.
+// TestRecordOfLaterReason checks that a record with an unknown reason is readable, and keeps that
+// reason when it is written back.
 func TestRecordOfLaterReason(t *testing.T) {
 	r, err := decodeRecord([]byte(strings.Replace(golden, `"scheduled"`, `"whim"`, 1)))
 	if err != nil || r.Reason != store.ReasonScheduled {
@@ -91,7 +92,7 @@ func FuzzDecodeRecord(f *testing.F) {
 			return
 		}
 		again, err := decodeRecord(r.encode())
-		if err != nil || again.ID != r.ID || again.Instance != r.Instance || again.Status != r.Status || again.Token != r.Token || len(again.all) < len(r.all) {
+		if err != nil || again.ID != r.ID || again.Instance != r.Instance || again.Status != r.Status || again.Token != r.Token || len(again.rawFields) < len(r.rawFields) {
 			t.Errorf("%s\nis written as %s, which reads %+v, %v", b, r.encode(), again, err)
 		}
 	})
@@ -103,12 +104,12 @@ func FuzzParseStored(f *testing.F) {
 	f.Add([]byte(`{"error":{"code":404,"err_code":10037}}`))
 	f.Add([]byte(`{"stream":"s","seq":17}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		s, err := parseStored(b, find{"stream", "subject"})
+		s, err := parseStored(b, lookup{"stream", "subject"})
 		if err == nil && s != nil && (s.record == nil || s.Status == 0) {
 			t.Errorf("%s is read as %+v", b, s)
 		}
 		p := parseAck(reply{data: b})
-		if seq, ok := plainAck(b); ok && decodeAck(b).seq != seq {
+		if seq, ok := parsePlainAck(b); ok && decodeAck(b).seq != seq {
 			t.Errorf("%s is read as %d, and as %+v by the decoder", b, seq, decodeAck(b))
 		}
 		if n := p.outcomes(); n != 1 {
@@ -117,8 +118,8 @@ func FuzzParseStored(f *testing.F) {
 	})
 }
 
-// outcomes counts what an acknowledgement says; it must say one thing.
-func (p published) outcomes() (n int) {
+// outcomes counts the fields of p that are set, which must be exactly one.
+func (p publishResult) outcomes() (n int) {
 	for _, said := range []bool{p.seq > 0, p.refusal != nil, p.err != nil} {
 		if said {
 			n++
@@ -147,13 +148,13 @@ func TestPlainAck(t *testing.T) {
 		{`{"error":{"code":503},"stream":"s","seq":1}`, 0},
 		{``, 0},
 	} {
-		if seq, ok := plainAck([]byte(c.text)); seq != c.seq && ok || ok != (c.seq > 0) {
+		if seq, ok := parsePlainAck([]byte(c.text)); seq != c.seq && ok || ok != (c.seq > 0) {
 			t.Errorf("%s is read as %d, %v; want %d", c.text, seq, ok, c.seq)
 		}
 	}
 }
 
-func TestOriginOf(t *testing.T) {
+func TestSourceSequence(t *testing.T) {
 	headers := func(value string) []byte { return []byte("NATS/1.0\r\n" + value + "\r\n\r\n") }
 	for _, c := range []struct {
 		headers []byte
@@ -168,7 +169,7 @@ func TestOriginOf(t *testing.T) {
 		{headers("Nats-Stream-Source: odd seven"), 0, true},
 		{[]byte("no headers"), 0, false},
 	} {
-		if seq, copied := originOf(c.headers); seq != c.seq || copied != c.copied {
+		if seq, copied := sourceSequence(c.headers); seq != c.seq || copied != c.copied {
 			t.Errorf("%q: %d, %v; want %d, %v", c.headers, seq, copied, c.seq, c.copied)
 		}
 	}

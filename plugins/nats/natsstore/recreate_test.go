@@ -44,7 +44,7 @@ func TestServerRestartsWithoutData(t *testing.T) {
 				_, err := reader.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1})
 				return err
 			}
-			before := asks(t, b, due("j", "a"), store.VerdictWon)
+			before := mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
 
 			port := s.Addr().(*net.TCPAddr).Port
 			s.Shutdown()
@@ -56,13 +56,13 @@ func TestServerRestartsWithoutData(t *testing.T) {
 				if err == nil {
 					t.Fatal("a read with create=false succeeded without a stream")
 				}
-				return errors.Is(err, errNothingThere)
+				return errors.Is(err, errCreateDisabled)
 			})
 			for name := range admin(t, s.ClientURL()).StreamNames(t.Context()).Name() {
 				t.Errorf("stream %s was created despite create=false", name)
 			}
 
-			after := await.Answer(t, b.Claim, due("j", "a"))
+			after := await.Answer(t, b.Claim, dueClaim("j", "a"))
 			if after.Verdict != store.VerdictWon || after.Token <= before.Token {
 				t.Errorf("claim after the restart = %+v; want a grant with a token above %d", after, before.Token)
 			}
@@ -77,13 +77,13 @@ func TestServerRestartsWithoutData(t *testing.T) {
 func TestLeaseIsNotRecreatedOnUnrelatedServer(t *testing.T) {
 	a, other := ownServer(t, &server.Options{JetStream: true}), ownServer(t, &server.Options{JetStream: true})
 	b := openAny(t, map[string]any{"url": a.ClientURL() + "," + other.ClientURL(), "strategy": strategyLease, "callTimeout": "10s"})
-	asks(t, b, due("j", "a"), store.VerdictWon)
+	mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
 	if a.NumClients() == 0 {
 		a, other = other, a
 	}
 	a.Shutdown()
 	await.Within(t, "the refusal to create the stream", 30*time.Second, func() bool {
-		answer, err := b.Claim(t.Context(), due("j", "b"))
+		answer, err := b.Claim(t.Context(), dueClaim("j", "b"))
 		if err == nil && answer.Verdict == store.VerdictWon {
 			t.Fatal("the second server granted a run of a job that is running")
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Remove deletes the streams of the namespace, of both strategies, also if no instance could start with
-// them, and no other program's. It is for [storekit.Remover].
+// Remove implements [storekit.Remover]. It deletes the namespace's streams of both strategies, even
+// if their configuration is incompatible. It never deletes a stream of another program.
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
@@ -32,7 +32,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if len(left) == 0 {
 		return nil
 	}
-	return fmt.Errorf("nats: left are the streams %[1]s; remove each by \"nats stream rm NAME\", as a user who may publish to $JS.API.STREAM.DELETE.NAME: %[2]w", strings.Join(left, " and "), errors.Join(errs...))
+	return fmt.Errorf("nats: could not remove the streams %[1]s; remove each with \"nats stream rm NAME\", as a user who may publish to $JS.API.STREAM.DELETE.NAME: %[2]w", strings.Join(left, " and "), errors.Join(errs...))
 }
 
 func (b *Backend) removeStream(ctx context.Context, want *jetstream.StreamConfig) error {

@@ -13,8 +13,8 @@ var images = []string{"nats-2.15", "nats-2.10"}
 
 var full = flag.Bool("full", false, "TestOneWinnerThroughRestart in full size: 50 processes and 1000 slots")
 
-// TestOneWinnerThroughRestart: many processes claim the same slots, and the server
-// is killed in the middle. Every slot has exactly one winner.
+// TestOneWinnerThroughRestart checks that every slot has exactly one winner when the server is
+// killed while many processes claim the same slots.
 func TestOneWinnerThroughRestart(t *testing.T) {
 	processes, slots := 8, 200
 	if *full {
@@ -30,7 +30,7 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 			r := contest{
 				options:   map[string]any{"url": "nats://" + server.Addr()},
 				processes: processes, slots: slots,
-				happens: map[int]func(){slots / 2: func() {
+				faults: map[int]func(){slots / 2: func() {
 					killed = true
 					if err := server.Kill(t.Context()); err != nil {
 						t.Fatal(err)
@@ -40,18 +40,18 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 					}
 				}},
 			}.run(t)
-			// Whether a claim was under way, and is unknown, is up to the moment.
+			// Whether any claim has an unknown outcome depends on timing, so it is not checked.
 			if !killed || r.again == 0 {
-				t.Errorf("the kill was not felt: killed %v, %d claims asked again", killed, r.again)
+				t.Errorf("the kill did not interrupt any claim: killed %v, %d retries", killed, r.again)
 			}
 		})
 	}
 }
 
-// TestRecordOutlivesEverything: the record that a claim leaves reaches the history
-// though the claimer and the server die right after the claim, and outlives the
-// window. So does the memory: not one slot can be won again before.
-func TestRecordOutlivesEverything(t *testing.T) {
+// TestRecordSurvivesCrashAndWindow kills the server right after claims that are never finished. No
+// slot may be won again within the memory window, and the records must remain in the history after
+// the window.
+func TestRecordSurvivesCrashAndWindow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long: starts containers, and waits for the window to pass")
 	}
@@ -59,12 +59,12 @@ func TestRecordOutlivesEverything(t *testing.T) {
 	for _, image := range images {
 		t.Run(image, func(t *testing.T) {
 			t.Parallel()
-			inTime(t, 15*time.Second, func(t *testing.T, window time.Duration) bool { return outlives(t, image, window) })
+			withGrowingWindow(t, 15*time.Second, func(t *testing.T, window time.Duration) bool { return checkRecordSurvives(t, image, window) })
 		})
 	}
 }
 
-func outlives(t *testing.T, image string, window time.Duration) bool {
+func checkRecordSurvives(t *testing.T, image string, window time.Duration) bool {
 	server := startContainer(t, image)
 	o := map[string]any{"url": "nats://" + server.Addr(), "duplicateWindow": window.String()}
 	b := open(t, o)
@@ -85,7 +85,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 			}
 			tokens[qs[i].Slot] = r.Answer.Token
 		}
-		// The moment the last one is acknowledged.
+		// Kill the server immediately after the last acknowledgement.
 		if err := server.Kill(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -110,7 +110,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 		}
 	}
 	await.Within(t, "the claims stream has forgotten", window+time.Minute, func() bool {
-		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.job("j"))
+		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.jobFilter("j"))
 		return err == nil && len(slots) == 0
 	})
 	h := history(t, b, "j")
@@ -122,7 +122,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 			t.Fatalf("slot %d was granted with token %d; the history says %+v", a.Slot, tokens[a.Slot], a)
 		}
 	}
-	// A run may be longer than the window, and than the server's life.
+	// A run that outlasted the window and a server restart can still be finished.
 	q := granted[0]
 	wrong := finishOf(q, tokens[q.Slot]+1, store.OutcomeFailed)
 	mustFinish(t, b, wrong, false)
@@ -139,7 +139,7 @@ func outlives(t *testing.T, image string, window time.Duration) bool {
 	return true
 }
 
-// awaitClaim asks until the server serves again.
+// awaitClaim retries a claim until the server responds, and checks that the claim is won.
 func awaitClaim(t *testing.T, b *Backend, q store.ClaimRequest) {
 	t.Helper()
 	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {

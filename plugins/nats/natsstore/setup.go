@@ -12,233 +12,238 @@ import (
 )
 
 const (
-	// setUpTimeout bounds the making and the checking of the streams: a cluster may
-	// have to elect leaders first.
+	// setUpTimeout bounds creating and checking the streams. It allows for a cluster that must
+	// elect leaders first.
 	setUpTimeout = 15 * time.Second
-	// The first attempt at it gets minSetUpPatience, and after each that ended so the next
-	// gets twice as long. What is asked while a leader is lost may never be answered.
-	minSetUpPatience = time.Second
-	maxSetUpPatience = 4 * time.Second
+	// The timeout of one set-up attempt starts at the minimum and doubles whenever an attempt times
+	// out. Attempts are short because a request that is sent while the cluster has no leader may
+	// never get a response.
+	minAttemptTimeout = time.Second
+	maxAttemptTimeout = 4 * time.Second
 )
 
-// errNotThereYet says of a stream that was made that it can't be used so far.
-var errNotThereYet = errors.New("the stream was made, and is not there yet")
+// errStreamNotReady reports that a stream has been created but cannot be used yet.
+var errStreamNotReady = errors.New("the stream was created but is not available yet")
 
-// home is the pair of streams as they were when last looked at.
-type home struct {
+// streamPair describes the two streams of the claims strategy, as set-up found them.
+type streamPair struct {
 	claims, history *jetstream.StreamConfig
 	era             era
-	forbidden       error // what a program that only looks may not do, and needs not
+	writeDenied     error // the missing write permission, if create=false tolerated one
 }
 
-// setUp makes the streams that are missing, checks those that are there, and
-// tries everything that the verbs will do.
-func (b *Backend) setUp(ctx context.Context) (h *home, err error) {
-	err = patiently(ctx, func(ctx context.Context) error {
-		if h, err = b.makeHome(ctx); err == nil {
-			h.forbidden, err = b.probe(ctx, b.settings.layout.probe(h.era), h.claims.Name, h.history.Name)
+// setUp creates missing streams, validates existing ones, and verifies the user's permissions.
+func (b *Backend) setUp(ctx context.Context) (h *streamPair, err error) {
+	err = retrySetUp(ctx, func(ctx context.Context) error {
+		if h, err = b.ensureStreams(ctx); err == nil {
+			h.writeDenied, err = b.probePermissions(ctx, b.settings.layout.probeSubject(h.era), h.claims.Name, h.history.Name)
 		}
 		return err
 	})
 	return h, err
 }
 
-// patiently sets something up. It waits for a cluster to elect a leader. Whatever was done
-// of it stays, and is found by the next attempt.
-func patiently(ctx context.Context, try func(context.Context) error) error {
+// retrySetUp calls try, and retries timeouts and transient errors for up to setUpTimeout, so that a
+// cluster has time to elect a leader. try must be idempotent, because the effects of a failed
+// attempt remain.
+func retrySetUp(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
-	for patience := minSetUpPatience; ; {
-		attempt, end := context.WithTimeout(ctx, patience)
+	for timeout := minAttemptTimeout; ; {
+		attempt, end := context.WithTimeout(ctx, timeout)
 		err := try(attempt)
 		end()
-		silent := errors.Is(err, context.DeadlineExceeded)
-		if waits := silent || inTransition(err); !waits || !sleep(ctx, 160*time.Millisecond) {
+		timedOut := errors.Is(err, context.DeadlineExceeded)
+		if retryable := timedOut || isTransient(err); !retryable || !sleep(ctx, 160*time.Millisecond) {
 			return err
 		}
-		if silent {
-			patience = min(2*patience, maxSetUpPatience)
+		if timedOut {
+			timeout = min(2*timeout, maxAttemptTimeout)
 		}
 	}
 }
 
-// inTransition reports whether an error is of a cluster that starts, has lost a server
-// or makes a stream just now.
-func inTransition(err error) bool {
+// isTransient reports whether err is expected while a cluster is starting, has just lost a server,
+// or is creating a stream.
+func isTransient(err error) bool {
 	var e *jetstream.APIError
-	return errors.Is(err, errNotThereYet) || errors.Is(err, errConnectionLost) || hasCode(err, codeClusterUnavailable) ||
+	return errors.Is(err, errStreamNotReady) || errors.Is(err, errConnectionLost) || hasCode(err, codeClusterUnavailable) ||
 		errors.As(err, &e) && e.ErrorCode == codeNoPeers && strings.Contains(e.Description, "peer offline")
 }
 
-// thereYet judges an error of trying a stream that is there by all accounts.
-func thereYet(err error) error {
+// markNotReady converts a "no responders" error from a stream that is known to exist to
+// errStreamNotReady. It returns other errors unchanged.
+func markNotReady(err error) error {
 	if errors.Is(err, nats.ErrNoResponders) {
-		// Its leader is being elected, or the server that we are connected to has not
-		// heard of it.
-		return notApplied("%w: %w", errNotThereYet, bare(err))
+		// The stream is electing its leader, or the connected server does not know the stream yet.
+		return notApplied("%w: %w", errStreamNotReady, stripClass(err))
 	}
 	return err
 }
 
-// makeHome makes nothing before it has looked at what is there.
-func (b *Backend) makeHome(ctx context.Context) (*home, error) {
+// ensureStreams validates both streams and then creates the missing ones. It creates nothing if an
+// existing stream is unacceptable.
+func (b *Backend) ensureStreams(ctx context.Context) (*streamPair, error) {
 	s := &b.settings
-	claims, err := b.lookUp(ctx, s.layout.claims)
+	claims, err := b.lookUpStream(ctx, s.layout.claims)
 	if err != nil {
 		return nil, err
 	}
-	history, err := b.lookUp(ctx, s.layout.history)
+	history, err := b.lookUpStream(ctx, s.layout.history)
 	if err != nil {
 		return nil, err
 	}
-	if claims == nil && history != nil { // maybe another instance is making them
-		if claims, err = b.lookUp(ctx, s.layout.claims); err != nil {
+	if claims == nil && history != nil { // another instance may be creating both
+		if claims, err = b.lookUpStream(ctx, s.layout.claims); err != nil {
 			return nil, err
 		}
 	}
 	switch {
 	case claims == nil && history != nil && s.create:
-		// The server would go on copying where it stopped in the stream before, and
-		// leave out the first messages of a new one.
-		return nil, notApplied("stream %s is gone, and %s, which is filled from it, is there; remove that too (the history is lost with it), or restore the other", s.layout.claims, s.layout.history)
+		// The history stream would resume copying at its position in the old claims stream, and
+		// skip the first messages of a new one.
+		return nil, notApplied("stream %s is gone, but stream %s, which copies it, still exists; remove that too (which deletes the history), or restore the missing stream", s.layout.claims, s.layout.history)
 	case claims == nil:
-		if claims, err = b.makeStream(ctx, s.claimsConfig(era(time.Now().UnixMicro()))); err != nil {
+		if claims, err = b.createStream(ctx, s.claimsConfig(era(time.Now().UnixMicro()))); err != nil {
 			return nil, err
 		}
 	}
 	if history == nil {
-		if history, err = b.makeStream(ctx, s.historyConfig()); err != nil {
+		if history, err = b.createStream(ctx, s.historyConfig()); err != nil {
 			return nil, err
 		}
 	}
-	e, _ := s.layout.ofAll(claims.Subjects[0])
-	return &home{claims: claims, history: history, era: e}, nil
+	e, _ := s.layout.parseEraFilter(claims.Subjects[0])
+	return &streamPair{claims: claims, history: history, era: e}, nil
 }
 
-// errNothingThere is for who may not make what is missing.
-var errNothingThere = errors.New("create=false forbids to make one")
+// errCreateDisabled reports that a stream is missing and must not be created. The anarchon command
+// matches the text "create=false".
+var errCreateDisabled = errors.New("create=false prevents creating it")
 
-// lookUp returns a stream that is there and as it must be; nil if there is none.
-func (b *Backend) lookUp(ctx context.Context, name string) (*jetstream.StreamConfig, error) {
+// lookUpStream returns the configuration of a stream, or nil if the stream does not exist. It
+// returns an error if the stream is unacceptable.
+func (b *Backend) lookUpStream(ctx context.Context, name string) (*jetstream.StreamConfig, error) {
 	info, err := b.api.call(ctx, "INFO."+name, nil)
 	switch {
 	case hasCode(err, jetstream.JSErrCodeStreamNotFound):
 		return nil, nil
 	case err != nil:
-		return nil, startError("look for stream "+name, err)
+		return nil, setUpOrReadError("look up stream "+name, err)
 	}
-	return &info.Config, b.settings.accept(&info.Config)
+	return &info.Config, b.settings.acceptStream(&info.Config)
 }
 
-// accept is check for who makes streams. Who only looks takes them as they are, in what
-// the options say of them: those of the service may be others.
-func (s *settings) accept(have *jetstream.StreamConfig) error {
+// acceptStream validates an existing stream. With create=false it tolerates any window, storage
+// type and replica count, because a read-only tool may have other options than the service.
+func (s *settings) acceptStream(have *jetstream.StreamConfig) error {
 	if s.create {
-		return s.check(have)
+		return s.validateStream(have)
 	}
 	as := *s
 	as.window = min(s.window, windowOf(have.MaxAge))
 	as.memory = have.Storage == jetstream.MemoryStorage
 	as.replicas = min(s.replicas, have.Replicas)
-	return as.check(have)
+	return as.validateStream(have)
 }
 
-// check compares a stream with what we would make.
-func (s *settings) check(have *jetstream.StreamConfig) error {
+// validateStream compares a stream with the configuration that the settings call for.
+func (s *settings) validateStream(have *jetstream.StreamConfig) error {
 	switch have.Name {
 	case s.layout.history:
 		return checkStream(have, s.historyConfig())
 	case s.layout.lease:
 		return checkStream(have, s.leaseConfig())
 	}
-	var e era // its own, if it has one; else one that is none
+	var e era // stays invalid if the stream has no era, so that the subjects do not match
 	if len(have.Subjects) == 1 {
-		e, _ = s.layout.ofAll(have.Subjects[0])
+		e, _ = s.layout.parseEraFilter(have.Subjects[0])
 	}
 	return checkStream(have, s.claimsConfig(e))
 }
 
-// makeStream makes a stream, unless another instance was faster.
-func (b *Backend) makeStream(ctx context.Context, want *jetstream.StreamConfig) (*jetstream.StreamConfig, error) {
+// createStream creates a stream. If another instance has just created it, createStream validates
+// and returns that stream.
+func (b *Backend) createStream(ctx context.Context, want *jetstream.StreamConfig) (*jetstream.StreamConfig, error) {
 	if !b.settings.create {
-		return nil, notApplied("there is no stream %s, and %w; look for a slip in namespace, streamPrefix and url, or start the service that makes it", want.Name, errNothingThere)
+		return nil, notApplied("there is no stream %s, and %w; check namespace, streamPrefix and url for typos, or start the service first", want.Name, errCreateDisabled)
 	}
-	if err := b.refuseNeighbours(ctx, want); err != nil {
+	if err := b.checkSubjectOverlap(ctx, want); err != nil {
 		return nil, err
 	}
 	info, err := b.api.call(ctx, "CREATE."+want.Name, want)
 	switch {
 	case hasCode(err, jetstream.JSErrCodeStreamNameInUse):
-		have, err := b.lookUp(ctx, want.Name)
+		have, err := b.lookUpStream(ctx, want.Name)
 		if have == nil && err == nil {
-			err = notApplied("make stream %s: %w", want.Name, errNotThereYet) // by another instance; in a cluster it takes a moment
+			err = notApplied("create stream %s: %w", want.Name, errStreamNotReady) // by another instance; in a cluster it takes a moment
 		}
 		return have, err
 	case err != nil:
-		return nil, startError("make stream "+want.Name, err)
+		return nil, setUpOrReadError("create stream "+want.Name, err)
 	case info.Config.Metadata[metaFormat] == "":
-		return nil, notApplied("the server keeps no metadata of streams, where the store's format is recorded; it must be NATS %s or newer", oldestServer)
+		return nil, notApplied("the server does not support stream metadata, which holds the store format; it must be NATS %s or newer", oldestServer)
 	}
-	// A default of the account may have changed what we asked for.
-	return &info.Config, b.settings.check(&info.Config)
+	// The account's defaults may have altered the requested configuration.
+	return &info.Config, b.settings.validateStream(&info.Config)
 }
 
-// refuseNeighbours looks for streams that take subjects of our namespace. Another
-// program's would get our claims; one of our own with another streamPrefix means
-// that instances are not configured alike, and each would have a memory of its
-// own.
-func (b *Backend) refuseNeighbours(ctx context.Context, want *jetstream.StreamConfig) error {
+// checkSubjectOverlap fails if another stream uses subjects of the namespace. A stream of another
+// program would receive the claims. A stream of this plugin with another streamPrefix means that
+// the instances are configured differently and would not see each other's claims.
+func (b *Backend) checkSubjectOverlap(ctx context.Context, want *jetstream.StreamConfig) error {
 	if len(want.Subjects) == 0 {
 		return nil
 	}
-	names, err := b.neighbours(ctx, want)
+	names, err := b.overlappingStreams(ctx, want)
 	if err != nil {
 		return err
 	}
-	return b.neighbourError(want, names)
+	return b.overlapError(want, names)
 }
 
-// neighbours returns the names of the other streams that take subjects of the namespace.
-func (b *Backend) neighbours(ctx context.Context, want *jetstream.StreamConfig) ([]string, error) {
-	holders, err := b.api.call(ctx, "NAMES", map[string]string{"subject": b.settings.layout.everything()})
+// overlappingStreams returns the names of the other streams that use subjects of the namespace.
+func (b *Backend) overlappingStreams(ctx context.Context, want *jetstream.StreamConfig) ([]string, error) {
+	holders, err := b.api.call(ctx, "NAMES", map[string]string{"subject": b.settings.layout.allErasFilter()})
 	if err != nil {
-		return nil, startError("look for streams with the same subjects", err)
+		return nil, setUpOrReadError("list streams with the same subjects", err)
 	}
 	return slices.DeleteFunc(holders.Streams, func(name string) bool { return name == want.Name }), nil
 }
 
-// neighbourError explains why the named streams prevent creating want. It returns nil if
-// names is empty.
-func (b *Backend) neighbourError(want *jetstream.StreamConfig, names []string) error {
+// overlapError explains why the named streams prevent creating want. It returns nil if names is
+// empty.
+func (b *Backend) overlapError(want *jetstream.StreamConfig, names []string) error {
 	mine, other, theirs := strategyClaims, strategyLease, b.settings.layout.lease
 	if want.Name == theirs {
 		mine, other, theirs = strategyLease, strategyClaims, b.settings.layout.claims
 	}
 	if slices.Contains(names, theirs) {
-		return notApplied("namespace %q is used with the strategy %s (stream %s), and this instance is configured for %s; they would not see each other's runs. Give all instances the same; to change it stop them all, and start them with another namespace", b.settings.namespace, other, theirs, mine)
+		return notApplied("namespace %q is used with the strategy %s (stream %s), and this instance is configured for %s; they would not see each other's runs. Use the same strategy on all instances; to change it, stop them all and start them with another namespace", b.settings.namespace, other, theirs, mine)
 	}
 	if len(names) > 0 {
-		return notApplied("make stream %s: stream %s takes the subjects %s already; if instances give different streamPrefixes, let them give one, else give another subjectPrefix", want.Name, strings.Join(names, " and "), b.settings.layout.everything())
+		return notApplied("create stream %s: stream %s already uses the subjects %s; use the same streamPrefix on all instances, or set another subjectPrefix", want.Name, strings.Join(names, " and "), b.settings.layout.allErasFilter())
 	}
 	return nil
 }
 
-// probe does what the verbs will do with the streams of a strategy, in a way that changes nothing,
-// so that a permission which is missing is named at the start and not when a run is due. They
-// publish to the first stream, purge the last, and read all. forbidden is what a program that only
-// looks may not do, and needs not.
-func (b *Backend) probe(ctx context.Context, subject string, streams ...string) (forbidden, err error) {
-	if _, err = b.api.sound(ctx, streams[0], subject); err == nil {
+// probePermissions sends each kind of request that the store operations use, without changing
+// anything, so that a missing permission is reported at startup and not when a run is due. It
+// publishes to the first stream, purges the last, and reads all of them.
+//
+// With create=false, a missing write permission is not a failure and is returned as writeDenied.
+func (b *Backend) probePermissions(ctx context.Context, subject string, streams ...string) (writeDenied, err error) {
+	if _, err = b.api.probePublish(ctx, streams[0], subject); err == nil {
 		last := streams[len(streams)-1]
-		err = startError("try to trim stream "+last, b.api.purge(ctx, last, jetstream.StreamPurgeRequest{Subject: subject, Keep: 1}))
+		err = setUpOrReadError("try to trim stream "+last, b.api.purge(ctx, last, jetstream.StreamPurgeRequest{Subject: subject, Keep: 1}))
 	}
 	if !b.settings.create && errors.Is(err, nats.ErrPermissionViolation) {
-		forbidden, err = err, nil
+		writeDenied, err = err, nil
 	}
 	for i := 0; err == nil && i < len(streams); i++ {
 		if _, err = b.api.subjects(ctx, streams[i], subject); err == nil {
-			err = b.api.last(ctx, []find{{streams[i], subject}})[0].err
+			err = b.api.lastMessages(ctx, []lookup{{streams[i], subject}})[0].err
 		}
 	}
-	return forbidden, thereYet(err)
+	return writeDenied, markNotReady(err)
 }

@@ -22,7 +22,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// refusedWith opens and wants an error of that class with all these words.
+// refusedWith checks that opening a claims backend fails with an error of the given class that
+// contains all the words.
 func refusedWith(t *testing.T, o map[string]any, class error, words ...string) {
 	t.Helper()
 	_, err := tryOpen(t, o)
@@ -31,7 +32,7 @@ func refusedWith(t *testing.T, o map[string]any, class error, words ...string) {
 	}
 	for _, w := range words {
 		if !strings.Contains(err.Error(), w) {
-			t.Errorf("open: %v; it should speak of %q", err, w)
+			t.Errorf("open: %v; want an error that contains %q", err, w)
 		}
 	}
 }
@@ -88,7 +89,7 @@ func TestURLIsNotRepeated(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	t.Parallel()
 	silent := newProxy(t, shared.URL(t))
-	silent.mute.Store(true)
+	silent.dropResponses.Store(true)
 	for name, c := range map[string]struct{ url, words string }{
 		"nobody listens":  {"nats://127.0.0.1:1", "no server listens"},
 		"no such host":    {"nats://no..such.host", "can't be resolved"},
@@ -97,7 +98,7 @@ func TestUnreachable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			start := time.Now()
 			refusedWith(t, map[string]any{"url": c.url}, store.ErrNotApplied, c.words)
-			if took := time.Since(start); took > connectTimeout+10*time.Second { // of a busy machine
+			if took := time.Since(start); took > connectTimeout+10*time.Second { // allows for a busy machine
 				inconclusive.Errorf(t, "it took %v", took)
 			}
 		})
@@ -113,7 +114,7 @@ func TestUnreachable(t *testing.T) {
 		} else if time.Since(start) > connectTimeout {
 			inconclusive.Errorf(t, "%v after %v", err, time.Since(start))
 		}
-		// The attempt ends in its own time; the check for leaks must not see it.
+		// End the background connection attempt, so that the leak check does not report it.
 		silent.Disconnect()
 	})
 }
@@ -124,7 +125,7 @@ func TestJetStreamIsOff(t *testing.T) {
 }
 
 func TestAccountWithoutJetStream(t *testing.T) {
-	s := configured(t, `
+	s := serverWithConfig(t, `
 		jetstream: enabled
 		accounts: {A: {jetstream: enabled, users: [{user: a, password: p}]}, B: {users: [{user: b, password: p}]}}`)
 	open(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"})
@@ -132,7 +133,7 @@ func TestAccountWithoutJetStream(t *testing.T) {
 }
 
 func TestAccountLimits(t *testing.T) {
-	s := configured(t, `
+	s := serverWithConfig(t, `
 		jetstream: enabled
 		accounts: {
 			A: {jetstream: {max_streams: 1}, users: [{user: a, password: p}]}
@@ -141,7 +142,7 @@ func TestAccountLimits(t *testing.T) {
 		}`)
 	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "a", "password": "p"}, store.ErrNotApplied, "maximum number of streams", "two per namespace")
 	refusedWith(t, map[string]any{"url": s.ClientURL(), "user": "b", "password": "p"}, store.ErrNotApplied, "max_bytes_required")
-	// A store that is full refuses, and forgets nothing.
+	// A full store rejects new claims and keeps the existing ones.
 	b := open(t, map[string]any{"url": s.ClientURL(), "user": "c", "password": "p"})
 	var won []store.ClaimRequest
 	for i := range 200 {
@@ -198,9 +199,9 @@ func TestConcurrentSetUp(t *testing.T) {
 	}
 }
 
-// TestSetUpWaits: what a cluster says, or does not say, while streams are being made and
-// leaders elected does not end the start.
-func TestSetUpWaits(t *testing.T) {
+// TestSetUpRetriesTransientErrors checks that set-up survives the errors and missing responses of a
+// cluster that is creating streams or electing leaders.
+func TestSetUpRetriesTransientErrors(t *testing.T) {
 	missing := refusalOf(10059, "stream not found")
 	for name, c := range map[string]struct {
 		early   []string
@@ -220,8 +221,8 @@ func TestSetUpWaits(t *testing.T) {
 	}
 }
 
-// TestSetUpOutlivesConnection: the server that an instance is connected to goes away
-// while it starts, and it goes on with the next connection.
+// TestSetUpOutlivesConnection checks that set-up continues on the next connection if the first one
+// is lost.
 func TestSetUpOutlivesConnection(t *testing.T) {
 	f, o := startFake(t, "")
 	p := newProxy(t, o["url"].(string))
@@ -231,7 +232,8 @@ func TestSetUpOutlivesConnection(t *testing.T) {
 	open(t, o)
 }
 
-// streamState is a stream as it is, to see that nothing touched it.
+// streamState returns a stream's configuration as text, so that tests can check that it is
+// unchanged.
 func streamState(t *testing.T, js jetstream.JetStream, stream string) string {
 	t.Helper()
 	s, err := js.Stream(t.Context(), stream)
@@ -284,7 +286,7 @@ func TestStreamsOfOthers(t *testing.T) {
 	t.Run("another namespace", func(t *testing.T) {
 		o := options(t)
 		b := open(t, o)
-		edit(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.Metadata[metaNamespace] = "other" })
+		editStream(t, js, b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.Metadata[metaNamespace] = "other" })
 		refusedWith(t, o, store.ErrNotApplied, b.settings.layout.claims, "other")
 	})
 }
@@ -296,16 +298,16 @@ func TestNewerFormat(t *testing.T) {
 		b := open(t, o)
 		mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 		name := "anarchon_" + o["namespace"].(string) + "_" + kind
-		edit(t, js, name, func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "2" })
+		editStream(t, js, name, func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "2" })
 		before := streamState(t, js, name)
 		refusedWith(t, o, store.ErrStoreFormat, "format 2", "1 to 1", name)
 		if after := streamState(t, js, name); after != before {
 			t.Errorf("the stream was\n%s\nand is\n%s", before, after)
 		}
-		edit(t, js, name, func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "two" })
+		editStream(t, js, name, func(c *jetstream.StreamConfig) { c.Metadata[metaFormat] = "two" })
 		refusedWith(t, o, store.ErrNotApplied, "two")
-		// What a later version adds is kept.
-		edit(t, js, name, func(c *jetstream.StreamConfig) {
+		// Metadata that a later version added must be preserved.
+		editStream(t, js, name, func(c *jetstream.StreamConfig) {
 			c.Metadata[metaFormat], c.Metadata["anarchon.later"] = "1", "kept"
 		})
 		open(t, o)
@@ -327,14 +329,14 @@ func TestDescribe(t *testing.T) {
 	if d.Kind != store.KindClaimOnly || d.Memory != (store.Memory{Window: 7 * time.Minute}) || d.Clock != store.ClockNone || !d.Fenced || !d.History || d.Format != 1 {
 		t.Errorf("%+v", d)
 	}
-	// A job that the window can't carry is refused, with the option that would help.
+	// A job whose MaxLate exceeds the window is refused with an error that names duplicateWindow.
 	if _, _, err := core.CheckTiming(core.Timing{MaxLate: 7 * time.Minute}, time.Hour, d); err == nil || !strings.Contains(err.Error(), "(duplicateWindow)") {
 		t.Errorf("%v", err)
 	}
 	words := func(d store.Description) string { return strings.Join(d.Warnings, "\n") }
 	for _, w := range []string{"sync_interval: always", "replicas"} {
 		if !strings.Contains(words(d), w) {
-			t.Errorf("the warnings do not speak of %q:\n%s", w, words(d))
+			t.Errorf("the warnings do not contain %q:\n%s", w, words(d))
 		}
 	}
 	if strings.Contains(words(d), "memory") {
@@ -343,7 +345,7 @@ func TestDescribe(t *testing.T) {
 	o = options(t)
 	o["storage"] = "memory"
 	d, _ = open(t, o).Describe(t.Context())
-	if !strings.Contains(words(d), "lies in memory") {
+	if !strings.Contains(words(d), "is stored in memory") {
 		t.Errorf("a stream in memory:\n%s", words(d))
 	}
 	again, _ := open(t, o).Describe(t.Context())
@@ -373,13 +375,13 @@ func TestCloseUnconfigured(t *testing.T) {
 	}
 }
 
-// configured is a server of the test's own with a configuration file.
-func configured(t *testing.T, text string) *server.Server {
+// serverWithConfig starts an embedded server with the given configuration file text.
+func serverWithConfig(t *testing.T, text string) *server.Server {
 	t.Helper()
-	return configuredBy(t, filepath.Join(t.TempDir(), "nats.conf"), text)
+	return serverWithConfigFile(t, filepath.Join(t.TempDir(), "nats.conf"), text)
 }
 
-func configuredBy(t *testing.T, file, text string) *server.Server {
+func serverWithConfigFile(t *testing.T, file, text string) *server.Server {
 	t.Helper()
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Keys of the metadata by which a stream is known as one of ours.
+// Metadata keys that identify a stream as this plugin's.
 const (
 	metaFormat    = "anarchon.format"
 	metaNamespace = "anarchon.namespace"
@@ -21,34 +21,35 @@ const (
 	roleLease   = "lease"
 )
 
-// Minimum of a stream's max_msg_size: no record is greater, fields of later
-// versions included.
+// minMessageSize is the smallest max_msg_size that a stream may have. It leaves room for fields
+// that later versions add to a record.
 const minMessageSize = 64 << 10
 
-// noLimit is what the server says where there is none.
+// noLimit is JetStream's value for an unlimited setting.
 const noLimit = -1
 
-// margin is how much longer than the window messages are kept, for servers whose
-// clocks differ or are set.
-func margin(window time.Duration) time.Duration {
+// ageMargin returns how much longer than the memory window messages are kept, to allow for server
+// clocks that differ or are adjusted.
+func ageMargin(window time.Duration) time.Duration {
 	return min(max(window/10, time.Second), 30*time.Second)
 }
 
-// windowOf is the longest window whose slots a stream with this age keeps; 0 is no limit.
+// windowOf returns the longest memory window that a stream with this max_age supports. A maxAge of
+// 0 means no limit.
 func windowOf(maxAge time.Duration) time.Duration {
 	if maxAge <= 0 {
 		return math.MaxInt64
 	}
-	// The margin is a tenth, within its bounds.
+	// Invert ageMargin: a tenth of the window, but between 1 s and 30 s.
 	return max(time.Millisecond, min(max(maxAge/11*10, maxAge-30*time.Second), maxAge-time.Second))
 }
 
-// stream is what all streams have in common: no limit but one message for a subject, and if one
-// is ever full it refuses, and does not forget.
-func (s *settings) stream(name, role, keeps string, subjects ...string) *jetstream.StreamConfig {
+// baseConfig returns the settings that all streams share. The only limit is one message per
+// subject. A stream that is full nevertheless rejects new messages instead of dropping old ones.
+func (s *settings) baseConfig(name, role, purpose string, subjects ...string) *jetstream.StreamConfig {
 	c := &jetstream.StreamConfig{
 		Name:              name,
-		Description:       "anarchon: " + keeps + "; do not edit",
+		Description:       "anarchon: " + purpose + "; do not edit",
 		Subjects:          subjects,
 		Retention:         jetstream.LimitsPolicy,
 		Discard:           jetstream.DiscardNew,
@@ -60,7 +61,7 @@ func (s *settings) stream(name, role, keeps string, subjects ...string) *jetstre
 		Storage:           jetstream.FileStorage,
 		Replicas:          s.replicas,
 		DenyDelete:        true,
-		Metadata:          map[string]string{metaFormat: strconv.Itoa(Format), metaNamespace: token(s.namespace), metaRole: role},
+		Metadata:          map[string]string{metaFormat: strconv.Itoa(Format), metaNamespace: subjectToken(s.namespace), metaRole: role},
 	}
 	if s.memory && role != roleLease {
 		c.Storage = jetstream.MemoryStorage
@@ -68,29 +69,30 @@ func (s *settings) stream(name, role, keeps string, subjects ...string) *jetstre
 	return c
 }
 
-// claimsConfig is the stream that remembers. Messages leave it by age only.
+// claimsConfig returns the configuration of the claims stream, which drops messages only by age.
 //
-// Its sequences count from 1, and tokens from its era. JetStream's first_seq would
-// do without eras, but NATS 2.10 empties a stream that has one when it restarts.
+// Sequence numbers start at 1, and a token is the era plus the sequence number. JetStream's
+// first_seq would make eras unnecessary, but NATS 2.10 empties a stream with first_seq when it
+// restarts.
 func (s *settings) claimsConfig(e era) *jetstream.StreamConfig {
-	c := s.stream(s.layout.claims, roleClaims, "who runs which slot", s.layout.all(e))
-	c.MaxAge, c.MaxMsgsPerSubject, c.DenyPurge = s.window+margin(s.window), noLimit, true
+	c := s.baseConfig(s.layout.claims, roleClaims, "who runs which slot", s.layout.eraFilter(e))
+	c.MaxAge, c.MaxMsgsPerSubject, c.DenyPurge = s.window+ageMargin(s.window), noLimit, true
 	return c
 }
 
-// historyConfig is the stream of what became of the runs: the server copies the
-// claims stream into it, and it keeps the last message of each slot.
+// historyConfig returns the configuration of the history stream. The server copies the claims
+// stream into it, and it keeps the last message of each slot.
 func (s *settings) historyConfig() *jetstream.StreamConfig {
-	c := s.stream(s.layout.history, roleHistory, "what became of the runs")
+	c := s.baseConfig(s.layout.history, roleHistory, "what became of the runs")
 	c.Discard, c.Sources = jetstream.DiscardOld, []*jetstream.StreamSource{{Name: s.layout.claims}}
 	return c
 }
 
-// leaseConfig is the stream of the strategy lease: a subject for each record, and its last
-// message. Its subjects are all of the namespace's: the server then lets the two
-// strategies not use one namespace.
+// leaseConfig returns the configuration of the lease stream, which keeps the last message on one
+// subject per record. The stream covers all subjects of the namespace, so that the server prevents
+// the two strategies from sharing a namespace.
 func (s *settings) leaseConfig() *jetstream.StreamConfig {
-	c := s.stream(s.layout.lease, roleLease, "who runs what, and what became of it", s.layout.root+">")
+	c := s.baseConfig(s.layout.lease, roleLease, "who runs what, and what became of it", s.layout.root+">")
 	c.AllowDirect = true
 	return c
 }

@@ -17,28 +17,28 @@ var nastyNames = []string{
 
 var (
 	tokenChars = regexp.MustCompile(`^[A-Za-z0-9_/=-]+$`)
-	// No upper-case letter but the digits of a spelled byte.
+	// Upper-case letters may appear only in the hexadecimal digits of an escape.
 	assetChars = regexp.MustCompile(`^([a-z0-9-]|=[0-9A-F]{2}|=sha256)+$`)
 )
 
-func TestNamesStayApart(t *testing.T) {
+func TestEscapedNamesAreDistinct(t *testing.T) {
 	subjects, streams := map[string]string{}, map[string]string{}
 	for _, name := range nastyNames {
 		l := newLayout("p", "s", name)
-		subject := l.slot(77, name, -5)
+		subject := l.slotSubject(77, name, -5)
 		if was, twice := subjects[subject]; twice {
 			t.Errorf("%q and %q have the subject %q", was, name, subject)
 		}
 		subjects[subject] = name
-		if !tokenChars.MatchString(token(name)) {
-			t.Errorf("token(%q) = %q", name, token(name))
+		if !tokenChars.MatchString(subjectToken(name)) {
+			t.Errorf("subjectToken(%q) = %q", name, subjectToken(name))
 		}
 		if was, twice := streams[l.claims]; twice {
 			t.Errorf("namespaces %q and %q have the stream %q", was, name, l.claims)
 		}
 		streams[l.claims] = name
-		if !assetChars.MatchString(asset(name)) || len(l.history) > 255 {
-			t.Errorf("asset(%.40q) = %q, stream %q", name, asset(name), l.history)
+		if !assetChars.MatchString(streamNamePart(name)) || len(l.history) > 255 {
+			t.Errorf("streamNamePart(%.40q) = %q, stream %q", name, streamNamePart(name), l.history)
 		}
 		if e, slot, ok := parseSubject(subject); !ok || slot != -5 || e != 77 {
 			t.Errorf("parseSubject(%q) = %v, %d, %v", subject, e, slot, ok)
@@ -46,10 +46,10 @@ func TestNamesStayApart(t *testing.T) {
 		if job, ok := l.jobOf(subject); !ok || job != name {
 			t.Errorf("jobOf(%q) = %q, %v", subject, job, ok)
 		}
-		if e, ok := l.ofAll(l.all(77)); !ok || e != 77 {
-			t.Errorf("ofAll(%q) = %v, %v", l.all(77), e, ok)
+		if e, ok := l.parseEraFilter(l.eraFilter(77)); !ok || e != 77 {
+			t.Errorf("parseEraFilter(%q) = %v, %v", l.eraFilter(77), e, ok)
 		}
-		if subject == l.probe(77) {
+		if subject == l.probeSubject(77) {
 			t.Errorf("job %q has the subject of the probe", name)
 		}
 	}
@@ -61,12 +61,13 @@ func TestLayout(t *testing.T) {
 	if got != want {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}
-	if s, want := got.slot(1796064537798, "invoices/nightly.v2", noon), "svc.jobs.Billing=202.1796064537798.invoices/nightly=2Ev2.1790000000000"; s != want {
+	if s, want := got.slotSubject(1796064537798, "invoices/nightly.v2", noon), "svc.jobs.Billing=202.1796064537798.invoices/nightly=2Ev2.1790000000000"; s != want {
 		t.Errorf("slot: %q; want %q", s, want)
 	}
 }
 
-// The prefix and the namespace of a stream's name can't be taken for one another.
+// TestPrefixIsNoNamespace checks that the boundary between prefix and namespace in a stream name is
+// unambiguous.
 func TestPrefixIsNoNamespace(t *testing.T) {
 	if a, b := newLayout("a_b", "s", "c"), newLayout("a", "s", "b_c"); a.claims == b.claims {
 		t.Errorf("both are %q", a.claims)
@@ -78,13 +79,13 @@ func FuzzToken(f *testing.F) {
 		f.Add(name, nastyNames[(i+1)%len(nastyNames)])
 	}
 	f.Fuzz(func(t *testing.T, a, b string) {
-		for _, spelled := range []func(string) string{token, asset} {
+		for _, spelled := range []func(string) string{subjectToken, streamNamePart} {
 			if (spelled(a) == spelled(b)) != (a == b) {
-				t.Errorf("%q and %q are spelled %q and %q", a, b, spelled(a), spelled(b))
+				t.Errorf("%q and %q are escaped as %q and %q", a, b, spelled(a), spelled(b))
 			}
 		}
-		if a != "" && !tokenChars.MatchString(token(a)) {
-			t.Errorf("token(%q) = %q", a, token(a))
+		if a != "" && !tokenChars.MatchString(subjectToken(a)) {
+			t.Errorf("subjectToken(%q) = %q", a, subjectToken(a))
 		}
 	})
 }
@@ -97,32 +98,33 @@ func TestParseSubject(t *testing.T) {
 	}
 	l := newLayout("p", "s", "n")
 	for _, s := range []string{"", "s.n.7.*", "s.n.>", "s.n.x.*.*", "s.m.7.*.*", "s.n.7.7.*.*", "s.n.007.*.*"} {
-		if e, ok := l.ofAll(s); ok {
+		if e, ok := l.parseEraFilter(s); ok {
 			t.Errorf("%q: %v", s, e)
 		}
 	}
 }
 
-// A stream that was made anew may hold messages of the one before.
+// TestLaterEraCounts checks that the latest era wins, because a recreated stream may contain
+// messages of its predecessor.
 func TestLaterEraCounts(t *testing.T) {
 	l := newLayout("p", "a", "ns")
-	messages := []find{
+	messages := []lookup{
 		{l.history, "a.ns.1000.j.7"}, {l.history, "a.ns.3000.j.7"}, {l.history, "a.ns.2000.j.7"}, {l.history, "a.ns.2500.j.7"},
 		{l.history, "a.ns.2000.j.8"}, {l.claims, "a.ns.2000.j.8"}, {l.history, "other"},
 	}
 	for range messages { // the server lists them in any order
 		messages = append(messages[1:], messages[0])
-		runs := l.runs(messages)["j"]
-		if len(runs) != 2 || runs[0].find != (find{l.claims, "a.ns.2000.j.8"}) || runs[1].subject != "a.ns.3000.j.7" {
+		runs := l.groupRunsByJob(messages)["j"]
+		if len(runs) != 2 || runs[0].lookup != (lookup{l.claims, "a.ns.2000.j.8"}) || runs[1].subject != "a.ns.3000.j.7" {
 			t.Fatalf("%v", runs)
 		}
 	}
 }
 
-// TestJobOfOthers: what is no slot's subject has no job.
+// TestJobOfOthers checks that jobOf rejects subjects that do not belong to a slot.
 func TestJobOfOthers(t *testing.T) {
 	l := newLayout("p", "s", "n")
-	for _, subject := range []string{l.probe(77), l.root + "77.a=", l.root + "77.a=.1", l.root + "77.a=2.1", l.root + "77.a=zz.1", "other"} {
+	for _, subject := range []string{l.probeSubject(77), l.root + "77.a=", l.root + "77.a=.1", l.root + "77.a=2.1", l.root + "77.a=zz.1", "other"} {
 		if job, ok := l.jobOf(subject); ok {
 			t.Errorf("jobOf(%q) = %q", subject, job)
 		}

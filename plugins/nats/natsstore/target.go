@@ -11,17 +11,18 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// target says which servers to connect to, and as whom.
+// target holds the servers to connect to, and the credentials and TLS settings.
 type target struct {
-	servers  string // as the client takes them: with commas
+	servers  string // comma-separated URLs, as the client library expects them
 	count    int
 	options  []nats.Option
-	secure   bool // it asks for TLS, be it url or not
-	insecure bool // certificates are not checked
+	secure   bool // an option other than the url's scheme enables TLS
+	insecure bool // certificates are not verified
 	tlsFirst bool // the TLS handshake precedes the greeting of the server
 }
 
-// readTarget is called for each connection: what says who we are may have been renewed.
+// readTarget reads the connection options. It is called for each new connection, because the
+// credentials may have been rotated.
 func readTarget(cfg storekit.Config) (target, error) {
 	var t target
 	urls, err := parseServers(cfg.Current("url"))
@@ -29,48 +30,48 @@ func readTarget(cfg storekit.Config) (target, error) {
 		return t, err
 	}
 	t.count = len(urls)
-	var ways []string // to say who we are
+	var authMethods []string // the configured authentication methods
 	servers := make([]string, 0, len(urls))
 	for _, u := range urls {
 		servers = append(servers, strings.ReplaceAll(u.String(), ",", "%2C")) // the client splits at every comma
 		if u.User != nil {
-			ways = []string{"a user in url"}
+			authMethods = []string{"a user in url"}
 		}
 		if (u.Scheme[0] == 'w') != (urls[0].Scheme[0] == 'w') {
-			return t, backend.Invalid("url names websocket servers and others, which can't be mixed")
+			return t, backend.Invalid("url has both WebSocket and other servers, which cannot be mixed")
 		}
 	}
 	t.servers = strings.Join(servers, ",")
 
 	user, password := cfg.Current("user"), cfg.Current("password")
 	if password != "" && user == "" {
-		return t, backend.Invalid("password is set and user is not; both go together")
+		return t, backend.Invalid("password is set but user is not; set both or neither")
 	}
 	if user != "" {
-		ways = append(ways, "user")
+		authMethods = append(authMethods, "user")
 		t.options = append(t.options, nats.UserInfo(user, password))
 	}
 	if s := cfg.Current("token"); s != "" {
-		ways = append(ways, "token")
+		authMethods = append(authMethods, "token")
 		t.options = append(t.options, nats.Token(s))
 	}
 	if file := cfg.String("credsFile"); file != "" {
-		ways = append(ways, "credsFile")
+		authMethods = append(authMethods, "credsFile")
 		if _, err := os.ReadFile(file); err != nil {
 			return t, backend.Invalid("credsFile: %v; name a file that the plugin's user can read", err)
 		}
 		t.options = append(t.options, nats.UserCredentials(file))
 	}
 	if file := cfg.String("nkeySeedFile"); file != "" {
-		ways = append(ways, "nkeySeedFile")
+		authMethods = append(authMethods, "nkeySeedFile")
 		option, err := nats.NkeyOptionFromSeed(file)
 		if err != nil {
 			return t, backend.Invalid("nkeySeedFile %q: %v; it must be a file with a user's NKey seed, which begins with SU", file, err)
 		}
 		t.options = append(t.options, option)
 	}
-	if len(ways) > 1 {
-		return t, backend.Invalid("%s are set; at most one may be", strings.Join(ways, " and "))
+	if len(authMethods) > 1 {
+		return t, backend.Invalid("%s are set; use only one authentication method", strings.Join(authMethods, " and "))
 	}
 	secure, err := backend.TLS(cfg, cfg.Bool("tlsFirst") || cfg.Bool("insecureSkipVerify"))
 	if err != nil {

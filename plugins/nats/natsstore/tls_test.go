@@ -58,14 +58,14 @@ func TestTLS(t *testing.T) {
 		"other authority":   {map[string]any{"url": url, "caFile": otherCert}, "caFile"},
 		"other client":      {map[string]any{"url": mutualURL, "caFile": cert, "certFile": otherCert, "keyFile": otherKey}, "certFile"},
 		"no client":         {map[string]any{"url": mutualURL, "caFile": cert}, "certFile"},
-		"no TLS there":      {map[string]any{"url": plainURL, "tls": true}, "has no TLS"},
+		"no TLS there":      {map[string]any{"url": plainURL, "tls": true}, "does not support TLS"},
 	} {
 		t.Run(name, func(t *testing.T) { refusedWith(t, c.o, store.ErrNotApplied, c.want) })
 	}
 }
 
-// A client's certificate that is renewed while we run is the one that the next
-// connection shows.
+// TestRenewedCertificate checks that the next connection presents a client certificate that was
+// renewed at run time.
 func TestRenewedCertificate(t *testing.T) {
 	dir := t.TempDir()
 	cert, key := certtest.SelfSignedFiles(t, dir, "server")
@@ -73,7 +73,7 @@ func TestRenewedCertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	shown := make(chan string, 10) // by the client
+	shown := make(chan string, 10) // certificates that the client presented
 	secure := &tls.Config{
 		Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert,
 		VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
@@ -86,17 +86,17 @@ func TestRenewedCertificate(t *testing.T) {
 	b := open(t, map[string]any{"url": url, "caFile": cert, "certFile": clientCert, "keyFile": clientKey})
 	first := <-shown
 	certtest.SelfSignedFiles(t, dir, "client")
-	reconnected(t, b, func() {
+	awaitReconnect(t, b, func() {
 		if err := b.link.conn.ForceReconnect(); err != nil {
 			t.Fatal(err)
 		}
 	})
 	if <-shown == first {
-		t.Error("the certificate that was renewed is shown again")
+		t.Error("the client presented the old certificate after the renewal")
 	}
 }
 
-// asTLS is the URL of a server with TLS, which says nats:// or tls://.
+// asTLS replaces the scheme of a URL by tls.
 func asTLS(url string) string {
 	_, host, _ := strings.Cut(url, "://")
 	return "tls://" + host

@@ -14,8 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// TestHistorySize: the answer is cut to the size of the newest slot's claim, what
-// is stored to that and some slack, and other jobs' histories are left alone.
+// TestHistorySize checks that History returns at most the HistorySize of the newest claim, that the
+// stream is trimmed to that size plus some slack, and that other jobs are unaffected.
 func TestHistorySize(t *testing.T) {
 	b := open(t, options(t))
 	quiet := claimOf("quiet", noon)
@@ -23,7 +23,7 @@ func TestHistorySize(t *testing.T) {
 	mustClaim(t, b, quiet, store.VerdictWon)
 	// A new stream takes a moment until copying begins.
 	await.Within(t, "the server copies", 10*time.Second, func() bool {
-		slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.job("quiet"))
+		slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.jobFilter("quiet"))
 		return err == nil && len(slots) == 1
 	})
 	next := int64(0) // slot of the busy job
@@ -43,7 +43,7 @@ func TestHistorySize(t *testing.T) {
 		}
 		for i, a := range h {
 			if want := next - 1 - int64(i); a.Slot != noon+want {
-				t.Fatalf("place %d has slot %d; want %d", i, a.Slot-noon, want)
+				t.Fatalf("index %d has slot %d; want %d", i, a.Slot-noon, want)
 			}
 		}
 	}
@@ -51,12 +51,12 @@ func TestHistorySize(t *testing.T) {
 	newest(20)
 	kept := func(size int) {
 		t.Helper()
-		most := size + 2*slack(size) // twice, since what is being copied is not trimmed
-		// The trimmer rests after each trim, up to trimTimeout where a trim takes long. On
-		// a busy machine the last of a burst are copied after it was trimmed: later runs
-		// have them trimmed.
+		most := size + 2*trimSlack(size) // doubled, because messages that are still being copied are not trimmed
+		// The trimmer waits up to trimTimeout after a slow trim. On a busy machine the last
+		// messages of a burst are copied after the trim, so further runs are needed to trigger
+		// another.
 		await.Within(t, fmt.Sprintf("at most %d runs are stored", most), 3*trimTimeout, func() bool {
-			slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.job("busy"))
+			slots, err := b.api.subjects(t.Context(), b.settings.layout.history, b.settings.layout.jobFilter("busy"))
 			if err == nil && len(slots) >= 20 && len(slots) <= most {
 				return true
 			}
@@ -73,14 +73,14 @@ func TestHistorySize(t *testing.T) {
 	if h := history(t, b, "quiet"); len(h) != 1 {
 		t.Errorf("the quiet job has %+v", h)
 	}
-	// The memory is not the history.
+	// Trimming the history must not make a slot claimable again.
 	for slot := range next {
 		mustClaim(t, b, claimOf("busy", noon+slot), store.VerdictFinished)
 	}
 }
 
-// Pages name a place: they stay whole while runs come and go.
-func TestPages(t *testing.T) {
+// TestPagesAreStable checks that paging neither skips nor repeats runs while new runs are added.
+func TestPagesAreStable(t *testing.T) {
 	b := open(t, options(t))
 	claim := func(slot int64) {
 		q := claimOf("j", noon+slot)
@@ -113,7 +113,7 @@ func TestPages(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %d\nwant %d", got, want)
 	}
-	// A page beyond the size that is asked for now is empty.
+	// A page beyond the newest claim's HistorySize is empty.
 	short := claimOf("j", noon+5000)
 	short.HistorySize = 2
 	mustClaim(t, b, short, store.VerdictWon)
@@ -122,8 +122,8 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestTrimmer: a job that is granted runs is trimmed to its size, whatever became of trims
-// before, and no grant waits for one.
+// TestTrimmer checks that grants trigger trims to the job's size, even after failed trims, and
+// never wait for a trim.
 func TestTrimmer(t *testing.T) {
 	type trimJob struct {
 		name string
@@ -136,7 +136,7 @@ func TestTrimmer(t *testing.T) {
 	})
 	for _, job := range []trimJob{{"a", 5}, {"b", 500}, {"a", 7}} {
 		await.Within(t, fmt.Sprint(job), 10*time.Second, func() bool {
-			tr.granted(job.name, job.size)
+			tr.onGrant(job.name, job.size)
 			select {
 			case got := <-trims:
 				return got == job
@@ -146,13 +146,13 @@ func TestTrimmer(t *testing.T) {
 		})
 	}
 	tr.close()
-	for range 100 * slack(1) {
-		tr.granted("c", 1) // after the end: no one takes it, and nothing blocks
+	for range 100 * trimSlack(1) {
+		tr.onGrant("c", 1) // must not block after close
 	}
 }
 
-// The longest names and a long history: what the server lists of them is more than
-// a message may hold that a client sends.
+// TestLongHistory pages through a long history with the longest names, whose list of subjects
+// exceeds max_payload.
 func TestLongHistory(t *testing.T) {
 	o := options(t)
 	o["callTimeout"] = "30s"

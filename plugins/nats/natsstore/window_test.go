@@ -8,9 +8,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// inTime runs a test within a window of the store's memory, and again within one
-// twice as long if it says that the machine was too slow for that.
-func inTime(t *testing.T, window time.Duration, test func(*testing.T, time.Duration) bool) {
+// withGrowingWindow runs test with the given memory window, and doubles the window as long as test
+// returns false to report that the machine was too slow.
+func withGrowingWindow(t *testing.T, window time.Duration, test func(*testing.T, time.Duration) bool) {
 	t.Helper()
 	for w := window; !test(t, w); w *= 2 {
 		if w > 8*window {
@@ -20,32 +20,32 @@ func inTime(t *testing.T, window time.Duration, test func(*testing.T, time.Durat
 	}
 }
 
-// TestWindowEdges: a slot is taken for the whole window and is forgotten some time
-// after it, whatever the history size; the history does not forget it.
+// TestWindowEdges checks that a slot stays taken for the whole memory window regardless of the
+// history size, and can be claimed again some time after it.
 func TestWindowEdges(t *testing.T) {
 	t.Parallel()
-	inTime(t, 4*time.Second, windowEdges)
+	withGrowingWindow(t, 4*time.Second, windowEdges)
 }
 
 func windowEdges(t *testing.T, window time.Duration) bool {
 	o := options(t)
 	o["duplicateWindow"] = window.String()
 	a, b := open(t, o), open(t, o)
-	ask := func(slot int64) store.ClaimRequest {
+	newClaim := func(slot int64) store.ClaimRequest {
 		q := claimOf("j", noon+slot)
 		q.HistorySize = 1 // must not matter
 		return q
 	}
 	called := time.Now()
-	first := ask(0)
+	first := newClaim(0)
 	w := mustClaim(t, a, first, store.VerdictWon)
 	for slot := range int64(50) {
-		q := ask(1 + slot)
+		q := newClaim(1 + slot)
 		w := mustClaim(t, a, q, store.VerdictWon)
 		mustFinish(t, a, finishOf(q, w.Token, store.OutcomeSuccess), true)
 	}
 	time.Sleep(time.Until(called.Add(window - window/4)))
-	refused := b.ClaimBatch(t.Context(), []store.ClaimRequest{ask(0), ask(1), ask(50)})
+	refused := b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim(0), newClaim(1), newClaim(50)})
 	again, err := b.Claim(t.Context(), first)
 	if time.Since(called) > window {
 		return false
@@ -58,12 +58,12 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 	if err != nil || again != w {
 		t.Errorf("the winner again: %+v, %v; want %+v", again, err, w)
 	}
-	// It must not be for ever either, or Describe is wrong: the server drops what is
-	// too old when it looks for it.
+	// The slot must expire eventually, as Describe declares. The server removes expired messages
+	// only periodically.
 	var second store.ClaimAnswer
 	await.Within(t, "the slot is forgotten", window+30*time.Second, func() bool {
 		var err error
-		second, err = b.Claim(t.Context(), ask(0))
+		second, err = b.Claim(t.Context(), newClaim(0))
 		return err == nil && second.Verdict == store.VerdictWon
 	})
 	passed := time.Since(called)
@@ -77,25 +77,24 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 	return true
 }
 
-// A finish prolongs the memory of its slot, so that it is never shorter than the
-// window after the grant, and a run that is longer than the window can be
-// finished, once, by its winner, unless somebody else was granted the slot.
+// TestLongRuns checks that the winner can finish a run that outlasts the memory window, once,
+// unless the slot was granted again in the meantime. The finish starts a new window for the slot.
 func TestLongRuns(t *testing.T) {
 	t.Parallel()
 	o := options(t)
-	o["duplicateWindow"] = "3s" // and a second, for the last claim below
+	o["duplicateWindow"] = "3s" // plus a margin of 1 s; the last claim below must fall within it
 	a, b := open(t, o), open(t, o)
 	long, failed, taken := claimOf("j", noon), claimOf("j", noon+1), claimOf("j", noon+2)
 	wl, wf, wt := mustClaim(t, a, long, store.VerdictWon), mustClaim(t, a, failed, store.VerdictWon), mustClaim(t, a, taken, store.VerdictWon)
 	await.Within(t, "the claims stream has forgotten", 30*time.Second, func() bool {
-		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.job("j"))
+		slots, err := b.api.subjects(t.Context(), b.settings.layout.claims, b.settings.layout.jobFilter("j"))
 		return err == nil && len(slots) == 0
 	})
 	h := history(t, b, "j")
 	if len(h) != 3 || h[0].Token != wt.Token || h[1].Token != wf.Token || h[2].Token != wl.Token || h[2].Status != store.StatusRunning || h[2].StartedAt == 0 {
 		t.Fatalf("%+v", h)
 	}
-	// Somebody is granted a slot that was forgotten: the first runner's finish is lost.
+	// Another instance wins the expired slot, so the first instance's finish is not recorded.
 	next := claimOf("j", taken.Slot)
 	next.Instance = "b"
 	wn := mustClaim(t, b, next, store.VerdictWon)
@@ -118,6 +117,6 @@ func TestLongRuns(t *testing.T) {
 	if h[0].Instance != "b" || h[0].Token != wn.Token {
 		t.Errorf("%+v; want the second runner's", h[0])
 	}
-	// Finished is finished, for another window.
+	// The finish keeps the slot taken for another window.
 	mustClaim(t, b, claimOf("j", long.Slot), store.VerdictFinished)
 }

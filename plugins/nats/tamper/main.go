@@ -1,5 +1,5 @@
-// Command tamper changes a store of plugin nats past the plugin, for the conformance
-// suite: see tamper in package conformance/subject.
+// Command tamper modifies the streams of the nats plugin's claims strategy directly, bypassing the
+// plugin. The conformance suite runs it; see tamper in package conformance/subject.
 package main
 
 import (
@@ -23,7 +23,7 @@ func main() { tamper.Main(open) }
 
 type options struct{ URL, Namespace, StreamPrefix string }
 
-// streams are those of a namespace.
+// streams gives access to the two streams of a namespace.
 type streams struct {
 	conn  *nats.Conn
 	js    jetstream.JetStream
@@ -42,8 +42,8 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 
 func (s streams) Close() error { s.conn.Close(); return nil }
 
-// each calls f for the streams, claims first.
-func (s streams) each(ctx context.Context, f func(role string, x jetstream.Stream, c jetstream.StreamConfig) error) error {
+// forEachStream calls f for the claims stream and then for the history stream.
+func (s streams) forEachStream(ctx context.Context, f func(role string, x jetstream.Stream, c jetstream.StreamConfig) error) error {
 	for _, name := range s.names {
 		x, err := s.js.Stream(ctx, name)
 		if err != nil {
@@ -56,8 +56,8 @@ func (s streams) each(ctx context.Context, f func(role string, x jetstream.Strea
 	return nil
 }
 
-// last calls f for the last message of each subject of a stream, the oldest first.
-func last(ctx context.Context, x jetstream.Stream, f func(m *jetstream.RawStreamMsg) error) error {
+// forEachLastMessage calls f for the last message on each subject of a stream, oldest first.
+func forEachLastMessage(ctx context.Context, x jetstream.Stream, f func(m *jetstream.RawStreamMsg) error) error {
 	info, err := x.Info(ctx, jetstream.WithSubjectFilter(">"))
 	if err != nil {
 		return err
@@ -79,18 +79,18 @@ func last(ctx context.Context, x jetstream.Stream, f func(m *jetstream.RawStream
 	return nil
 }
 
-// Dump lists what the streams say of themselves, and what was said last of each slot.
+// Dump lists the configuration of each stream and the last message of each slot.
 func (s streams) Dump(ctx context.Context) (lines []string, err error) {
 	if err := s.awaitCopies(ctx); err != nil {
 		return nil, err
 	}
-	err = s.each(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
+	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
 		config, err := json.Marshal(c)
 		if err != nil {
 			return err
 		}
 		lines = append(lines, fmt.Sprintf("%s %s", role, config))
-		return last(ctx, x, func(m *jetstream.RawStreamMsg) error {
+		return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
 			lines = append(lines, fmt.Sprintf("%s %s %s", role, m.Subject, m.Data))
 			return nil
 		})
@@ -109,7 +109,7 @@ func (s streams) Clear(ctx context.Context) error {
 }
 
 func (s streams) Newer(ctx context.Context) error {
-	return s.each(ctx, func(_ string, _ jetstream.Stream, c jetstream.StreamConfig) error {
+	return s.forEachStream(ctx, func(_ string, _ jetstream.Stream, c jetstream.StreamConfig) error {
 		format, err := strconv.Atoi(c.Metadata["anarchon.format"])
 		if err != nil {
 			return err
@@ -120,13 +120,13 @@ func (s streams) Newer(ctx context.Context) error {
 	})
 }
 
-// Unknown makes the streams anew with a field more in each message and in the
-// metadata, as a later version would have written them. The messages keep their
-// sequences, by which tokens are told.
+// Unknown recreates the streams with an extra field in each message and in the metadata, as a later
+// version might write them. The messages keep their sequence numbers, because fencing tokens are
+// derived from them.
 func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
 	var made []jetstream.StreamConfig
 	var messages []*jetstream.RawStreamMsg
-	err = s.each(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
+	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, c jetstream.StreamConfig) error {
 		c.Metadata["later"] = "later " + role
 		lines = append(lines, `"later":"later `+role+`"`)
 		made = append(made, c)
@@ -153,32 +153,32 @@ func (s streams) Unknown(ctx context.Context) (lines []string, err error) {
 	for _, m := range messages {
 		field := fmt.Sprintf(`"later":"later %s"`, m.Subject)
 		lines = append(lines, field)
-		if err := s.say(ctx, m, append(m.Data[:len(m.Data)-1:len(m.Data)-1], ","+field+"}"...)); err != nil {
+		if err := s.republish(ctx, m, append(m.Data[:len(m.Data)-1:len(m.Data)-1], ","+field+"}"...)); err != nil {
 			return nil, err
 		}
 	}
 	return lines, s.awaitCopies(ctx)
 }
 
-// Damage says of one slot after the other what another program might: half a record,
-// none, another type.
+// Damage overwrites the record of each slot with invalid data, such as a truncated record, an empty
+// message or JSON of another type.
 func (s streams) Damage(ctx context.Context) (lines []string, err error) {
-	err = s.each(ctx, func(role string, x jetstream.Stream, _ jetstream.StreamConfig) error {
+	err = s.forEachStream(ctx, func(role string, x jetstream.Stream, _ jetstream.StreamConfig) error {
 		if role != "claims" {
-			return nil // the server copies it
+			return nil // the server copies the damage into the history stream
 		}
-		return last(ctx, x, func(m *jetstream.RawStreamMsg) error {
+		return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
 			damaged := [][]byte{m.Data[:len(m.Data)/2], {}, []byte("hello"), []byte("[1]"), []byte(`{"id":7}`)}[len(lines)%5]
 			lines = append(lines, fmt.Sprintf("%s %q", m.Subject, damaged))
-			return s.say(ctx, m, damaged)
+			return s.republish(ctx, m, damaged)
 		})
 	})
 	return lines, errors.Join(err, s.awaitCopies(ctx))
 }
 
-// say publishes something new to a slot's subject, with the headers of a message but
-// for those that the server judges.
-func (s streams) say(ctx context.Context, m *jetstream.RawStreamMsg, data []byte) error {
+// republish publishes data on the subject of m. It copies the headers of m, except those that make
+// the server reject or deduplicate a message.
+func (s streams) republish(ctx context.Context, m *jetstream.RawStreamMsg, data []byte) error {
 	header := nats.Header{}
 	for name, values := range m.Header {
 		if !slices.Contains([]string{jetstream.ExpectedLastSubjSeqHeader, jetstream.ExpectedStreamHeader, jetstream.MsgIDHeader}, name) {
@@ -189,13 +189,13 @@ func (s streams) say(ctx context.Context, m *jetstream.RawStreamMsg, data []byte
 	return err
 }
 
-// awaitCopies waits until the history has a message of each subject that is as new as
-// the claims'.
+// awaitCopies waits until the server has copied the last message on each subject from the claims
+// stream to the history stream.
 func (s streams) awaitCopies(ctx context.Context) error {
 	for {
 		bodies := map[string][]string{}
-		err := s.each(ctx, func(role string, x jetstream.Stream, _ jetstream.StreamConfig) error {
-			return last(ctx, x, func(m *jetstream.RawStreamMsg) error {
+		err := s.forEachStream(ctx, func(role string, x jetstream.Stream, _ jetstream.StreamConfig) error {
+			return forEachLastMessage(ctx, x, func(m *jetstream.RawStreamMsg) error {
 				bodies[role] = append(bodies[role], m.Subject+" "+string(m.Data))
 				return nil
 			})
@@ -205,7 +205,7 @@ func (s streams) awaitCopies(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the history does not get what the claims have: %w", ctx.Err())
+			return fmt.Errorf("wait for the history stream to catch up with the claims stream: %w", ctx.Err())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

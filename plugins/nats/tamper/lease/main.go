@@ -1,5 +1,5 @@
-// Command lease changes a store of plugin nats, strategy lease, past the plugin, for the
-// conformance suite: see tamper in package conformance/subject.
+// Command lease modifies the records of the nats plugin's lease strategy directly, bypassing the
+// plugin. The conformance suite runs it; see tamper in package conformance/subject.
 package main
 
 import (

@@ -11,9 +11,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestOnlyLooks: with create=false nothing is made and nothing changed, and what is there
-// can be looked at, whatever the options say of it.
-func TestOnlyLooks(t *testing.T) {
+// TestCreateFalseChangesNothing checks that create=false neither creates nor changes streams, and
+// can read streams that do not match the options.
+func TestCreateFalseChangesNothing(t *testing.T) {
 	js := admin(t, shared.URL(t))
 	o := options(t)
 	looking := func(change ...any) map[string]any {
@@ -30,7 +30,7 @@ func TestOnlyLooks(t *testing.T) {
 	refusedWith(t, looking(), store.ErrNotApplied, "create=false", claims)
 	for _, stream := range []string{claims, copies} {
 		if state := streamState(t, js, stream); !strings.Contains(state, "not found") {
-			t.Fatalf("a program that only looks made stream %s: %s", stream, state)
+			t.Fatalf("create=false created stream %s: %s", stream, state)
 		}
 	}
 
@@ -51,21 +51,22 @@ func TestOnlyLooks(t *testing.T) {
 		t.Errorf("with the service's own options: %q", d.Warnings)
 	}
 	if after := streamState(t, js, claims) + streamState(t, js, copies); after != before {
-		t.Errorf("looking changed the streams from\n%s\nto\n%s", before, after)
+		t.Errorf("reading changed the streams from\n%s\nto\n%s", before, after)
 	}
 }
 
-// looks is what docs/nats.md says that a user must be allowed to publish who only looks.
-var looks = []string{
+// readSubjects are the publish permissions that docs/nats.md lists for reading.
+var readSubjects = []string{
 	"$JS.API.STREAM.INFO.anarchon_default_claims", "$JS.API.STREAM.INFO.anarchon_default_history",
 	"$JS.API.STREAM.MSG.GET.anarchon_default_claims", "$JS.API.STREAM.MSG.GET.anarchon_default_history",
 }
 
-// TestRightsToLook: who may only read can look, and is told what he may not.
-func TestRightsToLook(t *testing.T) {
-	s := configured(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
+// TestReadOnlyUser checks that a read-only user can read, and gets a warning that names the missing
+// permission.
+func TestReadOnlyUser(t *testing.T) {
+	s := serverWithConfig(t, fmt.Sprintf(`jetstream: enabled, authorization: {users: [
 		{user: all, password: p}, {user: certifies, password: p, permissions: {publish: ["anarchon.>", "$JS.API.STREAM.>"], subscribe: "_INBOX.>"}},
-		{user: looks, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, strings.Join(looks, `", "`)))
+		{user: looks, password: p, permissions: {publish: ["%s"], subscribe: "_INBOX.>"}}]}`, strings.Join(readSubjects, `", "`)))
 	as := func(user string) map[string]any {
 		return map[string]any{"url": s.ClientURL(), "user": user, "password": "p"}
 	}
@@ -81,13 +82,13 @@ func TestRightsToLook(t *testing.T) {
 		t.Errorf("%q", d.Warnings)
 	}
 
-	// As certify does, in a namespace of its own, which it removes.
+	// Like certify, use a separate namespace and remove it afterwards.
 	o = as("certifies")
 	o["namespace"] = "default-certify"
 	b := open(t, o)
 	mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
-	edit(t, admin(t, strings.Replace(s.ClientURL(), "//", "//all:p@", 1)), b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = 3 * time.Minute })
-	for range 2 { // also if there is nothing
+	editStream(t, admin(t, strings.Replace(s.ClientURL(), "//", "//all:p@", 1)), b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = 3 * time.Minute })
+	for range 2 { // removing an empty namespace succeeds too
 		if err := newClaims(testEnv(t)).Remove(t.Context(), config(t, o)); err != nil {
 			t.Error(err)
 		}
@@ -96,8 +97,9 @@ func TestRightsToLook(t *testing.T) {
 	refusedWith(t, o, store.ErrNotApplied, "there is no stream")
 }
 
-// TestRemovesItsOwn: a stream of another program is left alone, and named.
-func TestRemovesItsOwn(t *testing.T) {
+// TestRemoveKeepsOtherStreams checks that Remove leaves another program's stream alone and names it
+// in the error.
+func TestRemoveKeepsOtherStreams(t *testing.T) {
 	o := options(t)
 	claims, _ := StreamNames("anarchon", o["namespace"].(string))
 	js := admin(t, shared.URL(t))
@@ -113,9 +115,9 @@ func TestRemovesItsOwn(t *testing.T) {
 	}
 }
 
-// TestAccountFillsUp: an account that is nearly full grants nothing soon, and is warned of.
+// TestAccountFillsUp checks the warning about an account whose storage is nearly full.
 func TestAccountFillsUp(t *testing.T) {
-	s := configured(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
+	s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 1000000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
 	o := map[string]any{"url": s.ClientURL(), "user": "u", "password": "p"}
 	said := func() string {
 		d, err := open(t, o).Describe(t.Context())
@@ -139,10 +141,11 @@ func TestAccountFillsUp(t *testing.T) {
 	}
 }
 
-// TestLeaseInAFullAccount: nothing is granted, and the error says why; nothing is forgotten either.
+// TestLeaseInAFullAccount checks that claims fail with an error that names the account's limit, and
+// that existing runs are kept.
 func TestLeaseInAFullAccount(t *testing.T) {
-	s := configured(t, `accounts: {A: {jetstream: {max_file: 20000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
-	b := openAny(t, leased(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "callTimeout": "10s"}))
+	s := serverWithConfig(t, `accounts: {A: {jetstream: {max_file: 20000, max_mem: 0}, users: [{user: u, password: p}]}}, jetstream: enabled`)
+	b := openAny(t, withLease(map[string]any{"url": s.ClientURL(), "user": "u", "password": "p", "callTimeout": "10s"}))
 	var err error
 	for n := 0; err == nil && n < 1000; n++ {
 		_, err = b.Claim(t.Context(), claimOf(fmt.Sprint("job-", n), time.Now().UnixMilli()))

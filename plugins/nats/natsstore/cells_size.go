@@ -4,25 +4,25 @@ import records "github.com/anarchon-go/anarchon/storekit/record"
 
 var _ records.SizeLimiter = (*cells)(nil)
 
-// headerRoom is reserved for the headers of a conditional publish, which count towards the size
+// headerOverhead is reserved for the headers of a conditional publish, which count towards the size
 // of a message. It excludes the stream's name, which one of the headers contains.
-const headerRoom = 96
+const headerOverhead = 96
 
-// envelopeRoom is reserved for the subject and the other fields of the response to a read.
-const envelopeRoom = 2 << 10
+// envelopeOverhead is reserved for the subject and the other fields of the response to a read.
+const envelopeOverhead = 2 << 10
 
-// MaxRecordSize returns the room for a record in one message, which both the server's
-// max_payload and the stream's max_msg_size limit.
+// MaxRecordSize returns the size in bytes of the largest record that fits in one message. Both the
+// server's max_payload and the stream's max_msg_size limit it.
 func (c *cells) MaxRecordSize() int {
 	conn, _ := c.link.current()
 	limit := conn.MaxPayload()
 	if !c.isLocal() {
 		// The response to a read has the record in base64, and a leaf node closes its link if
 		// that response exceeds max_payload.
-		limit = (limit - envelopeRoom) / 4 * 3
+		limit = (limit - envelopeOverhead) / 4 * 3
 	}
 	if size := c.maxMsgSize.Load(); size > 0 {
 		limit = min(limit, int64(size))
 	}
-	return max(0, int(limit)-headerRoom-len(c.stream))
+	return max(0, int(limit)-headerOverhead-len(c.stream))
 }

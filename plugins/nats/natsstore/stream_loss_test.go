@@ -16,9 +16,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// Streams that an operator removes under our hands, or that a server comes back
-// without: the next verb but one makes them anew, loudly, and tokens rise, also
-// those of an instance that noticed nothing.
+// TestStreamsRemoved deletes the streams at run time. The next operation fails, the one after it
+// recreates the streams, and tokens keep rising, also for an instance that did not notice the
+// deletion.
 func TestStreamsRemoved(t *testing.T) {
 	js := admin(t, shared.URL(t))
 	o := options(t)
@@ -37,7 +37,8 @@ func TestStreamsRemoved(t *testing.T) {
 			}
 		}
 	}
-	// Each verb that meets it says so, changes nothing, and the next one is served.
+	// Each kind of operation reports the missing stream as not applied, and the next operation
+	// succeeds.
 	for name, verb := range map[string]func() error{
 		"claim": func() error {
 			_, err := a.Claim(t.Context(), claimOf("j", noon))
@@ -61,7 +62,7 @@ func TestStreamsRemoved(t *testing.T) {
 			t.Errorf("%s: token %d after %d", name, w.Token, last.Token)
 		}
 		last = w
-		// b has noticed nothing, and can't be granted an old token.
+		// b still uses the old era, and must not be granted an old token.
 		_, err := b.Claim(t.Context(), claimOf("j", noon+1))
 		if !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("%s: a claim of an instance that noticed nothing: %v", name, err)
@@ -73,7 +74,7 @@ func TestStreamsRemoved(t *testing.T) {
 		}
 		last = w
 	}
-	// The history alone is filled again from what is remembered.
+	// If only the history stream is deleted, it is refilled from the claims stream.
 	if err := js.DeleteStream(t.Context(), l.history); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +84,8 @@ func TestStreamsRemoved(t *testing.T) {
 	if h := history(t, a, "j"); len(h) != 2 || h[0].Token != last.Token {
 		t.Errorf("%+v", h)
 	}
-	// The claims alone can't be: the server would not copy the first of the new ones.
+	// The claims stream is not recreated alone, because the server would not copy its first
+	// messages.
 	if err := js.DeleteStream(t.Context(), l.claims); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +109,7 @@ func TestMemoryIsLost(t *testing.T) {
 	b := open(t, o)
 	first := mustClaim(t, b, claimOf("j", noon), store.VerdictWon)
 	so.Port = s.Addr().(*net.TCPAddr).Port
-	reconnected(t, b, func() {
+	awaitReconnect(t, b, func() {
 		s.Shutdown()
 		s.WaitForShutdown()
 		ownServer(t, so)
@@ -118,8 +120,8 @@ func TestMemoryIsLost(t *testing.T) {
 	}
 }
 
-// Another stream that takes our subjects is not ours: its acknowledgement is no
-// grant.
+// TestSubjectsTakenOver checks that an acknowledgement from another stream that has taken over the
+// subjects does not count as a grant.
 func TestSubjectsTakenOver(t *testing.T) {
 	fakes := ownServer(t, &server.Options{JetStream: true})
 	js := admin(t, fakes.ClientURL())
@@ -140,22 +142,22 @@ func TestSubjectsTakenOver(t *testing.T) {
 	if err == nil || errors.Is(err, store.ErrInvalid) {
 		t.Errorf("%v", err)
 	}
-	// It is noticed, and not worked around.
+	// The next claim must fail too.
 	_, err = b.Claim(t.Context(), claimOf("j", noon))
 	if !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("%v", err)
 	}
 }
 
-// TestUnknownFields: what a newer version wrote into a record is still there after
-// this version ran every verb on it.
+// TestUnknownFields checks that fields written by a newer version survive every operation of this
+// version.
 func TestUnknownFields(t *testing.T) {
 	o := options(t)
 	b := open(t, o)
 	q := claimOf("j", noon)
 	r := claimRecord(&q)
-	r.all = map[string]json.RawMessage{"priority": json.RawMessage(`{"level":9007199254740993}`), "note": json.RawMessage(`"kept"`)}
-	p := b.publish(t.Context(), []request{conditional(b.settings.layout.slot(eraOf(b), "j", noon), 0, b.settings.layout.claims, r.encode())})[0]
+	r.rawFields = map[string]json.RawMessage{"priority": json.RawMessage(`{"level":9007199254740993}`), "note": json.RawMessage(`"kept"`)}
+	p := b.publish(t.Context(), []request{conditionalPublish(b.settings.layout.slotSubject(eraOf(b), "j", noon), 0, b.settings.layout.claims, r.encode())})[0]
 	if p.err != nil || p.refusal != nil {
 		t.Fatalf("%+v", p)
 	}
@@ -168,20 +170,20 @@ func TestUnknownFields(t *testing.T) {
 	f.Error = "why"
 	mustFinish(t, b, f, true)
 	for _, stream := range []string{b.settings.layout.claims, b.settings.layout.history} {
-		var last found
+		var last lookupResult
 		await.Within(t, "the outcome is in "+stream, 10*time.Second, func() bool {
-			last = b.api.last(t.Context(), []find{{stream, b.settings.layout.slot(eraOf(b), "j", noon)}})[0]
-			return last.err == nil && last.stored != nil && last.Status == store.StatusFailed
+			last = b.api.lastMessages(t.Context(), []lookup{{stream, b.settings.layout.slotSubject(eraOf(b), "j", noon)}})[0]
+			return last.err == nil && last.storedRecord != nil && last.Status == store.StatusFailed
 		})
-		if got := string(last.all["priority"]) + string(last.all["note"]); got != `{"level":9007199254740993}"kept"` {
+		if got := string(last.rawFields["priority"]) + string(last.rawFields["note"]); got != `{"level":9007199254740993}"kept"` {
 			t.Errorf("stream %s keeps %s", stream, got)
 		}
 	}
 }
 
-// TestPaused: a server that hangs makes a claim unknown within the call's time, and
-// when it goes on the same claim id finds out.
-func TestPaused(t *testing.T) {
+// TestPausedServer checks that a claim on a frozen server fails as unknown within callTimeout, and
+// that a retry with the same claim id learns the outcome after the server resumes.
+func TestPausedServer(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a container")
 	}

@@ -19,11 +19,11 @@ func TestFullRecordCanFinish(t *testing.T) {
 	for setting, maxPayload := range map[string]int32{"max_payload": minMessageSize, "max_msg_size": 1 << 20} {
 		t.Run(setting, func(t *testing.T) {
 			s := ownServer(t, &server.Options{JetStream: true, StoreDir: t.TempDir(), MaxPayload: maxPayload})
-			b := openAny(t, leased(map[string]any{"url": s.ClientURL(), "namespace": "full", "callTimeout": "30s"}))
+			b := openAny(t, withLease(map[string]any{"url": s.ClientURL(), "namespace": "full", "callTimeout": "30s"}))
 			if setting == "max_msg_size" {
-				edit(t, admin(t, s.ClientURL()), "anarchon_full_lease", func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
+				editStream(t, admin(t, s.ClientURL()), "anarchon_full_lease", func(c *jetstream.StreamConfig) { c.MaxMsgSize = minMessageSize })
 			}
-			q := due("j", "a")
+			q := dueClaim("j", "a")
 			q.Overlap, q.Lease, q.MaxLate = store.OverlapAllow, store.MaxLease, store.MaxBound
 			var runs []store.FinishRequest
 			for ; ; q.Slot++ {
@@ -50,7 +50,7 @@ func TestFullRecordCanFinish(t *testing.T) {
 					t.Fatalf("finish %d of %d = %+v; want recorded", i+1, len(runs), r)
 				}
 			}
-			asks(t, b, q, store.VerdictWon)
+			mustClaimAny(t, b, q, store.VerdictWon)
 		})
 	}
 }
