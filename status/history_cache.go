@@ -10,116 +10,121 @@ import (
 )
 
 const (
-	// mostPasts is how many jobs' runs are read in a second, at most; what is left comes with
-	// the next look of the page.
-	mostPasts = 60
-	// atOnce is how many of them are read side by side.
-	atOnce = 8
-	// keptPasts is how many are kept: those of the pages that people have open, and some.
-	keptPasts = 1000
+	// maxHistoryReads limits how many job histories are read per second. The rest are read when the
+	// page next refreshes.
+	maxHistoryReads = 60
+	// historyConcurrency is how many histories one request reads concurrently.
+	historyConcurrency = 8
+	// maxCachedHistories is the cache size at which eviction starts. It leaves room for all pages
+	// that are likely to be open.
+	maxCachedHistories = 1000
 )
 
-// past is what the store said of one job.
-type past struct {
-	used time.Time // with pasts locked
+// historyEntry is the cache entry of one job.
+type historyEntry struct {
+	lastUsed time.Time // guarded by historyCache.mu
 
-	mu sync.Mutex // held while the store is asked
-	known
-	tried  time.Time // when it was asked last for all, and
-	failed error     // what came of it
+	mu sync.Mutex // held during store calls
+	jobSnapshot
+	lastAttempt time.Time // time of the last call to readAll
+	lastErr     error     // result of that call
 }
 
-// known is what a past holds. What it points to is never changed.
-type known struct {
-	state    store.JobState
-	attempts []store.Attempt // newest first
-	depth    int             // so many were asked for
-	listed   time.Time       // when they were read
-	of       store.JobState  // as it was then; its Job is empty if they were never read
+// jobSnapshot is the cached data of a job. The slices that it refers to are never modified.
+type jobSnapshot struct {
+	state          store.JobState
+	attempts       []store.Attempt // newest first
+	depth          int             // how many attempts were requested
+	attemptsReadAt time.Time       // when attempts was read
+	attemptsState  store.JobState  // the job's state at that time; Job is empty if attempts was never read
 
 	running []store.UnfinishedRun
-	now     int64     // of the store
-	read    time.Time // all of it, for the job's own page; zero if never
+	now     int64     // the store's time at readAt
+	readAt  time.Time // when the whole snapshot was last read for the job page; zero if never
 }
 
-// pasts keeps the runs of the jobs that are looked at.
-type pasts struct {
+// historyCache caches the histories of recently viewed jobs and rate-limits reading them.
+type historyCache struct {
 	store store.Store
 
-	mu    sync.Mutex
-	jobs  map[string]*past
-	since time.Time // of the second in which
-	spent int       // so many were read
+	mu          sync.Mutex
+	jobs        map[string]*historyEntry
+	windowStart time.Time // start of the current one-second rate-limit window
+	windowReads int       // reads requested in that window
 }
 
-func newPasts(s store.Store) *pasts { return &pasts{store: s, jobs: map[string]*past{}} }
+func newHistoryCache(s store.Store) *historyCache {
+	return &historyCache{store: s, jobs: map[string]*historyEntry{}}
+}
 
-func (p *pasts) of(job string) *past {
+func (p *historyCache) entry(job string) *historyEntry {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	one := p.jobs[job]
 	if one == nil {
-		if len(p.jobs) >= keptPasts {
+		if len(p.jobs) >= maxCachedHistories {
 			for name, other := range p.jobs {
-				if time.Since(other.used) > 10*pace || len(p.jobs) >= 2*keptPasts {
+				if time.Since(other.lastUsed) > 10*refreshInterval || len(p.jobs) >= 2*maxCachedHistories {
 					delete(p.jobs, name)
 				}
 			}
 		}
-		one = &past{}
+		one = &historyEntry{}
 		p.jobs[job] = one
 	}
-	one.used = time.Now()
+	one.lastUsed = time.Now()
 	return one
 }
 
-// forget lets the next look at a job's own page ask the store: somebody has changed something.
-func (p *pasts) forget(job string) {
-	one := p.of(job)
+// invalidate makes the next request for a job's page read the store. It is called after an action
+// changes the job.
+func (p *historyCache) invalidate(job string) {
+	one := p.entry(job)
 	one.mu.Lock()
 	defer one.mu.Unlock()
-	one.tried = time.Time{}
+	one.lastAttempt = time.Time{}
 }
 
-// may counts a reading; it is false if this second has had enough of them.
-func (p *pasts) may() bool {
+// allowRead counts a read and reports whether it is within the rate limit.
+func (p *historyCache) allowRead() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now := time.Now(); now.Sub(p.since) >= pace {
-		p.since, p.spent = now, 0
+	if now := time.Now(); now.Sub(p.windowStart) >= refreshInterval {
+		p.windowStart, p.windowReads = now, 0
 	}
-	p.spent++
-	return p.spent <= mostPasts
+	p.windowReads++
+	return p.windowReads <= maxHistoryReads
 }
 
-// fits reports whether the attempts are as deep as asked for, and the job's newest run is as
-// it was. What else history holds changes no more, or is a run beside others, which the job's
-// own page shows.
-func (k *known) fits(j *store.JobState, depth int) bool {
-	a, b := &k.of, j
+// isCurrent reports whether the cached attempts are deep enough and the job's newest run is
+// unchanged. Older history entries change only if runs overlap, and readAll handles that case for
+// the job page.
+func (k *jobSnapshot) isCurrent(j *store.JobState, depth int) bool {
+	a, b := &k.attemptsState, j
 	return a.Job != "" && k.depth >= depth && a.Newest == b.Newest &&
 		a.Last.Attempt == b.Last.Attempt && a.Last.Status == b.Last.Status && a.Last.EndedAt == b.Last.EndedAt
 }
 
-// strips returns the last attempts of jobs, as far as they are known within a moment.
-func (p *pasts) strips(ctx context.Context, jobs []*store.JobState, depth int) map[string][]store.Attempt {
+// recentAttempts returns the recent attempts of the jobs. It waits at most refreshWait and omits
+// jobs whose reads take longer.
+func (p *historyCache) recentAttempts(ctx context.Context, jobs []*store.JobState, depth int) map[string][]store.Attempt {
 	var (
 		mu    sync.Mutex
 		found = make(map[string][]store.Attempt, len(jobs))
 		all   sync.WaitGroup
-		turns = make(chan struct{}, atOnce)
+		turns = make(chan struct{}, historyConcurrency)
 	)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 	for _, j := range jobs {
 		all.Go(func() {
 			turns <- struct{}{}
 			defer func() { <-turns }()
-			one := p.of(j.Job)
+			one := p.entry(j.Job)
 			one.mu.Lock()
 			defer one.mu.Unlock()
-			old := !j.Granted && time.Since(one.listed) >= pace // nothing else tells if there is a newer run
-			if (old || !one.fits(j, depth)) && p.may() {
-				_ = guarded(func() error { return one.readAttempts(ctx, p.store, j, depth) }) // the look at the jobs tells what is wrong with the store
+			old := !j.Granted && time.Since(one.attemptsReadAt) >= refreshInterval // without a job state, only rereading reveals a newer run
+			if (old || !one.isCurrent(j, depth)) && p.allowRead() {
+				_ = safeCall(func() error { return one.readAttempts(ctx, p.store, j, depth) }) // jobsCache already reports store errors
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -132,56 +137,56 @@ func (p *pasts) strips(ctx context.Context, jobs []*store.JobState, depth int) m
 	go func() { all.Wait(); cancel(); close(done) }()
 	select {
 	case <-done:
-	case <-time.After(glance):
+	case <-time.After(refreshWait):
 	}
 	mu.Lock()
 	defer mu.Unlock()
 	now := found
-	found = nil // what comes later is for the next one who looks
+	found = nil // later results only fill the cache for the next request
 	return now
 }
 
-func (k *known) readAttempts(ctx context.Context, s store.Store, j *store.JobState, depth int) error {
+func (k *jobSnapshot) readAttempts(ctx context.Context, s store.Store, j *store.JobState, depth int) error {
 	attempts, err := overview.History(ctx, s, j.Job, depth)
 	if err != nil {
 		return err
 	}
-	k.attempts, k.depth, k.of, k.listed = attempts, depth, *j, time.Now()
+	k.attempts, k.depth, k.attemptsState, k.attemptsReadAt = attempts, depth, *j, time.Now()
 	return nil
 }
 
-// story returns all that the store knows of one job; it is asked at most once a second. With
-// an error comes what was known before.
-func (p *pasts) story(ctx context.Context, job string, d store.Description, depth int) (known, error) {
-	one := p.of(job)
+// snapshot returns all stored data of one job, reading the store at most once per second. On error
+// it also returns the previous snapshot.
+func (p *historyCache) snapshot(ctx context.Context, job string, d store.Description, depth int) (jobSnapshot, error) {
+	one := p.entry(job)
 	one.mu.Lock()
 	defer one.mu.Unlock()
-	deep := !d.History || one.depth >= depth || one.failed != nil
-	if deep && time.Since(one.tried) < pace {
-		return one.known, one.failed
+	deep := !d.History || one.depth >= depth || one.lastErr != nil
+	if deep && time.Since(one.lastAttempt) < refreshInterval {
+		return one.jobSnapshot, one.lastErr
 	}
-	for !p.may() {
+	for !p.allowRead() {
 		select {
 		case <-ctx.Done():
-			return one.known, context.Cause(ctx)
-		case <-time.After(pace / 4):
+			return one.jobSnapshot, context.Cause(ctx)
+		case <-time.After(refreshInterval / 4):
 		}
 	}
-	bounded, cancel := context.WithTimeout(ctx, patience)
+	bounded, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	err := guarded(func() error { return one.readAll(bounded, p.store, job, d, depth) })
-	if ctx.Err() == nil { // who has gone says nothing of the store
-		one.tried, one.failed = time.Now(), err
+	err := safeCall(func() error { return one.readAll(bounded, p.store, job, d, depth) })
+	if ctx.Err() == nil { // a canceled request is not a store failure, so do not cache it
+		one.lastAttempt, one.lastErr = time.Now(), err
 	}
-	return one.known, err
+	return one.jobSnapshot, err
 }
 
-func (k *known) readAll(ctx context.Context, s store.Store, job string, d store.Description, depth int) error {
+func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d store.Description, depth int) error {
 	state, now, err := overview.State(ctx, s, job)
 	if err != nil {
 		return err
 	}
-	untold := state.Job == ""
+	noState := state.Job == ""
 	state.Job = job
 	var running []store.UnfinishedRun
 	if d.Kind == store.KindLease {
@@ -189,12 +194,13 @@ func (k *known) readAll(ctx context.Context, s store.Store, job string, d store.
 			return err
 		}
 	}
-	// An older run may have ended beside the newest one: that is seen by what is unfinished.
-	if d.History && (!k.fits(&state, depth) || len(running) > 0 || len(k.running) > 0 || untold) {
+	// An older, overlapping run can end without changing the job's state, so reread the history
+	// while there are, or just were, unfinished runs.
+	if d.History && (!k.isCurrent(&state, depth) || len(running) > 0 || len(k.running) > 0 || noState) {
 		if err := k.readAttempts(ctx, s, &state, depth); err != nil {
 			return err
 		}
 	}
-	k.state, k.running, k.now, k.read = state, running, now, time.Now()
+	k.state, k.running, k.now, k.readAt = state, running, now, time.Now()
 	return nil
 }

@@ -12,65 +12,66 @@ import (
 )
 
 const (
-	// pace is how often the store is looked at, at most, however many people look at the page.
-	pace = time.Second
-	// mostJobs is how many jobs a look asks for, once all are known.
-	mostJobs = 1000
-	// patience bounds a call to the store.
-	patience = 10 * time.Second
-	// patienceForAll bounds what changes all jobs.
-	patienceForAll = time.Minute
-	// glance is how long somebody waits for a new look who can be shown the one before.
-	glance = 250 * time.Millisecond
+	// refreshInterval is the minimum time between store refreshes, regardless of the number of
+	// visitors.
+	refreshInterval = time.Second
+	// maxJobsPerRefresh limits how many jobs one refresh reads after the initial full scan.
+	maxJobsPerRefresh = 1000
+	// storeTimeout bounds a call to the store.
+	storeTimeout = 10 * time.Second
+	// allJobsTimeout bounds an action on all jobs.
+	allJobsTimeout = time.Minute
+	// refreshWait is how long a request waits for a refresh when cached data is available.
+	refreshWait = 250 * time.Millisecond
 )
 
-// watcher keeps what a store says of its jobs, as fresh as somebody looks at it. It asks
-// for all jobs once, and then at each look for those that may have changed, or for the next
-// part of all.
-type watcher struct {
+// jobsCache caches the state of all jobs and refreshes it on demand. The first refresh reads all
+// jobs. Each later refresh reads either the jobs that may have changed or the next page of a full
+// scan.
+type jobsCache struct {
 	store store.Store
 
-	mu      sync.Mutex
-	jobs    map[string]store.JobState
-	round   map[string]bool // the jobs of the round of all that is under way
-	page    string          // where it goes on
-	whole   bool            // all jobs were asked for once
-	turn    int
-	seen    look
-	begun   time.Time     // the last look
-	looking chan struct{} // closed when the look that is under way has ended; nil if there is none
+	mu           sync.Mutex
+	jobs         map[string]store.JobState
+	scanned      map[string]bool // jobs seen so far in the current full scan
+	page         string          // page token at which the scan continues
+	scanComplete bool            // at least one full scan has completed
+	refreshCount int
+	result       refreshResult
+	lastStart    time.Time     // when the last refresh started
+	refreshing   chan struct{} // closed when the refresh in progress ends; nil if there is none
 }
 
-// look is what one look at the store found.
-type look struct {
+// refreshResult describes the store as of the last refresh.
+type refreshResult struct {
 	desc    store.Description // zero until the store has described itself
-	at      time.Time         // of this machine, when the store answered last; zero if it never did
+	at      time.Time         // local time of the last successful refresh; zero if there was none
 	skew    time.Duration
-	changes int   // rises when the jobs may have changed
-	err     error // of the last look: then what is known is older
+	version int   // incremented whenever the jobs may have changed
+	err     error // error of the last refresh; if set, the cached data is stale
 }
 
-// clock is the store's now, as far as it is known.
-func (l look) clock(now time.Time) int64 { return now.Add(l.skew).UnixMilli() }
+// clock converts a local time to the store's estimated time in Unix milliseconds.
+func (l refreshResult) clock(now time.Time) int64 { return now.Add(l.skew).UnixMilli() }
 
-func newWatcher(s store.Store) *watcher {
-	return &watcher{store: s, jobs: map[string]store.JobState{}, round: map[string]bool{}}
+func newJobsCache(s store.Store) *jobsCache {
+	return &jobsCache{store: s, jobs: map[string]store.JobState{}, scanned: map[string]bool{}}
 }
 
-// fresh lets a look begin if it is time for one, and waits for it: only a moment if there
-// is something to show. due names jobs that may have changed since they were read.
-func (w *watcher) fresh(ctx context.Context, due func() []string) look {
+// refreshIfDue starts a refresh if refreshInterval has passed, and waits for it, but only briefly
+// if cached data is available. due returns the jobs that may have changed since they were read.
+func (w *jobsCache) refreshIfDue(ctx context.Context, due func() []string) refreshResult {
 	w.mu.Lock()
-	if w.looking == nil && time.Since(w.begun) >= pace {
-		w.begun, w.looking = time.Now(), make(chan struct{})
-		if w.turn++; !w.whole || len(w.jobs) <= mostJobs || w.turn%2 != 0 {
+	if w.refreshing == nil && time.Since(w.lastStart) >= refreshInterval {
+		w.lastStart, w.refreshing = time.Now(), make(chan struct{})
+		if w.refreshCount++; !w.scanComplete || len(w.jobs) <= maxJobsPerRefresh || w.refreshCount%2 != 0 {
 			due = func() []string { return nil }
 		}
-		go w.look(context.WithoutCancel(ctx), w.looking, due)
+		go w.refresh(context.WithoutCancel(ctx), w.refreshing, due)
 	}
-	looking, wait := w.looking, glance
-	if !w.whole {
-		wait = patience
+	looking, wait := w.refreshing, refreshWait
+	if !w.scanComplete {
+		wait = storeTimeout
 	}
 	w.mu.Unlock()
 	if looking != nil {
@@ -82,93 +83,95 @@ func (w *watcher) fresh(ctx context.Context, due func() []string) look {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.seen
+	return w.result
 }
 
-// again lets the next look begin at once: somebody has changed something through the page.
-func (w *watcher) again() {
+// invalidate lets the next request start a refresh immediately. It is called after an action
+// changes a job.
+func (w *jobsCache) invalidate() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.begun = time.Time{}
+	w.lastStart = time.Time{}
 }
 
-func (w *watcher) look(ctx context.Context, done chan struct{}, due func() []string) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (w *jobsCache) refresh(ctx context.Context, done chan struct{}, due func() []string) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	err := guarded(func() error { return w.read(ctx, due()) })
+	err := safeCall(func() error { return w.read(ctx, due()) })
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seen.err = err
+	w.result.err = err
 	if err == nil {
-		w.seen.at = time.Now()
+		w.result.at = time.Now()
 	}
-	w.looking = nil
+	w.refreshing = nil
 	close(done)
 }
 
-// read asks the store once; for all jobs the first time.
-func (w *watcher) read(ctx context.Context, names []string) error {
-	if w.seen.desc.Kind == 0 {
+// read reads the named jobs or the next page of the scan. Until the first scan is complete, it
+// reads all pages.
+func (w *jobsCache) read(ctx context.Context, names []string) error {
+	if w.result.desc.Kind == 0 {
 		d, err := w.store.Describe(ctx)
 		if err != nil {
 			return err
 		}
 		w.mu.Lock()
-		w.seen.desc = d
+		w.result.desc = d
 		w.mu.Unlock()
 	}
 	for {
-		req := store.JobsRequest{Jobs: names, Limit: mostJobs, Page: w.page}
+		req := store.JobsRequest{Jobs: names, Limit: maxJobsPerRefresh, Page: w.page}
 		if len(names) > 0 {
 			req.Limit, req.Page = 0, ""
 		}
 		sent := time.Now()
 		ans, err := store.Jobs(ctx, w.store, req)
 		if err != nil {
-			w.page = "" // a page may be one that the store does not know any more
+			w.page = "" // restart the scan, because the page token may have expired
 			return err
 		}
-		if err := w.keep(ans, len(names) > 0, sent, time.Now()); err != nil {
+		if err := w.merge(ans, len(names) > 0, sent, time.Now()); err != nil {
 			return err
 		}
-		if w.whole {
+		if w.scanComplete {
 			return nil
 		}
 	}
 }
 
-// keep takes an answer in.
-func (w *watcher) keep(ans store.JobsAnswer, named bool, sent, got time.Time) error {
+// merge adds a response to the cache and advances the scan.
+func (w *jobsCache) merge(ans store.JobsAnswer, named bool, sent, got time.Time) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.seen.skew = 0
+	w.result.skew = 0
 	if ans.Now != 0 {
-		w.seen.skew = time.UnixMilli(ans.Now).Sub(sent.Add(got.Sub(sent) / 2))
+		w.result.skew = time.UnixMilli(ans.Now).Sub(sent.Add(got.Sub(sent) / 2))
 	}
-	w.seen.changes++
+	w.result.version++
 	for _, j := range ans.Jobs {
 		w.jobs[j.Job] = j
-		w.round[j.Job] = true
+		w.scanned[j.Job] = true
 	}
 	if named {
 		return nil
 	}
 	if ans.Next != "" {
 		if ans.Next == w.page {
-			return fmt.Errorf("the plugin says that page %q follows itself; report it to its author", ans.Next)
+			return fmt.Errorf("the plugin returned page token %q as its own successor; report this to the plugin's author", ans.Next)
 		}
 		w.page = ans.Next
 		return nil
 	}
-	maps.DeleteFunc(w.jobs, func(name string, _ store.JobState) bool { return !w.round[name] }) // the store has forgotten them
-	w.page, w.whole = "", true
-	clear(w.round)
+	maps.DeleteFunc(w.jobs, func(name string, _ store.JobState) bool { return !w.scanned[name] }) // drop jobs that are no longer in the store
+	w.page, w.scanComplete = "", true
+	clear(w.scanned)
 	return nil
 }
 
-// guarded keeps a store that panics from ending the service: net/http looks after the
-// goroutine of a request alone.
-func guarded(do func() error) (err error) {
+// safeCall converts a panic in the store to an error. net/http recovers only panics in a request's
+// own goroutine, so a panic in a background read would crash the service.
+func safeCall(do func() error) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			err = errors.Join(err, fmt.Errorf("the store panicked: %v", v))

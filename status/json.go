@@ -7,31 +7,31 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// jobJSON is a job as `anarchon runs -overview -json` has it, and what this page adds.
+// jobJSON is a job in the format of `anarchon runs -overview -json`, with two more fields.
 type jobJSON struct {
 	overview.JobJSON
 	State string `json:"state"`
-	Look  string `json:"look"` // why somebody should look at it; empty if all is well
+	Look  string `json:"look"` // why the job needs attention; empty if it does not
 }
 
 func jsonOfRow(r *row) jobJSON { return jobJSON{r.JSON(), r.State, r.Why} }
 
-// storeJSON says how the store is.
+// storeJSON describes the store's health.
 type storeJSON struct {
 	Product     string   `json:"product"`
 	Error       string   `json:"error"`
 	Now         string   `json:"now"`
-	SkewSeconds float64  `json:"clockAheadSeconds"` // of this machine's
+	SkewSeconds float64  `json:"clockAheadSeconds"` // how far the store's clock is ahead of this machine's
 	Warnings    []string `json:"warnings"`
 }
 
-func jsonOfStore(p *page, l look) storeJSON {
+func jsonOfStore(p *page, l refreshResult) storeJSON {
 	s := storeJSON{p.Store.Product, p.Store.Error, store.Time(p.Now).Format(time.RFC3339Nano), l.skew.Seconds(), []string{}}
 	s.Warnings = append(s.Warnings, p.Store.Warnings...)
 	return s
 }
 
-func jsonOfList(p *page, l look, rows []*row) any {
+func jsonOfList(p *page, l refreshResult, rows []*row) any {
 	jobs := make([]jobJSON, len(rows))
 	for i, r := range rows {
 		jobs[i] = jsonOfRow(r)
@@ -42,7 +42,7 @@ func jsonOfList(p *page, l look, rows []*row) any {
 	}{jsonOfStore(p, l), jobs}
 }
 
-// slotJSON is what became of a slot, or of a row of slots that nobody ran.
+// slotJSON is the outcome of one slot, or of consecutive slots that did not run.
 type slotJSON struct {
 	First    time.Time              `json:"first"`
 	Last     time.Time              `json:"last"`
@@ -52,7 +52,7 @@ type slotJSON struct {
 	Attempts []overview.AttemptJSON `json:"attempts"`
 }
 
-func jsonOfJob(p *page, l look, slots []overview.Slot) any {
+func jsonOfJob(p *page, l refreshResult, slots []overview.Slot) any {
 	all := make([]slotJSON, len(slots))
 	for i, s := range slots {
 		v := p.Slots[i]

@@ -22,7 +22,7 @@ type listView struct {
 	Panels      bool
 	Look        []*row
 	Running     []*row
-	Ended       []*row // the newest ones, where there is room
+	Ended       []*row // recently finished runs, shown if the panel has room
 	Soon        []*row
 	MoreLook    int
 	MoreRunning int
@@ -47,34 +47,34 @@ type listRow struct {
 	*row
 	Strip strip
 	Took  string
-	Usual time.Duration // of its runs, if one is under way
+	Usual time.Duration // the job's median run time; set only while it is running
 }
 
 const (
-	rowsOfPage  = 50
-	rowsOfPanel = 5
-	barsOfStrip = 24
+	rowsPerPage  = 50
+	rowsPerPanel = 5
+	barsPerStrip = 24
 )
 
-func (h *handler) list(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
+func (h *handler) serveList(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
 	f := filter{Show: query.Get("show"), Query: query.Get("q"), Order: query.Get("order")}
-	if shows[f.Show] == nil || order[f.Order] == nil {
-		h.fail(w, r, who, http.StatusNotFound, "There is no such list.")
+	if stateFilters[f.Show] == nil || sortOrders[f.Order] == nil {
+		h.fail(w, r, who, http.StatusNotFound, "Unknown filter or sort order.")
 		return
 	}
-	l, rows := h.look(r)
-	p := h.base(who, query, l)
+	l, rows := h.currentRows(r)
+	p := h.newPage(who, query, l)
 	p.Filter = f
-	found := f.of(rows)
+	found := f.apply(rows)
 	number, _ := strconv.Atoi(query.Get("page"))
-	last := max(0, (len(found)-1)/rowsOfPage)
+	last := max(0, (len(found)-1)/rowsPerPage)
 	number = max(0, min(number, last))
-	shown := found[number*rowsOfPage : min(len(found), (number+1)*rowsOfPage)]
+	shown := found[number*rowsPerPage : min(len(found), (number+1)*rowsPerPage)]
 	at := func(page int) string {
 		return link("show", f.Show, "q", f.Query, "order", f.Order, "page", strconv.Itoa(page))
 	}
 	if last > 0 {
-		p.Pages = fmt.Sprintf("%d to %d of %d", number*rowsOfPage+1, number*rowsOfPage+len(shown), len(found))
+		p.Pages = fmt.Sprintf("%d to %d of %d", number*rowsPerPage+1, number*rowsPerPage+len(shown), len(found))
 		if number > 0 {
 			p.Before = at(number - 1)
 		}
@@ -82,18 +82,18 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request, who Visitor, quer
 			p.After = at(number + 1)
 		}
 	}
-	p.counts(rows, f)
+	p.addCounts(rows, f)
 	if f == (filter{}) && number == 0 {
-		p.panels(rows)
+		p.addPanels(rows)
 	}
-	for _, o := range []choice{{Value: "", Text: "what matters first"}, {Value: "name", Text: "name"}, {Value: "next", Text: "next slot"}, {Value: "last", Text: "last run"}} {
+	for _, o := range []choice{{Value: "", Text: "priority"}, {Value: "name", Text: "name"}, {Value: "next", Text: "next run"}, {Value: "last", Text: "last run"}} {
 		o.Here = o.Value == f.Order
 		p.Orders = append(p.Orders, o)
 	}
-	p.Acts = actsOnAll(rows, l.desc.Kind == store.KindLease, who)
-	p.Nothing = "No job is like that."
+	p.Acts = allJobsActions(rows, l.desc.Kind == store.KindLease, who)
+	p.Nothing = "No jobs match."
 	if len(rows) == 0 {
-		p.Nothing = "No job is known in this store and namespace yet. It appears here once it was due."
+		p.Nothing = "No jobs in this store and namespace yet. A job appears here once it has been due."
 		if errors.Is(l.err, store.ErrUnsupported) {
 			p.Nothing = "This store, or this version of its plugin, can't list its jobs. Open one by its name: ?job=NAME"
 		}
@@ -101,19 +101,19 @@ func (h *handler) list(w http.ResponseWriter, r *http.Request, who Visitor, quer
 	if query.Get("format") == "json" {
 		p.json = jsonOfList(p, l, found)
 	} else {
-		p.strips(h, r, shown, l)
+		p.addRows(h, r, shown, l)
 	}
-	h.answer(w, r, http.StatusOK, p)
+	h.render(w, r, http.StatusOK, p)
 }
 
-// counts makes the links that narrow the list.
-func (p *page) counts(rows []*row, f filter) {
+// addCounts adds the tiles that count and filter jobs by state.
+func (p *page) addCounts(rows []*row, f filter) {
 	for _, c := range []count{
-		{Show: "look", Text: "to look at", Kind: isFailed}, {Show: "running", Text: "running", Kind: isRunning},
-		{Show: "paused", Text: "paused", Kind: isPaused}, {Show: "gone", Text: "gone for a week", Kind: isGone}, {Show: "", Text: "jobs"},
+		{Show: "look", Text: "failing", Kind: stateFailed}, {Show: "running", Text: "running", Kind: stateRunning},
+		{Show: "paused", Text: "paused", Kind: statePaused}, {Show: "gone", Text: "inactive for a week", Kind: stateInactive}, {Show: "", Text: "jobs"},
 	} {
 		for _, r := range rows {
-			if shows[c.Show](r) {
+			if stateFilters[c.Show](r) {
 				c.N++
 			}
 		}
@@ -125,18 +125,18 @@ func (p *page) counts(rows []*row, f filter) {
 		}
 		c.Here, c.Link = c.Show == f.Show, link("show", c.Show)
 		if c.Here {
-			p.Heading = map[string]string{"": "All jobs", "look": "Jobs to look at", "running": "Running jobs", "paused": "Paused jobs", "gone": "Jobs that nobody has run for a week"}[c.Show]
+			p.Heading = map[string]string{"": "All jobs", "look": "Failing jobs", "running": "Running jobs", "paused": "Paused jobs", "gone": "Jobs that have not run for a week"}[c.Show]
 		}
 		p.Counts = append(p.Counts, c)
 	}
 }
 
-// panels shows at one look what people come for.
-func (p *page) panels(rows []*row) {
+// addPanels adds the summary panels: failing, running, recently finished and upcoming jobs.
+func (p *page) addPanels(rows []*row) {
 	p.Panels = true
 	some := func(f filter) ([]*row, int) {
-		found := f.of(rows)
-		n := min(len(found), rowsOfPanel)
+		found := f.apply(rows)
+		n := min(len(found), rowsPerPanel)
 		return found[:n], len(found) - n
 	}
 	p.Look, p.MoreLook = some(filter{Show: "look", Order: "last"})
@@ -145,14 +145,14 @@ func (p *page) panels(rows []*row) {
 		if r.Last.EndedAt != 0 {
 			at, _ := slices.BinarySearchFunc(p.Ended, r, func(a, b *row) int { return cmp.Compare(b.Last.EndedAt, a.Last.EndedAt) })
 			p.Ended = slices.Insert(p.Ended, at, r)
-			p.Ended = p.Ended[:min(len(p.Ended), max(0, rowsOfPanel-2-len(p.Running)))]
+			p.Ended = p.Ended[:min(len(p.Ended), max(0, rowsPerPanel-2-len(p.Running)))]
 		}
 	}
 	p.Soon, _ = some(filter{Order: "next"})
 	p.Soon = slices.DeleteFunc(p.Soon, func(r *row) bool { return len(r.Next) == 0 })
 }
 
-// strip is a picture of a job's last runs: a bar for each, as high as it took long.
+// strip is a bar chart of a job's recent runs. A bar's height shows the run's duration.
 type strip struct {
 	Text string
 	Bars []bar
@@ -160,29 +160,29 @@ type strip struct {
 
 type bar struct{ Class, Title string }
 
-func (p *page) strips(h *handler, r *http.Request, shown []*row, l look) {
+func (p *page) addRows(h *handler, r *http.Request, shown []*row, l refreshResult) {
 	d := l.desc
 	var ask []*store.JobState
-	mute := errors.Is(l.err, store.ErrUnsupported) // it tells of a job by its history alone
+	historyOnly := errors.Is(l.err, store.ErrUnsupported) // the store cannot list jobs, so their state comes from the history
 	for _, r := range shown {
-		if d.History && (r.Granted && l.err == nil || mute) {
+		if d.History && (r.Granted && l.err == nil || historyOnly) {
 			ask = append(ask, &r.JobState)
 		}
 	}
-	attempts := h.pasts.strips(r.Context(), ask, 2*barsOfStrip)
+	attempts := h.histories.recentAttempts(r.Context(), ask, 2*barsPerStrip)
 	for _, r := range shown {
-		if past := attempts[r.Name()]; mute && len(past) > 0 {
+		if past := attempts[r.Name()]; historyOnly && len(past) > 0 {
 			r = h.withHistory(*r, past, d.Kind == store.KindLease)
 		}
 		one := listRow{row: r}
 		if a := r.Last; a.EndedAt != 0 && a.StartedAt != 0 && r.When == a.EndedAt {
-			one.Took = span(ms(a.EndedAt - a.StartedAt))
+			one.Took = formatSpan(ms(a.EndedAt - a.StartedAt))
 		}
-		if r.State == isRunning {
-			one.Usual = usual(attempts[r.Name()])
+		if r.State == stateRunning {
+			one.Usual = medianDuration(attempts[r.Name()])
 		}
 		var holes []overview.Hole
-		if r.State != isGone {
+		if r.State != stateInactive {
 			holes = r.holes(attempts[r.Name()], d.Kind == store.KindLease)
 		}
 		one.Strip = stripOf(overview.Slots(attempts[r.Name()], holes), &r.Job)
@@ -190,9 +190,9 @@ func (p *page) strips(h *handler, r *http.Request, shown []*row, l look) {
 	}
 }
 
-// stripOf draws the newest of the slots, the oldest left.
+// stripOf charts the most recent slots, with the oldest on the left.
 func stripOf(slots []overview.Slot, j *overview.Job) (s strip) {
-	slots = slots[:min(len(slots), barsOfStrip)]
+	slots = slots[:min(len(slots), barsPerStrip)]
 	var longest time.Duration
 	views := make([]slotView, len(slots))
 	for i, slot := range slots {
@@ -201,7 +201,7 @@ func stripOf(slots []overview.Slot, j *overview.Job) (s strip) {
 	}
 	kinds, order := map[string]int{}, []string(nil)
 	for _, v := range slices.Backward(views) {
-		b := bar{Class: className(v.Kind), Title: store.Time(v.First).Format("2006-01-02 15:04 UTC") + ": " + v.Verdict}
+		b := bar{Class: className(v.Kind), Title: store.Time(v.First).Format("2006-01-02 15:04 UTC") + ": " + displayLabel(v.Verdict)}
 		switch {
 		case len(v.Story) == 0:
 			b.Class += " gap"
@@ -210,7 +210,7 @@ func stripOf(slots []overview.Slot, j *overview.Job) (s strip) {
 			}
 		case v.Took > 0:
 			b.Class += fmt.Sprintf(" h%d", height(v.Took, longest))
-			b.Title += ", took " + span(v.Took)
+			b.Title += ", took " + formatSpan(v.Took)
 		}
 		s.Bars = append(s.Bars, b)
 		if kinds[v.Verdict]++; kinds[v.Verdict] == 1 {
@@ -218,13 +218,13 @@ func stripOf(slots []overview.Slot, j *overview.Job) (s strip) {
 		}
 	}
 	for i, verdict := range order {
-		order[i] = fmt.Sprintf("%d %s", kinds[verdict], verdict)
+		order[i] = fmt.Sprintf("%d %s", kinds[verdict], displayLabel(verdict))
 	}
-	s.Text = "Last slots: " + strings.Join(order, "; ")
+	s.Text = "Recent runs: " + strings.Join(order, "; ")
 	return s
 }
 
-// height is 1 to 5 fifths of the longest.
+// height scales a duration to a bar height from 1 to 5.
 func height(took, longest time.Duration) int {
 	return max(1, int(math.Ceil(5*float64(took)/float64(longest))))
 }

@@ -10,47 +10,47 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// page is what the templates show. What a page has not is left zero.
+// page is the data for the templates. Fields that a page does not use are zero.
 type page struct {
 	Title, Self, JSON string
-	Now               int64 // of the store
+	Now               int64 // the store's time, in Unix milliseconds
 	Visitor           Visitor
 	Store             *storeView
 	Error             string
-	Said              string // the answer to a click
+	Said              string // confirmation of the action that was just performed
 	json              any
 
 	listView
 	Job    *row
 	Acts   []choice
 	Leases bool
-	Local  []event // what this instance has to do with the job
+	Local  []event // this instance's involvement in the job
 	Usual  time.Duration
 	Slots  []slotView
-	Ask    *question
+	Ask    *confirmation
 }
 
 // Changes reports whether the visitor may change anything.
 func (p *page) Changes() bool { return p.Visitor.can(^Look) }
 
-// choice is a link, or a line of a select.
+// choice is a link or an option of a select element.
 type choice struct {
 	Do, Value, Text, Link string
 	Here                  bool
 }
 
-// storeView says how the store is.
+// storeView describes the store's health.
 type storeView struct {
 	Product, Error string
-	Since          int64 // if it does not answer: when it last did
+	Since          int64 // time of the last successful refresh, if the store is failing
 	Clock          string
 	Skewed         bool
-	Unwell         string // what the instance that shows the page has to do with it
+	Unwell         string // the health error of the instance that serves the page
 	Warnings       []string
 }
 
-// base fills in what every page shows.
-func (h *handler) base(who Visitor, query url.Values, l look) *page {
+// newPage returns a page with the fields that all pages share.
+func (h *handler) newPage(who Visitor, query url.Values, l refreshResult) *page {
 	asJSON := maps.Clone(query)
 	asJSON.Set("format", "json")
 	return &page{
@@ -59,7 +59,7 @@ func (h *handler) base(who Visitor, query url.Values, l look) *page {
 	}
 }
 
-func (h *handler) storeView(l look) *storeView {
+func (h *handler) storeView(l refreshResult) *storeView {
 	d := l.desc
 	v := &storeView{Product: d.Product, Warnings: d.Warnings}
 	if l.err != nil && !errors.Is(l.err, store.ErrUnsupported) {
@@ -69,14 +69,14 @@ func (h *handler) storeView(l look) *storeView {
 		}
 		return v
 	}
-	if err := h.service.Healthy(); err != nil {
+	if err := h.scheduler.Healthy(); err != nil {
 		v.Unwell = err.Error()
 	}
 	if d.Clock == store.ClockStore && !l.at.IsZero() {
-		v.Clock = "clocks agree"
+		v.Clock = "clocks in sync"
 		if by := l.skew.Abs(); by > time.Second {
 			v.Skewed = true
-			v.Clock = fmt.Sprintf("its clock is %s %s of this machine's", span(by.Round(time.Second)), map[bool]string{true: "ahead", false: "behind"}[l.skew > 0])
+			v.Clock = fmt.Sprintf("the store's clock is %s %s this machine's", formatSpan(by.Round(time.Second)), map[bool]string{true: "ahead of", false: "behind"}[l.skew > 0])
 		}
 	}
 	return v

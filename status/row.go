@@ -11,106 +11,109 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// What a job does, or how its last run went.
+// The states of a job, derived from its current or last run. They appear in JSON; displayLabel
+// converts them for the HTML page.
 const (
-	isRunning = "running"
-	isBegan   = "began"   // and nobody knows if it still runs: the store keeps no leases
-	isWaiting = "waiting" // crashed or handed over, and not taken over yet
-	isFailed  = "failed"
-	isBroken  = "interrupted"
-	isMissed  = "missed"
-	isPaused  = "paused"
-	isFine    = "success"
-	isNew     = "never ran"
-	isUnknown = "not known"
-	isGone    = "gone" // nobody has had it for long
+	stateRunning     = "running"
+	stateStarted     = "began"   // may or may not still be running, because the store has no leases
+	stateWaiting     = "waiting" // crashed or handed over, and not taken over yet
+	stateFailed      = "failed"
+	stateInterrupted = "interrupted"
+	stateMissed      = "missed"
+	statePaused      = "paused"
+	stateSucceeded   = "success"
+	stateNeverRan    = "never ran"
+	stateUnknown     = "not known"
+	stateInactive    = "gone" // no instance has run the job for inactiveAfter
 )
 
-// longGone is how long nobody has run a job that this page takes for renamed or removed.
-const longGone = 7 * 24 * time.Hour
+// inactiveAfter is how long a job must have gone without a run before the page assumes that it was
+// renamed or removed.
+const inactiveAfter = 7 * 24 * time.Hour
 
 // row is a job as the list shows it.
 type row struct {
 	overview.Job
-	schedule core.Schedule // nil if this program can't compute it
-	past     core.Schedule // the one that the last run had
-	// replanned: this instance has another schedule than the last run. What the old one would
-	// have planned since then is not missed.
-	replanned bool
-	here      *core.JobStatus
-	stranger  bool // neither the store nor this instance knows a job of this name
+	schedule     core.Schedule // nil if this program can't compute it
+	lastSchedule core.Schedule // the schedule of the last run
+	// rescheduled is true if this instance's schedule differs from that of the last run. Later
+	// slots of the old schedule then do not count as missed.
+	rescheduled bool
+	// the job's status on this instance; nil if this instance does not have it
+	local      *core.JobStatus
+	unknownJob bool // neither the store nor this instance has a job with this name
 
 	State string
-	Why   string // in a sentence what somebody should look at; empty if all is well
-	When  int64  // since when, or of which slot
+	Why   string // why the job needs attention; empty if it does not
+	When  int64  // when the state began, or the slot that was missed
 
-	place, rank int   // by name; by what matters. Thousands are sorted for each who looks
-	next        int64 // the next slot; [store.MaxSlot] if none is known
+	nameIndex, rank int   // sort keys by name and by priority, precomputed because each request sorts thousands of rows
+	next            int64 // the next slot; [store.MaxSlot] if none is known
 }
 
 // Name is the job's name.
 func (r *row) Name() string { return r.Job.Job }
 
-// Bad reports whether somebody should look at the job.
-func (r *row) Bad() bool { return r.Why != "" }
+// NeedsAttention reports whether the job has a problem that an operator should check.
+func (r *row) NeedsAttention() bool { return r.Why != "" }
 
-// judge says what the job does, or how its last run went.
-func (r *row) judge(lease bool) {
+// classify sets State, Why and When from the job's current or last run.
+func (r *row) classify(lease bool) {
 	last := &r.Last
 	r.When = cmp.Or(last.EndedAt, last.StartedAt, r.Newest)
 	var missed int64
-	if !r.replanned {
-		missed = r.MissedLast(r.past, lease)
+	if !r.rescheduled {
+		missed = r.MissedLast(r.lastSchedule, lease)
 	}
-	byHand := strings.HasPrefix(last.Error, store.StoppedBy) || strings.HasPrefix(last.Error, store.ClosedBy)
+	endedManually := strings.HasPrefix(last.Error, "stopped by ") || strings.HasPrefix(last.Error, "closed by ")
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
-		r.State = isBegan
+		r.State = stateStarted
 	case last.Status == store.StatusRunning && (r.End == 0 || r.End > r.Now):
-		r.State = isRunning
+		r.State = stateRunning
 		r.When = cmp.Or(last.StartedAt, r.Newest)
 	case lease && r.Unfinished && last.Status == store.StatusRunning:
-		r.State, r.Why, r.When = isWaiting, "Its runner stopped renewing the lease; no instance has taken the run over yet.", r.End
+		r.State, r.Why, r.When = stateWaiting, "Its runner stopped renewing the lease; no instance has taken the run over yet.", r.End
 	case lease && r.Unfinished && last.HandedOver:
-		r.State = isWaiting
+		r.State = stateWaiting
 		switch late := r.Now-last.EndedAt > time.Minute.Milliseconds(); {
-		case late && onlyAsked(last.Instance, last.ByHand, last.Attempt):
-			r.Why = "Somebody asked for this run, and no instance has taken it: perhaps none that has the job is alive. To end the run, stop it."
+		case late && isUnstartedTrigger(last.Instance, last.ByHand, last.Attempt):
+			r.Why = "This run was triggered manually, but no instance has taken it. Check that an instance with the job is running. To end the run, stop it."
 		case late:
 			r.Why = "Its runner handed the run over when it stopped; no instance has taken it yet."
 		}
 	case missed != 0:
-		r.State, r.When = isMissed, missed
-		r.Why = "No instance ran it when it was due, and none has since."
+		r.State, r.When = stateMissed, missed
+		r.Why = "No instance ran the job when it was due, and none has run it since."
 	case !r.Granted:
-		r.State = isNew
+		r.State = stateNeverRan
 	case last.Attempt == 0:
-		r.State = isUnknown
+		r.State = stateUnknown
 	case last.Status == store.StatusFailed:
-		r.State, r.Why = isFailed, cmp.Or(last.Error, "The run failed.")
+		r.State, r.Why = stateFailed, cmp.Or(last.Error, "The run failed.")
 	case last.Status == store.StatusInterrupted:
-		r.State = isBroken
-		if !byHand {
-			r.Why = cmp.Or(last.Error, "The run was interrupted, and used all its attempts or a newer one ran first.")
+		r.State = stateInterrupted
+		if !endedManually {
+			r.Why = cmp.Or(last.Error, "The run was interrupted and not retried, because it had no attempts left or a newer slot ran first.")
 		}
 	default:
-		r.State = isFine
+		r.State = stateSucceeded
 	}
-	if r.Paused() && r.State != isRunning {
-		r.State, r.Why = isPaused, "" // whoever paused it knows
+	if r.Paused() && r.State != stateRunning {
+		r.State, r.Why = statePaused, "" // a paused job is already being attended to
 	}
-	if r.here == nil && r.Granted && r.schedule != nil && r.State == isMissed && r.Now-r.Newest > longGone.Milliseconds() {
-		r.State, r.Why, r.Next = isGone, "", nil
+	if r.local == nil && r.Granted && r.schedule != nil && r.State == stateMissed && r.Now-r.Newest > inactiveAfter.Milliseconds() {
+		r.State, r.Why, r.Next = stateInactive, "", nil
 	}
 }
 
-// holes finds the slots that nobody ran.
+// holes returns the slots that did not run.
 func (r *row) holes(attempts []store.Attempt, lease bool) []overview.Hole {
-	if r.past == nil {
+	if r.lastSchedule == nil {
 		return nil
 	}
-	holes := overview.Holes(r.past, &r.JobState, attempts, lease, r.Now)
-	if r.replanned {
+	holes := overview.Holes(r.lastSchedule, &r.JobState, attempts, lease, r.Now)
+	if r.rescheduled {
 		holes = slices.DeleteFunc(holes, func(h overview.Hole) bool { return h.Last > r.Newest })
 	}
 	return holes
@@ -118,51 +121,51 @@ func (r *row) holes(attempts []store.Attempt, lease bool) []overview.Hole {
 
 // runsHere reports whether this instance runs the job.
 func (r *row) runsHere() bool {
-	return r.here != nil && slices.ContainsFunc(r.here.Runs, func(s core.RunStatus) bool { return s.Doing == core.Running })
+	return r.local != nil && slices.ContainsFunc(r.local.Runs, func(s core.RunStatus) bool { return s.Doing == core.Running })
 }
 
-// matters puts first what somebody should look at, then what runs.
-func (r *row) matters() int {
+// priority ranks jobs for the default order: failing first, then running, and inactive last.
+func (r *row) priority() int {
 	switch {
-	case r.Bad():
+	case r.NeedsAttention():
 		return 0
-	case r.State == isRunning, r.State == isBegan, r.State == isWaiting:
+	case r.State == stateRunning, r.State == stateStarted, r.State == stateWaiting:
 		return 1
-	case r.State == isGone:
+	case r.State == stateInactive:
 		return 3
 	}
 	return 2
 }
 
-// order names the ways in which the list can be sorted.
-var order = map[string]func(a, b *row) int{
+// sortOrders maps the query parameter "order" to a comparison function.
+var sortOrders = map[string]func(a, b *row) int{
 	"":     func(a, b *row) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.next, b.next)) },
 	"name": func(a, b *row) int { return 0 },
 	"next": func(a, b *row) int { return cmp.Compare(a.next, b.next) },
 	"last": func(a, b *row) int { return cmp.Compare(b.Newest, a.Newest) },
 }
 
-// filter is what somebody wants to see of the list.
+// filter selects and sorts the jobs in the list.
 type filter struct {
-	Show  string // all, or what [shows] names
-	Query string // a part of the name, the schedule, the instance or the error
+	Show  string // a key of [stateFilters]; "" shows all jobs
+	Query string // words to search for in the name, schedule, instance and error
 	Order string
 }
 
-// shows names what the list can be narrowed to.
-var shows = map[string]func(*row) bool{
+// stateFilters maps the query parameter "show" to a predicate.
+var stateFilters = map[string]func(*row) bool{
 	"":     func(*row) bool { return true },
-	"look": (*row).Bad,
+	"look": (*row).NeedsAttention,
 	"running": func(r *row) bool {
-		return r.State == isRunning || r.State == isBegan || r.State == isWaiting && !r.Bad()
+		return r.State == stateRunning || r.State == stateStarted || r.State == stateWaiting && !r.NeedsAttention()
 	},
 	"paused": func(r *row) bool { return r.Paused() },
-	"gone":   func(r *row) bool { return r.State == isGone },
+	"gone":   func(r *row) bool { return r.State == stateInactive },
 }
 
-// of returns the rows that the filter lets through, in its order.
-func (f filter) of(rows []*row) []*row {
-	show, words := shows[f.Show], strings.Fields(strings.ToLower(f.Query))
+// apply returns the rows that match the filter, in its sort order.
+func (f filter) apply(rows []*row) []*row {
+	show, words := stateFilters[f.Show], strings.Fields(strings.ToLower(f.Query))
 	found := make([]*row, 0, len(rows))
 	for _, r := range rows {
 		if !show(r) {
@@ -176,7 +179,7 @@ func (f filter) of(rows []*row) []*row {
 			found = append(found, r)
 		}
 	}
-	by := order[f.Order]
-	slices.SortFunc(found, func(a, b *row) int { return cmp.Or(by(a, b), cmp.Compare(a.place, b.place)) })
+	by := sortOrders[f.Order]
+	slices.SortFunc(found, func(a, b *row) int { return cmp.Or(by(a, b), cmp.Compare(a.nameIndex, b.nameIndex)) })
 	return found
 }

@@ -11,43 +11,43 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// look brings the rows up to date, and returns them in the order of their names.
-func (h *handler) look(r *http.Request) (look, []*row) {
-	l := h.watcher.fresh(r.Context(), h.due)
+// currentRows refreshes the rows if necessary and returns them sorted by name.
+func (h *handler) currentRows(r *http.Request) (refreshResult, []*row) {
+	l := h.jobs.refreshIfDue(r.Context(), h.due)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := l.clock(time.Now())
-	if h.of == l.changes && h.rows != nil && now-h.made < pace.Milliseconds() {
+	if h.rowsVersion == l.version && h.rows != nil && now-h.rowsBuiltAt < refreshInterval.Milliseconds() {
 		return l, h.rows
 	}
 	here := map[string]*core.JobStatus{}
-	for _, j := range h.service.Jobs() {
+	for _, j := range h.scheduler.Jobs() {
 		here[j.Name] = &j
 	}
-	h.of, h.made = l.changes, now
-	h.rows = h.rowsOf(now, here)
+	h.rowsVersion, h.rowsBuiltAt = l.version, now
+	h.rows = h.buildRows(now, here)
 	return l, h.rows
 }
 
-// rowsOf makes the rows of all jobs that the store or this instance has.
-func (h *handler) rowsOf(now int64, here map[string]*core.JobStatus) []*row {
-	h.watcher.mu.Lock()
-	lease := h.watcher.seen.desc.Kind == store.KindLease
-	rows := make([]*row, 0, len(h.watcher.jobs)+len(here))
-	for name, state := range h.watcher.jobs {
-		rows = append(rows, &row{Job: overview.Job{JobState: state, Now: now}, here: here[name]})
+// buildRows builds a row for every job in the store or on this instance.
+func (h *handler) buildRows(now int64, here map[string]*core.JobStatus) []*row {
+	h.jobs.mu.Lock()
+	lease := h.jobs.result.desc.Kind == store.KindLease
+	rows := make([]*row, 0, len(h.jobs.jobs)+len(here))
+	for name, state := range h.jobs.jobs {
+		rows = append(rows, &row{Job: overview.Job{JobState: state, Now: now}, local: here[name]})
 		delete(here, name)
 	}
-	h.watcher.mu.Unlock()
-	for name, j := range here { // they never ran
-		rows = append(rows, &row{Job: overview.Job{JobState: store.JobState{Job: name, Schedule: j.Schedule}, Now: now}, here: j})
+	h.jobs.mu.Unlock()
+	for name, j := range here { // jobs that have never run
+		rows = append(rows, &row{Job: overview.Job{JobState: store.JobState{Job: name, Schedule: j.Schedule}, Now: now}, local: j})
 	}
 	for _, r := range rows {
 		h.plan(r, lease)
 	}
 	slices.SortFunc(rows, func(a, b *row) int { return strings.Compare(a.Name(), b.Name()) })
 	for i, r := range rows {
-		r.place, r.rank, r.next = i, r.matters(), store.MaxSlot
+		r.nameIndex, r.rank, r.next = i, r.priority(), store.MaxSlot
 		if len(r.Next) > 0 {
 			r.next = r.Next[0]
 		}
@@ -55,28 +55,29 @@ func (h *handler) rowsOf(now int64, here map[string]*core.JobStatus) []*row {
 	return rows
 }
 
-// plan computes a row's next slots and its state. h is locked.
+// plan computes a row's next slots and its state. The caller must hold h.mu.
 func (h *handler) plan(r *row, lease bool) {
-	r.past = h.schedule(r.Schedule)
-	if r.here != nil && r.here.Schedule != "" && r.here.Schedule != r.Schedule {
-		if r.Schedule == "" { // the instance that ran it last did not tell
-			r.past = h.schedule(r.here.Schedule)
+	r.lastSchedule = h.schedule(r.Schedule)
+	if r.local != nil && r.local.Schedule != "" && r.local.Schedule != r.Schedule {
+		if r.Schedule == "" { // the last run did not record its schedule
+			r.lastSchedule = h.schedule(r.local.Schedule)
 		} else {
-			r.replanned = true
+			r.rescheduled = true
 		}
-		r.Schedule = r.here.Schedule
+		r.Schedule = r.local.Schedule
 	}
 	r.schedule = h.schedule(r.Schedule)
 	r.Plan(r.schedule)
-	if r.here != nil && r.schedule == nil && !r.Paused() { // one of the service's own
-		for _, at := range r.here.Next {
+	if r.local != nil && r.schedule == nil && !r.Paused() { // a custom schedule, which only the scheduler can compute
+		for _, at := range r.local.Next {
 			r.Next = append(r.Next, at.UnixMilli())
 		}
 	}
-	r.judge(lease)
+	r.classify(lease)
 }
 
-// withHistory plans a row; where the store tells no more of the job than its history, by that.
+// withHistory returns a planned copy of r. If the store has no state for the job, the state is
+// derived from attempts.
 func (h *handler) withHistory(r row, attempts []store.Attempt, lease bool) *row {
 	if !r.Granted && len(attempts) > 0 {
 		r.Granted, r.Last, r.Newest = true, attempts[0], attempts[0].Slot
@@ -87,7 +88,8 @@ func (h *handler) withHistory(r row, attempts []store.Attempt, lease bool) *row 
 	return &r
 }
 
-// schedule reads a schedule once: it takes the rules of a time zone from a file. h is locked.
+// schedule parses a schedule and caches it, because loading a time zone reads a file. The caller
+// must hold h.mu.
 func (h *handler) schedule(text string) core.Schedule {
 	s, known := h.schedules[text]
 	if !known {
@@ -100,14 +102,14 @@ func (h *handler) schedule(text string) core.Schedule {
 	return s
 }
 
-// due names the jobs that may have changed since they were read: they run, or a slot has come
-// that was not granted then.
+// due returns the jobs that may have changed since they were read: those with an unfinished run or
+// with a due slot that was not yet granted.
 func (h *handler) due() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var names []string
 	for _, r := range h.rows {
-		if len(names) == mostJobs {
+		if len(names) == maxJobsPerRefresh {
 			break
 		}
 		if r.Unfinished || r.MayRunNow(r.schedule) {

@@ -22,11 +22,11 @@ import (
 //go:embed page
 var files embed.FS
 
-// assets are the files that the page loads, each under an address that changes with it.
+// assets are the static files of the page. Their URLs include a content hash.
 var assets = map[string]asset{
-	"page.css": load("page.css", "text/css; charset=utf-8"),
-	"page.js":  load("page.js", "text/javascript; charset=utf-8"),
-	"icon.svg": load("icon.svg", "image/svg+xml"),
+	"page.css": loadAsset("page.css", "text/css; charset=utf-8"),
+	"page.js":  loadAsset("page.js", "text/javascript; charset=utf-8"),
+	"icon.svg": loadAsset("icon.svg", "image/svg+xml"),
 }
 
 type asset struct {
@@ -34,10 +34,10 @@ type asset struct {
 	text      []byte
 }
 
-func load(name, kind string) asset {
+func loadAsset(name, kind string) asset {
 	text, err := files.ReadFile("page/" + name)
 	if err != nil {
-		panic(err) // it is embedded
+		panic(err) // cannot happen: the file is embedded
 	}
 	return asset{kind, tagOf(text), text}
 }
@@ -48,39 +48,40 @@ func tagOf(text []byte) string {
 }
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"after":     func(prefix, s string) string { return strings.TrimPrefix(s, prefix) },
-	"asset":     func(name string) string { return "?asset=" + name + "&v=" + assets[name].tag },
-	"class":     className,
-	"clip":      overview.Clip,
-	"forever":   func(at int64) bool { return at == store.Forever },
-	"laneAt":    func(n int) int { return 4 + 14*n },
+	"after":   func(prefix, s string) string { return strings.TrimPrefix(s, prefix) },
+	"asset":   func(name string) string { return "?asset=" + name + "&v=" + assets[name].tag },
+	"class":   className,
+	"clip":    overview.Clip,
+	"forever": func(at int64) bool { return at == store.Forever },
+	"label":   displayLabel, "laneAt": func(n int) int { return 4 + 14*n },
 	"lanesHigh": func(l []lane) int { return 4 + 14*len(l) },
 	"leaseEnd":  func(r store.UnfinishedRun, now int64) int64 { return cmp.Or(r.End, now+r.Left.Milliseconds()) },
 	"minus":     func(a, b int) int { return a - b },
-	"outside":   onlyAsked,
-	"runner":    func(holder string) string { instance, _ := runner(holder); return instance },
-	"span":      span,
+	"outside":   isUnstartedTrigger,
+	"runner":    func(holder string) string { instance, _ := splitHolder(holder); return instance },
+	"span":      formatSpan,
 	"status":    overview.StatusOf,
-	"takenBy":   func(r *row, byHand bool) string { return takenBy(&r.Job, byHand) },
+	"takenBy":   func(r *row, byHand bool) string { return takeoverText(&r.Job, byHand) },
 	"time":      timeTag,
 }).ParseFS(files, "page/*.html"))
 
-// timeTag shows a time in UTC; the script shows it in the reader's zone.
+// timeTag renders a time in UTC. page.js converts it to the browser's time zone.
 func timeTag(ms int64) template.HTML {
 	at := store.Time(ms)
-	return template.HTML(at.Format(`<time datetime="2006-01-02T15:04:05.000Z">2006-01-02 15:04:05 UTC</time>`)) // digits alone
+	return template.HTML(at.Format(`<time datetime="2006-01-02T15:04:05.000Z">2006-01-02 15:04:05 UTC</time>`)) // contains no user input
 }
 
-// policy allows the page's own files and nothing else: no script or style of a job's text, no
-// other host, no frame of another site around it.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'self'"
+// contentSecurityPolicy allows only the page's own files. It blocks scripts and styles injected
+// through job data, requests to other hosts, and framing by other sites.
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'self'"
 
-// ServeHTTP looks at the query alone, so that the page works below any path.
+// ServeHTTP routes by the query string only, so that the page works under any path.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	head := w.Header()
-	head.Set("Content-Security-Policy", policy)
+	head.Set("Content-Security-Policy", contentSecurityPolicy)
 	head.Set("X-Content-Type-Options", "nosniff")
-	// Without a referrer browsers send the origin "null" with a form, which the guard refuses.
+	// With no-referrer, browsers submit forms with the origin "null", which the cross-origin check
+	// rejects.
 	head.Set("Referrer-Policy", "same-origin")
 	query := r.URL.Query()
 	if name := query.Get("asset"); name != "" {
@@ -91,7 +92,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	head.Set("Vary", "Cookie, Authorization")
 	who := h.opts.Visitor(r)
 	if who.May&Look == 0 {
-		h.fail(w, r, who, http.StatusForbidden, "You may not see this page. The service decides who may: status.Options.Visitor.")
+		h.fail(w, r, who, http.StatusForbidden, "You do not have permission to view this page. The service sets permissions in status.Options.Visitor.")
 		return
 	}
 	if job := query.Get("job"); job != "" {
@@ -102,21 +103,21 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case r.Method == http.MethodPost:
-		if err := h.guard.Check(r); err != nil {
-			h.opts.Logger.Warn("status page: refused a form of another site", "visitor", who.Name, "error", err)
-			h.fail(w, r, who, http.StatusForbidden, "This form came from another site, and nothing was changed. Open the page anew, and ask from there. If that does not help, a proxy before the service changes the header Host: let it pass that on as it came.")
+		if err := h.crossOrigin.Check(r); err != nil {
+			h.opts.Logger.Warn("status page: rejected a cross-origin form submission", "visitor", who.Name, "error", err)
+			h.fail(w, r, who, http.StatusForbidden, "This form came from another site, so nothing was changed. Reload the page and try again. If the error persists, configure the proxy in front of the service to preserve the Host header.")
 			return
 		}
-		h.act(w, r, who, query)
+		h.serveAction(w, r, who, query)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		head.Set("Allow", "GET, HEAD, POST")
-		h.fail(w, r, who, http.StatusMethodNotAllowed, "This page takes GET and POST.")
+		h.fail(w, r, who, http.StatusMethodNotAllowed, "This page supports only GET, HEAD and POST.")
 	case query.Get("do") != "":
-		h.ask(w, r, who, query, http.StatusOK, "")
+		h.serveConfirmation(w, r, who, query, http.StatusOK, "")
 	case query.Get("job") != "":
-		h.job(w, r, who, query)
+		h.serveJob(w, r, who, query)
 	default:
-		h.list(w, r, who, query)
+		h.serveList(w, r, who, query)
 	}
 }
 
@@ -131,8 +132,8 @@ func serveAsset(w http.ResponseWriter, r *http.Request, a asset) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(a.text))
 }
 
-// answer sends a page, or what it shows as JSON.
-func (h *handler) answer(w http.ResponseWriter, r *http.Request, status int, p *page) {
+// render writes a page as HTML or, with format=json, as JSON.
+func (h *handler) render(w http.ResponseWriter, r *http.Request, status int, p *page) {
 	var out bytes.Buffer
 	head := w.Header()
 	if r.URL.Query().Get("format") == "json" {
@@ -146,10 +147,10 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, status int, p *
 	} else {
 		head.Set("Content-Type", "text/html; charset=utf-8")
 		now := p.Now
-		p.Now = 0 // the clock goes on, but that is no change
+		p.Now = 0 // keep the current time out of the ETag
 		if err := templates.ExecuteTemplate(&out, "page", p); err != nil {
 			h.opts.Logger.Error("status page", "error", err)
-			http.Error(w, "the page could not be made: "+err.Error(), http.StatusInternalServerError)
+			http.Error(w, "cannot render the page: "+err.Error(), http.StatusInternalServerError)
 			return
 		}
 		tag := `W/"` + tagOf(out.Bytes()) + `"`
@@ -165,18 +166,18 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, status int, p *
 	head.Set("Content-Length", strconv.Itoa(out.Len()))
 	w.WriteHeader(status)
 	if r.Method != http.MethodHead {
-		_, _ = w.Write(out.Bytes()) // who has gone needs no answer
+		_, _ = w.Write(out.Bytes()) // an error means that the client disconnected
 	}
 }
 
-// fail says in a page, or in JSON, why there is none.
+// fail writes an error response as HTML or JSON.
 func (h *handler) fail(w http.ResponseWriter, r *http.Request, who Visitor, status int, why string) {
 	p := &page{Title: h.opts.Title, Visitor: who, Error: why, Now: time.Now().UnixMilli(), Self: "?", JSON: "?format=json"}
 	p.json = map[string]string{"error": why}
-	h.answer(w, r, status, p)
+	h.render(w, r, status, p)
 }
 
-// link is an address of this page.
+// link returns a relative URL with the given query keys and values, omitting empty values.
 func link(pairs ...string) string {
 	v := url.Values{}
 	for i := 0; i < len(pairs); i += 2 {
@@ -187,5 +188,26 @@ func link(pairs ...string) string {
 	return "?" + v.Encode()
 }
 
-// className is a state as the style sheet calls it.
+// className returns the CSS class of a state.
 func className(state string) string { return strings.ReplaceAll(state, " ", "-") }
+
+// displayLabel returns the text that the HTML page shows for a state or verdict. The values
+// in JSON differ, because scripts depend on them.
+func displayLabel(value string) string {
+	state, suffix, hasSuffix := strings.Cut(value, ", ")
+	label := cmp.Or(displayLabels[state], state)
+	if hasSuffix {
+		label += ", " + cmp.Or(displayLabels[suffix], suffix)
+	}
+	return label
+}
+
+var displayLabels = map[string]string{
+	"ran":        "succeeded",
+	"success":    "succeeded",
+	"began":      "started",
+	"broken off": "crashed",
+	"not known":  "unknown",
+	"gone":       "inactive",
+	"by hand":    "manual",
+}

@@ -21,15 +21,15 @@ var (
 	picture = flag.String("picture", "", "write the picture of that page into this `file`; it needs chromium")
 )
 
-// TestServe is for who works on the page, and for the picture in the README: the job of each 20
-// minutes runs in it, so take it some minutes after its slot.
+// TestServe serves the page for development and takes the README's screenshot. Take it a few
+// minutes after a slot of the 20-minute job, so that the job is shown as running.
 //
 //	go test ./status -run TestServe -picture ../docs/pictures/status-page.png
 func TestServe(t *testing.T) {
 	if *serveAt == "" && *picture == "" {
-		t.Skip("it serves a page to look at: ask for it by -serve or -picture")
+		t.Skip("runs only with -serve or -picture")
 	}
-	h := town(t, time.Now())
+	h := typicalStore(t, time.Now())
 	go func() {
 		for range time.Tick(100 * time.Millisecond) {
 			h.clock.Set(time.Now())
@@ -59,7 +59,7 @@ func TestServe(t *testing.T) {
 	}
 }
 
-// shrink writes a picture with its 256 most frequent colours.
+// shrink reduces an image to its 256 most frequent colours.
 func shrink(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {

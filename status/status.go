@@ -1,13 +1,14 @@
-// Package status is a page that shows the jobs of a store: what runs, where and since when;
-// what is next; what went wrong, and why. A service mounts it beside its own routes:
+// Package status provides a web page that shows the jobs of a store: what is running and
+// where, what runs next, and what failed and why. A service mounts it next to its own routes:
 //
 //	http.Handle("/jobs/", status.New(scheduler, status.Options{}))
 //
-// It works below any path, and is read-only unless [Options.Visitor] says who may do what.
-// Whoever reaches it sees the names, errors and instances of all jobs of the store's
-// namespace: mount it where outsiders don't come, or let Visitor turn them away.
+// The page works under any path and is read-only unless [Options.Visitor] grants more
+// rights. Anyone who can reach it sees the names, errors and instances of all jobs in the
+// store's namespace, so mount it on an internal address or use Visitor to deny access.
 //
-// All is in the query of one address; with format=json in it the same comes as JSON.
+// All views share one path and are selected by the query string. Add format=json to get a
+// view as JSON.
 package status
 
 import (
@@ -19,60 +20,61 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// Options configure a page. The zero value works, and lets everybody look and nobody change
-// anything.
+// Options configure the page. The zero value gives everyone read-only access.
 type Options struct {
-	// Title stands above the page, and in the browser's tab. Default "Jobs".
+	// Title is shown in the page header and the browser tab. The default is "Jobs".
 	Title string
-	// Visitor says who asks, and what he may do; it is called for each request. Without it
-	// whoever reaches the page may look, and no more.
+	// Visitor identifies and authorizes the user of each request. If it is nil, everyone has
+	// read-only access.
 	Visitor func(*http.Request) Visitor
-	// Logger gets a line for each change that somebody makes or is refused. Default
+	// Logger receives a line for each attempted change, whether or not it succeeds. The default is
 	// slog.Default().
 	Logger *slog.Logger
 }
 
-// Visitor is who asks for the page. The zero value may not even look.
+// Visitor is the user who makes a request. The zero value has no access.
 type Visitor struct {
-	// Name is kept in the store with what the visitor does, and others read it; 1 to 190 bytes. Without
-	// one the visitor can change nothing.
+	// Name is stored with each change that the visitor makes and is shown to other users. It must
+	// be 1 to 190 bytes long. A visitor without a name cannot change anything.
 	Name string
-	May  Rights
+	// the visitor's permissions
+	May Rights
 }
 
-// can reports whether the visitor may make one of these changes.
+// can reports whether the visitor has a name and at least one of the rights in r.
 func (v Visitor) can(r Rights) bool { return v.Name != "" && v.May&r != 0 }
 
-// Rights are what a visitor may do, added up: status.Look | status.Run.
+// Rights is a set of permissions, such as status.Look | status.Run.
 type Rights uint8
 
 const (
-	Look  Rights = 1 << iota // see everything; the others are nothing without it
+	Look  Rights = 1 << iota // view the page; required for all other rights
 	Run                      // run a job now
-	Pause                    // pause jobs, and end pauses
-	Stop                     // stop a run that is under way
+	Pause                    // pause and resume jobs
+	Stop                     // stop a run in progress
 
 	All = Look | Run | Pause | Stop
 )
 
 // handler serves the page.
 type handler struct {
-	opts    Options
-	watcher *watcher
-	pasts   *pasts
-	service *core.Scheduler
-	guard   *http.CrossOriginProtection
+	opts        Options
+	jobs        *jobsCache
+	histories   *historyCache
+	scheduler   *core.Scheduler
+	crossOrigin *http.CrossOriginProtection
 
 	mu        sync.Mutex
 	schedules map[string]core.Schedule
-	rows      []*row // of the changes
-	of        int
-	made      int64 // when, by the store's clock
+	rows      []*row // cached rows of the job list
+	// refreshResult.version from which rows was built
+	rowsVersion int
+	rowsBuiltAt int64 // when rows was built, by the store's clock
 }
 
-// New returns the page of a service's scheduler. It asks the store only while somebody looks:
-// at most once a second, however many do. A scheduler without jobs that does not run is enough
-// to see a store, and to change what is in it.
+// New returns a handler that serves the status page for s. It queries the store only in response to
+// requests, and refreshes the job list at most once per second regardless of the number of
+// visitors. The scheduler does not need to have jobs or to be running.
 func New(s *core.Scheduler, o Options) http.Handler {
 	o.Title = cmp.Or(o.Title, "Jobs")
 	o.Logger = cmp.Or(o.Logger, slog.Default())
@@ -80,7 +82,7 @@ func New(s *core.Scheduler, o Options) http.Handler {
 		o.Visitor = func(*http.Request) Visitor { return Visitor{May: Look} }
 	}
 	return &handler{
-		opts: o, service: s, guard: http.NewCrossOriginProtection(),
-		watcher: newWatcher(s.Store()), pasts: newPasts(s.Store()), schedules: map[string]core.Schedule{},
+		opts: o, scheduler: s, crossOrigin: http.NewCrossOriginProtection(),
+		jobs: newJobsCache(s.Store()), histories: newHistoryCache(s.Store()), schedules: map[string]core.Schedule{},
 	}
 }

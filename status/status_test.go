@@ -21,8 +21,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// atNoon runs a test in a bubble whose clock goes on when all wait, from the fifth of January
-// 2000, 12:44:30 on.
+// atNoon runs a test in a synctest bubble, starting at 12:44:30 on January 5, 2000.
 func atNoon(t *testing.T, test func(*testing.T)) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(4*24*time.Hour + 12*time.Hour + 44*time.Minute + 30*time.Second)
@@ -32,7 +31,7 @@ func atNoon(t *testing.T, test func(*testing.T)) {
 
 func kim(*http.Request) Visitor { return Visitor{Name: "kim", May: All} }
 
-// pageOf is the page of a store without a service.
+// pageOf returns the page of a scheduler that has no jobs.
 func pageOf(t testing.TB, s store.Store, o Options) http.Handler {
 	t.Helper()
 	sch, err := core.New(s, core.Options{})
@@ -42,7 +41,7 @@ func pageOf(t testing.TB, s store.Store, o Options) http.Handler {
 	return New(sch, o)
 }
 
-func ask(h http.Handler, r *http.Request) (*http.Response, string) {
+func doRequest(h http.Handler, r *http.Request) (*http.Response, string) {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, r)
 	b, _ := io.ReadAll(w.Result().Body)
@@ -51,20 +50,20 @@ func ask(h http.Handler, r *http.Request) (*http.Response, string) {
 
 func get(t testing.TB, h http.Handler, query string) string {
 	t.Helper()
-	r, text := ask(h, httptest.NewRequest("GET", "/jobs/"+query, nil))
+	r, text := doRequest(h, httptest.NewRequest("GET", "/jobs/"+query, nil))
 	if r.StatusCode != http.StatusOK {
 		t.Fatalf("%s: %s\n%s", query, r.Status, text)
 	}
 	return text
 }
 
-// plain is the text of a page, without what it is marked up with.
-func plain(page string) string {
+// pageText returns the text of a page without markup.
+func pageText(page string) string {
 	page = regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page, " ")
 	return html.UnescapeString(strings.Join(strings.Fields(page), " "))
 }
 
-func wants(t testing.TB, text string, all ...string) {
+func wantText(t testing.TB, text string, all ...string) {
 	t.Helper()
 	for _, want := range all {
 		if !strings.Contains(text, want) {
@@ -73,61 +72,61 @@ func wants(t testing.TB, text string, all ...string) {
 	}
 }
 
-// every is each kind of page there is.
-var every = []string{
+// allViews lists one query for each kind of page.
+var allViews = []string{
 	"", "?show=look", "?q=mail", "?job=invoices%2Fnightly", "?job=images%2Fthumbnails", "?job=rates%2Ffetch", "?job=nobody+knows",
 	"?job=invoices%2Fnightly&do=run", "?job=images%2Fthumbnails&do=run", "?job=images%2Fthumbnails&do=stop", "?job=mail%2Fsend-queue&do=pause",
 	"?job=rates%2Ffetch&do=resume", "?do=pause", "?do=resume", "?job=mail%2Fsend-queue&done=run",
 }
 
-// TestOneLook: the first page answers what people come for.
-func TestOneLook(t *testing.T) { atNoon(t, testOneLook) }
+// The first page shows failing, running and upcoming jobs.
+func TestFrontPage(t *testing.T) { atNoon(t, testFrontPage) }
 
-func testOneLook(t *testing.T) {
-	page := pageOf(t, town(t, time.Now()).Store, Options{Title: "Shop"})
-	text := plain(get(t, page, ""))
-	wants(t, text, "1 to look at", "1 running", "1 paused",
-		"Needs a look invoices/nightly failed", `no such customer group: wholesale`,
-		"Running now images/thumbnails on shop-7d9f-v6t9c since", "; its lease ends at 2000-01-05 12:4", "Just ended mail/send-queue success", "Next mail/send-queue", "30 2 * * * Europe/Athens", "clocks agree", "Read only", "rates/fetch */15 * * * * UTC paused by kim: the bank changes its interface")
-	wants(t, get(t, page, ""), "Last slots: 8 ran; 1 missed; 1 failed")
+func testFrontPage(t *testing.T) {
+	page := pageOf(t, typicalStore(t, time.Now()).Store, Options{Title: "Shop"})
+	text := pageText(get(t, page, ""))
+	wantText(t, text, "1 failing", "1 running", "1 paused",
+		"Needs attention invoices/nightly failed", `no such customer group: wholesale`,
+		"Running now images/thumbnails on shop-7d9f-v6t9c since", "; its lease expires at 2000-01-05 12:4", "Recently finished mail/send-queue succeeded", "Next mail/send-queue", "30 2 * * * Europe/Athens", "clocks in sync", "Read only", "rates/fetch */15 * * * * UTC paused by kim: the bank changes its interface")
+	wantText(t, get(t, page, ""), "Recent runs: 8 succeeded; 1 missed; 1 failed")
 }
 
-// TestStory: a job's page has a verdict for every planned slot, and the story of a takeover.
-func TestStory(t *testing.T) { atNoon(t, testStory) }
+// A job's page shows the outcome of every scheduled slot and the timeline of a takeover.
+func TestJobTimeline(t *testing.T) { atNoon(t, testJobTimeline) }
 
-func testStory(t *testing.T) {
-	page := pageOf(t, town(t, time.Now()).Store, Options{})
+func testJobTimeline(t *testing.T) {
+	page := pageOf(t, typicalStore(t, time.Now()).Store, Options{})
 	text := get(t, page, "?job=invoices%2Fnightly")
-	// Its two attempts took 125 s and 180 s, and fill the picture of the run.
-	wants(t, text, `<rect class="interrupted" x="0" y="4" width="410"`, `<rect class="failed" x="410" y="18" width="590"`)
-	text = plain(text)
-	wants(t, text, "failed 3m on shop-7d9f-p8r2m, 2 attempts",
-		"shop-7d9f-x2k4q was granted the run, 800ms after its slot (token ",
-		"shop-7d9f-x2k4q had stopped renewing its lease. What it may still write is refused",
+	// The two attempts took 125 s and 180 s and together fill the chart.
+	wantText(t, text, `<rect class="interrupted" x="0" y="4" width="410"`, `<rect class="failed" x="410" y="18" width="590"`)
+	text = pageText(text)
+	wantText(t, text, "failed 3m on shop-7d9f-p8r2m, 2 attempts",
+		"shop-7d9f-x2k4q was granted the run, 800ms after the scheduled time (token ",
+		"shop-7d9f-x2k4q had stopped renewing its lease. The store rejects any further writes from this attempt",
 		"shop-7d9f-p8r2m took the run over, as attempt 2", "Failed after 3m",
-		"missed No instance asked for it in time")
-	wants(t, plain(get(t, page, "")), "images/thumbnails every 20m running 2000-01-05 12:40:01 UTC , usually 4m")
-	text = plain(get(t, page, "?job=images%2Fthumbnails"))
-	wants(t, text, "Its runs usually take 4m.")
-	wants(t, text, "shop-7d9f-v6t9c has the run of", "shop-7d9f-v6t9c renewed its lease last", "Its lease ends", "if shop-7d9f-v6t9c does not renew it before")
-	text = plain(get(t, page, "?job=rates%2Ffetch"))
-	wants(t, text, "paused by kim until", "the bank changes its interface")
+		"missed No instance claimed it in time")
+	wantText(t, pageText(get(t, page, "")), "images/thumbnails every 20m running 2000-01-05 12:40:01 UTC , usually 4m")
+	text = pageText(get(t, page, "?job=images%2Fthumbnails"))
+	wantText(t, text, "Runs usually take 4m.")
+	wantText(t, text, "shop-7d9f-v6t9c holds the run scheduled for", "shop-7d9f-v6t9c last renewed its lease", "Its lease expires", "unless shop-7d9f-v6t9c renews it")
+	text = pageText(get(t, page, "?job=rates%2Ffetch"))
+	wantText(t, text, "paused by kim until", "the bank changes its interface")
 }
 
-// TestRunningEnds: a job is not running for ever because its runner died.
-func TestRunningEnds(t *testing.T) { atNoon(t, testRunningEnds) }
+// A job whose runner died is not shown as running forever.
+func TestDeadRunnerIsNotRunning(t *testing.T) { atNoon(t, testDeadRunnerIsNotRunning) }
 
-func testRunningEnds(t *testing.T) {
+func testDeadRunnerIsNotRunning(t *testing.T) {
 	now := time.Now()
 	h := newHistory(t)
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Add(-2 * time.Minute), on: "a", lease: time.Second})
 	h.clock.Set(now)
 	page := pageOf(t, h.Store, Options{})
-	text := plain(get(t, page, ""))
-	wants(t, text, "Nothing runs at the moment", "Needs a look j waiting", "Its runner stopped renewing the lease")
+	text := pageText(get(t, page, ""))
+	wantText(t, text, "No jobs are running", "Needs attention j waiting", "Its runner stopped renewing the lease")
 }
 
-// TestPausedAfterCrash: what a paused job's runner left is taken over when the pause ends.
+// A crashed run of a paused job is shown as waiting for the end of the pause.
 func TestPausedAfterCrash(t *testing.T) { atNoon(t, pausedAfterCrash) }
 
 func pausedAfterCrash(t *testing.T) {
@@ -136,31 +135,31 @@ func pausedAfterCrash(t *testing.T) {
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Add(-2 * time.Minute), on: "a", lease: time.Second})
 	h.clock.Set(now)
 	page := pageOf(t, h.Store, Options{Visitor: kim})
-	wants(t, plain(get(t, page, "?job=j")), "Its lease is over: the next instance that looks takes the run over")
+	wantText(t, pageText(get(t, page, "?job=j")), "Its lease has expired: the next instance that polls the store takes the run over")
 	if _, err := h.Pause(t.Context(), store.PauseRequest{Job: "j", Until: store.Forever, By: "kim", Why: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	page = pageOf(t, h.Store, Options{Visitor: kim})
-	text := plain(get(t, page, "?job=j"))
-	wants(t, text, "Its lease is over: nobody takes the run over before the pause ends")
+	text := pageText(get(t, page, "?job=j"))
+	wantText(t, text, "Its lease has expired: the run is not taken over until the pause ends")
 	if strings.Contains(text, "next instance") {
 		t.Error(text)
 	}
-	wants(t, plain(get(t, page, "?job=j&do=run")), "Resume the job, or stop that run.")
+	wantText(t, pageText(get(t, page, "?job=j&do=run")), "Resume the job, or stop that run.")
 }
 
-// TestReplanned: after a deploy with another schedule nothing is missed by the old one, nor by
+// After a deploy changes the schedule, no slots count as missed under the old schedule, or under
 // the new one before its first run.
-func TestReplanned(t *testing.T) { atNoon(t, replanned) }
+func TestScheduleChange(t *testing.T) { atNoon(t, testScheduleChange) }
 
-func replanned(t *testing.T) {
+func testScheduleChange(t *testing.T) {
 	now := time.Now()
 	h := newHistory(t)
 	for day := 3; day > 0; day-- {
 		h.run(run{job: "j", schedule: "0 10 * * * UTC", slot: now.Truncate(24*time.Hour).AddDate(0, 0, -day).Add(10 * time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 	}
 	h.clock.Set(now)
-	wants(t, plain(get(t, pageOf(t, h.Store, Options{}), "")), "Needs a look j missed 2000-01-05 10:00:00 UTC No instance", "j 0 10 * * * UTC missed 2000-01-05 10:00:00 UTC 2000-01-06")
+	wantText(t, pageText(get(t, pageOf(t, h.Store, Options{}), "")), "Needs attention j missed 2000-01-05 10:00:00 UTC No instance", "j 0 10 * * * UTC missed 2000-01-05 10:00:00 UTC 2000-01-06")
 	for _, schedule := range []core.Schedule{cron.MustParse("0 14 * * *", time.UTC), core.Every(time.Hour)} {
 		s, err := core.New(h.Store, core.Options{})
 		if err == nil {
@@ -170,14 +169,14 @@ func replanned(t *testing.T) {
 			t.Fatal(err)
 		}
 		page := New(s, Options{})
-		wants(t, plain(get(t, page, "")), "0 to look at", "j "+schedule.String()+" success")
-		if text := plain(get(t, page, "?job=j")); strings.Contains(text, "missed") || !strings.Contains(text, schedule.String()) {
+		wantText(t, pageText(get(t, page, "")), "0 failing", "j "+schedule.String()+" succeeded")
+		if text := pageText(get(t, page, "?job=j")); strings.Contains(text, "missed") || !strings.Contains(text, schedule.String()) {
 			t.Errorf("%v:\n%s", schedule, text)
 		}
 	}
 }
 
-// TestWithoutLeases: a store that only knows who began a run does not say that it runs.
+// Without leases, a started run is not shown as running.
 func TestWithoutLeases(t *testing.T) { atNoon(t, withoutLeases) }
 
 func withoutLeases(t *testing.T) {
@@ -187,16 +186,16 @@ func withoutLeases(t *testing.T) {
 	h.run(run{job: "j", schedule: "every 1h", slot: now.Truncate(time.Hour), on: "a"})
 	h.clock.Set(now)
 	page := pageOf(t, h.Store, Options{Visitor: kim})
-	list, text := plain(get(t, page, "")), plain(get(t, page, "?job=j"))
-	wants(t, list, "j on a since", "j every 1h began")
-	wants(t, text, "j began", "This store keeps no leases", "began on a")
+	list, text := pageText(get(t, page, "")), pageText(get(t, page, "?job=j"))
+	wantText(t, list, "j on a since", "j every 1h started")
+	wantText(t, text, "j started", "This store has no leases", "started on a")
 	if strings.Contains(text, "Run now") || strings.Contains(list, "Pause all") {
-		t.Error("it offers what the store can't do")
+		t.Error("the page offers an action that the store does not support")
 	}
 }
 
-// TestUsersTextStaysText: names, errors, holders, reasons and visitors reach a page as text,
-// and never as markup or script; also in JSON that a browser opens.
+// Names, errors, holders, reasons and visitor names are always escaped, also in JSON that a browser
+// opens.
 func TestUsersTextStaysText(t *testing.T) { atNoon(t, testUsersTextStaysText) }
 
 func testUsersTextStaysText(t *testing.T) {
@@ -212,28 +211,28 @@ func testUsersTextStaysText(t *testing.T) {
 	page := pageOf(t, h.Store, Options{Title: evil, Visitor: func(*http.Request) Visitor { return Visitor{Name: evil, May: All} }})
 	name := url.QueryEscape(evil)
 	for _, q := range []string{"", "?q=" + name, "?job=" + name, "?job=" + name + "&do=run", "?job=" + name + "&do=stop", "?job=" + name + "&do=resume", "?job=" + name + "&format=json", "?format=json"} {
-		r, text := ask(page, httptest.NewRequest("GET", "/"+q, nil))
+		r, text := doRequest(page, httptest.NewRequest("GET", "/"+q, nil))
 		if strings.Contains(text, "<script>") || strings.Contains(text, "<img src=x") {
-			t.Errorf("%s: markup came through:\n%s", q, text)
+			t.Errorf("%s: markup was not escaped:\n%s", q, text)
 		}
 		if r.Header.Get("X-Content-Type-Options") != "nosniff" {
-			t.Errorf("%s: a browser may take it for something else", q)
+			t.Errorf("%s: a browser may sniff the content type", q)
 		}
 	}
-	if got := plain(get(t, page, "?job="+name)); !strings.Contains(got, evil) {
+	if got := pageText(get(t, page, "?job="+name)); !strings.Contains(got, evil) {
 		t.Errorf("the text is not shown as it is:\n%s", got)
 	}
 }
 
-// TestStrictPolicy: the page works where no script or style may stand in a page, and under a
-// policy that allows nothing from other hosts.
+// The page works under a Content-Security-Policy that forbids inline scripts, inline styles and
+// other hosts.
 func TestStrictPolicy(t *testing.T) { atNoon(t, testStrictPolicy) }
 
 func testStrictPolicy(t *testing.T) {
-	page := pageOf(t, town(t, time.Now()).Store, Options{Visitor: kim})
+	page := pageOf(t, typicalStore(t, time.Now()).Store, Options{Visitor: kim})
 	inline := regexp.MustCompile(`(?i)<script(?:[^>]*)>[^<]|<style|\sstyle=|\son[a-z]+=|javascript:|(?:src|href|action)="(?:https?:)?//`)
-	for _, q := range every {
-		r, text := ask(page, httptest.NewRequest("GET", "/"+q, nil))
+	for _, q := range allViews {
+		r, text := doRequest(page, httptest.NewRequest("GET", "/"+q, nil))
 		if found := inline.FindString(text); found != "" {
 			t.Errorf("%s: %q", q, found)
 		}
@@ -244,14 +243,13 @@ func testStrictPolicy(t *testing.T) {
 	}
 }
 
-// TestBelowAnyPath: no address in a page depends on where it is mounted, with or without the
-// last slash, and behind a proxy that cuts the path.
+// No URL in a page depends on the mount path, a trailing slash, or a proxy that strips the path.
 func TestBelowAnyPath(t *testing.T) { atNoon(t, testBelowAnyPath) }
 
 func testBelowAnyPath(t *testing.T) {
-	page := pageOf(t, town(t, time.Now()).Store, Options{Visitor: kim})
+	page := pageOf(t, typicalStore(t, time.Now()).Store, Options{Visitor: kim})
 	address := regexp.MustCompile(`(?:src|href|action)="([^"]*)"`)
-	for _, q := range every {
+	for _, q := range allViews {
 		text := get(t, page, q)
 		for _, found := range address.FindAllStringSubmatch(text, -1) {
 			if !strings.HasPrefix(found[1], "?") && found[1] != "#main" {
@@ -263,14 +261,14 @@ func testBelowAnyPath(t *testing.T) {
 	mux.Handle("/admin/jobs", page)
 	mux.Handle("/cut/", http.StripPrefix("/cut", page))
 	for _, at := range []string{"/admin/jobs", "/cut/"} {
-		r, text := ask(mux, httptest.NewRequest("GET", at+"?asset=page.css", nil))
+		r, text := doRequest(mux, httptest.NewRequest("GET", at+"?asset=page.css", nil))
 		if r.StatusCode != http.StatusOK || r.Header.Get("Content-Type") != "text/css; charset=utf-8" || !strings.Contains(text, "color-scheme") {
 			t.Errorf("%s: %s", at, r.Status)
 		}
 	}
 }
 
-// TestZone: slots are computed in the job's own zone, and each time says which zone it is in.
+// Slots are computed in the job's time zone, and every displayed time names its zone.
 func TestZone(t *testing.T) { atNoon(t, testZone) }
 
 func testZone(t *testing.T) {
@@ -287,14 +285,14 @@ func testZone(t *testing.T) {
 	if !next.After(now) {
 		next = next.AddDate(0, 0, 1)
 	}
-	wants(t, text, next.UTC().Format(`<time datetime="2006-01-02T15:04:05.000Z">2006-01-02 15:04:05 UTC</time>`), "30 2 * * * America/New_York")
+	wantText(t, text, next.UTC().Format(`<time datetime="2006-01-02T15:04:05.000Z">2006-01-02 15:04:05 UTC</time>`), "30 2 * * * America/New_York")
 }
 
-// TestSameData: JSON has what the page shows, with the fields of anarchon runs.
-func TestSameData(t *testing.T) { atNoon(t, testSameData) }
+// The JSON view has the same data as the page and the same fields as anarchon runs.
+func TestJSONMatchesPage(t *testing.T) { atNoon(t, testJSONMatchesPage) }
 
-func testSameData(t *testing.T) {
-	page := pageOf(t, town(t, time.Now()).Store, Options{})
+func testJSONMatchesPage(t *testing.T) {
+	page := pageOf(t, typicalStore(t, time.Now()).Store, Options{})
 	var list struct {
 		Store struct{ Product, Now string }
 		Jobs  []struct {
@@ -324,34 +322,34 @@ func testSameData(t *testing.T) {
 	}
 }
 
-// TestFilters: a thousand jobs can be narrowed, sorted and turned over.
+// A list of a thousand jobs can be filtered, sorted and paged.
 func TestFilters(t *testing.T) { atNoon(t, testFilters) }
 
 func testFilters(t *testing.T) {
-	page := pageOf(t, city(t, time.Now(), 120, 1).Store, Options{})
-	wants(t, plain(get(t, page, "")), "1 to 50 of 120", "More →")
-	text := plain(get(t, page, "?order=name&page=2"))
-	wants(t, text, "101 to 120 of 120", "customer-00119/export", "← Before")
-	text = plain(get(t, page, "?q=00042+EXPORT"))
-	wants(t, text, "customer-00042/export")
+	page := pageOf(t, largeStore(t, time.Now(), 120, 1).Store, Options{})
+	wantText(t, pageText(get(t, page, "")), "1 to 50 of 120", "Next →")
+	text := pageText(get(t, page, "?order=name&page=2"))
+	wantText(t, text, "101 to 120 of 120", "customer-00119/export", "← Previous")
+	text = pageText(get(t, page, "?q=00042+EXPORT"))
+	wantText(t, text, "customer-00042/export")
 	if strings.Contains(text, "customer-00043/export") {
-		t.Error("it shows what was not looked for")
+		t.Error("the list shows a job that does not match the search")
 	}
-	wants(t, plain(get(t, page, "?q=nobody")), "No job is like that")
+	wantText(t, pageText(get(t, page, "?q=nobody")), "No jobs match")
 	for _, q := range []string{"?show=x", "?order=x", "?asset=x", "?do=x", "?do=run", "?job=" + strings.Repeat("x", 300)} {
-		if r, _ := ask(page, httptest.NewRequest("GET", "/"+q, nil)); r.StatusCode != http.StatusNotFound {
+		if r, _ := doRequest(page, httptest.NewRequest("GET", "/"+q, nil)); r.StatusCode != http.StatusNotFound {
 			t.Errorf("%.30s: %s", q, r.Status)
 		}
 	}
-	wants(t, plain(get(t, page, "?page=-9999999999999999999")), "1 to 50 of 120")
+	wantText(t, pageText(get(t, page, "?page=-9999999999999999999")), "1 to 50 of 120")
 }
 
-// TestOlderSlots: who asks for more slots gets them, however soon.
+// A request for more slots bypasses the cache.
 func TestOlderSlots(t *testing.T) { atNoon(t, testOlderSlots) }
 
 func testOlderSlots(t *testing.T) {
-	page := pageOf(t, city(t, time.Now(), 1, 3*slotsOfPage).Store, Options{})
-	for _, want := range []int{slotsOfPage, 2 * slotsOfPage} {
+	page := pageOf(t, largeStore(t, time.Now(), 1, 3*slotsPerPage).Store, Options{})
+	for _, want := range []int{slotsPerPage, 2 * slotsPerPage} {
 		text := get(t, page, fmt.Sprintf("?job=customer-00000%%2Fexport&format=json&slots=%d", want))
 		if n := strings.Count(text, `"verdict"`); n != want {
 			t.Errorf("%d slots, not %d", n, want)

@@ -17,8 +17,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// browser starts Chromium in a container, and returns a tab of it, and the address at which
-// it reaches this machine.
+// browser starts Chromium in a container. It returns a tab and the address at which the container
+// reaches this machine.
 func browser(t *testing.T) (tab context.Context, host string) {
 	t.Helper()
 	c := containertest.Start(t, containers.Spec{Image: "chromium", Port: 9222, Ready: "DevTools listening"})
@@ -40,8 +40,8 @@ func browser(t *testing.T) (tab context.Context, host string) {
 	said := chromedp.Console(tab)
 	go func() {
 		for m, err := range said {
-			// An instance that is killed does not answer; all else, such as what the page's own
-			// policy refuses, is a fault.
+			// Connection errors are expected after an instance is killed. Any other error, such as
+			// a Content-Security-Policy violation, fails the test.
 			if err == nil && (m.IsException() || m.Type == chromedp.ConsoleError) && !strings.Contains(m.String(), "ERR_CONNECTION") {
 				t.Errorf("the browser says: %v", m)
 			}
@@ -50,7 +50,7 @@ func browser(t *testing.T) (tab context.Context, host string) {
 	return tab, host
 }
 
-// gateway is the default route of a table of routes.
+// gateway returns the default route in a routing table.
 func gateway(routes string) string {
 	for line := range strings.Lines(routes) {
 		if f := strings.Fields(line); len(f) > 2 && f[1] == "00000000" {

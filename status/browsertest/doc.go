@@ -1,4 +1,3 @@
-// Package browsertest drives the status page in a browser, against instances that are
-// processes of their own. It is a module of its own, so that who uses anarchon does not get
-// what drives a browser.
+// Package browsertest tests the status page in a browser, against instances that run as separate
+// processes. It is a separate module so that users of anarchon do not depend on the browser driver.
 package browsertest

@@ -16,61 +16,61 @@ import (
 
 var shots = flag.String("shots", "", "write pictures of the pages into this `directory`")
 
-// TestInABrowser: somebody runs a job, sees its runner die and another instance take it over
-// without loading the page again, stops it, pauses it and lets it go on.
+// A user triggers a job, sees its runner die and another instance take over without reloading the
+// page, and then stops, pauses and resumes the job.
 func TestInABrowser(t *testing.T) {
 	tab, host := browser(t)
 	db := filepath.Join(t.TempDir(), "jobs.db")
 	a, b := start(t, "shop-a", db, host), start(t, "shop-b", db, host)
 
 	do(t, tab,
-		chromedp.Navigate(a.page), shows("reports/yearly", "never ran", "clocks agree", "Live"),
-		click(`a[href="?job=reports%2fyearly"]`), shows("No run is held."),
-		click("#do-run"), shows("Run reports/yearly now?", "It begins at once"),
+		chromedp.Navigate(a.page), shows("reports/yearly", "never ran", "clocks in sync", "Live"),
+		click(`a[href="?job=reports%2fyearly"]`), shows("Not running."),
+		click("#do-run"), shows("Run reports/yearly now?", "The run starts immediately"),
 		write("#why", "the board asks"+kb.Enter), // by keyboard alone
-		shows("The run has begun", "running", "shop-a has the run of", "shop-a was granted the run, asked by kim: the board asks"),
+		shows("The run has started", "running", "shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
 	)
 	// From the other instance's page: the same run, then its takeover.
 	do(t, tab,
-		chromedp.Navigate(b.page+"?job=reports/yearly"), shows("shop-a has the run of", "shop-a was granted the run, asked by kim: the board asks"),
+		chromedp.Navigate(b.page+"?job=reports/yearly"), shows("shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
 		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
-		click("#do-run"), shows("It runs already: shop-a"),
-		click(".acts .plain"), shows("shop-a has the run of"),
+		click("#do-run"), shows("The job is already running on shop-a"),
+		click(".acts .plain"), shows("shop-a holds the run scheduled for"),
 		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
 	)
 	if err := a.Process.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	do(t, tab, shows("shop-b took the run over, as attempt 2", "had stopped renewing its lease. What it may still write is refused"))
+	do(t, tab, shows("shop-b took the run over, as attempt 2", "had stopped renewing its lease. The store rejects any further writes from this attempt"))
 	if same, err := chromedp.Run(tab, chromedp.Evaluate[string](`window.same`)); err != nil || same != "page" {
 		t.Errorf("the page was loaded again: %q, %v", same, err)
 	}
 	picture(t, tab, "takeover")
 
 	do(t, tab,
-		click("#do-stop"), shows("the context of its handler is cancelled"),
-		click("#do"), shows("Stopped.", "No run is held.", "stopped by kim"),
+		click("#do-stop"), shows("cancels the handler's context"),
+		click("#do"), shows("Stopped.", "Not running.", "stopped by kim"),
 		click("#do-pause"), shows("Pause reports/yearly?"),
 		write("#why", "the books are open"), click("#do"), shows("paused by kim", "the books are open"),
-		click("#do-resume"), shows("End the pause of"),
-		click("#do"), shows("The pause is over."), chromedp.WaitVisible(chromedp.CSS("#do-pause")),
+		click("#do-resume"), shows("Resume reports/yearly?"),
+		click("#do"), shows("Resumed."), chromedp.WaitVisible(chromedp.CSS("#do-pause")),
 	)
 	do(t, tab, chromedp.Navigate(b.page), shows("mail/send", "cat.png: unexpected end of file"))
 	picture(t, tab, "list")
 }
 
-// TestLoggedOut: a page that was left open says that it is old, and keeps what it shows.
+// After a logout, an open page keeps its content and warns that it is stale.
 func TestLoggedOut(t *testing.T) {
 	tab, host := browser(t)
 	a := start(t, "shop-a", filepath.Join(t.TempDir(), "jobs.db"), host)
 	do(t, tab,
 		chromedp.Navigate(a.page), shows("reports/yearly", "Live"),
 		chromedp.Evaluate[chromedp.Void](`void fetch("/logout")`),
-		shows("You may have been logged out: load this page again", "reports/yearly"),
+		shows("You may have been logged out: reload this page", "reports/yearly"),
 	)
 }
 
-// TestWithoutScript: the same page, and a click, where scripts don't run.
+// The page and its actions work without JavaScript.
 func TestWithoutScript(t *testing.T) {
 	tab, host := browser(t)
 	a := start(t, "shop-a", filepath.Join(t.TempDir(), "jobs.db"), host)
@@ -79,14 +79,14 @@ func TestWithoutScript(t *testing.T) {
 			_, err := cdp.Call(ctx, tab, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 			return chromedp.Void{}, err
 		},
-		chromedp.Navigate(a.page), shows("reports/yearly", "UTC", "Look again"),
-		click(`a[href="?job=reports%2fyearly"]`), shows("No run is held."),
+		chromedp.Navigate(a.page), shows("reports/yearly", "UTC", "Refresh"),
+		click(`a[href="?job=reports%2fyearly"]`), shows("Not running."),
 		click("#do-run"), shows("Run reports/yearly now?"),
-		click("#do"), shows("The run has begun", "asked by kim"),
+		click("#do"), shows("The run has started", "triggered by kim"),
 	)
 }
 
-// TestOnAPhone: nothing is wider than a small screen, light or dark.
+// Nothing is wider than a phone's screen, in light or dark mode.
 func TestOnAPhone(t *testing.T) {
 	tab, host := browser(t)
 	a := start(t, "shop-a", filepath.Join(t.TempDir(), "jobs.db"), host)

@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// serve is a service with some jobs and their page. It prints the page's address.
+// serve runs a service with some jobs and a status page, and prints the page's address.
 func serve(name, db, host string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -93,7 +93,7 @@ func serve(name, db, host string) error {
 	return s.Run(ctx)
 }
 
-// instance is such a service as a process.
+// instance is a process that runs serve.
 type instance struct {
 	*exec.Cmd
 	page string

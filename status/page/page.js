@@ -1,5 +1,5 @@
-// Shows times in the reader's zone, counts on, and keeps the page as the store is. Without it
-// the page says the same, in UTC, as of when it was opened.
+// Converts times to the browser's time zone, updates relative times, and polls for changes.
+// Without JavaScript the page shows the same data in UTC, as of the time it was loaded.
 "use strict";
 (() => {
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -7,10 +7,10 @@
   const day = new Intl.DateTimeFormat(undefined, { weekday: "short", day: "numeric", month: "short" });
   const date = new Intl.DateTimeFormat(undefined, { day: "numeric", month: "short", year: "numeric" });
   const whole = new Intl.DateTimeFormat(undefined, { dateStyle: "full", timeStyle: "long" });
-  let ahead = Number(document.body.dataset.now) - Date.now(); // the store's clock − this one
+  let ahead = Number(document.body.dataset.now) - Date.now(); // how far the store's clock is ahead of the browser's
   const now = () => Date.now() + ahead;
 
-  const span = (ms) => { // as the server writes it
+  const span = (ms) => { // same format as on the server
     const s = Math.round(ms / 1000), parts = [[86400, "d"], [3600, "h"], [60, "m"], [1, "s"]];
     const i = Math.min(3, parts.findIndex(([n]) => s >= n) & 3), [n, unit] = parts[i], [less, small] = parts[i + 1] || [0, ""];
     const rest = less && (i < 2 || s < 600) ? Math.floor((s % n) / less) : 0;
@@ -39,8 +39,8 @@
     }
   };
 
-  // What is shown is replaced part by part, and only where it changed: what somebody has
-  // opened, selected or goes through by keyboard stays.
+  // Only the sections that changed are replaced, which preserves expanded details, text
+  // selection and keyboard focus.
   const sent = new Map();
   const live = (root) => root.querySelectorAll("[data-live]");
   for (const e of live(document)) sent.set(e.id, e.innerHTML);
@@ -54,16 +54,16 @@
     if (path) [...e.querySelectorAll("a,summary,button")].find((x) => x.id === path || x.getAttribute("href") === path)?.focus({ preventScroll: true });
     e.scrollLeft = scrolled;
     localise(e);
-    if (e.querySelector("input")) e.removeAttribute("data-live"); // from here on it is the reader's
+    if (e.querySelector("input")) e.removeAttribute("data-live"); // stop updating, so that user input is not overwritten
   };
 
   const state = document.getElementById("live");
-  const stranger = "You may have been logged out: load this page again";
+  const loggedOut = "You may have been logged out: reload this page";
   let tag = "", failed = 0;
-  const look = async () => {
+  const refresh = async () => {
     const answer = await fetch(location.href, { headers: tag ? { "If-None-Match": tag } : {}, cache: "no-store", signal: AbortSignal.timeout(15000) });
-    const ours = answer.headers.has("Store-Time"); // else somebody before the service answers, such as a login
-    if (answer.status === 401 || answer.status === 403 || (answer.ok && !ours)) throw stranger;
+    const ours = answer.headers.has("Store-Time"); // otherwise a proxy or login page responded
+    if (answer.status === 401 || answer.status === 403 || (answer.ok && !ours)) throw loggedOut;
     if (!answer.ok && answer.status !== 304) throw answer.statusText;
     ahead = Number(answer.headers.get("Store-Time")) - Date.now();
     tag = answer.headers.get("ETag") || "";
@@ -77,24 +77,24 @@
       replace(e, html);
     }
   };
-  const again = async () => {
+  const poll = async () => {
     if (!document.hidden) {
       try {
-        await look();
+        await refresh();
         failed = 0;
         state.textContent = "Live";
       } catch (why) {
         failed++;
-        state.textContent = why === stranger ? why : "The service does not answer; still trying";
+        state.textContent = why === loggedOut ? why : "The service is not responding; retrying";
       }
       state.className = failed ? "warn" : "";
       tick();
     }
-    setTimeout(again, Math.min(2000 * 2 ** failed, 30000));
+    setTimeout(poll, Math.min(2000 * 2 ** failed, 30000));
   };
 
   const here = new URL(location);
-  if (here.searchParams.has("done")) { // it was said, and is not said again when the page is loaded anew
+  if (here.searchParams.has("done")) { // do not repeat the confirmation on reload
     here.searchParams.delete("done");
     history.replaceState(null, "", here);
   }
@@ -103,7 +103,7 @@
   localise(document);
   tick();
   setInterval(tick, 1000);
-  document.addEventListener("visibilitychange", () => document.hidden || look().then(tick, () => {}));
+  document.addEventListener("visibilitychange", () => document.hidden || refresh().then(tick, () => {}));
   document.getElementById("order")?.addEventListener("change", (e) => e.target.form.requestSubmit());
-  if (live(document).length) setTimeout(again, 1000);
+  if (live(document).length) setTimeout(poll, 1000);
 })();

@@ -22,16 +22,16 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// rarely has no slot between 2019 and 2069, so that none comes in the way of a test.
+// rarely has no slot between 2019 and 2069, so scheduled runs cannot interfere with a test.
 var rarely = core.Every(50 * 365 * 24 * time.Hour)
 
-// service is an instance that runs, with its page.
+// service is a running instance with its status page.
 type service struct {
 	*core.Scheduler
 	page  http.Handler
 	began atomic.Int64
 	ended atomic.Int64
-	hold  chan struct{} // runs go on until it is closed, or their context is done
+	hold  chan struct{} // runs block until hold is closed or their context is done
 }
 
 func newService(t *testing.T, s store.Store, o Options) *service {
@@ -69,12 +69,12 @@ func newService(t *testing.T, s store.Store, o Options) *service {
 	return v
 }
 
-// form is what a browser would send from a question's page.
+// form returns the values that a browser would submit from a confirmation page.
 func form(t *testing.T, page http.Handler, query string) url.Values {
 	t.Helper()
 	text := get(t, page, query)
 	if !strings.Contains(text, `method="post"`) || !strings.Contains(text, `<button id="do"`) {
-		t.Fatalf("there is nothing to click:\n%s", plain(text))
+		t.Fatalf("the page has no form to submit:\n%s", pageText(text))
 	}
 	values := url.Values{}
 	for _, in := range regexp.MustCompile(`<input type="hidden" name="(\w+)" value="([^"]*)"`).FindAllStringSubmatch(text, -1) {
@@ -90,13 +90,13 @@ func post(page http.Handler, query string, values url.Values, header ...string) 
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	return ask(page, r)
+	return doRequest(page, r)
 }
 
 func clicked(t *testing.T, r *http.Response, text string) {
 	t.Helper()
 	if r.StatusCode != http.StatusSeeOther || !strings.HasPrefix(r.Header.Get("Location"), "?") {
-		t.Fatalf("%s, to %q\n%s", r.Status, r.Header.Get("Location"), plain(text))
+		t.Fatalf("%s, to %q\n%s", r.Status, r.Header.Get("Location"), pageText(text))
 	}
 }
 
@@ -109,8 +109,8 @@ func jobOf(t *testing.T, s store.Store) store.JobState {
 	return ans.Jobs[0]
 }
 
-// TestOneClickOneRun: a double click, and the same form sent to another instance, run it
-// once; history says who asked and why.
+// A double click, or the same form sent to another instance, starts only one run. The history
+// records the user and the reason.
 func TestOneClickOneRun(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a, b := newService(t, s, Options{Visitor: kim}), newService(t, s, Options{Visitor: kim})
@@ -120,24 +120,24 @@ func TestOneClickOneRun(t *testing.T) {
 		r, text := post(page, "?job=j&do=run", f)
 		clicked(t, r, text)
 	}
-	wants(t, plain(get(t, b.page, "?job=j")), a.Instance()+" has the run of", a.Instance()+" was granted the run, asked by kim: the report was empty")
+	wantText(t, pageText(get(t, b.page, "?job=j")), a.Instance()+" holds the run scheduled for", a.Instance()+" was granted the run, triggered by kim: the report was empty")
 	close(a.hold)
 	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 	r, text := post(b.page, "?job=j&do=run", f)
 	clicked(t, r, text)
 	if n := a.began.Load() + b.began.Load(); n != 1 {
-		t.Errorf("it ran %d times", n)
+		t.Errorf("the job ran %d times", n)
 	}
 	if last := jobOf(t, s).Last; !last.ByHand || !strings.Contains(last.Instance, "kim: the report was empty") {
 		t.Errorf("%+v", last)
 	}
-	await.Until(t, "the page tells it", func() bool { return strings.Contains(plain(get(t, a.page, "?job=j")), "ran, by hand") })
+	await.Until(t, "the page shows the manual run", func() bool { return strings.Contains(pageText(get(t, a.page, "?job=j")), "succeeded, manual") })
 }
 
-// TestFromOutside: a page without the service hands a run to an instance that has the job.
-func TestFromOutside(t *testing.T) { synctest.Test(t, fromOutside) }
+// A page whose scheduler lacks the job hands the run over to an instance that has it.
+func TestRunIsHandedOver(t *testing.T) { synctest.Test(t, testRunIsHandedOver) }
 
-func fromOutside(t *testing.T) {
+func testRunIsHandedOver(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{})
 	close(a.hold)
@@ -147,7 +147,7 @@ func fromOutside(t *testing.T) {
 	time.Sleep(time.Minute)
 	page := pageOf(t, s, Options{Visitor: kim, Logger: slog.New(slog.DiscardHandler)})
 	f := form(t, page, "?job=j&do=run")
-	wants(t, plain(get(t, page, "?job=j&do=run")), "An instance that has the job takes the run within seconds.")
+	wantText(t, pageText(get(t, page, "?job=j&do=run")), "An instance that has the job takes the run within seconds.")
 	for range 2 {
 		r, text := post(page, "?job=j&do=run", f)
 		clicked(t, r, text)
@@ -157,62 +157,62 @@ func fromOutside(t *testing.T) {
 	clicked(t, r, text)
 	time.Sleep(15 * time.Second)
 	if n := a.began.Load(); n != 2 {
-		t.Errorf("it ran %d times in all", n)
+		t.Errorf("the job ran %d times in all", n)
 	}
-	wants(t, plain(get(t, page, "?job=j")), "ran, by hand", "kim asked for the run, and handed it to the instances", a.Instance()+" took the run over, as attempt 2")
+	wantText(t, pageText(get(t, page, "?job=j")), "succeeded, manual", "kim triggered the run and handed it over to the instances", a.Instance()+" took the run over, as attempt 2")
 }
 
-// TestNobodyTakesIt: a run that was asked for while no instance lives is no runner's fault.
-func TestNobodyTakesIt(t *testing.T) { synctest.Test(t, nobodyTakesIt) }
+// A run triggered while no instance is running is not attributed to a runner.
+func TestRunWithoutInstances(t *testing.T) { synctest.Test(t, testRunWithoutInstances) }
 
-func nobodyTakesIt(t *testing.T) {
+func testRunWithoutInstances(t *testing.T) {
 	h := newHistory(t)
 	h.run(run{job: "j", schedule: rarely.String(), slot: time.Now().Add(-time.Hour), on: "a", took: time.Second, outcome: store.OutcomeSuccess})
 	h.clock.Set(time.Now())
 	page := pageOf(t, h.Store, Options{Visitor: kim, Logger: slog.New(slog.DiscardHandler)})
 	r, text := post(page, "?job=j&do=run", form(t, page, "?job=j&do=run"))
 	clicked(t, r, text)
-	wants(t, plain(get(t, page, "?job=j")), "handed over, by hand", "kim asked for the run of", "the next instance that looks takes the run over")
-	if text := plain(get(t, page, "?job=j")); strings.Contains(text, "on kim") {
+	wantText(t, pageText(get(t, page, "?job=j")), "handed over, manual", "kim triggered the run for", "the next instance that polls the store takes the run over")
+	if text := pageText(get(t, page, "?job=j")); strings.Contains(text, "on kim") {
 		t.Error(text)
 	}
 	time.Sleep(2 * time.Minute)
 	h.clock.Set(time.Now())
-	wants(t, plain(get(t, page, "")), "1 to look at", "asked by kim Somebody asked for this run, and no instance has taken it")
+	wantText(t, pageText(get(t, page, "")), "1 failing", "triggered by kim This run was triggered manually, but no instance has taken it")
 }
 
-// TestBusy: before a click the page says that it would be refused, and by whom; a click all
-// the same is refused.
-func TestBusy(t *testing.T) {
+// The confirmation page says that the job is already running and where. Submitting the form anyway
+// is refused.
+func TestRunRefusedWhileRunning(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a, b := newService(t, s, Options{Visitor: kim}), newService(t, s, Options{Visitor: kim})
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
 	text := get(t, b.page, "?job=j&do=run")
-	wants(t, plain(text), "It runs already: "+a.Instance(), "holds the lease, for")
+	wantText(t, pageText(text), "The job is already running on "+a.Instance(), "of its lease left")
 	if strings.Contains(text, `<button id="do"`) {
-		t.Error("it can be clicked")
+		t.Error("the page offers the action, but must not")
 	}
 	r, text := post(b.page, "?job=j&do=run", url.Values{"slot": {strconv.FormatInt(time.Now().UnixMilli()+50, 10)}})
 	if r.StatusCode != http.StatusConflict {
 		t.Errorf("%s", r.Status)
 	}
-	wants(t, plain(text), "Nothing was changed: ", a.Instance())
+	wantText(t, pageText(text), "Nothing was changed: ", a.Instance())
 	if n := b.began.Load(); n != 0 {
-		t.Errorf("it ran %d times", n)
+		t.Errorf("the job ran %d times", n)
 	}
 }
 
-// TestPause: a pause keeps who, why and until when, stalls nothing that runs, and stands on
-// through a run by hand; resuming ends it.
+// A pause records its author, reason and end. It does not affect a run in progress, survives a
+// manual run, and ends on resume.
 func TestPause(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	wants(t, plain(get(t, a.page, "?job=j&do=pause")), "runs it at the moment, and goes on", "skipped, and never caught up")
+	wantText(t, pageText(get(t, a.page, "?job=j&do=pause")), "The run in progress on", "skipped and not caught up")
 	f := form(t, a.page, "?job=j&do=pause")
 	f.Set("for", "4h")
 	f.Set("why", "the relay is down")
@@ -223,19 +223,19 @@ func TestPause(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	if a.ended.Load() != 0 {
-		t.Error("the pause ended what ran")
+		t.Error("the pause ended the run in progress")
 	}
 	a.hold <- struct{}{}
 	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 
-	wants(t, plain(get(t, a.page, "?job=j&do=run")), "It runs this once, and stays paused.")
+	wantText(t, pageText(get(t, a.page, "?job=j&do=run")), "It runs this once, and stays paused.")
 	r, text = post(a.page, "?job=j&do=run", form(t, a.page, "?job=j&do=run"))
 	clicked(t, r, text)
 	if now := jobOf(t, s).Pause; now != p {
 		t.Errorf("the run changed the pause to %+v", now)
 	}
-	wants(t, plain(get(t, a.page, "?job=j&do=pause")), "It is paused by kim: the relay is down. The new pause takes the place of that one.")
-	wants(t, plain(get(t, a.page, "?job=j&do=resume")), "paused by kim: the relay is down", "is not caught up")
+	wantText(t, pageText(get(t, a.page, "?job=j&do=pause")), "The job is already paused by kim: the relay is down. The new pause replaces that one.")
+	wantText(t, pageText(get(t, a.page, "?job=j&do=resume")), "paused by kim: the relay is down", "are not caught up")
 	r, text = post(a.page, "?job=j&do=resume", form(t, a.page, "?job=j&do=resume"))
 	clicked(t, r, text)
 	if now := jobOf(t, s).Pause; now.Stands(time.Now().UnixMilli()) {
@@ -243,14 +243,14 @@ func TestPause(t *testing.T) {
 	}
 }
 
-// TestPauseAll keeps the pauses of single jobs.
+// Pausing and resuming all jobs preserves individual pauses.
 func TestPauseAll(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "other", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	wants(t, plain(get(t, a.page, "?do=pause")), "No run begins any more, of 1 job,", "1 job is paused by name, and left so")
+	wantText(t, pageText(get(t, a.page, "?do=pause")), "No instance starts a new run of 1 job.", "1 job is paused by name and will stay paused")
 	f := form(t, a.page, "?do=pause")
 	f.Set("for", "0")
 	f.Set("why", "moving the database")
@@ -259,7 +259,7 @@ func TestPauseAll(t *testing.T) {
 	if p := jobOf(t, s).Pause; !p.IsForAll() || p.Until != store.Forever {
 		t.Errorf("%+v", p)
 	}
-	await.Until(t, "the page offers to go on", func() bool { return strings.Contains(get(t, a.page, ""), "Resume all") })
+	await.Until(t, "the page offers to resume all jobs", func() bool { return strings.Contains(get(t, a.page, ""), "Resume all") })
 	r, text = post(a.page, "?do=resume", form(t, a.page, "?do=resume"))
 	clicked(t, r, text)
 	ans, err := s.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j", "other"}})
@@ -278,8 +278,8 @@ func (s halfway) Pause(ctx context.Context, r store.PauseRequest) (store.PauseAn
 	return s.Store.Pause(ctx, r)
 }
 
-// TestPauseSome: where some jobs were paused nobody is told that nothing was changed.
-func TestPauseSome(t *testing.T) {
+// If only some jobs were paused, the page must not claim that nothing changed.
+func TestPauseAllPartialFailure(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, halfway{s}, Options{Visitor: kim})
 	if err := a.Add(core.Job{Name: "k", Schedule: rarely, Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
@@ -287,17 +287,17 @@ func TestPauseSome(t *testing.T) {
 	}
 	r, text := post(a.page, "?do=pause", url.Values{"for": {"1h"}, "why": {"x"}})
 	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
-		t.Errorf("%s\n%s", r.Status, plain(text))
+		t.Errorf("%s\n%s", r.Status, pageText(text))
 	}
-	wants(t, plain(text), "1 of 2 are done; ask again for the others", "no connection")
+	wantText(t, pageText(text), "1 of 2 are done; ask again for the others", "no connection")
 }
 
-// TestInItsPlace: who runs a job by hand can leave its next planned slot out.
-func TestInItsPlace(t *testing.T) {
+// A manual run can replace the next scheduled slot.
+func TestRunReplacesNextSlot(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
 	text := get(t, a.page, "?job=j&do=run")
-	wants(t, plain(text), "Its next planned slot stays:", "Skip the next planned slot")
+	wantText(t, pageText(text), "The next scheduled run is not affected:", "Skip the next scheduled run")
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", regexp.MustCompile(`name="skip" value="(\d+)"`).FindStringSubmatch(text)[1])
 	r, text := post(a.page, "?job=j&do=run", f)
@@ -308,8 +308,8 @@ func TestInItsPlace(t *testing.T) {
 	}
 }
 
-// TestInItsPlacePaused: a pause that began after the question was read is not cut short.
-func TestInItsPlacePaused(t *testing.T) {
+// Skipping a slot does not shorten a pause that started after the form was rendered.
+func TestSkipKeepsLongerPause(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
 	f := form(t, a.page, "?job=j&do=run")
@@ -324,38 +324,38 @@ func TestInItsPlacePaused(t *testing.T) {
 	}
 }
 
-// TestRunsWithoutSkip: where the run has begun, and the next slot can't be skipped, nobody is told
-// that nothing was changed.
-func TestRunsWithoutSkip(t *testing.T) {
+// If the run started but skipping the next slot failed, the page must not claim that nothing
+// changed.
+func TestRunStartsButSkipFails(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, unpaused{s}, Options{Visitor: kim})
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
 	r, text := post(a.page, "?job=j&do=run", f)
 	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
-		t.Errorf("%s\n%s", r.Status, plain(text))
+		t.Errorf("%s\n%s", r.Status, pageText(text))
 	}
-	wants(t, plain(text), "The run has begun, but the next slot is not skipped", "no connection")
+	wantText(t, pageText(text), "The run has started, but the next slot was not skipped", "no connection")
 }
 
-// unpaused is a store that pauses nothing.
+// unpaused is a store whose Pause calls fail.
 type unpaused struct{ *coretest.Store }
 
 func (unpaused) Pause(context.Context, store.PauseRequest) (store.PauseAnswer, error) {
 	return store.PauseAnswer{}, fmt.Errorf("%w: no connection", store.ErrNotApplied)
 }
 
-// TestRunIsNoPause: who may run a job, and not pause it, can't do so by leaving a slot out.
-func TestRunIsNoPause(t *testing.T) {
+// A visitor with only the Run right cannot pause a job by skipping a slot.
+func TestSkipRequiresPauseRight(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: func(*http.Request) Visitor { return Visitor{Name: "kim", May: Look | Run} }})
 	if text := get(t, a.page, "?job=j&do=run"); strings.Contains(text, `name="skip"`) {
-		t.Errorf("a pause is offered:\n%s", plain(text))
+		t.Errorf("a pause is offered:\n%s", pageText(text))
 	}
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10))
 	if r, text := post(a.page, "?job=j&do=run", f); r.StatusCode != http.StatusForbidden || a.began.Load() != 0 {
-		t.Errorf("%s, and it ran %d times\n%s", r.Status, a.began.Load(), plain(text))
+		t.Errorf("%s, and it ran %d times\n%s", r.Status, a.began.Load(), pageText(text))
 	}
 	if ans, err := s.Jobs(t.Context(), store.JobsRequest{Limit: 1}); err != nil || len(ans.Jobs) != 0 {
 		t.Errorf("something was changed: %+v %v", ans, err)
@@ -371,7 +371,7 @@ func TestStop(t *testing.T) {
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	wants(t, plain(get(t, a.page, "?job=j&do=stop")), "the context of its handler is cancelled", "nobody takes it over")
+	wantText(t, pageText(get(t, a.page, "?job=j&do=stop")), "cancels the handler's context", "is not taken over")
 	f := form(t, a.page, "?job=j&do=stop")
 	f.Set("why", "it fills the disk")
 	r, text := post(a.page, "?job=j&do=stop", f)
@@ -382,8 +382,8 @@ func TestStop(t *testing.T) {
 	}
 }
 
-// TestMuteStore: a store that can't list its jobs shows those of this instance, by their history.
-func TestMuteStore(t *testing.T) {
+// If the store cannot list jobs, the page shows this instance's jobs based on their history.
+func TestStoreWithoutJobListing(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, struct{ store.Store }{s}, Options{Visitor: kim})
 	close(a.hold)
@@ -391,21 +391,21 @@ func TestMuteStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	await.Until(t, "the run has ended", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
-	await.Until(t, "the list tells it", func() bool { return strings.Contains(plain(get(t, a.page, "")), "j "+rarely.String()+" success") })
-	wants(t, plain(get(t, a.page, "?job=j")), "j success", "ran, by hand")
+	await.Until(t, "the list shows the finished run", func() bool { return strings.Contains(pageText(get(t, a.page, "")), "j "+rarely.String()+" succeeded") })
+	wantText(t, pageText(get(t, a.page, "?job=j")), "j succeeded", "succeeded, manual")
 }
 
-// TestMuteStoreGoesOn: the list of such a store tells of later runs, too.
-func TestMuteStoreGoesOn(t *testing.T) {
+// If the store cannot list jobs, the list still picks up later runs.
+func TestStoreWithoutJobListingRefreshes(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, struct{ store.Store }{s}, Options{Visitor: kim})
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	tells := func(state string) func() bool {
-		return func() bool { return strings.Contains(plain(get(t, a.page, "")), "j "+rarely.String()+" "+state) }
+	listShows := func(state string) func() bool {
+		return func() bool { return strings.Contains(pageText(get(t, a.page, "")), "j "+rarely.String()+" "+state) }
 	}
-	await.Until(t, "the list tells that it runs", tells("running"))
+	await.Until(t, "the list shows the job as running", listShows("running"))
 	close(a.hold)
-	await.Until(t, "the list tells that it ended", tells("success"))
+	await.Until(t, "the list shows the run as finished", listShows("succeeded"))
 }

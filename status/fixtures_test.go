@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// past time in a store in memory: runs that happened at times of the test's choice.
+// history is an in-memory store with runs at times that the test chooses.
 type history struct {
 	t     testing.TB
 	clock *coretest.Clock
@@ -24,14 +24,13 @@ func newHistory(t testing.TB) history {
 	return history{t, clock, coretest.NewStore(store.KindLease, coretest.WithClock(clock))}
 }
 
-// run is a run of a job: when its attempts began after the slot, how long they took, and how
-// they ended.
+// run describes an attempt of a job: its start delay, duration and outcome.
 type run struct {
 	job, schedule string
 	slot          time.Time
 	on            string
-	late, took    time.Duration // took 0: it goes on
-	outcome       store.Outcome // 0: the runner dies when took is over
+	late, took    time.Duration // if took is 0, the run stays in progress
+	outcome       store.Outcome // if 0, the runner dies after took
 	text          string
 	after         int // the attempt that it follows
 	lease         time.Duration
@@ -86,8 +85,8 @@ func (h history) renew(ctx context.Context) error {
 	return err
 }
 
-// town fills a store with the jobs of a service as they are at a time: most went well.
-func town(t testing.TB, now time.Time) history {
+// typicalStore returns a store with a realistic service's jobs as of now. Most runs succeeded.
+func typicalStore(t testing.TB, now time.Time) history {
 	h := newHistory(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	hosts := []string{"shop-7d9f-x2k4q", "shop-7d9f-p8r2m", "shop-7d9f-v6t9c"}
@@ -112,12 +111,12 @@ func town(t testing.TB, now time.Time) history {
 				if since < 3*time.Second {
 					continue
 				}
-				r.took, r.outcome = since-r.late, 0 // it is half way
+				r.took, r.outcome = since-r.late, 0 // still in progress
 			}
 			h.run(r)
 		}
 	}
-	day := now.Add(-3 * time.Hour).Truncate(24 * time.Hour) // the night is over
+	day := now.Add(-3 * time.Hour).Truncate(24 * time.Hour) // the last night that has ended
 	ok("mail/send-queue", "*/5 * * * * Europe/Athens", 5*time.Minute, 12*time.Second, 40)
 	ok("search/reindex", "0 * * * * UTC", time.Hour, 11*time.Minute, 30, 9, 10)
 	ok("sessions/sweep", "every 10m", 10*time.Minute, 900*time.Millisecond, 40)
@@ -135,7 +134,7 @@ func town(t testing.TB, now time.Time) history {
 	h.run(run{job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: night, on: hosts[0], late: 800 * time.Millisecond, took: 95 * time.Second})
 	h.run(run{job: "invoices/nightly", schedule: "30 2 * * * Europe/Athens", slot: night, on: hosts[1], late: 126 * time.Second, took: 3 * time.Minute, outcome: store.OutcomeFailed, after: 1,
 		text: "render invoice 20419: template \"de\": no such customer group: wholesale\nafter 1204 of 3377 invoices"})
-	// A thumbnail run is half way.
+	// A thumbnail run is in progress.
 	for i := 12; i >= 1; i-- {
 		h.run(run{job: "images/thumbnails", schedule: "every 20m", slot: now.Truncate(20 * time.Minute).Add(time.Duration(-i) * 20 * time.Minute), on: host(), late: time.Second, took: time.Duration(2+i%5) * time.Minute, outcome: store.OutcomeSuccess})
 	}
@@ -150,8 +149,8 @@ func town(t testing.TB, now time.Time) history {
 	return h
 }
 
-// city fills a store with many jobs of many runs.
-func city(t testing.TB, now time.Time, jobs, runs int) history {
+// largeStore returns a store with the given numbers of jobs and runs per job.
+func largeStore(t testing.TB, now time.Time, jobs, runs int) history {
 	h := newHistory(t)
 	for i := range jobs {
 		schedule := fmt.Sprintf("%d * * * * UTC", i%60)

@@ -11,14 +11,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// slotView is what became of a slot, or of a row of slots, as a job's page tells it.
+// slotView is an entry on the job page: the outcome of one slot, or of consecutive slots that did
+// not run.
 type slotView struct {
-	First, Last int64 // equal if it is one
+	First, Last int64 // equal for a single slot
 	Slots       int
-	Verdict     string // in a word
-	Kind        string // the class of its colour: what a job's state is called
-	Text        string // the reason, or how it went
-	Behind      int64  // skipped: the slot whose run was in the way
+	Verdict     string // the outcome in a word or two, as it appears in JSON
+	Kind        string // the job state that determines the colour
+	Text        string // the run's error, or why the slot did not run
+	Behind      int64  // for an overlap, the slot whose run blocked this one
 	Took        time.Duration
 	Who         string
 	Story       []event
@@ -26,53 +27,53 @@ type slotView struct {
 	Running     bool
 }
 
-// event is a line in the story of a run.
+// event is a line in a run's timeline.
 type event struct {
 	At   int64
 	Text string
 }
 
-// lane is an attempt in the picture of a run, 0 to 1000 wide. From Lease on its runner was
-// protected without renewing.
+// lane is one attempt's bar in a run's chart, on a scale from 0 to 1000. Lease to LeaseTill is the
+// remaining part of the lease.
 type lane struct {
 	Kind             string
 	From, Width      int
 	Lease, LeaseTill int
 }
 
-// viewOf tells of a slot. running are the unfinished runs of the job.
+// viewOf builds the entry for a slot of job j.
 func viewOf(s overview.Slot, j *overview.Job) slotView {
 	if len(s.Attempts) == 0 {
 		return viewOfHole(s.Hole, j)
 	}
 	first, last := s.Attempts[0], s.Attempts[len(s.Attempts)-1]
-	who, _ := runner(last.Instance)
+	who, _ := splitHolder(last.Instance)
 	v := slotView{First: s.At, Last: s.At, Slots: 1, Who: who, Text: last.Error}
 	if last.EndedAt != 0 {
 		v.Took = ms(last.EndedAt - last.StartedAt)
 	}
 	switch {
 	case last.Status == store.StatusSuccess:
-		v.Verdict, v.Kind = "ran", isFine
+		v.Verdict, v.Kind = "ran", stateSucceeded
 	case last.Status == store.StatusFailed:
-		v.Verdict, v.Kind = "failed", isFailed
+		v.Verdict, v.Kind = "failed", stateFailed
 	case last.Status == store.StatusRunning:
-		v.Verdict, v.Kind, v.Running = "running", isRunning, true
+		v.Verdict, v.Kind, v.Running = "running", stateRunning, true
 	case last.HandedOver:
-		v.Verdict, v.Kind = "handed over", isWaiting
-		if onlyAsked(last.Instance, last.ByHand, last.Attempt) {
+		v.Verdict, v.Kind = "handed over", stateWaiting
+		if isUnstartedTrigger(last.Instance, last.ByHand, last.Attempt) {
 			v.Who, v.Took = "", 0
 		}
 	default:
-		v.Verdict, v.Kind = "interrupted", isBroken
+		v.Verdict, v.Kind = "interrupted", stateInterrupted
 	}
 	end := leaseEnd(s, j)
 	switch {
 	case !v.Running || end > j.Now:
 	case end == 0:
-		v.Verdict, v.Kind, v.Running = "began", isBegan, false
+		v.Verdict, v.Kind, v.Running = "began", stateStarted, false
 	default:
-		v.Verdict, v.Kind, v.Running = "broken off", isWaiting, false
+		v.Verdict, v.Kind, v.Running = "broken off", stateWaiting, false
 	}
 	switch {
 	case first.ByHand:
@@ -80,7 +81,7 @@ func viewOf(s overview.Slot, j *overview.Job) slotView {
 	case first.Reason == store.ReasonCatchUp:
 		v.Verdict += ", caught up"
 	}
-	v.Story = tell(s, end, j)
+	v.Story = timeline(s, end, j)
 	v.Lanes = lanesOf(s, end, j.Now)
 	return v
 }
@@ -89,19 +90,20 @@ func viewOfHole(h overview.Hole, j *overview.Job) slotView {
 	v := slotView{First: h.First, Last: h.Last, Slots: h.Slots}
 	switch h.Why {
 	case overview.Paused:
-		v.Verdict, v.Kind, v.Text = "skipped", isPaused, j.Pause.String()
+		v.Verdict, v.Kind, v.Text = "skipped", statePaused, j.Pause.String()
 	case overview.Overlap:
-		who, _ := runner(h.Behind.Instance)
-		v.Verdict, v.Kind, v.Behind, v.Who = "skipped", isWaiting, h.Behind.Slot, who
+		who, _ := splitHolder(h.Behind.Instance)
+		v.Verdict, v.Kind, v.Behind, v.Who = "skipped", stateWaiting, h.Behind.Slot, who
 	case overview.Missed:
-		v.Verdict, v.Kind, v.Text = "missed", isMissed, "No instance asked for it in time: none was alive, or its log says why."
+		v.Verdict, v.Kind, v.Text = "missed", stateMissed, "No instance claimed it in time. Either none was running, or their logs give the reason."
 	default:
-		v.Verdict, v.Kind, v.Text = "not known", isUnknown, "The job may have had another schedule then, or a run broke off and nobody knows when."
+		v.Verdict, v.Kind, v.Text = "not known", stateUnknown, "The job may have had a different schedule then, or a run crashed at an unknown time."
 	}
 	return v
 }
 
-// leaseEnd is when the lease of a run's last attempt ends or ended; 0 if it is not known.
+// leaseEnd returns when the lease of a run's last attempt expires or expired, or 0 if that is
+// unknown.
 func leaseEnd(s overview.Slot, j *overview.Job) int64 {
 	for _, r := range j.Running {
 		if r.Slot == s.At && r.Open {
@@ -114,15 +116,15 @@ func leaseEnd(s overview.Slot, j *overview.Job) int64 {
 	return 0
 }
 
-// tell makes a story of a run's attempts.
-func tell(s overview.Slot, leaseEnd int64, j *overview.Job) (story []event) {
+// timeline converts a run's attempts to a list of events.
+func timeline(s overview.Slot, leaseEnd int64, j *overview.Job) (story []event) {
 	add := func(at int64, format string, args ...any) {
 		story = append(story, event{at, fmt.Sprintf(format, args...)})
 	}
 	for i, a := range s.Attempts {
-		who, asked := runner(a.Instance)
-		if a.HandedOver && onlyAsked(a.Instance, a.ByHand, a.Attempt) {
-			add(a.StartedAt, "%s asked for the run, and handed it to the instances", who)
+		who, asked := splitHolder(a.Instance)
+		if a.HandedOver && isUnstartedTrigger(a.Instance, a.ByHand, a.Attempt) {
+			add(a.StartedAt, "%s triggered the run and handed it over to the instances", who)
 			continue
 		}
 		began := "was granted the run"
@@ -130,55 +132,55 @@ func tell(s overview.Slot, leaseEnd int64, j *overview.Job) (story []event) {
 		case i > 0 || a.Attempt > 1:
 			began = fmt.Sprintf("took the run over, as attempt %d", a.Attempt)
 		case asked != "":
-			began += store.AskedBy + asked
+			began += ", triggered by " + asked
 		case a.ByHand:
-			began += ", which a person had asked for"
+			began += ", triggered manually"
 		case a.Reason == store.ReasonCatchUp:
-			began = "caught the run up: nobody could run it when it was due"
+			began = "started a catch-up run, because no instance could run the slot when it was due"
 		}
 		if late := ms(a.StartedAt - a.Slot); a.StartedAt != 0 && i == 0 && late >= 0 && !a.ByHand {
-			began += ", " + span(late) + " after its slot"
+			began += ", " + formatSpan(late) + " after the scheduled time"
 		}
 		if a.Token != 0 {
 			began += fmt.Sprintf(" (token %d)", a.Token)
 		}
 		add(a.StartedAt, "%s %s", who, began)
-		took := span(ms(a.EndedAt - a.StartedAt))
+		took := formatSpan(ms(a.EndedAt - a.StartedAt))
 		switch {
 		case a.Status == store.StatusRunning && leaseEnd == 0:
 		case a.Status == store.StatusRunning && leaseEnd > j.Now:
 			if renewed := leaseEnd - j.Lease.Milliseconds(); a.Slot == j.Newest && renewed > a.StartedAt {
-				add(renewed, "%s renewed its lease last", who)
+				add(renewed, "%s last renewed its lease", who)
 			}
-			add(leaseEnd, "Its lease ends, if %s does not renew it before", who)
+			add(leaseEnd, "The lease expires unless %s renews it", who)
 		case a.Status == store.StatusRunning:
-			add(leaseEnd, "The lease was over: %s had stopped renewing it; %s", who, takenBy(j, a.ByHand))
+			add(leaseEnd, "The lease expired because %s stopped renewing it; %s", who, takeoverText(j, a.ByHand))
 		case a.Status == store.StatusSuccess:
-			add(a.EndedAt, "Success after %s", took)
+			add(a.EndedAt, "Succeeded after %s", took)
 		case a.Status == store.StatusFailed:
 			add(a.EndedAt, "Failed after %s", took)
 		case a.HandedOver:
-			add(a.EndedAt, "%s stopped, and gave the run back for another instance", who)
+			add(a.EndedAt, "%s shut down and handed the run over to another instance", who)
 		case i < len(s.Attempts)-1:
-			add(a.EndedAt, "%s had stopped renewing its lease. What it may still write is refused", who)
+			add(a.EndedAt, "%s had stopped renewing its lease. The store rejects any further writes from this attempt", who)
 		default:
-			add(a.EndedAt, "The run was closed, unfinished")
+			add(a.EndedAt, "The run was closed before it finished")
 		}
 	}
 	return story
 }
 
-// takenBy says who goes on with a run that its runner left.
-func takenBy(j *overview.Job, byHand bool) string {
+// takeoverText describes when a run without a runner will be taken over.
+func takeoverText(j *overview.Job, byHand bool) string {
 	if j.Paused() && !byHand {
-		return "nobody takes the run over before the pause ends"
+		return "the run is not taken over until the pause ends"
 	}
-	return "the next instance that looks takes the run over"
+	return "the next instance that polls the store takes the run over"
 }
 
-// usual is how long runs of a job take: half of those that went well took no longer. It is 0 if
-// fewer than three are known.
-func usual(attempts []store.Attempt) time.Duration {
+// medianDuration returns the median duration of the successful attempts, or 0 if there are fewer
+// than three.
+func medianDuration(attempts []store.Attempt) time.Duration {
 	var took []int64
 	for _, a := range attempts {
 		if a.Status == store.StatusSuccess && a.StartedAt != 0 {
@@ -192,20 +194,21 @@ func usual(attempts []store.Attempt) time.Duration {
 	return ms(took[len(took)/2])
 }
 
-// runner is the instance in the holder of a run that a person asked it for, and who that was.
-func runner(holder string) (instance, asked string) {
+// splitHolder splits a run's holder into the instance and, for a manual run, the user who triggered
+// it.
+func splitHolder(holder string) (instance, asked string) {
 	instance, asked, _ = strings.Cut(holder, store.AskedBy)
 	return instance, asked
 }
 
-// onlyAsked reports whether a run that was given back was never begun: a person asked for it,
-// who is no instance.
-func onlyAsked(holder string, byHand bool, attempt int) bool {
-	_, asked := runner(holder)
+// isUnstartedTrigger reports whether a handed-over run has never started, because its holder is the
+// user who triggered it and not an instance.
+func isUnstartedTrigger(holder string, byHand bool, attempt int) bool {
+	_, asked := splitHolder(holder)
 	return byHand && asked == "" && attempt == 1
 }
 
-// lanesOf draws a run's attempts one below the other, from the first grant to the end.
+// lanesOf returns one bar per attempt, scaled from the first grant to the end of the run.
 func lanesOf(s overview.Slot, leaseEnd, now int64) []lane {
 	from := s.Attempts[0].StartedAt
 	to := from + 1
@@ -238,8 +241,8 @@ func lanesOf(s overview.Slot, leaseEnd, now int64) []lane {
 
 func ms(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
 
-// span shows a duration to people: of a long one the small parts don't matter.
-func span(d time.Duration) string {
+// formatSpan formats a duration, rounding longer durations more coarsely.
+func formatSpan(d time.Duration) string {
 	switch {
 	case d < time.Second:
 		return d.Round(time.Millisecond).String()

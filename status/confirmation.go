@@ -1,0 +1,236 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// confirmation is a form that explains an action before the user confirms it.
+type confirmation struct {
+	Do, Job, Question, Button  string
+	Refused                    string // why the action is not possible, or why it failed
+	Impossible                 bool
+	Does                       []effect
+	Slot                       int64
+	SkipNext, SkipUntil        int64 // the next slot, and the end of the pause that skips it if the run replaces it
+	Lengths                    []choice
+	AsksWhy, NeedsWhy          bool
+	Why, Example, Action, Back string
+}
+
+// addEffect appends a line to the list of effects.
+func (q *confirmation) addEffect(at int64, format string, args ...any) {
+	q.Does = append(q.Does, effect{fmt.Sprintf(format, args...), at})
+}
+
+// effect describes one consequence of an action. At, if not zero, is a time shown after Text.
+type effect struct {
+	Text string
+	At   int64
+}
+
+// actions lists the supported actions by the value of the query parameter "do".
+var actions = map[string]struct {
+	right Rights
+	all   bool // the action can also apply to all jobs
+	done  string
+}{
+	"run":    {Run, false, "The run has started, or will start within seconds on an instance that has the job."},
+	"pause":  {Pause, true, "Paused. Runs in progress continue."},
+	"resume": {Pause, true, "Resumed. Slots that fell due during the pause are not caught up."},
+	"stop":   {Stop, false, "Stopped. The runner will notice at its next heartbeat."},
+}
+
+// jobActions returns the actions that the visitor can perform on the job in its current state.
+func jobActions(j *row, leases bool, who Visitor) (acts []choice) {
+	add := func(do, text string, possible bool) {
+		if possible && leases && who.can(actions[do].right) {
+			acts = append(acts, choice{Do: do, Text: text, Link: link("job", j.Name(), "do", do)})
+		}
+	}
+	add("run", "Run now…", !j.unknownJob)
+	add("resume", "Resume…", j.Paused())
+	add("pause", "Pause…", !j.Paused() && !j.unknownJob)
+	add("stop", "Stop…", len(j.Running) > 0)
+	return acts
+}
+
+// allJobsActions returns the actions that the visitor can perform on all jobs.
+func allJobsActions(rows []*row, leases bool, who Visitor) (acts []choice) {
+	if len(rows) == 0 || !leases || !who.can(Pause) {
+		return nil
+	}
+	acts = append(acts, choice{Do: "pause", Text: "Pause all…", Link: link("do", "pause")})
+	if slices.ContainsFunc(rows, func(r *row) bool { return r.Paused() && r.Pause.IsForAll() }) {
+		acts = append(acts, choice{Do: "resume", Text: "Resume all…", Link: link("do", "resume")})
+	}
+	return acts
+}
+
+// confirmJob builds the confirmation form for an action on one job.
+func confirmJob(do string, j *row) *confirmation {
+	q := &confirmation{Do: do, Job: j.Name(), Action: link("job", j.Name(), "do", do), Back: link("job", j.Name()), AsksWhy: true}
+	name := overview.Clip(j.Name(), 80)
+	if j.unknownJob {
+		q.Refused = "Neither the store nor this instance has a job with this name."
+	}
+	for _, r := range j.Running {
+		holder, _ := splitHolder(r.Holder)
+		switch {
+		case do == "stop":
+			q.addEffect(r.Slot, "%s cancels the handler's context at its next heartbeat. The run is recorded as interrupted and is not taken over. It was scheduled for", holder)
+		case do == "pause" && r.Left > 0:
+			q.addEffect(0, "The run in progress on %s continues.", holder)
+		case do == "run" && r.Left == 0 && j.Paused() && !r.ByHand:
+			q.Refused = "A crashed run of this job is waiting for the pause to end. Resume the job, or stop that run."
+		case do == "run" && r.Left == 0:
+			q.Refused = "An earlier run of this job is waiting for a takeover and must run first. To end that run, stop it."
+		case do == "run" && j.Overlap != store.OverlapAllow:
+			q.Refused = fmt.Sprintf("The job is already running on %s, with %s of its lease left. Wait until it finishes, or stop it.", holder, formatSpan(r.Left))
+		}
+	}
+	switch do {
+	case "run":
+		q.Question, q.Button, q.Example = "Run "+name+" now?", "Run it now", "the report of this morning was empty"
+		q.Slot = j.Now
+		if q.Refused != "" {
+			break
+		}
+		if j.local != nil {
+			q.addEffect(0, "The run starts immediately on the instance that serves this page.")
+		} else {
+			q.addEffect(0, "An instance that has the job takes the run within seconds.")
+		}
+		if j.Paused() {
+			q.addEffect(0, "The job is %s. It runs this once, and stays paused.", j.Pause.String())
+		} else if len(j.Next) > 0 {
+			q.addEffect(j.Next[0], "The next scheduled run is not affected:")
+			if j.schedule != nil {
+				// The pause must outlast the latest claim: jitter is less than half the gap and
+				// less than MaxLate.
+				q.SkipNext = j.Next[0]
+				q.SkipUntil = j.Next[0] + min(j.schedule.MinGap()/2, time.Minute+store.LateTolerance).Milliseconds()
+			}
+		}
+		q.addEffect(0, "Clicking twice starts only one run.")
+	case "pause":
+		q.Question, q.Button, q.NeedsWhy, q.Example = "Pause "+name+"?", "Pause it", true, "the mail relay is down"
+		if j.Paused() {
+			q.addEffect(0, "The job is already %s. The new pause replaces that one.", j.Pause.String())
+		}
+		q.addEffect(0, "No instance starts a new run or takes over a crashed one.")
+		if len(j.Next) > 0 {
+			q.addEffect(j.Next[0], "Slots that fall due during the pause are skipped and not caught up. The next is")
+		}
+		q.addEffect(0, "Restarts and deploys don't end the pause.")
+		q.Lengths = pauseLengths
+	case "resume":
+		q.Question, q.Button, q.AsksWhy = "Resume "+name+"?", "Resume it", false
+		if !j.Paused() {
+			q.Refused = "The job is not paused."
+			break
+		}
+		q.addEffect(0, "The job is %s.", j.Pause.String())
+		if j.schedule != nil {
+			if at := j.schedule.Next(store.Time(j.Now)); !at.IsZero() {
+				q.addEffect(at.UnixMilli(), "It runs again at its next scheduled time:")
+			}
+		}
+		q.addEffect(j.Pause.From, "Slots that fell due during the pause are not caught up. The pause started at")
+	case "stop":
+		q.Question, q.Button, q.Example = "Stop "+name+"?", "Stop it", "it fills the disk"
+		if len(j.Running) == 0 {
+			q.Refused = "The job is not running."
+			break
+		}
+		if len(j.Next) > 0 {
+			q.addEffect(j.Next[0], "The job stays scheduled. Its next run is at")
+		}
+	}
+	return q
+}
+
+// confirmAllJobs builds the confirmation form for pausing or resuming all jobs.
+func confirmAllJobs(do string, rows []*row) *confirmation {
+	q := &confirmation{Do: do, Action: link("do", do), Back: "?"}
+	var paused, forAll, running int
+	for _, r := range rows {
+		switch {
+		case r.Paused() && r.Pause.IsForAll():
+			forAll++
+		case r.Paused():
+			paused++
+		}
+		if r.State == stateRunning {
+			running++
+		}
+	}
+	if do == "pause" {
+		q.Question, q.Button, q.AsksWhy, q.NeedsWhy, q.Example, q.Lengths = "Pause all jobs?", "Pause all", true, true, "moving the database", pauseLengths
+		q.addEffect(0, "No instance starts a new run of %s.", pluralize(len(rows)-paused-forAll, "job", "jobs"))
+		q.addEffect(0, "Runs in progress continue: %s.", pluralize(running, "run", "runs"))
+		if paused > 0 {
+			q.addEffect(0, "%s paused by name and will stay paused when you resume all.", pluralize(paused, "job is", "jobs are"))
+		}
+		if forAll > 0 {
+			q.addEffect(0, "%s paused by an earlier \"Pause all\" and will stay paused until that pause ends.", pluralize(forAll, "job was", "jobs were"))
+		}
+		return q
+	}
+	q.Question, q.Button = "Resume all jobs?", "Resume all"
+	if forAll == 0 {
+		q.Refused = "No job is paused by \"Pause all\". Jobs that were paused individually must be resumed individually."
+		return q
+	}
+	q.addEffect(0, "%s again from the next scheduled time. Slots that fell due during the pause are not caught up.", pluralize(forAll, "job runs", "jobs run"))
+	q.addEffect(0, "%s paused by name and will stay paused.", pluralize(paused, "job was", "jobs were"))
+	return q
+}
+
+func pluralize(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprint(n, " ", many)
+}
+
+var pauseLengths = []choice{
+	{Value: "15m", Text: "15 minutes"}, {Value: "1h", Text: "1 hour", Here: true}, {Value: "4h", Text: "4 hours"}, {Value: "24h", Text: "1 day"},
+	{Value: "168h", Text: "1 week"}, {Value: "0", Text: "until resumed"},
+}
+
+// serveConfirmation shows the confirmation form for an action. refused, if set, explains why the
+// previous submission failed.
+func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values, status int, refused string) {
+	do, job := query.Get("do"), query.Get("job")
+	if !h.authorize(w, r, who, do, job) {
+		return
+	}
+	l, rows := h.currentRows(r)
+	p := h.newPage(who, query, l)
+	if job == "" {
+		p.Ask = confirmAllJobs(do, rows)
+	} else {
+		one, _, err := h.loadJob(r, job, l.desc, slotsPerPage)
+		if err != nil {
+			l.err = err
+			p.Store = h.storeView(l)
+		}
+		p.Ask = confirmJob(do, one)
+		if who.May&Pause == 0 {
+			p.Ask.SkipNext = 0
+		}
+	}
+	p.Ask.Impossible = p.Ask.Refused != ""
+	p.Ask.Refused = cmp.Or(refused, p.Ask.Refused)
+	p.Ask.Why = r.PostFormValue("why")
+	p.json = map[string]any{"question": p.Ask.Question, "possible": !p.Ask.Impossible, "refused": p.Ask.Refused, "does": p.Ask.Does}
+	h.render(w, r, status, p)
+}
