@@ -8,22 +8,22 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// OlderSlot is the error for a run by hand whose job has an older slot that goes first: the
-// store would not grant that one after a newer one.
+// OlderSlot is the error for a manual run that must wait for an older slot of the job, because the
+// store would not grant the older slot after a newer one.
 type OlderSlot struct {
 	Slot    int64
-	Planned bool // it is due, and no instance has asked for it yet; else it waits for one to take it over
+	Planned bool // true if the slot is due but unclaimed; false if its run awaits a takeover
 }
 
 func (e *OlderSlot) Error() string {
 	if e.Planned {
-		return "its planned slot is due, and goes first; ask again in a moment"
+		return "a scheduled slot of the job is due and must run first; try again in a moment"
 	}
-	return "a run of it waits for an instance to take it over, and goes first"
+	return "an earlier run of the job is waiting for a takeover and must run first"
 }
 
-// HandOver hands a run that a person asks for to the instances that have the job, see
-// [store.HandOver], unless an older slot goes first: that is an [OlderSlot].
+// HandOver hands a manual run over to the instances that have the job; see [store.HandOver]. It
+// returns an [OlderSlot] error if an older slot must run first.
 func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	runs, err := Unfinished(ctx, s, req.Job)
 	if err != nil {
@@ -39,17 +39,17 @@ func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store
 		return store.ClaimAnswer{}, err
 	}
 	if len(jobs.Jobs) > 0 {
-		if slot, due := plannedFirst(&jobs.Jobs[0], req.Slot, jobs.Now); due {
+		if slot, due := pendingScheduledSlot(&jobs.Jobs[0], req.Slot, jobs.Now); due {
 			return store.ClaimAnswer{}, &OlderSlot{Slot: slot, Planned: true}
 		}
 	}
 	return store.HandOver(ctx, s, req)
 }
 
-// plannedFirst returns the planned slot before a run by hand if the instances may be in its
-// jitter, which is shorter than half the time to the next slot: nobody ran it yet, and no run
-// that was held when it fell due made overlap skip it.
-func plannedFirst(j *store.JobState, slot, now int64) (planned int64, due bool) {
+// pendingScheduledSlot returns the last scheduled slot before a manual run, and whether instances
+// may still be waiting out their jitter to claim it. Jitter is less than half the gap between
+// slots. The slot is not pending if it was granted or was skipped because of an overlap.
+func pendingScheduledSlot(j *store.JobState, slot, now int64) (planned int64, due bool) {
 	schedule := Schedule(j.Schedule)
 	if schedule == nil || j.Pause.Stands(now) {
 		return 0, false

@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestHandOver: a run by hand takes no older slot's turn: neither that of a planned one in its
-// jitter, nor that of a run which waits to be taken over.
+// A manual run does not preempt an older slot, whether that slot is within its jitter or awaiting a
+// takeover.
 func TestHandOver(t *testing.T) {
 	slot := time.Date(2026, 1, 5, 10, 0, 0, 0, time.UTC)
 	clock := coretest.NewClock(slot)
@@ -74,8 +74,8 @@ func TestHandOver(t *testing.T) {
 	byHand(next.Add(time.Minute+time.Second), nil) // the planned slot is skipped
 }
 
-// TestHandOverAfterOverlap: a planned slot that was skipped for a run that was held is not due
-// any more: that run is in the way as long as it is held, and then nothing is.
+// A scheduled slot that was skipped for an overlap is no longer due. The overlapping run blocks a
+// manual run only while it is in progress.
 func TestHandOverAfterOverlap(t *testing.T) {
 	slot := time.Date(2026, 1, 5, 10, 0, 0, 0, time.UTC)
 	clock := coretest.NewClock(slot)

@@ -8,70 +8,71 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Why nobody ran a slot, as far as a store's memory tells.
+// The reasons why a slot did not run, as far as the stored data shows.
 const (
 	Paused  = "paused"
 	Overlap = "overlap"   // another run of the job was held
-	Missed  = "missed"    // nobody asked for it in time
-	Unknown = "not known" // the schedule may have been another one, or a run broke off, nobody knows when
+	Missed  = "missed"    // no instance claimed the slot in time
+	Unknown = "not known" // the schedule may have been different, or a run crashed at an unknown time
 )
 
-// Hole is a row of slots that nobody ran, for one reason.
+// Hole is a sequence of consecutive slots that did not run for the same reason.
 type Hole struct {
 	Why         string
 	First, Last int64
 	Slots       int
-	Behind      store.Attempt // Overlap: the run that was in the way of the last slot
+	Behind      store.Attempt // for Overlap, the run that blocked the last slot
 }
 
 const (
-	// MostSlots of a job are looked at, newest first: a job of each second that nobody has
-	// any more would never end.
-	MostSlots = 2000
-	// stillDue is how long a slot may yet be claimed, by core's defaults: max late and the
-	// tolerance of clocks.
-	stillDue = int64(time.Minute/time.Millisecond) + int64(store.LateTolerance/time.Millisecond)
-	// jitter is how long after its slot a claim comes, by core's default.
+	// MaxSlots limits how many slots of a job are examined, newest first. Without a limit, an
+	// abandoned job that was due every second would take too long.
+	MaxSlots = 2000
+	// claimWindow is how long a slot can still be claimed with core's defaults, in milliseconds:
+	// MaxLate plus the clock tolerance.
+	claimWindow = int64(time.Minute/time.Millisecond) + int64(store.LateTolerance/time.Millisecond)
+	// jitter is core's default for the longest delay between a slot and its claim, in milliseconds.
 	jitter = 2000
 )
 
-// Holes finds the slots that nobody ran, newest first, as far back as the attempts go.
-// Slots are those of the schedule that the last run had. Attempts are newest first.
+// Holes returns the slots that did not run, newest first, as far back as attempts reaches. s is the
+// schedule of the last run, and attempts must be sorted newest first.
 func Holes(s core.Schedule, job *store.JobState, attempts []store.Attempt, lease bool, now int64) (holes []Hole) {
 	if !job.Granted {
 		return nil
 	}
-	ran, from := ranBy(s, job, attempts)
-	proven := provenFrom(s, ran)
-	row := false // the slot after this one belongs to the newest of the holes
+	ran, from := grantedSlots(s, job, attempts)
+	proven := scheduleConfirmedFrom(s, ran)
+	extendsHole := false // the slot examined just before this one is part of the last entry in holes
 	at := s.Prev(store.Time(now))
-	for range MostSlots {
+	for range MaxSlots {
 		slot := at.UnixMilli()
 		if at.IsZero() || slot <= from {
 			break
 		}
 		at = s.Prev(at.Add(-time.Millisecond))
-		why, behind := whyNot(slot, job, attempts, lease)
-		if _, found := slices.BinarySearch(ran, slot); found || slot > job.Newest && now-slot < stillDue && !passed(slot, why, behind, job, now) {
-			row = false
+		why, behind := skipReason(slot, job, attempts, lease)
+		if _, found := slices.BinarySearch(ran, slot); found || slot > job.Newest && now-slot < claimWindow && !definitelySkipped(slot, why, behind, job, now) {
+			extendsHole = false
 			continue
 		}
 		if why == Missed && slot < job.Newest && slot < proven {
 			why = Unknown
 		}
-		if i := len(holes) - 1; row && holes[i].Why == why {
+		if i := len(holes) - 1; extendsHole && holes[i].Why == why {
 			holes[i].First = slot
 			holes[i].Slots++
 		} else {
 			holes = append(holes, Hole{why, slot, slot, 1, behind})
 		}
-		row = true
+		extendsHole = true
 	}
 	return holes
 }
 
-// passed reports whether all instances have asked for a slot, and were refused for this reason.
-func passed(slot int64, why string, behind store.Attempt, job *store.JobState, now int64) bool {
+// definitelySkipped reports whether every instance has already claimed the slot and been refused
+// for the given reason.
+func definitelySkipped(slot int64, why string, behind store.Attempt, job *store.JobState, now int64) bool {
 	switch asked := slot + jitter; {
 	case now <= asked:
 		return false
@@ -83,12 +84,12 @@ func passed(slot int64, why string, behind store.Attempt, job *store.JobState, n
 	return false
 }
 
-// ranBy returns the slots that were run, oldest first, and the last one before which
-// nothing is known: history ends there, or the job had another schedule.
-func ranBy(s core.Schedule, job *store.JobState, attempts []store.Attempt) (ran []int64, from int64) {
+// grantedSlots returns the slots that ran, oldest first. Nothing is known before the slot from,
+// because the history ends there or the job had a different schedule.
+func grantedSlots(s core.Schedule, job *store.JobState, attempts []store.Attempt) (ran []int64, from int64) {
 	ran, from = []int64{job.Newest}, job.Newest
 	for _, a := range attempts {
-		if a.EndedAt == 0 { // it may be older than all that the history keeps
+		if a.EndedAt == 0 { // an unfinished run may be older than the retained history
 			ran = append(ran, a.Slot)
 			continue
 		}
@@ -101,9 +102,9 @@ func ranBy(s core.Schedule, job *store.JobState, attempts []store.Attempt) (ran 
 	return slices.Compact(ran), from
 }
 
-// provenFrom returns the first slot that was run as the one before it was: from there on
-// the job surely had no schedule with fewer slots.
-func provenFrom(s core.Schedule, ran []int64) int64 {
+// scheduleConfirmedFrom returns the first slot that ran directly after its predecessor in s. From
+// that slot on, the job cannot have had a sparser schedule.
+func scheduleConfirmedFrom(s core.Schedule, ran []int64) int64 {
 	for i := 1; i < len(ran); i++ {
 		if s.Next(store.Time(ran[i-1])).UnixMilli() == ran[i] {
 			return ran[i]
@@ -112,8 +113,8 @@ func provenFrom(s core.Schedule, ran []int64) int64 {
 	return store.MaxSlot
 }
 
-// whyNot explains a slot that nobody ran; behind is the run that was in its way.
-func whyNot(slot int64, job *store.JobState, attempts []store.Attempt, lease bool) (why string, behind store.Attempt) {
+// skipReason returns why a slot did not run. For Overlap, behind is the run that blocked it.
+func skipReason(slot int64, job *store.JobState, attempts []store.Attempt, lease bool) (why string, behind store.Attempt) {
 	if p := job.Pause; p.Until != 0 && p.From-jitter <= slot && slot < p.Until {
 		return Paused, behind
 	}
@@ -128,7 +129,7 @@ func whyNot(slot int64, job *store.JobState, attempts []store.Attempt, lease boo
 		if a.StartedAt > slot+jitter || end != 0 && end <= slot {
 			continue
 		}
-		// Its lease may have been over for long when the next run closed it.
+		// The run's lease may have expired long before the next run closed it.
 		if a.Status == store.StatusInterrupted && !a.HandedOver && i > 0 && attempts[i-1].StartedAt == end {
 			return Unknown, behind
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// at is a time of day on the first days of March 2027: "2 03:00" is on the second.
+// at parses a day and time in March 2027: "2 03:00" is March 2.
 func at(t *testing.T, s string) int64 {
 	t.Helper()
 	when, err := time.Parse("2006-01-2 15:04", "2027-03-"+s)
@@ -21,7 +21,8 @@ func at(t *testing.T, s string) int64 {
 }
 
 func TestHoles(t *testing.T) {
-	// Attempts are written oldest first: slot, how long after it they began and ended, how.
+	// Attempts are listed oldest first: the slot, the start and end relative to the slot, and the
+	// outcome.
 	for name, c := range map[string]struct {
 		schedule string
 		ran      []string
@@ -96,15 +97,15 @@ func TestHoles(t *testing.T) {
 	}
 }
 
-// TestHolesEnd: a job of each second that was removed years ago costs no more than others.
-func TestHolesEnd(t *testing.T) {
+// The work is bounded even for a job that was due every second and was removed years ago.
+func TestHolesIsBounded(t *testing.T) {
 	holes := Holes(Schedule("every 1s"), &store.JobState{Granted: true, Newest: 1}, nil, true, time.Now().UnixMilli())
-	if len(holes) != 1 || holes[0].Slots < MostSlots/2 || holes[0].Slots > MostSlots {
+	if len(holes) != 1 || holes[0].Slots < MaxSlots/2 || holes[0].Slots > MaxSlots {
 		t.Errorf("%+v", holes)
 	}
 }
 
-// TestSchedule: what core sends to a store is read again; what can't be is no schedule.
+// Schedule parses what core stores, and returns nil for anything else.
 func TestSchedule(t *testing.T) {
 	for text, want := range map[string]string{
 		"30 2 * * 1-5 Europe/Athens": "30 2 * * 1-5 Europe/Athens", "*/5 0 3 * * * UTC": "*/5 0 3 * * * UTC", "every 1h30m": "every 1h30m", "every 1.5s": "every 1.5s",

@@ -1,6 +1,6 @@
-// Package overview makes of what a store remembers of jobs what people ask: what runs, what
-// is next, what became of each planned slot, and why. The command and the status page show
-// the same.
+// Package overview derives a summary from a store's job records: what is running, what runs next,
+// and what happened to each scheduled slot. The anarchon command and the status page both use it,
+// so that they agree.
 package overview
 
 import (
@@ -10,19 +10,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Job is what a store tells of a job, and what follows from it.
+// Job is a job's stored state together with the values derived from it.
 type Job struct {
 	store.JobState
-	Now     int64                 // of the store
-	Running []store.UnfinishedRun // what has begun and not ended
-	Next    []int64               // the next slots; after the pause, if one stands
+	Now     int64                 // the store's time, in Unix milliseconds
+	Running []store.UnfinishedRun // unfinished runs
+	Next    []int64               // the next slots, after the end of any active pause
 	Holes   []Hole                // newest first
 }
 
-// nextSlots is how many of them are told.
+// nextSlots is the maximum length of Job.Next.
 const nextSlots = 3
 
-// Plan computes what is next, if the schedule is known.
+// Plan sets j.Next from s, which is nil if the schedule is unknown.
 func (j *Job) Plan(s core.Schedule) {
 	j.Next = nil
 	after := j.Now
@@ -37,23 +37,23 @@ func (j *Job) Plan(s core.Schedule) {
 	}
 }
 
-// Paused reports whether a pause of the job stands.
+// Paused reports whether the job is currently paused.
 func (j *Job) Paused() bool { return j.Pause.Stands(j.Now) }
 
-// Status says in a few words how the last run went.
+// Status returns a short description of the last run's outcome.
 func (j *Job) Status() string {
 	switch {
 	case !j.Granted:
 		return "never ran"
 	case j.Last.Attempt == 0:
-		return "not known"
+		return "unknown"
 	case j.Last.Status == store.StatusRunning && j.End != 0 && j.End <= j.Now:
-		return "broken off" // nobody renews its lease
+		return "crashed" // its lease has expired
 	}
 	return StatusOf(j.Last)
 }
 
-// StatusOf says in a few words how an attempt went.
+// StatusOf returns a short description of an attempt's outcome.
 func StatusOf(a store.Attempt) string {
 	if a.HandedOver {
 		return "handed over"
@@ -61,17 +61,17 @@ func StatusOf(a store.Attempt) string {
 	return a.Status.String()
 }
 
-// Depth is how many attempts to read of a job to explain a day, at least atLeast: who looks
-// in the morning asks for the night.
+// Depth returns how many attempts to read to cover one day, so that a user in the morning sees the
+// whole night. The result is never less than atLeast.
 func Depth(s core.Schedule, atLeast int) int {
 	aDay := int(24 * time.Hour / max(s.MinGap(), time.Second))
-	return max(atLeast, min(aDay, MostSlots))
+	return max(atLeast, min(aDay, MaxSlots))
 }
 
-// Clip shortens a text to so many characters.
-func Clip(s string, most int) string {
-	if r := []rune(s); len(r) > most {
-		return string(r[:most-1]) + "…"
+// Clip truncates s to maxLen characters, including an ellipsis.
+func Clip(s string, maxLen int) string {
+	if r := []rune(s); len(r) > maxLen {
+		return string(r[:maxLen-1]) + "…"
 	}
 	return s
 }

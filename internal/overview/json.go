@@ -6,26 +6,26 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// JobJSON is a job for programs. Times are RFC 3339, UTC.
+// JobJSON is the JSON form of a job. Times are RFC 3339, UTC.
 type JobJSON struct {
 	Job        string           `json:"job"`
 	Schedule   string           `json:"schedule"` // expression and time zone; empty if not known
 	Last       *AttemptJSON     `json:"last"`     // the last attempt of the newest slot; null if none is known
 	Unfinished []UnfinishedJSON `json:"unfinished"`
 	Next       []time.Time      `json:"next"`
-	Pause      *PauseJSON       `json:"pause"` // null if none stands
+	Pause      *PauseJSON       `json:"pause"` // null if the job is not paused
 	Holes      []HoleJSON       `json:"holes"` // newest first
 }
 
-// PauseJSON is a pause.
+// PauseJSON is the JSON form of a pause.
 type PauseJSON struct {
 	From  time.Time  `json:"from"`
-	Until *time.Time `json:"until"` // null: for good
+	Until *time.Time `json:"until"` // null for an indefinite pause
 	By    string     `json:"by"`
 	Why   string     `json:"why"`
 }
 
-// HoleJSON is a row of slots that nobody ran.
+// HoleJSON is the JSON form of a [Hole].
 type HoleJSON struct {
 	Why   string    `json:"why"`
 	First time.Time `json:"first"`
@@ -33,7 +33,7 @@ type HoleJSON struct {
 	Slots int       `json:"slots"`
 }
 
-// AttemptJSON is an attempt of a run.
+// AttemptJSON is the JSON form of an attempt.
 type AttemptJSON struct {
 	Job        string       `json:"job"`
 	Slot       time.Time    `json:"slot"`
@@ -46,10 +46,10 @@ type AttemptJSON struct {
 	Started    *time.Time   `json:"started"` // null where the store has no clock
 	Ended      *time.Time   `json:"ended"`   // null while it runs
 	Error      string       `json:"error"`
-	ByHand     bool         `json:"byHand"` // a person asked for the run
+	ByHand     bool         `json:"byHand"` // the run was triggered manually
 }
 
-// UnfinishedJSON is a run that has begun and not ended.
+// UnfinishedJSON is the JSON form of an unfinished run.
 type UnfinishedJSON struct {
 	Job       string      `json:"job"`
 	Slot      time.Time   `json:"slot"`
@@ -61,7 +61,7 @@ type UnfinishedJSON struct {
 	Counted   int         `json:"countedAttempts"`
 }
 
-// JSON is the job for programs.
+// JSON returns the JSON form of j.
 func (j *Job) JSON() JobJSON {
 	out := JobJSON{Job: j.Job, Schedule: j.Schedule, Unfinished: []UnfinishedJSON{}, Next: []time.Time{}, Holes: []HoleJSON{}}
 	if j.Last.Attempt != 0 {
@@ -82,7 +82,7 @@ func (j *Job) JSON() JobJSON {
 	return out
 }
 
-// JSONOfPause is a pause for programs.
+// JSONOfPause returns the JSON form of p.
 func JSONOfPause(p store.Pause) *PauseJSON {
 	out := &PauseJSON{From: store.Time(p.From), By: p.By, Why: p.Why}
 	if p.Until != store.Forever {
@@ -91,7 +91,7 @@ func JSONOfPause(p store.Pause) *PauseJSON {
 	return out
 }
 
-// JSONOfAttempt is an attempt for programs.
+// JSONOfAttempt returns the JSON form of an attempt of job.
 func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 	return AttemptJSON{
 		Job: job, Slot: store.Time(a.Slot), Attempt: a.Attempt, Token: a.Token, Instance: a.Instance, Reason: a.Reason,
@@ -99,7 +99,7 @@ func JSONOfAttempt(job string, a store.Attempt) AttemptJSON {
 	}
 }
 
-// JSONOfUnfinished is an unfinished run for programs.
+// JSONOfUnfinished returns the JSON form of r.
 func JSONOfUnfinished(r store.UnfinishedRun) UnfinishedJSON {
 	return UnfinishedJSON{
 		Job: r.Job, Slot: store.Time(r.Slot), Attempt: r.Attempt, Token: r.Token, Holder: r.Holder, Open: r.Open,

@@ -8,9 +8,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 
-// Schedule reads a schedule as a store keeps it: what its String method gave. It is nil if
-// this program can't compute it: one of the service's own, or one in the zone "Local", which
-// is another one on another machine.
+// Schedule parses a stored schedule, which is the output of its String method. It returns nil for
+// schedules that this process cannot compute: custom implementations, and those in the zone
+// "Local", which differs between machines.
 func Schedule(text string) core.Schedule {
 	if span, ok := strings.CutPrefix(text, "every "); ok {
 		d, err := time.ParseDuration(span)

@@ -7,15 +7,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Slot is what became of a planned slot, or of a row of slots that nobody ran.
+// Slot is the outcome of one slot, or of consecutive slots that did not run.
 type Slot struct {
-	At       int64           // the slot; of a row the last one
-	Attempts []store.Attempt // oldest first; none: nobody ran it
-	Hole     Hole            // if nobody did
+	At       int64           // the slot, or the last slot of Hole
+	Attempts []store.Attempt // oldest first; empty if the slot did not run
+	Hole     Hole            // set if Attempts is empty
 }
 
-// Slots puts the runs of a job and the slots that nobody ran in one row, newest first.
-// Attempts and holes are newest first.
+// Slots merges a job's attempts and holes into one list. The inputs and the result are sorted
+// newest first.
 func Slots(attempts []store.Attempt, holes []Hole) []Slot {
 	var all []Slot
 	add := func(h Hole) { all = append(all, Slot{At: h.Last, Hole: h}) }
@@ -39,13 +39,14 @@ func Slots(attempts []store.Attempt, holes []Hole) []Slot {
 	return all
 }
 
-// MissedLast returns the newest slot that is too old to be run yet, if nobody ran it and
-// nothing but the lack of an instance explains that; else 0. It needs no history.
+// MissedLast returns the newest slot that can no longer be claimed, if no instance ran it and
+// neither a pause nor an overlap explains that. Otherwise it returns 0. It does not need the
+// history.
 func (j *Job) MissedLast(s core.Schedule, lease bool) int64 {
 	if s == nil || !j.Granted {
 		return 0
 	}
-	at := s.Prev(store.Time(j.Now - stillDue))
+	at := s.Prev(store.Time(j.Now - claimWindow))
 	if at.IsZero() || at.UnixMilli() <= j.Newest {
 		return 0
 	}
@@ -53,17 +54,17 @@ func (j *Job) MissedLast(s core.Schedule, lease bool) int64 {
 	if j.Last.Attempt != 0 {
 		attempts = append(attempts, j.Last)
 	}
-	if why, _ := whyNot(at.UnixMilli(), &j.JobState, attempts, lease); why != Missed {
+	if why, _ := skipReason(at.UnixMilli(), &j.JobState, attempts, lease); why != Missed {
 		return 0
 	}
 	return at.UnixMilli()
 }
 
-// MayRunNow reports whether a slot has come that was not granted yet, and still may be.
+// MayRunNow reports whether a slot is due that has not been granted yet and can still be claimed.
 func (j *Job) MayRunNow(s core.Schedule) bool {
 	if s == nil || j.Paused() {
 		return false
 	}
 	at := s.Prev(store.Time(j.Now))
-	return !at.IsZero() && at.UnixMilli() > j.Newest && j.Now-at.UnixMilli() < stillDue
+	return !at.IsZero() && at.UnixMilli() > j.Newest && j.Now-at.UnixMilli() < claimWindow
 }

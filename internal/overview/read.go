@@ -10,8 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Jobs reads what a store knows of the jobs named, or of all, and its clock: this machine's
-// where it has none. The error is [store.ErrUnsupported] if it can't tell.
+// Jobs returns the stored state of the named jobs, or of all jobs, and the store's time. It uses
+// the local time if the store has no clock. The error matches [store.ErrUnsupported] if the store
+// cannot list jobs.
 func Jobs(ctx context.Context, s store.Store, names []string) (jobs []store.JobState, now int64, err error) {
 	all, err := store.AllJobs(ctx, s, names...)
 	if err != nil {
@@ -20,8 +21,8 @@ func Jobs(ctx context.Context, s store.Store, names []string) (jobs []store.JobS
 	return all.Jobs, cmp.Or(all.Now, time.Now().UnixMilli()), nil
 }
 
-// State is what a store knows of one job, and its clock: the zero state if it knows nothing,
-// or can't tell.
+// State returns the stored state of one job and the store's time. The state is zero if the job is
+// unknown or the store cannot list jobs.
 func State(ctx context.Context, s store.Store, job string) (store.JobState, int64, error) {
 	states, now, err := Jobs(ctx, s, []string{job})
 	if errors.Is(err, store.ErrUnsupported) {
@@ -33,7 +34,7 @@ func State(ctx context.Context, s store.Store, job string) (store.JobState, int6
 	return states[0], now, nil
 }
 
-// Unfinished reads the runs that have begun and not ended, of the jobs named or of all.
+// Unfinished returns the unfinished runs of the named jobs, or of all jobs.
 func Unfinished(ctx context.Context, s store.Store, jobs ...string) ([]store.UnfinishedRun, error) {
 	ans, err := s.Unfinished(ctx, store.UnfinishedRequest{Jobs: jobs})
 	if err != nil {
@@ -42,7 +43,7 @@ func Unfinished(ctx context.Context, s store.Store, jobs ...string) ([]store.Unf
 	return ans.Runs, nil
 }
 
-// History reads as many attempts of a job as asked for, newest first, page by page.
+// History returns up to limit attempts of a job, newest first, reading as many pages as needed.
 func History(ctx context.Context, s store.Store, job string, limit int) ([]store.Attempt, error) {
 	var all []store.Attempt
 	req := store.HistoryRequest{Job: job}
@@ -57,7 +58,7 @@ func History(ctx context.Context, s store.Store, job string, limit int) ([]store
 			return all, nil
 		}
 		if ans.Next == req.Page {
-			return nil, fmt.Errorf("history of %q: the plugin says that page %q follows itself; report it to its author", job, ans.Next)
+			return nil, fmt.Errorf("history of %q: the plugin returned page token %q as its own successor; report this to the plugin's author", job, ans.Next)
 		}
 		req.Page = ans.Next
 	}
