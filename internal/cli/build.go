@@ -18,11 +18,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Plugin returns the file of the plugin that a user named: a path, or a name. One that is not
-// found where storekit looks is built from the command's own source.
+// Plugin returns the executable for a plugin path or name. If the plugin is not in the directories
+// that storekit searches, Plugin builds it from anarchon's source.
 func Plugin(ctx context.Context, named string) (string, error) {
 	if strings.ContainsRune(named, filepath.Separator) {
-		if why := Unfit(named); why != "" {
+		if why := WhyNotExecutable(named); why != "" {
 			return "", Usagef("plugin %s: %s", named, why)
 		}
 		return named, nil
@@ -40,9 +40,9 @@ func Plugin(ctx context.Context, named string) (string, error) {
 	return build(ctx, from, storekit.BinaryPrefix+named, "plugins/"+named)
 }
 
-// PluginSource returns the folder with the source of the plugin that a user named, which has its
-// variants beside it, where the command's own source has it, and else the file of the built
-// plugin. A path is left as it is.
+// PluginSource returns the source directory of the named plugin, which also defines its variants.
+// If anarchon's source does not include the plugin, it returns the plugin's executable. A path is
+// returned unchanged.
 func PluginSource(ctx context.Context, named string) (string, error) {
 	if strings.ContainsRune(named, filepath.Separator) {
 		return named, nil
@@ -57,35 +57,35 @@ func PluginSource(ctx context.Context, named string) (string, error) {
 	return filepath.Join(from.root, "plugins", named), nil
 }
 
-// Program returns another program of the command: a built one beside it, or one built from
-// the command's own source, the folder.
+// Program returns the path of a companion program such as anarchon-kit. It uses an installed
+// executable of a matching version, or builds one from folder in anarchon's source.
 func Program(ctx context.Context, name, folder string) (string, error) {
-	file, tried := inPlaces(name)
+	file, tried := findExecutable(name)
 	if file != "" {
 		theirs, ok := version.Fits(file)
 		if ok {
 			return file, nil
 		}
-		tried = []string{fmt.Sprintf("\t%s: it is of version %s, and this is %s", file, theirs, version.String())}
+		tried = []string{fmt.Sprintf("\t%s: has version %s, but anarchon has version %s", file, theirs, version.String())}
 	}
 	from, err := findSource(ctx)
 	if err != nil {
 		return "", err
 	}
 	if from == nil {
-		return "", fmt.Errorf("this command needs the program %s, which comes with anarchon; looked for\n%s\nput the one of this version beside anarchon, or run inside a checkout of anarchon, where it is built", name, strings.Join(tried, "\n"))
+		return "", fmt.Errorf("this command needs the program %s, which comes with anarchon; searched\n%s\ninstall the same version of it next to anarchon, or run inside a checkout of anarchon to build it automatically", name, strings.Join(tried, "\n"))
 	}
 	return build(ctx, from, name, folder)
 }
 
-// source is where the command's own source is.
+// source is the location of anarchon's source code.
 type source struct {
 	root    string
-	version string // of the module, whose source never changes; "": a checkout
-	cache   string // the directory for what is built from it
+	version string // module version, whose source is immutable; "" for a checkout
+	cache   string // directory for programs built from this source
 }
 
-// plugins are the names of all that the source has, if there is one.
+// plugins returns the names of the plugins in the source. s may be nil.
 func (s *source) plugins() (names []string) {
 	if s == nil {
 		return nil
@@ -97,9 +97,9 @@ func (s *source) plugins() (names []string) {
 	return names
 }
 
-// findSource finds the checkout in which the user works or, for a command that go install has
-// made from a version of the module, that version, which is in Go's module cache. It returns
-// nil if there is neither, or no Go.
+// findSource returns the checkout that contains the working directory or, for a command built by go
+// install, its module version in Go's module cache. It returns nil if there is neither, or if Go is
+// not installed.
 func findSource(ctx context.Context) (*source, error) {
 	if _, err := exec.LookPath("go"); err != nil {
 		return nil, nil
@@ -122,13 +122,13 @@ func findSource(ctx context.Context) (*source, error) {
 	}
 	cache, err := os.UserCacheDir()
 	if err != nil {
-		return nil, fmt.Errorf("there is no place to build what belongs to the command: %w", err)
+		return nil, fmt.Errorf("cannot find a cache directory to build in: %w", err)
 	}
 	from.cache = filepath.Join(cache, "anarchon", key, runtime.GOOS+"-"+runtime.GOARCH)
 	if err := os.MkdirAll(from.cache, 0o700); err != nil || from.version == "" {
 		return from, err
 	}
-	// With a go.mod of its own the go command reads none above, which may be broken.
+	// This go.mod keeps the go command from reading one in a parent directory, which may be broken.
 	if err := os.WriteFile(filepath.Join(from.cache, "go.mod"), []byte("module anarchon.invalid/cache\n"), 0o600); err != nil {
 		return nil, err
 	}
@@ -136,11 +136,11 @@ func findSource(ctx context.Context) (*source, error) {
 	return from, err
 }
 
-// noWorkspace lets the go command build our source as it is: a go.work above it may not list
-// it.
+// noWorkspace disables workspace mode, because a go.work in a parent directory may not list this
+// module.
 const noWorkspace = "GOWORK=off"
 
-// moduleDir returns the directory of a module in Go's cache, where it is put if need be.
+// moduleDir returns a module's directory in Go's module cache, downloading the module if necessary.
 func moduleDir(ctx context.Context, dir, module string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", module)
 	cmd.Dir = dir
@@ -148,10 +148,10 @@ func moduleDir(ctx context.Context, dir, module string) (string, error) {
 	out, err := cmd.Output()
 	var found struct{ Dir, Error string }
 	if bad := json.Unmarshal(out, &found); bad == nil && found.Error != "" {
-		return "", fmt.Errorf("the source of %s: %s", module, found.Error)
+		return "", fmt.Errorf("downloading the source of %s: %s", module, found.Error)
 	}
 	if err != nil {
-		return "", fmt.Errorf("the source of %s: go mod download: %w", module, err)
+		return "", fmt.Errorf("downloading the source of %s: go mod download: %w", module, err)
 	}
 	return found.Dir, nil
 }
@@ -163,14 +163,14 @@ var buildFlags = map[string][]string{
 	"plugins/sqlite": {"-tags=anarchon_modernc", "-gcflags=modernc.org/...=-N -l -dwarf=false"},
 }
 
-// build builds the folder's program into the cache, where it stays. Of a version it is made as
-// go install makes it, so that it knows its version.
+// build builds the program in folder and caches it. A module version is built with go install, so
+// that the program records its version.
 func build(ctx context.Context, from *source, name, folder string) (string, error) {
 	file := filepath.Join(from.cache, name)
 	if from.version == "" {
 		return file, goBuild(ctx, from, file, folder)
 	}
-	if Unfit(file) == "" {
+	if WhyNotExecutable(file) == "" {
 		return file, nil
 	}
 	bin, err := os.MkdirTemp(from.cache, "bin-")
@@ -179,31 +179,31 @@ func build(ctx context.Context, from *source, name, folder string) (string, erro
 	}
 	defer os.RemoveAll(bin)
 	args := slices.Concat([]string{"install"}, buildFlags[folder], []string{version.Module + "/" + folder + "@" + from.version})
-	if err := run(ctx, name, bin, []string{"GOBIN=" + bin}, args...); err != nil {
+	if err := runGo(ctx, name, bin, []string{"GOBIN=" + bin}, args...); err != nil {
 		return "", err
 	}
 	return file, os.Rename(filepath.Join(bin, filepath.Base(folder)), file)
 }
 
-// goBuild builds the folder's program; go build leaves one that is current as it is.
+// goBuild builds the program in folder. The go command skips the work if file is up to date.
 func goBuild(ctx context.Context, from *source, file, folder string) error {
 	args := slices.Concat([]string{"build"}, buildFlags[folder], []string{"-o", file, "./" + folder})
-	// With this GOTMPDIR the file comes there whole, by one rename.
-	return run(ctx, filepath.Base(file), from.root, []string{"GOTMPDIR=" + filepath.Dir(file)}, args...)
+	// With GOTMPDIR on the same file system, the executable is moved into place atomically.
+	return runGo(ctx, filepath.Base(file), from.root, []string{"GOTMPDIR=" + filepath.Dir(file)}, args...)
 }
 
-// run lets the go command build what is named.
-func run(ctx context.Context, name, dir string, env []string, args ...string) error {
+// runGo runs the go command to build the named program.
+func runGo(ctx context.Context, name, dir string, env []string, args ...string) error {
 	fmt.Fprintf(os.Stderr, "building %s …\n", name)
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
-	// A compiler that collects its garbage less often takes a quarter less time for SQLite. The
-	// user's own GOGC comes later, and holds.
+	// GOGC=400 makes compiling SQLite about a quarter faster. The user's own GOGC comes later in
+	// the list and takes precedence.
 	cmd.Env = slices.Concat([]string{"GOGC=400"}, os.Environ(), []string{noWorkspace, "GOOS=" + runtime.GOOS, "GOARCH=" + runtime.GOARCH}, env)
 	if out, err := cmd.CombinedOutput(); ctx.Err() != nil {
-		return fmt.Errorf("stopped while %s was built", name)
+		return fmt.Errorf("interrupted while building %s", name)
 	} else if err != nil {
-		return fmt.Errorf("%s does not build (%w); if a C compiler fails, set CGO_ENABLED=0:\n%s", name, err, bytes.TrimSpace(out))
+		return fmt.Errorf("building %s failed (%w); if the C compiler failed, set CGO_ENABLED=0:\n%s", name, err, bytes.TrimSpace(out))
 	}
 	return nil
 }

@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// TestBuildInWorkspace: a go.work above the source, whether or not it lists that, is for what
-// its owner builds.
+// A go.work in a parent directory is ignored, whether or not it lists the source.
 func TestBuildInWorkspace(t *testing.T) {
 	for name, uses := range map[string]string{"listed": "use ./module\n", "not listed": ""} {
 		t.Run(name, func(t *testing.T) {
@@ -30,7 +29,7 @@ func TestBuildInWorkspace(t *testing.T) {
 			if err := goBuild(t.Context(), &source{root: root}, file, "program"); err != nil {
 				t.Fatal(err)
 			}
-			if why := Unfit(file); why != "" {
+			if why := WhyNotExecutable(file); why != "" {
 				t.Error(why)
 			}
 		})

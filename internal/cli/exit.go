@@ -8,43 +8,43 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Exit codes of every command. What tells 1 from 2 is who must act: a script that gets 2
-// has to be corrected, whatever the store says.
+// Exit codes of every command. Code 2 means that the invocation must be corrected, whatever the
+// state of the store.
 const (
-	ExitOK     = 0
-	ExitFailed = 1 // the answer is no, or the command failed
-	ExitUsage  = 2 // a flag, an argument, a file that is named, or an option of the plugin is missing or wrong
-	ExitSilent = 3 // doctor and certify only: no answer; the store was not reached, say
+	ExitOK       = 0
+	ExitFailed   = 1 // a check or the command failed
+	ExitUsage    = 2 // a flag, argument, named file or plugin option is missing or invalid
+	ExitNoResult = 3 // doctor and certify only: no result, for example because the store was unreachable
 )
 
-// usageError is a fault of the command line.
+// usageError is an error in the command line.
 type usageError struct{ error }
 
 func (e usageError) Unwrap() error { return e.error }
 
-// Usage marks an error as a fault of the command line.
+// Usage marks err as an error in the command line.
 func Usage(err error) error { return usageError{err} }
 
-// Usagef makes a fault of the command line.
+// Usagef formats an error in the command line.
 func Usagef(format string, args ...any) error { return Usage(fmt.Errorf(format, args...)) }
 
-// Silent is why a command that judges a store can't.
-type Silent struct{ Err error }
+// NoResultError wraps an error that prevented a command from checking a store.
+type NoResultError struct{ Err error }
 
-func (e Silent) Error() string { return e.Err.Error() }
-func (e Silent) Unwrap() error { return e.Err }
+func (e NoResultError) Error() string { return e.Err.Error() }
+func (e NoResultError) Unwrap() error { return e.Err }
 
-// ExitCode is that of a command that ended with err.
+// ExitCode returns the exit code for a command that returned err.
 func ExitCode(err error) int {
 	switch {
 	case err == nil:
 		return ExitOK
 	case errors.As(err, new(usageError)),
-		errors.Is(err, store.ErrInvalid), // the plugin's word for its options
+		errors.Is(err, store.ErrInvalid), // the plugin rejected its options
 		strings.HasPrefix(err.Error(), "unknown command"):
 		return ExitUsage
-	case errors.As(err, new(Silent)):
-		return ExitSilent
+	case errors.As(err, new(NoResultError)):
+		return ExitNoResult
 	}
 	return ExitFailed
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// PluginFile returns the file of the built plugin of that name, where storekit looks for it
-// too. Its error is in the words of the command line: storekit's own is for whoever writes a
-// service. Known are more names that may have been meant.
+// PluginFile returns the executable of the named plugin, searching the same directories as
+// storekit. Unlike storekit's error, which addresses service authors, its error suggests
+// command-line remedies. known lists additional names to suggest for a typo.
 func PluginFile(named string, known ...string) (string, error) {
-	file, tried := inPlaces(storekit.BinaryPrefix+named, named)
+	file, tried := findExecutable(storekit.BinaryPrefix+named, named)
 	if file != "" {
 		return file, nil
 	}
-	for _, d := range places() {
+	for _, d := range searchDirs() {
 		files, _ := filepath.Glob(filepath.Join(d, storekit.BinaryPrefix+"*"))
 		for _, f := range files {
 			known = append(known, strings.TrimPrefix(filepath.Base(f), storekit.BinaryPrefix))
@@ -31,14 +31,14 @@ func PluginFile(named string, known ...string) (string, error) {
 	if near := nearest.Word(named, known); near != "" && near != named {
 		return "", Usagef("plugin %q is not found; did you mean %q?", named, near)
 	}
-	return "", Usagef("plugin %q is not found; looked for\n%s\n"+
+	return "", Usagef("plugin %q is not found; searched\n%s\n"+
 		"give -plugin PATH (plugin and conform take PATH as their argument), put %s%s beside anarchon, "+
 		"set $ANARCHON_PLUGIN_DIR to the directory where it is, or run inside a checkout of anarchon, where the plugin is built from its source",
 		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named)
 }
 
-// places are the directories with the plugins, and whatever else belongs to the command.
-func places() []string {
+// searchDirs returns the directories that may contain plugins and companion programs.
+func searchDirs() []string {
 	dirs := filepath.SplitList(os.Getenv("ANARCHON_PLUGIN_DIR"))
 	if self, err := os.Executable(); err == nil {
 		dirs = append(dirs, filepath.Dir(self))
@@ -46,17 +46,18 @@ func places() []string {
 	return dirs
 }
 
-// inPlaces returns the first fit file with one of the names, or "" and what was tried: the
-// first name everywhere, the others where they are there and unfit.
-func inPlaces(names ...string) (file string, tried []string) {
-	for _, d := range places() {
+// findExecutable returns the first executable with one of the names. If there is none, it returns
+// "" and a line for each path tried. Paths for names other than the first are listed only if they
+// exist.
+func findExecutable(names ...string) (file string, tried []string) {
+	for _, d := range searchDirs() {
 		for i, name := range names {
 			file, err := filepath.Abs(filepath.Join(d, name))
 			if err != nil {
 				tried = append(tried, "\t"+err.Error())
 				continue
 			}
-			why := Unfit(file)
+			why := WhyNotExecutable(file)
 			if why == "" {
 				return file, nil
 			}
@@ -68,8 +69,8 @@ func inPlaces(names ...string) (file string, tried []string) {
 	return "", tried
 }
 
-// Unfit says why a file can't be a program, "" if it can.
-func Unfit(file string) string {
+// WhyNotExecutable returns the reason why file cannot be executed, or "" if it can.
+func WhyNotExecutable(file string) string {
 	info, err := os.Stat(file)
 	switch {
 	case errors.Is(err, os.ErrNotExist):
@@ -84,7 +85,7 @@ func Unfit(file string) string {
 	return ""
 }
 
-// Exists tells if there is something at the path.
+// Exists reports whether path exists.
 func Exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
@@ -95,7 +96,7 @@ func Exists(path string) bool {
 func ModuleRoot() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
-		return "", fmt.Errorf("the working directory can't be told: %w", err)
+		return "", fmt.Errorf("cannot determine the working directory: %w", err)
 	}
 	for {
 		b, err := os.ReadFile(filepath.Join(dir, "go.mod"))

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestPluginNameSlip: a name that is nearly that of a built plugin is told which.
-func TestPluginNameSlip(t *testing.T) {
+// A misspelled plugin name produces a suggestion.
+func TestPluginNameTypo(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("ANARCHON_PLUGIN_DIR", dir)
 	if err := os.WriteFile(filepath.Join(dir, "anarchon-plugin-postgres"), nil, 0o700); err != nil {
@@ -19,8 +19,8 @@ func TestPluginNameSlip(t *testing.T) {
 	}
 }
 
-// TestPluginFile: the first fit file wins, with the prefix or without; one that is
-// unfit is told as such.
+// The first executable file wins, with or without the prefix. A file that is not executable is
+// reported as such.
 func TestPluginFile(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
 	t.Setenv("ANARCHON_PLUGIN_DIR", first+string(filepath.ListSeparator)+second)

@@ -1,5 +1,5 @@
-// Package cli is what the programs of the command line have in common: how flags and
-// words are read, exit codes, and where plugins and other programs are found or built.
+// Package cli holds the code shared by the command-line programs: flag and argument parsing, exit
+// codes, and finding or building plugins and companion programs.
 package cli
 
 import (
@@ -20,8 +20,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/nearest"
 )
 
-// Finish adds to a root command that has all its commands what each program has: help and
-// completion that refuse what they don't know, and errors of flags that name the rule.
+// Finish configures a root command after all its subcommands were added. It makes help and
+// completion reject unknown commands, and makes flag errors state the valid values.
 func Finish(root *cobra.Command) {
 	root.SilenceUsage, root.SilenceErrors = true, true
 	root.InitDefaultHelpCmd()
@@ -31,7 +31,7 @@ func Finish(root *cobra.Command) {
 		case "completion":
 			Group(c)
 		case "help":
-			strictHelp(c)
+			rejectUnknownTopics(c)
 		}
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
@@ -39,19 +39,19 @@ func Finish(root *cobra.Command) {
 	})
 }
 
-// Main runs the program's command line until it is done or told to stop, and exits.
+// Main runs the command line until it completes or a signal interrupts it, and then exits.
 func Main(root *cobra.Command) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
+	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program immediately
 	os.Exit(Run(ctx, root, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// Run runs a command line, writes to out and errs, also the error, and returns the exit code.
-// Commands need not look if they could write: when out fails, they are stopped, and fail.
+// Run runs a command line, prints any error to errs, and returns the exit code. Commands need not
+// check their writes to out: a failed write cancels the command and makes it fail.
 func Run(ctx context.Context, root *cobra.Command, args []string, out, errs io.Writer) int {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	w := &output{to: out, stop: stop}
+	w := &checkedWriter{to: out, stop: stop}
 	root.SetArgs(LongFlags(args))
 	root.SetOut(w)
 	root.SetErr(errs)
@@ -62,14 +62,14 @@ func Run(ctx context.Context, root *cobra.Command, args []string, out, errs io.W
 	return ExitCode(err)
 }
 
-// output keeps the error of a write.
-type output struct {
+// checkedWriter records a write error and cancels the command.
+type checkedWriter struct {
 	to   io.Writer
 	stop func()
 	err  error
 }
 
-func (o *output) Write(b []byte) (int, error) {
+func (o *checkedWriter) Write(b []byte) (int, error) {
 	n, err := o.to.Write(b)
 	if err != nil {
 		o.err = err
@@ -78,8 +78,8 @@ func (o *output) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// strictHelp lets the help command fail for what is no command.
-func strictHelp(help *cobra.Command) {
+// rejectUnknownTopics makes the help command fail for an unknown command.
+func rejectUnknownTopics(help *cobra.Command) {
 	help.Run = nil
 	help.RunE = func(cmd *cobra.Command, args []string) error {
 		about, rest, err := cmd.Root().Find(args)
@@ -93,8 +93,8 @@ func strictHelp(help *cobra.Command) {
 	}
 }
 
-// Group makes a command that only holds others: without a word it shows its help, with
-// one that it does not know it fails.
+// Group configures a command that only contains subcommands. It prints its help if there is no
+// argument, and fails for an unknown subcommand.
 func Group(cmd *cobra.Command) *cobra.Command {
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -108,41 +108,41 @@ func Group(cmd *cobra.Command) *cobra.Command {
 		if near := nearest.Word(args[0], known); near != "" {
 			return Usagef("unknown command %q for %q; did you mean %q?", args[0], cmd.CommandPath(), near)
 		}
-		return Usagef("unknown command %q for %q; known are %s", args[0], cmd.CommandPath(), strings.Join(known, ", "))
+		return Usagef("unknown command %q for %q; available commands: %s", args[0], cmd.CommandPath(), strings.Join(known, ", "))
 	}
 	return cmd
 }
 
-// NoArguments refuses words that belong to no flag. An option of a plugin that lacks its
-// flag is the usual one.
+// NoArguments rejects positional arguments. The usual mistake is a plugin option without -config,
+// so the error suggests that.
 func NoArguments(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
 		return nil
 	case strings.Contains(args[0], "=") && cmd.Flags().Lookup("config") != nil:
-		return Usagef("%q belongs to no flag; did you mean -config %s?", args[0], args[0])
+		return Usagef("unexpected argument %q; did you mean -config %s?", args[0], args[0])
 	}
-	return Usagef("%q belongs to no flag; see: %s --help", args[0], cmd.CommandPath())
+	return Usagef("unexpected argument %q; see: %s --help", args[0], cmd.CommandPath())
 }
 
-// One wants one argument; what says which.
+// One requires exactly one argument. what describes it in the error.
 func One(what string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, args []string) error {
 		if len(args) != 1 {
-			return Usagef("%d arguments; %s", len(args), what)
+			return Usagef("got %d arguments; %s", len(args), what)
 		}
 		return nil
 	}
 }
 
-// OnePlugin wants the name or the path of a plugin as the one argument.
+// OnePlugin requires exactly one argument: a plugin's name or path.
 var OnePlugin = One("name one plugin, or give its path")
 
-// Config are the options of a plugin, as the command line gives them.
+// Config holds the plugin options given on the command line.
 type Config map[string]string
 
-// Add makes the flag -config. It is read when the command runs: a shell's completion parses
-// flags twice.
+// Add adds the flag -config to cmd. The values are parsed only when the command runs, because shell
+// completion parses flags twice.
 func (c *Config) Add(cmd *cobra.Command) {
 	pairs := cmd.Flags().StringArray("config", nil, "an option of the plugin, `key=value`, or key=@file; repeatable")
 	cmd.PersistentPreRunE = func(*cobra.Command, []string) error {
@@ -161,7 +161,7 @@ func (c *Config) Add(cmd *cobra.Command) {
 	}
 }
 
-// Values are the options as storekit takes them.
+// Values returns the options in the form that storekit expects.
 func (c Config) Values() map[string]any {
 	values := make(map[string]any, len(c))
 	for key, value := range c {
@@ -170,14 +170,14 @@ func (c Config) Values() map[string]any {
 	return values
 }
 
-// flagError says which values a flag takes, where the error would say what Go's parser did.
+// flagError replaces a parser error with one that states the flag's valid values.
 func flagError(err error) error {
 	var wrong *pflag.InvalidValueError
 	if !errors.As(err, &wrong) {
 		return err
 	}
 	if wrong.GetFlag().Value.Type() == "func" {
-		return wrong.Unwrap() // it says so itself
+		return wrong.Unwrap() // the flag's function already returns a descriptive error
 	}
 	rule, ok := map[string]string{
 		"int": "a whole number", "uint64": "a whole number from 0", "duration": "a duration with its unit, such as 30s or 5m", "bool": "true or false",
@@ -188,14 +188,14 @@ func flagError(err error) error {
 	return fmt.Errorf("-%s is %q; it must be %s", wrong.GetFlag().Name, wrong.GetValue(), rule)
 }
 
-// numbered tells a short flag with its number, such as -n5 or -n=5.
-func numbered(flag string) bool {
+// isShortFlagWithNumber reports whether flag has a form such as -n5 or -n=5.
+func isShortFlagWithNumber(flag string) bool {
 	_, err := strconv.Atoi(strings.TrimPrefix(flag[2:], "="))
 	return err == nil
 }
 
-// LongFlags lets a long flag be written with one dash, as Go's own tools have
-// it: -for 30s. There are no combined short flags.
+// LongFlags rewrites args so that long flags can have one dash, as in Go's own tools: -for 30s.
+// Short flags therefore cannot be combined.
 func LongFlags(args []string) []string {
 	out := make([]string, len(args))
 	for i, a := range args {
@@ -203,7 +203,7 @@ func LongFlags(args []string) []string {
 			copy(out[i:], args[i:])
 			break
 		}
-		if len(a) > 2 && a[0] == '-' && (a[1] >= 'a' && a[1] <= 'z') && !numbered(a) {
+		if len(a) > 2 && a[0] == '-' && (a[1] >= 'a' && a[1] <= 'z') && !isShortFlagWithNumber(a) {
 			a = "-" + a
 		}
 		out[i] = a
