@@ -20,91 +20,92 @@ func certifyCommand() *cobra.Command {
 	var c certification
 	cmd := &cobra.Command{
 		Use:   "certify",
-		Short: "Measure how long a store remembers its runs, and judge jobs by it",
-		Long: `Claims slots, finishes them, fills the store with as many runs as the jobs make, waits,
-and claims them again, each time through a new process of the plugin: the greatest age
-and count at which the store still remembered, and the smallest at which it forgot,
-held against what the plugin declares. With -jobs each job of a file is judged by the
-timing rules of core, and told what to change.
-` + aJobsFile + `
-A memory of minutes is measured with a shorter one, of the same plugin on the same
-server, if its options allow that (-scaled says how short). -full waits for the real
-one: twice as long as it is.
+		Short: "Measure a store's memory window and validate jobs against it",
+		Long: `Measures how long, and for how many runs, a store remembers a granted slot (its memory
+window). It claims and finishes slots, adds as many runs as the jobs would, waits, and
+claims the slots again, each time through a new plugin process. It then compares the
+result with what the plugin declares. With -jobs it also validates each job in a file
+against the timing rules of package core and suggests what to change.
+` + jobsFileHelp + `
+To save time, a long memory window is measured with the same plugin and server
+configured for a shorter window (-scaled), if the plugin's options allow that. -full
+measures the configured window, which takes twice the window's length.
 
-If the store of the service is there already, the jobs are judged by what that one
-remembers, as it is. It is only looked at: what certify writes goes into namespaces of
-its own, which it names and removes at its end.
+If the service's store already exists, jobs are validated against its current memory
+window. That store is only read: certify writes to temporary namespaces, prints their
+names, and removes them before it exits.
 
-Exit code 0: the store keeps what it declares and every job may run on it; 1: not so;
-3: no answer, since the store was not reached or the command was stopped.`,
+Exit codes: 0 if the store behaves as declared and every job is safe on it; 1 if not;
+3 if there is no result because the store was unreachable or the command was interrupted.`,
 		Example: `  anarchon certify -plugin nats -config url=nats://localhost:4222 -jobs jobs.yaml
   anarchon certify -plugin redis -config url=redis://localhost:6379 -config strategy=script -full`,
 		Args: cli.NoArguments,
 	}
 	c.add(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&c.full, "full", false, "measure the memory as configured, however long it takes")
-	f.DurationVar(&c.scaled, "scaled", 6*time.Second, "without -full: the shorter memory to measure instead, at least 2s")
-	remove := f.String("remove", "", "measure nothing, and remove a namespace that an earlier certify left behind")
-	return reporting(cmd, func(ctx context.Context, _ []string) (report, error) {
+	f.BoolVar(&c.full, "full", false, "measure the configured memory window, however long that takes")
+	f.DurationVar(&c.scaled, "scaled", 6*time.Second, "the shorter memory window to measure without -full, at least 2s")
+	remove := f.String("remove", "", "remove a namespace left by an earlier certify instead of measuring")
+	return withReport(cmd, func(ctx context.Context, _ []string) (report, error) {
 		if c.scaled < 2*time.Second {
-			return nil, cli.Usagef("-scaled is %v; it must be at least 2s, so that a slow machine can't be taken for a store that forgets", c.scaled)
+			return nil, cli.Usagef("-scaled is %v; it must be at least 2s, or a slow machine could be mistaken for a store that forgets slots", c.scaled)
 		}
 		p, err := c.find(ctx)
 		if err != nil {
-			return nil, noAnswer(err)
+			return nil, noResult(err)
 		}
 		if *remove != "" {
-			return nil, removeNamed(ctx, cmd.OutOrStdout(), p, *remove)
+			return nil, removeLeftover(ctx, cmd.OutOrStdout(), p, *remove)
 		}
 		c.progress = cmd.ErrOrStderr()
 		if err := c.run(ctx, p); err != nil {
-			return nil, noAnswer(err)
+			return nil, noResult(err)
 		}
 		return &c, c.verdict()
 	})
 }
 
-// certification is one run of certify.
+// certification holds the options and results of one certify command.
 type certification struct {
-	judgeFlags
+	checkFlags
 	full     bool
 	scaled   time.Duration
 	progress io.Writer
 
-	own       *ownNamespaces
-	product   string
-	inService *store.Description // the store of the service as it is; nil if it is not there yet
-	windows   []string           // the options that set how long the store remembers
-	counts    []string           // and how many runs
-	judgedBy  store.Memory       // what the jobs were held against
-	advice    []string
-	took      time.Duration
+	temp            *tempNamespaces
+	product         string
+	inService       *store.Description // the service's existing store; nil if it does not exist yet
+	windows         []string           // plugin options that limit the memory window by age
+	counts          []string           // plugin options that limit it by number of runs
+	effectiveMemory store.Memory       // the memory window that the jobs were validated against
+	advice          []string
+	took            time.Duration
 	window.Report
 }
 
-// run measures and judges, and removes what it wrote, also when it is stopped.
-func (c *certification) run(ctx context.Context, p inspected) error {
+// run measures the store and validates the jobs. It removes its temporary namespaces even if it is
+// interrupted.
+func (c *certification) run(ctx context.Context, p inspectedPlugin) error {
 	begin := time.Now()
-	c.own = newOwnNamespaces(p)
-	defer c.own.removeAll(ctx, c.progress)
-	cantStart, err := c.lookAtService(ctx, p)
+	c.temp = newTempNamespaces(p)
+	defer c.temp.removeAll(ctx, c.progress)
+	cantStart, err := c.inspectServiceStore(ctx, p)
 	if err != nil {
 		return err
 	}
-	mine, err := c.own.open(ctx, p, "")
+	mine, err := c.temp.open(ctx, p, "")
 	if err != nil {
-		return p.remedy(err, doesNotCreate)
+		return p.addHint(err, doesNotCreate)
 	}
 	defer mine.Close()
-	fmt.Fprintln(c.progress, c.own.words())
-	c.product = mine.about.Product
-	judged := *cmp.Or(c.inService, &mine.about)
-	c.judgedBy = judged.Memory
+	fmt.Fprintln(c.progress, c.temp.notice())
+	c.product = mine.desc.Product
+	target := *cmp.Or(c.inService, &mine.desc)
+	c.effectiveMemory = target.Memory
 	if cantStart != nil {
 		c.Report = window.Report{
-			Declared: judged.Memory, Measured: judged.Memory, Jobs: jobsfile.Judge(c.jobs, judged),
-			Lies: []string{"an instance with these options can't start on the store as it is: " + cantStart.Error()},
+			Declared: target.Memory, Measured: target.Memory, Jobs: jobsfile.Judge(c.jobs, target),
+			Lies: []string{"an instance with these options cannot start on the existing store: " + cantStart.Error()},
 		}
 		return nil
 	}
@@ -112,18 +113,18 @@ func (c *certification) run(ctx context.Context, p inspected) error {
 		return err
 	}
 	var short *window.Short
-	if !c.full && mine.about.Memory.Window > c.scaled {
-		brief, err := c.shorter(ctx, p)
+	if !c.full && mine.desc.Memory.Window > c.scaled {
+		brief, err := c.openScaled(ctx, p)
 		if err != nil {
 			return err
 		}
 		defer brief.Close()
-		short = &window.Short{Probe: c.probe(brief), Memory: brief.about.Memory}
+		short = &window.Short{Probe: c.probe(brief), Memory: brief.desc.Memory}
 	}
-	if c.Report, err = window.Certify(ctx, c.probe(mine), mine.about, short, c.jobs); err != nil {
+	if c.Report, err = window.Certify(ctx, c.probe(mine), mine.desc, short, c.jobs); err != nil {
 		return err
 	}
-	c.Jobs = jobsfile.Judge(c.jobs, judged)
+	c.Jobs = jobsfile.Judge(c.jobs, target)
 	if len(c.Lies) == 0 {
 		c.advice = c.advise(ctx, p)
 	}
@@ -131,29 +132,30 @@ func (c *certification) run(ctx context.Context, p inspected) error {
 	return nil
 }
 
-// lookAtService looks at the store of the service, if it is there and can be looked at
-// without making it, and says why an instance can't start on it.
-func (c *certification) lookAtService(ctx context.Context, p inspected) (cantStart, err error) {
+// inspectServiceStore records the description of the service's store, if the store exists and the
+// plugin can open it without creating it. cantStart is the error that an instance with the same
+// options would get at startup.
+func (c *certification) inspectServiceStore(ctx context.Context, p inspectedPlugin) (cantStart, err error) {
 	if !p.has("namespace") || !p.has("create") {
 		return nil, nil
 	}
 	d, err := p.with("create", "false").describe(ctx)
 	switch {
-	case isNotThere(err):
+	case isMissingStore(err):
 		return nil, nil
 	case ctx.Err() != nil, errors.Is(err, store.ErrInvalid):
-		return nil, p.remedy(err, doesNotCreate)
+		return nil, p.addHint(err, doesNotCreate)
 	case err != nil:
-		return err, nil // if nothing else can be opened either, that is told instead
+		return err, nil // if the temporary namespace cannot be opened either, run reports that error instead
 	}
 	c.inService = &d
-	_, cantStart = p.describe(ctx) // it is there, so that an instance that starts makes nothing
+	_, cantStart = p.describe(ctx) // the store exists, so opening it like an instance creates nothing
 	return cantStart, nil
 }
 
-func (c *certification) probe(o *opened) window.Probe {
+func (c *certification) probe(o *openedStore) window.Probe {
 	return window.Probe{
-		Store: o, Prefix: c.own.prefix, Claimant: c.own.prefix,
+		Store: o, Prefix: c.temp.prefix, Claimant: c.temp.prefix,
 		Progress: func(text string) { fmt.Fprintln(c.progress, text) },
 		Fresh:    func(ctx context.Context) (window.Fresh, error) { return o.plugin.open(ctx) },
 	}
@@ -166,10 +168,10 @@ func (c *certification) verdict() error {
 	case len(c.Lies) > 0:
 		return fmt.Errorf("not certified: no job is safe on this store: %s", cell(c.Lies[0], 100))
 	}
-	return refusedJobs("not certified: ", c.verdicts())
+	return invalidJobsError("not certified: ", c.verdicts())
 }
 
-// verdicts are the judgements of the jobs, by the store's rules alone.
+// verdicts returns the verdict for each job. Unlike doctor, it does not consider clock skew.
 func (c *certification) verdicts() []jobVerdict {
 	out := []jobVerdict{}
 	for _, j := range c.Jobs {

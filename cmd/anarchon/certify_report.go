@@ -38,9 +38,9 @@ func (c *certification) printMeasured(out io.Writer) {
 		}
 		t.row(by, declared, unit(b.Remembered), forgot)
 	}
-	declaredAge, declaredRuns := "for ever", "any"
+	declaredAge, declaredRuns := "forever", "unlimited"
 	if m := c.Declared; !m.Forever {
-		declaredAge, declaredRuns = "not bounded", "not bounded"
+		declaredAge, declaredRuns = "unlimited", "unlimited"
 		if m.Window > 0 {
 			declaredAge = store.FormatDuration(c.Measured.Window)
 		}
@@ -53,12 +53,12 @@ func (c *certification) printMeasured(out io.Writer) {
 	t.print(out)
 	switch {
 	case c.Scaled():
-		fmt.Fprintf(out, "By age it was measured with %s = %v instead of %v: the same plugin on the same server. -full measures the real one.\n", strings.Join(c.windows, ", "), store.FormatDuration(c.Measured.Window), store.FormatDuration(c.Declared.Window))
+		fmt.Fprintf(out, "The age limit was measured with %s = %v instead of %v, using the same plugin and server. Use -full to measure the configured limit.\n", strings.Join(c.windows, ", "), store.FormatDuration(c.Measured.Window), store.FormatDuration(c.Declared.Window))
 	case c.Declared.Forever:
-		fmt.Fprintln(out, "For ever can't be waited for; this is how far it was tried.")
+		fmt.Fprintln(out, "The store declares no limit; the table shows how far it was tested.")
 	}
-	if c.judgedBy != c.Declared {
-		fmt.Fprintf(out, "The store that is there already remembers %v; the jobs are judged by that.\n", c.judgedBy)
+	if c.effectiveMemory != c.Declared {
+		fmt.Fprintf(out, "The existing store remembers %v; the jobs are validated against that.\n", c.effectiveMemory)
 	}
 }
 
@@ -66,23 +66,23 @@ func (c *certification) printJobs(out io.Writer) {
 	fmt.Fprintln(out)
 	t := newTable("job", "schedule", "must be remembered", "as runs", "store remembers", "verdict")
 	for _, j := range c.Jobs {
-		verdict := verdictOf(j).word("safe")
+		verdict := verdictOf(j).label("safe")
 		if len(c.Lies) > 0 {
 			verdict = "UNSAFE: see FAULT"
 		}
-		t.row(cell(j.Job.Name, 50), cell(j.Job.Schedule.String(), 40), store.FormatDuration(j.Need), neededRuns(j), c.judgedBy, verdict)
+		t.row(cell(j.Job.Name, 50), cell(j.Job.Schedule.String(), 40), store.FormatDuration(j.Need), neededRuns(j), c.effectiveMemory, verdict)
 	}
 	t.print(out)
 	for _, v := range c.verdicts() {
-		v.printFindings(out, c.thatHelp)
+		v.printFindings(out, c.optionsForRule)
 	}
 	for _, a := range c.advice {
 		fmt.Fprintln(out, a)
 	}
 }
 
-// thatHelp names the plugin's options that a broken rule is about.
-func (c *certification) thatHelp(f *core.RuleError) []string {
+// optionsForRule returns the plugin options that can fix a violated rule.
+func (c *certification) optionsForRule(f *core.RuleError) []string {
 	switch {
 	case strings.HasPrefix(f.Rule, "runs remembered"):
 		return c.counts
@@ -92,7 +92,7 @@ func (c *certification) thatHelp(f *core.RuleError) []string {
 	return nil
 }
 
-// memoryJSON is a store's memory; null where it is not bounded.
+// memoryJSON is the JSON form of a memory window. A limit is null if there is none.
 type memoryJSON struct {
 	Forever bool     `json:"forever"`
 	Window  *float64 `json:"windowSeconds"`
@@ -110,7 +110,7 @@ func jsonOfMemory(m store.Memory) memoryJSON {
 	return j
 }
 
-// MarshalJSON is what -json prints.
+// MarshalJSON returns the output of certify -json.
 func (c *certification) MarshalJSON() ([]byte, error) {
 	type job struct {
 		jobVerdict
@@ -121,10 +121,10 @@ func (c *certification) MarshalJSON() ([]byte, error) {
 		v.OK = v.OK && len(c.Lies) == 0
 		jobs = append(jobs, job{v, neededRuns(c.Jobs[i])})
 	}
-	host, _ := os.Hostname() // empty if it can't be told
+	host, _ := os.Hostname() // empty if unknown
 	return json.Marshal(map[string]any{
-		"certified": c.OK(), "product": c.product, "namespace": c.own.service, "wroteInto": c.own.prefix,
-		"declared": jsonOfMemory(c.Declared), "measured": jsonOfMemory(c.Measured), "judgedBy": jsonOfMemory(c.judgedBy), "scaled": c.Scaled(),
+		"certified": c.OK(), "product": c.product, "namespace": c.temp.service, "wroteInto": c.temp.prefix,
+		"declared": jsonOfMemory(c.Declared), "measured": jsonOfMemory(c.Measured), "judgedBy": jsonOfMemory(c.effectiveMemory), "scaled": c.Scaled(),
 		"windowOptions": append([]string{}, c.windows...), "countOptions": append([]string{}, c.counts...), "ages": c.Ages, "counts": c.Counts,
 		"faults": append([]string{}, c.Lies...), "jobs": jobs, "advice": append([]string{}, c.advice...),
 		"tookSeconds": c.took.Seconds(), "host": host,

@@ -35,8 +35,8 @@ func TestCertify(t *testing.T) {
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: good, schedule: every 5m}\n- {name: bad, schedule: every 2s, jitter: 1s}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	code, out, errs := said(t, "certify", "-plugin", plugin, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "new.db"), "-jobs", jobs)
-	for _, want := range []string{"SQLite", "by age    for ever  5", "by count  any       201 runs", "safe", "REFUSED", "jitter is 1s, half the smallest gap is 1s"} {
+	code, out, errs := runCommand(t, "certify", "-plugin", plugin, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "new.db"), "-jobs", jobs)
+	for _, want := range []string{"SQLite", "by age    forever    5", "by count  unlimited  201 runs", "safe", "REFUSED", "jitter is 1s, half the smallest gap is 1s"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the output lacks %q", want)
 		}
@@ -47,14 +47,13 @@ func TestCertify(t *testing.T) {
 	if t.Failed() {
 		t.Logf("%s", out)
 	}
-	if code, _, errs := said(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != cli.ExitUsage || !strings.Contains(errs, "at least 2s") {
+	if code, _, errs := runCommand(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != cli.ExitUsage || !strings.Contains(errs, "at least 2s") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
 
-// TestLackingMemory: the memory that is advised is one that suffices, and a second or a run
-// less does not.
-func TestLackingMemory(t *testing.T) {
+// The advised memory window is enough, and one second or one run less is not.
+func TestRequiredMemory(t *testing.T) {
 	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: late, schedule: every 5m, max-late: 5m}\n- {name: often, schedule: every 1s, max-late: 40s}\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -66,22 +65,22 @@ func TestLackingMemory(t *testing.T) {
 		return n
 	}
 	judge := func(m store.Memory) (time.Duration, int) {
-		return lacking(jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}), m)
+		return requiredMemory(jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}), m)
 	}
 	window, runs := judge(store.Memory{Window: time.Minute, Runs: 50})
 	if window != 5*time.Minute+23*time.Second || runs != 61 {
 		t.Errorf("got %v and %d runs", window, runs)
 	}
 	if refused(store.Memory{Window: window, Runs: runs}) != 0 || refused(store.Memory{Window: window - time.Second, Runs: runs}) == 0 || refused(store.Memory{Window: window, Runs: runs - 1}) == 0 {
-		t.Error("it is not the least that suffices")
+		t.Error("the advised memory window is not the smallest that is enough")
 	}
 	if window, runs := judge(store.Memory{Window: window, Runs: runs}); window != 0 || runs != 0 {
 		t.Errorf("where all suffices: got %v and %d runs", window, runs)
 	}
 }
 
-// TestCertifyInService asks about a NATS that a service uses: it is judged as it is, who
-// follows the advice gets a yes, and nothing is left there, also after Ctrl-C.
+// On a NATS store that a service uses, certify validates jobs against the existing configuration,
+// its advice leads to success, and it leaves nothing behind, even after Ctrl-C.
 func TestCertifyInService(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server and waits for it to forget: without -short only")
@@ -126,14 +125,14 @@ func TestCertifyInService(t *testing.T) {
 		t.Fatal(err)
 	}
 	args := []string{"certify", "-plugin", plugin, "-config", "url=" + url, "-config", "namespace=shop", "-jobs", jobs, "-scaled", "2s"}
-	code, out, errs := said(t, args...)
-	option := regexp.MustCompile(`suffices for all jobs with (duplicateWindow=\S+),`).FindStringSubmatch(out)
+	code, out, errs := runCommand(t, args...)
+	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
 	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)"`).FindStringSubmatch(out)
 	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that begin with shop-certify-") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	args = append(args, "-config", option[1])
-	if code, out, _ := said(t, args...); code != cli.ExitFailed || !strings.Contains(out, "can't start on the store as it is") {
+	if code, out, _ := runCommand(t, args...); code != cli.ExitFailed || !strings.Contains(out, "cannot start on the existing store") {
 		t.Errorf("half of the advice: exit code %d\n%s", code, out)
 	}
 	stream, err := js.Stream(t.Context(), edit[1])
@@ -147,7 +146,7 @@ func TestCertifyInService(t *testing.T) {
 	if _, err := js.UpdateStream(t.Context(), config); err != nil {
 		t.Fatal(err)
 	}
-	code, out, errs = said(t, append(args, "-json")...)
+	code, out, errs = runCommand(t, append(args, "-json")...)
 	var report struct {
 		Certified bool
 		Namespace string
@@ -156,45 +155,45 @@ func TestCertifyInService(t *testing.T) {
 		t.Errorf("after all of the advice: exit code %d, %v\n%s%s", code, err, out, errs)
 	}
 	if got := streams(); !slices.Equal(got, want) {
-		t.Errorf("left are %q; want %q", got, want)
+		t.Errorf("remaining namespaces are %q; want %q", got, want)
 	}
 
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Second)
 	defer stop()
-	if code, _, errs := saidUntil(ctx, t, append(args, "-full")...); code != cli.ExitSilent {
+	if code, _, errs := runCommandContext(ctx, t, append(args, "-full")...); code != cli.ExitNoResult {
 		t.Errorf("stopped: exit code %d: %s", code, errs)
 	}
 	if got := streams(); !slices.Equal(got, want) {
-		t.Errorf("after it was stopped, left are %q; want %q", got, want)
+		t.Errorf("after it was stopped, remaining namespaces are %q; want %q", got, want)
 	}
 }
 
-// TestCertifyRemoves: only what certify made can be removed by it.
-func TestCertifyRemoves(t *testing.T) {
-	plugin, path := filled(t, time.Millisecond)
+// The flag -remove deletes only namespaces that certify created.
+func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
+	plugin, path := populatedStore(t, time.Millisecond)
 	look := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "n"}
-	_, before, _ := said(t, look...)
+	_, before, _ := runCommand(t, look...)
 	args := []string{"certify", "-plugin", plugin, "-config", "path=" + path, "-remove"}
-	if code, _, errs := said(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "others may be a service's") {
+	if code, _, errs := runCommand(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "any other may belong to a service") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, out, errs := said(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "is removed") {
+	if code, out, errs := runCommand(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "is removed") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
-	if _, after, _ := said(t, look...); after != before {
+	if _, after, _ := runCommand(t, look...); after != before {
 		t.Errorf("of the service's runs\n%s\nare left\n%s", before, after)
 	}
 }
 
-// TestLackingRight: who lets a user into the service's namespace only is told where certify
-// writes; another failure is left as it is.
-func TestLackingRight(t *testing.T) {
-	n := newOwnNamespaces(inspected{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}})
-	err := n.rightsRemedy(errors.New("redis: rights: NOPERM No permissions to access a key"))
+// A permission error gets a hint about the namespaces that certify writes to. Other errors are
+// unchanged.
+func TestCertifyPermissionHint(t *testing.T) {
+	n := newTempNamespaces(inspectedPlugin{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}})
+	err := n.addPermissionHint(errors.New("redis: rights: NOPERM No permissions to access a key"))
 	if !strings.Contains(err.Error(), "namespaces that begin with shop-certify-, and needs there the rights") {
 		t.Errorf("got %v", err)
 	}
-	if err := n.rightsRemedy(errors.New("connection refused")); err.Error() != "connection refused" {
+	if err := n.addPermissionHint(errors.New("connection refused")); err.Error() != "connection refused" {
 		t.Errorf("got %v", err)
 	}
 }

@@ -9,8 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// TestConform: a good plugin passes what is asked of it, and its certificate is verified
-// and laid beside another.
+// A correct plugin passes the selected checks, and its certificate can be verified and compared.
 func TestConform(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs checks of the conformance suite")
@@ -21,7 +20,7 @@ func TestConform(t *testing.T) {
 	}
 	dir := t.TempDir()
 	config := "path=" + filepath.Join(dir, "jobs.db")
-	code, out, errs := said(t, "conform", plugin, "-config", config, "-report", dir, "-seed", "7", "-run", "^(claim/one-winner|linear/shared)$")
+	code, out, errs := runCommand(t, "conform", plugin, "-config", config, "-report", dir, "-seed", "7", "-run", "^(claim/one-winner|linear/shared)$")
 	if code != cli.ExitOK || !strings.Contains(out, "PARTIAL: plugin sqlite") || !strings.Contains(errs, "linear/shared") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
@@ -31,14 +30,14 @@ func TestConform(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if code, out, errs := said(t, "conform", "verify", certificate); code != cli.ExitOK || !strings.Contains(out, "legal") {
+	if code, out, errs := runCommand(t, "conform", "verify", certificate); code != cli.ExitOK || !strings.Contains(out, "legal") {
 		t.Errorf("verify: exit code %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := said(t, "conform", "compare", certificate, certificate); code != cli.ExitOK || strings.Count(out, "| sqlite ") != 2 {
+	if code, out, errs := runCommand(t, "conform", "compare", certificate, certificate); code != cli.ExitOK || strings.Count(out, "| sqlite ") != 2 {
 		t.Errorf("compare: exit code %d\n%s%s", code, out, errs)
 	}
 
-	// Somebody who edits the history is found out.
+	// An edited history is detected.
 	history := filepath.Join(dir, "linear.shared.history.jsonl")
 	b, err := os.ReadFile(history)
 	if err != nil {
@@ -46,49 +45,47 @@ func TestConform(t *testing.T) {
 	}
 	forged := strings.Replace(string(b), `"verdict":"won","attempt":1,`, `"verdict":"won","attempt":2,`, 1)
 	if forged == string(b) {
-		t.Fatal("the history has no first attempt: what else can be forged?")
+		t.Fatal("the history has no first attempt to tamper with")
 	}
 	if err := os.WriteFile(history, []byte(forged), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs := said(t, "conform", "verify", certificate); code != cli.ExitFailed || !strings.Contains(errs, "linear/shared passed, and its history breaks the rules") {
+	if code, out, errs := runCommand(t, "conform", "verify", certificate); code != cli.ExitFailed || !strings.Contains(errs, "linear/shared passed, and its history breaks the rules") {
 		t.Errorf("verify of a forged history: exit code %d\n%.2000s\n%s", code, out, errs)
 	}
 }
 
-// TestConformWithoutSettings: a plugin that stands alone is not judged without options,
-// and where they may come from is said.
+// A plugin without conformance.yaml is not tested without options, and the error says how to
+// provide them.
 func TestConformWithoutSettings(t *testing.T) {
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
-	code, _, errs := said(t, "conform", plugin)
+	code, _, errs := runCommand(t, "conform", plugin)
 	if code != cli.ExitUsage || !strings.Contains(errs, "conformance.yaml, which is not there") || !strings.Contains(errs, "-config") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
 
-// TestConformSelectsNothing: a slip in -run is no verdict. The plugin is named as in the
-// module.
+// A -run pattern that matches nothing is an error, not a verdict. The plugin is given by name.
 func TestConformSelectsNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a plugin")
 	}
 	config := "path=" + filepath.Join(t.TempDir(), "jobs.db")
-	code, out, errs := said(t, "conform", "sqlite", "-config", config, "-run", "^clame/")
-	if code != cli.ExitUsage || out != "" || !strings.Contains(errs, "finds no check") {
+	code, out, errs := runCommand(t, "conform", "sqlite", "-config", config, "-run", "^clame/")
+	if code != cli.ExitUsage || out != "" || !strings.Contains(errs, "matches no check") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }
 
-// TestConformFindsFaults: a plugin whose processes know nothing of each other does not
-// conform.
+// A plugin whose processes share no state does not conform.
 func TestConformFindsFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a plugin")
 	}
-	code, out, errs := said(t, "conform", "../../conformance/testdata/islands", "-variant", "good", "-run", "^claim/one-winner$")
+	code, out, errs := runCommand(t, "conform", "../../conformance/testdata/islands", "-variant", "good", "-run", "^claim/one-winner$")
 	if code != cli.ExitFailed || !strings.Contains(out, "FAIL") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "again:  anarchon conform") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
@@ -106,17 +103,17 @@ func TestConformBadInput(t *testing.T) {
 		"tried":                                {"conform", "./no/such/plugin"},
 		"-config gives the option \"a\" twice": {"conform", "x", "-config", "a=1", "-config", "a=2"},
 	} {
-		if code, _, errs := said(t, args...); code != cli.ExitUsage || !strings.Contains(errs, want) {
+		if code, _, errs := runCommand(t, args...); code != cli.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%q: exit code %d, %s", args, code, errs)
 		}
 	}
-	if code, out, _ := said(t, "conform", "-explain", "claim/follows"); code != cli.ExitOK || !strings.Contains(out, "R-CLAIM-7") {
+	if code, out, _ := runCommand(t, "conform", "-explain", "claim/follows"); code != cli.ExitOK || !strings.Contains(out, "R-CLAIM-7") {
 		t.Errorf("exit code %d, %s", code, out)
 	}
 }
 
-// TestBackendsPageIsCurrent: docs/backends.md and docs/internals/certificates.md show
-// what the certificates say that are checked in.
+// The pages docs/backends.md and docs/internals/certificates.md must match the checked-in
+// certificates.
 func TestBackendsPageIsCurrent(t *testing.T) {
 	certificates, err := filepath.Glob("../../docs/certificates/*.json")
 	if err != nil || len(certificates) == 0 {
@@ -130,7 +127,7 @@ func TestBackendsPageIsCurrent(t *testing.T) {
 		}
 		pages += string(page)
 	}
-	code, out, errs := said(t, append([]string{"conform", "compare"}, certificates...)...)
+	code, out, errs := runCommand(t, append([]string{"conform", "compare"}, certificates...)...)
 	if code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", code, errs)
 	}

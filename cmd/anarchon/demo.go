@@ -20,9 +20,9 @@ func demoCommand() *cobra.Command {
 	var d demo
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Three instances share jobs on SQLite; one is killed, another takes its run over",
-		Long: demoStory + `
-The killed instance is started again later. At the end, or on Ctrl-C, all stop
+		Short: "Run three instances on SQLite, kill one, and watch another take over its run",
+		Long: demoIntro + `
+The killed instance is restarted later. At the end, or on Ctrl-C, all instances stop
 gracefully and the history is printed.`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context()) },
@@ -31,31 +31,31 @@ gracefully and the history is printed.`,
 	f.DurationVar(&d.length, "for", 30*time.Second, "how long the instances run, at least 10s")
 	f.StringVar(&d.plugin, "plugin", "sqlite", "the sqlite plugin: a name or a path")
 	f.StringVar(&d.db, "db", "", "the database file; default: a temporary one")
-	f.BoolVar(&d.plain, "plain", false, "print lines only, as when the output is no terminal")
+	f.BoolVar(&d.plain, "plain", false, "print plain lines, as when the output is not a terminal")
 	cmd.AddCommand(instanceCommand())
 	return cmd
 }
 
-// demoStory is said before the demo begins, while the plugin is built.
-const demoStory = `Three real processes share three jobs through a SQLite file. See who waits, claims,
-runs and skips:
+// demoIntro is printed before the demo starts, while the plugin is being built.
+const demoIntro = `Three processes share three jobs through a SQLite file. Watch them wait, claim,
+run and skip:
 
   tick    every 2 s, short: the instances take turns
   slow    every 3 s, takes 7 s: slots that are due meanwhile are skipped
-  report  every minute, takes 8 s: its runner is killed with kill -9, and a backup
-          goes on when the lease (3 s) is over
+  report  every minute, takes 8 s: its runner is killed with kill -9, and a standby
+          takes over when the lease (3 s) expires
 `
 
-// The demo's own timings: short, so that a takeover is seen soon.
+// The demo uses short timings so that the takeover happens soon.
 const (
 	demoLease     = 3 * time.Second
 	demoHeartbeat = 500 * time.Millisecond
-	killAfter     = 2500 * time.Millisecond // from the start of the run that loses its runner
+	killAfter     = 2500 * time.Millisecond // measured from the start of the victim's run
 	restartAfter  = 12 * time.Second        // from the kill
 	stopWithin    = 10 * time.Second
-	// demoLeast lets the first slot, the kill and the lease pass, and leaves 2.5 s for the
-	// instances to start, the jitter, and a backup to claim.
-	demoLeast = 10 * time.Second
+	// minDemoLength covers the first slot, the kill and the lease, plus 2.5 s for instance startup,
+	// jitter and the standby's claim.
+	minDemoLength = 10 * time.Second
 )
 
 var demoJobs = []hostprog.Job{
@@ -66,23 +66,23 @@ var demoJobs = []hostprog.Job{
 
 const victimJob = "report"
 
-// demoFirst is when the victim's job is due for the first time, from the start of the
-// demo on. Were its slots aligned to the clock, a demo that starts at the end of a
-// minute would not show a takeover: no run is taken over when a newer slot is due.
-const demoFirst = 2 * time.Second
+// firstSlotDelay is the time from the start of the demo to the first slot of victimJob. With slots
+// aligned to the clock, a demo started near the end of a minute would show no takeover, because a
+// run is not taken over once a newer slot is due.
+const firstSlotDelay = 2 * time.Second
 
-// plot is the demo's jobs for a demo that starts now.
-func plot(now time.Time) []hostprog.Job {
+// demoJobsAt returns the jobs for a demo that starts at now.
+func demoJobsAt(now time.Time) []hostprog.Job {
 	jobs := slices.Clone(demoJobs)
 	for i := range jobs {
 		if jobs[i].Name == victimJob {
-			jobs[i].First = now.Truncate(time.Second).Add(demoFirst).UnixMilli()
+			jobs[i].First = now.Truncate(time.Second).Add(firstSlotDelay).UnixMilli()
 		}
 	}
 	return jobs
 }
 
-// demo is one run of the demo.
+// demo holds the options of the demo command.
 type demo struct {
 	length     time.Duration
 	plugin, db string
@@ -90,10 +90,10 @@ type demo struct {
 }
 
 func (d *demo) run(ctx context.Context) error {
-	if d.length < demoLeast {
-		return cli.Usagef("-for is %v; it must be at least %v: no takeover is seen before", d.length, demoLeast)
+	if d.length < minDemoLength {
+		return cli.Usagef("-for is %v; it must be at least %v to show a takeover", d.length, minDemoLength)
 	}
-	fmt.Print(demoStory, "\n")
+	fmt.Print(demoIntro, "\n")
 	dir, err := os.MkdirTemp("", "anarchon-demo-")
 	if err != nil {
 		return err
@@ -104,13 +104,13 @@ func (d *demo) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s, err := inspected{Plugin: storekit.Plugin{Path: path}}.with("path", db).open(ctx)
+	s, err := inspectedPlugin{Plugin: storekit.Plugin{Path: path}}.with("path", db).open(ctx)
 	if err != nil {
-		return err // once, and not by each instance
+		return err // fail here once instead of in every instance
 	}
 	defer s.Close()
 
-	stage := &stage{
+	stage := &supervisor{
 		view: view{out: os.Stdout, live: !d.plain && isTerminal(os.Stdout) && os.Getenv("TERM") != "dumb"},
 		args: []string{
 			"demo", "instance", "--json", "--lifeline", "--plugin", path, "--config", "path=" + db,
@@ -118,16 +118,16 @@ func (d *demo) run(ctx context.Context) error {
 		},
 	}
 	history := runsOptions{limit: 12, loc: time.Local}
-	for _, j := range plot(time.Now()) {
+	for _, j := range demoJobsAt(time.Now()) {
 		stage.args = append(stage.args, "--job", j.String())
 		history.jobs = append(history.jobs, j.Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.length)
 	defer cancel()
-	if err := stage.play(ctx); err != nil {
+	if err := stage.run(ctx); err != nil {
 		return err
 	}
-	if err := history.show(context.WithoutCancel(ctx), os.Stdout, s.Client, s.about); err != nil {
+	if err := history.show(context.WithoutCancel(ctx), os.Stdout, s.Client, s.desc); err != nil {
 		return err
 	}
 	fmt.Println()

@@ -12,8 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// instanceCommand is one instance: what demo starts three of, and what a person
-// starts by hand to play the failure scenarios.
+// instanceCommand returns the command that runs a single instance. The demo starts three of them,
+// and users can start their own to try out failures.
 func instanceCommand() *cobra.Command {
 	var (
 		c        hostprog.Config
@@ -24,10 +24,9 @@ func instanceCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "instance",
-		Short: "One instance with jobs that only take time, to be killed, frozen or stopped by hand",
-		Long: `instance runs jobs that only take time, and says in sentences, on standard output, what
-happens. Warnings of the scheduler and of the plugin go to standard error, as lines of
-a log; 2>FILE keeps them apart.`,
+		Short: "Run one instance with dummy jobs, to kill, freeze or stop manually",
+		Long: `Runs jobs that only sleep, and describes each event on standard output. Warnings from
+the scheduler and the plugin are logged to standard error; use 2>FILE to separate them.`,
 		Example: `  anarchon demo instance -name A -config path=jobs.db -job long,every=20s,takes=15s
   anarchon demo instance -name B -config path=jobs.db -job long,every=20s,takes=15s`,
 		Args: cli.NoArguments,
@@ -54,7 +53,7 @@ a log; 2>FILE keeps them apart.`,
 			out := io.Writer(os.Stdout)
 			if !lines {
 				fmt.Fprintf(os.Stderr, "instance %s is process %d: try kill -9, -STOP, -CONT or -TERM on it\n", c.Name, os.Getpid())
-				out = spoken{os.Stdout}
+				out = narrator{os.Stdout}
 			}
 			return hostprog.Run(ctx, out, c)
 		},
@@ -64,18 +63,18 @@ a log; 2>FILE keeps them apart.`,
 	where.add(cmd)
 	f.StringArrayVar(&jobs, "job", nil, "a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; repeatable; default: the demo's")
 	f.DurationVar(&c.Lease, "lease", 6*time.Second, "lease of a run")
-	f.DurationVar(&c.Heartbeat, "heartbeat", time.Second, "time between renewals")
-	f.DurationVar(&c.Grace, "grace", 0, "how long running jobs are left alone at stop")
-	f.DurationVar(&c.Stop, "stop-timeout", 10*time.Second, "how long a cancelled job may need to return")
+	f.DurationVar(&c.Heartbeat, "heartbeat", time.Second, "time between lease renewals")
+	f.DurationVar(&c.Grace, "grace", 0, "how long running jobs may continue at shutdown before they are cancelled")
+	f.DurationVar(&c.Stop, "stop-timeout", 10*time.Second, "how long to wait for a cancelled job to return")
 	f.BoolVar(&lines, "json", false, "print JSON lines")
 	f.BoolVar(&lifeline, "lifeline", false, "stop when standard input ends")
 	return cmd
 }
 
-// spoken turns an instance's lines into sentences.
-type spoken struct{ out io.Writer }
+// narrator is a writer that converts an instance's JSON lines to sentences.
+type narrator struct{ out io.Writer }
 
-func (s spoken) Write(b []byte) (int, error) {
+func (s narrator) Write(b []byte) (int, error) {
 	l, err := hostprog.ParseLine(b)
 	if err != nil {
 		return 0, err

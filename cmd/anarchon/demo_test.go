@@ -11,8 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// TestDemo plays the demo until it has shown what it promises to show; on a machine
-// that does nothing else that takes 10 s.
+// TestDemo runs the demo until it has shown a takeover, which takes 10 s on an idle machine.
 func TestDemo(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes 10 s: without -short only")
@@ -23,7 +22,7 @@ func TestDemo(t *testing.T) {
 	out := playDemo(t, func(seen string) bool {
 		return !slices.ContainsFunc(shown, func(want string) bool { return !strings.Contains(seen, want) })
 	})
-	for _, want := range append(shown, "stops all instances gracefully", "newest first", "each by one instance only", "a backup took the run over") {
+	for _, want := range append(shown, "stopping all instances gracefully", "newest first", "each by one instance only", "a standby took the run over") {
 		if !strings.Contains(out, want) {
 			t.Errorf("the demo's output lacks %q", want)
 		}
@@ -33,31 +32,30 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// The demo shows a takeover whenever it is started: the victim's job is not due again
-// before its run is taken over.
-func TestDemoPlot(t *testing.T) {
+// Whenever the demo starts, the victim's job is not due again before its run is taken over.
+func TestDemoScheduleAllowsTakeover(t *testing.T) {
 	minute := time.Date(2026, 1, 2, 15, 4, 0, 0, time.UTC)
 	for second := range 60 {
 		now := minute.Add(time.Duration(second)*time.Second + 400*time.Millisecond)
-		jobs := plot(now)
+		jobs := demoJobsAt(now)
 		i := slices.IndexFunc(jobs, func(j hostprog.Job) bool { return j.Name == victimJob })
 		first := time.UnixMilli(jobs[i].First)
-		if until := first.Sub(now); until < time.Second || until > demoFirst {
+		if until := first.Sub(now); until < time.Second || until > firstSlotDelay {
 			t.Errorf("at second %d the first slot is %v away", second, until)
 		}
 		if left := jobs[i].Every - killAfter - demoLease; left < 30*time.Second {
 			t.Errorf("the next slot comes %v after the takeover", left)
 		}
 	}
-	if shown := demoFirst + killAfter + demoLease + 2*demoHeartbeat; demoLeast < shown {
-		t.Errorf("a demo of %v is accepted, and a takeover takes until %v", demoLeast, shown)
+	if shown := firstSlotDelay + killAfter + demoLease + 2*demoHeartbeat; minDemoLength < shown {
+		t.Errorf("a demo of %v is accepted, and a takeover takes until %v", minDemoLength, shown)
 	}
 	if i := slices.IndexFunc(demoJobs, func(j hostprog.Job) bool { return j.First != 0 }); i >= 0 {
-		t.Errorf("a plot has changed the jobs of all: %v", demoJobs[i])
+		t.Errorf("demoJobsAt modified the shared demoJobs: %v", demoJobs[i])
 	}
 }
 
-// TestDemoStopsOnInterrupt: Ctrl-C ends the demo cleanly and leaves no instance.
+// Ctrl-C ends the demo cleanly and leaves no instance running.
 func TestDemoStopsOnInterrupt(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the command and a plugin")
@@ -70,8 +68,8 @@ func TestDemoStopsOnInterrupt(t *testing.T) {
 	}
 }
 
-// playDemo runs the demo as a newcomer does, interrupts it as soon as enough was seen,
-// and returns what it wrote.
+// playDemo runs the demo as a process, interrupts it as soon as enough returns true, and returns
+// its output.
 func playDemo(t *testing.T, enough func(seen string) bool) string {
 	t.Helper()
 	t.Parallel()
@@ -112,8 +110,8 @@ func playDemo(t *testing.T, enough func(seen string) bool) string {
 	return seen.String()
 }
 
-// TestView: on a terminal a sentence takes the place of the lanes, which follow it; elsewhere
-// there are sentences only.
+// On a terminal, an event overwrites the status lines, which are redrawn below it. Other outputs
+// get only events.
 func TestView(t *testing.T) {
 	t.Setenv("NO_COLOR", "")
 	for live, want := range map[bool]string{
@@ -123,7 +121,7 @@ func TestView(t *testing.T) {
 		var out strings.Builder
 		v := view{out: &out, live: live}
 		v.draw("", []string{"A", "B"})
-		if v.say("A RUNS"); out.String() != want {
+		if v.printEvent("A RUNS"); out.String() != want {
 			t.Errorf("got %q, want %q", &out, want)
 		}
 	}

@@ -18,11 +18,11 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// shown is a piece of a document: a fenced block, or the examples of a command's help.
-type shown struct{ where, info, text string }
+// snippet is a fenced block of a document, or the examples in a command's help.
+type snippet struct{ where, info, text string }
 
-// shownEverywhere collects the fenced blocks of all documents, and every Example.
-func shownEverywhere(t *testing.T) (all []shown) {
+// allSnippets collects the fenced blocks of all documents and every command's Example.
+func allSnippets(t *testing.T) (all []snippet) {
 	t.Helper()
 	const root = "../.."
 	fence := regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
@@ -35,7 +35,7 @@ func shownEverywhere(t *testing.T) (all []shown) {
 			return err
 		}
 		for _, m := range fence.FindAllStringSubmatch(string(b), -1) {
-			all = append(all, shown{path, m[1], m[2]})
+			all = append(all, snippet{path, m[1], m[2]})
 		}
 		return nil
 	})
@@ -45,7 +45,7 @@ func shownEverywhere(t *testing.T) (all []shown) {
 	var visit func(c *cobra.Command)
 	visit = func(c *cobra.Command) {
 		if c.Example != "" {
-			all = append(all, shown{c.CommandPath() + " --help", "sh", c.Example})
+			all = append(all, snippet{c.CommandPath() + " --help", "sh", c.Example})
 		}
 		for _, sub := range c.Commands() {
 			visit(sub)
@@ -55,11 +55,11 @@ func shownEverywhere(t *testing.T) (all []shown) {
 	return all
 }
 
-// TestShownCommandsParse: every command line of anarchon that a document or a help
-// text shows names a command that exists, with flags and arguments that it takes.
+// Every anarchon command line in the docs and the help uses an existing command with valid flags
+// and arguments.
 func TestShownCommandsParse(t *testing.T) {
 	n := 0
-	for _, s := range shownEverywhere(t) {
+	for _, s := range allSnippets(t) {
 		if s.info != "sh" {
 			continue
 		}
@@ -107,10 +107,10 @@ func commandWords(line string) ([]string, bool) {
 
 func parses(words []string) error {
 	if len(words) > 0 && words[0] == "completion" {
-		return nil // cobra's own
+		return nil // built into cobra
 	}
 	if len(words) == 1 && words[0] == "--help" {
-		return nil // the root runs nothing else
+		return nil // only flags of the root command
 	}
 	c, rest, err := rootCommand().Find(cli.LongFlags(words))
 	if err != nil {
@@ -125,10 +125,10 @@ func parses(words []string) error {
 	return c.ValidateArgs(c.Flags().Args())
 }
 
-// TestShownJobsAreRead: what a document shows as a file of jobs is one.
+// Every jobs file shown in the docs is valid.
 func TestShownJobsAreRead(t *testing.T) {
 	n := 0
-	for _, s := range shownEverywhere(t) {
+	for _, s := range allSnippets(t) {
 		if s.info != "yaml" || !strings.Contains(s.text, "\njobs:\n") && !strings.HasPrefix(s.text, "jobs:\n") {
 			continue
 		}
@@ -140,18 +140,17 @@ func TestShownJobsAreRead(t *testing.T) {
 	if n == 0 {
 		t.Error("no document shows a file of jobs")
 	}
-	_, inHelp, _ := strings.Cut(aJobsFile, "\n\n")
+	_, inHelp, _ := strings.Cut(jobsFileHelp, "\n\n")
 	if jobs, err := jobsfile.Read(strings.NewReader(inHelp)); err != nil || len(jobs) != 1 {
 		t.Errorf("the help: %d jobs, %v\n%s", len(jobs), err, inHelp)
 	}
 }
 
-// TestShownCommandsRun: command lines that need no server of their own do what they
-// should when they are typed as shown, in a directory with a database jobs.db and a
-// file jobs.yaml. The others are tried by the tests of their commands.
+// TestShownCommandsRun runs the documented command lines that need no server, in a directory with
+// jobs.db and jobs.yaml. The other command lines are covered by the tests of their commands.
 func TestShownCommandsRun(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
-	all := shownEverywhere(t) // before the directory changes
+	plugin, path := populatedStore(t, time.Minute)
+	all := allSnippets(t) // before the directory changes
 	t.Setenv("ANARCHON_PLUGIN_DIR", filepath.Dir(plugin))
 	t.Chdir(filepath.Dir(path))
 	if err := os.WriteFile("jobs.yaml", []byte("jobs:\n- {name: n, schedule: every 5m}\n"), 0o600); err != nil {
@@ -162,7 +161,7 @@ func TestShownCommandsRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Close()
-	db, err := os.ReadFile("jobs.db") // it was closed, so it is whole
+	db, err := os.ReadFile("jobs.db") // the store was closed, so the file is complete
 	if err == nil {
 		err = os.WriteFile("quickstart.db", db, 0o600)
 	}
@@ -176,14 +175,14 @@ func TestShownCommandsRun(t *testing.T) {
 		}
 		for line := range strings.Lines(strings.ReplaceAll(s.text, "\\\n", " ")) {
 			words, ok := commandWords(line)
-			if !ok || !runsHere(words) {
+			if !ok || !needsNoServer(words) {
 				continue
 			}
 			ran++
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			out := lineWriter{each: func(string, int) {
 				if slices.Contains(words, "-follow") {
-					cancel() // it goes on until it is told to stop
+					cancel() // the command runs until it is canceled
 				}
 			}}
 			var errs strings.Builder
@@ -199,8 +198,8 @@ func TestShownCommandsRun(t *testing.T) {
 	}
 }
 
-// runsHere tells the commands that need nothing but jobs.db and jobs.yaml.
-func runsHere(words []string) bool {
+// needsNoServer reports whether a command needs only jobs.db and jobs.yaml.
+func needsNoServer(words []string) bool {
 	switch words[0] {
 	case "next", "completion":
 		return !strings.Contains(strings.Join(words, " "), "|")

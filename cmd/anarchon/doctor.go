@@ -16,61 +16,61 @@ import (
 )
 
 func doctorCommand() *cobra.Command {
-	var flags judgeFlags
+	var flags checkFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Is this store, so configured, safe, and for these jobs?",
-		Long: `Opens a store, and shows what the plugin found there: settings that matter, warnings,
-format, how long it remembers, how far its clock is from this machine's, and unfinished
-runs that nobody takes over. With -jobs it judges each job of a file by the timing
-rules that core applies when a job is added, and by how far the clocks are apart.
-` + aJobsFile + `
+		Short: "Check a store's configuration and whether jobs can run safely on it",
+		Long: `Opens a store and shows its relevant settings, warnings, format, memory window, clock
+skew relative to this machine, and unfinished runs that no instance has taken over. With
+-jobs it also validates each job in a file against the clock skew and against the timing
+rules that package core applies when a job is added.
+` + jobsFileHelp + `
 It claims nothing and creates nothing: on a server that no service has used yet, it
-evaluates the store that a service would create. What a store really remembers is
-measured by anarchon certify.
+evaluates the store that a service would create. To measure the actual memory window,
+use anarchon certify.
 
-Exit code 0: fit; 1: a job can't run there, no instance can start, or the file is missing;
-3: no answer, since the store was not reached.`,
+Exit codes: 0 if all checks pass; 1 if a job cannot run, no instance can start, or the
+database file is missing; 3 if there is no result because the store was unreachable.`,
 		Example: `  anarchon doctor -plugin postgres -config url=@/run/secrets/db -jobs jobs.yaml
   anarchon doctor -config path=jobs.db`,
 		Args: cli.NoArguments,
 	}
 	flags.add(cmd)
-	return reporting(cmd, func(ctx context.Context, _ []string) (report, error) {
+	return withReport(cmd, func(ctx context.Context, _ []string) (report, error) {
 		s, err := flags.openReadOnly(ctx)
 		if err != nil {
-			return nil, noAnswer(err)
+			return nil, noResult(err)
 		}
 		defer s.Close()
-		r, err := examine(ctx, s.Client, s.about, flags.jobs)
+		r, err := diagnose(ctx, s.Client, s.desc, flags.jobs)
 		if err != nil {
-			return nil, noAnswer(err)
+			return nil, noResult(err)
 		}
 		return r, r.verdict()
 	})
 }
 
-// examination is what doctor found.
-type examination struct {
+// doctorReport is the result of the doctor command.
+type doctorReport struct {
 	Namespace string      `json:"namespace"`
 	Store     storeReport `json:"store"`
-	// ClockAhead is how far the store's clock is ahead of this machine's, at the
-	// middle of a call that took RoundTrip; null where it can't be told.
-	ClockAhead *float64     `json:"clockAheadSeconds"`
-	RoundTrip  float64      `json:"roundTripSeconds"`
-	ClockBack  *clockBack   `json:"clockWentBack"` // null if no grant lies in the store's future
-	Abandoned  []string     `json:"abandoned"`     // unfinished runs without a lease
-	CantStart  []string     `json:"cantStart"`     // why an instance with the same options is refused
-	Jobs       []jobVerdict `json:"jobs"`
+	// ClockAhead is how far the store's clock is ahead of this machine's, measured at the midpoint
+	// of a call that took RoundTrip. It is null if unknown.
+	ClockAhead *float64       `json:"clockAheadSeconds"`
+	RoundTrip  float64        `json:"roundTripSeconds"`
+	ClockBack  *clockRollback `json:"clockWentBack"` // null unless a run's start time is in the store's future
+	Abandoned  []string       `json:"abandoned"`     // unfinished runs without a lease
+	CantStart  []string       `json:"cantStart"`     // why an instance with the same options would fail to start
+	Jobs       []jobVerdict   `json:"jobs"`
 
 	RoundTripNanoseconds time.Duration `json:"roundTripNanoseconds"` // RoundTrip in the first release's format
 
 	empty bool // no service has used the store yet
 }
 
-func examine(ctx context.Context, plugin store.Store, d store.Description, jobs []jobsfile.Job) (examination, error) {
-	r := examination{
-		Namespace: settingOf(d, "namespace"), Store: reportOf(d), Abandoned: []string{}, CantStart: append([]string{}, thatForbid(d.Warnings)...), Jobs: []jobVerdict{},
+func diagnose(ctx context.Context, plugin store.Store, d store.Description, jobs []jobsfile.Job) (doctorReport, error) {
+	r := doctorReport{
+		Namespace: settingOf(d, "namespace"), Store: reportOf(d), Abandoned: []string{}, CantStart: append([]string{}, startupErrors(d.Warnings)...), Jobs: []jobVerdict{},
 		empty: emptystore.Is(d),
 	}
 	if d.Kind == store.KindLease {
@@ -87,17 +87,17 @@ func examine(ctx context.Context, plugin store.Store, d store.Description, jobs 
 		r.Store.Unfinished = new(len(ans.Runs))
 		for _, u := range ans.Runs {
 			if u.Left == 0 {
-				r.Abandoned = append(r.Abandoned, fmt.Sprintf("%s, slot %s, attempt %d, last held by %s", plain(u.Job), when(u.Slot, time.UTC), u.Attempt, plain(u.Holder)))
+				r.Abandoned = append(r.Abandoned, fmt.Sprintf("%s, slot %s, attempt %d, last held by %s", sanitize(u.Job), formatTime(u.Slot, time.UTC), u.Attempt, sanitize(u.Holder)))
 			}
 		}
-		if r.ClockBack, err = clockWentBack(ctx, plugin); err != nil {
+		if r.ClockBack, err = detectClockRollback(ctx, plugin); err != nil {
 			return r, err
 		}
 	}
 	for _, j := range jobsfile.Judge(jobs, d) {
 		v := verdictOf(j)
 		if r.ClockAhead != nil {
-			if fault := clockFault(time.Duration(*r.ClockAhead*float64(time.Second)), j); fault != "" {
+			if fault := checkClockSkew(time.Duration(*r.ClockAhead*float64(time.Second)), j); fault != "" {
 				v.OK, v.Faults = false, append(v.Faults, fault)
 			}
 		}
@@ -106,22 +106,22 @@ func examine(ctx context.Context, plugin store.Store, d store.Description, jobs 
 	return r, nil
 }
 
-// tolerance is how much a store grants to clocks that are apart, beyond max late, and at
-// most how early a claim may be on its clock: at most half the smallest gap, too.
+// tolerance is the clock skew that a store allows on top of MaxLate. It also limits how early a
+// claim may be by the store's clock, as does half the smallest gap.
 const tolerance = 10 * time.Second
 
-// clockFault says what becomes of a job where the store's clock is ahead of this machine's,
-// or behind it: the store judges by its own clock if a claim is late or early, and a run
-// is skipped if it is so on every instance.
-func clockFault(ahead time.Duration, j jobsfile.Judgement) string {
-	const remedy = "set both clocks by NTP, and see that it runs"
+// checkClockSkew returns a message if the skew would make the job skip runs, and "" otherwise. The
+// store uses its own clock to reject early and late claims, and a run is skipped if every
+// instance's claim is rejected.
+func checkClockSkew(ahead time.Duration, j jobsfile.Judgement) string {
+	const remedy = "synchronize both clocks with NTP"
 	late, early := j.Timing.MaxLate+tolerance, max(j.Timing.MaxLate, min(tolerance, j.Gap/2))
 	switch {
 	case ahead > late-j.Timing.Jitter:
-		return fmt.Sprintf("the store's clock is %s ahead of this machine's: it refuses claims that are more than %s late by its own, so runs are skipped; %s",
+		return fmt.Sprintf("the store's clock is %s ahead of this machine's: it rejects claims that are more than %s late by its own clock, so runs are skipped; %s",
 			store.FormatDuration(ahead.Round(time.Millisecond)), store.FormatDuration(late), remedy)
 	case -ahead > early:
-		return fmt.Sprintf("the store's clock is %s behind this machine's: it refuses claims as too early until max late (%s) is over, so runs are skipped; %s",
+		return fmt.Sprintf("the store's clock is %s behind this machine's: it rejects claims as too early until MaxLate (%s) has passed, so runs are skipped; %s",
 			store.FormatDuration(-ahead.Round(time.Millisecond)), store.FormatDuration(j.Timing.MaxLate), remedy)
 	}
 	return ""
@@ -136,15 +136,15 @@ func settingOf(d store.Description, name string) string {
 	return ""
 }
 
-// verdict is nil if instances can start and no job is refused.
-func (r examination) verdict() error {
+// verdict returns nil if instances can start and every job is valid.
+func (r doctorReport) verdict() error {
 	if len(r.CantStart) > 0 {
 		return fmt.Errorf("no instance with these options can start on this store: %s", strings.Join(r.CantStart, "; "))
 	}
-	return refusedJobs("", r.Jobs)
+	return invalidJobsError("", r.Jobs)
 }
 
-func (r examination) print(out io.Writer) {
+func (r doctorReport) print(out io.Writer) {
 	t := r.Store.table()
 	if r.ClockAhead != nil {
 		side := "ahead of"
@@ -154,32 +154,32 @@ func (r examination) print(out io.Writer) {
 		}
 		t.row("  store's clock", fmt.Sprintf("%v %s this machine's (a call took %v)", store.FormatDuration(ahead), side, time.Duration(r.RoundTrip*float64(time.Second)).Round(10*time.Microsecond)))
 		if ahead > time.Second {
-			t.row("  warning", "clocks more than a second apart shift who wins, and more than 10 s cost runs: see that NTP runs on both")
+			t.row("  warning", "clock skew above 1 s affects which instance wins, and above 10 s runs are skipped; check that NTP is running on both machines")
 		}
 	}
 	if r.ClockBack != nil {
 		t.row("  warning", r.ClockBack)
 	}
 	for _, a := range r.Abandoned {
-		t.row("  waits for a takeover", a)
+		t.row("  awaiting takeover", a)
 	}
 	t.print(out)
 	if r.empty {
 		fmt.Fprintln(out, "\n"+emptyStoreNote)
 	}
 	if len(r.Abandoned) > 0 {
-		fmt.Fprintln(out, "\nAn instance that knows the job takes such a run over within a lease. If none does,\nthe job was renamed or removed, or no instance runs. To end the run: anarchon close JOB")
+		fmt.Fprintln(out, "\nAn instance that has the job takes such a run over within one lease. If that does not happen,\nthe job was renamed or removed, or no instance is running. To end the run: anarchon close JOB")
 	}
 	if len(r.Jobs) == 0 {
-		if len(r.CantStart) == 0 { // which the verdict says
-			fmt.Fprintln(out, "\nThe store can be used. With -jobs FILE your jobs are judged as well.")
+		if len(r.CantStart) == 0 { // otherwise verdict reports the problem
+			fmt.Fprintln(out, "\nThe store can be used. Add -jobs FILE to validate your jobs as well.")
 		}
 		return
 	}
 	fmt.Fprintln(out)
 	t = newTable("job", "schedule", "smallest gap", "must be remembered", "verdict")
 	for _, j := range r.Jobs {
-		t.row(cell(j.Name, 50), cell(j.Schedule, 40), seconds(j.Gap), seconds(j.Need), j.word("ok"))
+		t.row(cell(j.Name, 50), cell(j.Schedule, 40), seconds(j.Gap), seconds(j.Need), j.label("ok"))
 	}
 	t.print(out)
 	for _, j := range r.Jobs {

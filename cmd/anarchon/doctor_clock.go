@@ -11,17 +11,18 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// clockBack is what the newest grants say of a store's clock that once stood ahead.
-type clockBack struct {
-	Ahead float64   `json:"aheadSeconds"` // of what it says now, at the latest grant
-	Until time.Time `json:"until"`        // when it will say so again
-	Jobs  int       `json:"jobs"`         // that were granted runs meanwhile
-	Such  string    `json:"suchAs"`       // the one that was granted last
+// clockRollback describes runs whose start times are in the store's future, which shows that the
+// store's clock was set back.
+type clockRollback struct {
+	Ahead float64   `json:"aheadSeconds"` // how far the latest start time is ahead of the store's clock
+	Until time.Time `json:"until"`        // when the store's clock reaches that time again
+	Jobs  int       `json:"jobs"`         // number of jobs with a start time in the future
+	Such  string    `json:"suchAs"`       // the job with the latest start time
 }
 
-// clockWentBack looks for grants that lie in the store's future. It is nil if there are
-// none, or if the store can't tell its jobs.
-func clockWentBack(ctx context.Context, s store.Store) (*clockBack, error) {
+// detectClockRollback searches for runs that started in the store's future. It returns nil if there
+// are none or the store cannot list its jobs.
+func detectClockRollback(ctx context.Context, s store.Store) (*clockRollback, error) {
 	states, now, err := overview.Jobs(ctx, s, nil)
 	if errors.Is(err, store.ErrUnsupported) {
 		return nil, nil
@@ -29,10 +30,10 @@ func clockWentBack(ctx context.Context, s store.Store) (*clockBack, error) {
 	if err != nil {
 		return nil, err
 	}
-	const slack = int64(time.Minute / time.Millisecond) // as the rules have it
+	const slack = int64(time.Minute / time.Millisecond) // the same allowance as in package rules
 	var (
 		mu    sync.Mutex
-		found clockBack
+		found clockRollback
 		last  int64
 	)
 	err = forEach(len(states), func(i int) error {
@@ -58,11 +59,11 @@ func clockWentBack(ctx context.Context, s store.Store) (*clockBack, error) {
 	return &found, nil
 }
 
-func (c *clockBack) String() string {
+func (c *clockRollback) String() string {
 	jobs := "this job"
 	if c.Jobs > 1 {
 		jobs = fmt.Sprintf("%d jobs", c.Jobs)
 	}
-	return fmt.Sprintf("the store's clock stood %s ahead when %s ran, and went back: see that NTP runs there. Instances of version 0.1.0 skip %s until %s UTC",
-		store.FormatDuration(time.Duration(c.Ahead)*time.Second), cell(c.Such, 60), jobs, when(c.Until.UnixMilli(), time.UTC))
+	return fmt.Sprintf("the store's clock was %s ahead when %s ran and has since been set back; check NTP on that server. Instances of version 0.1.0 skip %s until %s UTC",
+		store.FormatDuration(time.Duration(c.Ahead)*time.Second), cell(c.Such, 60), jobs, formatTime(c.Until.UnixMilli(), time.UTC))
 }

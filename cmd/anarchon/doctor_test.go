@@ -13,9 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// TestClockFault: a store whose clock is too far from this machine's runs none of a job's
-// slots, which is a no for that job.
-func TestClockFault(t *testing.T) {
+// A job is refused if the clock skew is so large that none of its slots would run.
+func TestCheckClockSkew(t *testing.T) {
 	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: default, schedule: every 5m}\n- {name: patient, schedule: every 5m, max-late: 2m}\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +28,7 @@ func TestClockFault(t *testing.T) {
 	} {
 		var refused []string
 		for _, j := range jobsfile.Judge(jobs, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}}) {
-			if fault := clockFault(c.ahead, j); fault != "" {
+			if fault := checkClockSkew(c.ahead, j); fault != "" {
 				refused = append(refused, j.Job.Name)
 				if !strings.Contains(fault, "NTP") {
 					t.Errorf("no remedy in %q", fault)
@@ -43,7 +42,7 @@ func TestClockFault(t *testing.T) {
 }
 
 func TestDoctor(t *testing.T) {
-	plugin, path := filled(t, time.Millisecond)
+	plugin, path := populatedStore(t, time.Millisecond)
 	jobs := filepath.Join(t.TempDir(), "jobs.yaml")
 	write := func(text string) {
 		if err := os.WriteFile(jobs, []byte(text), 0o600); err != nil {
@@ -53,9 +52,9 @@ func TestDoctor(t *testing.T) {
 	args := []string{"doctor", "-plugin", plugin, "-config", "path=" + path, "-jobs", jobs}
 
 	write("jobs:\n- {name: good, schedule: every 5m}\n- {name: bad, schedule: every 1s, jitter: 900ms, heartbeat: 20s}\n")
-	code, out, errs := said(t, args...)
+	code, out, errs := runCommand(t, args...)
 	for _, want := range []string{
-		"SQLite", "for ever", "store's clock", "waits for a takeover", "good", "ok", "REFUSED",
+		"SQLite", "for ever", "store's clock", "awaiting takeover", "good", "ok", "REFUSED",
 		"jitter is 900ms, half the smallest gap is 500ms", "heartbeat is 20s, half the lease is 15s",
 	} {
 		if !strings.Contains(out, want) {
@@ -70,11 +69,11 @@ func TestDoctor(t *testing.T) {
 	}
 
 	write("jobs:\n- {name: good, schedule: every 5m}\n")
-	if code, out, errs := said(t, append(args, "-json")...); code != cli.ExitOK || !json.Valid([]byte(out)) {
+	if code, out, errs := runCommand(t, append(args, "-json")...); code != cli.ExitOK || !json.Valid([]byte(out)) {
 		t.Errorf("exit code %d, %s%s", code, out, errs)
 	}
 	write("jobs:\n- {name: good, shedule: every 5m}\n")
-	if code, _, errs := said(t, args...); code != cli.ExitUsage || !strings.Contains(errs, `did you mean "schedule"?`) {
+	if code, _, errs := runCommand(t, args...); code != cli.ExitUsage || !strings.Contains(errs, `did you mean "schedule"?`) {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

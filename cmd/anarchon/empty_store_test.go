@@ -29,7 +29,7 @@ type serverLike struct{ storekit.Backend }
 
 func (s serverLike) Configure(ctx context.Context, cfg storekit.Config) error {
 	err := s.Backend.Configure(ctx, cfg)
-	if !isNotThere(err) {
+	if !isMissingStore(err) {
 		return err
 	}
 	empty := &emptystore.Error{Err: err, Description: store.Description{
@@ -51,10 +51,10 @@ func testBinary(t *testing.T) string {
 
 // checkEmptyStore runs the commands on a store that does not exist, and returns the report
 // of doctor.
-func checkEmptyStore(t *testing.T, plugin string, flags ...string) examination {
+func checkEmptyStore(t *testing.T, plugin string, flags ...string) doctorReport {
 	t.Helper()
 	run := func(command string) (int, string, string) {
-		return said(t, append(append(strings.Fields(command), plugin), flags...)...)
+		return runCommand(t, append(append(strings.Fields(command), plugin), flags...)...)
 	}
 	for command, want := range map[string]string{
 		"doctor -plugin": emptyStoreNote, "runs -plugin": emptyStoreNote, "runs nightly -plugin": emptyStoreNote, "plugin info": "store exists",
@@ -66,7 +66,7 @@ func checkEmptyStore(t *testing.T, plugin string, flags ...string) examination {
 	if code, out, errs := run("runs -json -plugin"); code != cli.ExitOK || out != "" || !strings.Contains(errs, emptyStoreNote) {
 		t.Errorf("runs -json: exit code %d, stdout %q, stderr %q; want 0 and the note on stderr only", code, out, errs)
 	}
-	var report examination
+	var report doctorReport
 	if _, out, errs := run("doctor -json -plugin"); json.Unmarshal([]byte(out), &report) != nil {
 		t.Fatalf("doctor -json printed no report:\n%s%s", out, errs)
 	}
@@ -88,7 +88,7 @@ func TestEmptyStore(t *testing.T) {
 }
 
 func TestFollowWaitsForStore(t *testing.T) {
-	_, ready := filled(t, time.Minute)
+	_, ready := populatedStore(t, time.Minute)
 	path := filepath.Join(t.TempDir(), "jobs.db")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -133,7 +133,7 @@ func TestEmptyStoreOnServers(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer server.Close()
-			p := inspected{Plugin: server.Launch("", nil)}.with(c.option, "unused")
+			p := inspectedPlugin{Plugin: server.Launch("", nil)}.with(c.option, "unused")
 			var flags []string
 			for name, value := range p.Config {
 				flags = append(flags, "-config", fmt.Sprint(name, "=", value))
@@ -144,7 +144,7 @@ func TestEmptyStoreOnServers(t *testing.T) {
 			}
 			doctor := append([]string{"doctor", "-plugin", p.Path}, flags...)
 			if c.unfit != "" {
-				if code, _, errs := said(t, append(doctor, "-config", c.unfit)...); code != cli.ExitFailed || !strings.Contains(errs, "no instance") {
+				if code, _, errs := runCommand(t, append(doctor, "-config", c.unfit)...); code != cli.ExitFailed || !strings.Contains(errs, "no instance") {
 					t.Errorf("doctor with %s: exit code %d, %s; want 1", c.unfit, code, errs)
 				}
 			}
@@ -159,7 +159,7 @@ func TestEmptyStoreOnServers(t *testing.T) {
 			if got, want := summary(report.Store), summary(reportOf(created)); got != want {
 				t.Errorf("doctor predicted\n%sbut a service found\n%s", got, want)
 			}
-			if code, out, errs := said(t, doctor...); code != cli.ExitOK || strings.Contains(out, emptyStoreNote) {
+			if code, out, errs := runCommand(t, doctor...); code != cli.ExitOK || strings.Contains(out, emptyStoreNote) {
 				t.Errorf("doctor after a service started: exit code %d\n%s%s", code, out, errs)
 			}
 		})
@@ -182,7 +182,7 @@ func TestDoctorFindsMissingCreatePrivilege(t *testing.T) {
 	if out, err := db.Exec(t.Context(), "psql", "postgres://postgres:conformance@127.0.0.1/postgres", "-c", "CREATE ROLE app LOGIN PASSWORD 'app'"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	code, _, errs := said(t, "doctor", "-plugin", server.Launch("", nil).Path, "-config", "url=postgres://app:app@"+db.Addr()+"/postgres", "-config", "schema=unused")
+	code, _, errs := runCommand(t, "doctor", "-plugin", server.Launch("", nil).Path, "-config", "url=postgres://app:app@"+db.Addr()+"/postgres", "-config", "schema=unused")
 	if code != cli.ExitFailed || !strings.Contains(errs, "GRANT CREATE ON DATABASE") {
 		t.Errorf("exit code %d, %s; want 1 and the missing privilege", code, errs)
 	}

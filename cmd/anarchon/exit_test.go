@@ -12,9 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// exitCases are command lines and their exit codes. PLUGIN is the built sqlite plugin, DB
-// a database that is there, NONE a file that is not, JOBS a file with a job that no store
-// may run, TEXT a file that is no certificate.
+// exitCases are command lines and their exit codes. PLUGIN stands for the built sqlite plugin, DB
+// for an existing database, NONE for a missing file, JOBS for a file with an invalid job, and TEXT
+// for a file that is not a certificate.
 var exitCases = []struct {
 	args string
 	want int
@@ -68,7 +68,7 @@ var exitCases = []struct {
 	{"doctor -plugin PLUGIN -config path=DB -jobs TEXT", cli.ExitUsage},
 	{"doctor -plugin PLUGIN -config path=DB -jobs JOBS", cli.ExitFailed},
 	{"doctor -plugin PLUGIN -config path=NONE", cli.ExitFailed},
-	{"doctor -plugin PLUGIN -config path=TEXT", cli.ExitSilent},
+	{"doctor -plugin PLUGIN -config path=TEXT", cli.ExitNoResult},
 
 	{"new-backend", cli.ExitUsage},
 	{"new-backend My_SQL", cli.ExitUsage},
@@ -122,10 +122,9 @@ var exitCases = []struct {
 	{"ui -plugin PLUGIN -config path=NONE", cli.ExitFailed},
 }
 
-// TestExitCodes: 2 says that the command line must be corrected, 1 that the answer is no
-// or that something else failed.
+// Exit code 2 means an invalid command line, and 1 a failed check or any other failure.
 func TestExitCodes(t *testing.T) {
-	plugin, db := filled(t, time.Minute)
+	plugin, db := populatedStore(t, time.Minute)
 	dir := t.TempDir()
 	jobs, text := filepath.Join(dir, "jobs.yaml"), filepath.Join(dir, "text.json")
 	for file, holds := range map[string]string{jobs: "jobs: [{name: a, schedule: every 1s, jitter: 900ms}]", text: "text"} {
@@ -136,15 +135,15 @@ func TestExitCodes(t *testing.T) {
 	named := strings.NewReplacer("PLUGIN", plugin, "DB", db, "NONE", filepath.Join(dir, "none"), "JOBS", jobs, "TEXT", text)
 	for _, c := range exitCases {
 		t.Run(c.args, func(t *testing.T) {
-			if code, _, errs := said(t, strings.Fields(named.Replace(c.args))...); code != c.want {
+			if code, _, errs := runCommand(t, strings.Fields(named.Replace(c.args))...); code != c.want {
 				t.Errorf("exit code %d, want %d: %s", code, c.want, errs)
 			}
 		})
 	}
 }
 
-// TestExitCodesOfAll: each command that does something has a wrong use among the cases.
-func TestExitCodesOfAll(t *testing.T) {
+// Every runnable command has a usage error in exitCases.
+func TestEveryCommandHasUsageErrorCase(t *testing.T) {
 	var walk func(c *cobra.Command)
 	walk = func(c *cobra.Command) {
 		for _, below := range c.Commands() {
@@ -159,7 +158,7 @@ func TestExitCodesOfAll(t *testing.T) {
 				return
 			}
 		}
-		t.Errorf("no case has a wrong use of: anarchon %s", words)
+		t.Errorf("exitCases has no usage error for: anarchon %s", words)
 	}
 	walk(rootCommand())
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/version"
 )
 
-// TestInstalled: who has no checkout gets a command and a library that work. The module comes
-// from a proxy of its own, with this tree as a version.
+// The command and the library work without a checkout. The test serves the working tree as a module
+// version from its own proxy.
 func TestInstalled(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles the module once more, as a version: without -short only")
@@ -28,23 +28,23 @@ func TestInstalled(t *testing.T) {
 	v, env := publish(t)
 	t.Run("command", func(t *testing.T) {
 		bin, empty, cache := t.TempDir(), t.TempDir(), t.TempDir()
-		if err := os.WriteFile(filepath.Join(cache, "go.mod"), []byte("broken {"), 0o600); err != nil { // it is not ours
+		if err := os.WriteFile(filepath.Join(cache, "go.mod"), []byte("broken {"), 0o600); err != nil { // an unrelated, broken go.mod must be ignored
 			t.Fatal(err)
 		}
 		env := append(env, "GOBIN="+bin, "XDG_CACHE_HOME="+cache, "ANARCHON_PLUGIN_DIR=")
-		must(t, empty, env, "go", "install", version.Module+"/cmd/anarchon@"+v)
+		mustRun(t, empty, env, "go", "install", version.Module+"/cmd/anarchon@"+v)
 		for _, c := range []struct{ args, want string }{
 			{"--version", v},
-			{"plugin info nats", "plugin protocol"}, // it is built, as anarchon-kit would be
+			{"plugin info nats", "plugin protocol"}, // built on demand, like anarchon-kit
 		} {
-			if out := must(t, empty, env, filepath.Join(bin, "anarchon"), strings.Fields(c.args)...); !strings.Contains(out, c.want) {
+			if out := mustRun(t, empty, env, filepath.Join(bin, "anarchon"), strings.Fields(c.args)...); !strings.Contains(out, c.want) {
 				t.Errorf("anarchon %s does not say %q:\n%s", c.args, c.want, out)
 			}
 		}
 		slip := exec.Command(filepath.Join(bin, "anarchon"), "plugin", "info", "postgers")
 		slip.Dir, slip.Env = empty, env
 		if out, err := slip.CombinedOutput(); err == nil || !strings.Contains(string(out), `did you mean "postgres"?`) {
-			t.Errorf("a slip in a name: %v, %s", err, out)
+			t.Errorf("misspelled name: %v, %s", err, out)
 		}
 	})
 	t.Run("library", func(t *testing.T) {
@@ -56,10 +56,10 @@ func TestInstalled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		must(t, dir, env, "go", "mod", "init", "example.com/hello")
-		must(t, dir, env, "go", "get", version.Module+"@"+v)
-		must(t, dir, env, "go", "mod", "tidy")
-		must(t, dir, env, "go", "build", "-o", "hello", ".")
+		mustRun(t, dir, env, "go", "mod", "init", "example.com/hello")
+		mustRun(t, dir, env, "go", "get", version.Module+"@"+v)
+		mustRun(t, dir, env, "go", "mod", "tidy")
+		mustRun(t, dir, env, "go", "build", "-o", "hello", ".")
 		runsUntil(t, exec.Command(filepath.Join(dir, "hello")), dir, env, "run of ")
 	})
 }
@@ -89,8 +89,8 @@ func runsUntil(t *testing.T, cmd *exec.Cmd, dir string, env []string, want strin
 	}
 }
 
-// must runs a program and returns what it printed on standard output.
-func must(t *testing.T, dir string, env []string, name string, args ...string) string {
+// mustRun runs a program and returns its standard output.
+func mustRun(t *testing.T, dir string, env []string, name string, args ...string) string {
 	t.Helper()
 	var errs strings.Builder
 	cmd := exec.CommandContext(t.Context(), name, args...)
@@ -102,8 +102,8 @@ func must(t *testing.T, dir string, env []string, name string, args ...string) s
 	return string(out)
 }
 
-// publish makes a version of the working tree that the go command finds in the environment
-// returned, and lets it forget that version at the end.
+// publish publishes the working tree as a module version and returns the environment in which the
+// go command finds it. The version is removed when the test ends.
 func publish(t *testing.T) (v string, env []string) {
 	t.Helper()
 	var id [6]byte
@@ -128,7 +128,7 @@ func publish(t *testing.T) (v string, env []string) {
 		t.Fatal(err)
 	}
 
-	goEnv := func(name string) string { return strings.TrimSpace(must(t, ".", nil, "go", "env", name)) }
+	goEnv := func(name string) string { return strings.TrimSpace(mustRun(t, ".", nil, "go", "env", name)) }
 	cache := goEnv("GOMODCACHE")
 	t.Cleanup(func() {
 		left, _ := filepath.Glob(filepath.Join(cache, "cache", "download", version.Module, "@v", v+".*"))
@@ -137,12 +137,12 @@ func publish(t *testing.T) (v string, env []string) {
 		}
 	})
 	return v, append(os.Environ(),
-		"GOCACHE="+goEnv("GOCACHE"), // also where the test gives programs another cache
+		"GOCACHE="+goEnv("GOCACHE"), // keep the build cache even if the test changes the user cache directory
 		"GOPROXY=file://"+filepath.ToSlash(proxy)+","+goEnv("GOPROXY"), "GONOSUMDB="+version.Module, "GOPRIVATE=", "GONOPROXY=none",
-		"GOFLAGS="+strings.TrimSpace(goEnv("GOFLAGS")+" -modcacherw")) // or the version could not be removed
+		"GOFLAGS="+strings.TrimSpace(goEnv("GOFLAGS")+" -modcacherw")) // so that the version can be removed
 }
 
-// zipModule writes the files of a module as a proxy has them: without the modules in it.
+// zipModule writes a module zip as a proxy serves it, without nested modules.
 func zipModule(file, root, prefix string) error {
 	f, err := os.Create(file)
 	if err != nil {

@@ -14,10 +14,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// aJobsFile shows, in the help of the commands that judge jobs, how a file of jobs looks.
-const aJobsFile = `
-A job of the file may set lease, heartbeat, jitter, max-late, catch-up, overlap,
-max-attempts, history-size and stop-timeout as well, as core.Timing has them:
+// jobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
+const jobsFileHelp = `
+Each job in the file may also set lease, heartbeat, jitter, max-late, catch-up, overlap,
+max-attempts, history-size and stop-timeout (see core.Timing):
 
   jobs:
     - name: invoices/nightly
@@ -25,15 +25,15 @@ max-attempts, history-size and stop-timeout as well, as core.Timing has them:
       zone: Europe/Athens    # default: UTC
 `
 
-// judgeFlags are those of the commands that judge a store, and jobs by it.
-type judgeFlags struct {
+// checkFlags are the flags shared by doctor and certify.
+type checkFlags struct {
 	storeFlags
 	jobs []jobsfile.Job
 }
 
-func (j *judgeFlags) add(cmd *cobra.Command) {
+func (j *checkFlags) add(cmd *cobra.Command) {
 	j.storeFlags.add(cmd)
-	path := cmd.Flags().String("jobs", "", "a YAML file with jobs to judge")
+	path := cmd.Flags().String("jobs", "", "a YAML file with jobs to validate")
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		if *path == "" {
 			return nil
@@ -45,15 +45,16 @@ func (j *judgeFlags) add(cmd *cobra.Command) {
 	}
 }
 
-// noAnswer marks an error that is no judgement of the store. That no store is there is one.
-func noAnswer(err error) error {
-	if isNotThere(err) {
+// noResult marks err as a failure to check the store (exit code 3). A missing store is a result, so
+// that error is returned unchanged.
+func noResult(err error) error {
+	if isMissingStore(err) {
 		return err
 	}
-	return cli.Silent{Err: err}
+	return cli.NoResultError{Err: err}
 }
 
-// jobVerdict is the judgement of one job, as doctor and certify tell it.
+// jobVerdict is the result of validating one job, as doctor and certify report it.
 type jobVerdict struct {
 	Name     string   `json:"name"`
 	Schedule string   `json:"schedule"`
@@ -67,7 +68,7 @@ type jobVerdict struct {
 	GapText  string `json:"smallestGap"`
 	NeedText string `json:"mustBeRemembered"`
 
-	rules []*core.RuleError // the first of the faults, as core names them
+	rules []*core.RuleError // the rule violations behind the first len(rules) entries of Faults
 }
 
 func verdictOf(j jobsfile.Judgement) jobVerdict {
@@ -82,8 +83,8 @@ func verdictOf(j jobsfile.Judgement) jobVerdict {
 	return v
 }
 
-// word is the verdict for a table; good is that of a job that may run.
-func (v jobVerdict) word(good string) string {
+// label returns the verdict for a table cell. good is the label of a valid job.
+func (v jobVerdict) label(good string) string {
 	switch {
 	case !v.OK:
 		return "REFUSED"
@@ -93,36 +94,37 @@ func (v jobVerdict) word(good string) string {
 	return good
 }
 
-// printFindings prints a line for each fault and warning. If help is not nil, it names
-// the plugin's options that a broken rule is about and that the fault does not name.
+// printFindings prints one line for each fault and warning. If help is not nil, it returns the
+// plugin options that can fix a violated rule; those that the message does not already mention are
+// printed too.
 func (v jobVerdict) printFindings(out io.Writer, help func(*core.RuleError) []string) {
 	for i, f := range v.Faults {
-		fmt.Fprintf(out, "%s: %s\n", plain(v.Name), f)
+		fmt.Fprintf(out, "%s: %s\n", sanitize(v.Name), f)
 		if help == nil || i >= len(v.rules) {
 			continue
 		}
-		_, told, _ := strings.Cut(f, "the plugin's options") // by core, if the plugin says which they are
-		known := func(option string) bool { return strings.Contains(told, option) }
+		_, mentioned, _ := strings.Cut(f, "the plugin's options") // core lists the options if the plugin declares them
+		known := func(option string) bool { return strings.Contains(mentioned, option) }
 		if options := slices.DeleteFunc(slices.Clone(help(v.rules[i])), known); len(options) > 0 {
-			fmt.Fprintf(out, "  the option of the plugin: %s\n", strings.Join(options, ", "))
+			fmt.Fprintf(out, "  plugin option to change: %s\n", strings.Join(options, ", "))
 		}
 	}
 	for _, w := range v.Warnings {
-		fmt.Fprintf(out, "%s: warning: %s\n", plain(v.Name), w)
+		fmt.Fprintf(out, "%s: warning: %s\n", sanitize(v.Name), w)
 	}
 }
 
-// refusedJobs is nil if every job may run; else it names those that may not, after the
-// words.
-func refusedJobs(words string, jobs []jobVerdict) error {
+// invalidJobsError returns an error that starts with prefix and lists the jobs that cannot run, or
+// nil if there are none.
+func invalidJobsError(prefix string, jobs []jobVerdict) error {
 	var bad []string
 	for _, j := range jobs {
 		if !j.OK {
-			bad = append(bad, plain(j.Name))
+			bad = append(bad, sanitize(j.Name))
 		}
 	}
 	if len(bad) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s%d of %d jobs can't run on this store: %s", words, len(bad), len(jobs), strings.Join(bad, ", "))
+	return fmt.Errorf("%s%d of %d jobs can't run on this store: %s", prefix, len(bad), len(jobs), strings.Join(bad, ", "))
 }

@@ -11,12 +11,12 @@ import (
 
 // TestDoctorKeepsReleasedJSONFields checks the durations in the formats of both releases.
 func TestDoctorKeepsReleasedJSONFields(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
+	plugin, path := populatedStore(t, time.Minute)
 	jobs := filepath.Join(t.TempDir(), "jobs.yaml")
 	if err := os.WriteFile(jobs, []byte("jobs:\n- {name: a, schedule: every 5m}\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, out, errs := said(t, "doctor", "-json", "-plugin", plugin, "-config", "path="+path, "-jobs", jobs)
+	_, out, errs := runCommand(t, "doctor", "-json", "-plugin", plugin, "-config", "path="+path, "-jobs", jobs)
 	var report struct {
 		RoundTripNanoseconds int64
 		RoundTripSeconds     float64

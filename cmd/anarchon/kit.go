@@ -14,39 +14,40 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// kitCommands are the commands of the program anarchon-kit. They are listed here; what runs
-// them, shows their help and completes them is that program. The tests put the real ones in.
+// kitCommands are placeholders that list the commands of anarchon-kit in the help. That program
+// runs them and provides their help and completion. Tests replace the placeholders with the real
+// commands.
 var kitCommands = map[string]func() *cobra.Command{
-	"conform":   listed("conform PLUGIN", "Judge a plugin: does it keep the protocol's promises?"),
-	"scenarios": listed("scenarios", "Play failures with real processes on real stores, and judge what each backend shows"),
+	"conform":   placeholder("conform PLUGIN", "Check that a plugin conforms to the protocol"),
+	"scenarios": placeholder("scenarios", "Run failure scenarios with real processes and stores, and verify the results"),
 }
 
-func listed(use, short string) func() *cobra.Command {
+func placeholder(use, short string) func() *cobra.Command {
 	return func() *cobra.Command {
 		return &cobra.Command{Use: use, Short: short, Run: func(*cobra.Command, []string) {}}
 	}
 }
 
-// isForKit tells if a command line is about a command of anarchon-kit.
+// isForKit reports whether anarchon-kit must handle the command line.
 func isForKit(args []string) bool {
 	if len(args) > 1 && args[0] == "help" || len(args) > 2 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
-		args = args[1:] // help and completion name the command after them
+		args = args[1:] // help and completion take the command as their first argument
 	}
 	return len(args) > 0 && kitCommands[args[0]] != nil
 }
 
-// runKit lets anarchon-kit run the command line, and returns only if it can't.
+// runKit passes the command line to anarchon-kit. It returns only on failure.
 func runKit(args []string) int {
 	file, err := cli.Program(context.Background(), "anarchon-kit", "cmd/anarchon/anarchon-kit")
 	if err == nil {
-		err = become(file, args)
+		err = execProgram(file, args)
 	}
 	fmt.Fprintln(os.Stderr, "anarchon:", err)
 	return cli.ExitFailed
 }
 
-// become runs another program in place of this one. It returns only if it can't.
-func become(file string, args []string) error {
+// execProgram replaces this process with another program. It returns only on failure.
+func execProgram(file string, args []string) error {
 	cmd := exec.Command(file, args...)
 	if runtime.GOOS != "windows" {
 		return syscall.Exec(file, cmd.Args, os.Environ())

@@ -9,13 +9,13 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/kit"
 )
 
-// listedCommands are as the command has them, and not the tests.
+// listedCommands holds the placeholders from before TestMain replaces them.
 var listedCommands = kitCommands
 
-// TestKitIsListed: the help lists the commands of anarchon-kit as that program has them.
+// The placeholders in the help match the commands of anarchon-kit.
 func TestKitIsListed(t *testing.T) {
 	if a, b := slices.Sorted(maps.Keys(listedCommands)), slices.Sorted(maps.Keys(kit.Commands)); !slices.Equal(a, b) {
-		t.Fatalf("listed are %q, and there are %q", a, b)
+		t.Fatalf("the help lists %q, but anarchon-kit has %q", a, b)
 	}
 	for name, command := range kit.Commands {
 		if real, listed := command(), listedCommands[name](); listed.Use != real.Use || listed.Short != real.Short || !listed.IsAvailableCommand() {

@@ -1,4 +1,4 @@
-// Command anarchon shows, inspects and proves what the anarchon packages do.
+// Command anarchon inspects stores, controls jobs, tests plugins and runs a demo of the scheduler.
 package main
 
 import (
@@ -19,17 +19,17 @@ func main() {
 	cli.Main(rootCommand())
 }
 
-// rootCommand is the command with all that are below it.
+// rootCommand returns the root command with all its subcommands.
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "anarchon",
-		Short: "A leaderless distributed scheduler: see it, look into its stores, prove its plugins",
-		Long: `anarchon runs jobs on many machines without a leader: for each slot of a job
-every instance asks a shared store, and the store grants the run to exactly one.
+		Short: "A leaderless distributed scheduler: inspect stores, control jobs and test plugins",
+		Long: `anarchon runs jobs on many machines without a leader: every instance claims each
+scheduled slot of a job in a shared store, and the store grants the run to exactly one.
 
-Flags may have one dash or two. Exit codes: 0 yes; 1 no, or it failed; 2 the command
-line is wrong: correct it and try again; 3 (doctor and certify) no answer: the store
-was not reached.`,
+Flags take one dash or two. Exit codes: 0 success; 1 a check or the command failed;
+2 invalid command line; 3 (doctor and certify) no result because the store was
+unreachable.`,
 		Version: version.String(),
 	}
 	root.AddCommand(demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())

@@ -18,10 +18,10 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// envBackend lets this program choose its backend as a service may.
+// envBackend selects the test binary's backend, as a service might do.
 const envBackend = "ANARCHON_TEST_BACKEND"
 
-// renamed is a backend under the name that was chosen.
+// renamed is a backend that reports the selected name.
 type renamed struct{ storekit.Backend }
 
 func (r renamed) Info() storekit.Info {
@@ -30,7 +30,7 @@ func (r renamed) Info() storekit.Info {
 	return info
 }
 
-var programs string // the directory of those that tests build
+var programs string // directory for the programs that tests build
 
 func TestMain(m *testing.M) {
 	if os.Getenv(envBackend) != "" {
@@ -65,9 +65,9 @@ var (
 	anarchon     = built("anarchon", ".")
 )
 
-// TestOutputFails: a command that can't write fails, also one that would go on for ever.
+// A command fails if it cannot write its output, even one that would otherwise run forever.
 func TestOutputFails(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
+	plugin, path := populatedStore(t, time.Minute)
 	reader, out := io.Pipe()
 	reader.CloseWithError(errors.New("the disk is full"))
 	for _, command := range []string{"runs", "doctor", "runs -follow", "ui -port 0"} {
@@ -79,14 +79,14 @@ func TestOutputFails(t *testing.T) {
 	}
 }
 
-// TestBareOption: an option of a plugin without its flag is shown as it must be.
-func TestBareOption(t *testing.T) {
-	if code, _, errs := said(t, "doctor", "path=jobs.db"); code != cli.ExitUsage || !strings.Contains(errs, "did you mean -config path=jobs.db?") {
+// A plugin option without -config produces an error that shows the correct form.
+func TestOptionWithoutConfigFlag(t *testing.T) {
+	if code, _, errs := runCommand(t, "doctor", "path=jobs.db"); code != cli.ExitUsage || !strings.Contains(errs, "did you mean -config path=jobs.db?") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
 
-// TestFlagOfWrongKind: what a flag takes is said, not how Go failed to read it.
+// A flag error states the valid values instead of Go's parse error.
 func TestFlagOfWrongKind(t *testing.T) {
 	for args, want := range map[string]string{
 		"next @daily -n two":        `-number is "two"; it must be a whole number; see: anarchon next --help`,
@@ -94,26 +94,26 @@ func TestFlagOfWrongKind(t *testing.T) {
 		"scenarios -seed -1":        `-seed is "-1"; it must be a whole number from 0; see`,
 		"next @daily --json=please": `-json is "please"; it must be true or false; see`,
 	} {
-		if code, _, errs := said(t, strings.Fields(args)...); code != cli.ExitUsage || !strings.Contains(errs, want) {
+		if code, _, errs := runCommand(t, strings.Fields(args)...); code != cli.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %s", args, code, errs)
 		}
 	}
 }
 
-// TestVersionIsAFlag: who types the command that other programs have is told.
+// "anarchon version" points to the flag --version.
 func TestVersionIsAFlag(t *testing.T) {
-	if code, _, errs := said(t, "version"); code != cli.ExitUsage || !strings.Contains(errs, "anarchon --version") {
+	if code, _, errs := runCommand(t, "version"); code != cli.ExitUsage || !strings.Contains(errs, "anarchon --version") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }
 
-// TestCompletionAfterConfig: to complete a line its flags are read twice, which gives no option
-// twice; and -config is offered again.
+// Completion parses flags twice. That must not count as a duplicate option, and -config must be
+// offered again.
 func TestCompletionAfterConfig(t *testing.T) {
-	if _, out, errs := said(t, "__complete", "runs", "--config", "path=jobs.db", "--c"); !strings.HasPrefix(out, "--config\t") {
+	if _, out, errs := runCommand(t, "__complete", "runs", "--config", "path=jobs.db", "--c"); !strings.HasPrefix(out, "--config\t") {
 		t.Errorf("it offers %q; %s", out, errs)
 	}
-	if code, _, errs := said(t, "runs", "-config", "path=a", "-config", "path=a"); code != cli.ExitUsage || !strings.Contains(errs, `"path" twice`) {
+	if code, _, errs := runCommand(t, "runs", "-config", "path=a", "-config", "path=a"); code != cli.ExitUsage || !strings.Contains(errs, `"path" twice`) {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// The files are those of examples/mybackend, which is a module of its own and can't be
-// embedded from there; a test compares them.
+// newBackendFiles is a copy of examples/mybackend, which cannot be embedded directly because
+// it is a separate module. A test keeps the two identical.
 //
 //go:embed newbackend
 var newBackendFiles embed.FS
@@ -28,23 +28,23 @@ func newBackendCommand() *cobra.Command {
 	var checkout string
 	cmd := &cobra.Command{
 		Use:   "new-backend NAME",
-		Short: "Write the folder of a new backend, which passes the conformance suite",
-		Long: `Makes the folder NAME with a Go module: a lease backend that keeps records in a SQLite
-file, and the test that proves it. Change how it reads and writes records into what your
-store needs; docs/writing-a-backend.md says how, and what to look up first.`,
+		Short: "Create a new backend from a template that passes the conformance suite",
+		Long: `Creates the directory NAME with a Go module: a lease backend that stores records in a
+SQLite file, and its conformance test. Adapt the code that reads and writes records to
+your store; docs/writing-a-backend.md explains how, and what to check first.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon`,
 		Args:    cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return newBackend(cmd.OutOrStdout(), args[0], checkout)
 		},
 	}
-	cmd.Flags().StringVar(&checkout, "anarchon", "", "a checkout of anarchon, which the module then uses; default: its newest release")
+	cmd.Flags().StringVar(&checkout, "anarchon", "", "path of an anarchon checkout for the module to use; default: the latest release")
 	return cmd
 }
 
 func newBackend(out io.Writer, name, checkout string) error {
 	if !regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`).MatchString(name) {
-		return cli.Usagef("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and begin with a letter: it becomes a folder, a program and an option's value", name)
+		return cli.Usagef("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and start with a letter, because it is used as a directory name, a program name and an option value", name)
 	}
 	files, err := moduleFiles(name, checkout)
 	if err != nil {
@@ -52,7 +52,7 @@ func newBackend(out io.Writer, name, checkout string) error {
 	}
 	if err := os.Mkdir(name, 0o755); err != nil {
 		if errors.Is(err, fs.ErrExist) {
-			return fmt.Errorf("%s is there already; choose another name, or remove it", name)
+			return fmt.Errorf("%s already exists; choose another name, or remove it", name)
 		}
 		return err
 	}
@@ -72,7 +72,7 @@ func newBackend(out io.Writer, name, checkout string) error {
 			return err
 		}
 	}
-	fmt.Fprintf(out, "%s is a backend on a SQLite file. Prove it, then make it yours in main.go:\n\n  cd %s\n", name, name)
+	fmt.Fprintf(out, "Created %s, a backend that uses a SQLite file. Test it, then adapt main.go:\n\n  cd %s\n", name, name)
 	if checkout == "" {
 		fmt.Fprintln(out, "  go get github.com/anarchon-go/anarchon@latest\n  go mod tidy")
 	}
@@ -80,8 +80,8 @@ func newBackend(out io.Writer, name, checkout string) error {
 	return nil
 }
 
-// moduleFiles are go.mod and, with a checkout, its go.sum: then nothing is downloaded that
-// the checkout has not needed itself.
+// moduleFiles returns the contents of go.mod and, given a checkout, go.sum. With the checkout's
+// versions, the new module needs no additional downloads.
 func moduleFiles(name, checkout string) (map[string]string, error) {
 	module := "module example.org/" + name + "\n"
 	if checkout == "" {

@@ -11,8 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// TestNewBackendIsTheExample: what new-backend writes is examples/mybackend, which is
-// compiled and judged.
+// The template of new-backend is identical to examples/mybackend, which is compiled and tested.
 func TestNewBackendIsTheExample(t *testing.T) {
 	embedded, err := fs.ReadDir(newBackendFiles, "newbackend")
 	if err != nil || len(embedded) != 3 {

@@ -26,10 +26,10 @@ func nextCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "next EXPRESSION",
-		Short: "The next slots of a schedule, and what a clock change does to them",
-		Long: `Shows the slots of a cron expression in a time zone, or of an interval ("every 5m"), as
-every instance computes them. Where the zone's clock changes on the way, it says what
-happens to the slots.`,
+		Short: "Show the next scheduled times of a cron expression or interval",
+		Long: `Shows the slots (scheduled times) of a cron expression in a time zone, or of an interval
+("every 5m"), as every instance computes them. Clock changes between the slots, such as
+daylight saving time, are shown too.`,
 		Example: `  anarchon next "30 2 * * *" -tz Europe/Athens -n 5
   anarchon next "30 3 * * *" -tz Europe/Athens -from 2027-03-27
   anarchon next "every 90s"`,
@@ -43,7 +43,7 @@ happens to the slots.`,
 				return cli.Usagef("-tz: %w", err)
 			}
 			if inside := jobsfile.ZoneIn(args[0]); inside != "" {
-				return cli.Usagef("the time zone is no part of the expression; leave it out there, and add -tz %s", inside)
+				return cli.Usagef("the expression must not contain a time zone; remove it and add -tz %s", inside)
 			}
 			s, err := jobsfile.Schedule(args[0], loc)
 			if err != nil {
@@ -51,7 +51,7 @@ happens to the slots.`,
 			}
 			at := time.Now()
 			if from != "" {
-				if at, err = startOf(from, loc); err != nil {
+				if at, err = parseFrom(from, loc); err != nil {
 					return err
 				}
 			}
@@ -71,10 +71,11 @@ happens to the slots.`,
 	return cmd
 }
 
-// startOf reads where to begin: a time, or a day, which begins at midnight in loc.
-func startOf(from string, loc *time.Location) (time.Time, error) {
+// parseFrom parses the -from flag: an RFC 3339 time, or a date, which means the start of that day
+// in loc.
+func parseFrom(from string, loc *time.Location) (time.Time, error) {
 	if day, err := time.Parse(time.DateOnly, from); err == nil {
-		return beginOf(day, loc).Add(-time.Second), nil // a slot at midnight is one of the day
+		return startOfDay(day, loc).Add(-time.Second), nil // include a slot at exactly midnight
 	}
 	at, err := time.Parse(time.RFC3339, from)
 	if err != nil {
@@ -83,10 +84,10 @@ func startOf(from string, loc *time.Location) (time.Time, error) {
 	return at, nil
 }
 
-// beginOf returns the first instant of a day in loc. That is no matter of time.Date, which
-// gives an hour of the day before where the clock skips midnight; a job of midnight runs
-// at the first instant after the gap.
-func beginOf(day time.Time, loc *time.Location) time.Time {
+// startOfDay returns the first instant of a day in loc. time.Date is unsuitable because it returns
+// a time on the previous day if the clock skips midnight. A midnight cron schedule yields the first
+// instant after the gap.
+func startOfDay(day time.Time, loc *time.Location) time.Time {
 	midnight := cron.MustParse("0 0 * * *", loc)
 	for at := midnight.Next(day.AddDate(0, 0, -3)); ; at = midnight.Next(at) {
 		if at.IsZero() || at.Format(time.DateOnly) >= day.Format(time.DateOnly) {
@@ -95,8 +96,8 @@ func beginOf(day time.Time, loc *time.Location) time.Time {
 	}
 }
 
-// changesBetween tells the clock changes of a zone in (from, to]. Halving finds where, which
-// needs no more than hours between two changes.
+// changesBetween describes the clock changes of loc in (from, to]. It finds each by binary search,
+// assuming that changes are at least 12 hours apart.
 func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
 	const stride, layout = 12 * 60 * 60, "15:04:05 MST"
 	zone := func(second int64) (string, int) { return time.Unix(second, 0).In(loc).Zone() }
@@ -114,7 +115,7 @@ func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
 		at := time.Unix(t+int64(n), 0).In(loc)
 		way, between := "forward", "don't exist"
 		if after < before {
-			way, between = "back", "come twice"
+			way, between = "back", "occur twice"
 		}
 		changes = append(changes, fmt.Sprintf("%s: the clock goes %s: %s becomes %s, and the times in between %s",
 			at.Format(time.DateOnly), way, at.In(time.FixedZone(name, before)).Format(layout), at.Format(layout), between))
@@ -122,15 +123,15 @@ func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
 	return changes
 }
 
-// printSlots shows slots and, where they fall, the clock changes between them, from
-// the slot before on, so that it is seen what a change does to the distance.
+// printSlots prints each slot with its distance from the previous slot, and any clock changes
+// between the two.
 func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Time, loc *time.Location) {
 	fmt.Fprintf(out, "%v; smallest gap %v; after %s\n", s, store.FormatDuration(s.MinGap()), from.In(loc).Format(slotLayout))
-	if eitherDay(s) {
-		fmt.Fprintln(out, "Both day fields are in use: a day counts if either names it. The first Monday of a month is written MON#1.")
+	if usesBothDayFields(s) {
+		fmt.Fprintln(out, "Both day fields are set, so a day matches if either field matches. For the first Monday of a month, write MON#1.")
 	}
 	if len(slots) == 0 {
-		fmt.Fprintln(out, "No slot comes after that.")
+		fmt.Fprintln(out, "The schedule has no later slots.")
 		return
 	}
 	row := func(slot, utc, gap string) {
@@ -140,10 +141,10 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 		}
 		fmt.Fprintln(out, strings.TrimRight(line, " "))
 	}
-	row("slot", "in UTC", "after the one before")
+	row("slot", "in UTC", "since previous")
 	last := from
 	for i, slot := range slots {
-		// Decades may lie between two slots; all their changes would bury them.
+		// Slots can be decades apart, and listing every change would bury them.
 		changes := changesBetween(last, slot, loc)
 		if len(changes) > 4 {
 			fmt.Fprintf(out, "  (%d clock changes)\n", len(changes))
@@ -161,9 +162,9 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 	}
 }
 
-// eitherDay tells an expression with both day fields in use, which many take for "both must
-// match".
-func eitherDay(s core.Schedule) bool {
+// usesBothDayFields reports whether s restricts both the day of the month and the day of the week.
+// Users often assume that both must match.
+func usesBothDayFields(s core.Schedule) bool {
 	if _, ok := s.(*cron.Schedule); !ok {
 		return false
 	}

@@ -17,43 +17,43 @@ func TestNext(t *testing.T) {
   2027-03-28: the clock goes forward: 03:00:00 EET becomes 04:00:00 EEST, and the times in between don't exist
   Sun 2027-03-28 04:00:00 EEST  2027-03-28 01:00:00Z  23h30m
 `
-	code, out, errs := said(t, "next", "30 3 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27T00:00:00Z", "-n2")
+	code, out, errs := runCommand(t, "next", "30 3 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27T00:00:00Z", "-n2")
 	if code != cli.ExitOK || out != spring {
 		t.Errorf("exit code %d, %s, got\n%s\nwant\n%s", code, errs, out, spring)
 	}
-	code, out, errs = said(t, "next", "0 0 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27", "-n1")
+	code, out, errs = runCommand(t, "next", "0 0 * * *", "-tz", "Europe/Athens", "-from", "2027-03-27", "-n1")
 	if code != cli.ExitOK || !strings.Contains(out, "Sat 2027-03-27 00:00:00 EET") {
 		t.Errorf("from a day on, in its zone: exit code %d, %s%s", code, out, errs)
 	}
-	code, out, _ = said(t, "next", "every 90s", "-from", "2027-03-27T00:00:01Z", "-n", "2", "-json")
+	code, out, _ = runCommand(t, "next", "every 90s", "-from", "2027-03-27T00:00:01Z", "-n", "2", "-json")
 	var slots []time.Time
 	if err := json.Unmarshal([]byte(out), &slots); code != cli.ExitOK || err != nil || len(slots) != 2 || slots[1].Sub(slots[0]) != 90*time.Second {
 		t.Errorf("exit code %d, %v, %s", code, err, out)
 	}
 	for _, c := range []struct{ args, want string }{
-		// Midnight is skipped, comes twice, or the whole day is skipped.
+		// Midnight is skipped or occurs twice, or the whole day is skipped.
 		{"30 23 * * *|-tz|America/Sao_Paulo|-from|2014-10-19", "2014-10-19 23:30:00"},
 		{"30 23 * * *|-tz|America/Santiago|-from|2027-09-05", "2027-09-05 23:30:00"},
 		{"0 0 * * *|-tz|America/Sao_Paulo|-from|2014-10-19", "2014-10-19 01:00:00"},
 		{"0 0 * * *|-tz|America/Havana|-from|2024-11-03", "2024-11-03 00:00:00 CDT"},
 		{"0 12 * * *|-tz|Pacific/Apia|-from|2011-12-30", "2011-12-31 00:00:00"},
 	} {
-		code, out, errs := said(t, append([]string{"next", "-n1"}, strings.Split(c.args, "|")...)...)
+		code, out, errs := runCommand(t, append([]string{"next", "-n1"}, strings.Split(c.args, "|")...)...)
 		if lines := strings.Split(out, "\n"); code != cli.ExitOK || !strings.Contains(lines[max(0, len(lines)-2)], c.want) {
 			t.Errorf("%s: exit code %d, want %s, got\n%s%s", c.args, code, c.want, out, errs)
 		}
 	}
 	for expr, want := range map[string]bool{"0 0 1-7 * MON": true, "0 0 0 */2 * MON": true, "0 0 1-7 * *": false, "0 0 * * MON": false, "every 5m": false} {
-		if _, out, errs := said(t, "next", expr); strings.Contains(out, "if either names it") != want {
+		if _, out, errs := runCommand(t, "next", expr); strings.Contains(out, "if either field matches") != want {
 			t.Errorf("%s: %s%s", expr, out, errs)
 		}
 	}
 	for expr, want := range map[string]string{
 		"CRON_TZ=Asia/Tokyo 0 0 * * *": "add -tz Asia/Tokyo",
-		"30 3 * * * Europe/Athens":     "add -tz Europe/Athens", // as next itself shows a schedule
+		"30 3 * * * Europe/Athens":     "add -tz Europe/Athens", // the format in which next prints a schedule
 		"*/90 * * * *":                 "every 90m",
 	} {
-		if code, _, errs := said(t, "next", expr); code != cli.ExitUsage || !strings.Contains(errs, want) {
+		if code, _, errs := runCommand(t, "next", expr); code != cli.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %s", expr, code, errs)
 		}
 	}
@@ -61,13 +61,13 @@ func TestNext(t *testing.T) {
 		{"next"}, {"next", "30", "2", "*"}, {"next", "61 * * * *"}, {"next", "0 2 * * *", "-tz", "Mars"}, {"next", "0 2 * * *", "-tz", "Local"},
 		{"next", "0 2 * * *", "-n0"}, {"next", "0 2 * * *", "-from", "yesterday"}, {"next", "0 2 30 2 *"},
 	} {
-		if code, _, errs := said(t, bad...); code != cli.ExitUsage || errs == "" {
+		if code, _, errs := runCommand(t, bad...); code != cli.ExitUsage || errs == "" {
 			t.Errorf("%q: exit code %d, %q", bad, code, errs)
 		}
 	}
 }
 
-// TestOwnZoneData: small images have none.
+// The command embeds time zone data, because minimal images have none.
 func TestOwnZoneData(t *testing.T) {
 	imports, err := exec.Command("go", "list", "-f", "{{.Imports}}", ".").Output()
 	if err != nil || !strings.Contains(string(imports), " time/tzdata") {

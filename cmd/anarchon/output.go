@@ -22,10 +22,10 @@ import (
 // table aligns cells, two spaces apart.
 type table struct {
 	rows  []string
-	notes []string // of each row
+	notes []string // text to print below each row
 }
 
-// newTable begins a table with its first row.
+// newTable returns a table whose first row is cells.
 func newTable(cells ...any) *table {
 	t := &table{}
 	t.row(cells...)
@@ -39,12 +39,12 @@ func (t *table) row(cells ...any) {
 	}
 }
 
-// note writes below the last row what would, as a column, make all wide.
+// note adds a line below the last row, for text that is too wide for a column.
 func (t *table) note(format string, args ...any) {
 	t.notes[len(t.notes)-1] += "    " + fmt.Sprintf(format, args...) + "\n"
 }
 
-// print lets no line end in spaces, which would wrap on a narrow terminal.
+// print writes the table without trailing spaces, which would wrap on a narrow terminal.
 func (t *table) print(out io.Writer) {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
@@ -55,12 +55,12 @@ func (t *table) print(out io.Writer) {
 	}
 }
 
-// report is what a command found.
+// report is the printable result of a command.
 type report interface{ print(io.Writer) }
 
-// reporting makes a command print what it finds, in words or with -json as JSON. A report
-// may come with an error: its verdict.
-func reporting(cmd *cobra.Command, find func(ctx context.Context, args []string) (report, error)) *cobra.Command {
+// withReport makes cmd print the report that find returns, as text or, with -json, as JSON. find
+// may return both a report and an error, such as a failed check.
+func withReport(cmd *cobra.Command, find func(ctx context.Context, args []string) (report, error)) *cobra.Command {
 	asJSON := cmd.Flags().Bool("json", false, "print JSON")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r, err := find(cmd.Context(), args)
@@ -82,12 +82,12 @@ func printJSON(out io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// printLine writes a line of JSON: an object whose one key says what it holds.
+// printLine writes one line of JSON: an object that holds v under key.
 func printLine(out io.Writer, key string, v any) error {
 	return json.NewEncoder(out).Encode(map[string]any{key: v})
 }
 
-// printLines writes such a line for each item.
+// printLines calls printLine for each item.
 func printLines[T, J any](out io.Writer, key string, items []T, asJSON func(T) J) error {
 	for _, item := range items {
 		if err := printLine(out, key, asJSON(item)); err != nil {
@@ -97,32 +97,32 @@ func printLines[T, J any](out io.Writer, key string, items []T, asJSON func(T) J
 	return nil
 }
 
-// plain makes a text that somebody else wrote fit for a terminal and for one cell of
-// a table: what can't be printed as it is gets quoted.
-func plain(s string) string {
+// sanitize makes untrusted text safe for a terminal and a table cell by quoting it if it contains
+// unprintable characters.
+func sanitize(s string) string {
 	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
 		return s
 	}
 	return strconv.QuoteToGraphic(s)
 }
 
-// cell is plain, shortened.
-func cell(s string, most int) string { return plain(overview.Clip(s, most)) }
+// cell truncates s to maxLen characters and sanitizes it.
+func cell(s string, maxLen int) string { return sanitize(overview.Clip(s, maxLen)) }
 
-// instanceCell is an instance's name for a table. Of a long one the middle is left out:
-// it ends in what tells it from its neighbours.
+// instanceCell formats an instance name for a table. It shortens a long name in the middle, because
+// the end is what distinguishes replicas.
 func instanceCell(name string) string {
-	const most = 36 // a pod's name, the process and the start fit
+	const maxLen = 36 // fits a pod name, process ID and start time
 	r := []rune(name)
-	if len(r) <= most {
-		return plain(name)
+	if len(r) <= maxLen {
+		return sanitize(name)
 	}
-	return plain(string(r[:most/2]) + "…" + string(r[len(r)-most/2+1:]))
+	return sanitize(string(r[:maxLen/2]) + "…" + string(r[len(r)-maxLen/2+1:]))
 }
 
-// when shows a time of the store, Unix milliseconds, 0 for none. Milliseconds are
-// shown where there are some.
-func when(ms int64, loc *time.Location) string {
+// formatTime formats a time in Unix milliseconds, or returns "" for 0. It shows milliseconds only
+// if they are not zero.
+func formatTime(ms int64, loc *time.Location) string {
 	switch {
 	case ms == 0:
 		return ""
@@ -132,7 +132,7 @@ func when(ms int64, loc *time.Location) string {
 	return time.UnixMilli(ms).In(loc).Format(time.DateTime)
 }
 
-// zoneFlag makes the flag -tz, for the time zone in which times are shown.
+// zoneFlag adds the flag -tz, which selects the time zone for output.
 func zoneFlag(cmd *cobra.Command, loc **time.Location) {
 	*loc = time.Local
 	cmd.Flags().Func("tz", "the time `zone` in which times are shown, e.g. Europe/Athens or UTC; default: this machine's", func(name string) (err error) {
@@ -145,7 +145,7 @@ func zoneFlag(cmd *cobra.Command, loc **time.Location) {
 	})
 }
 
-// zoneName is a zone's name, for this machine's what it is called now.
+// zoneName returns the name of loc, or the current abbreviation for the local zone.
 func zoneName(loc *time.Location) string {
 	if loc == time.Local {
 		name, _ := time.Now().Zone()

@@ -14,7 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// overview reads all that is shown of the jobs named, or of all.
+// overview loads the state, unfinished runs, next slots and skipped slots of the named jobs, or of
+// all jobs.
 func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Description) ([]overview.Job, error) {
 	states, now, err := overview.Jobs(ctx, s, o.jobs)
 	if err != nil {
@@ -52,13 +53,13 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 	return views, err
 }
 
-// forEach asks a store about many jobs, some at a time: one after the other takes long where
-// there are thousands. After an error it begins no more, and returns the first.
-func forEach(n int, ask func(i int) error) error {
-	all, failed := errgroup.WithContext(context.Background()) // which cuts off nothing that was begun
+// forEach calls fn for 0 to n-1 with limited concurrency, because sequential store calls are too
+// slow for thousands of jobs. After an error it starts no more calls and returns the first error.
+func forEach(n int, fn func(i int) error) error {
+	all, failed := errgroup.WithContext(context.Background()) // calls in flight are not canceled
 	all.SetLimit(16)
 	for i := 0; i < n && failed.Err() == nil; i++ {
-		all.Go(func() error { return ask(i) })
+		all.Go(func() error { return fn(i) })
 	}
 	return all.Wait()
 }
@@ -68,29 +69,29 @@ func (o runsOptions) printOverview(out io.Writer, views []overview.Job) error {
 		return printLines(out, "job", views, func(v overview.Job) any { return v.JSON() })
 	}
 	if len(views) == 0 {
-		_, err := fmt.Fprintln(out, "No job is known in this store and namespace.")
+		_, err := fmt.Fprintln(out, "No jobs found in this store and namespace.")
 		return err
 	}
 	fmt.Fprintf(out, "Jobs (times in %s):\n", zoneName(o.loc))
 	t := newTable("  job", "schedule", "last slot", "status", "next slot")
-	puzzles := false
+	needsLegend := false
 	for i := range views {
 		v := &views[i]
-		t.row("  "+cell(v.Job, 40), cmp.Or(cell(v.Schedule, 40), "not known"), when(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
+		t.row("  "+cell(v.Job, 40), cmp.Or(cell(v.Schedule, 40), "unknown"), formatTime(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
 		o.addNotes(t, v)
-		puzzles = puzzles || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
+		needsLegend = needsLegend || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
 	}
 	t.print(out)
-	if puzzles {
-		fmt.Fprintln(out, `Slots that nobody ran are counted by the schedule of the last run. Missed: no instance asked
-in time, as none was alive, or as its log says. Not known: the schedule may have been another
-one then, or a run was broken off.`)
+	if needsLegend {
+		fmt.Fprintln(out, `Slots that did not run are computed from the schedule of the last run. "missed": no instance
+claimed the slot in time; either none was running, or their logs give the reason. "not known":
+the schedule may have been different then, or a run crashed.`)
 	}
 	_, err := fmt.Fprintln(out, "Name jobs to see their history: anarchon runs … JOB")
 	return err
 }
 
-// addNotes tells what has no place in a job's row.
+// addNotes adds the last error, the pause and the slots that did not run below a job's row.
 func (o runsOptions) addNotes(t *table, v *overview.Job) {
 	if v.Last.Error != "" {
 		t.note("error: %s", cell(v.Last.Error, 100))
@@ -98,25 +99,25 @@ func (o runsOptions) addNotes(t *table, v *overview.Job) {
 	if v.Paused() {
 		t.note("%s", pauseText(v.Pause, o.loc))
 	}
-	const most = 3
+	const maxHoles = 3
 	for i, h := range v.Holes {
-		if i == most {
-			t.note("and %d times more; -overview -json has them all", len(v.Holes)-most)
+		if i == maxHoles {
+			t.note("and %d more; -overview -json lists them all", len(v.Holes)-maxHoles)
 			break
 		}
 		if h.Slots == 1 {
-			t.note("nobody ran %s: %s", when(h.First, o.loc), h.Why)
+			t.note("not run: %s (%s)", formatTime(h.First, o.loc), h.Why)
 		} else {
-			t.note("nobody ran %s to %s, %d slots: %s", when(h.First, o.loc), when(h.Last, o.loc), h.Slots, h.Why)
+			t.note("not run: %s to %s, %d slots (%s)", formatTime(h.First, o.loc), formatTime(h.Last, o.loc), h.Slots, h.Why)
 		}
 	}
 }
 
-// pauseText says until when a job is paused, by whom and why.
+// pauseText describes a pause: its author, reason and end.
 func pauseText(p store.Pause, loc *time.Location) string {
-	until := "for good"
+	until := "indefinitely"
 	if p.Until != store.Forever {
-		until = "until " + when(p.Until, loc)
+		until = "until " + formatTime(p.Until, loc)
 	}
 	return cell(p.String(), 200) + " (" + until + ")"
 }
@@ -124,9 +125,9 @@ func pauseText(p store.Pause, loc *time.Location) string {
 func nextText(v *overview.Job, loc *time.Location) string {
 	switch {
 	case len(v.Next) > 0:
-		return when(v.Next[0], loc)
+		return formatTime(v.Next[0], loc)
 	case v.Paused():
 		return "paused"
 	}
-	return "not known"
+	return "unknown"
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// at is a time of day on the first days of March 2027: "2 03:00" is on the second.
+// at parses a day and time in March 2027: "2 03:00" is March 2.
 func at(t *testing.T, s string) int64 {
 	t.Helper()
 	when, err := time.Parse("2006-01-2 15:04", "2027-03-"+s)
@@ -24,20 +24,21 @@ func at(t *testing.T, s string) int64 {
 	return when.UnixMilli()
 }
 
-// past is a store in memory in which things happen at given times.
-type past struct {
+// historyFixture is an in-memory store whose events happen at chosen times.
+type historyFixture struct {
 	t     *testing.T
 	clock *coretest.Clock
 	*coretest.Store
 }
 
-func newPast(t *testing.T) past {
+func newHistoryFixture(t *testing.T) historyFixture {
 	clock := coretest.NewClock(time.Time{})
-	return past{t, clock, coretest.NewStore(store.KindLease, coretest.WithClock(clock))}
+	return historyFixture{t, clock, coretest.NewStore(store.KindLease, coretest.WithClock(clock))}
 }
 
-// run claims a run when it is due, and ends it after so long; 0: it goes on.
-func (h past) run(job, schedule, slot string, took time.Duration, outcome store.Outcome) {
+// run claims a slot when it is due and finishes it after took. If took is 0, the run stays in
+// progress.
+func (h historyFixture) run(job, schedule, slot string, took time.Duration, outcome store.Outcome) {
 	h.t.Helper()
 	due := store.Time(at(h.t, slot))
 	h.clock.Set(due)
@@ -61,7 +62,7 @@ func (h past) run(job, schedule, slot string, took time.Duration, outcome store.
 	}
 }
 
-func (h past) pause(job, from string, until int64, why string) {
+func (h historyFixture) pause(job, from string, until int64, why string) {
 	h.t.Helper()
 	h.clock.Set(store.Time(at(h.t, from)))
 	if _, err := h.Pause(h.t.Context(), store.PauseRequest{Job: job, Until: until, By: "kim", Why: why}); err != nil {
@@ -70,7 +71,7 @@ func (h past) pause(job, from string, until int64, why string) {
 }
 
 func TestOverview(t *testing.T) {
-	h := newPast(t)
+	h := newHistoryFixture(t)
 	for _, day := range []string{"1", "2", "5"} {
 		h.run("invoices/nightly", "30 2 * * * UTC", day+" 02:30", time.Minute, store.OutcomeSuccess)
 	}
@@ -97,18 +98,18 @@ func TestOverview(t *testing.T) {
 Jobs (times in UTC):
   job               schedule        last slot            status     next slot
   invoices/nightly  30 2 * * * UTC  2027-03-05 02:30:00  success    2027-03-06 02:30:00
-    nobody ran 2027-03-03 02:30:00 to 2027-03-04 02:30:00, 2 slots: missed
+    not run: 2027-03-03 02:30:00 to 2027-03-04 02:30:00, 2 slots (missed)
   mail              every 12h       2027-03-05 00:00:00  failed     2027-03-07 00:00:00
     error: no space left
     paused by kim: the relay is down (until 2027-03-06 13:00:00)
-  new               not known                            never ran  paused
-    paused by kim (for good)
-  own               the full moon   2027-03-05 03:00:00  success    not known
+  new               unknown                              never ran  paused
+    paused by kim (indefinitely)
+  own               the full moon   2027-03-05 03:00:00  success    unknown
   reindex           0 * * * * UTC   2027-03-05 04:00:00  running    2027-03-05 07:00:00
-    nobody ran 2027-03-05 05:00:00 to 2027-03-05 06:00:00, 2 slots: overlap
-Slots that nobody ran are counted by the schedule of the last run. Missed: no instance asked
-in time, as none was alive, or as its log says. Not known: the schedule may have been another
-one then, or a run was broken off.
+    not run: 2027-03-05 05:00:00 to 2027-03-05 06:00:00, 2 slots (overlap)
+Slots that did not run are computed from the schedule of the last run. "missed": no instance
+claimed the slot in time; either none was running, or their logs give the reason. "not known":
+the schedule may have been different then, or a run crashed.
 Name jobs to see their history: anarchon runs … JOB
 `
 	if out.String() != want {
@@ -116,7 +117,7 @@ Name jobs to see their history: anarchon runs … JOB
 	}
 
 	out.Reset()
-	o.json, o.only, o.jobs = true, true, []string{"invoices/nightly", "mail"}
+	o.json, o.overviewOnly, o.jobs = true, true, []string{"invoices/nightly", "mail"}
 	if err := o.show(t.Context(), &out, h, d); err != nil {
 		t.Fatal(err)
 	}
@@ -128,11 +129,11 @@ Name jobs to see their history: anarchon runs … JOB
 	}
 }
 
-// firstRelease is a store that can't tell its jobs.
+// firstRelease is a store that cannot list its jobs.
 type firstRelease struct{ store.Store }
 
-func TestOverviewOfAStoreThatCantTell(t *testing.T) {
-	h := newPast(t)
+func TestOverviewWithoutJobListing(t *testing.T) {
+	h := newHistoryFixture(t)
 	h.clock.Set(time.Now())
 	s := firstRelease{h.Store}
 	for name, c := range map[string]struct {
@@ -148,7 +149,7 @@ func TestOverviewOfAStoreThatCantTell(t *testing.T) {
 		"claim-only, json ": {store.KindClaimOnly, false, true, "", "or give -overview", true},
 	} {
 		var out bytes.Buffer
-		o := runsOptions{limit: 20, loc: time.UTC, only: c.only, json: c.json}
+		o := runsOptions{limit: 20, loc: time.UTC, overviewOnly: c.only, json: c.json}
 		err := o.show(t.Context(), &out, s, store.Description{Kind: c.kind, History: true, Product: "X 1"})
 		if out.String() != c.out || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) || c.usage != (cli.ExitCode(err) == cli.ExitUsage) {
 			t.Errorf("%s: %v, %q", name, err, &out)
@@ -156,11 +157,10 @@ func TestOverviewOfAStoreThatCantTell(t *testing.T) {
 	}
 }
 
-// TestOverviewOfClaimOnly: a store without leases lists its jobs, too. There a run that goes
-// on is in nobody's way.
+// A claim-only store also lists its jobs. Its unfinished runs never cause an overlap.
 func TestOverviewOfClaimOnly(t *testing.T) {
 	clock := coretest.NewClock(time.Time{})
-	h := past{t, clock, coretest.NewStore(store.KindClaimOnly, coretest.WithClock(clock))}
+	h := historyFixture{t, clock, coretest.NewStore(store.KindClaimOnly, coretest.WithClock(clock))}
 	h.run("mail", "every 1h", "5 00:00", time.Minute, store.OutcomeSuccess)
 	h.run("mail", "every 1h", "5 01:00", 0, 0)
 	h.clock.Set(store.Time(at(t, "5 02:30")))
@@ -175,43 +175,43 @@ func TestOverviewOfClaimOnly(t *testing.T) {
 	const want = `Jobs (times in UTC):
   job   schedule  last slot            status   next slot
   mail  every 1h  2027-03-05 01:00:00  running  2027-03-05 03:00:00
-    nobody ran 2027-03-05 02:00:00: missed
+    not run: 2027-03-05 02:00:00: missed
 `
 	if !strings.HasPrefix(out.String(), want) {
 		t.Errorf("got\n%s\nwant\n%s", &out, want)
 	}
 }
 
-// endless says that a page follows itself.
+// endless is a store that always returns the same page token.
 type endless struct{ store.Store }
 
 func (endless) Jobs(context.Context, store.JobsRequest) (store.JobsAnswer, error) {
 	return store.JobsAnswer{Next: "x"}, nil
 }
 
-func TestOverviewEnds(t *testing.T) {
+func TestOverviewRejectsPagingLoop(t *testing.T) {
 	if _, _, err := overview.Jobs(t.Context(), endless{}, nil); err == nil || !strings.Contains(err.Error(), "as its own next page") {
 		t.Error(err)
 	}
 }
 
-// TestOverviewOfSQLite: the command shows it, and -json without -overview gives what it gave
-// in the first release: unfinished runs only.
+// The runs command prints the overview. Without -overview, -json prints only unfinished runs, as in
+// the first release.
 func TestOverviewOfSQLite(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
+	plugin, path := populatedStore(t, time.Minute)
 	args := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "-tz", "UTC"}
-	code, out, errs := said(t, args...)
+	code, out, errs := runCommand(t, args...)
 	if code != cli.ExitOK || !strings.Contains(out, "Unfinished runs (times in UTC):") || !strings.Contains(out, "\nJobs (times in UTC):\n") || !strings.Contains(out, "  n    not known  ") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 	for _, c := range []struct{ flag, kind string }{{"-json", "unfinished"}, {"-overview", "job"}} {
-		code, out, errs := said(t, append(args, "-json", c.flag)...)
+		code, out, errs := runCommand(t, append(args, "-json", c.flag)...)
 		var line map[string]any
 		if err := json.Unmarshal([]byte(out), &line); code != cli.ExitOK || err != nil || len(line) != 1 || line[c.kind] == nil {
 			t.Errorf("%s: exit code %d, %v: %s%s", c.flag, code, err, out, errs)
 		}
 	}
-	if code, _, errs := said(t, append(args, "-follow", "-overview")...); code != cli.ExitUsage {
+	if code, _, errs := runCommand(t, append(args, "-follow", "-overview")...); code != cli.ExitUsage {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }

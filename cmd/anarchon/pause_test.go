@@ -15,15 +15,15 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// step is a command line of a session with a store, and what it says.
+// step is a command line and its expected output.
 type step struct {
-	line      string // words; what belongs together stands in "…"
+	line      string // arguments; quote those that contain spaces
 	code      int
 	out, errs string
 }
 
-// play types a session. Times and instances are told as T and ID.
-func play(t *testing.T, plugin, path string, steps []step) {
+// runSteps runs the steps in order. Times and instances in the output are replaced by T and ID.
+func runSteps(t *testing.T, plugin, path string, steps []step) {
 	t.Helper()
 	quoted := regexp.MustCompile(`"[^"]*"|\S+`)
 	for _, s := range steps {
@@ -32,7 +32,7 @@ func play(t *testing.T, plugin, path string, steps []step) {
 			args = append(args, strings.Trim(w, `"`))
 		}
 		args = append(args, "-plugin", plugin, "-config", "path="+path, "-tz", "UTC")
-		code, out, errs := said(t, args...)
+		code, out, errs := runCommand(t, args...)
 		if out, errs = untimed(out), untimed(errs); code != s.code || out != s.out || errs != s.errs {
 			t.Errorf("%s: exit code %d, want %d\n%s%swant\n%s%s", s.line, code, s.code, out, errs, s.out, s.errs)
 		}
@@ -54,7 +54,7 @@ func open(t *testing.T, plugin, path string) *storekit.Client {
 	return c
 }
 
-// due is a claim of a slot that is due now.
+// due returns a claim for a slot that is due now.
 func due(job string) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: job, Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "host-b", Reason: store.ReasonScheduled, Lease: time.Minute,
@@ -63,42 +63,42 @@ func due(job string) store.ClaimRequest {
 }
 
 func TestPause(t *testing.T) {
-	plugin, path := filled(t, time.Minute) // the job n
-	const old = "anarchon: a plugin of version 0.1 does not heed a pause, and these instances may have one: \"host\\x1b[31m\". Update them.\n"
-	play(t, plugin, path, []step{
-		{`pause mail -by kim -why "the relay is down"`, 0, "mail: paused by kim: the relay is down (for good)\n",
-			"anarchon: the store never saw a run of mail; is that right?\n"},
+	plugin, path := populatedStore(t, time.Minute) // the job n
+	const old = "anarchon: plugins of version 0.1 ignore pauses, and these instances may be using one: \"host\\x1b[31m\". Update them.\n"
+	runSteps(t, plugin, path, []step{
+		{`pause mail -by kim -why "the relay is down"`, 0, "mail: paused by kim: the relay is down (indefinitely)\n",
+			"anarchon: the store has no record of a run of mail; is that right?\n"},
 		{`pause -all -by lee -why moving -for 2h`, 0, "n: paused by lee, all jobs: moving (until T)\n", old},
-		{`pause -all -by lee -why again`, 0, "No job is left to pause: all that the store knows are paused, or it knows none.\n", ""},
+		{`pause -all -by lee -why again`, 0, "No jobs to pause: the store has no jobs, or all are already paused.\n", ""},
 	})
 	s := open(t, plugin, path)
 	if ans, err := s.Claim(t.Context(), due("n")); err != nil || !ans.Paused {
 		t.Errorf("a paused job: %+v, %v", ans, err)
 	}
-	play(t, plugin, path, []step{
-		{`resume -all -by lee`, 0, "n: goes on\n", "anarchon: paused by name, and left so: mail\n"},
-		{`resume -all`, 0, "No such job is paused.\n", "anarchon: paused by name, and left so: mail\n"},
+	runSteps(t, plugin, path, []step{
+		{`resume -all -by lee`, 0, "n: resumed\n", "anarchon: not resumed, because they were paused by name: mail\n"},
+		{`resume -all`, 0, "No such job is paused.\n", "anarchon: not resumed, because they were paused by name: mail\n"},
 		{`resume mail nobody -by lee -json`, 0,
 			`{"pause":{"job":"mail","paused":false,"pause":{"from":"T","until":"T","by":"","why":"paused by kim: the relay is down; ended by lee"}}}` + "\n", ""},
 		{`resume mail`, 0, "No such job is paused.\n", ""},
 	})
 	if ans, err := s.Claim(t.Context(), due("n")); err != nil || ans.Verdict != store.VerdictWon {
-		t.Errorf("a job that goes on: %+v, %v", ans, err)
+		t.Errorf("claim of a resumed job: %+v, %v", ans, err)
 	}
-	// Its last run came from a plugin that knows pauses.
-	play(t, plugin, path, []step{
-		{`pause mial -by kim -why w`, 2, "", "anarchon: the store never saw a run of mial; did you mean mail? If the name is right, add -yes\n"},
-		{`trigger mial`, 2, "", "anarchon: the store never saw a run of mial; did you mean mail? If the name is right, add -yes\n"},
-		{`pause mial -by kim -why w -yes`, 0, "mial: paused by kim: w (for good)\n", "anarchon: the store never saw a run of mial; did you mean mail?\n"},
+	// The last run came from a plugin that supports pauses.
+	runSteps(t, plugin, path, []step{
+		{`pause mial -by kim -why w`, 2, "", "anarchon: the store has no record of a run of mial; did you mean mail? If the name is right, add -yes\n"},
+		{`trigger mial`, 2, "", "anarchon: the store has no record of a run of mial; did you mean mail? If the name is right, add -yes\n"},
+		{`pause mial -by kim -why w -yes`, 0, "mial: paused by kim: w (indefinitely)\n", "anarchon: the store has no record of a run of mial; did you mean mail?\n"},
 	})
-	play(t, plugin, path, []step{{`pause n n -by kim -why w -json`, 0,
+	runSteps(t, plugin, path, []step{{`pause n n -by kim -why w -json`, 0,
 		`{"pause":{"job":"n","paused":true,"pause":{"from":"T","until":null,"by":"kim","why":"w"}}}` + "\n", ""}})
 }
 
 func TestPauseBadInput(t *testing.T) {
 	for line, want := range map[string]string{
 		"pause":                          "name the jobs, or give -all",
-		"pause n":                        `say why: -why "…"`,
+		"pause n":                        `--why is required`,
 		"pause n -all -why w":            "give names or -all, not both",
 		"pause n -why w -for 10ms":       "-for is 10ms; it must be at least 1s",
 		"pause n -why w -for -2h":        "-for is -2h0m0s; it must be at least 1s",
@@ -110,7 +110,7 @@ func TestPauseBadInput(t *testing.T) {
 		"pause n -why w -config path":    "not key=value",
 		"resume n -plugin no-such-thing": "no-such-thing",
 	} {
-		if code, out, errs := said(t, strings.Fields(line)...); code == cli.ExitOK || out != "" || !strings.Contains(errs, want) {
+		if code, out, errs := runCommand(t, strings.Fields(line)...); code == cli.ExitOK || out != "" || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %s%s", line, code, out, errs)
 		}
 	}
@@ -118,17 +118,17 @@ func TestPauseBadInput(t *testing.T) {
 
 var tooLong = strings.Repeat("x", 201)
 
-// TestPauseElsewhere: a backend that can't pause says so, once.
-func TestPauseElsewhere(t *testing.T) {
-	o, _, _ := kim(t, firstRelease{newPast(t).Store})
+// A backend that cannot pause reports that once.
+func TestPauseUnsupported(t *testing.T) {
+	o, _, _ := newTestOperator(t, firstRelease{newHistoryFixture(t).Store})
 	err := o.setPause(t.Context(), "Pause?", []string{"a", "b"}, store.PauseRequest{By: "kim", Until: store.Forever})
 	if err == nil || strings.Count(err.Error(), "not supported") != 1 {
 		t.Error(err)
 	}
 }
 
-// TestAsk: on a terminal nothing changes without a yes, and Ctrl-C is a no.
-func TestAsk(t *testing.T) {
+// On a terminal, nothing changes without confirmation, and Ctrl-C declines.
+func TestConfirmationPrompt(t *testing.T) {
 	before := isTerminal
 	defer func() { isTerminal = before }()
 	for _, c := range []struct {
@@ -145,7 +145,7 @@ func TestAsk(t *testing.T) {
 		var errs strings.Builder
 		cmd.SetErr(&errs)
 		cmd.SetIn(strings.NewReader(c.answer))
-		err := (&operator{cmd: cmd, yes: c.yes}).agreed("Sure?")
+		err := (&operator{cmd: cmd, yes: c.yes}).confirm("Sure?")
 		if (err == nil) != c.agreed || (errs.String() == "Sure? [y/N] ") != c.asked {
 			t.Errorf("%+v: %v, %q", c, err, &errs)
 		}
@@ -154,8 +154,8 @@ func TestAsk(t *testing.T) {
 	cancel()
 	never, w := io.Pipe()
 	defer w.Close()
-	if err := ask(ctx, never, io.Discard, "Sure?"); err == nil {
-		t.Error("interrupted, it is taken as a yes")
+	if err := promptYesNo(ctx, never, io.Discard, "Sure?"); err == nil {
+		t.Error("an interrupt was treated as confirmation")
 	}
 }
 

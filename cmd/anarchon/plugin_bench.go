@@ -24,14 +24,13 @@ func pluginBenchCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "bench NAME|PATH",
-		Short: "How long a plugin takes to claim, renew and finish runs: one caller, then many",
-		Long: `bench runs claim, heartbeat and finish through a plugin, first with one caller and
-then with many at once, and prints how long they took, in milliseconds.
+		Short: "Measure the latency of a plugin's claim, heartbeat and finish calls",
+		Long: `Sends claim, heartbeat and finish calls through a plugin, first from one caller and then
+from many concurrently, and prints their latency in milliseconds.
 
-Run it where the service runs, against the store that the service uses. It leaves
-some records behind: one for each caller, and a short history. Where the plugin has
-the option namespace they are in the namespace anarchon-bench, unless -config names
-another.`,
+Run it where the service runs, against the service's store. It leaves one record per
+caller and a short history behind. If the plugin supports namespaces, these are in the
+namespace anarchon-bench, unless -config names another.`,
 		Example: `  anarchon plugin bench sqlite -config path=jobs.db
   anarchon plugin bench redis -config url=redis://localhost:6379 -callers 256 -for 20s`,
 		PreRunE: func(*cobra.Command, []string) error {
@@ -45,15 +44,15 @@ another.`,
 		},
 	}
 	f := cmd.Flags()
-	f.DurationVar(&length, "for", 6*time.Second, "how long, a third of it with one caller")
-	f.IntVar(&callers, "callers", 64, "callers at once in the second part")
-	bench := func(ctx context.Context, p inspected) (*benchReport, error) {
+	f.DurationVar(&length, "for", 6*time.Second, "total duration; the first third uses one caller")
+	f.IntVar(&callers, "callers", 64, "number of concurrent callers in the second phase")
+	bench := func(ctx context.Context, p inspectedPlugin) (*benchReport, error) {
 		return benchPlugin(ctx, p, length, callers)
 	}
-	return aboutPlugin(bench, cmd)
+	return withPluginReport(bench, cmd)
 }
 
-// benchReport is what plugin bench tells.
+// benchReport is the result of plugin bench.
 type benchReport struct {
 	Plugin  string       `json:"plugin"`
 	Version string       `json:"version"`
@@ -63,25 +62,25 @@ type benchReport struct {
 	Parts   []benchPart  `json:"parts"`
 }
 
-// benchPart is one part of a bench.
+// benchPart is one phase of a benchmark, with a fixed number of callers.
 type benchPart struct {
 	Callers int          `json:"callers"`
-	Job     string       `json:"job"` // of the first caller; the others' differ in the number
+	Job     string       `json:"job"` // the first caller's job; the others differ in the trailing number
 	Took    milliseconds `json:"took"`
 	Verbs   []benchVerb  `json:"verbs"`
 }
 
-// benchVerb is what a verb's calls took.
+// benchVerb holds the latency statistics of one operation.
 type benchVerb struct {
 	Verb      string       `json:"verb"`
 	Calls     int          `json:"calls"`
-	PerSecond float64      `json:"per_second"` // of all callers together, among the other verbs
+	PerSecond float64      `json:"per_second"` // summed over all callers, interleaved with the other operations
 	Median    milliseconds `json:"median"`
 	P99       milliseconds `json:"p99"`
 	Worst     milliseconds `json:"worst"`
 }
 
-// milliseconds is a duration that JSON and people read as milliseconds.
+// milliseconds is a duration that is printed and marshaled in milliseconds.
 type milliseconds time.Duration
 
 func (m milliseconds) MarshalJSON() ([]byte, error) {
@@ -94,8 +93,8 @@ func (m milliseconds) String() string {
 
 const benchNamespace = "anarchon-bench"
 
-// benchPlugin opens a plugin and uses it for a while.
-func benchPlugin(ctx context.Context, p inspected, length time.Duration, callers int) (*benchReport, error) {
+// benchPlugin opens a plugin and runs both phases of the benchmark.
+func benchPlugin(ctx context.Context, p inspectedPlugin, length time.Duration, callers int) (*benchReport, error) {
 	begin := time.Now()
 	s, err := p.withDefault("namespace", benchNamespace).open(ctx)
 	if err != nil {
@@ -103,7 +102,7 @@ func benchPlugin(ctx context.Context, p inspected, length time.Duration, callers
 	}
 	defer s.Close()
 	r := &benchReport{
-		Plugin: p.found.Name, Version: p.found.Version, Store: s.about.Product, Kind: s.about.Kind,
+		Plugin: p.info.Name, Version: p.info.Version, Store: s.desc.Product, Kind: s.desc.Kind,
 		Start: milliseconds(time.Since(begin)), Parts: []benchPart{{Callers: 1}, {Callers: callers}},
 	}
 	if err := r.Parts[0].measure(ctx, s, length/3); err != nil {
@@ -112,7 +111,7 @@ func benchPlugin(ctx context.Context, p inspected, length time.Duration, callers
 	return r, r.Parts[1].measure(ctx, s, length*2/3)
 }
 
-func (p *benchPart) measure(ctx context.Context, s *opened, length time.Duration) error {
+func (p *benchPart) measure(ctx context.Context, s *openedStore, length time.Duration) error {
 	jobs := "bench/" + store.NewClaimID().String() + "/"
 	times := make([]map[string][]time.Duration, p.Callers)
 	all, ctx := errgroup.WithContext(ctx)
@@ -137,10 +136,10 @@ func (p *benchPart) measure(ctx context.Context, s *opened, length time.Duration
 	return err
 }
 
-// benchCaller claims runs of a job, one after the other, renews each once and finishes it, and
-// returns the times by verb. The first run is not counted: it makes the job's record. The
-// second always is.
-func benchCaller(ctx context.Context, s *opened, job string, end time.Time) (map[string][]time.Duration, error) {
+// benchCaller repeatedly claims, renews and finishes a run of job until end, and returns the
+// latencies by operation. The first run is not counted, because it creates the job's record. At
+// least one run is always counted.
+func benchCaller(ctx context.Context, s *openedStore, job string, end time.Time) (map[string][]time.Duration, error) {
 	req := store.ClaimRequest{
 		Job: job, Slot: time.Now().UnixMilli(), Instance: "anarchon-bench", Reason: store.ReasonScheduled,
 		Lease: time.Minute, MaxEarly: store.MaxBound, MaxLate: store.MaxBound, Overlap: store.OverlapSkip, MaxAttempts: 1, HistorySize: 10,
@@ -163,10 +162,10 @@ func benchCaller(ctx context.Context, s *opened, job string, end time.Time) (map
 			return nil, err
 		}
 		if won.Verdict != store.VerdictWon {
-			return nil, fmt.Errorf("a run that nobody else can have claimed was not granted: %v", won.Verdict)
+			return nil, fmt.Errorf("the store rejected an uncontended claim: %v", won.Verdict)
 		}
 		answered("claim")
-		if s.about.Kind == store.KindLease {
+		if s.desc.Kind == store.KindLease {
 			if _, err := s.Heartbeat(ctx, store.HeartbeatRequest{Job: job, Slot: req.Slot, Token: won.Token, Lease: req.Lease}); err != nil {
 				return nil, err
 			}

@@ -19,33 +19,33 @@ import (
 func pluginCommand() *cobra.Command {
 	cmd := cli.Group(&cobra.Command{
 		Use:   "plugin",
-		Short: "Look at a plugin: what it is, what it found in its store, how fast it is",
+		Short: "Inspect or benchmark a plugin",
 	})
 	cmd.AddCommand(pluginInfoCommand(), pluginBenchCommand())
 	return cmd
 }
 
 func pluginInfoCommand() *cobra.Command {
-	return aboutPlugin(inspect, &cobra.Command{
+	return withPluginReport(inspect, &cobra.Command{
 		Use:   "info NAME|PATH",
-		Short: "What a plugin is, its options, and with -config what it found in the store",
+		Short: "Show a plugin's version and options and, with -config, its store",
 		Example: `  anarchon plugin info sqlite
   anarchon plugin info ./bin/anarchon-plugin-redis -config url=redis://localhost:6379`,
 	})
 }
 
-// aboutPlugin makes a command report of the plugin that its argument names.
-func aboutPlugin[R report](ask func(context.Context, inspected) (R, error), cmd *cobra.Command) *cobra.Command {
+// withPluginReport makes cmd print a report about the plugin that its argument names.
+func withPluginReport[R report](collect func(context.Context, inspectedPlugin) (R, error), cmd *cobra.Command) *cobra.Command {
 	var where storeFlags
 	where.addOptions(cmd)
 	cmd.Args = cli.OnePlugin
-	return reporting(cmd, func(ctx context.Context, args []string) (report, error) {
+	return withReport(cmd, func(ctx context.Context, args []string) (report, error) {
 		where.plugin = args[0]
 		p, err := where.find(ctx)
 		if err != nil {
 			return nil, err
 		}
-		r, err := ask(ctx, p)
+		r, err := collect(ctx, p)
 		if err != nil {
 			return nil, err
 		}
@@ -53,7 +53,7 @@ func aboutPlugin[R report](ask func(context.Context, inspected) (R, error), cmd 
 	})
 }
 
-// pluginReport is what plugin info tells.
+// pluginReport is the result of plugin info.
 type pluginReport struct {
 	storekit.Inspection
 	SHA256 string       `json:"sha256"` // of the file
@@ -61,7 +61,7 @@ type pluginReport struct {
 	Store  *storeReport `json:"store"`  // null if it was not opened
 }
 
-// storeReport is what a plugin found in its store.
+// storeReport is a plugin's description of its store.
 type storeReport struct {
 	Kind       store.Kind     `json:"kind"`
 	Strategy   string         `json:"strategy"`
@@ -73,7 +73,7 @@ type storeReport struct {
 	Format     int            `json:"format"`
 	Settings   []storeSetting `json:"settings"`
 	Warnings   []string       `json:"warnings"`
-	Unfinished *int           `json:"unfinished"` // runs; null where they are not known
+	Unfinished *int           `json:"unfinished"` // number of unfinished runs; null if unknown
 }
 
 func reportOf(d store.Description) storeReport {
@@ -92,14 +92,14 @@ type storeSetting struct {
 	Value string `json:"value"`
 }
 
-// inspect asks a plugin what it is. If it got a configuration, or needs none, its
-// store is opened as well.
-func inspect(ctx context.Context, p inspected) (*pluginReport, error) {
-	file, err := os.ReadFile(p.found.Path)
+// inspect collects a plugin's metadata. It also opens the store if the plugin has a configuration
+// or needs none.
+func inspect(ctx context.Context, p inspectedPlugin) (*pluginReport, error) {
+	file, err := os.ReadFile(p.info.Path)
 	if err != nil {
 		return nil, err
 	}
-	r := &pluginReport{Inspection: p.found, SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Size: int64(len(file))}
+	r := &pluginReport{Inspection: p.info, SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Size: int64(len(file))}
 	if len(p.Config) == 0 && len(r.Options) > 0 {
 		return r, nil
 	}
@@ -108,7 +108,7 @@ func inspect(ctx context.Context, p inspected) (*pluginReport, error) {
 		return nil, err
 	}
 	defer plugin.Close()
-	r.Store = new(reportOf(plugin.about))
+	r.Store = new(reportOf(plugin.desc))
 	if r.Store.Kind == store.KindLease {
 		runs, err := plugin.Unfinished(ctx, store.UnfinishedRequest{})
 		if err != nil {
@@ -129,7 +129,7 @@ func (r *pluginReport) print(out io.Writer) {
 	}
 	t.print(out)
 	if len(r.Options) == 0 {
-		fmt.Fprintln(out, "\nIt has no options.")
+		fmt.Fprintln(out, "\nThe plugin has no options.")
 	} else {
 		fmt.Fprintln(out, "\noptions")
 	}

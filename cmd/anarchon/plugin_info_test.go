@@ -19,17 +19,17 @@ func testPlugin(config map[string]any) storekit.Plugin {
 	return storekit.Plugin{Name: "sqlite", Config: config, Logger: slog.New(slog.DiscardHandler)}
 }
 
-func inspectedPlugin(t *testing.T, config map[string]any) inspected {
+func inspectTestPlugin(t *testing.T, config map[string]any) inspectedPlugin {
 	t.Helper()
 	found, err := storekit.Inspect(t.Context(), testPlugin(config))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return inspected{testPlugin(config), found}
+	return inspectedPlugin{testPlugin(config), found}
 }
 
 func TestPluginInfo(t *testing.T) {
-	r, err := inspect(t.Context(), inspectedPlugin(t, nil))
+	r, err := inspect(t.Context(), inspectTestPlugin(t, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,13 +40,13 @@ func TestPluginInfo(t *testing.T) {
 	r.print(&out)
 	for _, want := range []string{"sqlite " + sqlitestore.Version, "plugin protocol 1", r.SHA256, "namespace", "path (string, required)", "give -config"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("it does not say %q:\n%s", want, &out)
+			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}
 	}
 }
 
 func TestPluginInfoOfAStore(t *testing.T) {
-	r, err := inspect(t.Context(), inspectedPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db"), "create": "true"}))
+	r, err := inspect(t.Context(), inspectTestPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db"), "create": "true"}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestPluginInfoOfAStore(t *testing.T) {
 	r.print(&text)
 	for _, want := range []string{"SQLite 3.", "lease", "for ever", "synchronous", "unfinished runs"} {
 		if !strings.Contains(text.String(), want) {
-			t.Errorf("it does not say %q:\n%s", want, &text)
+			t.Errorf("the output lacks %q:\n%s", want, &text)
 		}
 	}
 	if err := printJSON(&raw, r); err != nil {
@@ -81,7 +81,7 @@ func TestPluginInfoOfAStore(t *testing.T) {
 
 func TestPluginBench(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jobs.db")
-	r, err := benchPlugin(t.Context(), inspectedPlugin(t, map[string]any{"path": file, "create": "true"}), time.Second, 8)
+	r, err := benchPlugin(t.Context(), inspectTestPlugin(t, map[string]any{"path": file, "create": "true"}), time.Second, 8)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +102,7 @@ func TestPluginBench(t *testing.T) {
 	if r.print(&out); strings.Count(out.String(), "heartbeat") != 2 {
 		t.Error(&out)
 	}
-	// The service's own namespace is as it was; the other one has the records.
+	// The records are in the benchmark's namespace, and the service's namespace is unchanged.
 	for namespace, want := range map[string]bool{"default": false, benchNamespace: true} {
 		c, err := storekit.Open(t.Context(), testPlugin(map[string]any{"path": file, "namespace": namespace, "create": "true"}))
 		if err != nil {
@@ -116,9 +116,9 @@ func TestPluginBench(t *testing.T) {
 	}
 }
 
-// TestBenchOfASlowStore: where the first run takes all of the time there are figures all the same.
+// The benchmark reports figures even if the first run uses up all the time.
 func TestBenchOfASlowStore(t *testing.T) {
-	r, err := benchPlugin(t.Context(), inspectedPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")}), 0, 2)
+	r, err := benchPlugin(t.Context(), inspectTestPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")}), 0, 2)
 	if err != nil || len(r.Parts[0].Verbs) != 3 || len(r.Parts[1].Verbs) != 3 {
 		t.Errorf("%+v, %v", r, err)
 	}

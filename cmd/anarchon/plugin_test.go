@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// TestPluginNotFound: who has no checkout and no built plugin is told what the command
-// looked for, and what to do in its own words, not in those of storekit's fields.
+// Without a checkout or a built plugin, the error lists the searched paths and suggests
+// command-line remedies, not storekit fields.
 func TestPluginNotFound(t *testing.T) {
 	empty := t.TempDir()
 	t.Setenv("ANARCHON_PLUGIN_DIR", empty)
@@ -18,7 +18,7 @@ func TestPluginNotFound(t *testing.T) {
 		"runs -config path=jobs.db", "doctor -config path=jobs.db", "certify -config path=jobs.db", "plugin info sqlite", "plugin bench sqlite",
 		"demo", "demo instance -config path=jobs.db", "conform sqlite", "scenarios -plugin sqlite",
 	} {
-		code, _, errs := said(t, strings.Fields(args)...)
+		code, _, errs := runCommand(t, strings.Fields(args)...)
 		if code != cli.ExitUsage {
 			t.Errorf("%s: exit code %d", args, code)
 		}

@@ -15,15 +15,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// runsOptions say what runs shows, and how.
+// runsOptions are the arguments and flags of the runs command.
 type runsOptions struct {
-	jobs   []string
-	limit  int
-	json   bool
-	only   bool // an overview of jobs only
-	follow bool
-	pause  time.Duration // between two looks when following
-	loc    *time.Location
+	jobs         []string
+	limit        int
+	json         bool
+	overviewOnly bool // show only the job overview
+	follow       bool
+	pollInterval time.Duration // poll interval of -follow
+	loc          *time.Location
 }
 
 func runsCommand() *cobra.Command {
@@ -33,32 +33,32 @@ func runsCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "runs [JOB …]",
-		Short: "The jobs and unfinished runs of a store, and the history of the jobs named",
-		Long: `Shows the unfinished runs of all jobs of a store (lease backends), and the history of
-the jobs named, newest first: of each attempt also how long after its slot it began, and
-how long it took. It only looks: it claims nothing and makes no store.
+		Short: "Show a store's jobs, unfinished runs and run history",
+		Long: `Shows the unfinished runs of all jobs in a store (lease backends only) and the history of
+the named jobs, newest first, with each attempt's start delay and duration. The command
+is read-only: it claims nothing and does not create a store.
 
-Without a name it also shows the store's jobs: schedule, last run, next slot, pause, and
-the slots that nobody ran, for a day or for the last -n attempts if the history goes so far
-back, with the reason. -overview shows that alone, of the jobs named or of all.
+Without job names it also lists the jobs: schedule, last run, next slot, pause, and the
+slots that did not run, with the reason. That covers one day or the last -n attempts, as
+far as the history reaches. -overview shows only this list, for the named jobs or for all.
 
-With -follow it goes on, and shows each attempt when it begins and when it ends. With
--json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
+With -follow it keeps running and prints each attempt when it starts and when it ends.
+With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
 -overview {"job": …}.`,
 		Example: `  anarchon runs -config path=jobs.db
   anarchon runs -config path=jobs.db -overview -json
   anarchon runs -config path=jobs.db invoices/nightly
   anarchon runs -plugin postgres -config url=@/run/secrets/db -json -n 1000 invoices/nightly
   anarchon runs -config path=jobs.db -follow invoices/nightly`,
-		Args: jobNames,
+		Args: validateJobNames,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
 			if opts.limit < 1 || opts.limit > store.MaxHistory {
 				return cli.Usagef("-n is %d; it must be 1 to %d", opts.limit, store.MaxHistory)
 			}
-			if opts.pause < 100*time.Millisecond {
-				return cli.Usagef("-every is %v; it must be at least 100ms", opts.pause)
+			if opts.pollInterval < 100*time.Millisecond {
+				return cli.Usagef("-every is %v; it must be at least 100ms", opts.pollInterval)
 			}
-			if opts.only && opts.follow {
+			if opts.overviewOnly && opts.follow {
 				return cli.Usagef("-overview and -follow exclude each other")
 			}
 			p, err := where.find(cmd.Context())
@@ -74,20 +74,20 @@ With -follow it goes on, and shows each attempt when it begins and when it ends.
 	f := cmd.Flags()
 	f.IntVarP(&opts.limit, "number", "n", 20, "attempts to show of each job, newest first, at most 10000")
 	f.BoolVar(&opts.json, "json", false, "print a JSON object per line")
-	f.BoolVar(&opts.only, "overview", false, "show the jobs only: schedule, last run, next slots, pause, and slots that nobody ran")
-	f.BoolVar(&opts.follow, "follow", false, "go on, and show what changes")
-	f.DurationVar(&opts.pause, "every", time.Second, "how often to look when following, at least 100ms")
+	f.BoolVar(&opts.overviewOnly, "overview", false, "show only the jobs: schedule, last run, next slots, pause, and slots that did not run")
+	f.BoolVar(&opts.follow, "follow", false, "keep running and print changes")
+	f.DurationVar(&opts.pollInterval, "every", time.Second, "poll interval of -follow, at least 100ms")
 	return cmd
 }
 
 // run opens the store and shows its runs. If no service has used the store yet, run reports
 // that, and with -follow waits until a service creates the store.
-func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p inspected) error {
+func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p inspectedPlugin) error {
 	s, err := p.openReadOnly(ctx)
 	if err != nil {
 		return err
 	}
-	if emptystore.Is(s.about) {
+	if emptystore.Is(s.desc) {
 		s.Close()
 		notes := out
 		if o.json {
@@ -101,11 +101,11 @@ func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p inspected) 
 		}
 	}
 	defer s.Close()
-	return o.show(ctx, out, s.Client, s.about)
+	return o.show(ctx, out, s.Client, s.desc)
 }
 
 func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
-	if o.only {
+	if o.overviewOnly {
 		return o.showJobs(ctx, out, s, d)
 	}
 	if !d.History && len(o.jobs) > 0 {
@@ -141,8 +141,8 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 	return nil
 }
 
-// showAll shows the jobs of a store after its unfinished runs. With -json these stand alone,
-// as scripts know them.
+// showAll prints the job overview that follows the unfinished runs. With -json it prints nothing,
+// because existing scripts expect only unfinished runs.
 func (o runsOptions) showAll(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
 	lease := d.Kind == store.KindLease
 	switch {
@@ -154,7 +154,7 @@ func (o runsOptions) showAll(ctx context.Context, out io.Writer, s store.Store, 
 		fmt.Fprintln(out)
 	}
 	err := o.showJobs(ctx, out, s, d)
-	if lease && errors.Is(err, store.ErrUnsupported) { // the unfinished runs are an answer, too
+	if lease && errors.Is(err, store.ErrUnsupported) { // the unfinished runs alone are still useful
 		_, err = fmt.Fprintf(out, "No jobs are shown: %v\n", err)
 	}
 	return err
@@ -186,34 +186,34 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) 
 		left := "handed over"
 		switch {
 		case r.Open && r.Left == 0:
-			left = "over"
+			left = "expired"
 		case r.Open:
 			left = tenths(r.Left)
 		}
 		waits = waits || r.Left == 0
-		t.row("  "+cell(r.Job, 60), when(r.Slot, o.loc), r.Attempt, instanceCell(r.Holder), left)
+		t.row("  "+cell(r.Job, 60), formatTime(r.Slot, o.loc), r.Attempt, instanceCell(r.Holder), left)
 	}
 	t.print(out)
 	if waits {
-		fmt.Fprintln(out, "A run without a lease is taken over by the next instance that knows its job; if none does: anarchon close")
+		fmt.Fprintln(out, "A run without a lease is taken over by the next instance that has its job. If there is none, use: anarchon close")
 	}
 	return nil
 }
 
-// printHistory has no room for another column (TestRunsFit): what else is known of an
-// attempt stands below its row, or in -json alone.
+// printHistory prints a job's attempts. The table has no room for another column (see TestRunsFit),
+// so other details go below the row or appear only in -json.
 func (o runsOptions) printHistory(out io.Writer, job string, attempts []store.Attempt) error {
 	if o.json {
 		return printLines(out, "attempt", attempts, func(a store.Attempt) any { return overview.JSONOfAttempt(job, a) })
 	}
 	if len(attempts) == 0 {
-		_, err := fmt.Fprintf(out, "%s: no run of it is known in this store and namespace; is the name right?\n", plain(job))
+		_, err := fmt.Fprintf(out, "%s: no runs found in this store and namespace; is the name right?\n", sanitize(job))
 		return err
 	}
-	fmt.Fprintf(out, "%s, newest first (times in %s):\n", plain(job), zoneName(o.loc))
-	t := newTable("  slot", "attempt", "instance", "reason", "status", "began", "took")
+	fmt.Fprintf(out, "%s, newest first (times in %s):\n", sanitize(job), zoneName(o.loc))
+	t := newTable("  slot", "attempt", "instance", "reason", "status", "started", "took")
 	for _, a := range attempts {
-		t.row("  "+when(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), reasonText(a), overview.StatusOf(a), beganText(a), tookText(a))
+		t.row("  "+formatTime(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), reasonText(a), overview.StatusOf(a), startDelayText(a), tookText(a))
 		if a.Error != "" {
 			t.note("error: %s", cell(a.Error, 100))
 		}
@@ -224,13 +224,13 @@ func (o runsOptions) printHistory(out io.Writer, job string, attempts []store.At
 
 func reasonText(a store.Attempt) string {
 	if a.ByHand {
-		return "by hand"
+		return "manual"
 	}
 	return a.Reason.String()
 }
 
-// beganText is how long after its slot an attempt began, with its sign.
-func beganText(a store.Attempt) string {
+// startDelayText formats the signed delay between an attempt's slot and its start.
+func startDelayText(a store.Attempt) string {
 	if a.StartedAt == 0 {
 		return ""
 	}

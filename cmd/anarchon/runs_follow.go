@@ -15,23 +15,23 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// shownAs is an attempt of a job in the status in which it was shown.
-type shownAs struct {
+// printedAttempt identifies an attempt and the status with which it was printed.
+type printedAttempt struct {
 	slot    int64
 	attempt int
 	status  store.Status
 }
 
-// watch shows each attempt when it begins and when it ends, until ctx is done. Without
-// names it watches the jobs that have unfinished runs, from when it sees the first.
+// watch prints each attempt when it starts and when it ends, until ctx is done. Without job names
+// it follows every job from the first time that the job has an unfinished run.
 func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
 	if len(o.jobs) == 0 && d.Kind != store.KindLease {
 		return cli.Usagef("a claim-only backend does not list unfinished runs; name the jobs to follow")
 	}
-	seen := map[string]map[shownAs]bool{}
+	seen := map[string]map[printedAttempt]bool{}
 	worked, failing := false, false
 	for {
-		err := o.look(ctx, out, s, seen)
+		err := o.poll(ctx, out, s, seen)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -41,7 +41,7 @@ func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d 
 			fmt.Fprintln(os.Stderr, "anarchon: still trying:", err)
 		}
 		failing, worked = err != nil, true
-		if wait.For(ctx, o.pause) != nil {
+		if wait.For(ctx, o.pollInterval) != nil {
 			return nil
 		}
 	}
@@ -49,24 +49,24 @@ func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d 
 
 // awaitStore opens the store as soon as a service has created it. It returns nil when ctx is
 // done. Every attempt starts a plugin process, so attempts are at least a second apart.
-func (o runsOptions) awaitStore(ctx context.Context, errs io.Writer, p inspected) *opened {
+func (o runsOptions) awaitStore(ctx context.Context, errs io.Writer, p inspectedPlugin) *openedStore {
 	failing := false
-	for wait.For(ctx, max(o.pause, time.Second)) == nil {
-		s, err := p.look(ctx)
+	for wait.For(ctx, max(o.pollInterval, time.Second)) == nil {
+		s, err := p.openExisting(ctx)
 		if err == nil {
 			return s
 		}
-		if !isNotThere(err) && !failing && ctx.Err() == nil {
+		if !isMissingStore(err) && !failing && ctx.Err() == nil {
 			fmt.Fprintln(errs, "anarchon: still trying:", err)
 		}
-		failing = !isNotThere(err)
+		failing = !isMissingStore(err)
 	}
 	return nil
 }
 
-// look shows what changed since the look before, oldest first. Of each job only what it read
-// last is kept in seen, so that a follower that runs for months does not grow.
-func (o runsOptions) look(ctx context.Context, out io.Writer, s store.Store, seen map[string]map[shownAs]bool) error {
+// poll prints the changes since the previous poll, oldest first. For each job, seen keeps only the
+// attempts read last, so that memory use stays bounded.
+func (o runsOptions) poll(ctx context.Context, out io.Writer, s store.Store, seen map[string]map[printedAttempt]bool) error {
 	jobs := o.jobs
 	if len(jobs) == 0 {
 		runs, err := overview.Unfinished(ctx, s)
@@ -75,7 +75,7 @@ func (o runsOptions) look(ctx context.Context, out io.Writer, s store.Store, see
 		}
 		for _, r := range runs {
 			if seen[r.Job] == nil {
-				seen[r.Job] = map[shownAs]bool{}
+				seen[r.Job] = map[printedAttempt]bool{}
 			}
 		}
 		jobs = slices.Sorted(maps.Keys(seen))
@@ -85,9 +85,9 @@ func (o runsOptions) look(ctx context.Context, out io.Writer, s store.Store, see
 		if err != nil {
 			return err
 		}
-		read := map[shownAs]bool{}
+		read := map[printedAttempt]bool{}
 		for _, a := range slices.Backward(attempts) {
-			as := shownAs{a.Slot, a.Attempt, a.Status}
+			as := printedAttempt{a.Slot, a.Attempt, a.Status}
 			if read[as] = true; seen[job][as] {
 				continue
 			}
@@ -104,7 +104,7 @@ func (o runsOptions) printChange(out io.Writer, job string, a store.Attempt) err
 	if o.json {
 		return printLine(out, "attempt", overview.JSONOfAttempt(job, a))
 	}
-	line := fmt.Sprintf("%s  %s  slot %s, attempt %d on %s, %s", when(max(a.StartedAt, a.EndedAt), o.loc), plain(job), when(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), overview.StatusOf(a))
+	line := fmt.Sprintf("%s  %s  slot %s, attempt %d on %s, %s", formatTime(max(a.StartedAt, a.EndedAt), o.loc), sanitize(job), formatTime(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), overview.StatusOf(a))
 	if a.Status == store.StatusRunning && (a.ByHand || a.Reason != store.ReasonScheduled) {
 		line += fmt.Sprintf(" (%s)", reasonText(a))
 	}

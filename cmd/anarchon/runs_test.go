@@ -17,29 +17,29 @@ import (
 )
 
 func TestRuns(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
-	code, out, _ := said(t, "runs", "-plugin", plugin, "-config", "path="+path, "-tz", "UTC", "n", "none")
+	plugin, path := populatedStore(t, time.Minute)
+	code, out, _ := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "-tz", "UTC", "n", "none")
 	if code != cli.ExitOK {
 		t.Errorf("exit code %d", code)
 	}
 	for _, want := range []string{
 		"Unfinished runs (times in UTC):", `"host\x1b[31m"`, "n, newest first (times in UTC):", `"first line\nsecond"`, "running", "failed",
-		"none: no run of it is known in this store and namespace; is the name right?",
+		"none: no runs found in this store and namespace; is the name right?",
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}
 	if strings.Contains(out, "\x1b") {
-		t.Error("an escape sequence came through")
+		t.Error("an escape sequence was not quoted")
 	}
 	if t.Failed() {
 		t.Logf("%s", out)
 	}
 }
 
-// TestRunsFit: the tables fit into 110 columns where instances are pods, and the end of a
-// longer name, which tells it from its neighbours, is seen.
+// The tables fit into 110 columns with pod names as instances, and the distinguishing end of a
+// longer name stays visible.
 func TestRunsFit(t *testing.T) {
 	const pod = "invoices-6f7d8c9b5d-x2k4q-1-72120f64"
 	slot := time.Date(2027, 3, 1, 2, 30, 0, 0, time.UTC).UnixMilli()
@@ -69,30 +69,29 @@ func TestRunsFit(t *testing.T) {
 	}
 }
 
-// TestRunsOfNothing: where nothing ever ran and no job is named, that is told, but
-// not to a program.
-func TestRunsOfNothing(t *testing.T) {
+// An empty store produces a message in text output, but nothing in JSON output.
+func TestRunsOnEmptyStore(t *testing.T) {
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
 	args := []string{"runs", "-plugin", plugin, "-config", "path=" + filepath.Join(t.TempDir(), "new.db"), "-config", "create=true"}
-	const hint = "No job is known in this store and namespace."
+	const hint = "No jobs found in this store and namespace."
 	for _, c := range []struct {
 		more []string
 		want bool
 	}{{nil, true}, {[]string{"n"}, false}, {[]string{"-json"}, false}} {
-		code, out, errs := said(t, append(slices.Clone(args), c.more...)...)
+		code, out, errs := runCommand(t, append(slices.Clone(args), c.more...)...)
 		if code != cli.ExitOK || strings.Contains(out, hint) != c.want {
 			t.Errorf("%q: exit code %d, %s%s", c.more, code, out, errs)
 		}
 	}
 }
 
-// TestRunsJSON: each line is an object; paging goes on until the number is reached.
+// Each line is a JSON object, and paging continues until the limit is reached.
 func TestRunsJSON(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
-	code, out, _ := said(t, "runs", "-json", "-n2", "-plugin", plugin, "-config", "path="+path, "n")
+	plugin, path := populatedStore(t, time.Minute)
+	code, out, _ := runCommand(t, "runs", "-json", "-n2", "-plugin", plugin, "-config", "path="+path, "n")
 	var kinds []string
 	for line := range strings.Lines(out) {
 		var o map[string]map[string]any
@@ -111,9 +110,9 @@ func TestRunsJSON(t *testing.T) {
 	}
 }
 
-// TestRunsFollow: what is there is told oldest first; Ctrl-C ends it well.
+// Existing attempts are printed oldest first, and Ctrl-C exits successfully.
 func TestRunsFollow(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
+	plugin, path := populatedStore(t, time.Minute)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var out lineWriter

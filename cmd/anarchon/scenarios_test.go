@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// What can't be meant is refused before anything is played.
+// Invalid flags are rejected before any scenario runs.
 func TestScenarioFlags(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -22,17 +22,17 @@ func TestScenarioFlags(t *testing.T) {
 		{[]string{"-chaos", "-1s"}, "-chaos is -1s"},
 		{[]string{"-takeovers", "-3"}, "-takeovers is -3"},
 		{[]string{"-chaos", "1m", "-takeovers", "3"}, "exclude each other"},
-		{[]string{"-chaos", "1m", "-report", "r"}, "play none"},
+		{[]string{"-chaos", "1m", "-report", "r"}, "apply only to scenarios"},
 		{[]string{"-parallel", "0"}, "-parallel is 0"},
 		{[]string{"-only", "1", "-report", file}, "-report: results can't be written into " + file},
 		{[]string{"-only", "1", "-pictures", filepath.Join(file, "p")}, "-pictures: results can't be written"},
 	} {
-		code, _, errs := said(t, append([]string{"scenarios"}, c.args...)...)
+		code, _, errs := runCommand(t, append([]string{"scenarios"}, c.args...)...)
 		if code != 2 || !strings.Contains(errs, c.want) {
 			t.Errorf("%q ends with %d: %s; want 2 and %q", c.args, code, errs, c.want)
 		}
 	}
-	if code, _, errs := said(t, "conform", "./nosuch", "-report", file); code != 2 || !strings.Contains(errs, "-report: results can't") {
+	if code, _, errs := runCommand(t, "conform", "./nosuch", "-report", file); code != 2 || !strings.Contains(errs, "-report: results can't") {
 		t.Errorf("conform ends with %d: %s", code, errs)
 	}
 }

@@ -12,21 +12,21 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// ending is a way to end runs by hand; done is its word in the output.
-type ending struct{ verb, done, errorPrefix string }
+// endAction is a way to end runs manually. done is its name in the history and in JSON.
+type endAction struct{ verb, done string }
 
 var (
-	stopping = ending{"Stop", "stopped", store.StoppedBy} // those that are held
-	closing  = ending{"Close", "closed", store.ClosedBy}  // those that wait for an instance
+	stopping = endAction{"Stop", "stopped"} // ends runs that hold a lease
+	closing  = endAction{"Close", "closed"} // ends runs that are waiting for a takeover
 )
 
 func stopCommand() *cobra.Command {
 	return endCommand(stopping, &cobra.Command{
 		Use:   "stop JOB …",
-		Short: "Stop the runs of a job that are under way",
-		Long: `Ends the runs of a job that are under way, as interrupted (lease backends). Their runner
-hears of it at its next heartbeat, and cancels the handler's context. Nobody takes such a
-run over; the next slot runs as ever. To keep it from that: anarchon pause.`,
+		Short: "Stop a job's runs in progress",
+		Long: `Ends a job's runs in progress and records them as interrupted (lease backends only). The
+runner notices at its next heartbeat and cancels the handler's context. A stopped run is
+not taken over. The next slot runs as usual; to prevent that, use anarchon pause.`,
 		Example: `  anarchon stop -config path=jobs.db reindex -why "it fills the disk"`,
 	})
 }
@@ -34,23 +34,23 @@ run over; the next slot runs as ever. To keep it from that: anarchon pause.`,
 func closeCommand() *cobra.Command {
 	return endCommand(closing, &cobra.Command{
 		Use:   "close JOB …",
-		Short: "Close unfinished runs of a job that nobody takes over, such as a renamed job's",
-		Long: `Ends the unfinished runs of a job that no instance holds: they crashed or were handed over,
-and wait for an instance that knows the job (lease backends). If there is none, since the
-job was renamed or removed, they would wait for ever.`,
+		Short: "Close unfinished runs that no instance takes over, such as those of a renamed job",
+		Long: `Ends a job's unfinished runs that no instance holds (lease backends only). Such runs
+crashed or were handed over, and wait for an instance that has the job. If the job was
+renamed or removed, they would wait forever.`,
 		Example: `  anarchon close -config path=jobs.db invoices/old-name`,
 	})
 }
 
-func endCommand(how ending, cmd *cobra.Command) *cobra.Command {
+func endCommand(how endAction, cmd *cobra.Command) *cobra.Command {
 	var o operator
-	cmd.Args = o.someJobs
-	cmd.Flags().StringVar(&o.why, "why", "", "the reason, which the history keeps")
+	cmd.Args = o.requireJobs
+	cmd.Flags().StringVar(&o.why, "why", "", "the reason, recorded in the history")
 	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.end(ctx, how, jobs) })
 }
 
-// end ends the runs that it is about, and names the others.
-func (o *operator) end(ctx context.Context, how ending, jobs []string) error {
+// end ends the unfinished runs that the action applies to and warns about the others.
+func (o *operator) end(ctx context.Context, how endAction, jobs []string) error {
 	unfinished, err := overview.Unfinished(ctx, o.store, jobs...)
 	if err != nil {
 		return err
@@ -58,21 +58,21 @@ func (o *operator) end(ctx context.Context, how ending, jobs []string) error {
 	var runs []store.UnfinishedRun
 	var lines []string
 	for _, r := range unfinished {
-		about := fmt.Sprintf("%s, slot %s, attempt %d", plain(r.Job), when(r.Slot, o.loc), r.Attempt)
+		about := fmt.Sprintf("%s, slot %s, attempt %d", sanitize(r.Job), formatTime(r.Slot, o.loc), r.Attempt)
 		switch held := r.Open && r.Left > 0; {
 		case held == (how == stopping):
 			runs = append(runs, r)
-			lines = append(lines, about+" on "+plain(r.Holder))
+			lines = append(lines, about+" on "+sanitize(r.Holder))
 		case !held:
 			o.warn("%s waits for an instance to take it over; to end it: anarchon close", about)
 		default:
-			o.warn("%s is held by %s; to end it: anarchon stop", about, plain(r.Holder))
+			o.warn("%s is held by %s; to end it: anarchon stop", about, sanitize(r.Holder))
 		}
 	}
 	if len(runs) == 0 {
-		return fmt.Errorf("no run of %s is there to %s", jobList(jobs), strings.ToLower(how.verb))
+		return fmt.Errorf("%s has no run to %s", jobList(jobs), strings.ToLower(how.verb))
 	}
-	if err := o.agreed(fmt.Sprintf("%s\n%s?", strings.Join(lines, "\n"), how.verb)); err != nil {
+	if err := o.confirm(fmt.Sprintf("%s\n%s?", strings.Join(lines, "\n"), how.verb)); err != nil {
 		return err
 	}
 	var errs []error
@@ -82,9 +82,9 @@ func (o *operator) end(ctx context.Context, how ending, jobs []string) error {
 	return errors.Join(errs...)
 }
 
-// endRun ends a run as interrupted, unless it ended otherwise meanwhile, and tells so.
-func (o *operator) endRun(ctx context.Context, how ending, r store.UnfinishedRun) error {
-	reason := how.errorPrefix + o.by
+// endRun ends a run as interrupted, unless it has already ended, and prints the result.
+func (o *operator) endRun(ctx context.Context, how endAction, r store.UnfinishedRun) error {
+	reason := how.done + " by " + o.by
 	if o.why != "" {
 		reason += ": " + o.why
 	}
@@ -92,14 +92,14 @@ func (o *operator) endRun(ctx context.Context, how ending, r store.UnfinishedRun
 	text := how.done
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: %w", plain(r.Job), err)
+		return fmt.Errorf("%s: %w", sanitize(r.Job), err)
 	case !ended:
-		text = "it has ended meanwhile, or was taken over; see anarchon runs"
+		text = "the run has already ended or was taken over; see anarchon runs"
 	case how == stopping:
-		text += "; " + plain(r.Holder) + " hears of it at its next heartbeat"
+		text += "; " + sanitize(r.Holder) + " will notice at its next heartbeat"
 	}
-	return o.tell(fmt.Sprintf("%s, slot %s: %s", plain(r.Job), when(r.Slot, o.loc), text), how.done, struct {
+	return o.printResult(fmt.Sprintf("%s, slot %s: %s", sanitize(r.Job), formatTime(r.Slot, o.loc), text), how.done, struct {
 		overview.UnfinishedJSON
-		Ended bool `json:"ended"` // false: it had ended by itself, or was taken over
+		Ended bool `json:"ended"` // false if the run had already ended or was taken over
 	}{overview.JSONOfUnfinished(r), ended})
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// storeFlags are those of the commands that open a store.
+// storeFlags are the flags of the commands that open a store.
 type storeFlags struct {
 	plugin string
 	config cli.Config
@@ -26,38 +26,38 @@ type storeFlags struct {
 }
 
 func (s *storeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin: a name, or a path, also of a service that carries its plugin")
+	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin's name or path, or the path of a service that embeds its plugin")
 	s.addOptions(cmd)
 }
 
-// addOptions is add for a command whose argument is the plugin.
+// addOptions is like add but omits -plugin, for commands that take the plugin as an argument.
 func (s *storeFlags) addOptions(cmd *cobra.Command) {
 	s.config.Add(cmd)
-	cmd.Flags().StringArrayVar(&s.env, "env", nil, "pass a variable on to the plugin, `NAME` or NAME=value, such as the one by which a service chooses its backend; repeatable")
+	cmd.Flags().StringArrayVar(&s.env, "env", nil, "pass an environment variable to the plugin, `NAME` or NAME=value, such as the one that selects a service's backend; repeatable")
 }
 
-// find finds the plugin, builds it if need be, and asks it what it is.
-func (s *storeFlags) find(ctx context.Context) (p inspected, err error) {
+// find locates the plugin, builds it if necessary, and reads its metadata.
+func (s *storeFlags) find(ctx context.Context) (p inspectedPlugin, err error) {
 	if p.Path, err = cli.Plugin(ctx, s.plugin); err != nil {
 		return p, err
 	}
 	p.Config, p.Env = s.config.Values(), s.env
 	p.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	p.found, err = storekit.Inspect(ctx, p.Plugin)
+	p.info, err = storekit.Inspect(ctx, p.Plugin)
 	return p, err
 }
 
-// open opens the store, and makes none.
-func (s *storeFlags) open(ctx context.Context) (*opened, error) {
+// open opens an existing store without creating one.
+func (s *storeFlags) open(ctx context.Context) (*openedStore, error) {
 	p, err := s.find(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return p.look(ctx)
+	return p.openExisting(ctx)
 }
 
-// openReadOnly is open for commands that only read; see [inspected.openReadOnly].
-func (s *storeFlags) openReadOnly(ctx context.Context) (*opened, error) {
+// openReadOnly is open for commands that only read; see [inspectedPlugin.openReadOnly].
+func (s *storeFlags) openReadOnly(ctx context.Context) (*openedStore, error) {
 	p, err := s.find(ctx)
 	if err != nil {
 		return nil, err
@@ -65,25 +65,25 @@ func (s *storeFlags) openReadOnly(ctx context.Context) (*opened, error) {
 	return p.openReadOnly(ctx)
 }
 
-// inspected is a plugin with its configuration, and what it says of itself.
-type inspected struct {
+// inspectedPlugin is a configured plugin together with its metadata.
+type inspectedPlugin struct {
 	storekit.Plugin
-	found storekit.Inspection
+	info storekit.Inspection
 }
 
-func (p inspected) has(option string) bool {
-	return slices.ContainsFunc(p.found.Options, func(o storekit.Option) bool { return o.Name == option })
+func (p inspectedPlugin) has(option string) bool {
+	return slices.ContainsFunc(p.info.Options, func(o storekit.Option) bool { return o.Name == option })
 }
 
-// leaves tells if the plugin has an option that the configuration leaves out.
-func (p inspected) leaves(option string) bool { return p.has(option) && p.Config[option] == nil }
+// isUnset reports whether the plugin has the option and the configuration does not set it.
+func (p inspectedPlugin) isUnset(option string) bool { return p.has(option) && p.Config[option] == nil }
 
-// value is that of an option, as given or by default.
-func (p inspected) value(option string) string {
+// value returns an option's configured value, or its default.
+func (p inspectedPlugin) value(option string) string {
 	if v, given := p.Config[option]; given {
 		return fmt.Sprint(v)
 	}
-	for _, o := range p.found.Options {
+	for _, o := range p.info.Options {
 		if o.Name == option {
 			return o.Default
 		}
@@ -91,29 +91,29 @@ func (p inspected) value(option string) string {
 	return ""
 }
 
-// with returns the plugin with another value of an option.
-func (p inspected) with(option, value string) inspected {
+// with returns a copy of p with the option set to value.
+func (p inspectedPlugin) with(option, value string) inspectedPlugin {
 	p.Config = maps.Collect(maps.All(p.Config))
 	p.Config[option] = value
 	return p
 }
 
-// withDefault is with, where the plugin has the option and the user does not say otherwise.
-func (p inspected) withDefault(option, value string) inspected {
-	if p.leaves(option) {
+// withDefault sets the option if the plugin has it and the user has not set it.
+func (p inspectedPlugin) withDefault(option, value string) inspectedPlugin {
+	if p.isUnset(option) {
 		return p.with(option, value)
 	}
 	return p
 }
 
-// opened is a store that has said what it is.
-type opened struct {
+// openedStore is an open store together with its description.
+type openedStore struct {
 	*storekit.Client
-	plugin inspected
-	about  store.Description
+	plugin inspectedPlugin
+	desc   store.Description
 }
 
-func (p inspected) open(ctx context.Context) (*opened, error) {
+func (p inspectedPlugin) open(ctx context.Context) (*openedStore, error) {
 	client, err := storekit.Open(ctx, p.Plugin)
 	if err != nil {
 		return nil, err
@@ -123,63 +123,67 @@ func (p inspected) open(ctx context.Context) (*opened, error) {
 		client.Close()
 		return nil, err
 	}
-	return &opened{client, p, about}, nil
+	return &openedStore{client, p, about}, nil
 }
 
-// look opens the store, and makes none: a slip in a path must not make a database.
-func (p inspected) look(ctx context.Context) (*opened, error) {
+// openExisting opens the store without creating it, so that a typo in a path does not create a
+// database.
+func (p inspectedPlugin) openExisting(ctx context.Context) (*openedStore, error) {
 	o, err := p.withDefault("create", "false").open(ctx)
-	return o, p.remedy(err, onlyLooks)
+	return o, p.addHint(err, storeMissing)
 }
 
-// openReadOnly is look for commands that only read. A server that no service has used yet
+// openReadOnly is openExisting for commands that only read. A server that no service has used yet
 // opens as an empty store, which [emptystore.Is] recognizes, unless the user set the option
 // create.
-func (p inspected) openReadOnly(ctx context.Context) (*opened, error) {
-	if p.leaves("create") {
+func (p inspectedPlugin) openReadOnly(ctx context.Context) (*openedStore, error) {
+	if p.isUnset("create") {
 		p.Env = append(slices.Clip(p.Env), emptystore.Env+"=1")
 	}
-	return p.look(ctx)
+	return p.openExisting(ctx)
 }
 
 // emptyStoreNote is what commands print about a server that no service has used yet.
 const emptyStoreNote = "The store is empty: no service has used it yet. If one has, check -config for a typo."
 
-// describe opens the store for a moment, and returns what it is.
-func (p inspected) describe(ctx context.Context) (store.Description, error) {
+// describe opens the store, reads its description and closes it.
+func (p inspectedPlugin) describe(ctx context.Context) (store.Description, error) {
 	o, err := p.open(ctx)
 	if err != nil {
 		return store.Description{}, err
 	}
 	defer o.Close()
-	return o.about, nil
+	return o.desc, nil
 }
 
-// What commands say of a store that is not there.
+// Hints for a store that does not exist.
 const (
-	onlyLooks     = "there is no store there, and this command makes none"
+	storeMissing  = "the store does not exist, and this command does not create one"
 	doesNotCreate = "this command does not create a store; add -config create=true"
 )
 
-// remedy adds to why a plugin did not open its store what to change on the command line: the
-// required options that it lacks, and what to know, in the words given, of a store that
-// create=false forbids to make, if the command said so and not the user.
-func (p inspected) remedy(err error, noStore string) error {
+// addHint extends an error from opening the store with what to change on the command line. It lists
+// the missing required options, or appends noStore if the store does not exist and create=false
+// came from the command and not from the user.
+func (p inspectedPlugin) addHint(err error, noStore string) error {
 	placeholders := map[string]string{"path": "FILE", "url": "URL"}
 	var lacking []string
-	for _, o := range p.found.Options {
-		if o.Required && p.leaves(o.Name) {
+	for _, o := range p.info.Options {
+		if o.Required && p.isUnset(o.Name) {
 			lacking = append(lacking, "-config "+o.Name+"="+cmp.Or(placeholders[o.Name], "…"))
 		}
 	}
 	switch {
 	case err != nil && len(lacking) > 0:
 		return fmt.Errorf("%w\ngive %s", err, strings.Join(lacking, " "))
-	case p.leaves("create") && isNotThere(err):
+	case p.isUnset("create") && isMissingStore(err):
 		return fmt.Errorf("%w\n%s", err, noStore)
 	}
 	return err
 }
 
-// isNotThere tells that a store was not opened since it is not there and create=false.
-func isNotThere(err error) bool { return err != nil && strings.Contains(err.Error(), "create=false") }
+// isMissingStore reports whether err means that the store does not exist and create=false prevented
+// its creation.
+func isMissingStore(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "create=false")
+}

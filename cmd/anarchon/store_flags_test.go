@@ -14,9 +14,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// filled is a database in which the job "n" has ran twice, once with a nasty error,
-// and once more without an end; its lease is as long as said.
-func filled(t *testing.T, lease time.Duration) (plugin, path string) {
+// populatedStore creates a database in which the job "n" has two finished runs, one of them with an
+// error that needs escaping, and one unfinished run with the given lease.
+func populatedStore(t *testing.T, lease time.Duration) (plugin, path string) {
 	t.Helper()
 	plugin, err := sqlitePlugin()
 	if err != nil {
@@ -48,20 +48,20 @@ func filled(t *testing.T, lease time.Duration) (plugin, path string) {
 	return plugin, path
 }
 
-// said runs a command as main does, and returns its exit code and both outputs.
-func said(t *testing.T, args ...string) (code int, out, errs string) {
+// runCommand runs a command as main does, and returns its exit code and both outputs.
+func runCommand(t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
-	return saidUntil(t.Context(), t, args...)
+	return runCommandContext(t.Context(), t, args...)
 }
 
-func saidUntil(ctx context.Context, t *testing.T, args ...string) (code int, out, errs string) {
+func runCommandContext(ctx context.Context, t *testing.T, args ...string) (code int, out, errs string) {
 	t.Helper()
 	var o, e bytes.Buffer
 	code = cli.Run(ctx, rootCommand(), args, &o, &e)
 	return code, o.String(), e.String()
 }
 
-// lineWriter keeps lines and tells of each.
+// lineWriter records output and calls a function on each write.
 type lineWriter struct {
 	lines []string
 	each  func(line string, n int)
@@ -73,26 +73,25 @@ func (w *lineWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// TestLookingMakesNothing: a slip in a path makes no database, and whoever meant no slip
-// is told that the command makes none, or how it does.
-func TestLookingMakesNothing(t *testing.T) {
+// A typo in a path does not create a database, and the error says so or explains how to create one.
+func TestCommandsDoNotCreateStore(t *testing.T) {
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for command, remedy := range map[string]string{
-		"runs -plugin": onlyLooks, "doctor -plugin": onlyLooks, "plugin info": onlyLooks, "certify -plugin": doesNotCreate,
+		"runs -plugin": storeMissing, "doctor -plugin": storeMissing, "plugin info": storeMissing, "certify -plugin": doesNotCreate,
 	} {
 		path := filepath.Join(t.TempDir(), "slip.db")
 		args := append(strings.Fields(command), plugin, "-config", "path="+path)
-		code, _, errs := said(t, args...)
+		code, _, errs := runCommand(t, args...)
 		if code != cli.ExitFailed || !strings.Contains(errs, "there is no such file") || !strings.HasSuffix(errs, "\n"+remedy+"\n") {
 			t.Errorf("%s: exit code %d, %s", command, code, errs)
 		}
-		if strings.Contains(errs, "all that is written") {
-			t.Errorf("%s says where it writes, and writes nothing: %s", command, errs)
+		if strings.Contains(errs, "certify writes") {
+			t.Errorf("%s announced its namespaces although it could not open the store: %s", command, errs)
 		}
-		if code, _, errs = said(t, append(args, "-config", "create=false")...); code != cli.ExitFailed || strings.Contains(errs, remedy) {
+		if code, _, errs = runCommand(t, append(args, "-config", "create=false")...); code != cli.ExitFailed || strings.Contains(errs, remedy) {
 			t.Errorf("%s, create=false by the user: exit code %d, %s", command, code, errs)
 		}
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
@@ -101,21 +100,21 @@ func TestLookingMakesNothing(t *testing.T) {
 	}
 }
 
-// TestLackingOption: a required option that is not given is asked for as one types it.
-func TestLackingOption(t *testing.T) {
+// The error for a missing required option shows the flag to add.
+func TestMissingOptionHint(t *testing.T) {
 	plugin, err := sqlitePlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, command := range []string{"runs -plugin", "doctor -plugin", "certify -plugin", "plugin info -config busyTimeout=1s"} {
-		code, _, errs := said(t, append(strings.Fields(command), plugin)...)
+		code, _, errs := runCommand(t, append(strings.Fields(command), plugin)...)
 		if code != cli.ExitUsage || !strings.Contains(errs, `option "path" is required`) || !strings.HasSuffix(errs, "\ngive -config path=FILE\n") {
 			t.Errorf("%s: exit code %d, %s", command, code, errs)
 		}
 	}
 }
 
-// TestServiceChoosesBackend: a service gets the variables that -env names, and no others.
+// A service that embeds its plugin receives only the variables that -env names.
 func TestServiceChoosesBackend(t *testing.T) {
 	service, err := os.Executable()
 	if err != nil {
@@ -123,11 +122,11 @@ func TestServiceChoosesBackend(t *testing.T) {
 	}
 	t.Setenv(envBackend, "inherited")
 	for flags, want := range map[string]string{"": "sqlite ", "-env " + envBackend: "inherited ", "-env " + envBackend + "=given": "given "} {
-		if _, out, errs := said(t, append([]string{"plugin", "info", service}, strings.Fields(flags)...)...); !strings.HasPrefix(out, want) {
+		if _, out, errs := runCommand(t, append([]string{"plugin", "info", service}, strings.Fields(flags)...)...); !strings.HasPrefix(out, want) {
 			t.Errorf("%q: want the plugin %s\n%s%s", flags, want, out, errs)
 		}
 	}
-	if _, _, errs := said(t, "runs", "-plugin", service, "-env", envBackend, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "jobs.db")); errs != "" {
+	if _, _, errs := runCommand(t, "runs", "-plugin", service, "-env", envBackend, "-config", "create=true", "-config", "path="+filepath.Join(t.TempDir(), "jobs.db")); errs != "" {
 		t.Errorf("runs: %s", errs)
 	}
 }

@@ -20,14 +20,15 @@ func triggerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "trigger JOB",
 		Short: "Run a job now, on one of its instances",
-		Long: `Begins a run of a job for the slot "now", and hands it over: an instance that has the job
-takes it within 10 s, one of version 0.1 within a lease. It needs a lease backend. The command ends when
-the run was taken; if none takes it, it closes the run and fails.
+		Long: `Creates a run of the job for the current time and hands it over to the instances (lease
+backends only). An instance that has the job takes the run within 10 s, or within one
+lease if it runs version 0.1. The command exits when the run has been taken. If no
+instance takes it, the command closes the run and fails.
 
-The run is one like others: where a run of the job is held, it is refused, and overlap skips
-slots that fall due meanwhile. It passes a pause, which stands on.`,
+Overlap rules apply as usual: the run is refused while another is in progress, and slots
+that fall due during it are skipped. It runs even if the job is paused; the pause remains.`,
 		Example: `  anarchon trigger -config path=jobs.db invoices/nightly`,
-		Args:    cobra.MatchAll(o.someJobs, cli.One("name one job")),
+		Args:    cobra.MatchAll(o.requireJobs, cli.One("name one job")),
 	}
 	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.trigger(ctx, jobs[0]) })
 }
@@ -37,39 +38,39 @@ func (o *operator) trigger(ctx context.Context, job string) error {
 	if err != nil {
 		return err
 	}
-	asked := time.Now()
+	readAt := time.Now()
 	if !state.Granted {
-		if err := o.doubt(ctx, []string{job}); err != nil {
+		if err := o.warnUnknownJobs(ctx, []string{job}); err != nil {
 			return err
 		}
 	}
-	if err := o.agreed(o.question(job, &state, now)); err != nil {
+	if err := o.confirm(o.triggerPrompt(job, &state, now)); err != nil {
 		return err
 	}
-	req := state.ByHand(job, now+time.Since(asked).Milliseconds(), 0, o.by)
+	req := state.ByHand(job, now+time.Since(readAt).Milliseconds(), 0, o.by)
 	ans, err := overview.HandOver(ctx, o.store, req)
 	var older *overview.OlderSlot
 	switch {
 	case errors.As(err, &older) && older.Planned:
-		return fmt.Errorf("the planned slot %s of %s is due, and goes first; ask again in a moment", when(older.Slot, o.loc), plain(job))
+		return fmt.Errorf("the scheduled slot %s of %s is due and must run first; try again in a moment", formatTime(older.Slot, o.loc), sanitize(job))
 	case older != nil:
-		return fmt.Errorf("the run of %s of slot %s waits for an instance to take it over, and goes first; to end it: anarchon close", plain(job), when(older.Slot, o.loc))
+		return fmt.Errorf("the run of %s for slot %s is waiting for a takeover and must run first; to end it: anarchon close", sanitize(job), formatTime(older.Slot, o.loc))
 	case err != nil:
 		return err
-	case ans.Paused: // by a plugin of version 0.1, which does not know runs by hand
-		return fmt.Errorf("%s is %s, and this version of the plugin can't pass a pause; end it first: anarchon resume", plain(job), plain(ans.Holder))
+	case ans.Paused: // plugins of version 0.1 do not support manual runs
+		return fmt.Errorf("%s is %s, and this version of the plugin cannot trigger a paused job; resume it first: anarchon resume", sanitize(job), sanitize(ans.Holder))
 	case ans.Verdict == store.VerdictOverlap:
-		return fmt.Errorf("%s runs already: %s holds its slot %s, with %s of its lease left; wait, or stop it: anarchon stop", plain(job), plain(ans.Holder), when(ans.Slot, o.loc), tenths(ans.Left))
+		return fmt.Errorf("%s is already running: %s holds slot %s, with %s of its lease left; wait, or stop it: anarchon stop", sanitize(job), sanitize(ans.Holder), formatTime(ans.Slot, o.loc), tenths(ans.Left))
 	case ans.Verdict != store.VerdictWon:
-		return fmt.Errorf("the store refused a run of %s: %v", plain(job), ans.Verdict)
+		return fmt.Errorf("the store refused a run of %s: %v", sanitize(job), ans.Verdict)
 	}
-	patience := max(time.Minute, req.Lease+store.LateTolerance)
-	o.warn("the run is handed over; waiting for an instance to take it, at most %s", store.FormatDuration(patience))
-	run, err := o.taken(ctx, store.UnfinishedRun{Job: job, Slot: req.Slot, Attempt: ans.Attempt}, patience)
+	timeout := max(time.Minute, req.Lease+store.LateTolerance)
+	o.warn("the run is handed over; waiting for an instance to take it, at most %s", store.FormatDuration(timeout))
+	run, err := o.awaitTakeover(ctx, store.UnfinishedRun{Job: job, Slot: req.Slot, Attempt: ans.Attempt}, timeout)
 	if err != nil {
 		return err
 	}
-	return o.tell(fmt.Sprintf("%s, slot %s: taken by %s", plain(job), when(run.Slot, o.loc), plain(run.Holder)), "triggered", struct {
+	return o.printResult(fmt.Sprintf("%s, slot %s: taken by %s", sanitize(job), formatTime(run.Slot, o.loc), sanitize(run.Holder)), "triggered", struct {
 		Job      string    `json:"job"`
 		Slot     time.Time `json:"slot"`
 		Attempt  int       `json:"attempt"`
@@ -77,45 +78,46 @@ func (o *operator) trigger(ctx context.Context, job string) error {
 	}{job, store.Time(run.Slot), run.Attempt, run.Holder})
 }
 
-// question says what the run changes, and what it leaves as it is.
-func (o *operator) question(job string, state *store.JobState, now int64) string {
+// triggerPrompt returns the confirmation prompt, which points out that the schedule and any pause
+// are unaffected.
+func (o *operator) triggerPrompt(job string, state *store.JobState, now int64) string {
 	text := ""
 	if schedule := overview.Schedule(state.Schedule); schedule != nil {
 		if next := schedule.Next(store.Time(now)); !next.IsZero() {
-			text = fmt.Sprintf("Its next slot is %s, and stays.\n", when(next.UnixMilli(), o.loc))
+			text = fmt.Sprintf("The next scheduled run, at %s, is not affected.\n", formatTime(next.UnixMilli(), o.loc))
 		}
 	}
 	if state.Pause.Stands(now) {
-		text += fmt.Sprintf("It is %s, and stays so after this run.\n", pauseText(state.Pause, o.loc))
+		text += fmt.Sprintf("The job is %s and stays paused after this run.\n", pauseText(state.Pause, o.loc))
 	}
 	return fmt.Sprintf("%sRun %s now?", text, cell(job, 60))
 }
 
-// taken waits until an instance has taken the run over, and returns its attempt. If none
-// does, the run is closed.
-func (o *operator) taken(ctx context.Context, run store.UnfinishedRun, patience time.Duration) (store.UnfinishedRun, error) {
-	for end := time.Now().Add(patience); ; {
-		now, err := o.look(ctx, run)
+// awaitTakeover waits until an instance has taken the run over and returns the new attempt. After
+// timeout it closes the run.
+func (o *operator) awaitTakeover(ctx context.Context, run store.UnfinishedRun, timeout time.Duration) (store.UnfinishedRun, error) {
+	for end := time.Now().Add(timeout); ; {
+		now, err := o.latestAttempt(ctx, run)
 		switch {
 		case ctx.Err() != nil:
-			return now, errors.New("nobody has taken the run yet, and an instance still may; to end it: anarchon close")
+			return now, errors.New("no instance has taken the run yet, but one still may; to end it: anarchon close")
 		case err == nil && (now.Attempt > run.Attempt):
 			return now, nil
 		case err == nil && now.Attempt == 0:
-			return now, errors.New("the run was closed before an instance took it: a newer slot of the job ran, or somebody closed it")
+			return now, errors.New("the run was closed before an instance took it, either manually or because a newer slot of the job ran")
 		case time.Now().After(end):
-			if _, err := store.EndRun(ctx, o.store, run, o.by, store.ClosedBy+o.by+": no instance took it"); err != nil {
-				return now, fmt.Errorf("nobody took the run, and it could not be closed: %w", err)
+			if _, err := store.EndRun(ctx, o.store, run, o.by, closing.done+" by "+o.by+": no instance took it"); err != nil {
+				return now, fmt.Errorf("no instance took the run, and closing it failed: %w", err)
 			}
-			return now, fmt.Errorf("no instance took the run within %s, so it was closed: is one alive that has the job %s, with a place to run it?", store.FormatDuration(patience), plain(run.Job))
+			return now, fmt.Errorf("no instance took the run within %s, so it was closed; check that an instance with the job %s is running and has free capacity", store.FormatDuration(timeout), sanitize(run.Job))
 		}
-		_ = wait.For(ctx, 500*time.Millisecond) // the next round sees that it was stopped
+		_ = wait.For(ctx, 500*time.Millisecond) // the next iteration handles cancellation
 	}
 }
 
-// look finds the last attempt of a run, also if it has ended. Attempt is 0 if the run ended
-// without another one.
-func (o *operator) look(ctx context.Context, run store.UnfinishedRun) (store.UnfinishedRun, error) {
+// latestAttempt returns the latest attempt of a run, even if it has ended. Attempt is 0 if the run
+// ended without being taken over.
+func (o *operator) latestAttempt(ctx context.Context, run store.UnfinishedRun) (store.UnfinishedRun, error) {
 	ans, err := o.store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{run.Job}})
 	if err != nil {
 		return run, err

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// instance starts an instance with the job "n", whose schedule is far from due.
+// instance starts an instance with the job "n", which is not due during the test.
 func instance(t *testing.T, s store.Store, h core.Handler) {
 	t.Helper()
 	sched, err := core.New(s, core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
@@ -40,8 +40,8 @@ func instance(t *testing.T, s store.Store, h core.Handler) {
 	})
 }
 
-// kim is an operator of a store, who is answered in out and errs.
-func kim(t *testing.T, s store.Store) (o *operator, out, errs *strings.Builder) {
+// newTestOperator returns an operator named kim who writes to out and errs.
+func newTestOperator(t *testing.T, s store.Store) (o *operator, out, errs *strings.Builder) {
 	cmd, out, errs := &cobra.Command{}, &strings.Builder{}, &strings.Builder{}
 	cmd.SetContext(t.Context())
 	cmd.SetIn(strings.NewReader(""))
@@ -50,8 +50,8 @@ func kim(t *testing.T, s store.Store) (o *operator, out, errs *strings.Builder) 
 	return &operator{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
 }
 
-// TestTriggerAndStop: an instance takes a run by hand, also of a paused job, which stays
-// paused; meanwhile no other begins; and to stop it cancels its handler's context.
+// An instance takes a manual run even if the job is paused, and the job stays paused. No second run
+// starts meanwhile, and stop cancels the handler's context.
 func TestTriggerAndStop(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	began, cause := make(chan core.Run, 10), make(chan error, 10)
@@ -64,9 +64,9 @@ func TestTriggerAndStop(t *testing.T) {
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	o, out, errs := kim(t, s)
+	o, out, errs := newTestOperator(t, s)
 	if err := o.trigger(t.Context(), "n"); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
-		!strings.HasPrefix(errs.String(), "anarchon: the store never saw a run of n; is that right?\nanarchon: the run is handed over") {
+		!strings.HasPrefix(errs.String(), "anarchon: the store has no record of a run of n; is that right?\nanarchon: the run is handed over") {
 		t.Fatalf("%v, %s%s", err, out, errs)
 	}
 	if run := <-began; run.Attempt != 2 {
@@ -75,9 +75,9 @@ func TestTriggerAndStop(t *testing.T) {
 	if err := o.trigger(t.Context(), "n"); err == nil || !strings.Contains(err.Error(), "n runs already: host-a holds its slot") {
 		t.Errorf("a second one: %v", err)
 	}
-	o, out, errs = kim(t, s)
+	o, out, errs = newTestOperator(t, s)
 	o.why = "too slow"
-	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || untimed(out.String()) != "n, slot T: stopped; host-a hears of it at its next heartbeat\n" {
+	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || untimed(out.String()) != "n, slot T: stopped; host-a will notice at its next heartbeat\n" {
 		t.Errorf("%v, %s%s", err, out, errs)
 	}
 	if err := <-cause; !errors.Is(err, core.ErrLost) {
@@ -92,9 +92,8 @@ func TestTriggerAndStop(t *testing.T) {
 	}
 }
 
-// TestTriggerForNobody: a run that no instance takes is closed, and the job's settings are
-// what they were.
-func TestTriggerForNobody(t *testing.T) {
+// A run that no instance takes is closed, and the job's settings are unchanged.
+func TestTriggerWithoutInstances(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	req := due("n")
 	req.Slot -= 1000
@@ -110,12 +109,12 @@ func TestTriggerForNobody(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, _ := kim(t, s)
-	run, err := begin(t, s, "n")
+	o, _, _ := newTestOperator(t, s)
+	run, err := handOverRun(t, s, "n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := o.taken(t.Context(), run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed: is one alive that has the job n") {
+	if _, err := o.awaitTakeover(t.Context(), run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed: is one alive that has the job n") {
 		t.Error(err)
 	}
 	after, _, err := overview.State(t.Context(), s, "n")
@@ -128,13 +127,13 @@ func TestTriggerForNobody(t *testing.T) {
 	}
 }
 
-// begin hands a run over as trigger does.
-func begin(t *testing.T, s store.Store, job string) (store.UnfinishedRun, error) {
+// handOverRun hands a run over as trigger does.
+func handOverRun(t *testing.T, s store.Store, job string) (store.UnfinishedRun, error) {
 	state, now, err := overview.State(t.Context(), s, job)
 	if err != nil {
 		return store.UnfinishedRun{}, err
 	}
-	now-- // whoever asks at once asks for another slot
+	now-- // so that an immediately following trigger uses a different slot
 	ans, err := s.Claim(t.Context(), state.ByHand(job, now, 0, "kim"))
 	if err != nil {
 		return store.UnfinishedRun{}, err
@@ -143,8 +142,8 @@ func begin(t *testing.T, s store.Store, job string) (store.UnfinishedRun, error)
 	return store.UnfinishedRun{Job: job, Slot: now, Attempt: ans.Attempt}, err
 }
 
-// TestCloseKeepsHistory: a plugin of the first release does not tell how long a job's history
-// is, and closing a run cuts none of it.
+// A plugin of the first release does not report a job's history size. Closing a run must not
+// truncate the history.
 func TestCloseKeepsHistory(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	const runs = 150
@@ -164,7 +163,7 @@ func TestCloseKeepsHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	o, _, _ := kim(t, firstRelease{s})
+	o, _, _ := newTestOperator(t, firstRelease{s})
 	if err := o.end(t.Context(), closing, []string{"n"}); err != nil {
 		t.Fatal(err)
 	}
@@ -173,64 +172,64 @@ func TestCloseKeepsHistory(t *testing.T) {
 	}
 }
 
-// TestClose: what waits for an instance is closed, also where it was handed over, is the
-// job of nobody and paused; then the next run by hand may begin.
+// The close command ends waiting runs, even a handed-over run of a paused job that no instance has.
+// The next manual run can then start.
 func TestClose(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
-	if _, err := begin(t, s, "old"); err != nil {
+	if _, err := handOverRun(t, s, "old"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "old", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
-	o, _, _ := kim(t, s)
-	if err := o.trigger(t.Context(), "old"); err == nil || !strings.Contains(err.Error(), "waits for an instance to take it over, and goes first; to end it: anarchon close") {
+	o, _, _ := newTestOperator(t, s)
+	if err := o.trigger(t.Context(), "old"); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
 		t.Errorf("before: %v", err)
 	}
-	o, _, errs := kim(t, s)
+	o, _, errs := newTestOperator(t, s)
 	if err := o.end(t.Context(), stopping, []string{"old"}); err == nil || err.Error() != "no run of old is there to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
 		t.Errorf("stop: %v, %s", err, errs)
 	}
-	o, out, _ := kim(t, s)
+	o, out, _ := newTestOperator(t, s)
 	if err := o.end(t.Context(), closing, []string{"old"}); err != nil || untimed(out.String()) != "old, slot T: closed\n" {
 		t.Errorf("%v, %s", err, out)
 	}
-	if _, err := begin(t, s, "old"); err != nil {
+	if _, err := handOverRun(t, s, "old"); err != nil {
 		t.Errorf("after: %v", err)
 	}
 }
 
-// TestTriggerAndClose: a run that somebody closes while its trigger waits was not taken.
+// A run that is closed while trigger waits does not count as taken.
 func TestTriggerAndClose(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
-	run, err := begin(t, s, "old")
+	run, err := handOverRun(t, s, "old")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, _ := kim(t, s)
+	o, _, _ := newTestOperator(t, s)
 	if err := o.end(t.Context(), closing, []string{"old"}); err != nil {
 		t.Fatal(err)
 	}
 	o.by = "lee"
-	if run, err := o.taken(t.Context(), run, time.Minute); err == nil || !strings.Contains(err.Error(), "somebody closed it") {
+	if run, err := o.awaitTakeover(t.Context(), run, time.Minute); err == nil || !strings.Contains(err.Error(), "closed before an instance took it") {
 		t.Errorf("%+v, %v", run, err)
 	}
 }
 
-// TestStopOnSQLite: the commands, as they are typed.
+// TestStopOnSQLite runs the commands through the command line.
 func TestStopOnSQLite(t *testing.T) {
-	plugin, path := filled(t, time.Minute) // the job n runs
+	plugin, path := populatedStore(t, time.Minute) // the job n runs
 	const held = `"host\x1b[31m"`
-	play(t, plugin, path, []step{
+	runSteps(t, plugin, path, []step{
 		{`close n`, 1, "", "anarchon: n, slot T, attempt 1 is held by " + held + "; to end it: anarchon stop\nanarchon: no run of n is there to close\n"},
-		{`stop n -by kim`, 0, "n, slot T: stopped; " + held + " hears of it at its next heartbeat\n", ""},
+		{`stop n -by kim`, 0, "n, slot T: stopped; " + held + " will notice at its next heartbeat\n", ""},
 		{`stop n`, 1, "", "anarchon: no run of n is there to stop\n"},
 		{`stop`, 2, "", "anarchon: name a job; see: anarchon stop --help\n"},
 		{`trigger a b`, 2, "", "anarchon: 2 arguments; name one job\n"},
 	})
 }
 
-// lossy loses the answers to finishes, as often as said.
+// lossy is a store that loses a given number of Finish responses.
 type lossy struct {
 	store.Store
 	lose int
@@ -244,14 +243,13 @@ func (l *lossy) Finish(ctx context.Context, req store.FinishRequest) (store.Fini
 	return ans, err
 }
 
-// TestStopUnheard: an answer that is lost is asked for again, and is not taken for a run
-// that ended otherwise.
-func TestStopUnheard(t *testing.T) {
+// A lost response is retried and is not mistaken for a run that had already ended.
+func TestStopRetriesLostResponse(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	if ans, err := s.Claim(t.Context(), due("n")); err != nil || ans.Verdict != store.VerdictWon {
 		t.Fatal(ans, err)
 	}
-	o, out, _ := kim(t, &lossy{s, 2})
+	o, out, _ := newTestOperator(t, &lossy{s, 2})
 	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || !strings.Contains(out.String(), "stopped") {
 		t.Errorf("%v, %s", err, out)
 	}

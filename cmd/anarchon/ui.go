@@ -26,17 +26,17 @@ func uiCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ui",
 		Short: "Show the jobs of a store in the browser",
-		Long: `Serves the status page of a store on this machine alone, until Ctrl-C: what runs, what is
-next, what became of each planned slot. It only looks, unless -change lets it run, pause and
-stop jobs: then whoever can open a connection on this machine can do that in your name.
+		Long: `Serves a store's status page on 127.0.0.1 until Ctrl-C. The page shows running jobs,
+upcoming runs and the outcome of each scheduled slot. It is read-only by default. With
+-change, anyone who can connect from this machine can run, pause and stop jobs in your name.
 
-For a store that only another machine reaches, run it there, and forward the port:
-ssh -L 8080:127.0.0.1:8080 HOST. A service can have the page beside its own: see package status.`,
+If only another machine can reach the store, run the command there and forward the port:
+ssh -L 8080:127.0.0.1:8080 HOST. A service can also serve the page itself: see package status.`,
 		Example: `  anarchon ui -config path=jobs.db
   anarchon ui -plugin postgres -config url=@/run/secrets/db -port 9000 -change`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			name, err := whoAsks(by)
+			name, err := operatorName(by)
 			if err != nil {
 				return err
 			}
@@ -49,37 +49,37 @@ ssh -L 8080:127.0.0.1:8080 HOST. A service can have the page beside its own: see
 				return err
 			}
 			defer plugin.Close()
-			s, err := core.New(plugin.Client, core.Options{}) // it has no jobs, and does not run: it looks, and changes marks in the store
+			s, err := core.New(plugin.Client, core.Options{}) // has no jobs and is never run; the page only uses it to access the store
 			if err != nil {
 				return err
 			}
-			page := status.New(s, status.Options{Title: plugin.about.Product, Visitor: func(*http.Request) status.Visitor { return visitor }})
+			page := status.New(s, status.Options{Title: plugin.desc.Product, Visitor: func(*http.Request) status.Visitor { return visitor }})
 			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
 			if err != nil {
-				return fmt.Errorf("%w; choose another port: -port, 0 for any that is free", err)
+				return fmt.Errorf("%w; choose another port with -port, or -port 0 for any free port", err)
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "http://%s/ shows the jobs, until Ctrl-C\n", l.Addr())
-			return serve(cmd.Context(), l, onlyHere(page))
+			return serve(cmd.Context(), l, loopbackOnly(page))
 		},
 	}
 	where.add(cmd)
 	f := cmd.Flags()
-	f.Uint16Var(&port, "port", 8080, "where to serve on 127.0.0.1; 0: any free port")
+	f.Uint16Var(&port, "port", 8080, "the port to listen on at 127.0.0.1; 0 picks a free port")
 	f.BoolVar(&change, "change", false, "let the page run, pause and stop jobs")
-	f.StringVar(&by, "by", "", "who changes something, as the store shall remember it; default: user@host")
+	f.StringVar(&by, "by", "", "the name recorded in the store with each change; default: user@host")
 	return cmd
 }
 
-// onlyHere refuses requests for another host: a page on the internet may let its own name
-// point to this machine, and read what the browser gets from here.
-func onlyHere(page http.Handler) http.Handler {
+// loopbackOnly rejects requests whose Host is not a loopback address. This prevents DNS rebinding,
+// in which a website points its own name at this machine to read the page.
+func loopbackOnly(page http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := r.Host
 		if h, _, err := net.SplitHostPort(host); err == nil {
 			host = h
 		}
 		if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
-			http.Error(w, fmt.Sprintf("This page is for this machine alone, and not for the host %q. Open it as http://127.0.0.1", host), http.StatusMisdirectedRequest)
+			http.Error(w, fmt.Sprintf("This page is served only to this machine, not for the host %q. Open it at http://127.0.0.1", host), http.StatusMisdirectedRequest)
 			return
 		}
 		if r.URL.Path != "/" {

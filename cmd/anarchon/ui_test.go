@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// TestUI: the page shows a store to this machine alone, and changes it only if asked to.
+// The page is served only to this machine and is read-only without -change.
 func TestUI(t *testing.T) {
-	plugin, path := filled(t, time.Minute)
+	plugin, path := populatedStore(t, time.Minute)
 	for _, change := range []bool{false, true} {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

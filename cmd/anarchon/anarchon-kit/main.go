@@ -1,5 +1,5 @@
-// Command anarchon-kit is the part of anarchon that judges plugins and sets databases up.
-// anarchon starts it for the commands conform and scenarios.
+// Command anarchon-kit implements the commands conform and scenarios, which test plugins. The
+// anarchon command starts it for them. It also includes the command store setup.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 func main() {
 	root := &cobra.Command{
 		Use:     "anarchon",
-		Long:    "anarchon-kit is the part of anarchon that judges plugins and sets databases up.",
+		Long:    "anarchon-kit is the part of anarchon that tests plugins and sets up databases.",
 		Version: version.String(),
 	}
 	root.AddCommand(setup.Command())

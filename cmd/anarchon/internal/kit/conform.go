@@ -24,7 +24,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/tail"
 )
 
-// conformOptions say what is judged, and how.
+// conformOptions are the argument and flags of the conform command.
 type conformOptions struct {
 	path    string
 	variant string
@@ -39,23 +39,23 @@ func conformCommand() *cobra.Command {
 	var o conformOptions
 	cmd := &cobra.Command{
 		Use:   "conform PLUGIN",
-		Short: "Judge a plugin: does it keep the protocol's promises?",
-		Long: `Runs the conformance suite on a plugin: a directory with a Go main package, which is
-built first, a built plugin in any language, or a name, such as sqlite. The
-conformance.yaml beside it says in which variants it is judged and which servers they
-need; -config replaces options, and with a server's address no container is started.
+		Short: "Check that a plugin conforms to the protocol",
+		Long: `Runs the conformance suite on a plugin. PLUGIN is a directory with a Go main package
+(which is built first), an executable in any language, or a name such as sqlite. The
+conformance.yaml next to the plugin defines its variants and the servers they need.
+-config overrides options; if it gives a server's address, no container is started.
 
-It is the same suite as go test ./conformance -plugin=PLUGIN, without Go.
+This is the same suite as go test ./conformance -plugin=PLUGIN, but does not need Go.
 
-Exit code 0: no fault was found (with -run, among the selected checks: the verdict then
-says PARTIAL); 1: the plugin does not conform, or could not be judged.`,
+Exit codes: 0 if no check failed (with -run, the verdict is PARTIAL and covers only the
+selected checks); 1 if the plugin does not conform or could not be tested.`,
 		Example: `  anarchon conform ./mybackend
   anarchon conform ./mybackend -report report -run '^(claim|retry)/'
   anarchon conform ./bin/anarchon-plugin-redis -config url=redis://localhost:6379
   anarchon conform -explain R-CLAIM-7`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && (o.explain == "" || len(args) != 0) {
-				return cli.Usagef("%d arguments; name one plugin, by its directory, its file or its name", len(args))
+				return cli.Usagef("got %d arguments; name one plugin by its directory, file or name", len(args))
 			}
 			return nil
 		},
@@ -64,21 +64,21 @@ says PARTIAL); 1: the plugin does not conform, or could not be judged.`,
 				return explain(cmd.OutOrStdout(), o.explain)
 			}
 			o.path = args[0]
-			return o.judge(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.variant, "variant", "", "the variant of the plugin's conformance.yaml; default: the only one, or \"default\"")
 	o.config.Add(cmd)
 	f.StringVar(&o.report, "report", "", "write the certificate, an HTML page and JUnit into this directory")
-	f.StringVar(&o.only, "run", "", "run only checks whose name this regular expression finds, e.g. '^lease/'; the verdict is then partial")
-	f.Uint64Var(&o.seed, "seed", 0, "repeat the random draws of an earlier run; 0 draws a seed")
-	f.StringVar(&o.explain, "explain", "", "explain a promise (R-CLAIM-7) or a check (claim/follows) instead")
+	f.StringVar(&o.only, "run", "", "run only the checks that match this regular expression, e.g. '^lease/'; the verdict is then partial")
+	f.Uint64Var(&o.seed, "seed", 0, "random seed, to reproduce an earlier run; 0 picks a new seed")
+	f.StringVar(&o.explain, "explain", "", "explain a promise (R-CLAIM-7) or a check (claim/follows) instead of running the suite")
 	cmd.AddCommand(conformVerifyCommand(), conformCompareCommand())
 	return cmd
 }
 
-func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
+func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 	only, err := regexp.Compile(o.only)
 	if err != nil {
 		return cli.Usagef("-run: %w", err)
@@ -88,7 +88,7 @@ func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 			return err
 		}
 	}
-	if err := readyFor("report", o.report); err != nil {
+	if err := prepareOutputDir("report", o.report); err != nil {
 		return err
 	}
 	if o.seed == 0 {
@@ -103,7 +103,7 @@ func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 	}
 	p, err := subject.Load(ctx, about)
 	if err != nil {
-		return choice(err)
+		return asUsageError(err)
 	}
 	defer p.Close()
 	s, err := session.Open(ctx, &kit.Suite{Subject: p, Seed: o.seed}, p.Kind())
@@ -114,11 +114,11 @@ func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 	selected := func(c kit.Check) bool { return only.MatchString(c.ID) }
 	if !slices.ContainsFunc(s.Checks(), selected) {
 		_, err := s.Close()
-		return errors.Join(cli.Usagef("-run %q finds no check that applies to this plugin; their names are in docs/internals/conformance-matrix.md, as %q", o.only, s.Checks()[0].ID), err)
+		return errors.Join(cli.Usagef("-run %q matches no check that applies to this plugin; docs/internals/conformance-matrix.md lists the names, such as %q", o.only, s.Checks()[0].ID), err)
 	}
 	s.RunAll(ctx, session.AtOnce(), selected, func(res kit.Result) {
 		if ctx.Err() != nil && res.Outcome.Bad() {
-			return // it was cut off, which says nothing about the plugin
+			return // the check was interrupted, so its failure is not the plugin's
 		}
 		fmt.Fprintln(errs, s.Progress(res))
 		if res.Outcome.Bad() {
@@ -135,14 +135,14 @@ func (o conformOptions) judge(ctx context.Context, out, errs io.Writer) error {
 	}
 	if !r.Verdict.OK {
 		if text := words.String(); text != "" {
-			fmt.Fprintf(errs, "the last warnings of plugins and host:\n%s", text)
+			fmt.Fprintf(errs, "recent warnings from the plugin and the host:\n%s", text)
 		}
 		return errors.Join(err, errors.New("the plugin does not conform"))
 	}
 	return err
 }
 
-// explain tells what a promise means, and which checks prove it; or what a check does.
+// explain prints a promise with the checks that verify it, or a check with its promises.
 func explain(out io.Writer, what string) error {
 	all := checks.All()
 	if p, ok := promise.Get(strings.ToUpper(what)); ok {
@@ -174,7 +174,7 @@ func explain(out io.Writer, what string) error {
 	if near := nearest.Word(what, known); near != "" {
 		return cli.Usagef("%q is neither a promise nor a check; did you mean %s?", what, near)
 	}
-	return cli.Usagef("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md has all", what)
+	return cli.Usagef("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md lists them all", what)
 }
 
 func explainCheck(out io.Writer, c kit.Check) {

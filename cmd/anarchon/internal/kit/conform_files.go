@@ -18,15 +18,15 @@ import (
 func conformVerifyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "verify CERTIFICATE|HISTORY …",
-		Short: "Judge saved histories again, and hold a certificate to them",
-		Long: `Reads certificates (conformance.json) and the histories that their checks saved beside
-them, or histories alone, and judges each history again by the model of the rules. It
-needs neither the plugin nor the store.
+		Short: "Verify saved histories and check that a certificate agrees with them",
+		Long: `Verifies histories against the reference model of the rules. Each argument is a history
+or a certificate (conformance.json), whose histories are read from the same directory.
+Neither the plugin nor the store is needed.
 
-Exit code 0: every history follows the rules, and what a certificate says agrees; 1: not so.`,
+Exit codes: 0 if every history follows the rules and agrees with its certificate; 1 if not.`,
 		Example: "  anarchon conform verify report/conformance.json",
-		Args:    files("certificates or histories"),
-		PreRunE: allThere,
+		Args:    requireFiles("certificates or histories"),
+		PreRunE: checkFilesExist,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var faults []error
 			for _, path := range args {
@@ -50,7 +50,7 @@ func verifyCertificate(out io.Writer, path string) error {
 	histories, faults := 0, []error{}
 	for _, k := range c.Checks {
 		for _, name := range k.Files {
-			if !strings.HasSuffix(name, ".jsonl") { // no history
+			if !strings.HasSuffix(name, ".jsonl") { // not a history
 				continue
 			}
 			histories++
@@ -58,17 +58,17 @@ func verifyCertificate(out io.Writer, path string) error {
 			switch {
 			case errors.Is(err, errIllegal):
 				if k.Outcome == "pass" {
-					faults = append(faults, fmt.Errorf("%s: %s passed, and its history breaks the rules", path, k.ID))
+					faults = append(faults, fmt.Errorf("%s: %s passed, but its history breaks the rules", path, k.ID))
 				}
 			case err != nil:
 				faults = append(faults, err)
 			case k.Outcome == "fail":
-				fmt.Fprintf(out, "  %s failed, and its history follows the rules: it failed for another reason: %s\n", k.ID, k.Reason)
+				fmt.Fprintf(out, "  %s failed although its history follows the rules; the reason was: %s\n", k.ID, k.Reason)
 			}
 		}
 	}
 	if histories == 0 {
-		fmt.Fprintln(out, "  it has no saved histories: there is nothing to judge again")
+		fmt.Fprintln(out, "  the certificate has no saved histories to verify")
 	}
 	if !c.Verdict.OK {
 		faults = append(faults, fmt.Errorf("%s: the verdict is %s", path, c.Verdict.Word()))
@@ -96,16 +96,16 @@ func verifyHistory(out io.Writer, path string) error {
 		fmt.Fprintf(out, "%s\n%s", j.Reason, history.Ladder(j.Culprit))
 		return fmt.Errorf("%s: %w", path, errIllegal)
 	}
-	return fmt.Errorf("%s: it can't be told if the history follows the rules: %s", path, j.Reason)
+	return fmt.Errorf("%s: cannot determine whether the history follows the rules: %s", path, j.Reason)
 }
 
 func conformCompareCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "compare CERTIFICATE …",
-		Short:   "A page, in Markdown, that lays certificates side by side",
+		Short:   "Print a Markdown page that compares certificates",
 		Example: "  anarchon conform compare redis/conformance.json postgres/conformance.json > backends.md",
-		Args:    files("certificates (conformance.json)"),
-		PreRunE: allThere,
+		Args:    requireFiles("certificates (conformance.json)"),
+		PreRunE: checkFilesExist,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var all []report.Certificate
 			for _, path := range args {
@@ -120,18 +120,18 @@ func conformCompareCommand() *cobra.Command {
 	}
 }
 
-// files takes files as arguments: one at least.
-func files(what string) cobra.PositionalArgs {
+// requireFiles requires at least one argument; what describes the expected files.
+func requireFiles(what string) cobra.PositionalArgs {
 	return func(_ *cobra.Command, names []string) error {
 		if len(names) == 0 {
-			return cli.Usagef("no file; name %s", what)
+			return cli.Usagef("no file given; name %s", what)
 		}
 		return nil
 	}
 }
 
-// allThere fails for a file that is named and is not there.
-func allThere(_ *cobra.Command, files []string) error {
+// checkFilesExist returns a usage error if one of the files does not exist.
+func checkFilesExist(_ *cobra.Command, files []string) error {
 	for _, f := range files {
 		if _, err := os.Stat(f); err != nil {
 			return cli.Usage(err)
@@ -140,9 +140,8 @@ func allThere(_ *cobra.Command, files []string) error {
 	return nil
 }
 
-// readyFor makes the directory that a flag names, if any, and fails if nothing can be
-// written into it.
-func readyFor(flag, dir string) error {
+// prepareOutputDir creates the directory given by a flag, if any, and checks that it is writable.
+func prepareOutputDir(flag, dir string) error {
 	if dir == "" {
 		return nil
 	}

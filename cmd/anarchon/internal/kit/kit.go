@@ -1,6 +1,6 @@
-// Package kit has the commands that need what the others don't: the conformance suite and a
-// library for containers. They are a program of their own, anarchon-kit,
-// so that whoever only looks at a store downloads and compiles none of it.
+// Package kit implements the commands that depend on the conformance suite and on a container
+// library. They are built into a separate program, anarchon-kit, so that users who only inspect a
+// store do not have to download and compile those dependencies.
 package kit
 
 import (
@@ -12,13 +12,13 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// Commands are the commands by their names.
+// Commands maps each command's name to its constructor.
 var Commands = map[string]func() *cobra.Command{
 	"conform": conformCommand, "scenarios": scenariosCommand,
 }
 
-// choice marks the error of a variant that is not there as a fault of the command line.
-func choice(err error) error {
+// asUsageError turns the error for an unknown variant into a usage error.
+func asUsageError(err error) error {
 	var c *subject.ChoiceError
 	if errors.As(err, &c) {
 		return cli.Usage(err)

@@ -25,7 +25,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// scenarioFlags are what the user of the scenarios command asked for.
+// scenarioFlags are the flags of the scenarios command.
 type scenarioFlags struct {
 	plugins, variants   []string
 	config              cli.Config
@@ -42,14 +42,15 @@ func scenariosCommand() *cobra.Command {
 	var f scenarioFlags
 	cmd := &cobra.Command{
 		Use:   "scenarios",
-		Short: "Play failures with real processes on real stores, and judge what each backend shows",
-		Long: `scenarios starts instances A, B and C as processes, kills, freezes, stops, cuts off
-and restarts them by a script, and judges their event logs and the store's history:
-who ran which attempt when. Lease and claim-only backends are shown side by side.
+		Short: "Run failure scenarios with real processes and stores, and verify the results",
+		Long: `Starts instances A, B and C as processes, then kills, freezes, stops, disconnects and
+restarts them according to a script. It uses their event logs and the store's history to
+verify which instance ran which attempt, and when. Lease and claim-only backends are
+shown side by side.
 
-A plugin's directory may name the servers that it needs (conformance.yaml); they are
-started in containers, unless -config names them. Scenarios that kill or cut off the
-store need such a container.`,
+The servers listed in a plugin's conformance.yaml are started in containers, unless
+-config gives their addresses. Scenarios that kill or disconnect the store need such a
+container.`,
 		Example: `  anarchon scenarios -plugin sqlite
   anarchon scenarios -plugin redis -variant default -variant stream-id -only 2,3
   anarchon scenarios -all -report report/
@@ -63,17 +64,17 @@ store need such a container.`,
 	fl.BoolVar(&f.all, "all", false, "all plugins of this module, in their default variants")
 	fl.StringArrayVar(&f.variants, "variant", nil, "a variant of the plugins' conformance.yaml; repeatable")
 	f.config.Add(cmd)
-	fl.StringVar(&f.only, "only", "", "the numbers of scenarios to play, e.g. 1,3; default: all")
+	fl.StringVar(&f.only, "only", "", "the numbers of the scenarios to run, e.g. 1,3; default: all")
 	fl.StringVar(&f.report, "report", "", "write a page (index.html) and pictures into this directory")
-	fl.StringVar(&f.pictures, "pictures", "", "write the pictures only into this directory")
-	fl.BoolVar(&f.real, "real", false, "a lease of 30 s and a heartbeat of 5 s; default: 4 s and 500 ms")
-	fl.IntVar(&f.parallel, "parallel", 8, "how many plays are performed at once")
-	fl.IntVar(&f.takeovers, "takeovers", 0, "instead: kill, stop and freeze so many runners, and tell how long takeovers took")
-	fl.DurationVar(&f.chaos, "chaos", 0, "instead: break things at random for so long, and judge what happened by rules")
+	fl.StringVar(&f.pictures, "pictures", "", "write only the pictures into this directory")
+	fl.BoolVar(&f.real, "real", false, "use a lease of 30 s and a heartbeat of 5 s; default: 4 s and 500 ms")
+	fl.IntVar(&f.parallel, "parallel", 8, "how many scenarios run concurrently")
+	fl.IntVar(&f.takeovers, "takeovers", 0, "instead of scenarios, kill, stop and freeze this many runners and report takeover times")
+	fl.DurationVar(&f.chaos, "chaos", 0, "instead of scenarios, inject random failures for this long and verify the invariants")
 	fl.Uint64Var(&f.seed, "seed", 0, "seed of -chaos; default: a random one")
 	cmd.AddCommand(&cobra.Command{
 		Use: "host", Hidden: true, Args: cobra.NoArgs,
-		Short: "One instance, told by standard input what to do",
+		Short: "Run one instance, controlled through standard input",
 		Run:   func(*cobra.Command, []string) { os.Exit(scenarios.HostMain()) },
 	})
 	return cmd
@@ -97,7 +98,7 @@ func (f *scenarioFlags) run(ctx context.Context, out io.Writer) error {
 	}
 	stages, err := scenarios.OpenAll(ctx, options)
 	if err != nil {
-		return choice(err)
+		return asUsageError(err)
 	}
 	switch {
 	case f.chaos > 0:
@@ -105,12 +106,12 @@ func (f *scenarioFlags) run(ctx context.Context, out io.Writer) error {
 	case f.takeovers > 0:
 		err = f.runTakeovers(ctx, out, stages, timing)
 	default:
-		err = f.play(ctx, out, stages, chosen, timing)
+		err = f.runScenarios(ctx, out, stages, chosen, timing)
 	}
 	return errors.Join(err, scenarios.CloseAll(stages))
 }
 
-// check refuses what can't be meant, before anything is played.
+// check validates the flags before any scenario starts.
 func (f *scenarioFlags) check() error {
 	plays := f.chaos == 0 && f.takeovers == 0
 	switch {
@@ -123,12 +124,12 @@ func (f *scenarioFlags) check() error {
 	case f.chaos > 0 && f.takeovers > 0:
 		return cli.Usagef("-chaos and -takeovers exclude each other: one disturbs what the other measures")
 	case !plays && (f.only != "" || f.report != "" || f.pictures != ""):
-		return cli.Usagef("-only, -report and -pictures are about scenarios; -chaos and -takeovers play none, and print what they find")
+		return cli.Usagef("-only, -report and -pictures apply only to scenarios; they cannot be used with -chaos or -takeovers")
 	}
-	return errors.Join(readyFor("report", f.report), readyFor("pictures", f.pictures))
+	return errors.Join(prepareOutputDir("report", f.report), prepareOutputDir("pictures", f.pictures))
 }
 
-func (f *scenarioFlags) play(ctx context.Context, out io.Writer, stages []*scenarios.Stage, chosen []*scenarios.Scenario, t scenarios.Timing) error {
+func (f *scenarioFlags) runScenarios(ctx context.Context, out io.Writer, stages []*scenarios.Stage, chosen []*scenarios.Scenario, t scenarios.Timing) error {
 	fmt.Fprintf(out, "%s\n\n", scenarios.Times)
 	var results []*scenarios.Result
 	scenarios.Perform(ctx, stages, chosen, t, f.parallel, func(r *scenarios.Result) {
@@ -144,13 +145,13 @@ func (f *scenarioFlags) play(ctx context.Context, out io.Writer, stages []*scena
 		errs = append(errs, scenarios.Pictures(f.pictures, results))
 	}
 	if failed := len(slices.DeleteFunc(slices.Clone(results), (*scenarios.Result).OK)); failed > 0 {
-		errs = append(errs, fmt.Errorf("%d of %d plays failed", failed, len(results)))
+		errs = append(errs, fmt.Errorf("%d of %d scenario runs failed", failed, len(results)))
 	}
 	return errors.Join(errs...)
 }
 
-// runTakeovers measures one stage after the other, so that they don't disturb each
-// other: runners that are killed, that are stopped, and that only pause.
+// runTakeovers measures takeovers after runners are killed, stopped or briefly frozen. It measures
+// one stage at a time, so that stages do not affect each other's timing.
 func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages []*scenarios.Stage, t scenarios.Timing) error {
 	for _, st := range stages {
 		took, err := st.Takeovers(ctx, t, f.takeovers, f.parallel)
@@ -158,15 +159,15 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 			return err
 		}
 		over := func(d time.Duration) string { return fmt.Sprintf("lease %+.2f s", (d - t.Lease).Seconds()) }
-		fmt.Fprintf(out, "%s: %d runners killed with kill -9, lease %v, heartbeat %v; from the kill to the backup's start: %s\n",
-			st.Name, len(took), t.Lease, t.Heartbeat, spread(took, over))
+		fmt.Fprintf(out, "%s: %d runners killed with kill -9, lease %v, heartbeat %v; from the kill to the standby's start: %s\n",
+			st.Name, len(took), t.Lease, t.Heartbeat, formatSpread(took, over))
 		killed := took[len(took)-1]
 
 		if took, err = st.HandOvers(ctx, t, f.takeovers, f.parallel); err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "%s: %d runners stopped with SIGTERM, heartbeat %v; from the signal to the backup's start: %s\n",
-			st.Name, len(took), t.Heartbeat, spread(took, func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }))
+		fmt.Fprintf(out, "%s: %d runners stopped with SIGTERM, heartbeat %v; from the signal to the standby's start: %s\n",
+			st.Name, len(took), t.Heartbeat, formatSpread(took, func(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }))
 		stopped := took[len(took)-1]
 
 		for _, t := range []scenarios.Timing{scenarios.Brisk, scenarios.Real} {
@@ -180,20 +181,21 @@ func (f *scenarioFlags) runTakeovers(ctx context.Context, out io.Writer, stages 
 		}
 		switch {
 		case killed > t.Lease+time.Second:
-			return fmt.Errorf("%s: the worst takeover took %v; the aim is the lease and 1 s", st.Name, killed)
+			return fmt.Errorf("%s: the slowest takeover took %v; the limit is the lease plus 1 s", st.Name, killed)
 		case stopped > 2*t.Heartbeat:
-			return fmt.Errorf("%s: the worst hand-over took %v; the aim is two heartbeats", st.Name, stopped)
+			return fmt.Errorf("%s: the slowest hand-over took %v; the limit is two heartbeats", st.Name, stopped)
 		}
 	}
 	return nil
 }
 
-// spread tells of sorted times the shortest, the median and the longest.
-func spread(sorted []time.Duration, text func(time.Duration) string) string {
+// formatSpread formats the minimum, median and maximum of sorted durations.
+func formatSpread(sorted []time.Duration, text func(time.Duration) string) string {
 	return fmt.Sprintf("shortest %s, median %s, worst %s", text(sorted[0]), text(sorted[len(sorted)/2]), text(sorted[len(sorted)-1]))
 }
 
-// runChaos rages on all stages at once: they have nothing in common but the machine.
+// runChaos injects random failures on all stages concurrently, because they share nothing but the
+// machine.
 func (f *scenarioFlags) runChaos(ctx context.Context, out io.Writer, stages []*scenarios.Stage, t scenarios.Timing) error {
 	seed := cmp.Or(f.seed, uint64(rand.Uint32()))
 	var (
@@ -222,7 +224,7 @@ func (f *scenarioFlags) runChaos(ctx context.Context, out io.Writer, stages []*s
 	return errors.Join(errs...)
 }
 
-// stages are what to play on, as the flags say.
+// stages returns one configuration for each plugin and variant that the flags select.
 func (f *scenarioFlags) stages(ctx context.Context) ([]scenarios.Options, error) {
 	plugins := f.plugins
 	root, err := cli.ModuleRoot()
@@ -273,7 +275,7 @@ func chooseScenarios(only string) ([]*scenarios.Scenario, error) {
 		n, err := strconv.Atoi(strings.TrimSpace(text))
 		i := slices.IndexFunc(all, func(s *scenarios.Scenario) bool { return s.ID == n })
 		if err != nil || i < 0 {
-			return nil, cli.Usagef("-only: %q is no scenario; they are numbered 1 to %d", text, len(all))
+			return nil, cli.Usagef("-only: %q is not a scenario; scenarios are numbered 1 to %d", text, len(all))
 		}
 		chosen = append(chosen, all[i])
 	}

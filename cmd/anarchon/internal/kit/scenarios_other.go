@@ -10,6 +10,6 @@ import (
 
 func scenariosCommand() *cobra.Command {
 	return &cobra.Command{Use: "scenarios", Hidden: true, RunE: func(*cobra.Command, []string) error {
-		return errors.New("scenarios needs the signals of a Unix")
+		return errors.New("the scenarios command needs Unix signals and is not supported on this system")
 	}}
 }

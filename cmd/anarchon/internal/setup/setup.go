@@ -25,26 +25,28 @@ func Command() *cobra.Command {
 	return cmd
 }
 
-// setter sets up the store of a plugin, which may need rights that a service has not.
-type setter struct {
-	info  func() storekit.Info
-	place string // the option that names what is made
-	made  string // says that it is, with its name for %q
-	// sql makes it, and grants it to a role if one is named; grants are those statements alone.
+// provisioner creates the database objects of a plugin, which may need privileges that the service
+// lacks.
+type provisioner struct {
+	info       func() storekit.Info
+	nameOption string // the option that names the schema or table
+	doneFormat string // success message, with %q for that name
+	// sql returns the setup script, including grants if role is set. grants returns only the GRANT
+	// statements.
 	sql, grants func(place, role string) (string, error)
 	run         func(ctx context.Context, cfg storekit.Config, role string) error
 }
 
-var setters = map[string]setter{
+var provisioners = map[string]provisioner{
 	"postgres": {
-		info: postgresstore.Info, place: "schema", sql: postgresstore.SetupSQL, run: postgresstore.Setup,
-		made:   fmt.Sprintf("Schema %%q is set up: plugin postgres %s, format %d.", postgresstore.Version, postgresstore.Format),
-		grants: postgresstore.GrantsSQL,
+		info: postgresstore.Info, nameOption: "schema", sql: postgresstore.SetupSQL, run: postgresstore.Setup,
+		doneFormat: fmt.Sprintf("Schema %%q is set up: plugin postgres %s, format %d.", postgresstore.Version, postgresstore.Format),
+		grants:     postgresstore.GrantsSQL,
 	},
 	"mysql": {
-		info: mysqlstore.Info, place: "table", sql: mysqlstore.SetupSQL, run: mysqlstore.Setup,
-		made:   "Table %q is set up: plugin mysql " + mysqlstore.Version + ".",
-		grants: func(table, role string) (string, error) { return mysqlstore.GrantSQL(table, role) + ";", nil },
+		info: mysqlstore.Info, nameOption: "table", sql: mysqlstore.SetupSQL, run: mysqlstore.Setup,
+		doneFormat: "Table %q is set up: plugin mysql " + mysqlstore.Version + ".",
+		grants:     func(table, role string) (string, error) { return mysqlstore.GrantSQL(table, role) + ";", nil },
 	},
 }
 
@@ -56,14 +58,14 @@ func storeSetupCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "setup PLUGIN",
-		Short: "Print or run the SQL that makes what a plugin needs in a database, for a service whose role must not",
-		Long: `setup prints the SQL that makes the schema of the plugin postgres and everything in
-it, or brings an older one up to date, for psql; or the table of the plugin mysql, for the
-client mysql or mariadb. With -run it connects as -config says, and does it. With -role it
-also grants that role, or user, what a service needs: none of it is a right to change the
-schema. Without, it says which rights those are.
+		Short: "Print or run the SQL that creates a plugin's tables, for services that lack the privileges",
+		Long: `For postgres, prints a psql script that creates or upgrades the plugin's schema. For
+mysql, prints a script for the mysql or mariadb client that creates the plugin's table.
+With -run it connects using -config and executes the script. With -role it also grants
+that role or user the privileges that a service needs, none of which allow schema
+changes. Without -role it lists those privileges.
 
-The other plugins make what they need at their first start.`,
+The other plugins create what they need when they first start.`,
 		Example: `  anarchon store setup postgres -role billing | psql -v ON_ERROR_STOP=1 "$OWNER_URL"
   anarchon store setup postgres -run -role billing -config url=@owner-url.txt
   anarchon store setup mysql -role billing@10.0.0.% | mysql -u root -p billing`,
@@ -72,21 +74,21 @@ The other plugins make what they need at their first start.`,
 			if run && echo {
 				return cli.Usagef("-print and -run exclude each other")
 			}
-			s, known := setters[args[0]]
+			s, known := provisioners[args[0]]
 			if !known {
 				return nothingToSetUp(args[0])
 			}
 			values := config.Values()
 			for _, o := range s.info().Options {
 				if o.Required && !run && values[o.Name] == nil {
-					values[o.Name] = "-" // which server it is does not matter to the script
+					values[o.Name] = "-" // the script does not depend on the server
 				}
 			}
 			cfg, err := storekit.ReadConfig(s.info().Options, values)
 			if err != nil {
 				return cli.Usage(err)
 			}
-			place := cfg.String(s.place)
+			place := cfg.String(s.nameOption)
 			if !run {
 				script, err := s.sql(place, role)
 				fmt.Fprint(cmd.OutOrStdout(), script)
@@ -97,33 +99,32 @@ The other plugins make what they need at their first start.`,
 			}
 			heading := fmt.Sprintf("Granted to %q:", role)
 			if role == "" {
-				heading = "A role that does not own it needs (-role NAME grants it):"
+				heading = "A role other than the owner needs these privileges (-role NAME grants them):"
 				role = "NAME"
 			}
 			grants, err := s.grants(place, role)
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), s.made+"\n%s\n  %s\n", place, heading, strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  "))
+			fmt.Fprintf(cmd.OutOrStdout(), s.doneFormat+"\n%s\n  %s\n", place, heading, strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n  "))
 			return nil
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&echo, "print", false, "print the SQL (the default); of -config only schema or table counts")
-	f.BoolVar(&run, "run", false, "run it")
-	f.StringVar(&role, "role", "", "a role, or user, that shall be able to use what is made; it must exist")
+	f.BoolVar(&echo, "print", false, "print the SQL (the default); only the -config options schema and table are used")
+	f.BoolVar(&run, "run", false, "execute the SQL")
+	f.StringVar(&role, "role", "", "an existing role or user to grant access to")
 	config.Add(cmd)
 	return cmd
 }
 
-// selfMade are the plugins that need no rights for their set-up other than those
-// for their work.
-var selfMade = []string{"nats", "rabbitmq", "redis", "sqlite"}
+// selfProvisioning lists the plugins whose setup needs no more privileges than normal operation.
+var selfProvisioning = []string{"nats", "rabbitmq", "redis", "sqlite"}
 
-// nothingToSetUp refuses a plugin that has no set-up of its own.
+// nothingToSetUp returns the usage error for a plugin that has no setup step.
 func nothingToSetUp(plugin string) error {
-	if slices.Contains(selfMade, plugin) {
-		return cli.Usagef("plugin %s has nothing to set up: it makes what it needs at its first start", plugin)
+	if slices.Contains(selfProvisioning, plugin) {
+		return cli.Usagef("plugin %s has nothing to set up: it creates what it needs when it first starts", plugin)
 	}
-	return cli.Usagef("store setup knows no plugin %q; it is for mysql and postgres", plugin)
+	return cli.Usagef("store setup does not support plugin %q; it supports mysql and postgres", plugin)
 }

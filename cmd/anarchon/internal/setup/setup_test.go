@@ -58,7 +58,7 @@ func TestStoreSetupBadInput(t *testing.T) {
 	}{
 		"no plugin":      {nil, "name one plugin"},
 		"another plugin": {[]string{"redis"}, "redis has nothing to set up"},
-		"no such plugin": {[]string{"postgress"}, `knows no plugin "postgress"`},
+		"no such plugin": {[]string{"postgress"}, `does not support plugin "postgress"`},
 		"both":           {[]string{"postgres", "-run", "-print"}, "exclude each other"},
 		"no pair":        {[]string{"postgres", "-config", "schema"}, "not key=value"},
 		"no such option": {[]string{"postgres", "-config", "shema=x"}, `did you mean "schema"`},
@@ -76,8 +76,7 @@ func TestStoreSetupBadInput(t *testing.T) {
 	}
 }
 
-// database is a PostgreSQL server with a role that owns schemas, and one that has
-// no right at all.
+// database is a PostgreSQL server with one role that owns schemas and one without privileges.
 type database struct {
 	t    *testing.T
 	c    *containers.Container
@@ -104,7 +103,7 @@ func newDatabase(t *testing.T) *database {
 	})
 	d := &database{t: t, c: c}
 	d.root = d.url("postgres")
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // the port is open before
+	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) { // the port opens before the server is ready
 		conn, err := pgx.Connect(t.Context(), d.root)
 		if err == nil {
 			_ = conn.Close(t.Context())
@@ -116,7 +115,7 @@ func newDatabase(t *testing.T) *database {
 	}
 	d.exec("CREATE ROLE owner LOGIN PASSWORD '" + testSecret + "'; GRANT CREATE ON DATABASE postgres TO owner")
 	d.exec("CREATE ROLE app LOGIN PASSWORD '" + testSecret + "'")
-	// As careful administrators do: nothing is everybody's.
+	// Revoke the default privileges, as a careful administrator would.
 	d.exec("ALTER DEFAULT PRIVILEGES FOR ROLE owner REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC")
 	return d
 }
@@ -138,7 +137,7 @@ func (d *database) exec(sql string) {
 	}
 }
 
-// use starts the plugin by the role, and runs a job's day.
+// use opens the plugin as role and exercises the calls that a service makes.
 func (d *database) use(role, schema string) error {
 	d.t.Helper()
 	cfg, err := storekit.ReadConfig(postgresstore.Info().Options, map[string]any{"url": d.url(role), "schema": schema})
@@ -184,8 +183,8 @@ func (d *database) mustNotOwn(role, schema string) {
 	}
 }
 
-// TestStoreSetup: an owner sets a schema up by the script or by -run; after that
-// a role without any right to make it can work, and was told what to do before.
+// An owner sets up a schema with the script or with -run. A role without the CREATE privilege gets
+// instructions before the setup and works after it.
 func TestStoreSetup(t *testing.T) {
 	d := newDatabase(t)
 	password := filepath.Join(t.TempDir(), "url")
@@ -210,7 +209,7 @@ func TestStoreSetup(t *testing.T) {
 			d := &database{t, d.c, d.root}
 			schema := "by_" + name
 			if err := d.use("app", schema); err == nil || !strings.Contains(err.Error(), "anarchon store setup postgres") || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") {
-				t.Errorf("before: %v; want the command and the right named", err)
+				t.Errorf("before: %v; want an error that names the command and the privilege", err)
 			}
 			out, err := way(schema)
 			if err != nil {
@@ -229,7 +228,8 @@ func TestStoreSetup(t *testing.T) {
 		}
 	})
 	t.Run("refused", func(t *testing.T) {
-		// A schema each: the owner's is made before its role is found to be unknown.
+		// Each case needs its own schema, because the schema is created before the unknown role is
+		// detected.
 		for name, c := range map[string]struct{ url, schema, role, want string }{
 			"no right":     {d.url("app"), "new_a", "app", "GRANT CREATE ON DATABASE"},
 			"no such role": {d.url("owner"), "new_b", "nobody", "create it first"},

@@ -8,13 +8,13 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-func TestSceneTellsAStory(t *testing.T) {
+func TestNarrate(t *testing.T) {
 	t.Setenv("TZ", "UTC")
 	at := time.Date(2026, 1, 1, 10, 0, 1, 0, time.Local)
 	slot := time.Date(2026, 1, 1, 10, 0, 0, 0, time.Local).UnixMilli()
 	for _, c := range []struct {
 		line hostprog.Line
-		want string // the sentence's end; "" for none
+		want string // expected end of the sentence; "" for no sentence
 	}{
 		{hostprog.Line{What: "ready", Instance: "A"}, "is up and waits"},
 		{hostprog.Line{What: "claim", Instance: "A", Job: "report", Answer: "won", Reason: "scheduled"}, ""},
@@ -37,12 +37,12 @@ func TestSceneTellsAStory(t *testing.T) {
 	}
 }
 
-func TestLaneStatus(t *testing.T) {
-	var s lane
+func TestDemoInstanceStatus(t *testing.T) {
+	var s demoInstance
 	at := time.Now()
 	slot := at.UnixMilli()
 	take := func(what string, attempt int) {
-		s.take(hostprog.Line{At: at, What: what, Instance: "A", Job: "report", Slot: slot, Attempt: attempt, Holder: "B-1"})
+		s.record(hostprog.Line{At: at, What: what, Instance: "A", Job: "report", Slot: slot, Attempt: attempt, Holder: "B-1"})
 	}
 	now := at.Add(1200 * time.Millisecond)
 	status := func() string { return s.status(now) }
