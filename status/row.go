@@ -65,7 +65,7 @@ func (r *row) classify(lease bool) {
 	if !r.rescheduled {
 		missed = r.MissedLast(r.lastSchedule, lease)
 	}
-	endedManually := strings.HasPrefix(last.Error, "stopped by ") || strings.HasPrefix(last.Error, "closed by ")
+	endedManually := strings.HasPrefix(last.Error, store.StoppedBy) || strings.HasPrefix(last.Error, store.ClosedBy)
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
 		r.State = stateStarted

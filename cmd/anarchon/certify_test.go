@@ -128,7 +128,7 @@ func TestCertifyInService(t *testing.T) {
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
 	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)"`).FindStringSubmatch(out)
-	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that begin with shop-certify-") {
+	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that start with shop-certify-") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	args = append(args, "-config", option[1])
@@ -177,7 +177,7 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 	if code, _, errs := runCommand(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "any other may belong to a service") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
-	if code, out, errs := runCommand(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "is removed") {
+	if code, out, errs := runCommand(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "removed namespace default-certify-0123") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 	if _, after, _ := runCommand(t, look...); after != before {
@@ -190,7 +190,7 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 func TestCertifyPermissionHint(t *testing.T) {
 	n := newTempNamespaces(inspectedPlugin{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}})
 	err := n.addPermissionHint(errors.New("redis: rights: NOPERM No permissions to access a key"))
-	if !strings.Contains(err.Error(), "namespaces that begin with shop-certify-, and needs there the rights") {
+	if !strings.Contains(err.Error(), "namespaces that start with shop-certify- and needs the same permissions") {
 		t.Errorf("got %v", err)
 	}
 	if err := n.addPermissionHint(errors.New("connection refused")); err.Error() != "connection refused" {

@@ -50,7 +50,7 @@ func TestConform(t *testing.T) {
 	if err := os.WriteFile(history, []byte(forged), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, errs := runCommand(t, "conform", "verify", certificate); code != cli.ExitFailed || !strings.Contains(errs, "linear/shared passed, and its history breaks the rules") {
+	if code, out, errs := runCommand(t, "conform", "verify", certificate); code != cli.ExitFailed || !strings.Contains(errs, "linear/shared passed, but its history breaks the rules") {
 		t.Errorf("verify of a forged history: exit code %d\n%.2000s\n%s", code, out, errs)
 	}
 }

@@ -50,11 +50,11 @@ func TestDemoInstanceStatus(t *testing.T) {
 		t.Errorf("before it is up: %q", got)
 	}
 	take("ready", 0)
-	if got := status(); got != "waits" {
+	if got := status(); got != "waiting" {
 		t.Errorf("up: %q", got)
 	}
 	take("backup", 0)
-	if got := status(); !strings.HasPrefix(got, "waits, backup of report") {
+	if got := status(); !strings.HasPrefix(got, "waiting, standby for report") {
 		t.Errorf("backup: %q", got)
 	}
 	take("started", 2)
@@ -62,7 +62,7 @@ func TestDemoInstanceStatus(t *testing.T) {
 		t.Errorf("running: %q", got)
 	}
 	take("succeeded", 2)
-	if got := status(); got != "waits" {
+	if got := status(); got != "waiting" {
 		t.Errorf("done: %q", got)
 	}
 }

@@ -31,7 +31,7 @@ func TestDetectClockRollback(t *testing.T) {
 		}
 		var out bytes.Buffer
 		r.print(&out)
-		if got := strings.Contains(out.String(), "went back"); got != (c.want != "") || !strings.Contains(out.String(), c.want) {
+		if got := strings.Contains(out.String(), "set back"); got != (c.want != "") || !strings.Contains(out.String(), c.want) {
 			t.Errorf("at %s:\n%s", c.now, &out)
 		}
 	}

@@ -61,7 +61,7 @@ func TestNewBackend(t *testing.T) {
 		code int
 		say  string
 	}{
-		{[]string{"mysql"}, 1, "there already"},
+		{[]string{"mysql"}, 1, "already exists"},
 		{[]string{"My SQL"}, 2, "lower case"},
 		{[]string{"../x"}, 2, "lower case"},
 		{[]string{}, 2, "name"},

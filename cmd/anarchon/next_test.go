@@ -12,7 +12,7 @@ import (
 
 func TestNext(t *testing.T) {
 	const spring = `30 3 * * * Europe/Athens; smallest gap 24h; after Sat 2027-03-27 02:00:00 EET
-  slot                          in UTC                after the one before
+  slot                          in UTC                since previous
   Sat 2027-03-27 03:30:00 EET   2027-03-27 01:30:00Z
   2027-03-28: the clock goes forward: 03:00:00 EET becomes 04:00:00 EEST, and the times in between don't exist
   Sun 2027-03-28 04:00:00 EEST  2027-03-28 01:00:00Z  23h30m

@@ -175,7 +175,7 @@ func TestOverviewOfClaimOnly(t *testing.T) {
 	const want = `Jobs (times in UTC):
   job   schedule  last slot            status   next slot
   mail  every 1h  2027-03-05 01:00:00  running  2027-03-05 03:00:00
-    not run: 2027-03-05 02:00:00: missed
+    not run: 2027-03-05 02:00:00 (missed)
 `
 	if !strings.HasPrefix(out.String(), want) {
 		t.Errorf("got\n%s\nwant\n%s", &out, want)
@@ -201,7 +201,7 @@ func TestOverviewOfSQLite(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute)
 	args := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "-tz", "UTC"}
 	code, out, errs := runCommand(t, args...)
-	if code != cli.ExitOK || !strings.Contains(out, "Unfinished runs (times in UTC):") || !strings.Contains(out, "\nJobs (times in UTC):\n") || !strings.Contains(out, "  n    not known  ") {
+	if code != cli.ExitOK || !strings.Contains(out, "Unfinished runs (times in UTC):") || !strings.Contains(out, "\nJobs (times in UTC):\n") || !strings.Contains(out, "  n    unknown  ") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
 	for _, c := range []struct{ flag, kind string }{{"-json", "unfinished"}, {"-overview", "job"}} {

@@ -195,7 +195,7 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) 
 	}
 	t.print(out)
 	if waits {
-		fmt.Fprintln(out, "A run without a lease is taken over by the next instance that has its job. If there is none, use: anarchon close")
+		fmt.Fprintln(out, "A run without a lease is taken over by the next instance that has its job. Otherwise use: anarchon close")
 	}
 	return nil
 }

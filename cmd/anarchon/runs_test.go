@@ -62,7 +62,7 @@ func TestRunsFit(t *testing.T) {
 			t.Errorf("%d columns: %s", n, line)
 		}
 	}
-	for _, want := range []string{pod + "  scheduled  handed over  +30.8s  2h5m\n    error: instance stops\n", "…", "x2k4q-1-72120f64  scheduled", "  -200ms  "} {
+	for _, want := range []string{pod + "  scheduled  handed over  +30.8s   2h5m\n    error: instance stops\n", "…", "x2k4q-1-72120f64  scheduled", "  -200ms  "} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q:\n%s", want, &out)
 		}

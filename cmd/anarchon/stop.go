@@ -12,12 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
-// endAction is a way to end runs manually. done is its name in the history and in JSON.
-type endAction struct{ verb, done string }
+// endAction is a way to end runs manually. done is its name in the output.
+type endAction struct{ verb, done, errorPrefix string }
 
 var (
-	stopping = endAction{"Stop", "stopped"} // ends runs that hold a lease
-	closing  = endAction{"Close", "closed"} // ends runs that are waiting for a takeover
+	stopping = endAction{"Stop", "stopped", store.StoppedBy} // ends runs that hold a lease
+	closing  = endAction{"Close", "closed", store.ClosedBy}  // ends runs that are waiting for a takeover
 )
 
 func stopCommand() *cobra.Command {
@@ -84,7 +84,7 @@ func (o *operator) end(ctx context.Context, how endAction, jobs []string) error 
 
 // endRun ends a run as interrupted, unless it has already ended, and prints the result.
 func (o *operator) endRun(ctx context.Context, how endAction, r store.UnfinishedRun) error {
-	reason := how.done + " by " + o.by
+	reason := how.errorPrefix + o.by
 	if o.why != "" {
 		reason += ": " + o.why
 	}

@@ -106,7 +106,7 @@ func (o *operator) awaitTakeover(ctx context.Context, run store.UnfinishedRun, t
 		case err == nil && now.Attempt == 0:
 			return now, errors.New("the run was closed before an instance took it, either manually or because a newer slot of the job ran")
 		case time.Now().After(end):
-			if _, err := store.EndRun(ctx, o.store, run, o.by, closing.done+" by "+o.by+": no instance took it"); err != nil {
+			if _, err := store.EndRun(ctx, o.store, run, o.by, store.ClosedBy+o.by+": no instance took it"); err != nil {
 				return now, fmt.Errorf("no instance took the run, and closing it failed: %w", err)
 			}
 			return now, fmt.Errorf("no instance took the run within %s, so it was closed; check that an instance with the job %s is running and has free capacity", store.FormatDuration(timeout), sanitize(run.Job))
@@ -132,7 +132,7 @@ func (o *operator) latestAttempt(ctx context.Context, run store.UnfinishedRun) (
 		return run, err
 	}
 	for _, a := range attempts {
-		if a.Slot == run.Slot && a.Attempt > run.Attempt && !strings.HasPrefix(a.Error, closing.done+" by ") {
+		if a.Slot == run.Slot && a.Attempt > run.Attempt && !strings.HasPrefix(a.Error, store.ClosedBy) {
 			return store.UnfinishedRun{Job: run.Job, Slot: a.Slot, Attempt: a.Attempt, Holder: a.Instance}, nil
 		}
 	}

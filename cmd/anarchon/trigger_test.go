@@ -72,7 +72,7 @@ func TestTriggerAndStop(t *testing.T) {
 	if run := <-began; run.Attempt != 2 {
 		t.Errorf("%+v", run)
 	}
-	if err := o.trigger(t.Context(), "n"); err == nil || !strings.Contains(err.Error(), "n runs already: host-a holds its slot") {
+	if err := o.trigger(t.Context(), "n"); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
 		t.Errorf("a second one: %v", err)
 	}
 	o, out, errs = newTestOperator(t, s)
@@ -114,7 +114,7 @@ func TestTriggerWithoutInstances(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := o.awaitTakeover(t.Context(), run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed: is one alive that has the job n") {
+	if _, err := o.awaitTakeover(t.Context(), run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job n is running") {
 		t.Error(err)
 	}
 	after, _, err := overview.State(t.Context(), s, "n")
@@ -187,7 +187,7 @@ func TestClose(t *testing.T) {
 		t.Errorf("before: %v", err)
 	}
 	o, _, errs := newTestOperator(t, s)
-	if err := o.end(t.Context(), stopping, []string{"old"}); err == nil || err.Error() != "no run of old is there to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
+	if err := o.end(t.Context(), stopping, []string{"old"}); err == nil || err.Error() != "old has no run to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
 		t.Errorf("stop: %v, %s", err, errs)
 	}
 	o, out, _ := newTestOperator(t, s)
@@ -221,11 +221,11 @@ func TestStopOnSQLite(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute) // the job n runs
 	const held = `"host\x1b[31m"`
 	runSteps(t, plugin, path, []step{
-		{`close n`, 1, "", "anarchon: n, slot T, attempt 1 is held by " + held + "; to end it: anarchon stop\nanarchon: no run of n is there to close\n"},
+		{`close n`, 1, "", "anarchon: n, slot T, attempt 1 is held by " + held + "; to end it: anarchon stop\nanarchon: n has no run to close\n"},
 		{`stop n -by kim`, 0, "n, slot T: stopped; " + held + " will notice at its next heartbeat\n", ""},
-		{`stop n`, 1, "", "anarchon: no run of n is there to stop\n"},
+		{`stop n`, 1, "", "anarchon: n has no run to stop\n"},
 		{`stop`, 2, "", "anarchon: name a job; see: anarchon stop --help\n"},
-		{`trigger a b`, 2, "", "anarchon: 2 arguments; name one job\n"},
+		{`trigger a b`, 2, "", "anarchon: got 2 arguments; name one job\n"},
 	})
 }
 
