@@ -20,8 +20,8 @@ type absurd struct {
 	rand    *rand.Rand
 	pending []func()
 	calls   int
-	replies map[*click]int // to each
-	turned  chan struct{}  // takes one after a turn, if nobody has looked since the last
+	replies map[*triggerRequest]int // to each
+	turned  chan struct{}           // takes one after a turn, if nobody has looked since the last
 }
 
 func oneNumber(r *rand.Rand) int64 {
@@ -60,9 +60,9 @@ func (a *absurd) do(act action) {
 				Holder: oneOf(a.rand, "", "A", "B"), Slot: a.slot(), By: time.Duration(a.number()), Now: a.number(),
 			}, a.err())
 		})
-	case doBeat:
+	case doHeartbeat:
 		answer(func() {
-			a.m.beatAnswered(a.instant, act.attempt, store.HeartbeatAnswer{Renewed: a.rand.IntN(4) > 0, Now: a.number()}, a.err())
+			a.m.heartbeatAnswered(a.instant, act.attempt, store.HeartbeatAnswer{Renewed: a.rand.IntN(4) > 0, Now: a.number()}, a.err())
 		})
 	case doFinish:
 		answer(func() {
@@ -79,14 +79,14 @@ func (a *absurd) do(act action) {
 			}
 			a.m.recallAnswered(a.instant, ans, a.err())
 		})
-	case doHistory, doLookUp:
+	case doHistory, doVerifyFinish:
 		answer(func() {
 			ans := store.HistoryAnswer{Now: a.number()}
 			for range a.rand.IntN(50) {
 				ans.Attempts = append(ans.Attempts, store.Attempt{Slot: a.slot(), Attempt: int(a.number()), HandedOver: a.rand.IntN(2) > 0, StartedAt: a.number(), EndedAt: a.number()})
 			}
-			if act.kind == doLookUp {
-				a.m.lookedUp(a.instant, act.attempt, ans, a.err())
+			if act.kind == doVerifyFinish {
+				a.m.verifyFinishAnswered(a.instant, act.attempt, ans, a.err())
 				return
 			}
 			a.m.historyAnswered(a.instant, act.job, ans, a.err())
@@ -96,7 +96,7 @@ func (a *absurd) do(act action) {
 	case doEvent:
 		_ = fmt.Sprint(act.event)
 	case doReply:
-		a.replies[act.click]++
+		a.replies[act.trigger]++
 	}
 }
 
@@ -110,12 +110,12 @@ func (a *absurd) live(d time.Duration) error {
 			f()
 		}
 		if a.rand.IntN(50) == 0 {
-			k := &click{job: oneOf(a.rand, "a", "b", "?"), slot: oneOf(a.rand, 0, a.ms(), floorDiv(a.ms(), 10_000)*10_000), as: "A, asked by kim"}
+			k := &triggerRequest{job: oneOf(a.rand, "a", "b", "?"), slot: oneOf(a.rand, 0, a.ms(), floorDiv(a.ms(), 10_000)*10_000), holder: "A, asked by kim"}
 			a.replies[k] = 0
 			a.m.runNow(a.instant, k)
 		}
 		a.m.tick(a.instant)
-		for _, act := range a.m.take() {
+		for _, act := range a.m.drainActions() {
 			a.do(act)
 		}
 		for j := range a.m.jobs.all() {
@@ -123,8 +123,8 @@ func (a *absurd) live(d time.Duration) error {
 				return err
 			}
 		}
-		sleep := a.m.wake(a.instant)
-		if sleep < 0 || sleep > longestTimer {
+		sleep := a.m.nextTimeout(a.instant)
+		if sleep < 0 || sleep > maxSleep {
 			return fmt.Errorf("the machine wants to sleep %v", sleep)
 		}
 		if len(a.pending) > 0 {
@@ -141,14 +141,14 @@ func (a *absurd) live(d time.Duration) error {
 }
 
 func sane(j *job) error {
-	if len(j.parts()) > mostRuns+100 {
-		return fmt.Errorf("job %s has %d runs", j.spec.Name, len(j.parts()))
+	if len(j.runStates()) > maxWatchedRuns+100 {
+		return fmt.Errorf("job %s has %d runs", j.spec.Name, len(j.runStates()))
 	}
-	if j.granted != noSlot && !isSlot(j.granted) {
-		return fmt.Errorf("job %s takes %d for a slot that was granted", j.spec.Name, j.granted)
+	if j.newestGranted != noSlot && !isSlot(j.newestGranted) {
+		return fmt.Errorf("job %s takes %d for a slot that was granted", j.spec.Name, j.newestGranted)
 	}
-	for _, p := range j.parts() {
-		if slot := p.of().slot; !isSlot(slot) {
+	for _, p := range j.runStates() {
+		if slot := p.base().slot; !isSlot(slot) {
 			return fmt.Errorf("job %s has a run of %d", j.spec.Name, slot)
 		}
 	}
@@ -163,7 +163,7 @@ func TestAbsurdAnswers(t *testing.T) {
 		seeds = 4
 	}
 	for seed := range seeds {
-		a := &absurd{instant: instant{wall: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano(), mono: int64(time.Hour)}, rand: rand.New(rand.NewPCG(seed, 1)), replies: make(map[*click]int), turned: make(chan struct{}, 1)}
+		a := &absurd{instant: instant{wall: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano(), mono: int64(time.Hour)}, rand: rand.New(rand.NewPCG(seed, 1)), replies: make(map[*triggerRequest]int), turned: make(chan struct{}, 1)}
 		kind := store.KindLease
 		if seed%4 == 3 {
 			kind = store.KindClaimOnly
@@ -171,7 +171,7 @@ func TestAbsurdAnswers(t *testing.T) {
 		a.m = newMachine(machineConfig{instance: "A", kind: kind, rand: rand.New(rand.NewPCG(seed, 2)), newID: store.NewClaimID})
 		for name, overlap := range map[string]store.Overlap{"a": OverlapSkip, "b": OverlapAllow} {
 			j, _, err := Job{Name: name, Schedule: Every(10 * time.Second), Timing: Timing{Overlap: overlap, Jitter: Disabled}, Handler: func(context.Context, Run) error { return nil }}.
-				check(Timing{}, store.Description{Kind: kind, Memory: store.Memory{Forever: true}})
+				validate(Timing{}, store.Description{Kind: kind, Memory: store.Memory{Forever: true}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -193,7 +193,7 @@ func TestAbsurdAnswers(t *testing.T) {
 			}
 		}
 		// It may watch 1000 runs of each job, and ask for each again every 250 ms.
-		if most := 2 * mostRuns * int(lives/(250*time.Millisecond)); a.calls > most {
+		if most := 2 * maxWatchedRuns * int(lives/(250*time.Millisecond)); a.calls > most {
 			t.Errorf("seed %d: %d calls to the store in %v", seed, a.calls, lives)
 		}
 		open := 0
@@ -209,7 +209,7 @@ func TestAbsurdAnswers(t *testing.T) {
 			t.Errorf("seed %d: %d clicks of %d have no answer", seed, open, len(a.replies))
 		}
 		for j := range a.m.jobs.all() {
-			if j.slot == noSlot || late(j.slot, a.ms()) > 10*time.Second {
+			if j.slot == noSlot || elapsed(j.slot, a.ms()) > 10*time.Second {
 				t.Errorf("seed %d: after %v job %s plans %s next", seed, lives, j.spec.Name, slotText(j.slot))
 			}
 		}
@@ -222,8 +222,8 @@ func TestEarlyIsNoTightLoop(t *testing.T) {
 		m, c := claiming(t)
 		now := c.sent
 		m.claimAnswered(now, c, store.ClaimAnswer{Verdict: store.VerdictEarly, By: by}, nil)
-		if m.tick(now); m.wake(now) < 100*time.Millisecond {
-			t.Errorf("early by %v: it wakes after %v", by, m.wake(now))
+		if m.tick(now); m.nextTimeout(now) < 100*time.Millisecond {
+			t.Errorf("early by %v: it wakes after %v", by, m.nextTimeout(now))
 		}
 	}
 }
@@ -233,7 +233,7 @@ func claiming(t *testing.T) (*machine, *claim) {
 	t.Helper()
 	m := newMachine(machineConfig{instance: "A", kind: store.KindClaimOnly, rand: rand.New(rand.NewPCG(1, 2)), newID: store.NewClaimID})
 	j, _, err := Job{Name: "a", Schedule: Every(time.Hour), Timing: Timing{Jitter: Disabled}, Handler: func(context.Context, Run) error { return nil }}.
-		check(Timing{}, store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Forever: true}})
+		validate(Timing{}, store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Forever: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,7 +241,7 @@ func claiming(t *testing.T) (*machine, *claim) {
 	m.add(now, newJob(j.Name), j)
 	now.wall, now.mono = now.wall+1, now.mono+1
 	m.tick(now)
-	for _, a := range m.take() {
+	for _, a := range m.drainActions() {
 		if a.kind == doClaim {
 			return m, a.claim
 		}
@@ -256,7 +256,7 @@ func TestStoresClockAtTheEdge(t *testing.T) {
 	for _, storeNow := range []int64{store.MaxSlot, math.MaxInt64 - 1, math.MaxInt64} {
 		m := newMachine(machineConfig{})
 		now := instant{wall: int64(time.Hour), mono: 1}
-		m.noteSkew(now, now, storeNow)
+		m.recordSkew(now, now, storeNow)
 		if len(m.out) != 1 || m.out[0].event.(ClockSkew).By < 100*365*24*time.Hour {
 			t.Errorf("the store's clock shows %d: %+v", storeNow, m.out)
 		}

@@ -21,14 +21,14 @@ type admission[T any] struct {
 }
 
 const (
-	// mostClaims is several times what a plugin takes in two calls under way, so that
+	// maxInflightClaims is several times what a plugin takes in two calls under way, so that
 	// it never waits for work, and little enough to be answered within a claim's time
 	// by a store that does a hundred a second.
-	mostClaims = 1024
+	maxInflightClaims = 1024
 	// leastAtOnce are never given up.
 	leastAtOnce = 32
-	// mostHistories: each is a call of its own, and may bring a long answer.
-	mostHistories = 64
+	// maxInflightHistories: each is a call of its own, and may bring a long answer.
+	maxInflightHistories = 64
 )
 
 func (l *admission[T]) full() bool { return l.flying >= l.most-l.closed }

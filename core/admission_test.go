@@ -121,8 +121,8 @@ func TestBurst(t *testing.T) {
 				t.Errorf("%d %s, %d at once; want %d, %d at once", of.all.Load(), what, of.most.Load(), all, most)
 			}
 		}
-		check("histories", &st.histories, mostHistories, jobs)
-		check("claims", &st.claims, mostClaims, 2*jobs)
+		check("histories", &st.histories, maxInflightHistories, jobs)
+		check("claims", &st.claims, maxInflightClaims, 2*jobs)
 	})
 }
 
@@ -240,8 +240,8 @@ func TestBurstOnHalfAStore(t *testing.T) {
 				t.Errorf("minute %d: %d claims were answered, the last %v after its slot; want %d within %v", i+1, n, late, well, most)
 			}
 		}
-		if n := st.away.most.Load(); n > 2*mostClaims {
-			t.Errorf("%d claims hung at once, want at most %d", n, 2*mostClaims)
+		if n := st.away.most.Load(); n > 2*maxInflightClaims {
+			t.Errorf("%d claims hung at once, want at most %d", n, 2*maxInflightClaims)
 		}
 	})
 }
@@ -249,22 +249,22 @@ func TestBurstOnHalfAStore(t *testing.T) {
 // TestManyDueAtOnce: one look at the clocks takes care of some of them, and the next comes
 // at once: the calls for the first begin meanwhile, and no heartbeat waits for all.
 func TestManyDueAtOnce(t *testing.T) {
-	const jobs = 3*dueAtOnce + 1
+	const jobs = 3*maxSlotsPerTick + 1
 	m, now := benchMachine(t, jobs)
 	now.wall, now.mono = now.wall+int64(2*time.Minute), now.mono+int64(2*time.Minute) // past every jitter
 	for left := jobs; left > 0; {
 		claims := 0
 		m.tick(now)
-		for _, a := range m.take() {
+		for _, a := range m.drainActions() {
 			if a.kind == doClaim {
 				claims++
 			}
 		}
-		if want := min(left, dueAtOnce); claims != want {
+		if want := min(left, maxSlotsPerTick); claims != want {
 			t.Fatalf("%d claims with %d slots due, want %d", claims, left, want)
 		}
 		left -= claims
-		if wait := m.wake(now); left > 0 && wait != 0 || left == 0 && wait == 0 {
+		if wait := m.nextTimeout(now); left > 0 && wait != 0 || left == 0 && wait == 0 {
 			t.Fatalf("sleeps %v with %d slots due", wait, left)
 		}
 	}

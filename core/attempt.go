@@ -8,326 +8,342 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// attempt is a run that was granted to this instance.
+// attempt is the state of a run that was granted to this instance. See attemptPhase for its life
+// cycle. Invariants:
+//
+//   - The handler starts at most once. On a lease backend it starts only with at least
+//     one Heartbeat of the lease left.
+//   - At most one heartbeat and one finish are in flight.
+//   - This instance never considers the lease valid for longer than the store does.
+//   - No finish is sent once a heartbeat has shown that the attempt is lost.
 type attempt struct {
-	run
+	runBase
 	id     store.ClaimID // of the claim that was granted
 	reason store.Reason
-	by     string // who asked for it by hand
+	by     string // requester and reason of a manual run
 	number int
 	token  store.Token
-	phase  phase
+	phase  attemptPhase
 
-	// The lease counts from when the request that was answered was sent, on
-	// whichever clock ran further: the store may only believe it longer.
+	// The lease is measured from when the successful request was sent, on whichever clock advanced
+	// more, so it expires here no later than in the store.
 	leaseFrom instant
 	leaseLen  time.Duration
 
-	beating  bool    // a heartbeat is in flight
-	beatSent instant // of that heartbeat
-	beatAt   int64   // monotonic: the next one
-	beatErr  error   // of the last one
+	beatInFlight bool    // a heartbeat is in flight
+	beatSent     instant // when that heartbeat was sent
+	beatAt       int64   // monotonic time of the next heartbeat
+	beatErr      error   // error of the last heartbeat
 
-	lost        bool  // the store refused the token
-	quiet       bool  // no more heartbeats
-	unconfirmed bool  // the lease is over on our clocks, and the store said nothing
-	cause       error // with which the handler's context was cancelled
-	started     instant
-	timeoutAt   int64 // monotonic; 0: none
-	stuckAt     int64 // monotonic; 0: not cancelled
+	lost           bool  // the store rejected the token
+	renewalStopped bool  // no more heartbeats are sent, because the handler is stuck or the finish may be recorded
+	unconfirmed    bool  // the lease expired locally without a response from the store
+	cause          error // why the handler's context was cancelled; nil if it was not
+	started        instant
+	timeoutAt      int64 // monotonic time at which Job.Timeout expires; 0 if there is none
+	stuckAt        int64 // monotonic time at which a cancelled handler counts as stuck; 0 if not pending
 
-	finish
-	execution *execution // the driver's, while the handler runs
+	finishState
+	execution *execution // owned by the driver; set while the handler runs
 }
 
-type phase uint8
+// attemptPhase is the progress of an attempt. It only moves forward:
+//
+//	Won --> phaseConfirming --> phaseRunning --> phaseFinishing --> ended
+//	               |                                   ^
+//	               +-----------------------------------+
+//	                 shutdown, job removed, or too late
+//
+// A grant with enough of its lease left leaves phaseConfirming immediately. A lost attempt ends
+// without a finish, once its handler is no longer running.
+type attemptPhase uint8
 
 const (
-	confirming phase = iota // the lease may be over: a heartbeat comes first
-	running                 // the handler runs
-	finishing               // the handler returned, never started, or is not waited for; the store must record it
+	phaseConfirming attemptPhase = iota // the lease may have expired, so a heartbeat must succeed before the handler starts
+	phaseRunning                        // the handler is running
+	phaseFinishing                      // the store must record the outcome; the handler returned, never started, or is stuck
 )
 
-func (a *attempt) count(m *machine, by int) {
-	if a.phase != running {
+func (a *attempt) adjustCounters(m *machine, by int) {
+	if a.phase != phaseRunning {
 		m.pending += by
 	}
-	if a.phase == confirming {
-		m.occupied += by
+	if a.phase == phaseConfirming {
+		m.reserved += by
 	}
 }
 
-func (m *machine) enter(a *attempt, p phase) {
-	a.count(m, -1)
+func (m *machine) setPhase(a *attempt, p attemptPhase) {
+	a.adjustCounters(m, -1)
 	a.phase = p
-	a.count(m, 1)
+	a.adjustCounters(m, 1)
 }
 
-// granted takes a Won.
-func (m *machine) granted(now instant, c *claim, ans store.ClaimAnswer) {
-	m.noteFingerprint(c.job, ans.Fingerprint)
-	c.job.won = true
-	m.noteGrant(&ans)
-	c.job.noteGranted(c.slot)
+// handleGrant turns a claim that the store answered with Won into an attempt.
+func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
+	m.checkFingerprint(c.job, ans.Fingerprint)
+	c.job.hasWon = true
+	m.detectStoreClockBack(&ans)
+	c.job.recordGranted(c.slot)
 	a := &attempt{
-		run: newRun(c.job, c.slot), id: c.id, reason: c.reason, number: ans.Attempt, token: ans.Token,
-		// Never longer than it was asked for, whatever the store says.
+		runBase: newRunBase(c.job, c.slot), id: c.id, reason: c.reason, number: ans.Attempt, token: ans.Token,
+		// Never trust a lease longer than the one requested.
 		leaseFrom: c.sent, leaseLen: min(max(ans.Left, 0), c.job.spec.Timing.Lease),
 	}
-	if c.hand != nil {
-		a.by = c.hand.by
+	if c.manual != nil {
+		a.by = c.manual.by
 	}
-	m.become(c, a)
-	m.planBeat(a)
+	m.transition(c, a)
+	m.scheduleHeartbeat(a)
 	switch {
 	case m.stopping:
-		m.giveBack(now, a, ErrStopped)
+		m.releaseGrant(now, a, ErrStopped)
 	case a.job.removed():
-		m.giveBack(now, a, errRemoved)
-	case c.told && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTake(now, &a.run):
-		m.sendFinish(now, a, store.OutcomeInterrupted, errNewer) // what is due goes first, and this stays skipped
-	case c.watched && a.tooLate(now) > 0:
-		// It was ours while nobody knew. A first attempt may not begin so late; the one
-		// that takes it over may.
-		m.giveBack(now, a, errUnheard)
-	case m.leases() && a.leaseLeft(now) < a.job.spec.Timing.Heartbeat:
-		// The answer was slow, or this process was frozen: somebody else may
-		// have the run by now. Ask before the handler starts.
-		m.beat(now, a)
+		m.releaseGrant(now, a, errRemoved)
+	case c.skipReported && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTakeOver(now, &a.runBase):
+		m.startFinish(now, a, store.OutcomeInterrupted, errNewerSlotDue) // the newer slot has priority, and this one stays skipped
+	case c.fromStandby && a.tooLateBy(now) > 0:
+		// The grant's response was lost, and it is now too late for a first attempt. Release the
+		// run, because a takeover has no such limit.
+		m.releaseGrant(now, a, errGrantResponseLost)
+	case m.hasLeases() && a.leaseLeft(now) < a.job.spec.Timing.Heartbeat:
+		// The response was slow or this process stalled, so another instance may hold the run by
+		// now. Confirm the lease before starting the handler.
+		m.sendHeartbeat(now, a)
 	default:
-		m.start(now, a)
+		m.startAttempt(now, a)
 	}
-	m.replyAll(c, a.result) // why it does not begin, or nil
+	m.replyAll(c, a.result) // nil, or the reason why the handler will not start
 }
 
 func (a *attempt) leaseLeft(now instant) time.Duration { return a.leaseLen - now.since(a.leaseFrom) }
 
-// tooLate returns how long after its slot a first attempt would start, if that is more than
-// it may be, else 0.
-func (a *attempt) tooLate(now instant) time.Duration {
+// tooLateBy returns the time since the slot if a is a first attempt and it is too late to start it.
+// Otherwise it returns 0.
+func (a *attempt) tooLateBy(now instant) time.Duration {
 	t := &a.job.spec.Timing
 	bound := t.MaxLate
 	if a.reason == store.ReasonCatchUp {
 		bound = t.CatchUp
 	}
-	if by := late(now.ms(), a.slot); a.number == 1 && a.reason != store.ReasonTakeover && by > bound+store.LateTolerance {
+	if by := elapsed(now.ms(), a.slot); a.number == 1 && a.reason != store.ReasonTakeover && by > bound+store.LateTolerance {
 		return by
 	}
 	return 0
 }
 
-// start starts the handler, unless the promise of max late forbids it: a grant
-// that was confirmed late may have waited for any time.
-func (m *machine) start(now instant, a *attempt) {
-	if by := a.tooLate(now); by > 0 {
-		m.tell(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipLate, By: by})
-		m.sendFinish(now, a, store.OutcomeInterrupted, fmt.Errorf("granted, but it could start only %s after the slot", store.FormatDuration(by)))
+// startAttempt starts the handler unless that would violate MaxLate, which is possible because
+// confirming a grant can take arbitrarily long.
+func (m *machine) startAttempt(now instant, a *attempt) {
+	if by := a.tooLateBy(now); by > 0 {
+		m.emitEvent(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipLate, By: by})
+		m.startFinish(now, a, store.OutcomeInterrupted, fmt.Errorf("granted, but it could start only %s after the slot", store.FormatDuration(by)))
 		return
 	}
-	m.enter(a, running)
+	m.setPhase(a, phaseRunning)
 	m.handlers[a] = struct{}{}
 	a.started = now
 	if a.job.spec.Timeout > 0 {
 		a.timeoutAt = now.mono + int64(a.job.spec.Timeout)
 	}
-	m.tell(Started{Run: m.describe(a), At: now.time()})
+	m.emitEvent(Started{Run: m.publicRun(a), At: now.time()})
 	m.emit(action{kind: doStart, attempt: a})
-	a.look(m, now)
+	a.onTimer(m, now)
 }
 
-// describe returns what the handler and the events see of a run.
-func (m *machine) describe(a *attempt) Run {
+// publicRun returns the [Run] that the handler and events receive for a.
+func (m *machine) publicRun(a *attempt) Run {
 	return Run{
 		Job: a.job.spec.Name, Slot: a.slot, ScheduledAt: store.Time(a.slot),
 		Attempt: a.number, Token: a.token, Reason: a.reason, Instance: m.instance, By: a.by,
 	}
 }
 
-// planBeat sets the next heartbeat. The times lie on a grid of an eighth of the
-// interval, so that heartbeats that are due near each other go together.
-func (m *machine) planBeat(a *attempt) {
+// scheduleHeartbeat sets the time of the next heartbeat. It rounds down to a multiple of an eighth
+// of the interval, so that heartbeats due at similar times are sent in one batch.
+func (m *machine) scheduleHeartbeat(a *attempt) {
 	beat := int64(a.job.spec.Timing.Heartbeat)
 	grid := max(beat/8, 1)
 	a.beatAt = (a.leaseFrom.mono + beat) / grid * grid
 }
 
-func (m *machine) beat(now instant, a *attempt) {
-	a.beating, a.beatSent = true, now
-	m.emit(action{kind: doBeat, attempt: a, timeout: callTimeout(a.job)})
+func (m *machine) sendHeartbeat(now instant, a *attempt) {
+	a.beatInFlight, a.beatSent = true, now
+	m.emit(action{kind: doHeartbeat, attempt: a, timeout: callTimeout(a.job)})
 }
 
-// heartbeatRequest is what a doBeat action sends.
+// heartbeatRequest builds the request for a doHeartbeat action.
 func (m *machine) heartbeatRequest(a *attempt) store.HeartbeatRequest {
 	return store.HeartbeatRequest{Job: a.job.spec.Name, Slot: a.slot, Token: a.token, Lease: a.job.spec.Timing.Lease}
 }
 
-// look does what is due for a granted run: renew, cancel on timeout, say
-// that the lease is over, give up a handler that ignores its context, repeat a
-// finish. Then it sets the run's timer for the next of these.
-func (a *attempt) look(m *machine, now instant) {
+// onTimer does whatever is due for the attempt: it cancels a handler that timed out, gives up on a
+// stuck handler, retries a finish, renews the lease, and reports an expired lease. It then sets the
+// timer for the next of these.
+func (a *attempt) onTimer(m *machine, now instant) {
 	if a.ended {
-		m.timed.remove(a)
-		return // its handler runs on
+		m.runTimers.remove(a)
+		return // the attempt ended while its handler is still running
 	}
-	if a.phase == running && a.timeoutAt > 0 && now.mono >= a.timeoutAt && a.cause == nil {
-		m.cancel(now, a, ErrTimeout)
+	if a.phase == phaseRunning && a.timeoutAt > 0 && now.mono >= a.timeoutAt && a.cause == nil {
+		m.cancelHandler(now, a, ErrTimeout)
 	}
-	if a.phase == running && a.stuckAt > 0 && now.mono >= a.stuckAt {
-		m.stuck(now, a)
+	if a.phase == phaseRunning && a.stuckAt > 0 && now.mono >= a.stuckAt {
+		m.handleStuck(now, a)
 	}
-	if a.phase == finishing && m.finishDue(now, a) {
+	if a.phase == phaseFinishing && m.retryFinishIfDue(now, a) {
 		return
 	}
-	if m.renews(a) {
-		over := a.phase == running && !a.unconfirmed && a.leaseLeft(now) <= 0
-		if !a.beating && (now.mono >= a.beatAt || over) {
-			m.beat(now, a)
+	if m.shouldRenew(a) {
+		expired := a.phase == phaseRunning && !a.unconfirmed && a.leaseLeft(now) <= 0
+		if !a.beatInFlight && (now.mono >= a.beatAt || expired) {
+			m.sendHeartbeat(now, a)
 		}
-		if over {
+		if expired {
 			a.unconfirmed = true
 			cancels := a.job.spec.OnUnconfirmed == CancelHandler && a.cause == nil
-			m.tell(Unconfirmed{Run: m.describe(a), Err: a.beatErr, Cancelled: cancels})
+			m.emitEvent(Unconfirmed{Run: m.publicRun(a), Err: a.beatErr, Cancelled: cancels})
 			if cancels {
-				m.cancel(now, a, ErrUnconfirmed)
+				m.cancelHandler(now, a, ErrUnconfirmed)
 			}
 		}
 	}
-	m.noteFailures(a)
-	if due := m.attemptDue(now, a); due != never {
-		m.timed.set(a, due)
+	m.updateRetrying(a)
+	if due := m.nextAttemptTimer(now, a); due != never {
+		m.runTimers.set(a, due)
 	} else {
-		m.timed.remove(a)
+		m.runTimers.remove(a)
 	}
 }
 
-// renews reports whether the run's lease is to be kept.
-func (m *machine) renews(a *attempt) bool { return m.leases() && !a.quiet && !a.lost }
+// shouldRenew reports whether heartbeats are to be sent for a.
+func (m *machine) shouldRenew(a *attempt) bool { return m.hasLeases() && !a.renewalStopped && !a.lost }
 
-// noteFailures counts an attempt whose heartbeat or finish failed and is to be sent again.
-func (m *machine) noteFailures(a *attempt) {
-	m.noteRepeats(&a.run, a.beatErr != nil && m.renews(a) || a.finishErr != nil)
+// updateRetrying records whether a has a failed heartbeat or finish that will be retried.
+func (m *machine) updateRetrying(a *attempt) {
+	m.setRetrying(&a.runBase, a.beatErr != nil && m.shouldRenew(a) || a.finishErr != nil)
 }
 
-func (m *machine) attemptDue(now instant, a *attempt) int64 {
+// nextAttemptTimer returns the monotonic time at which onTimer next has work to do, or never.
+func (m *machine) nextAttemptTimer(now instant, a *attempt) int64 {
 	due := int64(never)
-	if a.phase == running && a.cause == nil && a.timeoutAt > 0 {
+	if a.phase == phaseRunning && a.cause == nil && a.timeoutAt > 0 {
 		due = min(due, a.timeoutAt)
 	}
-	if a.phase == running && a.stuckAt > 0 {
+	if a.phase == phaseRunning && a.stuckAt > 0 {
 		due = min(due, a.stuckAt)
 	}
-	if a.phase == finishing {
+	if a.phase == phaseFinishing {
 		due = min(due, a.finishDueAt())
 	}
-	if m.renews(a) {
-		if !a.beating {
+	if m.shouldRenew(a) {
+		if !a.beatInFlight {
 			due = min(due, a.beatAt)
 		}
-		if a.phase == running && !a.unconfirmed {
+		if a.phase == phaseRunning && !a.unconfirmed {
 			due = min(due, now.mono+int64(a.leaseLeft(now)))
 		}
 	}
 	return due
 }
 
-// beatAnswered takes the store's answer to a doBeat.
-func (m *machine) beatAnswered(now instant, a *attempt, ans store.HeartbeatAnswer, err error) {
-	m.observe(now)
-	m.heard(now, "heartbeat", a.beatSent, ans.Now, err)
-	if !a.beating {
+// heartbeatAnswered handles the response to a doHeartbeat action.
+func (m *machine) heartbeatAnswered(now instant, a *attempt, ans store.HeartbeatAnswer, err error) {
+	m.observeClocks(now)
+	m.recordStoreResult(now, "heartbeat", a.beatSent, ans.Now, err)
+	if !a.beatInFlight {
 		return
 	}
-	a.beating = false
+	a.beatInFlight = false
 	if a.ended || a.lost {
 		return
 	}
 	switch {
 	case err != nil:
 		a.beatErr = err
-		// The handler goes on: nothing says that the run is lost. Ask again soon.
+		// An error does not mean that the run is lost. Let the handler continue and retry soon.
 		a.beatAt = max(a.beatAt, now.mono+int64(a.job.spec.Timing.Heartbeat)/4)
-		if m.stopping && a.phase == confirming {
-			m.giveBack(now, a, ErrStopped)
+		if m.stopping && a.phase == phaseConfirming {
+			m.releaseGrant(now, a, ErrStopped)
 			return
 		}
 	case ans.Renewed:
 		a.beatErr = nil
-		m.noteFailures(a)
+		m.updateRetrying(a)
 		a.leaseFrom, a.leaseLen = a.beatSent, a.job.spec.Timing.Lease
-		m.planBeat(a)
+		m.scheduleHeartbeat(a)
 		if a.unconfirmed {
 			a.unconfirmed = false
-			m.tell(Confirmed{Run: m.describe(a)})
+			m.emitEvent(Confirmed{Run: m.publicRun(a)})
 		}
-		if a.phase == confirming {
-			m.confirmed(now, a)
+		if a.phase == phaseConfirming {
+			m.handleConfirmed(now, a)
 			return
 		}
-	case a.phase == finishing:
-		// Perhaps the finish took effect and its answer was lost: the finish
-		// itself decides.
-		a.quiet = true
+	case a.phase == phaseFinishing:
+		// The finish may have been recorded and its response lost. Stop renewing and let the result
+		// of the finish decide.
+		a.renewalStopped = true
 	default:
-		m.lose(now, a, "heartbeat")
+		m.loseAttempt(now, a, "heartbeat")
 		return
 	}
-	a.look(m, now)
+	a.onTimer(m, now)
 }
 
-// confirmed: a grant that was stale when it arrived is still ours.
-func (m *machine) confirmed(now instant, a *attempt) {
+// handleConfirmed continues an attempt in phaseConfirming after a heartbeat succeeded.
+func (m *machine) handleConfirmed(now instant, a *attempt) {
 	switch {
 	case m.stopping:
-		m.giveBack(now, a, ErrStopped)
+		m.releaseGrant(now, a, ErrStopped)
 	case a.job.removed():
-		m.giveBack(now, a, errRemoved)
+		m.releaseGrant(now, a, errRemoved)
 	case a.leaseLeft(now) < a.job.spec.Timing.Heartbeat:
-		m.beat(now, a) // this answer was slow too
+		m.sendHeartbeat(now, a) // this response was also too slow
 	default:
-		m.start(now, a)
+		m.startAttempt(now, a)
 	}
 }
 
-// lose ends an attempt whose token the store refused. The handler is cancelled;
-// what it still returns is not reported to the store. The run itself is watched
-// from now on, like everybody else's.
-func (m *machine) lose(now instant, a *attempt, during string) {
-	m.tell(Lost{Run: m.describe(a), During: during})
+// loseAttempt handles an attempt whose token the store rejected. It cancels the handler, whose
+// result will not be sent to the store, and watches the run as a standby.
+func (m *machine) loseAttempt(now instant, a *attempt, during string) {
+	m.emitEvent(Lost{Run: m.publicRun(a), During: during})
 	a.lost = true
 	m.detach(a)
-	if a.phase == running {
+	if a.phase == phaseRunning {
 		if a.cause == nil {
-			m.cancel(now, a, ErrLost)
+			m.cancelHandler(now, a, ErrLost)
 		}
-		a.look(m, now)
+		a.onTimer(m, now)
 	} else {
-		m.end(a)
+		m.endRun(a)
 	}
-	m.watch(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
+	m.watchRun(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
 }
 
-// cancel cancels the handler's context. From then on it has the stop timeout to
-// return.
-func (m *machine) cancel(now instant, a *attempt, cause error) {
+// cancelHandler cancels the handler's context. The handler then has StopTimeout to return.
+func (m *machine) cancelHandler(now instant, a *attempt, cause error) {
 	a.cause = cause
 	a.stuckAt = now.mono + int64(a.job.spec.Timing.StopTimeout)
 	m.emit(action{kind: doCancel, attempt: a, cause: cause})
 }
 
-// stuck: a handler ignores its context. It must not block its job for ever. After a
-// timeout the run is over, and nobody begins it again beside this handler; else its lease
-// is left to end, so that another instance can go on.
-func (m *machine) stuck(now instant, a *attempt) {
+// handleStuck gives up on a handler that ignores its cancelled context, so that it does not block
+// its job indefinitely. If the handler timed out, the run is recorded as failed, so that no
+// instance restarts it. Otherwise the lease is left to expire, so that another instance can take
+// the run over.
+func (m *machine) handleStuck(now instant, a *attempt) {
 	a.stuckAt = 0
-	m.tell(Stuck{Run: m.describe(a), Cause: a.cause})
+	m.emitEvent(Stuck{Run: m.publicRun(a), Cause: a.cause})
 	if !a.lost && errors.Is(a.cause, ErrTimeout) {
 		a.took = now.since(a.started)
-		m.sendFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.job.spec.Timeout)))
+		m.startFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.job.spec.Timeout)))
 		return
 	}
-	if a.quiet = true; a.lost {
+	if a.renewalStopped = true; a.lost {
 		return
 	}
 	m.detach(a)
-	m.watch(now, a.job, a.slot, a.number, m.instance, max(a.leaseLeft(now), 0))
+	m.watchRun(now, a.job, a.slot, a.number, m.instance, max(a.leaseLeft(now), 0))
 }

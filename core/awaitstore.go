@@ -9,35 +9,35 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// unknownStore stands for a store that has not answered yet ([store.ErrAway]): what is not
-// allowed on it is allowed on none.
+// unknownStore is the description used until the store has responded. It is the most permissive
+// one, so a job that is invalid for it is invalid for every store.
 var unknownStore = store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Forever: true}}
 
-// askAgain is the pause between two questions to a store that has not answered yet.
-const askAgain = time.Second
+// describeRetryDelay is the delay between calls of Describe while the store is unavailable.
+const describeRetryDelay = time.Second
 
-// describe asks the store what it is.
+// describe calls the store's Describe with a timeout and validates the kind.
 func (s *Scheduler) describe(ctx context.Context) (store.Description, error) {
-	ctx, cancel := context.WithTimeout(ctx, newTimeout-overdue)
+	ctx, cancel := context.WithTimeout(ctx, newTimeout-callGrace)
 	defer cancel()
-	desc, err := await(ctx, func() (store.Description, error) { return s.store.Describe(ctx) })
+	desc, err := awaitStoreCall(ctx, func() (store.Description, error) { return s.store.Describe(ctx) })
 	if err == nil && desc.Kind != store.KindLease && desc.Kind != store.KindClaimOnly {
 		err = fmt.Errorf("its kind is %v; it must be a lease or a claim-only backend", desc.Kind)
 	}
 	return desc, err
 }
 
-// described is what is known of the store.
-func (s *Scheduler) described() store.Description {
+// description returns the store's description, or unknownStore.
+func (s *Scheduler) description() store.Description {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.desc
 }
 
-// awaitStore asks until the store is there, or ctx is done. The machine runs meanwhile, and
-// has no jobs: which rules they must keep, the store tells.
+// awaitStore retries Describe until it succeeds or ctx is done. Meanwhile the machine runs without
+// jobs, because their timing rules depend on the description.
 func (s *Scheduler) awaitStore(ctx context.Context) {
-	s.inbox.put(inputFunc(func(m *machine, _ instant) { m.health.repeated++ })) // else the failure is soon forgotten
+	s.inbox.put(inputFunc(func(m *machine, _ instant) { m.health.retryingWrites++ })) // keeps clearStaleFailures from clearing the error
 	for {
 		sent := s.now()
 		desc, err := s.describe(ctx)
@@ -47,66 +47,66 @@ func (s *Scheduler) awaitStore(ctx context.Context) {
 		s.inbox.put(inputFunc(func(m *machine, now instant) {
 			if err == nil {
 				m.kind = desc.Kind
-				m.health.repeated--
+				m.health.retryingWrites--
 			}
-			m.heard(now, "describe", sent, 0, err)
+			m.recordStoreResult(now, "describe", sent, 0, err)
 		}))
 		if err == nil {
-			s.addWaiting(desc)
+			s.addDeferredJobs(desc)
 			return
 		}
 		select {
-		case <-time.After(askAgain):
+		case <-time.After(describeRetryDelay):
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// addWaiting adds the jobs that waited for the store. One that does not suit it is told as an
-// event: nobody waits for the error of Add any more.
-func (s *Scheduler) addWaiting(on store.Description) {
+// addDeferredJobs validates and adds the jobs that waited for the store. An invalid job is reported
+// as an event, because its Add call has already returned.
+func (s *Scheduler) addDeferredJobs(desc store.Description) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.desc = on
-	for _, w := range on.Warnings {
+	s.desc = desc
+	for _, w := range desc.Warnings {
 		s.events.put(Warning{Text: w})
 	}
-	for len(s.waiting) > 0 {
-		j := s.waiting[0]
-		s.mu.Unlock() // a schedule is foreign code
-		full, warnings, err := j.check(s.opts.Timing, on)
+	for len(s.deferredJobs) > 0 {
+		j := s.deferredJobs[0]
+		s.mu.Unlock() // validate calls the user's schedule
+		full, warnings, err := j.validate(s.opts.Timing, desc)
 		s.mu.Lock()
-		if len(s.waiting) == 0 || s.waiting[0] != j {
-			continue // it was removed meanwhile
+		if len(s.deferredJobs) == 0 || s.deferredJobs[0] != j {
+			continue // removed while the lock was released
 		}
-		s.waiting = s.waiting[1:]
+		s.deferredJobs = s.deferredJobs[1:]
 		if err != nil {
 			s.events.put(StoreFailed{During: "add", Job: j.Name, Err: err})
 			continue
 		}
-		s.put(full, warnings)
+		s.submitJob(full, warnings)
 	}
-	s.away = false
+	s.storeUnavailable = false
 }
 
-// put gives a job to the machine. s.mu is held.
-func (s *Scheduler) put(j Job, warnings []string) {
+// submitJob emits a job's warnings and passes the job to the machine. s.mu must be held.
+func (s *Scheduler) submitJob(j Job, warnings []string) {
 	for _, w := range warnings {
 		s.events.put(Warning{Job: j.Name, Text: w})
 	}
-	s.inbox.put(addition{s.added.get(j.Name), j})
+	s.inbox.put(addJobInput{s.added.get(j.Name), j})
 }
 
-// addition is the input that adds a job, which then belongs to that one machine.
-type addition struct {
+// addJobInput is the input that adds a job. The machine that applies it takes ownership of job.
+type addJobInput struct {
 	job  *job
 	spec Job
 }
 
-func (a addition) apply(m *machine, now instant) { m.add(now, a.job, a.spec) }
+func (a addJobInput) apply(m *machine, now instant) { m.add(now, a.job, a.spec) }
 
-// forget takes a job out of those that wait. s.mu is held.
-func (s *Scheduler) forget(name string) {
-	s.waiting = slices.DeleteFunc(s.waiting, func(j *Job) bool { return j.Name == name })
+// dropDeferred removes a job from s.deferredJobs. s.mu must be held.
+func (s *Scheduler) dropDeferred(name string) {
+	s.deferredJobs = slices.DeleteFunc(s.deferredJobs, func(j *Job) bool { return j.Name == name })
 }

@@ -12,7 +12,7 @@ import (
 // benchMachine returns a machine with n jobs, each minute, whose first sweep was
 // answered.
 func benchMachine(tb testing.TB, n int) (*machine, instant) {
-	now := instant{wall: wallMs(1767225601000), mono: int64(time.Hour)}
+	now := instant{wall: msToWall(1767225601000), mono: int64(time.Hour)}
 	id := uint64(0)
 	m := newMachine(machineConfig{
 		instance: "A", kind: store.KindLease, rand: rand.New(rand.NewPCG(1, 1)),
@@ -22,7 +22,7 @@ func benchMachine(tb testing.TB, n int) (*machine, instant) {
 		},
 	})
 	for i := range n {
-		j, _, err := Job{Name: fmt.Sprint("job ", i), Schedule: Every(time.Minute), Handler: nop, Timing: Timing{CatchUp: Disabled}}.check(Timing{}, leaseStore)
+		j, _, err := Job{Name: fmt.Sprint("job ", i), Schedule: Every(time.Minute), Handler: nop, Timing: Timing{CatchUp: Disabled}}.validate(Timing{}, leaseStore)
 		if err != nil {
 			tb.Fatal(err)
 		}
@@ -30,7 +30,7 @@ func benchMachine(tb testing.TB, n int) (*machine, instant) {
 	}
 	m.tick(now)
 	m.recallAnswered(now, store.UnfinishedAnswer{}, nil)
-	m.take()
+	m.drainActions()
 	return m, now
 }
 
@@ -40,10 +40,10 @@ func benchGrant(tb testing.TB, m *machine, now instant) (*attempt, instant) {
 	now.mono += due - now.wall
 	now.wall = due
 	m.tick(now)
-	for _, a := range m.take() {
+	for _, a := range m.drainActions() {
 		if a.kind == doClaim {
 			m.claimAnswered(now, a.claim, store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 1, Left: 30 * time.Second}, nil)
-			for _, a := range m.take() {
+			for _, a := range m.drainActions() {
 				if a.kind == doStart {
 					return a.attempt, now
 				}
@@ -63,7 +63,7 @@ func BenchmarkTick(b *testing.B) {
 			defer reportCPU(b)()
 			for b.Loop() {
 				m.tick(now)
-				m.wake(now)
+				m.nextTimeout(now)
 			}
 		})
 	}
@@ -90,10 +90,10 @@ func renewing(tb testing.TB) func() {
 		step := r.beatAt - now.mono
 		now.wall, now.mono = now.wall+step, now.mono+step
 		m.tick(now)
-		if out := m.take(); len(out) != 1 || out[0].kind != doBeat {
+		if out := m.drainActions(); len(out) != 1 || out[0].kind != doHeartbeat {
 			tb.Fatalf("%+v", out)
 		}
-		m.beatAnswered(now, r, store.HeartbeatAnswer{Renewed: true}, nil)
+		m.heartbeatAnswered(now, r, store.HeartbeatAnswer{Renewed: true}, nil)
 	}
 }
 
@@ -117,9 +117,9 @@ func BenchmarkReschedule(b *testing.B) {
 func rescheduling(tb testing.TB, jobs int) func() {
 	m, now := benchMachine(tb, jobs)
 	known := &standby{}
-	parts := []part{known}
+	parts := []runState{known}
 	for j := range m.jobs.all() {
-		j.listed = &parts
+		j.activeRuns = &parts
 	}
 	m.recall.sweepAt = never
 	return func() {
@@ -145,9 +145,9 @@ func BenchmarkRun(b *testing.B) {
 		var r *attempt
 		r, now = benchGrant(b, m, now)
 		m.handlerReturned(now, r, nil)
-		m.take()
+		m.drainActions()
 		m.finishAnswered(now, r, store.FinishAnswer{Recorded: true}, nil)
-		m.take()
+		m.drainActions()
 	}
 }
 
@@ -170,23 +170,23 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 		step := r.beatAt - now.mono
 		now.wall, now.mono = now.wall+step, now.mono+step
 		m.tick(now)
-		m.wake(now)
-		m.take()
-		m.beatAnswered(now, r, store.HeartbeatAnswer{Renewed: true}, nil)
+		m.nextTimeout(now)
+		m.drainActions()
+		m.heartbeatAnswered(now, r, store.HeartbeatAnswer{Renewed: true}, nil)
 	}
 	if n := testing.AllocsPerRun(1000, beat); n != 0 {
 		t.Errorf("%v allocations for a heartbeat", n)
 	}
 
 	j := r.job
-	m.plan(j, r.slot)
+	m.scheduleSlot(j, r.slot)
 	reschedule := func() {
 		r.slot = j.slot // it has something to do with the slot already
 		m.slotDue(now, j)
 		now.wall += int64(time.Minute)
 		now.mono += int64(time.Minute)
 	}
-	now.wall = wallMs(j.slot) + int64(3*time.Second)
+	now.wall = msToWall(j.slot) + int64(3*time.Second)
 	if n := testing.AllocsPerRun(1000, reschedule); n != 0 {
 		t.Errorf("%v allocations to plan a slot", n)
 	}

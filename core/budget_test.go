@@ -39,7 +39,7 @@ func TestBudgetMachine(t *testing.T) {
 	m, now := benchMachine(t, 100_000)
 	row("machine step, nothing due of 100 000 jobs", 25, 500_000, func() {
 		m.tick(now)
-		m.wake(now)
+		m.nextTimeout(now)
 	})
 	row("machine step, a heartbeat due, sent and answered", 80, 200_000, renewing(t))
 	for _, jobs := range []int{1000, 100_000} {

@@ -9,129 +9,133 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// click is a person's wish for a run of a job on this instance.
-type click struct {
+// triggerRequest is one call of [Scheduler.RunNow].
+type triggerRequest struct {
 	job    string
-	slot   int64      // of the run; 0: now
-	by     string     // who asks, and why
-	as     string     // whom the store shall remember as the run's instance, see [askedFrom]
-	answer chan error // takes one: nil, if the click has its run
+	slot   int64      // the requested slot; 0 means now
+	by     string     // requester and reason
+	holder string     // the instance name to store for the run; see manualHolderName
+	reply  chan error // has capacity 1; receives nil if the run has started, here or elsewhere
 }
 
-// byHand is what a claim has besides that a person made.
-type byHand struct {
-	by, as string
-	clicks []*click // that wait for it
+// manualRun holds the additional state of a claim that comes from RunNow.
+type manualRun struct {
+	by, holder string
+	waiters    []*triggerRequest // the requests that still need a reply
 }
 
-// runNow asks for a run that nobody planned. The same click may come again, also on another
-// instance: it has the same slot.
-func (m *machine) runNow(now instant, k *click) {
-	m.observe(now)
-	j := m.jobs.get(k.job)
+// runNow claims an unscheduled run. Requests with the same slot, on any instance, refer to the same
+// run.
+func (m *machine) runNow(now instant, req *triggerRequest) {
+	m.observeClocks(now)
+	j := m.jobs.get(req.job)
 	if j == nil || m.stopping {
-		m.reply(k, errorOr(m.stopping, ErrStopped, ErrUnknownJob))
+		m.reply(req, errorOr(m.stopping, ErrStopped, ErrUnknownJob))
 		return
 	}
-	slot := k.slot
+	slot := req.slot
 	if slot == 0 {
-		slot = now.ms() + m.clocks.differs.Milliseconds()
+		slot = now.ms() + m.clocks.storeOffset.Milliseconds()
 	}
-	p := j.find(slot)
-	if b, watches := p.(*standby); watches && b.wish != nil && b.wish.hand != nil {
-		m.askAgain(now, b)
-		p = j.find(slot)
+	p := j.stateOf(slot)
+	if b, isStandby := p.(*standby); isStandby && b.unknownClaim != nil && b.unknownClaim.manual != nil {
+		m.resendClaim(now, b)
+		p = j.stateOf(slot)
 	}
 	switch p := p.(type) {
 	case nil:
 	case *claim:
-		if p.hand == nil {
-			m.reply(k, errPlanned)
+		if p.manual == nil {
+			m.reply(req, errSlotPending)
 		} else {
-			p.hand.clicks = append(p.hand.clicks, k)
+			p.manual.waiters = append(p.manual.waiters, req)
 		}
 		return
 	default:
-		m.reply(k, errorOr(guessed(p), errUnsettled, nil))
+		m.reply(req, errorOr(hasUnknownClaim(p), errOutcomeUnknown, nil))
 		return
 	}
-	if m.clocks.off != 0 {
-		m.reply(k, refusedf("%w", m.clocks.off))
+	if m.clocks.skewErr != 0 {
+		m.reply(req, refusedf("%w", m.clocks.skewErr))
 		return
 	}
-	if j.asks(now, slot) {
-		m.reply(k, errPlanned)
+	if j.hasPendingSlotBefore(now, slot) {
+		m.reply(req, errSlotPending)
 		return
 	}
-	if before, waits := j.waiting(now, slot); waits {
-		m.reply(k, refusedf("its run of %s broke off, and would be closed; resume the job if it is paused, and that run goes on, or stop it first", slotText(before)))
+	if before, waits := j.runAwaitingTakeover(now, slot); waits {
+		m.reply(req, refusedf("the run of slot %s is waiting for a takeover, and a new run would close it; resume the job if it is paused so that the run continues, or stop that run first", slotText(before)))
 		return
 	}
 	reason := store.ReasonScheduled
-	if late(now.ms(), slot) > j.spec.Timing.MaxLate {
+	if elapsed(now.ms(), slot) > j.spec.Timing.MaxLate {
 		reason = store.ReasonCatchUp
 	}
 	c := m.newClaim(j, slot, reason, now.ms()+j.spec.Timing.Lease.Milliseconds())
-	c.hand = &byHand{by: k.by, as: k.as, clicks: []*click{k}}
-	m.begin(c)
+	c.manual = &manualRun{by: req.by, holder: req.holder, waiters: []*triggerRequest{req}}
+	m.beginRun(c)
 	m.sendClaim(now, c)
 }
 
-// asks reports whether an older slot is due that is not settled yet: a newer one would take
-// it away.
-func (j *job) asks(now instant, slot int64) bool {
+// hasPendingSlotBefore reports whether a scheduled slot older than slot is due or being claimed.
+// Granting the newer slot would supersede it.
+func (j *job) hasPendingSlotBefore(now instant, slot int64) bool {
 	if j.slot != noSlot && j.slot <= now.ms() && j.slot < slot {
 		return true
 	}
-	return slices.ContainsFunc(j.parts(), func(p part) bool {
-		c, asks := p.(*claim)
-		return asks && c.hand == nil && c.slot < slot
+	return slices.ContainsFunc(j.runStates(), func(p runState) bool {
+		c, isClaim := p.(*claim)
+		return isClaim && c.manual == nil && c.slot < slot
 	})
 }
 
-// waiting returns a run of an older slot that nobody holds: a newer one closes it.
-func (j *job) waiting(now instant, slot int64) (before int64, waits bool) {
-	for _, p := range j.parts() {
-		b, watches := p.(*standby)
-		if watches && b.wish == nil && b.slot < slot && b.over <= now.mono {
+// runAwaitingTakeover returns the slot of an older run whose lease has expired. Granting a newer
+// slot would close that run.
+func (j *job) runAwaitingTakeover(now instant, slot int64) (before int64, waits bool) {
+	for _, p := range j.runStates() {
+		b, isStandby := p.(*standby)
+		if isStandby && b.unknownClaim == nil && b.slot < slot && b.leaseExpiry <= now.mono {
 			return b.slot, true
 		}
 	}
 	return 0, false
 }
 
-// beatNow lets the handlers of a job hear at once that their runs were ended.
-func (m *machine) beatNow(now instant, job string) {
-	m.observe(now)
-	for _, a := range m.running() {
-		if a.job.spec.Name == job && m.renews(a) && !a.beating {
-			m.beat(now, a)
+// heartbeatNow sends a heartbeat for each running handler of the job, so that a run ended by
+// [Scheduler.Stop] is cancelled without delay.
+func (m *machine) heartbeatNow(now instant, job string) {
+	m.observeClocks(now)
+	for _, a := range m.runningAttempts() {
+		if a.job.spec.Name == job && m.shouldRenew(a) && !a.beatInFlight {
+			m.sendHeartbeat(now, a)
 		}
 	}
 }
 
-// replyAll answers those who wait for a claim.
+// replyAll replies to the RunNow calls that are waiting for c, if any.
 func (m *machine) replyAll(c *claim, err error) {
-	if c.hand == nil {
+	if c.manual == nil {
 		return
 	}
-	for _, k := range c.hand.clicks {
-		m.reply(k, err)
+	for _, req := range c.manual.waiters {
+		m.reply(req, err)
 	}
-	c.hand.clicks = nil
+	c.manual.waiters = nil
 }
 
-func (m *machine) reply(k *click, err error) { m.emit(action{kind: doReply, click: k, cause: err}) }
+func (m *machine) reply(req *triggerRequest, err error) {
+	m.emit(action{kind: doReply, trigger: req, cause: err})
+}
 
-// whyNot says to whoever asked for a run why there is none.
-func whyNot(s Skipped) error {
+// triggerError converts the reason why a manual run was skipped into the error for RunNow.
+func triggerError(s Skipped) error {
 	switch s.Reason {
 	case SkipLate:
 		return refusedf("it was asked for %s ago, and is too old to begin; ask anew", store.FormatDuration(s.By.Round(time.Second)))
 	case SkipEarly:
-		return refusedf("its slot lies %s ahead of the store's clock", store.FormatDuration(s.By.Round(time.Second)))
+		return refusedf("the requested slot is %s ahead of the store's clock", store.FormatDuration(s.By.Round(time.Second)))
 	case SkipPaused:
-		return refusedf("it is %s, and this version of the store's plugin passes no pause; resume it first", s.Holder)
+		return refusedf("the job is %s, and this version of the store's plugin cannot run a paused job; resume it first", s.Holder)
 	case SkipSuperseded:
 		return refusedf("a newer slot of it was run since; ask anew")
 	case SkipStopped:
@@ -139,19 +143,19 @@ func whyNot(s Skipped) error {
 	case SkipRemoved:
 		return errRemoved
 	case SkipUnknown:
-		return errUnsettled
+		return errOutcomeUnknown
 	}
-	return s.Err // of the store
+	return s.Err // the store's error
 }
 
-// inTheWay refuses a run beside one that is held.
-func inTheWay(ans *store.ClaimAnswer) error {
+// overlapError returns the error for a manual run that was denied because another run is held.
+func overlapError(ans *store.ClaimAnswer) error {
 	return refusedf("it runs already: %q holds its slot %s, with %s of the lease left; wait for its end, or stop it", ans.Holder, slotText(ans.Slot), store.FormatDuration(ans.Left.Round(100*time.Millisecond)))
 }
 
 var (
-	errPlanned   = refusedf("its planned slot is being asked for at this moment; look again")
-	errUnsettled = fmt.Errorf("the store did not say whether the run may begin, and it may yet: ask again with the same slot: %w", store.ErrUnknown)
+	errSlotPending    = refusedf("the job's scheduled slot is being claimed right now; check the job's status and try again")
+	errOutcomeUnknown = fmt.Errorf("the store did not say whether the run may begin, and it may yet: ask again with the same slot: %w", store.ErrUnknown)
 )
 
 func refusedf(format string, args ...any) error {
@@ -165,13 +169,15 @@ func errorOr(first bool, a, b error) error {
 	return b
 }
 
-// askedFrom is the instance of a run that somebody asked for: as much of it as the store keeps.
-func askedFrom(instance string, by By) string {
-	return cut(instance+store.AskedBy+by.String(), store.MaxNameBytes)
+// manualHolderName returns the instance name that is stored for a manual run. It includes the
+// requester and is truncated to the store's limit.
+func manualHolderName(instance string, by By) string {
+	return truncate(instance+store.AskedBy+by.String(), store.MaxNameBytes)
 }
 
-// isUs reports whether a run's holder is this instance.
-func (m *machine) isUs(holder string) bool {
+// isOwnHolder reports whether holder names this instance, with or without the suffix of
+// manualHolderName.
+func (m *machine) isOwnHolder(holder string) bool {
 	rest, ours := strings.CutPrefix(holder, m.instance)
-	return ours && (strings.HasPrefix(rest, store.AskedBy) || strings.HasPrefix(store.AskedBy, rest)) // which was cut
+	return ours && (strings.HasPrefix(rest, store.AskedBy) || strings.HasPrefix(store.AskedBy, rest)) // the suffix may be empty or truncated
 }

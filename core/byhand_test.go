@@ -11,8 +11,8 @@ import (
 func TestIsUs(t *testing.T) {
 	for n := 1; n <= store.MaxNameBytes; n++ {
 		m := &machine{machineConfig: machineConfig{instance: strings.Repeat("é", n/2) + strings.Repeat("a", n%2)}}
-		for holder, want := range map[string]bool{m.instance: true, askedFrom(m.instance, By{Who: "kim"}): true, m.instance + "2": false, "b": false} {
-			if m.isUs(holder) != want {
+		for holder, want := range map[string]bool{m.instance: true, manualHolderName(m.instance, By{Who: "kim"}): true, m.instance + "2": false, "b": false} {
+			if m.isOwnHolder(holder) != want {
 				t.Fatalf("%d bytes: %q is us: %t", n, holder, !want)
 			}
 		}

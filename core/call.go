@@ -9,52 +9,53 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// verb is one of the store's, with the machine's input that takes its answer. S is what
-// the question is about.
-type verb[S, Q, A any] struct {
-	ask  func(store.Store, context.Context, Q) (A, error)
-	tell func(*machine, instant, S, A, error)
+// storeMethod pairs a method of the store with the machine input that handles its response. S is
+// the subject of the call (a claim, for example), Q the request and A the response.
+type storeMethod[S, Q, A any] struct {
+	invoke  func(store.Store, context.Context, Q) (A, error)
+	deliver func(*machine, instant, S, A, error)
 }
 
 var (
-	claims     = verb[*claim, store.ClaimRequest, store.ClaimAnswer]{store.Store.Claim, (*machine).claimAnswered}
-	heartbeats = verb[*attempt, store.HeartbeatRequest, store.HeartbeatAnswer]{store.Store.Heartbeat, (*machine).beatAnswered}
-	finishes   = verb[*attempt, store.FinishRequest, store.FinishAnswer]{store.Store.Finish, (*machine).finishAnswered}
-	histories  = verb[*job, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).historyAnswered}
-	lookUps    = verb[*attempt, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).lookedUp}
-	jobStates  = verb[*lookup, store.JobsRequest, store.JobsAnswer]{func(s store.Store, ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	claimMethod        = storeMethod[*claim, store.ClaimRequest, store.ClaimAnswer]{store.Store.Claim, (*machine).claimAnswered}
+	heartbeatMethod    = storeMethod[*attempt, store.HeartbeatRequest, store.HeartbeatAnswer]{store.Store.Heartbeat, (*machine).heartbeatAnswered}
+	finishMethod       = storeMethod[*attempt, store.FinishRequest, store.FinishAnswer]{store.Store.Finish, (*machine).finishAnswered}
+	historyMethod      = storeMethod[*job, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).historyAnswered}
+	verifyFinishMethod = storeMethod[*attempt, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).verifyFinishAnswered}
+	jobsMethod         = storeMethod[*jobsQuery, store.JobsRequest, store.JobsAnswer]{func(s store.Store, ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 		return store.Jobs(ctx, s, q)
 	}, (*machine).jobsAnswered}
-	recalls = verb[struct{}, store.UnfinishedRequest, store.UnfinishedAnswer]{store.Store.Unfinished, func(m *machine, now instant, _ struct{}, ans store.UnfinishedAnswer, err error) {
+	recallMethod = storeMethod[struct{}, store.UnfinishedRequest, store.UnfinishedAnswer]{store.Store.Unfinished, func(m *machine, now instant, _ struct{}, ans store.UnfinishedAnswer, err error) {
 		m.recallAnswered(now, ans, err)
 	}}
 )
 
-// call is one question to the store, and once it has its answer, the machine's input.
+// call is a single request to the store. Once answered, it is the input that delivers the response
+// to the machine.
 type call[S, Q, A any] struct {
-	driver *driver
-	group  *callGroup
-	verb   *verb[S, Q, A]
-	about  S
-	req    Q
+	driver  *driver
+	group   *callGroup
+	method  *storeMethod[S, Q, A]
+	subject S
+	req     Q
 
-	answered atomic.Bool // then ans and err are its one answer
+	answered atomic.Bool // set by the first result, which is stored in ans and err
 	ans      A
 	err      error
 }
 
-// send asks the store, at the end of the turn and on another goroutine, and brings
-// exactly one answer to the machine, also from a store that hangs or panics: that one is
-// unknown.
-func send[S, Q, A any](d *driver, timeout time.Duration, v *verb[S, Q, A], about S, req Q) {
-	g := d.turn.of(timeout)
-	g.add(d, &call[S, Q, A]{driver: d, group: g, verb: v, about: about, req: req})
+// send queues a store call, which starts on another goroutine at the end of the current loop
+// iteration. The machine receives exactly one response. If the store hangs or panics, the response
+// is an error with an unknown outcome.
+func send[S, Q, A any](d *driver, timeout time.Duration, v *storeMethod[S, Q, A], subject S, req Q) {
+	g := d.pendingCalls.forTimeout(timeout)
+	g.add(d, &call[S, Q, A]{driver: d, group: g, method: v, subject: subject, req: req})
 }
 
 func (c *call[S, Q, A]) run() {
 	defer c.driver.calls.Done()
 	defer c.group.release()
-	answerOf(func() (A, error) { return c.verb.ask(c.driver.store, c.group.ctx, c.req) }, c.answer)
+	callStore(func() (A, error) { return c.method.invoke(c.driver.store, c.group.ctx, c.req) }, c.answer)
 }
 
 func (c *call[S, Q, A]) answer(ans A, err error) {
@@ -64,43 +65,46 @@ func (c *call[S, Q, A]) answer(ans A, err error) {
 	}
 }
 
-// abandon gives up a call that outlived its deadline.
+// abandon fails a call that has not returned by its deadline.
 func (c *call[S, Q, A]) abandon() {
 	var none A
 	c.answer(none, errStoreHangs)
 }
 
-func (c *call[S, Q, A]) apply(m *machine, now instant) { c.verb.tell(m, now, c.about, c.ans, c.err) }
+func (c *call[S, Q, A]) apply(m *machine, now instant) {
+	c.method.deliver(m, now, c.subject, c.ans, c.err)
+}
 
-// asked is a call or a batch, of whichever verb.
-type asked interface {
+// pendingCall is a call or a batch of any storeMethod.
+type pendingCall interface {
 	run()
 	abandon()
 }
 
-// callGroup are the calls that begin in one turn and have the same time: a thousand
-// jobs that are due at once need two timers, not two thousand.
+// callGroup holds the calls of one loop iteration that have the same timeout. They share a context
+// and a watchdog, so a thousand jobs that are due together need two timers rather than two
+// thousand.
 type callGroup struct {
-	ctx     context.Context
-	cancel  context.CancelFunc
-	timeout time.Duration
-	calls   []asked
-	filling map[any]asked // by verb: its last batch
-	hung    *time.Timer
-	users   atomic.Int32 // calls that have not ended
+	ctx      context.Context
+	cancel   context.CancelFunc
+	timeout  time.Duration
+	calls    []pendingCall
+	filling  map[any]pendingCall // the batch being filled, by *storeMethod
+	watchdog *time.Timer
+	active   atomic.Int32 // calls that have not returned
 }
 
-func (g *callGroup) add(d *driver, a asked) {
+func (g *callGroup) add(d *driver, a pendingCall) {
 	d.calls.Add(1)
-	g.users.Add(1)
+	g.active.Add(1)
 	g.calls = append(g.calls, a)
 }
 
-// begin sends the calls, and abandons those that do not end in time. Their time counts
-// from here: a turn may be long.
-func (g *callGroup) begin(ctx context.Context) {
+// start sends the calls and abandons those that do not return in time. The timeout starts here
+// rather than when a call was queued, because a loop iteration can be long.
+func (g *callGroup) start(ctx context.Context) {
 	g.ctx, g.cancel = context.WithTimeout(ctx, g.timeout)
-	g.hung = time.AfterFunc(g.timeout+overdue, func() {
+	g.watchdog = time.AfterFunc(g.timeout+callGrace, func() {
 		for _, c := range g.calls {
 			c.abandon()
 		}
@@ -108,40 +112,41 @@ func (g *callGroup) begin(ctx context.Context) {
 	go (&workers{calls: g.calls}).work()
 }
 
-// release is the end of a call.
+// release records that one call has returned, and stops the timers after the last.
 func (g *callGroup) release() {
-	if g.users.Add(-1) == 0 {
-		g.hung.Stop()
+	if g.active.Add(-1) == 0 {
+		g.watchdog.Stop()
 		g.cancel()
 	}
 }
 
-// callGroups are the calls of one turn, by their time: jobs with different leases are
-// due in any order.
+// callGroups holds the calls of one loop iteration by timeout. It is a map because jobs with
+// different leases can be due in any order.
 type callGroups map[time.Duration]*callGroup
 
-// of returns the group of the calls that have so much time.
-func (gs callGroups) of(timeout time.Duration) *callGroup {
+// forTimeout returns the group for timeout, creating it if necessary.
+func (gs callGroups) forTimeout(timeout time.Duration) *callGroup {
 	g := gs[timeout]
 	if g == nil {
-		g = &callGroup{timeout: timeout, filling: make(map[any]asked)}
+		g = &callGroup{timeout: timeout, filling: make(map[any]pendingCall)}
 		gs[timeout] = g
 	}
 	return g
 }
 
-// begin sends all calls. ctx ends them.
-func (gs callGroups) begin(ctx context.Context) {
+// start sends all calls and empties gs. Cancelling ctx cancels the calls.
+func (gs callGroups) start(ctx context.Context) {
 	for _, g := range gs {
-		g.begin(ctx)
+		g.start(ctx)
 	}
 	clear(gs)
 }
 
-// batchesOf returns those that a store has of its own.
+// batchesOf returns the batch methods of s. It ignores methods that s only inherits from an
+// embedded store, because they would bypass s.
 func batchesOf(s store.Store) (own store.Batches) {
 	if batcher, ok := s.(store.Batcher); ok {
-		guarded(func() {
+		safeCall(func() {
 			if b := batcher.Batches(); b.Of == s {
 				own = b
 			}
@@ -150,54 +155,55 @@ func batchesOf(s store.Store) (own store.Batches) {
 	return own
 }
 
-// The requests of a batch stay together. Claims fill a plugin's call, since each call costs a
-// store as much as dozens of them. Heartbeats and finishes share their fate with fewer.
+// The maximum batch sizes. The requests of a batch succeed or time out together. A batch of claims
+// fills a whole plugin call, because a call costs the store as much as dozens of claims. Heartbeats
+// and finishes use smaller batches, so that one failure affects fewer runs.
 const (
-	claimsInBatch = 256
-	othersInBatch = 64
+	maxClaimBatch = 256
+	maxOtherBatch = 64
 )
 
-// batch are questions of one verb and one group that the store takes at once; and once they
-// have their answers, the machine's input.
+// batch holds requests of one storeMethod and one callGroup that are sent in a single call. Once
+// answered, it is the input that delivers the responses to the machine.
 type batch[S, Q, A any] struct {
-	driver *driver
-	group  *callGroup
-	verb   *verb[S, Q, A]
-	ask    func(context.Context, []Q) []store.Result[A]
-	about  []S
-	reqs   []Q
+	driver   *driver
+	group    *callGroup
+	method   *storeMethod[S, Q, A]
+	invoke   func(context.Context, []Q) []store.Result[A]
+	subjects []S
+	reqs     []Q
 
-	answered atomic.Bool // then each has its result, or all have err
+	answered atomic.Bool // set by the first result: either results, or err for all requests
 	results  []store.Result[A]
 	err      error
 }
 
-// sendAmong is [send] for a verb that the store may have for many requests.
-func sendAmong[S, Q, A any](d *driver, many func(context.Context, []Q) []store.Result[A], most int, timeout time.Duration, v *verb[S, Q, A], about S, req Q) {
-	if many == nil {
-		send(d, timeout, v, about, req)
+// sendBatched is like [send], but adds the request to a batch if the store has a batch method.
+func sendBatched[S, Q, A any](d *driver, invoke func(context.Context, []Q) []store.Result[A], maxSize int, timeout time.Duration, v *storeMethod[S, Q, A], subject S, req Q) {
+	if invoke == nil {
+		send(d, timeout, v, subject, req)
 		return
 	}
-	g := d.turn.of(timeout)
+	g := d.pendingCalls.forTimeout(timeout)
 	b, _ := g.filling[v].(*batch[S, Q, A])
-	if b == nil || len(b.reqs) == most {
-		room := min(d.undone, most)
-		b = &batch[S, Q, A]{driver: d, group: g, verb: v, ask: many, about: make([]S, 0, room), reqs: make([]Q, 0, room)}
+	if b == nil || len(b.reqs) == maxSize {
+		room := min(d.actionsLeft, maxSize)
+		b = &batch[S, Q, A]{driver: d, group: g, method: v, invoke: invoke, subjects: make([]S, 0, room), reqs: make([]Q, 0, room)}
 		g.filling[v] = b
 		g.add(d, b)
 	}
-	b.about, b.reqs = append(b.about, about), append(b.reqs, req)
+	b.subjects, b.reqs = append(b.subjects, subject), append(b.reqs, req)
 }
 
 func (b *batch[S, Q, A]) run() {
 	defer b.driver.calls.Done()
 	defer b.group.release()
 	reqs := b.reqs
-	b.reqs = nil // the group's timer keeps the batch for a while, also once it is stopped
-	answerOf(func() ([]store.Result[A], error) {
-		results := b.ask(b.group.ctx, reqs)
+	b.reqs = nil // free the requests; the group's timer keeps b reachable for a while, even after Stop
+	callStore(func() ([]store.Result[A], error) {
+		results := b.invoke(b.group.ctx, reqs)
 		if len(results) != len(reqs) {
-			return nil, fmt.Errorf("the store gave %d results for %d requests", len(results), len(reqs))
+			return nil, fmt.Errorf("the store returned %d results for %d requests", len(results), len(reqs))
 		}
 		for i, r := range results {
 			if r.Err != nil {
@@ -218,28 +224,27 @@ func (b *batch[S, Q, A]) answer(results []store.Result[A], err error) {
 func (b *batch[S, Q, A]) abandon() { b.answer(nil, errStoreHangs) }
 
 func (b *batch[S, Q, A]) apply(m *machine, now instant) {
-	for i, about := range b.about {
+	for i, about := range b.subjects {
 		r := store.Result[A]{Err: b.err}
 		if b.err == nil {
 			r = b.results[i]
 		}
-		b.verb.tell(m, now, about, r.Answer, r.Err)
+		b.method.deliver(m, now, about, r.Answer, r.Err)
 	}
-	b.about, b.results = nil, nil
+	b.subjects, b.results = nil, nil
 }
 
-// workers make calls of which any may block, on as many goroutines as block at once and a
-// few more: a thousand slots that are due at once need no thousand goroutines if the store
-// answers at once. No call waits for another that blocks, nor for one that ends its
-// goroutine.
+// workers runs calls that may block, and starts goroutines only as calls actually block. A thousand
+// calls to a store that responds immediately therefore need only a few goroutines. No call waits
+// for another call that blocks or exits its goroutine.
 type workers struct {
-	calls []asked // not changed any more
+	calls []pendingCall // read-only
 	taken atomic.Int64
-	spare atomic.Bool // a goroutine was begun that has not looked for a call yet
+	spare atomic.Bool // a goroutine has been started that has not taken a call yet
 }
 
-// work makes calls until there are none. Before each, another goroutine is there to make the
-// next one, should this one not come back.
+// work runs calls until none are left. Before each call it makes sure that a spare goroutine exists
+// to run the next one, in case this call does not return.
 func (w *workers) work() {
 	w.spare.Store(false)
 	for {

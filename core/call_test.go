@@ -14,7 +14,7 @@ import (
 // call has the time of its own group, also one that never ends, and no timer is left.
 func TestCallsOfOneTimeGoTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &driver{Scheduler: new(Scheduler), turn: make(callGroups)}
+		d := &driver{Scheduler: new(Scheduler), pendingCalls: make(callGroups)}
 		d.inbox.init()
 		const each = 100
 		var begin time.Time
@@ -22,8 +22,8 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 		unknown := 0
 		answers := map[time.Duration]int{} // by the group's time
 		hangs := make(chan struct{})
-		wait := verb[time.Duration, time.Duration, int]{
-			ask: func(_ store.Store, ctx context.Context, q time.Duration) (int, error) {
+		wait := storeMethod[time.Duration, time.Duration, int]{
+			invoke: func(_ store.Store, ctx context.Context, q time.Duration) (int, error) {
 				asked.Add(1)
 				<-ctx.Done()
 				if got := time.Since(begin); got != q {
@@ -32,7 +32,7 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 				<-hangs
 				return 0, nil
 			},
-			tell: func(_ *machine, _ instant, timeout time.Duration, _ int, err error) {
+			deliver: func(_ *machine, _ instant, timeout time.Duration, _ int, err error) {
 				answers[timeout]++
 				if store.IsUnknown(err) {
 					unknown++
@@ -44,13 +44,13 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 				send(d, timeout, &wait, timeout, timeout)
 			}
 		}
-		if len(d.turn) != 2 {
-			t.Errorf("%d groups of calls with two times", len(d.turn))
+		if len(d.pendingCalls) != 2 {
+			t.Errorf("%d groups of calls with two times", len(d.pendingCalls))
 		}
 		time.Sleep(5 * time.Second) // a long turn takes nothing from its calls
 		begin = time.Now()
-		d.turn.begin(t.Context())
-		if len(d.turn) != 0 {
+		d.pendingCalls.start(t.Context())
+		if len(d.pendingCalls) != 0 {
 			t.Error("the next turn would begin these calls again")
 		}
 		for _, want := range []struct {
@@ -61,7 +61,7 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 		} {
 			time.Sleep(time.Until(begin.Add(want.after)))
 			synctest.Wait()
-			for _, in := range d.inbox.take(nil) {
+			for _, in := range d.inbox.drain(nil) {
 				in.apply(nil, instant{})
 			}
 			if answers[time.Second] != want.one || answers[2*time.Second] != want.two {
@@ -73,7 +73,7 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 		}
 		close(hangs)
 		d.calls.Wait()
-		if late := d.inbox.take(nil); len(late) != 0 {
+		if late := d.inbox.drain(nil); len(late) != 0 {
 			t.Errorf("%d calls had a second answer", len(late))
 		}
 	})

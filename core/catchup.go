@@ -8,102 +8,107 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// catchUpHistory is how many attempts are read to see whether a slot was missed
-// or skipped: enough for the newest runs with all their attempts.
+// catchUpHistory is how many attempts are read to find out whether a slot was missed or skipped. It
+// covers the newest runs with all their attempts.
 const catchUpHistory = 20
 
-// historyLimit is how many attempts a doHistory asks for.
+// historyLimit returns how many attempts a doHistory action requests.
 func (j *job) historyLimit() int {
-	if j.past.buried {
+	if j.extra.needsFullHistory {
 		return store.MaxHistory
 	}
 	return catchUpHistory
 }
 
-// catchUp looks, after a sweep, for slots that nobody ran: at start, when a job
-// was added, and after the store was unreachable. Only the newest past slot of a
-// job is caught up, however many were missed.
+// catchUp starts the check for missed slots after a sweep. A job needs the check after it was added
+// and after the store was unreachable. Only the newest past slot of a job is caught up, however
+// many were missed. The check has up to three steps:
+//
+//  1. The jobs query reads the stored state of the jobs, if the store supports it.
+//  2. evaluateCatchUp decides from that state and from the sweep, if it can.
+//  3. For a job with OverlapSkip, historyAnswered decides from the job's history,
+//     because a slot that was skipped for overlap must stay skipped.
 func (m *machine) catchUp(now instant, unfinished []store.UnfinishedRun) {
-	of := m.unfinishedOfFresh(unfinished)
-	fresh := m.fresh()
-	for _, j := range fresh {
-		if j.fresh = false; j.ahead() {
-			j.past.ahead = false
+	runsByJob := m.groupUnfinishedByJob(unfinished)
+	jobs := m.jobsNeedingCatchUp()
+	for _, j := range jobs {
+		if j.needsCatchUp = false; j.storeBehindSlot() {
+			j.extra.storeBehindSlot = false
 		}
 	}
-	if m.tellsJobs {
-		m.askStates(now, fresh, of)
+	if m.supportsJobsQuery {
+		m.queryJobStates(now, jobs, runsByJob)
 		return
 	}
-	for _, j := range fresh {
-		m.judgeMissed(now, j, of[j], nil)
+	for _, j := range jobs {
+		m.evaluateCatchUp(now, j, runsByJob[j], nil)
 	}
-	m.askHistories(now)
+	m.dispatchHistoryReads(now)
 }
 
-// judgeMissed catches up a job's newest past slot if nobody ran it. The state is what the store
-// knows of the job, or nil.
-func (m *machine) judgeMissed(now instant, j *job, unfinished []*store.UnfinishedRun, state *store.JobState) {
+// evaluateCatchUp starts catching up the job's newest past slot if no instance ran it. unfinished
+// holds the job's runs from the sweep; state is the job's stored state, or nil.
+func (m *machine) evaluateCatchUp(now instant, j *job, unfinished []*store.UnfinishedRun, state *store.JobState) {
 	slot := m.missedSlot(now, j)
-	if p := j.find(slot); p != nil {
-		j.fresh = guessed(p) // the next sweep knows
+	if p := j.stateOf(slot); p != nil {
+		j.needsCatchUp = hasUnknownClaim(p) // the next sweep resolves the unknown claim
 		return
 	}
-	if slot == noSlot || state != nil && m.plannedOtherwise(now, j, slot, state) {
+	if slot == noSlot || state != nil && m.outsideSchedule(now, j, slot, state) {
 		return
 	}
-	if state != nil && state.Granted && state.Newest == slot { // as at most starts: no history need be read
-		j.noteGranted(slot)
+	if state != nil && state.Granted && state.Newest == slot { // the common case at startup; no need to read the history
+		j.recordGranted(slot)
 		return
 	}
-	if u := skippedBy(j, slot, unfinished); u != nil {
-		if u.End != 0 && u.End-u.Left.Milliseconds() < slot { // the answer is older than the slot: the run may end in time
-			j.fresh, j.remember().ahead = true, true
+	if u := overlappingRun(j, slot, unfinished); u != nil {
+		if u.End != 0 && u.End-u.Left.Milliseconds() < slot { // the response predates the slot, so the run may still end in time
+			j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true
 			return
 		}
-		m.passOver(j, slot, u.Holder)
+		m.skipForOverlap(j, slot, u.Holder)
 		return
 	}
 	if j.spec.Timing.Overlap == OverlapSkip {
-		j.judging, j.remember().judged = true, slot
+		j.catchUpInFlight, j.ensureExtra().historySlot = true, slot
 		m.histories.join(j)
 		return
 	}
-	m.askForMissed(now, j, slot)
+	m.startCatchUpClaim(now, j, slot)
 }
 
-// judgeAgain leaves a job that the store did not tell of to the next sweep. That comes within a
-// heartbeat if a takeover may be waiting for it.
-func (m *machine) judgeAgain(now instant, j *job) {
-	j.fresh = true
-	if len(j.parts()) > 0 {
+// retryCatchUp defers the job's catch-up check to the next sweep. If a takeover may be waiting for
+// the check, the sweep is moved to within one heartbeat.
+func (m *machine) retryCatchUp(now instant, j *job) {
+	j.needsCatchUp = true
+	if len(j.runStates()) > 0 {
 		m.recall.sweepAt = min(m.recall.sweepAt, now.mono+int64(j.spec.Timing.Heartbeat))
 	}
 }
 
-// askHistories reads the histories that there is a place for now.
-func (m *machine) askHistories(now instant) {
+// dispatchHistoryReads sends as many queued history reads as the limiter allows.
+func (m *machine) dispatchHistoryReads(now instant) {
 	for {
 		j, ok := m.histories.next()
 		if !ok {
 			return
 		}
-		if m.stopping || j.removed() || m.missedSlot(now, j) == noSlot && j.checked() == nil { // while it waited
-			j.judging = false
+		if m.stopping || j.removed() || m.missedSlot(now, j) == noSlot && j.claimAwaitingHistory() == nil { // became unnecessary while queued
+			j.catchUpInFlight = false
 			continue
 		}
 		m.histories.flying++
-		j.remember().asked = now
+		j.ensureExtra().historySent = now
 		m.emit(action{kind: doHistory, job: j, timeout: callTimeout(j)})
 	}
 }
 
-// fresh returns the jobs to be caught up, by name: the order must not depend on
-// a map.
-func (m *machine) fresh() []*job {
+// jobsNeedingCatchUp returns the jobs with needsCatchUp set, sorted by name to keep the machine
+// deterministic.
+func (m *machine) jobsNeedingCatchUp() []*job {
 	var jobs []*job
 	for j := range m.jobs.all() {
-		if j.fresh {
+		if j.needsCatchUp {
 			jobs = append(jobs, j)
 		}
 	}
@@ -111,42 +116,44 @@ func (m *machine) fresh() []*job {
 	return jobs
 }
 
-// missedSlot returns the newest past slot of a job if it is young enough and
-// this instance does not know that it, or a newer one, was granted.
+// missedSlot returns the job's newest past slot if it is a candidate for catch-up: it is younger
+// than CatchUp, and neither it nor a newer slot is known to be granted. Otherwise it returns
+// noSlot.
 func (m *machine) missedSlot(now instant, j *job) int64 {
 	ms := now.ms()
-	slot := m.prev(j, ms)
-	if late(j.granted, ms) > time.Minute { // granted while a clock was ahead: it says nothing about now
-		j.granted = noSlot
+	slot := m.prevSlot(j, ms)
+	if elapsed(j.newestGranted, ms) > time.Minute { // granted while a clock was ahead, so it says nothing about current slots
+		j.newestGranted = noSlot
 	}
-	if slot == noSlot || slot <= j.granted || late(ms, slot) >= j.spec.Timing.CatchUp {
+	if slot == noSlot || slot <= j.newestGranted || elapsed(ms, slot) >= j.spec.Timing.CatchUp {
 		return noSlot
 	}
 	if slot == j.slot {
-		return noSlot // due, in its jitter
+		return noSlot // due, and waiting out its jitter
 	}
-	if slot > j.added && slot != j.missed() {
-		return noSlot // this instance lost it, or skipped it for another reason
+	if slot > j.addedAt && slot != j.outageSlot() {
+		return noSlot // this instance saw the slot and lost the claim, or skipped it for another reason
 	}
 	return slot
 }
 
-// unfinishedOfFresh sorts a sweep's answer by job: to search all of it for each job would
-// keep an instance with many of both from its heartbeats.
-func (m *machine) unfinishedOfFresh(runs []store.UnfinishedRun) map[*job][]*store.UnfinishedRun {
-	of := make(map[*job][]*store.UnfinishedRun)
+// groupUnfinishedByJob groups a sweep's runs by job, for the jobs that need catch-up. Scanning all
+// runs once per job would take quadratic time and delay heartbeats.
+func (m *machine) groupUnfinishedByJob(runs []store.UnfinishedRun) map[*job][]*store.UnfinishedRun {
+	runsByJob := make(map[*job][]*store.UnfinishedRun)
 	for i := range runs {
-		if j := m.jobs.get(runs[i].Job); j != nil && j.fresh {
-			of[j] = append(of[j], &runs[i])
+		if j := m.jobs.get(runs[i].Job); j != nil && j.needsCatchUp {
+			runsByJob[j] = append(runsByJob[j], &runs[i])
 		}
 	}
-	return of
+	return runsByJob
 }
 
-// skippedBy returns the run that made overlap skip a slot, or nil: one of a skip job that was
-// held when the slot fell due. A run whose lease was over by then, or that was given back, is
-// superseded by the slot. A store that does not tell when that was leaves it to be taken over.
-func skippedBy(j *job, slot int64, unfinished []*store.UnfinishedRun) *store.UnfinishedRun {
+// overlappingRun returns the unfinished run that was held when slot became due, if the job has
+// OverlapSkip, or else nil. A run whose lease had expired or that had been released by then does
+// not count, because the slot supersedes it. If the store does not report the end of the lease, the
+// run counts as held and is left to be taken over.
+func overlappingRun(j *job, slot int64, unfinished []*store.UnfinishedRun) *store.UnfinishedRun {
 	for _, u := range unfinished {
 		if j.spec.Timing.Overlap == OverlapSkip && u.Slot < slot && (u.End == 0 || u.End > slot) {
 			return u
@@ -155,141 +162,144 @@ func skippedBy(j *job, slot int64, unfinished []*store.UnfinishedRun) *store.Unf
 	return nil
 }
 
-// passOver names a slot that overlap skipped, perhaps while nobody was there to say so.
-func (m *machine) passOver(j *job, slot int64, holder string) {
-	m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipOverlap, Holder: holder})
-	j.granted = slot // it stays skipped
+// skipForOverlap reports a slot that was skipped because of overlap, possibly while no instance was
+// running to report it.
+func (m *machine) skipForOverlap(j *job, slot int64, holder string) {
+	m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipOverlap, Holder: holder})
+	j.newestGranted = slot // never catch it up
 }
 
-// historyAnswered takes the store's answer to a doHistory: was a run unfinished
-// at the missed slot's time?
+// historyAnswered handles the response to a doHistory action, which shows whether a run was
+// unfinished when a missed slot became due.
 func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, err error) {
-	m.observe(now)
-	m.heard(now, "history", j.remember().asked, ans.Now, err)
+	m.observeClocks(now)
+	m.recordStoreResult(now, "history", j.ensureExtra().historySent, ans.Now, err)
 	m.histories.flying--
-	j.judging = false
-	defer m.askHistories(now)
+	j.catchUpInFlight = false
+	defer m.dispatchHistoryReads(now)
 	if m.stopping || j.removed() {
 		return
 	}
 	if err == nil {
-		whole := j.past.buried
-		j.past.buried = len(ans.Attempts) >= catchUpHistory && ans.Attempts[catchUpHistory/2].Slot > now.ms()
-		if j.past.buried && !whole {
-			j.judging = true
+		whole := j.extra.needsFullHistory
+		j.extra.needsFullHistory = len(ans.Attempts) >= catchUpHistory && ans.Attempts[catchUpHistory/2].Slot > now.ms()
+		if j.extra.needsFullHistory && !whole {
+			j.catchUpInFlight = true
 			m.histories.join(j)
 			return
 		}
 	}
-	if c := j.checked(); c != nil {
-		m.historyOf(now, c, ans, err)
+	if c := j.claimAwaitingHistory(); c != nil {
+		m.resolveOverlapCheck(now, c, ans, err)
 		return
 	}
 	if err != nil {
-		if classify(err).invalid() { // as it would be again
-			m.tellRefused(j, "history", err)
+		if classify(err).invalid() { // a retry would be rejected too
+			m.emitRejected(j, "history", err)
 			return
 		}
-		m.judgeAgain(now, j)
+		m.retryCatchUp(now, j)
 		return
 	}
 	slot := m.missedSlot(now, j)
-	if p := j.find(slot); p != nil {
-		j.fresh = guessed(p)
+	if p := j.stateOf(slot); p != nil {
+		j.needsCatchUp = hasUnknownClaim(p)
 		return
 	}
-	older := upTo(slot, ans.Attempts)
-	if len(older) > 0 && givenBackLate(j, &older[0], slot) {
-		older = upTo(older[0].Slot-1, older)
+	older := attemptsUpTo(slot, ans.Attempts)
+	if len(older) > 0 && releasedAfterExpiry(j, &older[0], slot) {
+		older = attemptsUpTo(older[0].Slot-1, older)
 	}
 	switch {
 	case slot == noSlot:
-	case slot != j.past.judged: // the clock was set: no sweep told of this one
-		m.judgeAgain(now, j)
-	case ans.Now != 0 && ans.Now < slot: // the answer is older than the slot
-		j.fresh, j.remember().ahead = true, true
+	case slot != j.extra.historySlot: // the clock was stepped, and no sweep has covered this slot
+		m.retryCatchUp(now, j)
+	case ans.Now != 0 && ans.Now < slot: // the response predates the slot
+		j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true
 	case !unfinishedAt(slot, older, false):
-		m.askForMissed(now, j, slot)
+		m.startCatchUpClaim(now, j, slot)
 	case older[0].Slot < slot:
-		m.passOver(j, slot, older[0].Instance)
+		m.skipForOverlap(j, slot, older[0].Instance)
 	}
 }
 
-// checked returns the claim that waits for the job's history, or nil.
-func (j *job) checked() *claim {
-	for _, p := range j.parts() {
-		if c, asks := p.(*claim); asks && c.state == checking {
+// claimAwaitingHistory returns the job's claim in state claimCheckingOverlap, or nil.
+func (j *job) claimAwaitingHistory() *claim {
+	for _, p := range j.runStates() {
+		if c, isClaim := p.(*claim); isClaim && c.state == claimCheckingOverlap {
 			return c
 		}
 	}
 	return nil
 }
 
-// historyOf sends a claim that waited for a place until it was a catch-up, unless overlap
-// skipped its slot. Whether the slot was run, the store says.
-func (m *machine) historyOf(now instant, c *claim, ans store.HistoryAnswer, err error) {
-	c.state = crowded
-	older := upTo(c.slot, ans.Attempts)
+// resolveOverlapCheck continues a claim that waited for capacity until it became a catch-up. It
+// ends the claim if the history shows that overlap skipped the slot, and otherwise sends it.
+// Whether the slot already ran is left to the store's verdict.
+func (m *machine) resolveOverlapCheck(now instant, c *claim, ans store.HistoryAnswer, err error) {
+	c.state = claimAtCapacity
+	older := attemptsUpTo(c.slot, ans.Attempts)
 	switch {
 	case err != nil && classify(err).invalid():
-		m.tellRefused(c.job, "history", err)
-		m.giveUp(now, c)
+		m.emitRejected(c.job, "history", err)
+		m.abandonClaim(now, c)
 	case err != nil:
-		m.retry(now, c)
-	case len(older) > 0 && older[0].Slot < c.slot && unfinishedAt(c.slot, older, !wasOver(c.job, older[0].Slot, c.slot)):
-		m.tellSkip(c, Skipped{Reason: SkipOverlap})
-		m.end(c)
+		m.retryClaim(now, c)
+	case len(older) > 0 && older[0].Slot < c.slot && unfinishedAt(c.slot, older, !leaseExpiredBy(c.job, older[0].Slot, c.slot)):
+		m.emitSkipped(c, Skipped{Reason: SkipOverlap})
+		m.endRun(c)
 	default:
-		c.past = false
-		c.look(m, now) // the answer may have taken until it is too late
+		c.needsOverlapCheck = false
+		c.onTimer(m, now) // checks the deadline again, because the response may have been slow
 	}
 }
 
-// upTo leaves out the newer slots of a history: they were granted while the store's clock was
-// ahead, or the store says that this one is superseded.
-func upTo(slot int64, newestFirst []store.Attempt) []store.Attempt {
+// attemptsUpTo drops the attempts of slots newer than slot. Either they were granted while the
+// store's clock was ahead, or the store will answer the claim with Superseded.
+func attemptsUpTo(slot int64, newestFirst []store.Attempt) []store.Attempt {
 	for len(newestFirst) > 0 && newestFirst[0].Slot > slot {
 		newestFirst = newestFirst[1:]
 	}
 	return newestFirst
 }
 
-// wasOver reports whether a recall said that the lease of a run that we watch was over when
-// a slot fell due.
-func wasOver(j *job, run, slot int64) bool {
-	b, watches := j.find(run).(*standby)
-	return watches && b.leaseEnd != 0 && b.leaseEnd <= slot
+// leaseExpiredBy reports whether, according to the last recall, the lease of a watched run had
+// expired when slot became due.
+func leaseExpiredBy(j *job, run, slot int64) bool {
+	b, isStandby := j.stateOf(run).(*standby)
+	return isStandby && b.storeLeaseEnd != 0 && b.storeLeaseEnd <= slot
 }
 
-// givenBackLate reports whether an attempt was handed over to nobody, and its lease was over when
-// a slot fell due. By the history alone it was held until it was handed over.
-func givenBackLate(j *job, a *store.Attempt, slot int64) bool {
-	return a.HandedOver && wasOver(j, a.Slot, slot) && j.find(a.Slot).(*standby).number == a.Attempt
+// releasedAfterExpiry reports whether an attempt was released, was not taken over, and had an
+// expired lease when slot became due. The history alone would show it as held until its release.
+func releasedAfterExpiry(j *job, a *store.Attempt, slot int64) bool {
+	return a.HandedOver && leaseExpiredBy(j, a.Slot, slot) && j.stateOf(a.Slot).(*standby).number == a.Attempt
 }
 
-// unfinishedAt reports whether a slot was run, or skipped because a run that has ended was
-// unfinished at its time; also one that was between two of its attempts, or handed over
-// to nobody. Of runs that have not ended a recall tells more, see skippedBy: they count
-// if there was none.
-func unfinishedAt(slot int64, newestFirst []store.Attempt, open bool) bool {
-	var run, end int64 // the run that is looked at
+// unfinishedAt reports whether the history shows that slot was run, or that another run was
+// unfinished when slot became due. A run is also unfinished between two attempts, and after a
+// release that no instance took over. Runs that have not ended count only if countOpen is set,
+// because a recall has better information about them; see overlappingRun.
+func unfinishedAt(slot int64, newestFirst []store.Attempt, countOpen bool) bool {
+	var run, end int64 // slot and end time of the run being examined
 	for i := range newestFirst {
 		a := &newestFirst[i]
 		if i == 0 || a.Slot != run {
-			run, end = a.Slot, a.EndedAt // of its last attempt
+			run, end = a.Slot, a.EndedAt // the end of its last attempt
 			if i > 0 && a.HandedOver {
-				end = max(end, newestFirst[i-1].StartedAt) // nobody went on: a newer run that was granted closed it
+				end = max(end, newestFirst[i-1].StartedAt) // never taken over, so it ended when the next run was granted
 			}
 		}
-		if a.Slot == slot || a.StartedAt <= slot && (end > slot || end == 0 && open) {
+		if a.Slot == slot || a.StartedAt <= slot && (end > slot || end == 0 && countOpen) {
 			return true
 		}
 	}
 	return false
 }
 
-// catchUpUntil returns when a slot is too old to catch up, or the next one goes first.
-func catchUpUntil(j *job, slot int64) int64 {
+// catchUpDeadline returns when catching up slot must be abandoned: when the slot is older than
+// CatchUp, or when the next slot is due.
+func catchUpDeadline(j *job, slot int64) int64 {
 	until := slot + j.spec.Timing.CatchUp.Milliseconds()
 	if j.slot != noSlot {
 		until = min(until, j.slot)
@@ -297,13 +307,13 @@ func catchUpUntil(j *job, slot int64) int64 {
 	return until
 }
 
-// askForMissed claims a missed slot after a jitter, so that instances that start
-// together do not all ask at once.
-func (m *machine) askForMissed(now instant, j *job, slot int64) {
-	c := m.newClaim(j, slot, store.ReasonCatchUp, catchUpUntil(j, slot))
-	if j.past != nil {
-		c.told, j.past.missed = slot == j.past.missed, noSlot
+// startCatchUpClaim claims a missed slot after a jitter, so that instances that start together do
+// not send their claims simultaneously.
+func (m *machine) startCatchUpClaim(now instant, j *job, slot int64) {
+	c := m.newClaim(j, slot, store.ReasonCatchUp, catchUpDeadline(j, slot))
+	if j.extra != nil {
+		c.skipReported, j.extra.outageSlot = slot == j.extra.outageSlot, noSlot
 	}
-	m.begin(c)
-	m.retryIn(now, c, time.Duration(m.jitter(j, slot)))
+	m.beginRun(c)
+	m.retryClaimAfter(now, c, time.Duration(m.jitter(j, slot)))
 }

@@ -21,13 +21,13 @@ func TestCausesOfAnOutage(t *testing.T) {
 		{"read tcp 127.0.0.1:40001->127.0.0.1:5432: EOF after 20 ms", false},
 		{"password authentication failed", false},
 	} {
-		if told := h.newCause(fmt.Errorf("%w: %s", store.ErrNotApplied, c.err)); told != c.told {
+		if told := h.recordCause(fmt.Errorf("%w: %s", store.ErrNotApplied, c.err)); told != c.told {
 			t.Errorf("%q is told: %v", c.err, told)
 		}
 	}
 	told := len(h.causes)
 	for i := range 26 {
-		if h.newCause(errors.New("cause " + string(rune('a'+i)))) {
+		if h.recordCause(errors.New("cause " + string(rune('a'+i)))) {
 			told++
 		}
 	}

@@ -9,136 +9,159 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// claim is the wish to be granted a run.
+// claim is the state of a run that this instance is requesting from the store. See claimState for
+// its life cycle. Invariants:
+//
+//   - At most one request is in flight, and every retry carries the same id, so the
+//     store answers a retry of a granted claim with the same grant.
+//   - maybeGranted is never cleared. Such a claim is not reported as a definite failure
+//     after an error, and on a lease backend it becomes a standby when it is abandoned.
+//   - The claim reserves MaxRuns capacity while it is in flight. After an error it keeps
+//     the reservation if maybeGranted is set, except in deferTakeover.
 type claim struct {
-	run
-	id     store.ClaimID // made once per wish, sent again unchanged
-	reason store.Reason
-	after  int    // the attempt that it follows
-	holder string // who had that one
-	until  int64  // Unix milliseconds: then it is given up; or never
+	runBase
+	id       store.ClaimID // generated once and reused for every retry
+	reason   store.Reason
+	after    int    // for a takeover, the number of the attempt to replace; otherwise 0
+	holder   string // the holder of that attempt
+	deadline int64  // when the claim is abandoned, in Unix milliseconds, or never
 
-	state    claimState
-	sent     instant // the one in flight, or the last one
-	tries    int
-	lastErr  error
-	occupies bool    // counts towards MaxRuns
-	unknown  bool    // one with this id may have been granted
-	early    bool    // the store's clock has not reached the slot
-	given    bool    // given up; only the answer in flight is awaited
-	past     bool    // it waited for a place until it was a catch-up, and was not checked
-	told     bool    // the slot was reported as skipped
-	watched  bool    // made by a standby: the slot had its run, or its skip was told
-	rests    int64   // see standby
-	hand     *byHand // a person asked for it; else nil
+	state             claimState
+	sent              instant // when the latest request was sent
+	tries             int
+	lastErr           error
+	reserved          bool       // counts towards MaxRuns
+	maybeGranted      bool       // a request had an unknown outcome
+	early             bool       // the store's clock had not reached the slot; cleared when the claim is resent
+	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
+	needsOverlapCheck bool       // became a catch-up while waiting for capacity; read the history before sending
+	skipReported      bool       // the slot was already reported as skipped
+	fromStandby       bool       // created by a standby
+	pausedUntil       int64      // becomes standby.pausedUntil
+	manual            *manualRun // nil unless the claim comes from RunNow
 
-	line *admission[*claim] // where it waits if it is lined, and counts while it is in flight
+	limiter *admission[*claim] // the limiter in which the claim is queued or counted as in flight
 }
 
+// claimState says what a claim is waiting for. A new claim starts in claimBackoff. From every state
+// but claimInFlight, sendClaim moves the claim to the first of these states whose condition holds:
+//
+//	                 +--> claimAtCapacity       MaxRuns is reached; retried by timer
+//	                 +--> claimCheckingOverlap  needsOverlapCheck; retried after the history read
+//	claimBackoff ----+--> claimQueued           the limiter is full; retried when it has room
+//	     ^           +--> claimInFlight         otherwise
+//	     |                     |
+//	     +---------------------+ error, or verdict Early
+//
+// Most other verdicts end the claim or turn it into an attempt or a standby; see handleDenial. A
+// waiting claim is abandoned at its deadline.
 type claimState uint8
 
 const (
-	resting  claimState = iota // until its timer
-	crowded                    // the same, and MaxRuns handlers run
-	checking                   // the history is asked whether overlap skipped the slot
-	lined                      // too many claims are in flight
-	inFlight
+	claimBackoff         claimState = iota // waiting for its timer
+	claimAtCapacity                        // waiting for its timer, because MaxRuns was reached
+	claimCheckingOverlap                   // waiting for the history, which shows whether overlap skipped the slot
+	claimQueued                            // waiting in its limiter, because too many claims are in flight
+	// waiting for the store's response
+	claimInFlight
 )
 
 func (m *machine) newClaim(j *job, slot int64, reason store.Reason, until int64) *claim {
-	return &claim{run: newRun(j, slot), id: m.newID(), reason: reason, until: until}
+	return &claim{runBase: newRunBase(j, slot), id: m.newID(), reason: reason, deadline: until}
 }
 
-func (c *claim) count(m *machine, by int) {
+func (c *claim) adjustCounters(m *machine, by int) {
 	m.pending += by
-	if c.occupies {
-		m.occupied += by
+	if c.reserved {
+		m.reserved += by
 	}
 }
 
-// occupy counts a claim towards MaxRuns; vacate ends that.
-func (m *machine) occupy(c *claim) {
-	if !c.occupies {
-		c.occupies = true
-		m.occupied++
+// reserveCapacity counts a claim towards MaxRuns until releaseCapacity is called.
+func (m *machine) reserveCapacity(c *claim) {
+	if !c.reserved {
+		c.reserved = true
+		m.reserved++
 	}
 }
 
-func (m *machine) vacate(c *claim) {
-	if c.occupies {
-		c.occupies = false
-		m.occupied--
+func (m *machine) releaseCapacity(c *claim) {
+	if c.reserved {
+		c.reserved = false
+		m.reserved--
 	}
 }
 
-// askFor begins to ask for a run as a first attempt.
-func (m *machine) askFor(now instant, j *job, slot int64, reason store.Reason, until int64) {
+// startClaim creates and sends a claim for the first attempt of a run.
+func (m *machine) startClaim(now instant, j *job, slot int64, reason store.Reason, until int64) {
 	c := m.newClaim(j, slot, reason, until)
-	m.begin(c)
+	m.beginRun(c)
 	m.sendClaim(now, c)
 }
 
+// sendClaim sends c if it can, and otherwise puts it into the matching waiting state; see
+// claimState.
 func (m *machine) sendClaim(now instant, c *claim) {
-	if !c.occupies && m.full() {
-		if c.hand != nil && !c.unknown { // whoever asked can ask elsewhere
+	if !c.reserved && m.atCapacity() {
+		if c.manual != nil && !c.maybeGranted { // fail fast, because the caller can try another instance
 			m.replyAll(c, refusedf("this instance runs as many handlers as it may (MaxRuns is %d); wait for one to end, or ask another instance", m.maxRuns))
-			m.end(c)
+			m.endRun(c)
 			return
 		}
-		c.state = crowded
+		c.state = claimAtCapacity
 		c.tries++
-		m.retryIn(now, c, m.backoff(c.tries, time.Second))
+		m.retryClaimAfter(now, c, m.backoff(c.tries, time.Second))
 		return
 	}
-	if c.past && c.job.spec.Timing.Overlap == OverlapSkip {
-		c.state = checking
+	if c.needsOverlapCheck && c.job.spec.Timing.Overlap == OverlapSkip {
+		c.state = claimCheckingOverlap
 		m.histories.join(c.job)
-		m.askHistories(now)
+		m.dispatchHistoryReads(now)
 		return
 	}
-	if c.state != lined {
-		c.line = m.lineOf(c.job)
+	if c.state != claimQueued {
+		c.limiter = m.limiterFor(c.job)
 	}
-	if c.line.full() {
-		if c.state != lined {
-			c.state = lined
-			c.line.join(c)
+	if c.limiter.full() {
+		if c.state != claimQueued {
+			c.state = claimQueued
+			c.limiter.join(c)
 		}
-		m.retryIn(now, c, longestTimer) // or when it is given up
+		m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
 		return
 	}
-	m.occupy(c)
-	c.state, c.early, c.sent = inFlight, false, now
-	c.line.flying++
+	m.reserveCapacity(c)
+	c.state, c.early, c.sent = claimInFlight, false, now
+	c.limiter.flying++
 	m.emit(action{kind: doClaim, claim: c, timeout: callTimeout(c.job)})
 }
 
-// lineOf returns where the claims of a job wait. Those that the store is silent about wait
-// for each other only: a part of it may be away, and they keep their places for as long as a
-// call may take.
-func (m *machine) lineOf(j *job) *admission[*claim] {
-	if j.silent() {
-		return &m.silent
+// limiterFor returns the limiter for the job's claims. Jobs whose last claim failed share a
+// separate limiter. If part of the store is unavailable, their claims stay in flight until they
+// time out and would otherwise block the claims of healthy jobs.
+func (m *machine) limiterFor(j *job) *admission[*claim] {
+	if j.lastClaimFailed() {
+		return &m.failingClaims
 	}
 	return &m.claims
 }
 
-// callUp sends the claims that there is a place for now.
-func (m *machine) callUp(now instant) {
-	for _, line := range [...]*admission[*claim]{&m.claims, &m.silent} {
+// dispatchQueuedClaims sends as many queued claims as the limiters allow.
+func (m *machine) dispatchQueuedClaims(now instant) {
+	for _, limiter := range [...]*admission[*claim]{&m.claims, &m.failingClaims} {
 		for {
-			c, ok := line.next()
+			c, ok := limiter.next()
 			if !ok {
 				break
 			}
-			if !c.ended && c.state == lined && c.line == line { // else it was settled otherwise
-				c.look(m, now)
+			if !c.ended && c.state == claimQueued && c.limiter == limiter { // otherwise the queue entry is stale
+				c.onTimer(m, now)
 			}
 		}
 	}
 }
 
-// claimRequest is the question that a doClaim action asks.
+// claimRequest builds the request for a doClaim action.
 func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 	t := &c.job.spec.Timing
 	maxLate := t.MaxLate
@@ -146,200 +169,207 @@ func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 		maxLate = t.CatchUp
 	}
 	instance, early := m.instance, c.job.spec.maxEarly
-	if c.hand != nil { // it takes no planned slot away
-		instance, early = c.hand.as, maxEarlyCap
+	if c.manual != nil { // a manual slot displaces no scheduled slot, so the widest tolerance is safe
+		instance, early = c.manual.holder, maxEarlyCap
 	}
 	return store.ClaimRequest{
 		Job: c.job.spec.Name, Slot: c.slot, ID: c.id, After: c.after,
-		Instance: instance, ByHand: c.hand != nil, Reason: c.reason,
+		Instance: instance, ByHand: c.manual != nil, Reason: c.reason,
 		Lease: t.Lease, MaxEarly: early, MaxLate: maxLate,
 		Overlap: t.Overlap, MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize,
-		Fingerprint: c.job.fingerprint(), Schedule: c.job.text(),
+		Fingerprint: c.job.fingerprint(), Schedule: c.job.scheduleText(),
 	}
 }
 
-// look sends a claim that waited, or gives it up.
-func (c *claim) look(m *machine, now instant) {
-	m.timed.remove(c)
+// onTimer sends a waiting claim, or ends it if it is no longer wanted.
+func (c *claim) onTimer(m *machine, now instant) {
+	m.runTimers.remove(c)
 	switch {
-	case c.reason == store.ReasonTakeover && !m.mayTake(now, &c.run):
-		m.giveWay(now, c)
-	case c.plannedAgain():
-		m.end(c)
-	case now.ms() >= c.until && !m.waitOn(now, c):
-		m.giveUp(now, c)
+	case c.reason == store.ReasonTakeover && !m.mayTakeOver(now, &c.runBase):
+		m.deferTakeover(now, c)
+	case c.slotIsRescheduled():
+		m.endRun(c)
+	case now.ms() >= c.deadline && !m.convertToCatchUp(now, c):
+		m.abandonClaim(now, c)
 	default:
 		m.sendClaim(now, c)
 	}
 }
 
-// plannedAgain reports whether the wall clock went back to before the slot: it will be asked
-// for when it is due. One that may have been granted, or that a person waits for, goes on.
-func (c *claim) plannedAgain() bool {
-	return c.reason != store.ReasonTakeover && !c.unknown && c.hand == nil && c.job.slot != noSlot && c.job.slot <= c.slot
+// slotIsRescheduled reports whether the wall clock went back to before the claim's slot, so that
+// the slot will be claimed again when it is due. It returns false for takeovers, manual claims and
+// claims that may have been granted, which must continue.
+func (c *claim) slotIsRescheduled() bool {
+	return c.reason != store.ReasonTakeover && !c.maybeGranted && c.manual == nil && c.job.slot != noSlot && c.job.slot <= c.slot
 }
 
-// waitOn makes a catch-up of a claim that lacks only a place among MaxRuns. It reports
-// whether there is time left for it.
-func (m *machine) waitOn(now instant, c *claim) bool {
-	if c.state != crowded || c.reason != store.ReasonScheduled || c.unknown || c.early {
+// convertToCatchUp turns a scheduled claim that is waiting only for MaxRuns capacity into a
+// catch-up, which has a later deadline. It reports whether the claim was converted and has time
+// left.
+func (m *machine) convertToCatchUp(now instant, c *claim) bool {
+	if c.state != claimAtCapacity || c.reason != store.ReasonScheduled || c.maybeGranted || c.early {
 		return false
 	}
-	c.reason, c.past, c.until = store.ReasonCatchUp, true, catchUpUntil(c.job, c.slot)
-	return now.ms() < c.until
+	c.reason, c.needsOverlapCheck, c.deadline = store.ReasonCatchUp, true, catchUpDeadline(c.job, c.slot)
+	return now.ms() < c.deadline
 }
 
-// retry asks again after a backoff, with the same claim id.
-func (m *machine) retry(now instant, c *claim) {
+// retryClaim resends c after a backoff, with the same claim id.
+func (m *machine) retryClaim(now instant, c *claim) {
 	c.tries++
-	m.retryIn(now, c, m.backoff(c.tries, c.job.spec.Timing.Heartbeat))
+	m.retryClaimAfter(now, c, m.backoff(c.tries, c.job.spec.Timing.Heartbeat))
 }
 
-func (m *machine) retryIn(now instant, c *claim, d time.Duration) {
-	d = min(d, late(c.until, now.ms())) // what is left until then
-	m.timed.set(c, now.mono+int64(max(d, time.Millisecond)))
+func (m *machine) retryClaimAfter(now instant, c *claim, d time.Duration) {
+	d = min(d, elapsed(c.deadline, now.ms())) // no later than the deadline
+	m.runTimers.set(c, now.mono+int64(max(d, time.Millisecond)))
 }
 
-// backoff grows from about 100 ms, jittered by half, and never exceeds most: a
-// store that comes back must be noticed within about a heartbeat.
-func (m *machine) backoff(tries int, most time.Duration) time.Duration {
-	d := min(100*time.Millisecond<<min(tries-1, 10), max(most, 50*time.Millisecond))
-	return d/2 + time.Duration(m.within(int64(d/2)))
+// backoff returns an exponential delay that starts at 100 ms and is randomly shortened by up to
+// half. It is capped at limit (but at no less than 50 ms), so that a store that recovers is noticed
+// within about one heartbeat.
+func (m *machine) backoff(tries int, limit time.Duration) time.Duration {
+	d := min(100*time.Millisecond<<min(tries-1, 10), max(limit, 50*time.Millisecond))
+	return d/2 + time.Duration(m.randN(int64(d/2)))
 }
 
-// claimAnswered takes the store's answer to a doClaim.
+// claimAnswered handles the response to a doClaim action.
 func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, err error) {
-	m.observe(now)
-	m.heard(now, "claim", c.sent, ans.Now, err)
-	c.line.flying--
-	if err == nil { // which tells how much the store can take, of both lines
-		late := now.since(c.sent) > callTimeout(c.job)/4
-		m.claims.answered(late)
-		m.silent.answered(late)
+	m.observeClocks(now)
+	m.recordStoreResult(now, "claim", c.sent, ans.Now, err)
+	c.limiter.flying--
+	if err == nil { // latency reflects the load of the whole store, so adjust both limiters
+		slow := now.since(c.sent) > callTimeout(c.job)/4
+		m.claims.answered(slow)
+		m.failingClaims.answered(slow)
 	}
-	if silent := err != nil; silent != c.job.silent() {
-		c.job.remember().silent = silent
+	if failed := err != nil; failed != c.job.lastClaimFailed() {
+		c.job.ensureExtra().lastClaimFailed = failed
 	}
-	defer m.callUp(now)
+	defer m.dispatchQueuedClaims(now)
 	if c.ended {
 		return
 	}
-	c.state = resting
+	c.state = claimBackoff
 	if err == nil {
-		c.job.noteClaim(now, c, &ans)
+		c.job.updatePauseFromClaim(now, c, &ans)
 	}
 	if err == nil && ans.Verdict == store.VerdictWon {
-		m.granted(now, c, ans)
+		m.handleGrant(now, c, ans)
 		return
 	}
 	if err != nil {
-		m.claimFailed(now, c, err)
+		m.handleClaimError(now, c, err)
 		return
 	}
-	m.vacate(c)
-	m.noteFingerprint(c.job, ans.Fingerprint)
-	m.refused(now, c, ans)
+	m.releaseCapacity(c)
+	m.checkFingerprint(c.job, ans.Fingerprint)
+	m.handleDenial(now, c, ans)
 }
 
-func (m *machine) claimFailed(now instant, c *claim, err error) {
+func (m *machine) handleClaimError(now instant, c *claim, err error) {
 	c.lastErr = err
-	m.noteRepeats(&c.run, true)
-	c.unknown = c.unknown || classify(err).unknown()
-	if !c.unknown {
-		m.vacate(c) // else it keeps its place: it may have been granted
+	m.setRetrying(&c.runBase, true)
+	c.maybeGranted = c.maybeGranted || classify(err).unknown()
+	if !c.maybeGranted {
+		m.releaseCapacity(c) // a claim that may have been granted keeps its reservation
 	}
 	switch {
 	case m.stopping:
-		m.skip(c, unlessUnknown(c, SkipStopped), 0)
-		m.end(c)
+		m.skipClaim(c, skipReasonOrUnknown(c, SkipStopped), 0)
+		m.endRun(c)
 	case classify(err).invalid():
-		m.claimRefused(now, c)
-	case c.hand != nil && !c.unknown: // whoever asked can ask again
-		m.skip(c, SkipUnreachable, 0)
-		m.end(c)
-	case c.given || c.job.removed():
-		m.giveUp(now, c)
+		m.handleInvalidClaim(now, c)
+	case c.manual != nil && !c.maybeGranted: // fail fast, because the caller can retry
+		m.skipClaim(c, SkipUnreachable, 0)
+		m.endRun(c)
+	case c.abandoned || c.job.removed():
+		m.abandonClaim(now, c)
 	default:
-		m.retry(now, c)
+		m.retryClaim(now, c)
 	}
 }
 
-// giveUpBefore gives up the claims of slots older than one that is due now, and forgets
-// what came of those before: a long outage must not leave one behind for each slot.
-func (m *machine) giveUpBefore(now instant, j *job, slot int64) {
-	for i := len(j.parts()) - 1; i >= 0; i-- {
-		switch p := j.parts()[i].(type) {
+// abandonOlderClaims abandons the claims of slots before slot, which has just become due. It also
+// ends the standbys of unknown claims that can no longer be granted, so that a long outage does not
+// accumulate one per slot.
+func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
+	for i := len(j.runStates()) - 1; i >= 0; i-- {
+		switch p := j.runStates()[i].(type) {
 		case *standby:
-			if p.wish != nil && !m.mayBeGranted(now, p) {
-				m.end(p)
+			if p.unknownClaim != nil && !m.mayStillBeGranted(now, p) {
+				m.endRun(p)
 			}
 		case *claim:
 			switch {
-			case p.slot >= slot || p.early || p.watched:
-			case p.state == inFlight:
-				p.given = true // its answer still counts, but it is not asked again
+			case p.slot >= slot || p.early || p.fromStandby:
+			case p.state == claimInFlight:
+				p.abandoned = true // the response is still handled, but an error is not retried
 			default:
-				m.giveUp(now, p)
+				m.abandonClaim(now, p)
 			}
 		}
 	}
 }
 
-// giveUp ends a claim that could not be settled in time. One that may have been
-// granted is watched: nobody else would know of it until its lease is over.
-func (m *machine) giveUp(now instant, c *claim) {
-	if c.watched {
-		m.watchAgain(now, c)
+// abandonClaim gives up a claim that was not resolved in time and reports why. A claim that may
+// have been granted becomes a standby, because otherwise no instance would handle the run until its
+// lease expires.
+func (m *machine) abandonClaim(now instant, c *claim) {
+	if c.fromStandby {
+		m.resumeWatching(now, c)
 		return
 	}
 	reason := SkipUnreachable
 	switch {
-	case c.unknown:
+	case c.maybeGranted:
 		reason = SkipUnknown
 	case c.job.removed():
 		reason = SkipRemoved
-	case c.state == crowded || c.state == checking:
+	case c.state == claimAtCapacity || c.state == claimCheckingOverlap:
 		reason = SkipCapacity
-	case c.state == lined: // also one that was early before
-		c.lastErr = cmp.Or(c.lastErr, errBusy)
+	case c.state == claimQueued: // takes precedence over an earlier Early verdict
+		c.lastErr = cmp.Or(c.lastErr, errClaimQueueFull)
 	case c.early:
 		reason = SkipEarly
-	case c.lastErr == nil: // not asked for yet, and a newer slot fell due
+	case c.lastErr == nil: // never sent before a newer slot became due
 		reason = SkipSuperseded
 	}
-	m.skip(c, reason, 0)
-	if c.hand == nil && (reason == SkipUnreachable || reason == SkipUnknown) {
-		if p := c.job.remember(); p.missed < c.slot || p.missed > now.ms() { // or the clock was ahead
-			p.missed = c.slot
+	m.skipClaim(c, reason, 0)
+	if c.manual == nil && (reason == SkipUnreachable || reason == SkipUnknown) {
+		if p := c.job.ensureExtra(); p.outageSlot < c.slot || p.outageSlot > now.ms() { // a slot in the future was recorded while the clock was ahead
+			p.outageSlot = c.slot
 		}
-		c.job.past.ahead = false
-		c.job.fresh = c.job.spec.Timing.CatchUp > 0 // by the next sweep that is answered
+		c.job.extra.storeBehindSlot = false
+		c.job.needsCatchUp = c.job.spec.Timing.CatchUp > 0 // checked after the next successful sweep
 	}
-	if c.unknown && m.leases() && !c.job.removed() {
-		m.keep(now, c)
+	if c.maybeGranted && m.hasLeases() && !c.job.removed() {
+		m.watchUnknownClaim(now, c)
 		return
 	}
-	m.end(c)
+	m.endRun(c)
 }
 
-func (m *machine) skip(c *claim, reason SkipReason, by time.Duration) {
-	m.tellSkip(c, Skipped{Reason: reason, By: by, Err: c.lastErr})
+func (m *machine) skipClaim(c *claim, reason SkipReason, by time.Duration) {
+	m.emitSkipped(c, Skipped{Reason: reason, By: by, Err: c.lastErr})
 }
 
-// tellSkip names why a slot is not run here, once.
-func (m *machine) tellSkip(c *claim, s Skipped) {
-	if c.hand != nil { // nobody planned it, and somebody waits
-		m.replyAll(c, whyNot(s))
+// emitSkipped reports why c's slot is not run on this instance. It emits nothing for a claim
+// created by a standby, whose slot has already run or been reported.
+func (m *machine) emitSkipped(c *claim, s Skipped) {
+	if c.manual != nil { // a manual run is no scheduled slot, so reply to the caller instead
+		m.replyAll(c, triggerError(s))
 		return
 	}
-	if c.watched {
+	if c.fromStandby {
 		return
 	}
 	s.Job, s.Slot, s.Last = c.job.spec.Name, c.slot, c.slot
-	m.tell(s)
+	m.emitEvent(s)
 }
 
-// callTimeout bounds a call about a job: several must fit into a lease.
+// callTimeout returns the timeout of a store call for the job. Several calls must fit into one
+// lease.
 func callTimeout(j *job) time.Duration {
 	return min(max(j.spec.Timing.Lease/3, 250*time.Millisecond), 10*time.Second)
 }
@@ -347,6 +377,6 @@ func callTimeout(j *job) time.Duration {
 const never = math.MaxInt64
 
 var (
-	errBusy     = errors.New("the store was busy with the claims of other slots")
-	errInTheWay = errors.New("a run of an older slot was in the way, and the store did not take it back in time")
+	errClaimQueueFull  = errors.New("the store was busy with the claims of other slots")
+	errBlockedByOwnRun = errors.New("the claim was blocked by this instance's run of an older slot, which the store did not release in time")
 )

@@ -7,16 +7,18 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// clockState follows this instance's two clocks and the store's.
+// clockState tracks this instance's wall and monotonic clocks and the store's clock.
 type clockState struct {
-	seen     bool
-	offset   int64 // wall − monotonic at the last look
-	expected int64 // monotonic: when the driver was to call tick
-	paused   time.Duration
-	skew     skewLevel // told so far
-	off      clockError
-	ahead    int64         // the store's clock went back from there, and it was told
-	differs  time.Duration // the store's − this instance's, as far as that is certain
+	seen         bool
+	offset       int64 // wall − monotonic at the last input
+	expectedTick int64 // monotonic time at which the driver should call tick; 0 if not set
+	// the longest stall reported so far
+	longestStall time.Duration
+	skew         skewLevel // the level reported so far
+	// nonzero while the skew is so large that the store rejects claims
+	skewErr     clockError
+	futureToken int64         // highest token seen ahead of the store's clock; suppresses repeated StoreClockBack events
+	storeOffset time.Duration // store clock − local clock, the smallest magnitude that is certain
 }
 
 type skewLevel uint8
@@ -28,92 +30,94 @@ const (
 )
 
 const (
-	jumpBound = time.Second // smaller differences are drift, corrected by the next look
+	jumpBound = time.Second // a smaller change is treated as drift
 	skewBound = time.Second
 )
 
-// observe notices a wall clock that jumped against the monotonic one.
-func (m *machine) observe(now instant) {
+// observeClocks detects a jump of the wall clock relative to the monotonic clock. Every input calls
+// it.
+func (m *machine) observeClocks(now instant) {
 	c := &m.clocks
 	offset := now.wall - now.mono
 	by := time.Duration(offset - c.offset)
 	first := !c.seen
 	c.seen, c.offset = true, offset
 	if !first && (by > jumpBound || by < -jumpBound) {
-		m.jumped(now, by)
+		m.handleClockJump(now, by)
 	}
 }
 
-func (m *machine) jumped(now instant, by time.Duration) {
+func (m *machine) handleClockJump(now instant, by time.Duration) {
 	c := &m.clocks
-	m.tell(ClockJump{By: by})
-	c.off = 0 // it may have been set right; the store's next answer tells
-	c.differs = 0
+	m.emitEvent(ClockJump{By: by})
+	c.skewErr = 0 // the jump may have corrected the clock; the next response will show
+	c.storeOffset = 0
 	if by < 0 {
-		m.replan(now)
+		m.rescheduleAll(now)
 	} else {
-		m.giveUpSooner(now)
+		m.advanceClaimDeadlines(now)
 	}
-	// A lease counts on whichever clock ran further: look at all of them.
-	for _, a := range m.running() {
-		a.look(m, now)
+	// A lease is measured on whichever clock advanced more, so recheck all leases.
+	for _, a := range m.runningAttempts() {
+		a.onTimer(m, now)
 	}
 }
 
-// replan plans all jobs again from a wall clock that went back. On lease
-// backends the store knows which slots were granted; claim-only backends may
-// have forgotten, so there a slot known to be granted is not planned again.
-func (m *machine) replan(now instant) {
+// rescheduleAll recomputes every job's next slot after the wall clock went back. A lease backend
+// remembers which slots were granted. A claim-only backend may have forgotten, so there a slot that
+// is known to be granted is not scheduled again.
+func (m *machine) rescheduleAll(now instant) {
 	if m.stopping {
 		return
 	}
 	for _, name := range m.jobNames() {
 		j := m.jobs.get(name)
 		after := now.ms()
-		if !m.leases() {
-			after = max(after, j.granted)
+		if !m.hasLeases() {
+			after = max(after, j.newestGranted)
 		}
 		if j.slot != noSlot && j.slot <= now.ms() {
-			continue // due, in its jitter
+			continue // due, and waiting out its jitter
 		}
-		m.plan(j, m.next(j, after))
+		m.scheduleSlot(j, m.nextSlot(j, after))
 	}
 }
 
-// giveUpSooner sets the timers of claims that wait anew: when they are given up is a
-// matter of the wall clock, which is nearer to it now.
-func (m *machine) giveUpSooner(now instant) {
+// advanceClaimDeadlines moves the timers of waiting claims earlier after the wall clock jumped
+// forward, because their deadlines are wall-clock times.
+func (m *machine) advanceClaimDeadlines(now instant) {
 	for _, name := range m.jobNames() {
-		for _, p := range m.jobs.get(name).parts() {
-			if c, asks := p.(*claim); asks && c.state != inFlight && c.until != never {
-				m.timed.sooner(c, now.mono+max(int64(late(c.until, now.ms())), 0))
+		for _, p := range m.jobs.get(name).runStates() {
+			if c, isClaim := p.(*claim); isClaim && c.state != claimInFlight && c.deadline != never {
+				m.runTimers.sooner(c, now.mono+max(int64(elapsed(c.deadline, now.ms())), 0))
 			}
 		}
 	}
 }
 
-// noticePause tells of a process that did not run when it should have.
-func (m *machine) noticePause(now instant) {
+// detectStall emits ProcessStalled if tick was called more than a third of the shortest lease late.
+// After the first event, only a stall at least twice as long is reported.
+func (m *machine) detectStall(now instant) {
 	c := &m.clocks
-	if c.expected == 0 {
+	if c.expectedTick == 0 {
 		return
 	}
-	pause := time.Duration(now.mono - c.expected)
-	c.expected = 0
-	lease := m.recall.leases.least
-	if !m.leases() || lease == 0 || lease >= 3*pause || pause < 2*c.paused {
+	stall := time.Duration(now.mono - c.expectedTick)
+	c.expectedTick = 0
+	lease := m.recall.leases.min
+	if !m.hasLeases() || lease == 0 || lease >= 3*stall || stall < 2*c.longestStall {
 		return
 	}
-	c.paused = pause
-	m.tell(Paused{For: pause, Lease: lease})
+	c.longestStall = stall
+	m.emitEvent(Paused{For: stall, Lease: lease})
 }
 
-// noteSkew compares the store's clock with this instance's. The store read its
-// clock between the call's sending and its answer, so the true difference lies
-// between two bounds; only what is certain is told.
-func (m *machine) noteSkew(now, sent instant, storeNow int64) {
-	low := late(storeNow, now.ms()+1)
-	high := late(storeNow, sent.ms()-1)
+// recordSkew compares the store's clock with the local clock. The store read its clock at some time
+// between sent and now, which gives a lower and an upper bound for the skew. Only the skew that is
+// certain is reported.
+func (m *machine) recordSkew(now, sent instant, storeNow int64) {
+	low := elapsed(storeNow, now.ms()+1)
+	high := elapsed(storeNow, sent.ms()-1)
 	var by time.Duration
 	switch {
 	case low > 0:
@@ -121,7 +125,7 @@ func (m *machine) noteSkew(now, sent instant, storeNow int64) {
 	case high < 0:
 		by = high
 	}
-	m.clocks.differs = by
+	m.clocks.storeOffset = by
 	level := skewNone
 	switch {
 	case by.Abs() > m.shortestMaxLate():
@@ -132,30 +136,30 @@ func (m *machine) noteSkew(now, sent instant, storeNow int64) {
 	c := &m.clocks
 	if level > c.skew {
 		c.skew = level
-		m.tell(ClockSkew{By: by, Severe: level == skewSevere})
+		m.emitEvent(ClockSkew{By: by, Severe: level == skewSevere})
 	}
 	switch {
-	case m.outOfReach(by):
-		c.off = clockError(by)
-	case !m.outOfReach(low) && !m.outOfReach(high):
-		c.off = 0
+	case m.skewBlocksClaims(by):
+		c.skewErr = clockError(by)
+	case !m.skewBlocksClaims(low) && !m.skewBlocksClaims(high):
+		c.skewErr = 0
 	}
-	// A difference about the bound, or one that a slow answer hides, is not
-	// told again and again: first it must surely be small.
+	// Allow a new report only when the skew is definitely small. Otherwise a skew near the
+	// threshold, or one hidden by a slow response, would be reported repeatedly.
 	if max(low.Abs(), high.Abs()) < skewBound/2 {
 		c.skew = skewNone
 	}
 }
 
-// outOfReach reports whether the store refuses first attempts whose claims it sees so much
-// later than they were sent, or, below 0, earlier.
-func (m *machine) outOfReach(by time.Duration) bool {
+// skewBlocksClaims reports whether the store rejects first attempts when its clock is ahead of the
+// local clock by the given duration (behind, if negative).
+func (m *machine) skewBlocksClaims(by time.Duration) bool {
 	maxLate := m.shortestMaxLate()
 	return by > maxLate+store.LateTolerance || -by > max(maxLate, maxEarlyCap)
 }
 
-// clockError is the store's clock − this instance's, if an instance that is alone runs
-// nothing for it; else 0.
+// clockError reports a skew (store clock − local clock) so large that the store grants this
+// instance no runs. The zero value means no error.
 type clockError time.Duration
 
 func (e clockError) Error() string {
@@ -166,54 +170,54 @@ func (e clockError) Error() string {
 	return fmt.Sprintf("this instance's clock is %s %s the store's: its claims come too %s; set the clocks right", store.FormatDuration(by.Round(time.Second)), direction, refused)
 }
 
-// unhealthy returns why this instance can't run what is due, or nil.
-func (m *machine) unhealthy() error {
-	if err := m.health.err(); err != nil || m.clocks.off == 0 {
+// healthError returns why this instance cannot run due jobs, or nil.
+func (m *machine) healthError() error {
+	if err := m.health.err(); err != nil || m.clocks.skewErr == 0 {
 		return err
 	}
-	return m.clocks.off
+	return m.clocks.skewErr
 }
 
-// noteGrant sees from a grant that the store's clock went back: a token is at least the
-// time at which it was handed out, and greater than the job's last one.
-func (m *machine) noteGrant(ans *store.ClaimAnswer) {
-	by := late(int64(ans.Token), ans.Now)
-	if ans.Now == 0 || by <= time.Minute { // as the rules of claims have it
+// detectStoreClockBack emits StoreClockBack if a grant's token is far ahead of the store's clock. A
+// token is at least the time of its grant and exceeds the job's previous token, so it can only be
+// that far ahead if the clock went back.
+func (m *machine) detectStoreClockBack(ans *store.ClaimAnswer) {
+	by := elapsed(int64(ans.Token), ans.Now)
+	if ans.Now == 0 || by <= time.Minute { // the same tolerance as in package rules
 		return
 	}
-	if ans.Now > m.clocks.ahead {
-		m.tell(StoreClockBack{By: by})
+	if ans.Now > m.clocks.futureToken {
+		m.emitEvent(StoreClockBack{By: by})
 	}
-	m.clocks.ahead = max(m.clocks.ahead, int64(ans.Token))
+	m.clocks.futureToken = max(m.clocks.futureToken, int64(ans.Token))
 }
 
 func (m *machine) shortestMaxLate() time.Duration {
-	if m.recall.maxLates.least == 0 {
+	if m.recall.maxLates.min == 0 {
 		return defaultMaxLate
 	}
-	return m.recall.maxLates.least
+	return m.recall.maxLates.min
 }
 
-// instant is one reading of both clocks, in nanoseconds. The wall clock decides
-// when a slot is due; for everything that must not be believed too long, such
-// as a lease, time counts on whichever clock ran further: the monotonic one
-// stops while a machine is suspended, the wall clock is stepped.
+// instant is one reading of both clocks, in nanoseconds. The wall clock decides when a slot is due.
+// Durations that must not be underestimated, such as the age of a lease, use whichever clock
+// advanced more, because the monotonic clock stops while the host is suspended and the wall clock
+// can be set back.
 type instant struct {
 	wall int64 // since the Unix epoch
-	mono int64 // since some start
+	mono int64 // since an arbitrary origin
 }
 
-// ms returns the wall clock in Unix milliseconds, as slots are counted.
+// ms returns the wall clock in Unix milliseconds, the unit of slots.
 func (t instant) ms() int64 { return floorDiv(t.wall, int64(time.Millisecond)) }
 
-// time returns the wall clock.
+// time returns the wall clock as a time.Time.
 func (t instant) time() time.Time { return time.Unix(0, t.wall) }
 
-// since returns how long ago u was, on the clock that ran further; never
-// negative.
+// since returns the time from u to t on the clock that advanced more. It is never negative.
 func (t instant) since(u instant) time.Duration {
 	return time.Duration(max(t.mono-u.mono, t.wall-u.wall, 0))
 }
 
-// wallMs is a slot as a reading of the wall clock.
-func wallMs(ms int64) int64 { return ms * int64(time.Millisecond) }
+// msToWall converts Unix milliseconds to the unit of instant.wall.
+func msToWall(ms int64) int64 { return ms * int64(time.Millisecond) }

@@ -10,14 +10,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// By says who asks, and why. The store keeps it, and shows it to whoever asks what became
-// of a job.
+// By identifies the requester of a manual operation and the reason for it. The store keeps both and
+// reports them with the job's state and history.
 type By struct {
 	Who string // 1 to 190 bytes of UTF-8
 	Why string // at most 500 bytes
 }
 
-// String gives both, as in "kim: the relay is down".
+// String returns the requester and the reason, as in "kim: the relay is down".
 func (b By) String() string {
 	if b.Why == "" {
 		return b.Who
@@ -25,64 +25,64 @@ func (b By) String() string {
 	return b.Who + ": " + b.Why
 }
 
-func (b By) check() error {
+func (b By) validate() error {
 	req := store.PauseRequest{Job: "any", By: b.Who, Why: b.Why}
 	if b.Who != "" {
-		req.By += store.ForAll // what is added to it must fit
+		req.By += store.ForAll // leave room for the suffix that PauseAll appends
 	}
 	return req.Validate()
 }
 
-// RunNow begins a run of one of this instance's jobs, here and at once, because a person
-// asked for it. It returns when the run has begun, not when it has ended, or when the store
-// has refused it; called before Run, it waits for that. It obeys overlap: while a run of the
-// job is held it is refused, and the error names the holder. It passes a pause, which stands
-// on. Planned slots stay as they are.
+// RunNow starts a manual run of one of this instance's jobs, on this instance. It returns when the
+// run has started or was refused, and does not wait for the handler. If it is called before Run, it
+// waits for Run. RunNow respects Timing.Overlap: with OverlapSkip it is refused while a run of the
+// job is held, and the error names the holder. It ignores a pause, which stays active. Scheduled
+// slots are not affected.
 //
-// slot is the run's, in Unix milliseconds, or 0 for now. It identifies the click: asked again
-// with the same slot, here or on another instance, it runs nothing twice, and the answer is
-// that it has its run. So a page puts the time at which it was made into its form. Such a slot
-// may be as old as a missed one that is caught up (Timing.CatchUp), or as Timing.MaxLate if
-// that is more.
+// slot is the run's slot in Unix milliseconds, or 0 for the current time. It is the idempotency key
+// of the request: repeating the call with the same slot, on any instance, starts no second run and
+// returns nil. A web page can therefore put the time at which it was rendered into its form. The
+// slot may be as old as Timing.CatchUp or Timing.MaxLate, whichever is longer.
 func (s *Scheduler) RunNow(ctx context.Context, job string, slot int64, by By) error {
-	if err := by.check(); err != nil {
+	if err := by.validate(); err != nil {
 		return controlError(job, err)
 	}
 	if slot != 0 && !isSlot(slot) {
-		return controlError(job, fmt.Errorf("%w: slot %d is no time in Unix milliseconds", store.ErrInvalid, slot))
+		return controlError(job, fmt.Errorf("%w: slot %d is not a valid time in Unix milliseconds", store.ErrInvalid, slot))
 	}
-	k := &click{job: job, slot: slot, by: by.String(), as: askedFrom(s.opts.Instance, by), answer: make(chan error, 1)}
-	s.tell(inputFunc(func(m *machine, now instant) { m.runNow(now, k) }))
+	req := &triggerRequest{job: job, slot: slot, by: by.String(), holder: manualHolderName(s.opts.Instance, by), reply: make(chan error, 1)}
+	s.enqueue(inputFunc(func(m *machine, now instant) { m.runNow(now, req) }))
 	select {
-	case err := <-k.answer:
-		if errors.Is(err, ErrUnknownJob) && s.waits(job) {
-			err = refusedf("this instance has not reached the store yet, and its jobs wait for that")
+	case err := <-req.reply:
+		if errors.Is(err, ErrUnknownJob) && s.isDeferred(job) {
+			err = refusedf("this instance has not connected to the store yet, so it cannot run jobs")
 		}
 		return controlError(job, err)
-	case <-s.ended:
+	case <-s.loopDone:
 	case <-ctx.Done():
 	}
 	select {
-	case err := <-k.answer:
+	case err := <-req.reply:
 		return controlError(job, err)
 	default:
 	}
 	if ctx.Err() == nil {
 		return controlError(job, ErrStopped)
 	}
-	return controlError(job, fmt.Errorf("%w: %w", errUnsettled, context.Cause(ctx)))
+	return controlError(job, fmt.Errorf("%w: %w", errOutcomeUnknown, context.Cause(ctx)))
 }
 
-// Pause pauses a job for so long, or, with 0, until somebody resumes it: no run of it
-// begins, on no instance, and none that crashed is taken over. What runs goes on. Slots that
-// fall due are skipped, not caught up. The store keeps the pause: restarts and deploys don't
-// end it. Asked again, it changes the pause that stands. The job is one of this instance's,
-// or another that the store knows.
+// Pause pauses a job for the given length, or until it is resumed if length is 0. While the job is
+// paused, no instance starts a scheduled run or takes over a crashed one, but running handlers
+// continue. Slots that become due are skipped and not caught up. The pause is kept in the store, so
+// it survives restarts and deployments. Pausing a paused job replaces the pause. The job must have
+// been added to this instance or be known to the store.
 func (s *Scheduler) Pause(ctx context.Context, job string, length time.Duration, by By) error {
 	return s.pauseOne(ctx, job, length, by, false)
 }
 
-// Resume ends the pause of a job: its next slot runs. It is no error if none stands.
+// Resume ends the pause of a job, so that its next slot runs. It is not an error if the job is not
+// paused.
 func (s *Scheduler) Resume(ctx context.Context, job string, by By) error {
 	return s.pauseOne(ctx, job, 0, by, true)
 }
@@ -91,25 +91,25 @@ func (s *Scheduler) pauseOne(ctx context.Context, job string, length time.Durati
 	if err := errors.Join(store.CheckName("job", job), checkPause(length, by)); err != nil {
 		return controlError(job, err)
 	}
-	known, now, err := s.statesOf(ctx, job)
+	known, now, err := s.readJobStates(ctx, job)
 	if err != nil {
-		return controlError(job, s.unable(err))
+		return controlError(job, s.explainUnsupported(err))
 	}
-	if len(known) == 0 && !s.has(job) {
+	if len(known) == 0 && !s.hasJob(job) {
 		return controlError(job, ErrUnknownJob)
 	}
 	return s.setPause(ctx, store.PauseRequest{Job: job, Until: pauseUntil(now, length, resume), By: by.Who, Why: by.Why})
 }
 
-// PauseAll pauses all jobs that are not paused yet: those of this instance, and others that
-// the store knows. See [Scheduler.Pause].
+// PauseAll pauses every job that is not already paused, both the jobs of this instance and the
+// other jobs that the store knows. See [Scheduler.Pause].
 func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) error {
 	if err := checkPause(length, by); err != nil {
 		return fmt.Errorf("core: all jobs: %w", err)
 	}
-	known, now, err := s.statesOf(ctx)
+	known, now, err := s.readJobStates(ctx)
 	if err != nil {
-		return fmt.Errorf("core: all jobs: %w", s.unable(err))
+		return fmt.Errorf("core: all jobs: %w", s.explainUnsupported(err))
 	}
 	paused := make(map[string]bool, len(known))
 	for i := range known {
@@ -123,23 +123,23 @@ func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) e
 	}
 	s.mu.Unlock()
 	var jobs []string
-	for name, stands := range paused {
-		if !stands {
+	for name, isPaused := range paused {
+		if !isPaused {
 			jobs = append(jobs, name)
 		}
 	}
 	return s.setPauses(ctx, jobs, store.PauseRequest{Until: pauseUntil(now, length, false), By: by.Who + store.ForAll, Why: by.Why})
 }
 
-// ResumeAll ends the pauses that PauseAll began, here or elsewhere. A job that somebody
-// paused by name stays paused.
+// ResumeAll ends the pauses that PauseAll started on any instance. Jobs that were paused
+// individually stay paused.
 func (s *Scheduler) ResumeAll(ctx context.Context, by By) error {
-	if err := by.check(); err != nil {
+	if err := by.validate(); err != nil {
 		return fmt.Errorf("core: all jobs: %w", err)
 	}
-	known, now, err := s.statesOf(ctx)
+	known, now, err := s.readJobStates(ctx)
 	if err != nil {
-		return fmt.Errorf("core: all jobs: %w", s.unable(err))
+		return fmt.Errorf("core: all jobs: %w", s.explainUnsupported(err))
 	}
 	var jobs []string
 	for i := range known {
@@ -150,95 +150,96 @@ func (s *Scheduler) ResumeAll(ctx context.Context, by By) error {
 	return s.setPauses(ctx, jobs, store.PauseRequest{By: by.Who, Why: by.Why})
 }
 
-// Stop ends the unfinished runs of a job as interrupted: those that are held, here or
-// elsewhere, and those that wait to be taken over. The context of a handler is cancelled with
-// [ErrLost], elsewhere at the next heartbeat. Nobody takes such a run over; the next slot runs
-// as ever.
+// Stop ends the unfinished runs of a job as interrupted, whether an instance holds them or they are
+// waiting for a takeover. The handler's context is cancelled with [ErrLost]; on another instance
+// this happens at the next heartbeat. A stopped run is not taken over, and the next slot runs as
+// usual.
 func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
-	if err := errors.Join(store.CheckName("job", job), by.check()); err != nil {
+	if err := errors.Join(store.CheckName("job", job), by.validate()); err != nil {
 		return controlError(job, err)
 	}
-	ans, err := await(ctx, func() (store.UnfinishedAnswer, error) {
+	ans, err := awaitStoreCall(ctx, func() (store.UnfinishedAnswer, error) {
 		return s.store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})
 	})
 	if err != nil {
-		return controlError(job, s.unable(err))
+		return controlError(job, s.explainUnsupported(err))
 	}
 	if len(ans.Runs) == 0 {
-		return controlError(job, refusedf("no run of it is under way"))
+		return controlError(job, refusedf("the job has no unfinished run"))
 	}
 	var errs []error
 	for _, run := range ans.Runs {
-		ended, err := await(ctx, func() (bool, error) { return store.EndRun(ctx, s.store, run, by.Who, store.StoppedBy+by.String()) })
+		ended, err := awaitStoreCall(ctx, func() (bool, error) { return store.EndRun(ctx, s.store, run, by.Who, store.StoppedBy+by.String()) })
 		if err == nil && !ended {
-			err = refusedf("its run of %s ended by itself at this moment, or was taken over; look if one runs, and ask again", slotText(run.Slot))
+			err = refusedf("the run of slot %s has just ended or was taken over; check whether the job is still running and try again", slotText(run.Slot))
 		}
 		errs = append(errs, err)
 	}
-	s.tell(inputFunc(func(m *machine, now instant) { m.beatNow(now, job) }))
+	s.enqueue(inputFunc(func(m *machine, now instant) { m.heartbeatNow(now, job) }))
 	return controlError(job, errors.Join(errs...))
 }
 
-// tell gives the machine an input, unless it takes no more.
-func (s *Scheduler) tell(in input) {
+// enqueue passes an input to the machine, unless the driver's loop has returned.
+func (s *Scheduler) enqueue(in input) {
 	select {
-	case <-s.ended:
+	case <-s.loopDone:
 	default:
 		s.inbox.put(in)
 	}
 }
 
-func (s *Scheduler) has(job string) bool {
+func (s *Scheduler) hasJob(job string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.added.get(job) != nil
 }
 
-// waits reports whether a job waits for the store to be there.
-func (s *Scheduler) waits(job string) bool {
+// isDeferred reports whether the job was added and is waiting for the store to become available.
+func (s *Scheduler) isDeferred(job string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.added.get(job) != nil && s.away
+	return s.added.get(job) != nil && s.storeUnavailable
 }
 
-// statesOf reads what the store knows of the jobs named, or of all, and its clock.
-func (s *Scheduler) statesOf(ctx context.Context, names ...string) (known []store.JobState, now int64, err error) {
-	ans, err := await(ctx, func() (store.JobsAnswer, error) { return store.AllJobs(ctx, s.store, names...) })
+// readJobStates returns the stored state of the named jobs, or of all jobs if none are named, and
+// the store's time.
+func (s *Scheduler) readJobStates(ctx context.Context, names ...string) (known []store.JobState, now int64, err error) {
+	ans, err := awaitStoreCall(ctx, func() (store.JobsAnswer, error) { return store.AllJobs(ctx, s.store, names...) })
 	return ans.Jobs, ans.Now, err
 }
 
 func (s *Scheduler) setPause(ctx context.Context, req store.PauseRequest) error {
-	ans, err := await(ctx, func() (store.PauseAnswer, error) { return store.SetPause(ctx, s.store, req) })
+	ans, err := awaitStoreCall(ctx, func() (store.PauseAnswer, error) { return store.SetPause(ctx, s.store, req) })
 	if err != nil {
-		return controlError(req.Job, s.unable(err))
+		return controlError(req.Job, s.explainUnsupported(err))
 	}
-	s.tell(inputFunc(func(m *machine, now instant) {
+	s.enqueue(inputFunc(func(m *machine, now instant) {
 		if j := m.jobs.get(req.Job); j != nil {
-			j.notePause(now, ans.Pause, ans.Now)
+			j.recordPause(now, ans.Pause, ans.Now)
 		}
 	}))
 	return nil
 }
 
-// setPauses does the same to many jobs, some at a time. All are tried: to ask again does no
-// harm, but to leave one out does.
+// setPauses applies req to each of the jobs, with limited concurrency. It continues after an error,
+// because repeating a pause is harmless but omitting a job is not.
 func (s *Scheduler) setPauses(ctx context.Context, jobs []string, req store.PauseRequest) error {
-	const atOnce = 16
-	failed := make(chan error, len(jobs))
-	places := make(chan struct{}, atOnce)
+	const maxConcurrent = 16
+	results := make(chan error, len(jobs))
+	semaphore := make(chan struct{}, maxConcurrent)
 	for _, job := range jobs {
-		places <- struct{}{}
+		semaphore <- struct{}{}
 		go func() {
 			req := req
 			req.Job = job
-			failed <- s.setPause(ctx, req)
-			<-places
+			results <- s.setPause(ctx, req)
+			<-semaphore
 		}()
 	}
 	var errs []error
 	done := 0
 	for range jobs {
-		switch err := <-failed; {
+		switch err := <-results; {
 		case err == nil:
 			done++
 		case len(errs) < maxCauses:
@@ -248,30 +249,31 @@ func (s *Scheduler) setPauses(ctx context.Context, jobs []string, req store.Paus
 	if len(errs) == 0 || done == 0 && !slices.ContainsFunc(errs, store.IsUnknown) {
 		return errors.Join(errs...)
 	}
-	// No class of theirs is that of the whole, which was done in part.
-	return fmt.Errorf("core: all jobs: %d of %d are done; ask again for the others: %v", done, len(jobs), errors.Join(errs...))
+	// Use %v, not %w: some jobs may have been updated, so the error must not match ErrNotApplied.
+	return fmt.Errorf("core: all jobs: %d of %d were updated; repeat the request for the others: %v", done, len(jobs), errors.Join(errs...))
 }
 
-// unable explains an error that says that the store can't do it.
-func (s *Scheduler) unable(err error) error {
-	on := s.described()
+// explainUnsupported adds the reason to an error that matches store.ErrUnsupported. It returns
+// other errors unchanged.
+func (s *Scheduler) explainUnsupported(err error) error {
+	desc := s.description()
 	switch {
 	case !errors.Is(err, store.ErrUnsupported):
 		return err
-	case on.Kind == store.KindClaimOnly:
-		return fmt.Errorf("%s has no leases: it can't pause a job, and nobody but its handler can end a run: %w", on.Product, err)
+	case desc.Kind == store.KindClaimOnly:
+		return fmt.Errorf("%s has no leases: it cannot pause a job or stop a run: %w", desc.Product, err)
 	}
-	return fmt.Errorf("this version of the plugin for %s can't; update it: %w", on.Product, err)
+	return fmt.Errorf("this version of the plugin for %s does not support the operation; update it: %w", desc.Product, err)
 }
 
 func checkPause(length time.Duration, by By) error {
 	if length < 0 {
-		return fmt.Errorf("%w: a pause of %s; it must be positive, or 0 to stand until somebody resumes the job", store.ErrInvalid, store.FormatDuration(length))
+		return fmt.Errorf("%w: a pause of %s; it must be positive, or 0 to pause until the job is resumed", store.ErrInvalid, store.FormatDuration(length))
 	}
-	return by.check()
+	return by.validate()
 }
 
-// pauseUntil returns when a pause ends, by the store's clock.
+// pauseUntil returns the value for PauseRequest.Until, given the store's current time.
 func pauseUntil(now int64, length time.Duration, resume bool) int64 {
 	switch {
 	case resume:

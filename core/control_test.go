@@ -221,7 +221,7 @@ func TestRunNowBesideACrashedRun(t *testing.T) {
 		ok(t, other.Pause(t.Context(), "job", 0, kim))
 		runner.kill()
 		at(time.Hour + 5*time.Minute)
-		refused(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "its run of 2000-01-01T01:00:00Z broke off", "stop it first")
+		refused(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the run of slot 2000-01-01T01:00:00Z is waiting for a takeover", "stop that run first")
 		ok(t, other.Stop(t.Context(), "job", kim))
 		time.Sleep(10 * time.Second)
 		ok(t, other.RunNow(t.Context(), "job", 0, kim))
@@ -238,7 +238,7 @@ func TestRunNowInTheJitter(t *testing.T) {
 		job.Timing.Jitter = 30 * time.Second
 		a := w.start(core.Options{}, job)
 		at(time.Hour + time.Millisecond)
-		refused(t, a.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "its planned slot is being asked for")
+		refused(t, a.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the job's scheduled slot is being claimed")
 		at(time.Hour + time.Minute)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		at(time.Hour + 2*time.Minute)
@@ -326,7 +326,7 @@ func TestStop(t *testing.T) {
 		at(6 * time.Minute)
 		job := hourly(w.working(time.Hour / 2))
 		a, b := w.start(core.Options{}, job), w.start(core.Options{}, job)
-		refused(t, a.Stop(t.Context(), "job", kim), core.ErrRefused, "no run of it is under way")
+		refused(t, a.Stop(t.Context(), "job", kim), core.ErrRefused, "the job has no unfinished run")
 		for i, from := range []*instance{a, b} {
 			ok(t, a.RunNow(t.Context(), "job", 0, kim))
 			time.Sleep(time.Minute)
@@ -355,7 +355,7 @@ func TestStopBesideATakeover(t *testing.T) {
 			t.Fatal(err)
 		}
 		ok(t, w.start(core.Options{}, hourly(w.working(time.Minute))).RunNow(t.Context(), "job", 0, kim))
-		refused(t, s.Stop(t.Context(), "job", kim), core.ErrRefused, "its run of 2000-01-01T00:06:00", "was taken over")
+		refused(t, s.Stop(t.Context(), "job", kim), core.ErrRefused, "the run of slot 2000-01-01T00:06:00", "was taken over")
 	})
 }
 

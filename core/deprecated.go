@@ -1,31 +1,31 @@
 package core
 
-// StoreError is another name of StoreFailed. It is an event and no error.
+// StoreError is the former name of StoreFailed, which is an event and not an error.
 //
 // Deprecated: use [StoreFailed].
 type StoreError = StoreFailed
 
-// Skip is another name of OverlapSkip.
+// Skip is the former name of OverlapSkip.
 //
 // Deprecated: use [OverlapSkip].
 const Skip = OverlapSkip
 
-// Allow is another name of OverlapAllow.
+// Allow is the former name of OverlapAllow.
 //
 // Deprecated: use [OverlapAllow].
 const Allow = OverlapAllow
 
-// Continue is another name of ContinueHandler.
+// Continue is the former name of ContinueHandler.
 //
 // Deprecated: use [ContinueHandler].
 const Continue = ContinueHandler
 
-// Cancel is another name of CancelHandler.
+// Cancel is the former name of CancelHandler.
 //
 // Deprecated: use [CancelHandler].
 const Cancel = CancelHandler
 
-// Backup is another name of Standby.
+// Backup is the former name of Standby.
 //
 // Deprecated: use [Standby].
 type Backup = Standby

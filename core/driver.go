@@ -9,24 +9,24 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// driver is the thin shell around the machine while Run runs.
+// driver connects the machine to timers, the store and the handlers while Run is running.
 type driver struct {
 	*Scheduler
-	many   store.Batches   // the store's, if it has any
-	values context.Context // that of Run, without its end: what handlers begin with
-	calls  sync.WaitGroup  // calls to the store that have not ended
-	told   []Event         // of this turn
-	turn   callGroups      // the calls of this turn so far
-	undone int             // actions of this turn, with the one that is being done
+	batches       store.Batches   // the store's batch methods, if any
+	handlerCtx    context.Context // Run's context without its cancellation; the parent of handler contexts
+	calls         sync.WaitGroup  // store calls that have not returned
+	pendingEvents []Event         // events emitted in this loop iteration
+	pendingCalls  callGroups      // store calls queued in this loop iteration
+	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
 }
 
-// loop feeds the machine and does what it says, until a graceful stop is over. It
-// returns the runs whose handlers did not return in time.
+// loop passes inputs to the machine and performs its actions until a graceful shutdown is complete.
+// It returns the runs whose handlers did not return in time.
 func (d *driver) loop(ctx context.Context) []Run {
-	// Calls and handlers outlive ctx: a graceful stop needs the store.
-	d.values = context.WithoutCancel(ctx)
-	base, cancel := context.WithCancel(d.values)
-	defer d.settle()
+	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
+	d.handlerCtx = context.WithoutCancel(ctx)
+	base, cancel := context.WithCancel(d.handlerCtx)
+	defer d.waitForCalls()
 	defer cancel()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -38,45 +38,45 @@ func (d *driver) loop(ctx context.Context) []Run {
 		case <-d.inbox.signal:
 		case <-stop:
 			stop = nil
-			d.refuseJobs()
+			d.rejectNewJobs()
 			d.m.stop(d.now())
 		}
-		inputs = d.inbox.take(inputs)
+		inputs = d.inbox.drain(inputs)
 		for i, in := range inputs {
 			in.apply(d.m, d.now())
 			inputs[i] = nil
 		}
 		d.m.tick(d.now())
-		actions := d.m.take()
+		actions := d.m.drainActions()
 		for i := range actions {
-			d.undone = len(actions) - i
-			d.do(&actions[i])
+			d.actionsLeft = len(actions) - i
+			d.perform(&actions[i])
 		}
-		clear(actions) // or the list, which is reused, would keep what they were about
-		d.turn.begin(base)
-		if len(d.told) > 0 { // all at once: whoever tells them on need not be woken for each
-			d.events.put(d.told...)
-			clear(d.told)
-			d.told = d.told[:0]
+		clear(actions) // the slice is reused and must not keep runs and events reachable
+		d.pendingCalls.start(base)
+		if len(d.pendingEvents) > 0 { // one put per iteration wakes the delivering goroutine only once
+			d.events.put(d.pendingEvents...)
+			clear(d.pendingEvents)
+			d.pendingEvents = d.pendingEvents[:0]
 		}
-		d.setHealth(d.m.unhealthy())
-		if d.m.idle() {
+		d.setHealth(d.m.healthError())
+		if d.m.shutdownComplete() {
 			return d.m.stuckRuns()
 		}
-		timer.Reset(d.m.wake(d.now()))
+		timer.Reset(d.m.nextTimeout(d.now()))
 	}
 }
 
-// refuseJobs makes Add say that a job would never run.
-func (d *driver) refuseJobs() {
+// rejectNewJobs makes Add return ErrStopped from now on.
+func (d *driver) rejectNewJobs() {
 	d.mu.Lock()
 	d.stopping = true
 	d.mu.Unlock()
 }
 
-// settle waits until the calls that nobody needs any more, such as a recall, have
-// ended: who called Run may close the store now.
-func (d *driver) settle() {
+// waitForCalls waits, for at most callGrace, until the remaining store calls (a recall, for
+// example) have returned, so that the caller of Run can close the store.
+func (d *driver) waitForCalls() {
 	ended := make(chan struct{})
 	go func() {
 		d.calls.Wait()
@@ -84,7 +84,7 @@ func (d *driver) settle() {
 	}()
 	select {
 	case <-ended:
-	case <-time.After(overdue):
+	case <-time.After(callGrace):
 	}
 }
 
@@ -94,38 +94,38 @@ func (d *driver) setHealth(err error) {
 	d.mu.Unlock()
 }
 
-// do does one action. Nothing here blocks: calls and handlers run on other goroutines,
-// and what they need of a run is read now.
-func (d *driver) do(a *action) {
+// perform executes one action without blocking. Store calls and handlers run on other goroutines,
+// so their arguments are copied out of the machine here.
+func (d *driver) perform(a *action) {
 	switch a.kind {
 	case doClaim:
-		sendAmong(d, d.many.Claim, claimsInBatch, a.timeout, &claims, a.claim, d.m.claimRequest(a.claim))
-	case doBeat:
-		sendAmong(d, d.many.Heartbeat, othersInBatch, a.timeout, &heartbeats, a.attempt, d.m.heartbeatRequest(a.attempt))
+		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &claimMethod, a.claim, d.m.claimRequest(a.claim))
+	case doHeartbeat:
+		sendBatched(d, d.batches.Heartbeat, maxOtherBatch, a.timeout, &heartbeatMethod, a.attempt, d.m.heartbeatRequest(a.attempt))
 	case doFinish:
-		sendAmong(d, d.many.Finish, othersInBatch, a.timeout, &finishes, a.attempt, d.m.finishRequest(a.attempt))
+		sendBatched(d, d.batches.Finish, maxOtherBatch, a.timeout, &finishMethod, a.attempt, d.m.finishRequest(a.attempt))
 	case doRecall:
-		send(d, a.timeout, &recalls, struct{}{}, store.UnfinishedRequest{Jobs: a.names})
+		send(d, a.timeout, &recallMethod, struct{}{}, store.UnfinishedRequest{Jobs: a.names})
 	case doHistory:
-		send(d, a.timeout, &histories, a.job, store.HistoryRequest{Job: a.job.spec.Name, Limit: a.job.historyLimit()})
+		send(d, a.timeout, &historyMethod, a.job, store.HistoryRequest{Job: a.job.spec.Name, Limit: a.job.historyLimit()})
 	case doJobs:
-		send(d, a.timeout, &jobStates, a.lookup, store.JobsRequest{Jobs: a.lookup.names()})
-	case doLookUp:
-		send(d, a.timeout, &lookUps, a.attempt, store.HistoryRequest{Job: a.attempt.job.spec.Name, Limit: catchUpHistory})
+		send(d, a.timeout, &jobsMethod, a.query, store.JobsRequest{Jobs: a.query.names()})
+	case doVerifyFinish:
+		send(d, a.timeout, &verifyFinishMethod, a.attempt, store.HistoryRequest{Job: a.attempt.job.spec.Name, Limit: catchUpHistory})
 	case doStart:
-		d.execute(a.attempt)
+		d.startHandler(a.attempt)
 	case doCancel:
 		if a.attempt.execution != nil {
 			a.attempt.execution.cancel(a.cause)
 		}
 	case doEvent:
-		d.told = append(d.told, a.event)
+		d.pendingEvents = append(d.pendingEvents, a.event)
 	case doReply:
-		a.click.answer <- a.cause // which has room for it
+		a.trigger.reply <- a.cause // buffered, so this does not block
 	}
 }
 
-// input is something that the machine is told.
+// input is something that happened, to be applied to the machine on the driver's goroutine.
 type input interface {
 	apply(*machine, instant)
 }
@@ -134,15 +134,16 @@ type inputFunc func(*machine, instant)
 
 func (f inputFunc) apply(m *machine, now instant) { f(m, now) }
 
-// inbox collects the machine's inputs. Putting one never blocks.
+// inbox is an unbounded queue of inputs for the machine.
 type inbox struct {
 	mu     sync.Mutex
 	inputs []input
-	signal chan struct{} // holds one if inputs may be there
+	signal chan struct{} // holds a value if inputs may be non-empty
 }
 
-// mostKept: a list that was longer once, as when all jobs are added, is not kept to be reused.
-const mostKept = 4096
+// maxRetainedCap is the largest capacity of a slice that is kept for reuse. Without it a burst,
+// such as adding all jobs, would pin memory permanently.
+const maxRetainedCap = 4096
 
 func (b *inbox) init() { b.signal = make(chan struct{}, 1) }
 
@@ -156,19 +157,19 @@ func (b *inbox) put(in input) {
 	}
 }
 
-// peek returns the inputs that nobody took yet.
+// peek returns a copy of the queued inputs.
 func (b *inbox) peek() []input {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.inputs)
 }
 
-// take swaps the collected inputs for an empty slice, which is reused.
-func (b *inbox) take(empty []input) []input {
+// drain returns the queued inputs and reuses empty as the new queue.
+func (b *inbox) drain(empty []input) []input {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	in := b.inputs
-	if b.inputs = empty[:0]; cap(empty) > mostKept {
+	if b.inputs = empty[:0]; cap(empty) > maxRetainedCap {
 		b.inputs = nil
 	}
 	return in

@@ -7,32 +7,33 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Event is something that happened in this instance. The concrete types are
-// those of this file; use a type switch. Later versions may add types.
+// Event is something that happened on this instance. Use a type switch to distinguish the event
+// types of this package. Later versions may add types.
 type Event interface{ level() slog.Level }
 
-// Added: this instance has the job now; whether it ever runs it is open. It is for those who
-// count: a counter that first appears with its first fault shows no increase.
+// Added reports that a job was added to this instance, which may or may not ever run it. Use it to
+// initialize metrics, because a counter that first appears with its first failure shows no
+// increase.
 type Added struct{ Job string }
 
-// Started: a handler begins.
+// Started reports that a handler has started.
 type Started struct {
 	Run Run
 	At  time.Time
 }
 
-// Succeeded: a handler returned nil and the store recorded it.
+// Succeeded reports that a handler returned nil and the store recorded the outcome.
 type Succeeded struct {
 	Run  Run
 	Took time.Duration
-	// Unproven is set where a repeated finish found no record any more; see
-	// store.FinishAnswer.
+	// Unproven is set if the response to the finish was lost and the store could not confirm the
+	// outcome on a retry; see [store.FinishAnswer].
 	Unproven bool
 }
 
-// Failed: a handler returned an error, panicked ([PanicError]) or timed out
-// ([ErrTimeout]), and the store recorded it. The run is over. One that timed out may
-// still run: then Err says so, and [Stuck] came before.
+// Failed reports that a handler returned an error, panicked ([PanicError]) or timed out
+// ([ErrTimeout]), and that the store recorded the outcome. The run has ended. A handler that timed
+// out may still be running; in that case Err says so and a [Stuck] event came first.
 type Failed struct {
 	Run      Run
 	Err      error
@@ -40,54 +41,54 @@ type Failed struct {
 	Unproven bool
 }
 
-// Interrupted: a run stopped half way. HandedOver says that the store has it
-// back and another instance can go on at once.
+// Interrupted reports that an attempt ended before its work was complete. If HandedOver is set, the
+// run was released and another instance can take it over immediately.
 type Interrupted struct {
 	Run        Run
 	HandedOver bool
-	Err        error // what the handler returned, or why it never started
+	Err        error // the handler's error, or the reason why the handler never started
 	Took       time.Duration
 	Unproven   bool
 }
 
-// Lost: the store refused this attempt's token: somebody else has the run, or
-// had it, or found that its last attempt's lease was over, and closed it.
+// Lost reports that the store rejected this attempt's token. The run was taken over, was stopped,
+// or was closed because the lease of its last attempt had expired.
 type Lost struct {
 	Run Run
-	// During says what was refused: "heartbeat" or "finish".
+	// During names the rejected call: "heartbeat" or "finish".
 	During string
 }
 
-// Unconfirmed: the lease of a running handler ended, counted on this instance's
-// clock, without an accepted renewal. The handler goes on, or is cancelled with
-// [ErrUnconfirmed], as the job says.
+// Unconfirmed reports that the lease of a running handler expired, by this instance's clock,
+// without a successful renewal. Depending on [Job.OnUnconfirmed], the handler continues or is
+// cancelled with [ErrUnconfirmed].
 type Unconfirmed struct {
 	Run       Run
-	Err       error // of the last heartbeat
+	Err       error // error of the last heartbeat
 	Cancelled bool
 }
 
-// Confirmed: a run that was [Unconfirmed] is renewed again; nobody took it over.
+// Confirmed reports that the lease of an [Unconfirmed] run was renewed, so no other instance took
+// the run over.
 type Confirmed struct{ Run Run }
 
-// Unrecorded: the store did not answer a finish within the stop timeout. The
-// handler has returned; the run stays open until its lease ends, and may then
-// be executed again.
+// Unrecorded reports that the store did not record an attempt's outcome within StopTimeout. The run
+// stays open until its lease expires and may then be executed again.
 type Unrecorded struct {
 	Run     Run
 	Outcome store.Outcome
-	Err     error // of the last try
+	Err     error // error of the last try
 }
 
-// Stuck: a handler still runs after the stop timeout although its context was
-// cancelled. If it timed out, its run is over: [Failed] follows. Else its lease is not
-// renewed any more, so that another instance can take the run over.
+// Stuck reports that a handler is still running StopTimeout after its context was cancelled. If the
+// handler timed out, its run ends and a [Failed] event follows. Otherwise its lease is no longer
+// renewed, so that another instance can take the run over.
 type Stuck struct {
 	Run   Run
 	Cause error // the cause of the cancellation
 }
 
-// Standby: another instance has the run; this one watches its lease.
+// Standby reports that another instance holds a run and that this instance is watching its lease.
 type Standby struct {
 	Job    string
 	Slot   int64
@@ -99,119 +100,118 @@ type Standby struct {
 type SkipReason string
 
 const (
-	SkipLate        SkipReason = "late"              // more than max late after the slot
-	SkipEarly       SkipReason = "early"             // the store's clock is behind by more than max late
+	SkipLate        SkipReason = "late"              // more than MaxLate has passed since the slot
+	SkipEarly       SkipReason = "early"             // the store's clock is behind by more than MaxLate
 	SkipOverlap     SkipReason = "overlap"           // another run of the job is held
 	SkipPaused      SkipReason = "paused"            // the job is paused in the store
 	SkipSuperseded  SkipReason = "superseded"        // a newer slot is due or was granted first
-	SkipExhausted   SkipReason = "exhausted"         // the run used its attempts
-	SkipCapacity    SkipReason = "capacity"          // MaxRuns handlers ran until it was too late, also to catch up
-	SkipUnreachable SkipReason = "store unreachable" // the store did not take the claim until it was too late
-	SkipUnknown     SkipReason = "outcome unknown"   // as unreachable, but a claim may have been granted
-	SkipRefused     SkipReason = "refused"           // the store calls the claim invalid
-	SkipStopped     SkipReason = "stopped"           // this instance stops
+	SkipExhausted   SkipReason = "exhausted"         // the run has used all of its attempts
+	SkipCapacity    SkipReason = "capacity"          // MaxRuns was reached until it was too late, even for catch-up
+	SkipUnreachable SkipReason = "store unreachable" // the claim did not reach the store in time
+	SkipUnknown     SkipReason = "outcome unknown"   // like SkipUnreachable, but the claim may have been granted
+	SkipRefused     SkipReason = "refused"           // the store rejected the claim as invalid
+	SkipStopped     SkipReason = "stopped"           // this instance is shutting down
 	SkipRemoved     SkipReason = "removed"           // the job was removed from this instance
 )
 
-// Skipped: a slot was due and this instance does not run it. Losing a claim to
-// another instance is no skip.
+// Skipped reports that a slot was due and this instance will not run it. It is not emitted when
+// another instance wins the claim.
 type Skipped struct {
 	Job    string
 	Slot   int64
-	Last   int64 // the last slot skipped with it, equal to Slot if it is one only
+	Last   int64 // the last of several consecutive skipped slots; equal to Slot for a single slot
 	Reason SkipReason
-	By     time.Duration // late, early: by how much
-	Holder string        // overlap: who holds the run in the way. Paused: who paused the job, and why
-	Err    error         // the last error of the claim, if it had one
+	By     time.Duration // for SkipLate and SkipEarly, by how much
+	Holder string        // for SkipOverlap, the holder of the other run; for SkipPaused, the requester and reason of the pause
+	Err    error         // the claim's last error, if any
 }
 
-// Missed: nobody ran the slots from First to Last, and they are too old to catch up: no
-// instance was there. It is told when an instance begins, by a store that knows how the job
-// was planned, unless catch-up is disabled. Slots before and after a pause have an event each.
+// Missed reports that the slots from First to Last were not run, because no instance was running,
+// and are too old to catch up. It is emitted when an instance starts, if catch-up is enabled and
+// the store records the job's schedule. Slots before and after a pause are reported separately.
 type Missed struct {
 	Job         string
-	First, Last int64 // Unix milliseconds; equal if it is one only
+	First, Last int64 // Unix milliseconds; equal for a single slot
 }
 
-// ClockJump: the wall clock jumped against the monotonic one: it was stepped, or
-// the machine was suspended.
+// ClockJump reports that the wall clock jumped relative to the monotonic clock, because it was set
+// or the host was suspended.
 type ClockJump struct{ By time.Duration }
 
-// ClockSkew: the store's clock differs from this instance's by more than a
-// second, or by more than max late (Severe): then this instance may be granted nothing
-// that is due, and if so, Healthy says it as long as it lasts.
+// ClockSkew reports that the store's clock differs from this instance's by more than a second.
+// Severe is set if the difference exceeds MaxLate. The store may then reject all of this instance's
+// claims, and [Scheduler.Healthy] returns an error for as long as it does.
 type ClockSkew struct {
 	By     time.Duration // store − instance
 	Severe bool
 }
 
-// StoreClockBack: the store's clock went back, by at least so much: it stands that far
-// before a grant that the store made. Jobs go on; slots that ran while the clock was ahead
-// do not run again, and leases were cut to their length. It is told once, until the clock
-// has passed that grant.
+// StoreClockBack reports that the store's clock went back by at least By, which is how far the
+// clock is behind one of the store's earlier grants. Jobs continue: slots that ran while the clock
+// was ahead do not run again, and leases are clamped to their normal length. The event is not
+// repeated until the clock has passed that grant.
 type StoreClockBack struct{ By time.Duration }
 
-// Paused: this process did not run for so long. Leases should be three times as
-// long as the pauses that a host shows.
+// ProcessStalled reports that this process did not run for the duration For, for example because it
+// was frozen or starved of CPU. Leases should be at least three times as long as the stalls of a
+// host.
 type Paused struct {
 	For   time.Duration
-	Lease time.Duration // the shortest lease of a job, under three times the pause
+	Lease time.Duration // the shortest lease of any job, which is less than three times For
 }
 
-// StoreFailed: the store began to fail or to refuse calls, all of them or one kind:
-// reads (recall, history) or writes (claim, heartbeat, finish). Until [StoreBack] it is
-// reported once for each cause, eight at most.
+// StoreFailed reports that the store has started to fail or reject calls: reads (recall, history),
+// writes (claim, heartbeat, finish) or both. Until the next [StoreBack], it is emitted once for
+// each distinct error, at most eight times.
 //
-// With a Job it is no outage: the store calls a takeover of that job, or a question for
-// its history, invalid. It is reported once for each job: the service and the plugin do
-// not fit together, and the job is not taken over, or not caught up. During "add" the job's
-// timing does not suit the store, which was away when the job was added: it is not run.
+// If Job is set, there is no outage. Either the store rejected a takeover or a history request for
+// that job as invalid, which means that the service and the plugin are incompatible; this is
+// reported once, and the job is not taken over or not caught up. Or During is "add": the job was
+// added while the store was unavailable, its timing does not suit the store, and it is not run.
 type StoreFailed struct {
-	During string // the verb
-	Job    string // the one that is refused; empty in an outage
+	During string // the operation that failed, such as "claim"
+	Job    string // the affected job; empty for an outage
 	Err    error
 }
 
-// StoreBack: the store answers again, both kinds of calls. Where no write that failed
-// is repeated any more, a read that is answered is enough. Down is the time from the
-// first call that failed to this answer; on a claim-only backend nothing may have been
-// asked in between.
+// StoreBack reports that both reads and writes succeed again. If no failed write is still being
+// retried, a successful read is enough. Down is the time from the first failed call to this
+// response; on a claim-only backend there may have been no calls in between.
 type StoreBack struct{ Down time.Duration }
 
-// ScheduleMismatch: another instance plans this job by another schedule, or by
-// other rules of the time zone: two versions are deployed side by side, or tzdata differs.
+// ScheduleMismatch reports that another instance uses a different schedule or different time zone
+// rules for the job. Either two versions of the service are deployed, or their tzdata differs.
 type ScheduleMismatch struct {
 	Job          string
 	Ours, Theirs string // fingerprints
 }
 
-// ScheduleBroken: the schedule of a job panicked. The job is planned no more by this
-// instance; a run that is under way goes on, and so do the other jobs. Remove the job
-// and add it with another schedule.
+// ScheduleBroken reports that a job's schedule panicked. This instance no longer schedules the job,
+// but the job's current runs and all other jobs continue. To recover, remove the job and add it
+// with a working schedule.
 type ScheduleBroken struct {
 	Job   string
-	Panic string // its value as text
+	Panic string // the panic value as text
 }
 
-// schedulerRuns: the scheduler has begun, with so many jobs. It is for the log alone, where a
-// service whose first slot is hours away would say nothing else.
-type schedulerRuns struct {
-	on   store.Description
-	away bool // it has not described itself yet
-	jobs int
+// schedulerStarted reports that Run has started. It is only logged, so that a service whose first
+// slot is hours away still logs something.
+type schedulerStarted struct {
+	desc             store.Description
+	storeUnavailable bool // Describe has not succeeded yet
+	jobs             int
 }
 
-// schedulerStopped: Run returns. For the log alone, too: whoever stops a service at rest
-// wants to see that it was heard.
+// schedulerStopped reports that Run is returning. It is only logged, to confirm the shutdown of an
+// idle service.
 type schedulerStopped struct{ stuck int }
 
-// Warning: something that works but should be looked at, found when a job was
-// added or the store was opened.
+// Warning reports a configuration that works but deserves attention. It is emitted when a job is
+// added or the store is opened.
 type Warning struct {
-	Job  string // empty: the store
+	Job  string // empty if the warning is about the store
 	Text string
 }
 
-// EventsDropped: the callback was so slow that events had to be dropped before
-// this one.
+// EventsDropped reports that Count events were dropped because OnEvent or the logger was too slow.
 type EventsDropped struct{ Count int }

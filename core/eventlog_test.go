@@ -56,8 +56,8 @@ func allEvents() []Event {
 		Warning{Job: "a", Text: "the interval is short"},
 		Warning{Text: "eviction is on"},
 		EventsDropped{Count: 12},
-		schedulerRuns{on: store.Description{Product: "SQLite 3.53.4", Kind: store.KindLease}, jobs: 3},
-		schedulerRuns{on: unknownStore, away: true, jobs: 3},
+		schedulerStarted{desc: store.Description{Product: "SQLite 3.53.4", Kind: store.KindLease}, jobs: 3},
+		schedulerStarted{desc: unknownStore, storeUnavailable: true, jobs: 3},
 		schedulerStopped{stuck: 1},
 	}
 }
@@ -94,7 +94,7 @@ func TestEventLines(t *testing.T) {
 func TestEveryEventHasALine(t *testing.T) {
 	seen := map[string]bool{}
 	for _, e := range allEvents() {
-		msg, _ := line(e)
+		msg, _ := logLine(e)
 		name := reflect.TypeOf(e).Name()
 		seen[name] = true
 		if strings.Contains(msg, name) {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// eventQueue brings events to the log and to the callback, in order, on a
-// goroutine of its own, so that neither can delay a renewal.
+// eventQueue delivers events to the logger and to Options.OnEvent, in order. It uses its own
+// goroutine, so that neither can delay a lease renewal.
 type eventQueue struct {
 	log     *slog.Logger
 	onEvent func(Event)
@@ -18,15 +18,15 @@ type eventQueue struct {
 	ready   sync.Cond
 	events  []Event
 	dropped int
-	begun   bool // events are being told
+	started bool // delivery has started
 	closed  bool
 
-	telling []Event // taken out of events; deliver's alone
-	done    chan struct{}
+	batch []Event // taken from events; used only by deliver
+	done  chan struct{}
 }
 
-// maxQueued bounds the events that wait for a slow callback; a callback that
-// never returns must not use up the memory.
+// maxQueued bounds the events that wait for a slow callback, so that a callback that never returns
+// cannot exhaust memory.
 const maxQueued = 100_000
 
 func newEventQueue(o Options) *eventQueue {
@@ -39,7 +39,7 @@ func (q *eventQueue) put(events ...Event) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	fit := len(events)
-	if q.begun { // before that there is one for each job that was added, and nobody is slow
+	if q.started { // no limit before Run, when there is one Added event per job and no consumer yet
 		fit = min(fit, maxQueued-len(q.events))
 	}
 	q.events = append(q.events, events[:fit]...)
@@ -47,67 +47,68 @@ func (q *eventQueue) put(events ...Event) {
 	q.ready.Signal()
 }
 
-// deliver runs until close, and tells everything that was put before. A callback that
-// ends the goroutine, as t.FailNow does, costs that one event: another goroutine goes on.
+// deliver dispatches events until the queue is closed and empty. If a callback exits the goroutine,
+// as t.FailNow does, a new goroutine continues with the next event.
 func (q *eventQueue) deliver() {
-	all := false
+	drained := false
 	defer func() {
-		if all {
+		if drained {
 			close(q.done)
 		} else {
 			go q.deliver()
 		}
 	}()
 	for {
-		for len(q.telling) > 0 {
-			e := q.telling[0]
-			q.telling = q.telling[1:]
-			q.tell(e)
+		for len(q.batch) > 0 {
+			e := q.batch[0]
+			q.batch = q.batch[1:]
+			q.dispatch(e)
 		}
-		q.telling = nil // there may have been many
-		if all = !q.fetch(); all {
+		q.batch = nil // free the array, which may be large
+		if drained = !q.fetchBatch(); drained {
 			return
 		}
 	}
 }
 
-// fetch waits for events to tell; ok is false once there will be none.
-func (q *eventQueue) fetch() (ok bool) {
+// fetchBatch waits for events and moves them to q.batch. It returns false once the queue is closed
+// and empty.
+func (q *eventQueue) fetchBatch() (ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for len(q.events) == 0 && !q.closed {
 		q.ready.Wait()
 	}
-	q.telling, q.events, q.begun = q.events, nil, true
+	q.batch, q.events, q.started = q.events, nil, true
 	if q.dropped > 0 {
-		q.telling = append(q.telling, EventsDropped{Count: q.dropped})
+		q.batch = append(q.batch, EventsDropped{Count: q.dropped})
 		q.dropped = 0
 	}
-	return len(q.telling) > 0
+	return len(q.batch) > 0
 }
 
-// tell logs an event and calls the callback. Both run foreign code: a panic of
-// one keeps neither the other nor later events from being told.
-func (q *eventQueue) tell(e Event) {
-	guarded(func() { logEvent(q.log, e) })
+// dispatch logs an event and calls the callback. A panic in either affects neither the other nor
+// later events.
+func (q *eventQueue) dispatch(e Event) {
+	safeCall(func() { logEvent(q.log, e) })
 	if q.onEvent == nil {
 		return
 	}
 	switch e.(type) {
-	case schedulerRuns, schedulerStopped:
+	case schedulerStarted, schedulerStopped:
 		return
 	}
-	if v := guarded(func() { q.onEvent(e) }); v != "" {
-		guarded(func() {
+	if v := safeCall(func() { q.onEvent(e) }); v != "" {
+		safeCall(func() {
 			q.log.LogAttrs(context.Background(), slog.LevelError, "the event callback panicked", slog.String("panic", v))
 		})
 	}
 }
 
-// closeTimeout bounds how long a callback that blocks keeps Run from returning.
+// closeTimeout bounds how long a blocked callback can keep Run from returning.
 const closeTimeout = 10 * time.Second
 
-// close lets deliver end and waits until every event was told.
+// close closes the queue and waits, for at most closeTimeout, until all events are delivered.
 func (q *eventQueue) close() error {
 	q.mu.Lock()
 	q.closed = true
@@ -117,6 +118,6 @@ func (q *eventQueue) close() error {
 	case <-q.done:
 		return nil
 	case <-time.After(closeTimeout):
-		return fmt.Errorf("core: OnEvent or the logger still blocks after %v; the last events were not told", closeTimeout)
+		return fmt.Errorf("core: OnEvent or the logger still blocks after %v; the last events were not delivered", closeTimeout)
 	}
 }

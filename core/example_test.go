@@ -72,7 +72,7 @@ func ExampleScheduler_Add() {
 	}
 	// Output:
 	// core: job "poll" cannot be added:
-	// 0 <= jitter < half the smallest gap between slots: jitter is 2s, half the smallest gap is 500ms; shorten the jitter: else the jitter windows of two slots could meet
+	// 0 <= jitter < half the smallest gap between slots: jitter is 2s, half the smallest gap is 500ms; shorten the jitter, or the jitter windows of two slots could overlap
 	// heartbeat < half the lease: heartbeat is 20s, half the lease is 15s; lengthen the lease or shorten the heartbeat: a lease must be renewed at least twice before it can end
 	// first rule: 0 <= jitter < half the smallest gap between slots
 }

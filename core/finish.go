@@ -9,45 +9,45 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// finish is the end of an attempt, whose outcome the store must record.
-type finish struct {
-	outcome       store.Outcome
-	result        error // what the handler returned, or why it never started
-	took          time.Duration
-	sending       bool // a finish is in flight, or the question what became of it
-	finishSent    instant
-	finishUnknown bool  // an earlier one may have been recorded
-	finishAt      int64 // monotonic: the next try
-	finishUntil   int64 // monotonic: then it is given up
-	finishTries   int
-	finishErr     error // of the last try
+// finishState is the state of an attempt in phaseFinishing. The finish request is retried until the
+// store responds or StopTimeout has passed.
+type finishState struct {
+	outcome        store.Outcome
+	result         error // the handler's error, or the reason why the handler never started
+	took           time.Duration
+	finishInFlight bool // a finish, or the history read that verifies it, is in flight
+	finishSent     instant
+	finishUnknown  bool  // an earlier finish had an unknown outcome and may have been recorded
+	finishAt       int64 // monotonic time of the next retry
+	finishDeadline int64 // monotonic time at which retries stop
+	finishTries    int
+	finishErr      error // error of the last try
 }
 
-// handlerReturned: the handler of a run is back, with nil, an error, or a
-// [PanicError].
+// handlerReturned handles the return of a's handler. err is nil, a handlerError or a [PanicError].
 func (m *machine) handlerReturned(now instant, a *attempt, err error) {
 	if _, runs := m.handlers[a]; !runs {
 		return
 	}
-	// Before anything else: what is noticed only now did not make it return.
+	// Remove the handler first, so that a clock jump detected below does not cancel a handler that
+	// has already returned.
 	delete(m.handlers, a)
-	m.observe(now)
-	if a.phase != running {
-		return // the run ended without it
+	m.observeClocks(now)
+	if a.phase != phaseRunning {
+		return // the run ended while the handler was stuck
 	}
 	a.took = now.since(a.started)
 	if a.lost {
-		m.end(a)
+		m.endRun(a)
 		return
 	}
-	outcome, err := m.judge(a, err)
-	m.sendFinish(now, a, outcome, err)
+	outcome, err := m.outcomeOf(a, err)
+	m.startFinish(now, a, outcome, err)
 }
 
-// judge says how a handler's return ends the run. It goes by the cause with
-// which the handler was cancelled, not by the error: a library's error seldom
-// wraps the cause.
-func (m *machine) judge(a *attempt, err error) (store.Outcome, error) {
+// outcomeOf maps a handler's result to the outcome of the run. It uses the cause of the
+// cancellation rather than the returned error, because errors from libraries rarely wrap the cause.
+func (m *machine) outcomeOf(a *attempt, err error) (store.Outcome, error) {
 	_, panicked := err.(*PanicError)
 	returned, _ := err.(*handlerError)
 	switch {
@@ -60,47 +60,47 @@ func (m *machine) judge(a *attempt, err error) (store.Outcome, error) {
 		return store.OutcomeFailed, fmt.Errorf("%w after %s: %w", ErrTimeout, store.FormatDuration(a.job.spec.Timeout), err)
 	case err == nil:
 		return store.OutcomeSuccess, nil
-	case a.cause != nil && a.job.spec.Timing.MaxAttempts == 1: // it has begun, and may do so once
+	case a.cause != nil && a.job.spec.Timing.MaxAttempts == 1: // the handler has started and must not start again
 		return store.OutcomeInterrupted, err
-	case a.cause != nil: // stopped, or unconfirmed: it was not the handler's fault
-		return m.handOver(), err
+	case a.cause != nil: // cancelled by shutdown or an unconfirmed lease, so not a failure of the handler
+		return m.handOverOutcome(), err
 	default:
 		return store.OutcomeFailed, err
 	}
 }
 
-// handOver is the outcome of a run that is to go on elsewhere. A claim-only
-// backend can't: the run is lost.
-func (m *machine) handOver() store.Outcome {
-	if m.leases() {
+// handOverOutcome returns the outcome for a run that another instance should continue. A claim-only
+// backend cannot hand runs over, so there the run ends as interrupted.
+func (m *machine) handOverOutcome() store.Outcome {
+	if m.hasLeases() {
 		return store.OutcomeReleased
 	}
 	return store.OutcomeInterrupted
 }
 
-// giveBack returns a grant whose handler never started.
-func (m *machine) giveBack(now instant, a *attempt, why error) {
-	m.sendFinish(now, a, m.handOver(), why)
+// releaseGrant hands over an attempt whose handler never started.
+func (m *machine) releaseGrant(now instant, a *attempt, why error) {
+	m.startFinish(now, a, m.handOverOutcome(), why)
 }
 
-func (m *machine) sendFinish(now instant, a *attempt, outcome store.Outcome, result error) {
-	m.enter(a, finishing)
+func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, result error) {
+	m.setPhase(a, phaseFinishing)
 	a.outcome, a.result = outcome, result
 	a.stuckAt, a.timeoutAt = 0, 0
-	a.finishUntil = now.mono + int64(a.job.spec.Timing.StopTimeout)
-	if m.stopping && a.quiet { // it was not waited for any more, and must not hold the stop up anew
-		a.finishUntil = now.mono
+	a.finishDeadline = now.mono + int64(a.job.spec.Timing.StopTimeout)
+	if m.stopping && a.renewalStopped { // shutdown already gave up on this handler; do not delay it again
+		a.finishDeadline = now.mono
 	}
-	m.askFinish(now, a)
-	a.look(m, now)
+	m.sendFinishRequest(now, a)
+	a.onTimer(m, now)
 }
 
-func (m *machine) askFinish(now instant, a *attempt) {
-	a.sending, a.finishSent = true, now
+func (m *machine) sendFinishRequest(now instant, a *attempt) {
+	a.finishInFlight, a.finishSent = true, now
 	m.emit(action{kind: doFinish, attempt: a, timeout: callTimeout(a.job)})
 }
 
-// finishRequest is what a doFinish action sends.
+// finishRequest builds the request for a doFinish action.
 func (m *machine) finishRequest(a *attempt) store.FinishRequest {
 	req := store.FinishRequest{Job: a.job.spec.Name, Slot: a.slot, Token: a.token, Outcome: a.outcome, ID: a.id}
 	if a.result != nil {
@@ -109,104 +109,105 @@ func (m *machine) finishRequest(a *attempt) store.FinishRequest {
 	return req
 }
 
-// finishDue repeats a finish, or gives it up; it reports whether the run ended.
-func (m *machine) finishDue(now instant, a *attempt) bool {
+// retryFinishIfDue resends the finish when its backoff has elapsed, or gives up at its deadline. It
+// reports whether the attempt has ended.
+func (m *machine) retryFinishIfDue(now instant, a *attempt) bool {
 	switch {
-	case a.sending || now.mono < a.finishAt:
-	case now.mono >= a.finishUntil:
-		m.unrecorded(now, a)
+	case a.finishInFlight || now.mono < a.finishAt:
+	case now.mono >= a.finishDeadline:
+		m.endAsUnrecorded(now, a)
 		return true
 	default:
-		m.askFinish(now, a)
+		m.sendFinishRequest(now, a)
 	}
 	return false
 }
 
 func (a *attempt) finishDueAt() int64 {
-	if a.sending {
+	if a.finishInFlight {
 		return never
 	}
-	return min(a.finishAt, a.finishUntil)
+	return min(a.finishAt, a.finishDeadline)
 }
 
-// finishAnswered takes the store's answer to a doFinish.
+// finishAnswered handles the response to a doFinish action.
 func (m *machine) finishAnswered(now instant, a *attempt, ans store.FinishAnswer, err error) {
-	m.observe(now)
-	m.heard(now, "finish", a.finishSent, ans.Now, err)
-	if a.ended || !a.sending {
+	m.observeClocks(now)
+	m.recordStoreResult(now, "finish", a.finishSent, ans.Now, err)
+	if a.ended || !a.finishInFlight {
 		return
 	}
-	a.sending = false
+	a.finishInFlight = false
 	switch {
 	case err != nil:
 		a.finishErr = err
 		a.finishUnknown = a.finishUnknown || classify(err).unknown()
-		if classify(err).invalid() || now.mono >= a.finishUntil {
-			m.unrecorded(now, a)
+		if classify(err).invalid() || now.mono >= a.finishDeadline {
+			m.endAsUnrecorded(now, a)
 			return
 		}
 		a.finishTries++
-		a.finishAt = min(now.mono+int64(m.backoff(a.finishTries, a.job.spec.Timing.Heartbeat)), a.finishUntil)
-		a.look(m, now)
+		a.finishAt = min(now.mono+int64(m.backoff(a.finishTries, a.job.spec.Timing.Heartbeat)), a.finishDeadline)
+		a.onTimer(m, now)
 	case ans.Recorded:
-		m.recorded(now, a, false)
-	case a.finishUnknown && m.leases():
-		// The finish before this one may have been recorded and trimmed since, or somebody
-		// took the run over before it arrived. The history knows.
-		a.sending, a.finishSent, a.quiet = true, now, true
-		m.emit(action{kind: doLookUp, attempt: a, timeout: callTimeout(a.job)})
+		m.endAsRecorded(now, a, false)
+	case a.finishUnknown && m.hasLeases():
+		// Either an earlier finish was recorded and has since been trimmed, or the run was taken
+		// over before that finish arrived. The history shows which.
+		a.finishInFlight, a.finishSent, a.renewalStopped = true, now, true
+		m.emit(action{kind: doVerifyFinish, attempt: a, timeout: callTimeout(a.job)})
 	case a.finishUnknown:
-		m.recorded(now, a, true)
+		m.endAsRecorded(now, a, true)
 	default:
-		m.lostAtEnd(now, a)
+		m.endAsLost(now, a)
 	}
 }
 
-// lookedUp takes the store's answer to a doLookUp.
-func (m *machine) lookedUp(now instant, a *attempt, ans store.HistoryAnswer, err error) {
-	m.observe(now)
-	m.heard(now, "history", a.finishSent, ans.Now, err)
-	if a.ended || !a.sending {
+// verifyFinishAnswered handles the response to a doVerifyFinish action.
+func (m *machine) verifyFinishAnswered(now instant, a *attempt, ans store.HistoryAnswer, err error) {
+	m.observeClocks(now)
+	m.recordStoreResult(now, "history", a.finishSent, ans.Now, err)
+	if a.ended || !a.finishInFlight {
 		return
 	}
 	takenOver := slices.ContainsFunc(ans.Attempts, func(t store.Attempt) bool {
 		return t.Slot == a.slot && t.Attempt == a.number && t.Status == store.StatusInterrupted && !t.HandedOver
 	})
 	if err == nil && takenOver {
-		m.lostAtEnd(now, a)
+		m.endAsLost(now, a)
 	} else {
-		m.recorded(now, a, true)
+		m.endAsRecorded(now, a, true)
 	}
 }
 
-// lostAtEnd: the store refused the token of an attempt that was to end.
-func (m *machine) lostAtEnd(now instant, a *attempt) {
-	m.tell(Lost{Run: m.describe(a), During: "finish"})
-	m.end(a)
-	m.watch(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
+// endAsLost ends an attempt whose finish was rejected because of its token.
+func (m *machine) endAsLost(now instant, a *attempt) {
+	m.emitEvent(Lost{Run: m.publicRun(a), During: "finish"})
+	m.endRun(a)
+	m.watchRun(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
 }
 
-// recorded tells how the run ended.
-func (m *machine) recorded(now instant, a *attempt, unproven bool) {
-	d := m.describe(a)
+// endAsRecorded ends an attempt whose outcome the store recorded, and emits the outcome.
+func (m *machine) endAsRecorded(now instant, a *attempt, unproven bool) {
+	d := m.publicRun(a)
 	switch a.outcome {
 	case store.OutcomeSuccess:
-		m.tell(Succeeded{Run: d, Took: a.took, Unproven: unproven})
+		m.emitEvent(Succeeded{Run: d, Took: a.took, Unproven: unproven})
 	case store.OutcomeFailed:
-		m.tell(Failed{Run: d, Err: a.result, Took: a.took, Unproven: unproven})
+		m.emitEvent(Failed{Run: d, Err: a.result, Took: a.took, Unproven: unproven})
 	default:
-		m.tell(Interrupted{Run: d, HandedOver: a.outcome == store.OutcomeReleased, Err: a.result, Took: a.took, Unproven: unproven})
+		m.emitEvent(Interrupted{Run: d, HandedOver: a.outcome == store.OutcomeReleased, Err: a.result, Took: a.took, Unproven: unproven})
 	}
-	m.end(a)
+	m.endRun(a)
 	if a.outcome == store.OutcomeReleased {
-		m.watch(now, a.job, a.slot, a.number, m.instance, 0) // somebody must go on
+		m.watchRun(now, a.job, a.slot, a.number, m.instance, 0) // take it over if no other instance does
 	}
 }
 
-// unrecorded: the store did not take the outcome in time. The run stays open in
-// the store until its lease ends.
-func (m *machine) unrecorded(now instant, a *attempt) {
-	m.tell(Unrecorded{Run: m.describe(a), Outcome: a.outcome, Err: a.finishErr})
-	m.end(a)
-	m.watch(now, a.job, a.slot, a.number, m.instance, a.job.spec.Timing.Lease)
+// endAsUnrecorded ends an attempt whose outcome could not be recorded in time. The run stays open
+// in the store until its lease expires.
+func (m *machine) endAsUnrecorded(now instant, a *attempt) {
+	m.emitEvent(Unrecorded{Run: m.publicRun(a), Outcome: a.outcome, Err: a.finishErr})
+	m.endRun(a)
+	m.watchRun(now, a.job, a.slot, a.number, m.instance, a.job.spec.Timing.Lease)
 }

@@ -9,45 +9,47 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Stores, handlers, schedules, callbacks and the errors and panics of them all are foreign
-// code. What is here keeps it from taking the host down, or from holding it up.
+// Stores, handlers, schedules and callbacks are user-supplied code, as are the methods of their
+// errors and panic values. The functions in this file keep such code from crashing or blocking the
+// scheduler.
 
-// overdue is how long after its deadline a call to the store is still waited for: a store
-// that ends in time knows better than we do what became of the call.
-const overdue = time.Second
+// callGrace is how long to wait for a store call after its deadline. The store's own error is worth
+// waiting for, because it may say whether the call took effect.
+const callGrace = time.Second
 
-// Errors in the place of a store's answer. They are of no class, and so unknown.
+// These errors replace a missing result of a store call. They match none of the store's error
+// classes, so the outcome of the call counts as unknown.
 var (
 	errStorePanicked = errors.New("the store panicked")
-	errStoreLeft     = errors.New("the store ended its goroutine")
-	errStoreHangs    = fmt.Errorf("the store did not return within %v after its context was done", overdue)
+	errStoreGoexit   = errors.New("the store called runtime.Goexit")
+	errStoreHangs    = fmt.Errorf("the store did not return within %v after its context was done", callGrace)
 )
 
-// answerOf calls a verb of the store and gives its answer, exactly once: also if the verb
-// panics or ends the goroutine. One that never returns gives none.
-func answerOf[A any](verb func() (A, error), give func(A, error)) {
+// callStore calls f and passes the result to deliver exactly once, even if f panics or calls
+// runtime.Goexit. If f never returns, deliver is not called.
+func callStore[A any](f func() (A, error), deliver func(A, error)) {
 	var ans A
-	err := errStoreLeft
-	defer func() { give(ans, err) }()
+	err := errStoreGoexit
+	defer func() { deliver(ans, err) }()
 	defer func() {
 		if v := recover(); v != nil {
-			err = fmt.Errorf("%w: %s", errStorePanicked, textOf(v))
+			err = fmt.Errorf("%w: %s", errStorePanicked, panicText(v))
 		}
 	}()
-	a, e := verb()
+	a, e := f()
 	if e != nil {
-		e = classify(e) // runs the store's code, as the call did
+		e = classify(e) // calls the error's methods, so it needs the same protection as f
 	}
 	ans, err = a, e
 }
 
-// await is answerOf for a caller who waits. It returns at the latest overdue after ctx is
-// done, whatever the store does.
-func await[A any](ctx context.Context, verb func() (A, error)) (A, error) {
+// awaitStoreCall is the synchronous form of callStore. It returns at most callGrace after ctx is
+// done, even if the store hangs.
+func awaitStoreCall[A any](ctx context.Context, f func() (A, error)) (A, error) {
 	var ans A
 	var err error
 	returned := make(chan struct{})
-	go answerOf(verb, func(a A, e error) {
+	go callStore(f, func(a A, e error) {
 		ans, err = a, e
 		close(returned)
 	})
@@ -59,26 +61,26 @@ func await[A any](ctx context.Context, verb func() (A, error)) (A, error) {
 	select {
 	case <-returned:
 		return ans, err
-	case <-time.After(overdue):
+	case <-time.After(callGrace):
 		var none A
 		return none, fmt.Errorf("%w: %w", ctx.Err(), errStoreHangs)
 	}
 }
 
-// guarded calls f and returns what it panicked with as text, "" if it did not.
-func guarded(f func()) (panicked string) {
+// safeCall calls f and returns the text of its panic value, or "" if f did not panic.
+func safeCall(f func()) (panicked string) {
 	defer func() {
 		if v := recover(); v != nil {
-			panicked = textOf(v)
+			panicked = panicText(v)
 		}
 	}()
 	f()
 	return ""
 }
 
-// textOf returns what a panic was called with as text. Its own methods may panic again,
-// which package fmt lets through at the second time.
-func textOf(v any) (text string) {
+// panicText formats a panic value. The value's methods may panic too, and package fmt does not
+// recover from a nested panic.
+func panicText(v any) (text string) {
 	defer func() {
 		if recover() != nil {
 			text = fmt.Sprintf("%T", v)
@@ -87,9 +89,8 @@ func textOf(v any) (text string) {
 	return fmt.Sprint(v)
 }
 
-// storeError is what a store returned in the place of an answer, with everything asked
-// of it that its own code answers: as with a handler's error, none of its methods may be
-// called where leases are renewed.
+// storeError is a snapshot of an error that the store returned. As with handlerError, the error's
+// methods must not be called on the goroutine that renews leases.
 type storeError struct {
 	err   error
 	text  string
@@ -98,13 +99,13 @@ type storeError struct {
 
 func (e *storeError) Error() string { return e.text }
 
-// Unwrap lets a callback look for the store's own errors.
+// Unwrap lets an OnEvent callback match the store's own errors.
 func (e *storeError) Unwrap() error { return e.err }
 
 func (e *storeError) invalid() bool { return e.class == store.ErrInvalid }
 func (e *storeError) unknown() bool { return e.class == store.ErrUnknown }
 
-// classify asks an error for its class, once.
+// classify returns a snapshot of err with its class. It returns an existing snapshot unchanged.
 func classify(err error) *storeError {
 	if e, ok := err.(*storeError); ok && e != nil {
 		return e

@@ -131,11 +131,11 @@ func TestHandlersErrorIsForeignCode(t *testing.T) {
 		err  error
 		want string
 	}{
-		"nil pointer": {(*nilError)(nil), "nilError that panics when asked for its text"},
-		"nil panic":   {(*core.PanicError)(nil), "PanicError that panics when asked for its text"},
+		"nil pointer": {(*nilError)(nil), "nilError whose methods panic"},
+		"nil panic":   {(*core.PanicError)(nil), "PanicError whose methods panic"},
 		"own panic":   {&core.PanicError{Value: "of its own"}, "of its own"},
-		"asked":       {askedError{"Is", 0}, "panics when asked"},
-		"selfish":     {selfish{}, "selfish that panics when asked for its text"},
+		"asked":       {askedError{"Is", 0}, "whose methods panic"},
+		"selfish":     {selfish{}, "selfish whose methods panic"},
 		"slow":        {slowError{8 * time.Second}, "slow"},
 		"plain":       {errors.New("plain"), "plain"},
 	} {
@@ -379,7 +379,7 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 		"panics":              {func(<-chan struct{}) error { panic("a bug in the store") }, "panicked: a bug in the store", false},
 		"panics with a panic": {func(<-chan struct{}) error { panic(selfish{}) }, "panicked: core_test.selfish", false},
 		"its error panics":    {func(<-chan struct{}) error { return selfish{} }, "panicked: core_test.selfish", false},
-		"ends its goroutine":  {func(<-chan struct{}) error { runtime.Goexit(); return nil }, "ended its goroutine", false},
+		"ends its goroutine":  {func(<-chan struct{}) error { runtime.Goexit(); return nil }, "called runtime.Goexit", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

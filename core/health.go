@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// healthState follows whether the store answers, reads (recall, history) apart from
-// writes (claim, heartbeat, finish): a store that is locked, full or a replica
-// answers the one and not the other, and must not seem to come back each time.
+// healthState tracks whether the store responds. Reads (recall, history) and writes (claim,
+// heartbeat, finish) are tracked separately, because a store that is locked, full or a read-only
+// replica serves only reads and must not appear to recover with each of them.
 type healthState struct {
-	reads, writes answers
-	told          bool     // StoreFailed was, and StoreBack was not
-	causes        []string // those told of this outage, without their digits
-	since         instant  // the first call that failed was sent then
-	repeated      int      // parts with a write that failed and is to be sent again
+	reads, writes  callHealth
+	inOutage       bool     // StoreFailed was emitted, and StoreBack has not followed yet
+	causes         []string // the errors reported in this outage, with digits removed
+	since          instant  // when the first failed call of the outage was sent
+	retryingWrites int      // run states with a failed write that will be retried
 
-	refused map[refusal]struct{} // told of
+	rejected map[rejectedCall]struct{} // already reported by emitRejected
 }
 
-// answers are what became of one kind of calls.
-type answers struct {
-	err  error // of the last one, if it failed
-	back int64 // monotonic: the first one that was answered after a failure
+// callHealth is the health of either reads or writes.
+type callHealth struct {
+	err         error // error of the last call; nil if it succeeded
+	recoveredAt int64 // monotonic time of the first success after a failure
 }
 
-// err returns why the store is not healthy, or nil.
+// err returns why the store is unhealthy, or nil.
 func (h *healthState) err() error {
 	if h.writes.err != nil {
 		return h.writes.err
@@ -33,64 +33,65 @@ func (h *healthState) err() error {
 	return h.reads.err
 }
 
-// heard notes what a call says about the store: whether it answers, and what its
-// clock shows. The call was sent at the given instant; storeNow is 0 if the
-// answer carries none.
-func (m *machine) heard(now instant, verb string, sent instant, storeNow int64, err error) {
+// recordStoreResult updates the store's health and clock skew from the result of a call that was
+// sent at sent. storeNow is the store's time in the response, or 0 if it has none.
+func (m *machine) recordStoreResult(now instant, verb string, sent instant, storeNow int64, err error) {
 	h := &m.health
 	reads := verb == "recall" || verb == "history"
 	kind := &h.writes
 	if reads {
 		kind = &h.reads
 	}
-	if err != nil && sent.mono < kind.back {
-		return // it was sent in an outage that is over
+	if err != nil && sent.mono < kind.recoveredAt {
+		return // the call was sent during an outage that has ended
 	}
-	// An invalid claim is the claim's fault; the others have nothing that could be wrong.
+	// ErrInvalid normally concerns one request and is no outage. Recall and Describe have no
+	// arguments that could be invalid, so for them it is.
 	if err != nil && (verb == "recall" || verb == "describe" || !classify(err).invalid()) {
 		kind.err = err
-		if !h.told {
-			h.told, h.since, h.causes = true, sent, nil
+		if !h.inOutage {
+			h.inOutage, h.since, h.causes = true, sent, nil
 		}
-		if h.newCause(err) {
-			m.tell(StoreFailed{During: verb, Err: err})
+		if h.recordCause(err) {
+			m.emitEvent(StoreFailed{During: verb, Err: err})
 		}
 		return
 	}
 	if storeNow > 0 {
-		m.noteSkew(now, sent, storeNow)
+		m.recordSkew(now, sent, storeNow)
 	}
 	if kind.err != nil {
-		kind.err, kind.back = nil, now.mono
+		kind.err, kind.recoveredAt = nil, now.mono
 	}
-	// What is not asked any more says nothing about now, and nobody would find out
-	// before the next slot is due.
-	if reads && h.repeated == 0 {
+	// Clear the error of the other kind of call if no such call is being made. It would otherwise
+	// persist until the next slot is due.
+	if reads && h.retryingWrites == 0 {
 		h.writes.err = nil
 	}
-	if !reads && !m.recalls() {
+	if !reads && !m.recallsEnabled() {
 		h.reads.err = nil
 	}
-	if !h.told || h.err() != nil {
+	if !h.inOutage || h.err() != nil {
 		return
 	}
-	h.told = false
+	h.inOutage = false
 	down := now.since(h.since)
-	m.tell(StoreBack{Down: down})
-	if m.leases() && down > m.recall.beats.least {
-		// As at start: other instances may have died, and slots may have been
-		// missed, while the store was away.
+	m.emitEvent(StoreBack{Down: down})
+	if m.hasLeases() && down > m.recall.heartbeats.min {
+		// Sweep as at startup, because other instances may have died and slots may have been missed
+		// during the outage.
 		m.recall.sweepNow(now)
 	}
 }
 
-// maxCauses bounds what is told of one outage.
+// maxCauses bounds how many distinct errors are reported for one outage or bulk operation.
 const maxCauses = 8
 
-// newCause notes why a call failed, and reports whether this outage has shown nothing
-// like it yet: a password that was changed during an outage must not hide behind the
-// cable that began it. Digits don't count: ports and times differ in each error.
-func (h *healthState) newCause(err error) bool {
+// recordCause records an error and reports whether it is new in this outage. Reporting each new
+// cause keeps, for example, a changed password from being hidden by the network failure that
+// started the outage. Digits are ignored, because ports and times differ between otherwise equal
+// errors.
+func (h *healthState) recordCause(err error) bool {
 	cause := strings.Map(func(r rune) rune {
 		if r >= '0' && r <= '9' {
 			return -1
@@ -104,44 +105,43 @@ func (h *healthState) newCause(err error) bool {
 	return true
 }
 
-// tellRefused tells once that the store does not do something for a job that every store
-// does, and that nobody would miss: a takeover, or to read its history.
-func (m *machine) tellRefused(j *job, verb string, err error) {
-	what := refusal{j.spec.Name, verb}
-	if _, told := m.health.refused[what]; told {
+// emitRejected reports, once per job and operation, that the store rejected a takeover or a history
+// read as invalid. Every store must support both, and the rejection would otherwise go unnoticed.
+func (m *machine) emitRejected(j *job, verb string, err error) {
+	key := rejectedCall{j.spec.Name, verb}
+	if _, reported := m.health.rejected[key]; reported {
 		return
 	}
-	if m.health.refused == nil {
-		m.health.refused = make(map[refusal]struct{})
+	if m.health.rejected == nil {
+		m.health.rejected = make(map[rejectedCall]struct{})
 	}
-	m.health.refused[what] = struct{}{}
-	m.tell(StoreFailed{During: verb, Job: j.spec.Name, Err: fmt.Errorf("job %q: %w", j.spec.Name, err)})
+	m.health.rejected[key] = struct{}{}
+	m.emitEvent(StoreFailed{During: verb, Job: j.spec.Name, Err: fmt.Errorf("job %q: %w", j.spec.Name, err)})
 }
 
-type refusal struct{ job, verb string }
+type rejectedCall struct{ job, verb string }
 
-// noteRepeats counts a part whose write failed, as long as it is to be sent again; also
-// one that is in no job's list any more.
-func (m *machine) noteRepeats(r *run, repeats bool) {
+// setRetrying records whether r has a failed write that will be retried. Detached run states count
+// too.
+func (m *machine) setRetrying(r *runBase, retrying bool) {
 	switch {
-	case repeats && !r.repeats:
-		m.health.repeated++
-	case !repeats && r.repeats:
-		m.health.repeated--
+	case retrying && !r.retrying:
+		m.health.retryingWrites++
+	case !retrying && r.retrying:
+		m.health.retryingWrites--
 	}
-	r.repeats = repeats
+	r.retrying = retrying
 }
 
-// forgetFailures: where nothing reads, no answer comes after the last failed write was
-// given up. That the store fails now is then not known either; whether it is back, the
-// next call tells.
-func (m *machine) forgetFailures() {
+// clearStaleFailures clears errors that no later call would clear. Without periodic recalls, no
+// call follows the last abandoned write, so the store's health is unknown until the next slot.
+func (m *machine) clearStaleFailures() {
 	h := &m.health
-	if m.recalls() {
+	if m.recallsEnabled() {
 		return
 	}
 	h.reads.err = nil
-	if h.repeated == 0 {
+	if h.retryingWrites == 0 {
 		h.writes.err = nil
 	}
 }

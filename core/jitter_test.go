@@ -13,7 +13,7 @@ import (
 // jittered returns a machine that draws delays, and a job with the default jitter.
 func jittered(instance string) (*machine, *job) {
 	m := newMachine(machineConfig{instance: instance, kind: store.KindLease, rand: rand.New(rand.NewPCG(1, fnv64(instance))), seed: fnv64(instance), newID: store.NewClaimID})
-	return m, &job{spec: spec{terms: &terms{Timing: Timing{Jitter: defaultJitter}}}}
+	return m, &job{spec: jobSpec{jobPolicy: &jobPolicy{Timing: Timing{Jitter: defaultJitter}}}}
 }
 
 // TestClaimsOfASlotGoTogether: of a thousand jobs that are due at once, in as many steps as

@@ -10,58 +10,60 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// OnUnconfirmed says what happens to a running handler when its lease could not
-// be renewed in time because the store did not answer.
+// OnUnconfirmed selects what happens to a running handler when its lease could not be renewed in
+// time because the store did not respond.
 type OnUnconfirmed uint8
 
 const (
-	// ContinueHandler lets the handler go on; an [Unconfirmed] event says so. Somebody
-	// else may take the run over meanwhile. This is the default.
+	// ContinueHandler lets the handler continue and emits an [Unconfirmed] event. Another instance
+	// may take the run over in the meantime. This is the default.
 	ContinueHandler OnUnconfirmed = iota
 	// CancelHandler cancels the handler's context with [ErrUnconfirmed].
 	CancelHandler
 )
 
-// Job is what an instance runs, when and how. All instances must add the same
-// jobs; only the handlers run in one place at a time.
+// Job describes what to run, when and how. All instances must add the same jobs; each attempt is
+// executed by only one of them.
 type Job struct {
-	Name     string   // 1 to 200 bytes of UTF-8; the key in the store: a renamed job is another job
-	Schedule Schedule // when it is due; see [Every] and package core/cron
+	Name     string   // 1 to 200 bytes of UTF-8; the key in the store, so a renamed job is a different job
+	Schedule Schedule // when the job is due; see [Every] and package core/cron
 	Handler  Handler
-	// Timeout bounds a handler's run; its context is then cancelled with
-	// [ErrTimeout] and the run is recorded failed, at the latest when the stop
-	// timeout is over: a handler that runs on is not begun again. 0 means none.
+	// Timeout limits how long the handler may run. When it expires, the handler's context is
+	// cancelled with [ErrTimeout] and the run is recorded as failed, at the latest after
+	// Timing.StopTimeout. The run is not restarted, even if the handler keeps running. 0 means no
+	// limit.
 	Timeout       time.Duration
 	OnUnconfirmed OnUnconfirmed
-	Timing        Timing // zero fields take the scheduler's, see [Options]
+	Timing        Timing // zero fields default to those of [Options.Timing]
 }
 
-// check returns the job with all defaults filled in, or every fault at once.
-func (j Job) check(defaults Timing, d store.Description) (Job, []string, error) {
+// validate returns the job with all defaults filled in and any warnings, or an error that lists
+// every problem.
+func (j Job) validate(defaults Timing, d store.Description) (Job, []string, error) {
 	var errs []error
-	fault := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	addError := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if err := store.CheckName("job name", j.Name); err != nil {
 		errs = append(errs, err)
 	}
 	if j.Handler == nil {
-		fault("handler is nil; give the job a function to run")
+		addError("handler is nil; give the job a function to run")
 	}
 	if j.Timeout < 0 {
-		fault("timeout is %v; it must be positive, or 0 for none", store.FormatDuration(j.Timeout))
+		addError("timeout is %v; it must be positive, or 0 for none", store.FormatDuration(j.Timeout))
 	}
 	if j.OnUnconfirmed > CancelHandler {
-		fault("on unconfirmed is %d; it must be core.ContinueHandler or core.CancelHandler", j.OnUnconfirmed)
+		addError("OnUnconfirmed is %d; it must be core.ContinueHandler or core.CancelHandler", j.OnUnconfirmed)
 	}
 	var warnings []string
 	var gap time.Duration
 	var err error
-	if panicked := guarded(func() { gap, err = checkSchedule(j.Schedule) }); panicked != "" {
-		err = fmt.Errorf("schedule %T panicked: %s; is it nil, and was the error of cron.Parse looked at?", j.Schedule, panicked)
+	if panicked := safeCall(func() { gap, err = checkSchedule(j.Schedule) }); panicked != "" {
+		err = fmt.Errorf("schedule %T panicked: %s; check that it is not nil and that cron.Parse returned no error", j.Schedule, panicked)
 	}
 	if err != nil {
 		errs = append(errs, err)
 	} else {
-		full, warns, err := CheckTiming(j.Timing.or(defaults), gap, d)
+		full, warns, err := CheckTiming(j.Timing.withDefaults(defaults), gap, d)
 		if err != nil {
 			errs = append(errs, err)
 		}
@@ -73,8 +75,8 @@ func (j Job) check(defaults Timing, d store.Description) (Job, []string, error) 
 	return j, warnings, nil
 }
 
-// checkSchedule returns the smallest gap of a schedule that can be used. A
-// schedule is foreign code: it may answer anything.
+// checkSchedule validates a schedule and returns its smallest gap between slots. A schedule is
+// user-supplied code and may return anything.
 func checkSchedule(s Schedule) (time.Duration, error) {
 	if s == nil {
 		return 0, errors.New("schedule is nil; use core.Every or cron.Parse")
@@ -84,7 +86,7 @@ func checkSchedule(s Schedule) (time.Duration, error) {
 	}
 	gap := s.MinGap()
 	if gap <= 0 {
-		return 0, fmt.Errorf("schedule %v says that its smallest gap is %v; it must be positive", s, store.FormatDuration(gap))
+		return 0, fmt.Errorf("schedule %v reports a smallest gap of %v; it must be positive", s, store.FormatDuration(gap))
 	}
 	if fp := fingerprint(s); len(fp) > store.MaxFingerprint || !utf8.ValidString(fp) {
 		return 0, fmt.Errorf("schedule %v has the fingerprint %.100q; it must be at most %d bytes of UTF-8", s, fp, store.MaxFingerprint)
@@ -92,8 +94,8 @@ func checkSchedule(s Schedule) (time.Duration, error) {
 	return gap, nil
 }
 
-// fingerprint identifies what decides the slots. A schedule without one of its
-// own is identified by its text, hashed if it is long.
+// fingerprint returns a string that identifies a schedule's slots. A schedule that is not a
+// Fingerprinter is identified by its text, which is hashed if it is too long.
 func fingerprint(s Schedule) string {
 	if f, ok := s.(Fingerprinter); ok {
 		return f.Fingerprint()
@@ -102,7 +104,7 @@ func fingerprint(s Schedule) string {
 	if len(text) <= store.MaxFingerprint {
 		return text
 	}
-	return fmt.Sprintf("%s#%016x", cut(text, 40), fnv64(text))
+	return fmt.Sprintf("%s#%016x", truncate(text, 40), fnv64(text))
 }
 
 func fnv64(s string) uint64 {
@@ -111,8 +113,8 @@ func fnv64(s string) uint64 {
 	return h.Sum64()
 }
 
-// scheduleText is what a claim says of the schedule; nothing, if it says more of itself
-// than a claim can.
+// scheduleText returns the schedule's text for a claim request, or "" if the text is too long or
+// not valid UTF-8.
 func scheduleText(s Schedule) string {
 	text := s.String()
 	if len(text) > store.MaxSchedule || !utf8.ValidString(text) {
@@ -122,14 +124,14 @@ func scheduleText(s Schedule) string {
 }
 
 func clipName(s string) string {
-	if c := cut(s, 60); c != s {
+	if c := truncate(s, 60); c != s {
 		return c + "…"
 	}
 	return s
 }
 
-// cut returns at most n bytes of s, not splitting a character.
-func cut(s string, n int) string {
+// truncate returns at most n bytes of s without splitting a UTF-8 sequence.
+func truncate(s string, n int) string {
 	if len(s) <= n {
 		return s
 	}

@@ -62,11 +62,11 @@ func TestJobFaults(t *testing.T) {
 		{"fingerprint not UTF-8", with(func(j *Job) { j.Schedule = odd{gap: time.Minute, text: "\xff"} }), []string{"fingerprint", "UTF-8"}},
 		{"long text is hashed", with(func(j *Job) { j.Schedule = odd{gap: time.Minute, text: strings.Repeat("é", 50)} }), nil},
 		{"timeout negative", with(func(j *Job) { j.Timeout = -time.Second }), []string{"timeout is -1s"}},
-		{"on unconfirmed", with(func(j *Job) { j.OnUnconfirmed = 2 }), []string{"on unconfirmed is 2"}},
-		{"all at once", Job{Timeout: -1, OnUnconfirmed: 7}, []string{"job name", "handler is nil", "timeout", "on unconfirmed", "schedule is nil"}},
+		{"OnUnconfirmed", with(func(j *Job) { j.OnUnconfirmed = 2 }), []string{"OnUnconfirmed is 2"}},
+		{"all at once", Job{Timeout: -1, OnUnconfirmed: 7}, []string{"job name", "handler is nil", "timeout", "OnUnconfirmed", "schedule is nil"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			_, _, err := tt.job.check(Timing{}, leaseStore)
+			_, _, err := tt.job.validate(Timing{}, leaseStore)
 			if (err == nil) != (tt.want == nil) {
 				t.Fatalf("error is %v", err)
 			}
@@ -81,7 +81,7 @@ func TestJobFaults(t *testing.T) {
 
 // TestJobFaultsAreTyped: a program can ask which rule was broken.
 func TestJobFaultsAreTyped(t *testing.T) {
-	_, _, err := Job{Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Jitter: time.Hour}}.check(Timing{}, leaseStore)
+	_, _, err := Job{Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Jitter: time.Hour}}.validate(Timing{}, leaseStore)
 	var rule *RuleError
 	if !errors.As(err, &rule) || !strings.Contains(rule.Rule, "jitter") {
 		t.Errorf("no RuleError about jitter in %v", err)
@@ -126,7 +126,7 @@ func TestCut(t *testing.T) {
 	}{
 		{"", 3, ""}, {"abc", 3, "abc"}, {"abcd", 3, "abc"}, {"aé", 2, "a"}, {"aé", 3, "aé"}, {"🌙", 3, ""}, {"🌙x", 4, "🌙"}, {"abc", 0, ""},
 	} {
-		if got := cut(tt.text, tt.n); got != tt.want {
+		if got := truncate(tt.text, tt.n); got != tt.want {
 			t.Errorf("cut(%q, %d) is %q, want %q", tt.text, tt.n, got, tt.want)
 		}
 	}

@@ -7,14 +7,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// lookup is a question for what the store knows of jobs that are to be caught up.
-type lookup struct {
+// jobsQuery is a request for the stored state of jobs that need a catch-up check.
+type jobsQuery struct {
 	jobs       []*job
-	unfinished map[*job][]*store.UnfinishedRun // as the sweep before it said
+	unfinished map[*job][]*store.UnfinishedRun // from the preceding sweep
 	sent       instant
 }
 
-func (l *lookup) names() []string {
+func (l *jobsQuery) names() []string {
 	names := make([]string, len(l.jobs))
 	for i, j := range l.jobs {
 		names[i] = j.spec.Name
@@ -22,96 +22,97 @@ func (l *lookup) names() []string {
 	return names
 }
 
-// askStates asks what the store knows of these jobs, some at a time.
-func (m *machine) askStates(now instant, jobs []*job, unfinished map[*job][]*store.UnfinishedRun) {
+// queryJobStates requests the stored state of the jobs, in chunks of maxNamesPerRequest.
+func (m *machine) queryJobStates(now instant, jobs []*job, unfinished map[*job][]*store.UnfinishedRun) {
 	for len(jobs) > 0 {
-		n := min(len(jobs), manyNames)
+		n := min(len(jobs), maxNamesPerRequest)
 		for _, j := range jobs[:n] {
-			j.judging = true
+			j.catchUpInFlight = true
 		}
-		m.emit(action{kind: doJobs, lookup: &lookup{jobs[:n], unfinished, now}, timeout: callTimeout(jobs[0])})
+		m.emit(action{kind: doJobs, query: &jobsQuery{jobs[:n], unfinished, now}, timeout: callTimeout(jobs[0])})
 		jobs = jobs[n:]
 	}
 }
 
-// mostUntold is how often the question may fail, one time after the other, before jobs are
-// judged without it.
-const mostUntold = 3
+// maxJobsQueryFailures is the number of consecutive failed jobs queries after which catch-up
+// proceeds without the stored state.
+const maxJobsQueryFailures = 3
 
-// noteUntold counts that. What was asked at one moment, for many jobs, counts once.
-func (m *machine) noteUntold(l *lookup, err error) {
+// recordJobsQueryResult counts consecutive failures. Chunks that were sent together count as one
+// query.
+func (m *machine) recordJobsQueryResult(l *jobsQuery, err error) {
 	switch {
 	case err == nil:
-		m.untold = 0
-	case l.sent != m.untoldAt:
-		m.untold, m.untoldAt = m.untold+1, l.sent
+		m.jobsQueryFailures = 0
+	case l.sent != m.jobsQueryFailedAt:
+		m.jobsQueryFailures, m.jobsQueryFailedAt = m.jobsQueryFailures+1, l.sent
 	}
 }
 
-// jobsAnswered takes the store's answer to a doJobs.
-func (m *machine) jobsAnswered(now instant, l *lookup, ans store.JobsAnswer, err error) {
-	m.observe(now)
-	unable := errors.Is(err, store.ErrUnsupported)
-	if unable { // an older plugin
-		m.tellsJobs, err = false, nil
+// jobsAnswered handles the response to a doJobs action.
+func (m *machine) jobsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, err error) {
+	m.observeClocks(now)
+	unsupported := errors.Is(err, store.ErrUnsupported)
+	if unsupported { // an older plugin
+		m.supportsJobsQuery, err = false, nil
 	}
-	m.heard(now, "recall", l.sent, ans.Now, err)
-	if m.noteUntold(l, err); m.untold >= mostUntold {
-		err = nil // a store that answers all but this must not keep a slot from being caught up
+	m.recordStoreResult(now, "recall", l.sent, ans.Now, err)
+	if m.recordJobsQueryResult(l, err); m.jobsQueryFailures >= maxJobsQueryFailures {
+		err = nil // a store that fails only this query must not block catch-up
 	}
 	states := make(map[string]*store.JobState, len(ans.Jobs))
 	for i := range ans.Jobs {
 		states[ans.Jobs[i].Job] = &ans.Jobs[i]
 	}
 	for _, j := range l.jobs {
-		j.judging = false
+		j.catchUpInFlight = false
 		switch {
 		case m.stopping || j.removed():
 		case err != nil:
-			m.judgeAgain(now, j)
+			m.retryCatchUp(now, j)
 		default:
 			state := states[j.spec.Name]
 			if state != nil {
-				j.notePause(now, state.Pause, cmp.Or(ans.Now, now.ms()))
-				m.tellMissed(now, j, state)
+				j.recordPause(now, state.Pause, cmp.Or(ans.Now, now.ms()))
+				m.emitMissed(now, j, state)
 			}
-			m.judgeMissed(now, j, l.unfinished[j], state)
+			m.evaluateCatchUp(now, j, l.unfinished[j], state)
 		}
 	}
-	m.askHistories(now)
+	m.dispatchHistoryReads(now)
 }
 
-// plannedOtherwise: a slot is missed by the schedule that planned it only. If the store last
-// saw the job with another one, what this one plans is new, and older than a deploy takes;
-// unless this instance itself waited for the slot, and the store was away. Nor is a slot
-// missed that fell into a pause, or whose jitter did.
-func (m *machine) plannedOtherwise(now instant, j *job, slot int64, s *store.JobState) bool {
-	other := s.Schedule != "" && s.Schedule != j.text() && slot != j.missed()
-	return other && late(now.ms(), slot) > j.spec.Timing.MaxLate || s.Pause.From <= slot+j.spec.Timing.Jitter.Milliseconds() && slot < s.Pause.Until
+// outsideSchedule reports whether slot does not count as missed, for one of two reasons. Either the
+// store last saw the job with a different schedule and the slot is older than MaxLate, so the slot
+// predates the deployment of the current schedule; this does not apply if this instance itself
+// missed the slot in an outage. Or the slot, or its jitter window, fell into a pause.
+func (m *machine) outsideSchedule(now instant, j *job, slot int64, s *store.JobState) bool {
+	other := s.Schedule != "" && s.Schedule != j.scheduleText() && slot != j.outageSlot()
+	return other && elapsed(now.ms(), slot) > j.spec.Timing.MaxLate || s.Pause.From <= slot+j.spec.Timing.Jitter.Milliseconds() && slot < s.Pause.Until
 }
 
-// tellMissed tells at the start of a job which slots are too old to catch up, and were run
-// by nobody: no instance was there. Those of a pause are left out, not those before it.
-func (m *machine) tellMissed(now instant, j *job, s *store.JobState) {
-	if j.looked || !s.Granted || s.Schedule == "" || s.Schedule != j.text() || !isSlot(s.Newest) {
+// emitMissed reports, once per job, the slots that no instance ran and that are too old to catch
+// up. It omits the slots during a pause, but not those before it.
+func (m *machine) emitMissed(now instant, j *job, s *store.JobState) {
+	if j.missedReported || !s.Granted || s.Schedule == "" || s.Schedule != j.scheduleText() || !isSlot(s.Newest) {
 		return
 	}
-	j.looked = true
-	from := max(s.Newest, s.End) // overlap skipped those that fell due while it was held
-	until := min(now.ms(), j.added) - j.spec.Timing.CatchUp.Milliseconds()
+	j.missedReported = true
+	from := max(s.Newest, s.End) // slots due while the newest run was held were skipped for overlap, not missed
+	until := min(now.ms(), j.addedAt) - j.spec.Timing.CatchUp.Milliseconds()
 	if p := s.Pause; from < p.Until {
 		before := p.From - j.spec.Timing.Jitter.Milliseconds() - 1
-		if inside := m.next(j, max(from, before)); inside != noSlot && inside < p.Until {
-			m.tellMissedBetween(j, from, min(before, until))
+		if inside := m.nextSlot(j, max(from, before)); inside != noSlot && inside < p.Until {
+			m.emitMissedRange(j, from, min(before, until))
 			from = p.Until - 1
 		}
 	}
-	m.tellMissedBetween(j, from, until)
+	m.emitMissedRange(j, from, until)
 }
 
-// tellMissedBetween tells of the slots after one time and up to another, if there are any.
-func (m *machine) tellMissedBetween(j *job, after, until int64) {
-	if first, last := m.next(j, after), m.prev(j, until); first != noSlot && first <= last {
-		m.tell(Missed{Job: j.spec.Name, First: first, Last: last})
+// emitMissedRange emits Missed for the slots in (after, until], if there are any.
+func (m *machine) emitMissedRange(j *job, after, until int64) {
+	if first, last := m.nextSlot(j, after), m.prevSlot(j, until); first != noSlot && first <= last {
+		m.emitEvent(Missed{Job: j.spec.Name, First: first, Last: last})
 	}
 }

@@ -14,33 +14,33 @@ import (
 // is one failure: no job is judged without an answer yet.
 func TestManyJobsFailOnce(t *testing.T) {
 	m := newMachine(machineConfig{
-		instance: "a", kind: store.KindLease, tellsJobs: true,
+		instance: "a", kind: store.KindLease, supportsJobsQuery: true,
 		rand: rand.New(rand.NewPCG(1, 2)), newID: store.NewClaimID,
 	})
 	now := instant{wall: int64(400_000*time.Hour + time.Minute), mono: 1}
-	for i := range mostUntold*manyNames + 1 {
+	for i := range maxJobsQueryFailures*maxNamesPerRequest + 1 {
 		job, _, err := Job{
 			Name: fmt.Sprint(i), Schedule: Every(time.Hour), Handler: func(context.Context, Run) error { return nil }, Timing: Timing{Overlap: OverlapAllow},
-		}.check(Timing{}, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
+		}.validate(Timing{}, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		m.add(now, newJob(job.Name), job)
 	}
-	for times := range mostUntold {
+	for times := range maxJobsQueryFailures {
 		now.mono += int64(time.Minute)
 		now.wall += int64(time.Minute)
 		m.recall.sweepNow(now)
 		m.tick(now)
-		m.take()
+		m.drainActions()
 		m.recallAnswered(now, store.UnfinishedAnswer{}, nil)
-		var asked []*lookup
-		for _, a := range m.take() {
+		var asked []*jobsQuery
+		for _, a := range m.drainActions() {
 			if a.kind == doJobs {
-				asked = append(asked, a.lookup)
+				asked = append(asked, a.query)
 			}
 		}
-		if len(asked) != mostUntold+1 {
+		if len(asked) != maxJobsQueryFailures+1 {
 			t.Fatalf("asked in %d calls", len(asked))
 		}
 		for _, l := range asked {
@@ -48,9 +48,9 @@ func TestManyJobsFailOnce(t *testing.T) {
 		}
 		judged := 0
 		for j := range m.jobs.all() {
-			judged += len(j.parts())
+			judged += len(j.runStates())
 		}
-		if want := map[bool]int{true: m.jobs.len()}[times == mostUntold-1]; judged != want {
+		if want := map[bool]int{true: m.jobs.len()}[times == maxJobsQueryFailures-1]; judged != want {
 			t.Errorf("after failure %d %d jobs are caught up; want %d", times+1, judged, want)
 		}
 	}

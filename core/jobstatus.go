@@ -9,76 +9,76 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// JobStatus is what an instance knows of one of its jobs without asking the store.
+// JobStatus is an instance's local view of one of its jobs.
 type JobStatus struct {
 	Name     string
-	Schedule string      // as text, with its time zone
-	Next     []time.Time // the next slots, at most three, in the schedule's zone
-	Runs     []RunStatus // what the instance has to do with runs, oldest slot first; none: it waits for the next slot
-	// Paused says by whom and why the job is paused, as in "paused by kim: the relay is
-	// down"; empty if it is not, as far as the store told this instance. It tells when a slot
-	// is claimed; [store.Jobs] tells at any time.
+	Schedule string      // the schedule as text, with its time zone
+	Next     []time.Time // up to three upcoming slots, in the schedule's time zone
+	Runs     []RunStatus // the runs that the instance is involved in, oldest slot first
+	// Paused gives the requester and the reason of the job's pause, as in "paused by kim: the relay
+	// is down", or is empty if this instance knows of no pause. The instance learns of a pause when
+	// it claims a slot; use [store.Jobs] for the current state.
 	Paused      string
-	PausedUntil time.Time // zero: for good, or longer than [store.MaxLease]
-	Skipped     *Skipped  // the last slots that this instance did not run, and why; nil if there were none
+	PausedUntil time.Time // zero if the pause is indefinite or longer than [store.MaxLease]
+	Skipped     *Skipped  // the slots that this instance skipped most recently, or nil
 }
 
-// Doing is what an instance has to do with a run.
+// Doing is an instance's role in a run.
 type Doing string
 
 const (
-	Claiming   Doing = "claiming"    // it asks the store for the run, or whether it still has it
-	Running    Doing = "running"     // the handler runs
-	Finishing  Doing = "finishing"   // the handler is done, and the store is to record it
-	StandingBy Doing = "standing by" // another instance has the run, and this one watches its lease
+	Claiming   Doing = "claiming"    // the instance is requesting the run, or confirming that it holds it
+	Running    Doing = "running"     // the handler is running
+	Finishing  Doing = "finishing"   // the handler is done and the outcome is being recorded
+	StandingBy Doing = "standing by" // another instance holds the run, and this instance watches its lease
 )
 
-// RunStatus is a run with which an instance has to do.
+// RunStatus describes a run that an instance is involved in.
 type RunStatus struct {
 	Doing   Doing
 	Slot    int64         // Unix milliseconds
-	Attempt int           // 0: not known
-	Holder  string        // who has the run: this instance or the one that it stands by for; empty if not known
-	Since   time.Time     // when the handler began, or this instance to stand by; zero while it claims
-	Left    time.Duration // until the lease ends if nobody renews it; 0 on claim-only backends
+	Attempt int           // 0 if unknown
+	Holder  string        // the instance that holds the run; empty if unknown
+	Since   time.Time     // when the handler or the standby started; zero while claiming
+	Left    time.Duration // time until the lease expires unless it is renewed; 0 on claim-only backends
 }
 
-// Jobs returns what this instance knows of its jobs, by name, without asking the store.
-// What all instances did [store.Jobs] and [Scheduler.History] tell.
+// Jobs returns this instance's view of its jobs, sorted by name, without contacting the store. Use
+// [store.Jobs] and [Scheduler.History] for the runs of all instances.
 func (s *Scheduler) Jobs() []JobStatus {
 	s.mu.Lock()
-	waiting := slices.Clone(s.waiting)
+	waiting := slices.Clone(s.deferredJobs)
 	s.mu.Unlock()
 	var jobs []JobStatus
 	var schedules []Schedule
-	s.look(func(m *machine, now instant) { jobs, schedules = m.jobStatus(now) })
-	for _, j := range waiting { // for the store; one that came meanwhile has them now
+	s.withMachine(func(m *machine, now instant) { jobs, schedules = m.jobStatus(now) })
+	for _, j := range waiting { // the machine may have received them since they were copied
 		if !slices.ContainsFunc(jobs, func(has JobStatus) bool { return has.Name == j.Name }) {
 			jobs, schedules = append(jobs, JobStatus{Name: j.Name}), append(schedules, j.Schedule)
 		}
 	}
-	for i, schedule := range schedules { // not where leases are renewed: there may be many
+	for i, schedule := range schedules { // done here so that many schedules do not delay lease renewals
 		if schedule != nil {
-			guarded(func() { jobs[i].plan(schedule, s.opts.Now()) })
+			safeCall(func() { jobs[i].fillSchedule(schedule, s.opts.Now()) })
 		}
 	}
 	slices.SortFunc(jobs, func(a, b JobStatus) int { return strings.Compare(a.Name, b.Name) })
 	return jobs
 }
 
-// look lets f read the machine, also before Run and after it.
-func (s *Scheduler) look(f func(*machine, instant)) {
+// withMachine calls f with read access to the machine, and also works before and after Run.
+func (s *Scheduler) withMachine(f func(*machine, instant)) {
 	s.mu.Lock()
 	m, started := s.m, s.started
-	var asked []input
-	if !started { // what was asked of it until now is done to another one
-		m, asked = s.newMachine(), s.inbox.peek()
+	var queuedInputs []input
+	if !started { // replay the queued inputs on a temporary machine
+		m, queuedInputs = s.newMachine(), s.inbox.peek()
 	}
 	s.mu.Unlock()
 	if !started {
-		for _, in := range asked { // schedules are foreign code: no lock is held
-			if a, adds := in.(addition); adds { // its job is for the machine that will run
-				in = addition{newJob(a.spec.Name), a.spec}
+		for _, in := range queuedInputs { // inputs call user schedules, so s.mu must not be held
+			if a, adds := in.(addJobInput); adds { // the original job value belongs to the real machine
+				in = addJobInput{newJob(a.spec.Name), a.spec}
 			}
 			in.apply(m, s.now())
 		}
@@ -86,19 +86,19 @@ func (s *Scheduler) look(f func(*machine, instant)) {
 		return
 	}
 	seen := make(chan struct{})
-	s.tell(inputFunc(func(m *machine, now instant) {
+	s.enqueue(inputFunc(func(m *machine, now instant) {
 		f(m, now)
 		close(seen)
 	}))
 	select {
 	case <-seen:
-	case <-s.ended:
+	case <-s.loopDone:
 		f(m, s.now())
 	}
 }
 
-// plan computes what is next.
-func (j *JobStatus) plan(s Schedule, now time.Time) {
+// fillSchedule sets j.Schedule and j.Next from s.
+func (j *JobStatus) fillSchedule(s Schedule, now time.Time) {
 	j.Schedule = s.String()
 	for at := now; len(j.Next) < 3; {
 		next := s.Next(at)
@@ -109,18 +109,18 @@ func (j *JobStatus) plan(s Schedule, now time.Time) {
 	}
 }
 
-// jobStatus returns what there is to tell of all jobs, in any order, but their plans; and the
-// schedules for these, nil for one that panicked.
+// jobStatus returns the status of all jobs, unordered, and their schedules, from which the caller
+// fills in Schedule and Next. The schedule of a disabled job is nil.
 func (m *machine) jobStatus(now instant) ([]JobStatus, []Schedule) {
 	jobs, schedules := make([]JobStatus, 0, m.jobs.len()), make([]Schedule, 0, m.jobs.len())
 	for j := range m.jobs.all() {
 		status := JobStatus{Name: j.spec.Name, Runs: m.runStatus(now, j)}
-		if j.past != nil {
-			j.past.tell(now, &status)
+		if j.extra != nil {
+			j.extra.fillStatus(now, &status)
 		}
 		var schedule Schedule
-		if j.broken() {
-			status.Schedule = j.text()
+		if j.disabled() {
+			status.Schedule = j.scheduleText()
 		} else {
 			schedule = j.spec.Schedule
 		}
@@ -129,14 +129,14 @@ func (m *machine) jobStatus(now instant) ([]JobStatus, []Schedule) {
 	return jobs, schedules
 }
 
-func (h *past) tell(now instant, status *JobStatus) {
+func (h *jobExtra) fillStatus(now instant, status *JobStatus) {
 	if h.skipped != nil {
 		s := h.skipped.(Skipped)
 		status.Skipped = &s
 	}
 	if p := h.paused; p != nil && p.until.After(now.time()) {
 		status.Paused = p.text
-		if p.until != pausedForGood {
+		if p.until != pausedForever {
 			status.PausedUntil = p.until
 		}
 	}
@@ -144,26 +144,26 @@ func (h *past) tell(now instant, status *JobStatus) {
 
 func (m *machine) runStatus(now instant, j *job) []RunStatus {
 	var runs []RunStatus
-	for _, p := range j.parts() {
-		r := RunStatus{Doing: Claiming, Slot: p.of().slot}
+	for _, p := range j.runStates() {
+		r := RunStatus{Doing: Claiming, Slot: p.base().slot}
 		switch p := p.(type) {
 		case *attempt:
 			r.Attempt, r.Holder = p.number, m.instance
 			switch p.phase {
-			case running:
+			case phaseRunning:
 				r.Doing = Running
-			case finishing:
+			case phaseFinishing:
 				r.Doing = Finishing
 			}
 			if p.started != (instant{}) {
 				r.Since = p.started.time()
 			}
-			if m.leases() {
+			if m.hasLeases() {
 				r.Left = max(p.leaseLeft(now), 0)
 			}
 		case *standby:
-			if p.wish == nil {
-				r = RunStatus{StandingBy, p.slot, p.number, p.holder, p.since.time(), time.Duration(max(p.over-now.mono, 0))}
+			if p.unknownClaim == nil {
+				r = RunStatus{StandingBy, p.slot, p.number, p.holder, p.since.time(), time.Duration(max(p.leaseExpiry-now.mono, 0))}
 			}
 		}
 		runs = append(runs, r)
@@ -172,41 +172,41 @@ func (m *machine) runStatus(now instant, j *job) []RunStatus {
 	return runs
 }
 
-// pause is what the store told of a job's pause.
-type pause struct {
-	text  string
-	until time.Time // on this instance's clock
-	told  int64     // when, Unix milliseconds
+// pauseInfo is a job's pause as the store last reported it.
+type pauseInfo struct {
+	text       string
+	until      time.Time // on this instance's clock
+	reportedAt int64     // when the store reported it, in Unix milliseconds
 }
 
-// pausedForGood is later than any pause that ends.
-var pausedForGood = time.Unix(1<<55, 0)
+// pausedForever is the value of pauseInfo.until for an indefinite pause.
+var pausedForever = time.Unix(1<<55, 0)
 
-// notePause takes what a pause says of itself, or nothing.
-func (j *job) notePause(now instant, p store.Pause, storeNow int64) {
+// recordPause records p as the job's pause, or clears the pause if p is not active.
+func (j *job) recordPause(now instant, p store.Pause, storeNow int64) {
 	switch {
 	case !p.Stands(storeNow):
-		if j.past != nil {
-			j.past.paused = nil
+		if j.extra != nil {
+			j.extra.paused = nil
 		}
 	case p.Until == store.Forever:
-		j.remember().paused = &pause{p.String(), pausedForGood, now.ms()}
+		j.ensureExtra().paused = &pauseInfo{p.String(), pausedForever, now.ms()}
 	default:
-		j.remember().paused = &pause{p.String(), now.time().Add(late(p.Until, storeNow)), now.ms()}
+		j.ensureExtra().paused = &pauseInfo{p.String(), now.time().Add(elapsed(p.Until, storeNow)), now.ms()}
 	}
 }
 
-// noteClaim takes what the answer to a claim says of the job's pause.
-func (j *job) noteClaim(now instant, c *claim, ans *store.ClaimAnswer) {
+// updatePauseFromClaim updates the job's pause from the response to a claim.
+func (j *job) updatePauseFromClaim(now instant, c *claim, ans *store.ClaimAnswer) {
 	switch {
 	case ans.Paused && ans.Left >= store.MaxLease:
-		j.remember().paused = &pause{ans.Holder, pausedForGood, now.ms()}
+		j.ensureExtra().paused = &pauseInfo{ans.Holder, pausedForever, now.ms()}
 	case ans.Paused:
-		j.remember().paused = &pause{ans.Holder, now.time().Add(ans.Left), now.ms()}
-	case j.past == nil || j.past.paused == nil || c.hand != nil || c.after != 0:
+		j.ensureExtra().paused = &pauseInfo{ans.Holder, now.time().Add(ans.Left), now.ms()}
+	case j.extra == nil || j.extra.paused == nil || c.manual != nil || c.after != 0:
 	case ans.Verdict == store.VerdictWon:
-		j.past.paused = nil
-	case (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished) && c.slot > j.past.paused.told:
-		j.past.paused = nil // or nobody would have been granted it; an older slot was maybe before the pause
+		j.extra.paused = nil
+	case (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished) && c.slot > j.extra.paused.reportedAt:
+		j.extra.paused = nil // a slot after the pause was reported has been granted, so the pause has ended
 	}
 }

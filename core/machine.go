@@ -9,171 +9,183 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// machine decides everything that an instance does. It is pure: no clock, no
-// I/O, no goroutine; its randomness and its claim ids come from sources given to
-// it. The same inputs always give the same actions.
+// machine is the state machine that makes every decision of an instance. It is pure: it reads no
+// clock, does no I/O, starts no goroutine and takes no lock, and its random numbers and claim ids
+// come from machineConfig. The same inputs always produce the same actions.
 //
-// The inputs are methods: add, remove, tick, stop, handlerReturned and the
-// …Answered ones. Each appends to out what the driver must do; the driver takes
-// the actions, does them, and hands the answers back. Every call that it makes
-// gives exactly one answer. When nothing happens, it calls tick after wake.
+// The inputs are methods: add, remove, tick, stop, runNow, handlerReturned and those whose names
+// end in Answered. Each appends actions to out. The driver collects the actions with drainActions,
+// performs them, and delivers exactly one response for every store call. When no input arrives, the
+// driver calls tick after nextTimeout.
 //
-// The concepts are in files of their own: slot.go (when a job is due), each [part] (what an
-// instance has to do with a run: claim.go with verdict.go, attempt.go with finish.go, standby.go),
-// byhand.go (runs that a person asks for), jobstatus.go (what it is asked of its jobs),
-// admission.go (how much is asked at once), recall.go (what the store says is unfinished),
-// catchup.go, stop.go, health.go (the store's answers), clocks.go.
+// The machine is spread over the machine_*.go files:
+//
+//	slot       when a job is due
+//	run        the life cycle of a run on this instance; start reading here
+//	claim      requesting a run; verdict handles the store's response
+//	attempt    executing a granted run; finish records its outcome
+//	standby    watching a run that another instance holds
+//	recall     polling the store for unfinished runs
+//	catchup    running a missed slot; jobsquery reads the job state for it
+//	manual     runs requested with RunNow
+//	status     the snapshot for Scheduler.Jobs
+//	health     whether the store responds
+//	clocks     clock jumps, clock skew and process stalls
+//	stop       graceful shutdown
 type machine struct {
 	machineConfig
 
-	jobs  roster
-	terms map[terms]*terms
-	slots queue[*job] // by the wall clock, nanoseconds: when a job is to be claimed
-	timed queue[part] // by the monotonic clock: when a part wants to be looked at
+	jobs      roster
+	policies  map[jobPolicy]*jobPolicy
+	slots     queue[*job]     // jobs by the wall-clock time of their next claim, in nanoseconds
+	runTimers queue[runState] // run states by the monotonic time of their next onTimer
 
-	handlers map[*attempt]struct{} // running handlers, also of runs that were lost or given up
-	occupied int                   // claims in flight, and grants whose handlers have not begun
-	pending  int                   // parts that wait for the store: claims, and attempts that confirm or finish
+	handlers map[*attempt]struct{} // running handlers, including those of lost or abandoned runs
+	reserved int                   // MaxRuns capacity reserved by claims and by grants whose handlers have not started
+	pending  int                   // claims, and attempts that are confirming or finishing; shutdown waits for them
 
-	claims    admission[*claim]
-	silent    admission[*claim] // those of jobs whose last claim the store did not answer
-	histories admission[*job]
+	claims        admission[*claim]
+	failingClaims admission[*claim] // for claims of jobs whose last claim failed; see limiterFor
+	histories     admission[*job]
 
-	recall   recallState
-	health   healthState
-	clocks   clockState
-	untold   int     // how often the question for the state of jobs failed since it was answered
-	untoldAt instant // when the last one of those was sent
-	stopping bool
-	graceEnd int64 // monotonic; when running handlers are cancelled
+	recall            recallState
+	health            healthState
+	clocks            clockState
+	jobsQueryFailures int     // consecutive failures of the jobs query
+	jobsQueryFailedAt instant // when the last failed jobs query was sent
+	stopping          bool
+	graceEnd          int64 // monotonic time at which shutdown cancels running handlers; 0 if not pending
 
 	out []action
 }
 
 type machineConfig struct {
-	instance  string
-	kind      store.Kind
-	tellsJobs bool // the store may know more of jobs than their runs
-	maxRuns   int  // 0: no bound
-	atOnce    int  // claims in flight in each line; 0: mostClaims
-	grace     time.Duration
-	unseen    time.Duration // sweeps are at most so far apart; 0: once a lease
-	rand      *rand.Rand
-	seed      uint64 // this instance's: where within a step of jitter it claims, and in which order; 0: as jobs were added
-	newID     func() store.ClaimID
+	instance          string
+	kind              store.Kind
+	supportsJobsQuery bool // false once the store has rejected the jobs query as unsupported
+	maxRuns           int  // Options.MaxRuns; 0 means no limit
+	maxInFlight       int  // limit of each claim limiter; 0 means maxInflightClaims
+	grace             time.Duration
+	maxSweepInterval  time.Duration // upper bound of the time between sweeps; 0 means the shortest lease
+	rand              *rand.Rand
+	seed              uint64 // per instance; varies the jitter offset and the order of jobs due together (0: no shuffling)
+	newID             func() store.ClaimID
 }
 
-// longestTimer: then the wall clock is read again, since it may have been
-// corrected. A longer wait is a chain.
-const longestTimer = time.Minute
+// maxSleep bounds the driver's timer, so that a correction of the wall clock is noticed. A longer
+// wait takes several timers.
+const maxSleep = time.Minute
 
 func newMachine(cfg machineConfig) *machine {
 	return &machine{
 		machineConfig: cfg,
 		recall:        recallState{watched: make(map[*standby]struct{})},
 		slots:         queue[*job]{seed: cfg.seed},
-		terms:         make(map[terms]*terms),
+		policies:      make(map[jobPolicy]*jobPolicy),
 		handlers:      make(map[*attempt]struct{}),
-		claims:        admission[*claim]{most: cmp.Or(cfg.atOnce, mostClaims)},
-		silent:        admission[*claim]{most: cmp.Or(cfg.atOnce, mostClaims)},
-		histories:     admission[*job]{most: mostHistories},
+		claims:        admission[*claim]{most: cmp.Or(cfg.maxInFlight, maxInflightClaims)},
+		failingClaims: admission[*claim]{most: cmp.Or(cfg.maxInFlight, maxInflightClaims)},
+		histories:     admission[*job]{most: maxInflightHistories},
 	}
 }
 
-// actionKind says what the driver must do.
+// actionKind selects what the driver must do. The comment of each kind names the fields of action
+// that it uses and the input that delivers the result.
 type actionKind uint8
 
 const (
-	doClaim   actionKind = iota + 1 // ask the store: claimRequest(claim); answer with claimAnswered
-	doBeat                          // heartbeatRequest(attempt); beatAnswered
-	doFinish                        // finishRequest(attempt); finishAnswered
-	doRecall                        // the unfinished runs of jobs names; recallAnswered
-	doHistory                       // the newest attempts of job; historyAnswered
-	doLookUp                        // the same of attempt's job; lookedUp
-	doJobs                          // what the store knows of lookup's jobs; jobsAnswered
-	doStart                         // start attempt's handler; handlerReturned when it returns
-	doCancel                        // cancel attempt's handler with cause
-	doEvent                         // tell event
-	doReply                         // answer click with cause
+	doClaim        actionKind = iota + 1 // send claimRequest(claim); claimAnswered
+	doHeartbeat                          // send heartbeatRequest(attempt); heartbeatAnswered
+	doFinish                             // send finishRequest(attempt); finishAnswered
+	doRecall                             // list the unfinished runs of the jobs in names; recallAnswered
+	doHistory                            // read the newest attempts of job; historyAnswered
+	doVerifyFinish                       // read the newest attempts of attempt's job; verifyFinishAnswered
+	doJobs                               // read the stored state of query's jobs; jobsAnswered
+	doStart                              // start attempt's handler; handlerReturned
+	doCancel                             // cancel attempt's handler with cause
+	doEvent                              // deliver event
+	doReply                              // reply to trigger with cause
 )
 
-// action is one thing to do, and only the fields of its kind are set.
+// action is one instruction for the driver. Only the fields that its kind uses are set.
 type action struct {
 	kind    actionKind
 	claim   *claim
 	attempt *attempt
 	job     *job
-	lookup  *lookup
+	query   *jobsQuery
 	names   []string
 	cause   error
 	event   Event
-	click   *click
-	timeout time.Duration // of a call
+	trigger *triggerRequest
+	timeout time.Duration // for store calls
 }
 
 func (m *machine) emit(a action) { m.out = append(m.out, a) }
-func (m *machine) tell(e Event) {
+func (m *machine) emitEvent(e Event) {
 	if s, skips := e.(Skipped); skips {
 		if j := m.jobs.get(s.Job); j != nil {
-			j.remember().skipped = e
+			j.ensureExtra().skipped = e
 		}
 	}
 	m.emit(action{kind: doEvent, event: e})
 }
-func (m *machine) leases() bool { return m.kind == store.KindLease }
-func (m *machine) within(n int64) int64 {
+func (m *machine) hasLeases() bool { return m.kind == store.KindLease }
+func (m *machine) randN(n int64) int64 {
 	if n <= 0 {
 		return 0
 	}
 	return m.rand.Int64N(n)
 }
 
-// take returns the actions since the last call. The slice is reused.
-func (m *machine) take() []action {
+// drainActions returns the actions emitted since the last call. The slice is valid until the next
+// input.
+func (m *machine) drainActions() []action {
 	out := m.out
-	if m.out = m.out[:0]; cap(out) > mostKept {
+	if m.out = m.out[:0]; cap(out) > maxRetainedCap {
 		m.out = nil
 	}
 	return out
 }
 
-// dueAtOnce is how many slots one look at the clocks takes care of. What many jobs at one
-// instant need done can so begin while the rest is looked at, and no heartbeat waits for all.
-const dueAtOnce = claimsInBatch
+// maxSlotsPerTick bounds how many due slots one tick handles. When many jobs are due together, the
+// first claims are sent while the rest are still being processed, and heartbeats do not wait for
+// all of them.
+const maxSlotsPerTick = maxClaimBatch
 
-// tick lets the machine look at the clocks: whatever is due happens. If that is much, wake
-// says that there is more.
+// tick handles the timers that are due. If more than maxSlotsPerTick slots are due, nextTimeout
+// returns 0 afterwards.
 func (m *machine) tick(now instant) {
-	m.observe(now)
-	m.noticePause(now)
-	for range dueAtOnce {
+	m.observeClocks(now)
+	m.detectStall(now)
+	for range maxSlotsPerTick {
 		j, ok := m.slots.first(now.wall)
 		if !ok {
 			break
 		}
-		m.slotDue(now, j) // plans it anew, which takes it from the first place
+		m.slotDue(now, j) // reschedules j, which removes it from the head of the queue
 	}
 	for {
-		p, ok := m.timed.first(now.mono)
+		p, ok := m.runTimers.first(now.mono)
 		if !ok {
 			break
 		}
-		p.look(m, now) // moves it too, or takes it out
+		p.onTimer(m, now) // reschedules or removes p's timer
 	}
 	m.recallIfDue(now)
 	if m.stopping && m.graceEnd > 0 && now.mono >= m.graceEnd {
 		m.cancelAll(now)
 	}
-	m.forgetFailures()
+	m.clearStaleFailures()
 }
 
-// wake returns how long the machine may sleep, at most a minute.
-func (m *machine) wake(now instant) time.Duration {
-	wait := int64(longestTimer)
+// nextTimeout returns how long the driver may wait before it calls tick, at most maxSleep.
+func (m *machine) nextTimeout(now instant) time.Duration {
+	wait := int64(maxSleep)
 	if due, ok := m.slots.next(); ok {
 		wait = min(wait, due-now.wall)
 	}
-	if due, ok := m.timed.next(); ok {
+	if due, ok := m.runTimers.next(); ok {
 		wait = min(wait, due-now.mono)
 	}
 	if due, ok := m.recallDue(); ok {
@@ -183,15 +195,15 @@ func (m *machine) wake(now instant) time.Duration {
 		wait = min(wait, m.graceEnd-now.mono)
 	}
 	wait = max(wait, 0)
-	m.clocks.expected = now.mono + wait
+	m.clocks.expectedTick = now.mono + wait
 	return time.Duration(wait)
 }
 
-// full: MaxRuns handlers run, or may begin.
-func (m *machine) full() bool { return m.maxRuns > 0 && m.occupied+len(m.handlers) >= m.maxRuns }
+// atCapacity reports whether running handlers and reservations have reached MaxRuns.
+func (m *machine) atCapacity() bool { return m.maxRuns > 0 && m.reserved+len(m.handlers) >= m.maxRuns }
 
-// jobNames returns the names of all jobs in order: nothing that an instance does
-// may depend on a map's order.
+// jobNames returns the names of all jobs, sorted, because the machine's actions must not depend on
+// map iteration order.
 func (m *machine) jobNames() []string {
 	names := make([]string, 0, m.jobs.len())
 	for j := range m.jobs.all() {
@@ -201,8 +213,8 @@ func (m *machine) jobNames() []string {
 	return names
 }
 
-// running returns the attempts whose handlers run, in order.
-func (m *machine) running() []*attempt {
+// runningAttempts returns the attempts whose handlers are running, in a deterministic order.
+func (m *machine) runningAttempts() []*attempt {
 	if len(m.handlers) == 0 {
 		return nil
 	}
@@ -216,80 +228,101 @@ func (m *machine) running() []*attempt {
 	return all
 }
 
-// part is what this instance has to do with a run: it asks for it ([claim]), has it
-// ([attempt]), or stands by while another instance has it ([standby]). Each has its own
-// timer and answers, and ends by making the next.
-type part interface {
+// runState is this instance's involvement in one run. It is a [claim] while the instance requests
+// the run, an [attempt] while it holds the run, and a [standby] while another instance holds it.
+//
+//	slot due, catch-up, RunNow               recall lists the run
+//	          |                                       |
+//	          v      held elsewhere, or abandoned     v
+//	      +-------+  with an unknown outcome     +---------+
+//	      | claim | ---------------------------> | standby |
+//	      +-------+ <--------------------------- +---------+
+//	          |      lease expired, or the            ^
+//	      Won |      unknown claim was granted        |
+//	          v                                       |
+//	     +---------+  lost, stuck, released, or       |
+//	     | attempt | ---------------------------------+
+//	     +---------+  outcome not recorded
+//
+// Any state can also end without a successor. Invariants:
+//
+//   - A job lists at most one state per slot. An attempt whose handler outlives its
+//     run is detached from the list, so that the run can be watched again.
+//   - A state is included in the machine's counters from beginRun or transition until
+//     retire, and has at most one timer, in machine.runTimers.
+//   - A state that has ended ignores the store responses that still arrive for it.
+type runState interface {
 	place() *int32
-	of() *run
-	look(*machine, instant)   // its timer fired: it must move it or remove it
-	count(m *machine, by int) // adds it to the machine's counters
+	base() *runBase
+	onTimer(*machine, instant)         // handles the timer, and must reschedule or remove it
+	adjustCounters(m *machine, by int) // adds the state to (by = 1) or removes it from (by = -1) the machine's counters
 }
 
-// run is one (job, slot). An answer that arrives after the part has ended is ignored.
-type run struct {
-	job     *job
-	slot    int64
-	at      int32 // ticket of machine.timed
-	ended   bool
-	repeats bool // it counts in healthState.repeated
+// runBase holds the fields that all implementations of runState share.
+type runBase struct {
+	job      *job
+	slot     int64
+	handle   int32 // handle in machine.runTimers; -1 if no timer is set
+	ended    bool
+	retrying bool // a write failed and will be retried; counted in healthState.retryingWrites
 }
 
-func (r *run) place() *int32 { return &r.at }
-func (r *run) of() *run      { return r }
+func (r *runBase) place() *int32  { return &r.handle }
+func (r *runBase) base() *runBase { return r }
 
-func newRun(j *job, slot int64) run { return run{job: j, slot: slot, at: -1} }
+func newRunBase(j *job, slot int64) runBase { return runBase{job: j, slot: slot, handle: -1} }
 
-// parts returns what this instance has to do with the job's runs.
-func (j *job) parts() []part {
-	if j.listed == nil {
+// runStates returns the states of the job's runs that this instance is involved in.
+func (j *job) runStates() []runState {
+	if j.activeRuns == nil {
 		return nil
 	}
-	return *j.listed
+	return *j.activeRuns
 }
 
-// begin lists a part in its job.
-func (m *machine) begin(p part) {
-	j := p.of().job
-	if j.listed == nil {
-		j.listed = new([]part)
+// beginRun adds a new state to its job's list and to the machine's counters.
+func (m *machine) beginRun(p runState) {
+	j := p.base().job
+	if j.activeRuns == nil {
+		j.activeRuns = new([]runState)
 	}
-	*j.listed = append(*j.listed, p)
-	p.count(m, 1)
+	*j.activeRuns = append(*j.activeRuns, p)
+	p.adjustCounters(m, 1)
 }
 
-// end forgets a part.
-func (m *machine) end(p part) {
-	if c, asks := p.(*claim); asks {
-		m.replyAll(c, errUnsettled) // unless it has its answer
+// endRun ends a state without a successor.
+func (m *machine) endRun(p runState) {
+	if c, isClaim := p.(*claim); isClaim {
+		m.replyAll(c, errOutcomeUnknown) // a no-op if the waiters already have a reply
 	}
 	m.detach(p)
-	m.over(p)
+	m.retire(p)
 }
 
-// become ends a part and lists the next in its place.
-func (m *machine) become(p, next part) {
-	j := p.of().job
-	j.parts()[slices.Index(j.parts(), p)] = next
-	m.over(p)
-	next.count(m, 1)
+// transition ends p and puts next at p's position in the job's list.
+func (m *machine) transition(p, next runState) {
+	j := p.base().job
+	j.runStates()[slices.Index(j.runStates(), p)] = next
+	m.retire(p)
+	next.adjustCounters(m, 1)
 }
 
-func (m *machine) over(p part) {
-	r := p.of()
-	m.timed.remove(p)
-	p.count(m, -1)
-	m.noteRepeats(r, false)
+// retire removes p's timer, subtracts p from the machine's counters and marks it as ended.
+func (m *machine) retire(p runState) {
+	r := p.base()
+	m.runTimers.remove(p)
+	p.adjustCounters(m, -1)
+	m.setRetrying(r, false)
 	r.ended = true
 }
 
-// detach takes a part out of its job's list, so that another instance's attempt
-// of the same slot can be watched while a lost handler still runs.
-func (m *machine) detach(p part) {
-	j := p.of().job
-	if i := slices.Index(j.parts(), p); i >= 0 {
-		if *j.listed = slices.Delete(*j.listed, i, i+1); len(*j.listed) == 0 {
-			j.listed = nil
+// detach removes a state from its job's list without ending it, so that another instance's attempt
+// of the same slot can be watched while a lost handler is still running.
+func (m *machine) detach(p runState) {
+	j := p.base().job
+	if i := slices.Index(j.runStates(), p); i >= 0 {
+		if *j.activeRuns = slices.Delete(*j.activeRuns, i, i+1); len(*j.activeRuns) == 0 {
+			j.activeRuns = nil
 		}
 	}
 }

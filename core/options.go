@@ -11,33 +11,33 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Options configure a [Scheduler]. The zero value works.
+// Options configures a [Scheduler]. The zero value is valid.
 type Options struct {
-	// Instance names this process start, 1 to 200 bytes; it must differ from
-	// every other instance and from this process's earlier starts. Default:
-	// host name, process id and random digits.
+	// Instance is the name of this process, 1 to 200 bytes. It must be unique among all instances,
+	// including earlier starts of the same process. The default consists of the host name, the
+	// process id and random digits.
 	Instance string
-	// Timing holds the defaults of all jobs.
+	// Timing holds the default timing for all jobs.
 	Timing Timing
-	// MaxRuns bounds the handlers that run at once; it is looked at before a
-	// claim, so that another instance can have the run. What nobody has a place for
-	// waits as long as it can be caught up. 0 means no bound.
+	// MaxRuns limits how many handlers run concurrently on this instance. The limit is checked
+	// before claiming, so that another instance can take the run. If no instance has capacity, the
+	// slot waits for as long as it can be caught up. 0 means no limit.
 	MaxRuns int
-	// Grace is how long running handlers are left alone after Run's context is
-	// done, before theirs are cancelled with [ErrStopped]. Default 0: at once.
+	// Grace is how long running handlers may continue after Run's context is done, before their
+	// contexts are cancelled with [ErrStopped]. The default, 0, cancels them immediately.
 	Grace time.Duration
-	// Logger gets a line when Run begins and one for each event. Default slog.Default().
+	// Logger receives a line when Run starts and returns, and one for each event. The default is
+	// slog.Default().
 	Logger *slog.Logger
-	// OnEvent is called for each event, one at a time and in order, on a
-	// goroutine of its own: a callback that blocks delays later events, but no
-	// claim and no renewal.
+	// OnEvent is called for each event, sequentially and in order, on a dedicated goroutine. A
+	// callback that blocks delays later events, but not claims or lease renewals.
 	OnEvent func(Event)
-	// Now is the wall clock that slots are compared with. Default time.Now. It
-	// is for tests of jobs under another clock; timers run on real time.
+	// Now returns the wall-clock time that slots are compared with. The default is time.Now. It is
+	// meant for testing jobs at a different time; timers still run in real time.
 	Now func() time.Time
 }
 
-func (o Options) check() (Options, error) {
+func (o Options) validate() (Options, error) {
 	if o.Instance == "" {
 		o.Instance = newInstance()
 	}
@@ -45,10 +45,10 @@ func (o Options) check() (Options, error) {
 		return o, fmt.Errorf("core: options: %w", err)
 	}
 	if o.MaxRuns < 0 {
-		return o, fmt.Errorf("core: options: max runs is %d; it must be positive, or 0 for no bound", o.MaxRuns)
+		return o, fmt.Errorf("core: options: max runs is %d; it must be positive, or 0 for no limit", o.MaxRuns)
 	}
 	if o.Grace < 0 {
-		return o, fmt.Errorf("core: options: grace is %v; it must be positive, or 0 to cancel handlers at once", store.FormatDuration(o.Grace))
+		return o, fmt.Errorf("core: options: grace is %v; it must be positive, or 0 to cancel handlers immediately", store.FormatDuration(o.Grace))
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
@@ -66,5 +66,5 @@ func newInstance() string {
 	}
 	var b [4]byte
 	rand.Read(b[:]) // never fails
-	return fmt.Sprintf("%s-%d-%s", cut(host, 150), os.Getpid(), hex.EncodeToString(b[:]))
+	return fmt.Sprintf("%s-%d-%s", truncate(host, 150), os.Getpid(), hex.EncodeToString(b[:]))
 }

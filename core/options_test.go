@@ -26,7 +26,7 @@ func TestOptions(t *testing.T) {
 		{"grace", Options{Grace: -time.Second}, "grace is -1s"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			o, err := tt.o.check()
+			o, err := tt.o.validate()
 			if tt.want != "" {
 				if err == nil || !strings.Contains(err.Error(), tt.want) {
 					t.Errorf("error is %v, want one about %q", err, tt.want)
@@ -79,7 +79,7 @@ func TestNewChecksTheDefaults(t *testing.T) {
 func TestInstanceNamesDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for range 100 {
-		o, err := Options{}.check()
+		o, err := Options{}.validate()
 		if err != nil || seen[o.Instance] {
 			t.Fatalf("instance %q was there before, or %v", o.Instance, err)
 		}

@@ -106,7 +106,7 @@ func TestQueueFavoursNone(t *testing.T) {
 	}
 	for slot := range int64(items * each) {
 		for _, j := range jobs {
-			q.set(j, wallMs(1000*slot))
+			q.set(j, msToWall(1000*slot))
 		}
 		j, _ := q.first(never)
 		first[j]++

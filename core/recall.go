@@ -9,66 +9,67 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// recallState: once a lease, and at least each 10 s, the unfinished runs of all jobs are
-// recalled (a sweep); while any run is watched, those of its job, at least once a heartbeat.
+// recallState schedules recalls, which list unfinished runs. There are two kinds. A sweep covers
+// all jobs and is sent once per shortest lease, at least every maxSweepInterval. A poll covers the
+// jobs with watched runs, each at least once per Heartbeat. At most one recall is in flight.
 type recallState struct {
-	watched  map[*standby]struct{}
-	leases   shortest
-	beats    shortest // heartbeats
-	maxLates shortest
-	sweepAt  int64 // monotonic
-	beatAt   int64 // monotonic
-	inFlight bool
-	sweeping bool // the recall in flight is a sweep
-	again    bool // and another one was asked for since
-	sent     instant
-	next     int64         // monotonic: when the one after it is expected to be sent
-	took     time.Duration // the last one
-	tries    int
+	watched        map[*standby]struct{}
+	leases         minDurationSet
+	heartbeats     minDurationSet
+	maxLates       minDurationSet
+	sweepAt        int64 // monotonic time of the next sweep
+	pollAt         int64 // monotonic time of the next poll
+	inFlight       bool
+	sweeping       bool // the recall in flight is a sweep
+	sweepRequested bool // sweepNow was called after the last sweep was sent
+	sent           instant
+	next           int64         // expected monotonic send time of the recall after the one in flight
+	took           time.Duration // duration of the last recall
+	tries          int
 }
 
 func (s *recallState) addJob(t *Timing) {
 	s.leases.add(t.Lease)
-	s.beats.add(t.Heartbeat)
+	s.heartbeats.add(t.Heartbeat)
 	s.maxLates.add(t.MaxLate)
 }
 
 func (s *recallState) removeJob(t *Timing) {
 	s.leases.remove(t.Lease)
-	s.beats.remove(t.Heartbeat)
+	s.heartbeats.remove(t.Heartbeat)
 	s.maxLates.remove(t.MaxLate)
 }
 
-// sweepNow asks for a sweep. One that is in flight does not do: it may not name
-// a job that was added since.
+// sweepNow requests a sweep. A sweep that is already in flight is not enough, because it may omit a
+// job that was added since.
 func (s *recallState) sweepNow(now instant) {
-	s.sweepAt, s.again = now.mono, true
+	s.sweepAt, s.sweepRequested = now.mono, true
 }
 
-// mostUnseen is how long a run may wait that was handed over where no instance watched it,
-// such as one that a person asked for.
-const mostUnseen = 10 * time.Second
+// maxSweepInterval bounds how long a released run goes unnoticed when no instance is watching it,
+// as is usual for a manual run.
+const maxSweepInterval = 10 * time.Second
 
-func (m *machine) sweepEvery() time.Duration {
-	return min(m.recall.leases.least, cmp.Or(m.unseen, store.MaxLease))
+func (m *machine) sweepInterval() time.Duration {
+	return min(m.recall.leases.min, cmp.Or(m.maxSweepInterval, store.MaxLease))
 }
 
-// manyNames: with more jobs, a sweep asks for the whole namespace instead of
-// naming each.
-const manyNames = 1000
+// maxNamesPerRequest bounds the job names in a sweep or jobs query. With more jobs, a sweep
+// requests the whole namespace.
+const maxNamesPerRequest = 1000
 
-// recalls reports whether this instance asks for unfinished runs, again and again.
-func (m *machine) recalls() bool { return m.leases() && !m.stopping && m.jobs.len() > 0 }
+// recallsEnabled reports whether this instance sends periodic recalls.
+func (m *machine) recallsEnabled() bool { return m.hasLeases() && !m.stopping && m.jobs.len() > 0 }
 
-// recallDue returns when the next recall is due; ok is false if none is.
+// recallDue returns the monotonic time of the next recall; ok is false if none is scheduled.
 func (m *machine) recallDue() (due int64, ok bool) {
 	s := &m.recall
-	if !m.recalls() || s.inFlight {
+	if !m.recallsEnabled() || s.inFlight {
 		return 0, false
 	}
 	due = s.sweepAt
 	if len(s.watched) > 0 {
-		due = min(due, s.beatAt)
+		due = min(due, s.pollAt)
 	}
 	return due, true
 }
@@ -79,17 +80,17 @@ func (m *machine) recallIfDue(now instant) {
 		return
 	}
 	s := &m.recall
-	s.inFlight, s.sent, s.next = true, now, now.mono+int64(max(m.watchedBeat(), s.took))
+	s.inFlight, s.sent, s.next = true, now, now.mono+int64(max(m.minWatchedHeartbeat(), s.took))
 	s.sweeping = now.mono >= s.sweepAt
 	if s.sweeping {
-		s.again = false
+		s.sweepRequested = false
 	}
-	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping), timeout: min(max(s.beats.least, time.Second), 10*time.Second)})
+	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping), timeout: min(max(s.heartbeats.min, time.Second), 10*time.Second)})
 }
 
-// recallNames are the jobs to recall; nil stands for all of the namespace.
+// recallNames returns the names of the jobs to recall; nil means the whole namespace.
 func (m *machine) recallNames(sweep bool) []string {
-	if m.jobs.len() > manyNames && sweep {
+	if m.jobs.len() > maxNamesPerRequest && sweep {
 		return nil
 	}
 	if sweep {
@@ -97,7 +98,7 @@ func (m *machine) recallNames(sweep bool) []string {
 	}
 	names := make([]string, 0, len(m.recall.watched))
 	for b := range m.recall.watched {
-		if m.recall.asksFor(b) {
+		if m.recall.covers(b) {
 			names = append(names, b.job.spec.Name)
 		}
 	}
@@ -105,91 +106,91 @@ func (m *machine) recallNames(sweep bool) []string {
 	return slices.Compact(names)
 }
 
-// asksFor reports whether the recall in flight is about a watched run. One that can wait for
-// the next is left out: a run with a short heartbeat is no reason to ask for thousands. It
-// names the same jobs when the answer comes: the runs of a job have one heartbeat, and one
-// that is watched since then is due no sooner than the others.
-func (s *recallState) asksFor(b *standby) bool { return s.sweeping || s.dueFor(b) <= s.next }
+// covers reports whether the current recall includes a watched run. A run that can wait for the
+// next recall is left out, so that one run with a short heartbeat does not cause thousands to be
+// polled. The set of covered jobs is the same when the response arrives, because all runs of a job
+// share one Heartbeat and a run watched in the meantime is due no sooner than the others.
+func (s *recallState) covers(b *standby) bool { return s.sweeping || s.pollDue(b) <= s.next }
 
-// dueFor is when a watched run is to be recalled, monotonic.
-func (s *recallState) dueFor(b *standby) int64 {
-	return cmp.Or(b.asked, min(b.since.mono, s.sent.mono)) + int64(b.job.spec.Timing.Heartbeat)
+// pollDue returns the monotonic time by which a watched run must be polled.
+func (s *recallState) pollDue(b *standby) int64 {
+	return cmp.Or(b.lastPolled, min(b.since.mono, s.sent.mono)) + int64(b.job.spec.Timing.Heartbeat)
 }
 
-// nextBeat is when the first of them is.
-func (s *recallState) nextBeat() int64 {
+// nextPoll returns the earliest pollDue of all watched runs.
+func (s *recallState) nextPoll() int64 {
 	if len(s.watched) == 0 {
-		return s.sent.mono + int64(s.beats.least)
+		return s.sent.mono + int64(s.heartbeats.min)
 	}
 	first := int64(never)
 	for b := range s.watched {
-		first = min(first, s.dueFor(b))
+		first = min(first, s.pollDue(b))
 	}
 	return first
 }
 
-// recallAnswered takes the store's answer to a doRecall.
+// recallAnswered handles the response to a doRecall action.
 func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err error) {
-	m.observe(now)
+	m.observeClocks(now)
 	s := &m.recall
-	asked := s.again
-	m.heard(now, "recall", s.sent, ans.Now, err)
+	rerun := s.sweepRequested
+	m.recordStoreResult(now, "recall", s.sent, ans.Now, err)
 	s.inFlight, s.took = false, now.since(s.sent)
 	if err != nil {
 		s.tries++
-		s.beatAt = now.mono + int64(m.backoff(s.tries, s.beats.least))
+		s.pollAt = now.mono + int64(m.backoff(s.tries, s.heartbeats.min))
 		if s.sweeping {
-			s.sweepAt = s.beatAt
+			s.sweepAt = s.pollAt
 		}
 		return
 	}
 	s.tries = 0
-	defer func() { s.beatAt = max(s.nextBeat(), now.mono) }()
-	// A sweep whose answer says that the store is back need not be repeated.
-	swept := s.sweeping && !asked
+	defer func() { s.pollAt = max(s.nextPoll(), now.mono) }()
+	// rerun was read before recordStoreResult, because a sweep whose own response ends an outage
+	// need not be repeated.
+	swept := s.sweeping && !rerun
 	if swept {
-		s.sweepAt, s.again = max(s.sent.mono+int64(m.sweepEvery()), now.mono), false
+		s.sweepAt, s.sweepRequested = max(s.sent.mono+int64(m.sweepInterval()), now.mono), false
 	}
 	if m.stopping {
 		return
 	}
-	m.dropEnded(now, ans.Runs)
+	m.dropEndedRuns(now, ans.Runs)
 	for i := range ans.Runs {
-		m.noteUnfinished(now, &ans.Runs[i])
+		m.recordUnfinished(now, &ans.Runs[i])
 	}
 	if swept {
 		m.catchUp(now, ans.Runs)
 	}
 }
 
-// noteUnfinished watches a run that the store says is unfinished, or learns more
-// of one that is watched already.
-func (m *machine) noteUnfinished(now instant, u *store.UnfinishedRun) {
+// recordUnfinished creates or updates the standby for a run that a recall listed.
+func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
 	j := m.jobs.get(u.Job)
 	if j == nil {
 		return
 	}
-	j.noteGranted(u.Newest)
+	j.recordGranted(u.Newest)
 	left := u.Left
 	if !u.Open {
 		left = 0
 	}
-	if c, asks := j.find(u.Slot).(*claim); asks && c.state != inFlight && (c.early || c.state == lined) { // it need not wait
-		if m.isUs(u.Holder) {
-			m.timed.sooner(c, now.mono) // granted to us, and not heard
+	if c, isClaim := j.stateOf(u.Slot).(*claim); isClaim && c.state != claimInFlight && (c.early || c.state == claimQueued) { // the waiting claim can be resolved now
+		if m.isOwnHolder(u.Holder) {
+			m.runTimers.sooner(c, now.mono) // granted to this instance, but the response was lost
 		} else {
 			m.standBy(now, c, u.Attempt, u.Holder, left)
 		}
 		return
 	}
-	if b := m.watch(now, j, u.Slot, u.Attempt, u.Holder, left); b != nil {
-		b.leaseEnd, b.asked = u.End, m.recall.sent.mono
+	if b := m.watchRun(now, j, u.Slot, u.Attempt, u.Holder, left); b != nil {
+		b.storeLeaseEnd, b.lastPolled = u.End, m.recall.sent.mono
 	}
 }
 
-// watchedBeat is the shortest heartbeat of the jobs whose runs are watched: another job that
-// is due each second is no reason to ask for those each moment.
-func (m *machine) watchedBeat() time.Duration {
+// minWatchedHeartbeat returns the shortest Heartbeat of the jobs with watched runs. Other jobs are
+// ignored, so that their short heartbeats do not increase the polling rate.
+func (m *machine) minWatchedHeartbeat() time.Duration {
 	least := store.MaxLease
 	for b := range m.recall.watched {
 		least = min(least, b.job.spec.Timing.Heartbeat)
@@ -197,9 +198,9 @@ func (m *machine) watchedBeat() time.Duration {
 	return least
 }
 
-// dropEnded forgets watched runs that the store did not list: they ended. What
-// began to be watched after the question was sent is not judged by the answer.
-func (m *machine) dropEnded(now instant, runs []store.UnfinishedRun) {
+// dropEndedRuns ends the standbys whose runs the recall did not list, because those runs have
+// ended. It keeps standbys that were created after the recall was sent.
+func (m *machine) dropEndedRuns(now instant, runs []store.UnfinishedRun) {
 	s := &m.recall
 	if len(s.watched) == 0 {
 		return
@@ -214,42 +215,43 @@ func (m *machine) dropEnded(now instant, runs []store.UnfinishedRun) {
 	}
 	for _, name := range m.recallNames(false) {
 		j := m.jobs.get(name)
-		for i := len(j.parts()) - 1; i >= 0; i-- {
-			b, watches := j.parts()[i].(*standby)
-			if !watches || b.since.mono >= s.sent.mono {
+		for i := len(j.runStates()) - 1; i >= 0; i-- {
+			b, isStandby := j.runStates()[i].(*standby)
+			if !isStandby || b.since.mono >= s.sent.mono {
 				continue
 			}
-			b.asked = s.sent.mono
-			if _, there := listed[key{name, b.slot}]; !there && !m.mayBeGranted(now, b) {
-				m.end(b)
+			b.lastPolled = s.sent.mono
+			if _, there := listed[key{name, b.slot}]; !there && !m.mayStillBeGranted(now, b) {
+				m.endRun(b)
 			}
 		}
 	}
 }
 
-// shortest is the shortest of the durations that are in it; most are alike.
-type shortest struct {
-	least time.Duration // 0: none is in it
+// minDurationSet is a multiset of durations that tracks its minimum. It is efficient when most
+// values are equal.
+type minDurationSet struct {
+	min   time.Duration // 0 if the set is empty
 	count map[time.Duration]int
 }
 
-func (s *shortest) add(d time.Duration) {
+func (s *minDurationSet) add(d time.Duration) {
 	if s.count == nil {
 		s.count = make(map[time.Duration]int)
 	}
-	if s.count[d]++; s.least == 0 || d < s.least {
-		s.least = d
+	if s.count[d]++; s.min == 0 || d < s.min {
+		s.min = d
 	}
 }
 
-func (s *shortest) remove(d time.Duration) {
+func (s *minDurationSet) remove(d time.Duration) {
 	if s.count[d]--; s.count[d] > 0 {
 		return
 	}
 	delete(s.count, d)
 	if len(s.count) == 0 {
-		s.least = 0
-	} else if d == s.least {
-		s.least = slices.Min(slices.Collect(maps.Keys(s.count)))
+		s.min = 0
+	} else if d == s.min {
+		s.min = slices.Min(slices.Collect(maps.Keys(s.count)))
 	}
 }

@@ -22,9 +22,9 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 		"a sweep sees it end": {0, 10, ever, 9, []int{0, 4, 8, 10}},
 	} {
 		m, now := benchMachine(t, 0)
-		m.unseen = time.Duration(c.sweeps) * tick
+		m.maxSweepInterval = time.Duration(c.sweeps) * tick
 		for job, beat := range map[string]time.Duration{"quick": tick, "slow": 5 * tick} {
-			spec, _, err := Job{Name: job, Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: beat, CatchUp: Disabled}}.check(Timing{}, leaseStore)
+			spec, _, err := Job{Name: job, Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: beat, CatchUp: Disabled}}.validate(Timing{}, leaseStore)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -38,7 +38,7 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 		var asked []int
 		for n := 0; n < 15; n += max(1, c.takes) {
 			m.tick(at(n))
-			for _, a := range m.take() {
+			for _, a := range m.drainActions() {
 				if a.kind != doRecall {
 					continue
 				}

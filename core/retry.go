@@ -8,21 +8,20 @@ import (
 	"time"
 )
 
-// longestPause bounds how far a [Retry] lets its pauses grow.
-const longestPause = 5 * time.Minute
+// maxRetryDelay caps the growth of the delay in [Retry].
+const maxRetryDelay = 5 * time.Minute
 
-// Retry returns a handler that calls h again when it returns an error, at most so many times
-// in all. Between two calls it waits for pause, which doubles each time up to 5 min and is
-// shortened by a random part of up to a half, so that what failed together does not come
-// back together.
+// Retry returns a handler that calls h until it succeeds, up to the given number of times in total.
+// The delay between calls starts at pause and doubles up to 5 minutes. Each delay is randomly
+// shortened by up to half, so that handlers that failed together do not retry together.
 //
-// All calls belong to one attempt, with one lease and token: to the store and other instances
-// the run goes on. The job's Timeout counts for all of them. When the context is done there is
-// no further call; after [ErrStopped] the run is handed over as ever. A panic is not
-// repeated, nor is an error that is marked with [Permanent].
+// All calls belong to one attempt, with one lease and one token, so the store and other instances
+// see a single run. [Job.Timeout] covers all calls together. No further call is made once the
+// context is done; after [ErrStopped] the run is handed over as usual. Panics and errors wrapped
+// with [Permanent] are not retried.
 func Retry(times int, pause time.Duration, h Handler) Handler {
 	if h == nil {
-		return nil // which Add refuses
+		return nil // Scheduler.Add rejects a nil handler
 	}
 	return func(ctx context.Context, run Run) error {
 		wait := max(pause, 0)
@@ -38,15 +37,15 @@ func Retry(times int, pause time.Duration, h Handler) Handler {
 			}
 			timer.Stop()
 			if ctx.Err() != nil {
-				return fmt.Errorf("call %d of %d failed: %w", call, times, err) // the scheduler knows why there is none
+				return fmt.Errorf("call %d of %d failed: %w", call, times, err) // the scheduler already knows the context's cause
 			}
-			wait = max(wait, min(2*wait, longestPause))
+			wait = max(wait, min(2*wait, maxRetryDelay))
 		}
 	}
 }
 
-// Permanent marks an error that no further call would mend, such as one about bad input:
-// [Retry] returns it at once. Of nil it makes nil.
+// Permanent marks an error that retrying cannot fix, such as invalid input, so that [Retry] returns
+// it immediately. Permanent(nil) returns nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

@@ -11,30 +11,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Handler executes a run. It must watch its context, which is cancelled with a
-// cause ([ErrLost], [ErrUnconfirmed], [ErrTimeout] or [ErrStopped]; see
-// context.Cause), and it must be idempotent: a run can be executed more than
-// once. Job and Slot are the key of the work, Token is the fencing token for
-// stores that can check one.
+// Handler executes a run. It must return promptly when its context is cancelled; [context.Cause]
+// then returns [ErrLost], [ErrUnconfirmed], [ErrTimeout] or [ErrStopped]. It must also be
+// idempotent, because a run can be executed more than once. Use run.Job and run.Slot as the
+// idempotency key, and run.Token as a fencing token for resources that can check one.
 //
-// Returning nil ends the run as success, an error as failed: a failed run is
-// not tried again. After [ErrStopped] an error hands the run over instead, unless
-// MaxAttempts is 1. A panic is recovered and ends the run as failed.
+// Returning nil ends the run as succeeded. Returning an error ends it as failed, and a failed run
+// is not retried. After cancellation with [ErrStopped], an error hands the run over to another
+// instance instead, unless MaxAttempts is 1. A panic is recovered and ends the run as failed.
 type Handler func(ctx context.Context, run Run) error
 
-// Run is one attempt to execute a slot of a job. It is plain data.
+// Run describes one attempt to execute a slot of a job. It is plain data.
 type Run struct {
 	Job         string
-	Slot        int64     // planned time, Unix milliseconds: the same on every attempt and instance
+	Slot        int64     // scheduled time in Unix milliseconds; the same on every attempt and instance
 	ScheduledAt time.Time // the slot as a time, in UTC
-	Attempt     int       // from 1
-	// Token is greater for each later grant of the job; 0 where the backend
-	// can't fence.
+	Attempt     int       // starts at 1
+	// Token is the fencing token, which increases with every grant of the job. It is 0 if the
+	// backend does not support fencing.
 	Token    store.Token
 	Reason   store.Reason // scheduled, catch-up or takeover
 	Instance string
-	// By is who asked for the run by [Scheduler.RunNow], and why; empty for others, and once
-	// another instance has taken it over.
+	// By names the requester and the reason of a run started with [Scheduler.RunNow]. It is empty
+	// for other runs, and after a takeover.
 	By string
 }
 
@@ -49,22 +48,23 @@ func (r Run) LogValue() slog.Value {
 	)
 }
 
-// execution is a handler that runs, and once it has returned, the machine's input.
+// execution is a running handler. After the handler returns, it is the input that delivers the
+// result to the machine.
 type execution struct {
 	driver  *driver
-	of      *attempt
+	attempt *attempt
 	handler Handler
-	what    Run
+	info    Run
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	err     error // what the handler returned
 }
 
-// execute runs the handler of an attempt on a goroutine of its own. Its context is ended by the
-// machine alone.
-func (d *driver) execute(a *attempt) {
-	e := &execution{driver: d, of: a, handler: a.job.spec.Handler, what: d.m.describe(a)}
-	e.ctx, e.cancel = context.WithCancelCause(d.values)
+// startHandler runs an attempt's handler on a new goroutine. Only the machine cancels the handler's
+// context.
+func (d *driver) startHandler(a *attempt) {
+	e := &execution{driver: d, attempt: a, handler: a.job.spec.Handler, info: d.m.publicRun(a)}
+	e.ctx, e.cancel = context.WithCancelCause(d.handlerCtx)
 	a.execution = e
 	go e.run()
 }
@@ -72,23 +72,23 @@ func (d *driver) execute(a *attempt) {
 func (e *execution) run() {
 	returned := false
 	defer func() {
-		if !returned { // it called Goexit, and the answer must be given all the same
+		if !returned { // the handler called runtime.Goexit; the machine still needs a result
 			e.err = &PanicError{}
 		}
 		e.driver.inbox.put(e)
 	}()
-	e.err = settle(invoke(e.ctx, e.handler, e.what))
+	e.err = snapshotError(callHandler(e.ctx, e.handler, e.info))
 	returned = true
 }
 
 func (e *execution) apply(m *machine, now instant) {
 	e.cancel(nil)
-	e.of.execution = nil
-	m.handlerReturned(now, e.of, e.err)
+	e.attempt.execution = nil
+	m.handlerReturned(now, e.attempt, e.err)
 }
 
-// invoke calls a handler and turns a panic into an error.
-func invoke(ctx context.Context, h Handler, r Run) (err error) {
+// callHandler calls a handler and turns a panic into an error.
+func callHandler(ctx context.Context, h Handler, r Run) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			err = &PanicError{Value: v, Stack: debug.Stack()}
@@ -97,34 +97,34 @@ func invoke(ctx context.Context, h Handler, r Run) (err error) {
 	return h(ctx, r)
 }
 
-// handlerError is what a handler returned, with everything asked of it that its
-// own code answers: an error's methods may panic (a nil pointer in an error
-// interface) or take long, and neither may happen where leases are renewed.
+// handlerError is a snapshot of the error that a handler returned. The error's methods are user
+// code that may be slow or panic (on a nil pointer, for example), so they must not be called on the
+// goroutine that renews leases.
 type handlerError struct {
 	err      error
 	text     string
-	timedOut bool // it says so itself
+	timedOut bool // err matches ErrTimeout
 }
 
 func (e *handlerError) Error() string { return e.text }
 
-// Unwrap lets a callback look for its own errors.
+// Unwrap lets an OnEvent callback match the handler's own errors.
 func (e *handlerError) Unwrap() error { return e.err }
 
-// settle asks a handler's error what the machine needs to know. An error that
-// panics when asked is a panic of the handler.
-func settle(err error) (settled error) {
+// snapshotError calls the methods of a handler's error and stores the results for the machine. A
+// panic in one of the methods is treated as a panic of the handler.
+func snapshotError(err error) (snapshot error) {
 	if err == nil {
 		return nil
 	}
 	defer func() {
 		if v := recover(); v != nil {
-			p := &PanicError{Value: fmt.Sprintf("%T that panics when asked for its text: %s", err, textOf(v)), Stack: debug.Stack()}
+			p := &PanicError{Value: fmt.Sprintf("returned a %T whose methods panic: %s", err, panicText(v)), Stack: debug.Stack()}
 			p.text = p.Error()
-			settled = p
+			snapshot = p
 		}
 	}()
-	if p, ok := err.(*PanicError); ok { // nil, perhaps: a handler may return one of its own
+	if p, ok := err.(*PanicError); ok { // p may be nil, because a handler can return its own *PanicError
 		return &PanicError{Value: p.Value, Stack: p.Stack, text: p.Error()}
 	}
 	return &handlerError{err: err, text: err.Error(), timedOut: errors.Is(err, ErrTimeout)}

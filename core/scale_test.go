@@ -57,7 +57,7 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 	now := instant{wall: time.Date(2026, 1, 1, 10, 0, 30, 0, time.UTC).UnixNano(), mono: 1}
 	var ans store.UnfinishedAnswer
 	for i := range jobs {
-		j, _, err := Job{Name: name(i), Schedule: Every(time.Minute), Handler: nop}.check(Timing{}, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
+		j, _, err := Job{Name: name(i), Schedule: Every(time.Minute), Handler: nop}.validate(Timing{}, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,8 +70,8 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 	if took := cpuTime() - before; took > time.Second {
 		t.Errorf("it took %v of processor time, at most 1 s is allowed", took)
 	}
-	if n := m.histories.flying; n != mostHistories {
-		t.Errorf("%d histories are asked for at once, want %d", n, mostHistories)
+	if n := m.histories.flying; n != maxInflightHistories {
+		t.Errorf("%d histories are asked for at once, want %d", n, maxInflightHistories)
 	}
 }
 

@@ -6,37 +6,34 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Schedule plans the slots of a job. It must be pure and immutable: every
-// instance computes the slots alone, and a slot's instant is the key that they
-// share in the store. Methods are called from several goroutines, also from the one that
-// renews the leases: they must return at once. One that panics costs its job alone, one that
-// hangs stops the scheduler.
+// Schedule computes the slots of a job. It must be pure and immutable, because every instance
+// computes the slots independently and uses them as keys in the store. Its methods are called from
+// several goroutines, including the one that renews leases, so they must return immediately. A
+// method that panics disables only its job; a method that hangs blocks the whole scheduler.
 //
-// Slots are whole milliseconds; a Schedule that answers finer instants has them
-// cut. Package core/cron and [Every] are the schedules that come with anarchon.
+// Slots are whole milliseconds, and finer times are truncated. Use [Every] or package core/cron for
+// the built-in schedules.
 type Schedule interface {
-	// Next returns the first slot strictly after t, or the zero time if there
-	// is none.
+	// Next returns the first slot strictly after the given time, or the zero time if there is none.
 	Next(after time.Time) time.Time
-	// Prev returns the newest slot at or before t, or the zero time if there is
-	// none.
+	// Prev returns the newest slot at or before the given time, or the zero time if there is none.
 	Prev(at time.Time) time.Time
-	// MinGap returns the nominal smallest time between two slots, at least one
-	// second; clock changes of a zone may make a real gap smaller.
+	// MinGap returns the smallest nominal time between two slots, which must be at least one
+	// second. A daylight saving change may make an actual gap smaller.
 	MinGap() time.Duration
-	// String identifies the schedule: the same on every instance, another for
-	// another schedule.
+	// String identifies the schedule. It must be the same on every instance and differ between
+	// different schedules.
 	String() string
 }
 
-// Fingerprinter is implemented by schedules whose slots depend on more than
-// their text, such as the rules of a time zone. Instances that disagree get a
-// [ScheduleMismatch]. The fingerprint is at most 64 bytes.
+// Fingerprinter is implemented by schedules whose slots depend on more than their text, such as the
+// rules of a time zone. Instances with different fingerprints for a job emit [ScheduleMismatch]. A
+// fingerprint is at most 64 bytes.
 type Fingerprinter interface{ Fingerprint() string }
 
-// Every returns a schedule with a slot each d, aligned to the Unix epoch, so
-// that all instances agree whenever they start. Each d must be at least one
-// second and a whole number of milliseconds; [Scheduler.Add] refuses others.
+// Every returns a schedule with a slot every d. Slots are aligned to the Unix epoch, so all
+// instances agree regardless of when they start. d must be at least one second and a whole number
+// of milliseconds, or [Scheduler.Add] rejects the job.
 func Every(d time.Duration) Schedule { return every(d) }
 
 type every time.Duration
@@ -59,13 +56,13 @@ func (e every) Prev(at time.Time) time.Time {
 
 func (e every) MinGap() time.Duration { return time.Duration(e) }
 
-// Fingerprint does not follow how String shows a duration: instances of all versions
+// Fingerprint is independent of the format of String, because instances of different versions
 // compare it.
 func (e every) Fingerprint() string { return "every " + time.Duration(e).String() }
 func (e every) String() string      { return "every " + store.FormatDuration(time.Duration(e)) }
 
-// floorDiv divides rounding down, also before 1970. time.Truncate would align
-// to the year 1 instead of the epoch.
+// floorDiv divides and rounds towards negative infinity, which matters for times before 1970.
+// time.Truncate is no substitute, because it aligns to the year 1 instead of the epoch.
 func floorDiv(a, b int64) int64 {
 	q := a / b
 	if a%b < 0 {

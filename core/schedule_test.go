@@ -71,7 +71,7 @@ func TestLate(t *testing.T) {
 		{1500, 500, time.Second}, {500, 1500, -time.Second}, {0, store.MinSlot, longest}, {store.MinSlot, store.MaxSlot, -longest},
 		{never, -1, longest}, {-1, never, -longest}, {math.MinInt64, math.MaxInt64, -longest}, {math.MaxInt64, math.MinInt64, longest}, {never, never, 0},
 	} {
-		if got := late(tt.now, tt.slot); got != tt.want {
+		if got := elapsed(tt.now, tt.slot); got != tt.want {
 			t.Errorf("late(%d, %d) is %v, want %v", tt.now, tt.slot, got, tt.want)
 		}
 	}
@@ -105,18 +105,18 @@ func TestSlotsOfForeignSchedules(t *testing.T) {
 		{"before the year 1", odd{next: func(time.Time) time.Time { return time.Date(-5, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			m, j := newMachine(machineConfig{}), &job{spec: spec{Schedule: tt.s}}
+			m, j := newMachine(machineConfig{}), &job{spec: jobSpec{Schedule: tt.s}}
 			at := start.UnixMilli()
 			for i, want := range tt.want {
-				if at = m.next(j, at); at != want {
+				if at = m.nextSlot(j, at); at != want {
 					t.Fatalf("slot %d is %d, want %d", i, at, want)
 				}
 			}
 		})
 	}
-	m, j := newMachine(machineConfig{}), &job{spec: spec{Schedule: fractional{every(10 * time.Second)}}}
+	m, j := newMachine(machineConfig{}), &job{spec: jobSpec{Schedule: fractional{every(10 * time.Second)}}}
 	for at, want := range map[int64]int64{1_009_999: 1_000_000, 1_010_000: 1_010_000, 1_010_001: 1_010_000, 1_019_999: 1_010_000} {
-		if got := m.prev(j, at); got != want {
+		if got := m.prevSlot(j, at); got != want {
 			t.Errorf("newest slot at %d is %d, want %d", at, got, want)
 		}
 	}

@@ -11,10 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Scheduler runs jobs on one instance of a service, together with the other
-// instances that share its store. It decides nothing itself: it owns the one
-// goroutine, the one timer, the store and the handlers, and does what the
-// machine says.
+// Scheduler runs jobs on one instance of a service, in coordination with the other instances that
+// share its store. Create one with [New], add jobs with [Scheduler.Add], and call [Scheduler.Run].
 //
 // All methods are safe for concurrent use.
 type Scheduler struct {
@@ -25,52 +23,52 @@ type Scheduler struct {
 	inbox  inbox
 	events *eventQueue
 
-	mu       sync.Mutex
-	desc     store.Description
-	away     bool   // the store has not described itself yet; desc is [unknownStore]
-	waiting  []*Job // for that, as they were added
-	added    roster // of which only the names are read
-	health   error
-	started  bool
-	stopping bool
+	mu               sync.Mutex
+	desc             store.Description
+	storeUnavailable bool   // Describe has not succeeded yet, and desc is [unknownStore]
+	deferredJobs     []*Job // jobs added while storeUnavailable, in order
+	added            roster // all added jobs by name; their other fields belong to the machine
+	health           error
+	started          bool
+	stopping         bool
 
-	m     *machine      // the loop's until it has ended
-	ended chan struct{} // then it does nothing any more
+	m        *machine      // owned by the driver's loop until loopDone is closed
+	loopDone chan struct{} // closed when the driver's loop has returned
 }
 
-// newTimeout is how long New may take, with the store's last moment to return.
+// newTimeout bounds how long New takes, including callGrace.
 const newTimeout = 10 * time.Second
 
-// New returns a scheduler over a store, which it asks to describe itself: for at most
-// 10 s, whatever the store does. The scheduler does not close the store. Timing rules
-// that Options.Timing breaks by itself, whatever the schedule and the store's memory,
-// are [RuleError]s.
+// New returns a scheduler that uses the store s. It calls s.Describe and returns within 10 s, even
+// if the store hangs. The scheduler never closes the store. If Options.Timing breaks a timing rule
+// regardless of schedule and memory window, the error contains a [RuleError].
 //
-// A store that answers [store.ErrAway] (a plugin that was opened with StartWithoutStore does,
-// as long as the store can't be reached) is waited for by Run. Healthy, a [StoreFailed] and
-// the log say so. Then what can't be checked without the store is checked late: a job that
-// does not suit it is told as a StoreFailed, and is not run.
+// If Describe returns [store.ErrAway], as a plugin opened with StartWithoutStore does while its
+// store is unreachable, New succeeds and Run waits for the store. [Scheduler.Healthy], a
+// [StoreFailed] event and the log report the wait. Checks that depend on the store are then
+// deferred: a job that turns out not to suit the store is reported as a StoreFailed event and is
+// not run.
 func New(s store.Store, opts Options) (*Scheduler, error) {
 	if s == nil {
 		return nil, errors.New("core: the store is nil; open one with storekit.Open")
 	}
-	opts, err := opts.check()
+	opts, err := opts.validate()
 	if err != nil {
 		return nil, err
 	}
 	sch := &Scheduler{
 		store: s, opts: opts, start: time.Now(),
-		ended: make(chan struct{}),
+		loopDone: make(chan struct{}),
 	}
 	sch.desc, err = sch.describe(context.Background())
-	if sch.away = errors.Is(err, store.ErrAway); sch.away {
+	if sch.storeUnavailable = errors.Is(err, store.ErrAway); sch.storeUnavailable {
 		sch.desc, err = unknownStore, nil
 	}
-	if errors.Is(err, errStorePanicked) { // the commonest nil is a nil plugin in a store.Store
-		err = fmt.Errorf("%w; was it opened, with storekit.Open, and the error looked at?", err)
+	if errors.Is(err, errStorePanicked) { // the usual cause is a nil plugin pointer inside a non-nil interface
+		err = fmt.Errorf("%w; check that it was opened with storekit.Open and that Open returned no error", err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("core: the store does not describe itself: %w", err)
+		return nil, fmt.Errorf("core: cannot read the store's description: %w", err)
 	}
 	if err := opts.Timing.checkDefaults(sch.desc.Kind); err != nil {
 		return nil, fmt.Errorf("core: options: timing:\n%w", err)
@@ -86,23 +84,22 @@ func New(s store.Store, opts Options) (*Scheduler, error) {
 // Instance returns the name of this instance.
 func (s *Scheduler) Instance() string { return s.opts.Instance }
 
-// Store returns the store that the scheduler was made with.
+// Store returns the store that was passed to [New].
 func (s *Scheduler) Store() store.Store { return s.store }
 
-// Add adds a job, before Run or while it runs. The error lists every fault of
-// the job at once, each broken timing rule as a [RuleError]. A job without a
-// fault is refused with [ErrDuplicateJob] if its name was added already, and with
-// [ErrStopped] once the scheduler stops.
+// Add adds a job, before or during Run. If the job is invalid, the error lists every problem, with
+// a [RuleError] for each broken timing rule. Add returns [ErrDuplicateJob] if a job with the same
+// name was already added, and [ErrStopped] once the scheduler is shutting down.
 func (s *Scheduler) Add(j Job) error {
 	s.mu.Lock()
-	on, away := s.desc, s.away
+	desc, unavailable := s.desc, s.storeUnavailable
 	s.mu.Unlock()
-	full, warnings, err := j.check(s.opts.Timing, on) // a schedule is foreign code
+	full, warnings, err := j.validate(s.opts.Timing, desc) // calls the user's schedule, so s.mu must not be held
 	if err != nil {
 		return err
 	}
 	s.mu.Lock()
-	if away && !s.away { // the store came meanwhile
+	if unavailable && !s.storeUnavailable { // the store became available; validate against its description
 		s.mu.Unlock()
 		return s.Add(j)
 	}
@@ -115,32 +112,30 @@ func (s *Scheduler) Add(j Job) error {
 	}
 	s.added.put(newJob(j.Name))
 	s.events.put(Added{Job: j.Name})
-	if away {
-		s.waiting = append(s.waiting, &j)
+	if unavailable {
+		s.deferredJobs = append(s.deferredJobs, &j)
 	} else {
-		s.put(full, warnings)
+		s.submitJob(full, warnings)
 	}
 	return nil
 }
 
-// Remove removes a job: it is not claimed any more by this instance. A handler
-// that runs goes on and ends as usual; a slot that is due and not granted yet is
-// [Skipped].
+// Remove removes a job, so that this instance no longer claims it. A running handler continues and
+// finishes normally. A slot that is due but not yet granted is reported as [Skipped].
 func (s *Scheduler) Remove(name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.added.remove(name) == nil {
 		return fmt.Errorf("core: job %q: %w", clipName(name), ErrUnknownJob)
 	}
-	s.forget(name)
+	s.dropDeferred(name)
 	s.inbox.put(inputFunc(func(m *machine, now instant) { m.remove(now, name) }))
 	return nil
 }
 
-// History returns up to limit attempts of a job, newest first, as the store
-// remembers them; limit is 1 to 10 000. The job need not be one of this
-// instance's. It returns at the latest a second after ctx is done, whatever the store
-// does.
+// History returns up to limit stored attempts of a job, newest first. limit must be between 1 and
+// 10 000. The job need not have been added to this instance. History returns at most one second
+// after ctx is done, even if the store hangs.
 func (s *Scheduler) History(ctx context.Context, name string, limit int) ([]store.Attempt, error) {
 	req := store.HistoryRequest{Job: name, Limit: limit}
 	if err := req.Validate(); err != nil {
@@ -148,7 +143,7 @@ func (s *Scheduler) History(ctx context.Context, name string, limit int) ([]stor
 	}
 	var all []store.Attempt
 	for {
-		ans, err := await(ctx, func() (store.HistoryAnswer, error) { return s.store.History(ctx, req) })
+		ans, err := awaitStoreCall(ctx, func() (store.HistoryAnswer, error) { return s.store.History(ctx, req) })
 		if err != nil {
 			return all, err
 		}
@@ -160,23 +155,23 @@ func (s *Scheduler) History(ctx context.Context, name string, limit int) ([]stor
 	}
 }
 
-// Healthy returns nil if the store answers, and otherwise why not: the error of the
-// last write (claim, heartbeat, finish), as long as it is repeated, or of the last
-// read. Where nothing is asked any more, as on a claim-only backend between two slots,
-// nothing is known, and it is nil. It also says that the store's clock and this
-// instance's are so far apart that no claim is granted: see [ClockSkew]. Running handlers
-// go on either way. It is nil before Run. See [StoreFailed].
+// Healthy returns nil if the store is responding. Otherwise it returns the error of the last write
+// (claim, heartbeat or finish) that is still being retried, or of the last read. It also returns an
+// error if the clocks of the store and of this instance differ so much that no claim is granted;
+// see [ClockSkew]. Running handlers continue in either case.
+//
+// Healthy does not contact the store. It returns nil before Run, and while no calls are being made,
+// as on a claim-only backend between two slots. See also [StoreFailed].
 func (s *Scheduler) Healthy() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.health
 }
 
-// Run claims and runs jobs until ctx is done, then stops gracefully: it takes no
-// new runs, cancels the running handlers with [ErrStopped] after the grace, and
-// hands over those that do not finish. It returns nil, or an [ErrHandlerStuck]
-// for each handler that did not return within the stop timeout. It can be called
-// once.
+// Run claims and runs jobs until ctx is done, and then shuts down gracefully: it starts no new
+// runs, cancels running handlers with [ErrStopped] after Options.Grace, and hands unfinished runs
+// over to other instances. The error contains an [ErrHandlerStuck] for each handler that did not
+// return within StopTimeout. Run can be called only once.
 func (s *Scheduler) Run(ctx context.Context) error {
 	s.mu.Lock()
 	if s.started {
@@ -184,43 +179,43 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		return fmt.Errorf("core: %w", ErrRunning)
 	}
 	s.started, s.m = true, s.newMachine()
-	away := s.away
-	s.events.put(schedulerRuns{on: s.desc, away: away, jobs: s.added.len()})
+	unavailable := s.storeUnavailable
+	s.events.put(schedulerStarted{desc: s.desc, storeUnavailable: unavailable, jobs: s.added.len()})
 	s.mu.Unlock()
 
-	d := &driver{Scheduler: s, many: batchesOf(s.store), turn: make(callGroups)}
+	d := &driver{Scheduler: s, batches: batchesOf(s.store), pendingCalls: make(callGroups)}
 	go s.events.deliver()
-	if away {
-		var asking sync.WaitGroup
-		asking.Go(func() { s.awaitStore(ctx) })
-		defer asking.Wait()
+	if unavailable {
+		var awaiting sync.WaitGroup
+		awaiting.Go(func() { s.awaitStore(ctx) })
+		defer awaiting.Wait()
 	}
 	stuck := d.loop(ctx)
-	close(s.ended)
+	close(s.loopDone)
 	s.events.put(schedulerStopped{stuck: len(stuck)})
 	return errors.Join(stuckError(stuck), s.events.close())
 }
 
 func (s *Scheduler) newMachine() *machine {
 	return newMachine(machineConfig{
-		instance:  s.opts.Instance,
-		kind:      s.desc.Kind,
-		tellsJobs: true,
-		maxRuns:   s.opts.MaxRuns,
-		grace:     s.opts.Grace,
-		unseen:    mostUnseen,
-		rand:      rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
-		seed:      rand.Uint64(),
-		newID:     store.NewClaimID,
+		instance:          s.opts.Instance,
+		kind:              s.desc.Kind,
+		supportsJobsQuery: true,
+		maxRuns:           s.opts.MaxRuns,
+		grace:             s.opts.Grace,
+		maxSweepInterval:  maxSweepInterval,
+		rand:              rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())),
+		seed:              rand.Uint64(),
+		newID:             store.NewClaimID,
 	})
 }
 
-// now reads both clocks.
+// now reads the wall clock and the monotonic clock.
 func (s *Scheduler) now() instant {
 	return instant{wall: s.opts.Now().UnixNano(), mono: int64(time.Since(s.start))}
 }
 
-// stuckError names the handlers that did not return.
+// stuckError returns an ErrHandlerStuck for each run, joined, or nil if there are none.
 func stuckError(runs []Run) error {
 	var errs []error
 	for _, r := range runs {

@@ -59,7 +59,7 @@ func (s *script) doBeatAnswer(w *words) error {
 	if failed == nil && word != "renewed" && word != "lost" {
 		return fmt.Errorf("unknown answer %q", word)
 	}
-	s.m.beatAnswered(s.instant, c.attempt, store.HeartbeatAnswer{Renewed: word == "renewed", Now: s.storeNow()}, failed)
+	s.m.heartbeatAnswered(s.instant, c.attempt, store.HeartbeatAnswer{Renewed: word == "renewed", Now: s.storeNow()}, failed)
 	s.turn()
 	return nil
 }
@@ -96,7 +96,7 @@ func (s *script) doHandler(w *words) error {
 	default:
 		return fmt.Errorf("a handler returns nil, an error or panics, not %q", word)
 	}
-	s.m.handlerReturned(s.instant, c.attempt, settle(result))
+	s.m.handlerReturned(s.instant, c.attempt, snapshotError(result))
 	s.turn()
 	return nil
 }
@@ -192,7 +192,7 @@ func (s *script) doJobsAnswer(w *words, jobs []string) error {
 		}
 		ans.Jobs = append(ans.Jobs, state)
 	}
-	s.m.jobsAnswered(s.instant, c.lookup, ans, failed)
+	s.m.jobsAnswered(s.instant, c.query, ans, failed)
 	s.turn()
 	return nil
 }
@@ -219,8 +219,8 @@ func (s *script) doHistoryAnswer(w *words, attempts []string) error {
 		}
 		ans.Attempts = append(ans.Attempts, a)
 	}
-	if c.kind == doLookUp {
-		s.m.lookedUp(s.instant, c.attempt, ans, failed)
+	if c.kind == doVerifyFinish {
+		s.m.verifyFinishAnswered(s.instant, c.attempt, ans, failed)
 	} else {
 		s.m.historyAnswered(s.instant, c.job, ans, failed)
 	}

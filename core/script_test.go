@@ -137,12 +137,12 @@ type openCall struct {
 }
 
 // about returns the run that an action is about, or nil.
-func (a *action) about() *run {
+func (a *action) about() *runBase {
 	switch {
 	case a.claim != nil:
-		return &a.claim.run
+		return &a.claim.runBase
 	case a.attempt != nil:
-		return &a.attempt.run
+		return &a.attempt.runBase
 	}
 	return nil
 }
@@ -161,7 +161,7 @@ func (c *openCall) String() string {
 func (s *script) begin(at time.Time) {
 	s.wall, s.day = at.UnixNano(), at.Format(time.DateOnly)
 	s.m = newMachine(machineConfig{
-		instance: "A", kind: s.kind, tellsJobs: s.tellsJobs, maxRuns: s.maxRuns, atOnce: s.atOnce, grace: s.grace, unseen: s.unseen,
+		instance: "A", kind: s.kind, supportsJobsQuery: s.tellsJobs, maxRuns: s.maxRuns, maxInFlight: s.atOnce, grace: s.grace, maxSweepInterval: s.unseen,
 		rand: rand.New(rand.NewPCG(1, s.seed)),
 		newID: func() store.ClaimID {
 			s.ids++
@@ -179,7 +179,7 @@ func (s *script) begin(at time.Time) {
 func (s *script) turn() {
 	s.m.tick(s.instant)
 	for {
-		actions := slices.Clone(s.m.take())
+		actions := slices.Clone(s.m.drainActions())
 		for _, a := range actions {
 			s.act(a)
 		}
@@ -187,7 +187,7 @@ func (s *script) turn() {
 			break
 		}
 	}
-	if s.m.idle() && !s.idle {
+	if s.m.shutdownComplete() && !s.idle {
 		s.idle = true
 		line := "idle"
 		for _, r := range s.m.stuckRuns() {
@@ -195,7 +195,7 @@ func (s *script) turn() {
 		}
 		s.say("%s", line)
 	}
-	s.timer = s.mono + int64(s.m.wake(s.instant))
+	s.timer = s.mono + int64(s.m.nextTimeout(s.instant))
 }
 
 // wait lets time pass, timer by timer.
@@ -222,7 +222,7 @@ func (s *script) act(a action) {
 		s.say("event %s", s.eventText(a.event))
 		return
 	case doReply:
-		s.say("reply %s: %v", a.click.job, a.cause)
+		s.say("reply %s: %v", a.trigger.job, a.cause)
 		return
 	case doCancel:
 		s.say("cancel %s %s cause=%s", a.attempt.job.spec.Name, s.slot(a.attempt.slot), causeText(a.cause))
@@ -235,10 +235,10 @@ func (s *script) act(a action) {
 			byHand = q.Instance
 		}
 		s.say("claim %s %s after=%d %v id=%d%s", q.Job, s.slot(q.Slot), q.After, q.Reason, q.ID[15], quoted(" as=", byHand))
-	case doBeat:
+	case doHeartbeat:
 		c.what = "heartbeat"
 		if s.renewAll && !s.down && !s.locked {
-			s.m.beatAnswered(s.instant, a.attempt, store.HeartbeatAnswer{Renewed: true, Now: s.storeNow()}, nil)
+			s.m.heartbeatAnswered(s.instant, a.attempt, store.HeartbeatAnswer{Renewed: true, Now: s.storeNow()}, nil)
 			return
 		}
 		q := s.m.heartbeatRequest(a.attempt)
@@ -267,16 +267,16 @@ func (s *script) act(a action) {
 		}
 	case doJobs:
 		c.what = "jobs"
-		s.say("jobs %s", strings.Join(a.lookup.names(), " "))
-	case doLookUp:
+		s.say("jobs %s", strings.Join(a.query.names(), " "))
+	case doVerifyFinish:
 		c.what, c.job = "history", a.attempt.job
 		s.say("history %s", c.job.spec.Name)
 	case doStart:
 		c.what = "handler"
-		r := s.m.describe(a.attempt)
+		r := s.m.publicRun(a.attempt)
 		s.say("start %s %s attempt=%d token=%d %v", r.Job, s.slot(r.Slot), r.Attempt, r.Token, r.Reason)
 	}
-	writes := a.kind == doClaim || a.kind == doBeat || a.kind == doFinish
+	writes := a.kind == doClaim || a.kind == doHeartbeat || a.kind == doFinish
 	if s.down && a.kind != doStart || s.locked && writes {
 		s.refuse(a)
 		return
@@ -290,8 +290,8 @@ func (s *script) refuse(a action) {
 	switch a.kind {
 	case doClaim:
 		s.m.claimAnswered(s.instant, a.claim, store.ClaimAnswer{}, err)
-	case doBeat:
-		s.m.beatAnswered(s.instant, a.attempt, store.HeartbeatAnswer{}, err)
+	case doHeartbeat:
+		s.m.heartbeatAnswered(s.instant, a.attempt, store.HeartbeatAnswer{}, err)
 	case doFinish:
 		s.m.finishAnswered(s.instant, a.attempt, store.FinishAnswer{}, err)
 	case doRecall:
@@ -299,9 +299,9 @@ func (s *script) refuse(a action) {
 	case doHistory:
 		s.m.historyAnswered(s.instant, a.job, store.HistoryAnswer{}, err)
 	case doJobs:
-		s.m.jobsAnswered(s.instant, a.lookup, store.JobsAnswer{}, err)
-	case doLookUp:
-		s.m.lookedUp(s.instant, a.attempt, store.HistoryAnswer{}, err)
+		s.m.jobsAnswered(s.instant, a.query, store.JobsAnswer{}, err)
+	case doVerifyFinish:
+		s.m.verifyFinishAnswered(s.instant, a.attempt, store.HistoryAnswer{}, err)
 	}
 }
 
@@ -333,11 +333,11 @@ func (s *script) end() error {
 func (s *script) checkCounts() error {
 	var watched, waiting, occupied, repeated int
 	for j := range s.m.jobs.all() {
-		for _, p := range j.parts() {
-			if p.of().ended {
-				return fmt.Errorf("what has ended of %s is still listed", slotText(p.of().slot))
+		for _, p := range j.runStates() {
+			if p.base().ended {
+				return fmt.Errorf("what has ended of %s is still listed", slotText(p.base().slot))
 			}
-			if p.of().repeats {
+			if p.base().retrying {
 				repeated++
 			}
 			switch p := p.(type) {
@@ -345,24 +345,24 @@ func (s *script) checkCounts() error {
 				watched++
 			case *claim:
 				waiting++
-				if p.occupies {
+				if p.reserved {
 					occupied++
 				}
 			case *attempt:
-				if p.phase != running {
+				if p.phase != phaseRunning {
 					waiting++
 				}
-				if p.phase == confirming {
+				if p.phase == phaseConfirming {
 					occupied++
 				}
 			}
 		}
 	}
-	if n := s.m.health.repeated; n < repeated || n > 0 && s.m.pending == 0 && len(s.m.handlers) == 0 {
+	if n := s.m.health.retryingWrites; n < repeated || n > 0 && s.m.pending == 0 && len(s.m.handlers) == 0 {
 		return fmt.Errorf("the machine counts %d writes that are repeated; it lists %d", n, repeated)
 	}
-	if watched != len(s.m.recall.watched) || occupied != s.m.occupied || waiting > s.m.pending {
-		return fmt.Errorf("the machine counts %d watched, %d occupied, %d pending; it has %d, %d, %d", len(s.m.recall.watched), s.m.occupied, s.m.pending, watched, occupied, waiting)
+	if watched != len(s.m.recall.watched) || occupied != s.m.reserved || waiting > s.m.pending {
+		return fmt.Errorf("the machine counts %d watched, %d occupied, %d pending; it has %d, %d, %d", len(s.m.recall.watched), s.m.reserved, s.m.pending, watched, occupied, waiting)
 	}
 	return nil
 }

@@ -100,7 +100,7 @@ func (s *script) doJob(w *words) error {
 	if err := t.Overlap.UnmarshalText([]byte(w.option("overlap", "skip"))); err != nil {
 		return err
 	}
-	full, _, err := j.check(Timing{}, store.Description{Kind: s.kind, Memory: store.Memory{Forever: true}})
+	full, _, err := j.validate(Timing{}, store.Description{Kind: s.kind, Memory: store.Memory{Forever: true}})
 	if err != nil {
 		return err
 	}
@@ -181,7 +181,7 @@ func (s *script) doUntil(w *words) error {
 	if err != nil {
 		return err
 	}
-	d := time.Duration(wallMs(ms) - s.wall)
+	d := time.Duration(msToWall(ms) - s.wall)
 	if d < 0 {
 		return errors.New("this is past")
 	}
@@ -217,7 +217,7 @@ func (s *script) doRemove(w *words) error {
 
 // doRunNow is a person's click: run-now JOB SLOT by=kim, or "now" for the slot.
 func (s *script) doRunNow(w *words) error {
-	k := &click{job: w.next(), as: askedFrom("A", By{Who: w.option("by", "kim")})}
+	k := &triggerRequest{job: w.next(), holder: manualHolderName("A", By{Who: w.option("by", "kim")})}
 	if at := w.next(); at != "now" {
 		ms, err := s.parseTime(at)
 		if err != nil {
@@ -238,7 +238,7 @@ func (s *script) doStop(*words) error {
 
 // doHealth shows what Healthy says.
 func (s *script) doHealth(*words) error {
-	s.say("health: %v", s.m.unhealthy())
+	s.say("health: %v", s.m.healthError())
 	return nil
 }
 

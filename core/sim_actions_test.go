@@ -24,7 +24,7 @@ func (p *simProcess) do(a action) {
 		}, func(err error) simReply {
 			return func(m *machine, now instant) { p.claimAnswered(m, now, r, &req, store.ClaimAnswer{}, err) }
 		})
-	case doBeat:
+	case doHeartbeat:
 		req := p.m.heartbeatRequest(r)
 		p.checkBeat(r)
 		p.call("heartbeat", req.Job, a.timeout, func(c *simCall) simReply {
@@ -62,17 +62,17 @@ func (p *simProcess) do(a action) {
 		})
 	case doJobs:
 		p.call("jobs", "", a.timeout, func(*simCall) simReply {
-			ans, err := w.store.model.Jobs(simContext, store.JobsRequest{Jobs: a.lookup.names()})
-			return func(m *machine, now instant) { m.jobsAnswered(now, a.lookup, ans, err) }
+			ans, err := w.store.model.Jobs(simContext, store.JobsRequest{Jobs: a.query.names()})
+			return func(m *machine, now instant) { m.jobsAnswered(now, a.query, ans, err) }
 		}, func(err error) simReply {
-			return func(m *machine, now instant) { m.jobsAnswered(now, a.lookup, store.JobsAnswer{}, err) }
+			return func(m *machine, now instant) { m.jobsAnswered(now, a.query, store.JobsAnswer{}, err) }
 		})
-	case doLookUp:
+	case doVerifyFinish:
 		p.call("history", r.job.spec.Name, a.timeout, func(*simCall) simReply {
 			ans, err := w.store.history(r.job.spec.Name, catchUpHistory)
-			return func(m *machine, now instant) { m.lookedUp(now, r, ans, err) }
+			return func(m *machine, now instant) { m.verifyFinishAnswered(now, r, ans, err) }
 		}, func(err error) simReply {
-			return func(m *machine, now instant) { m.lookedUp(now, r, store.HistoryAnswer{}, err) }
+			return func(m *machine, now instant) { m.verifyFinishAnswered(now, r, store.HistoryAnswer{}, err) }
 		})
 	case doStart:
 		p.startHandler(r)
@@ -86,7 +86,7 @@ func (p *simProcess) do(a action) {
 }
 
 func (p *simProcess) startHandler(r *attempt) {
-	d := p.m.describe(r)
+	d := p.m.publicRun(r)
 	h := &simHandler{p: p, r: r, run: d, beganAt: p.w.now, renewedAt: p.watch.sent[r.id]}
 	work := p.w.plan.jobs[p.w.jobNo[d.Job]].work.of(p.w, &d)
 	if p.w.healed {
@@ -122,7 +122,7 @@ func (p *simProcess) beatAnswered(m *machine, now instant, r *attempt, ans store
 		p.w.note(simEntry{who: p.name, what: "its heartbeat is renewed, {d} after it was sent", job: r.job.spec.Name, slot: r.slot, d: took})
 	}
 	p.noteBeatAnswer(r, &ans, err)
-	m.beatAnswered(now, r, ans, err)
+	m.heartbeatAnswered(now, r, ans, err)
 }
 
 func (p *simProcess) finishAnswered(m *machine, now instant, r *attempt, ans store.FinishAnswer, err error) {

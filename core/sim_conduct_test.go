@@ -19,7 +19,7 @@ func (h *simHandler) checkConduct() {
 	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simNotices) {
 		p.fail(ruleTimeout, h.r, "runs for %v; its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
 	}
-	if p.w.plan.kind != store.KindLease || h.r.lost || h.stuck || h.r.phase != running {
+	if p.w.plan.kind != store.KindLease || h.r.lost || h.stuck || h.r.phase != phaseRunning {
 		return
 	}
 	h.checkBelief()
@@ -41,7 +41,7 @@ func (h *simHandler) leaseLeft() time.Duration {
 
 // believes is leaseLeft for a handler that may believe in it at all.
 func (h *simHandler) believes() time.Duration {
-	if h.r.phase != running || h.r.lost || h.done || h.p.dead {
+	if h.r.phase != phaseRunning || h.r.lost || h.done || h.p.dead {
 		return 0
 	}
 	return h.leaseLeft()
@@ -114,7 +114,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	}
 	e, ok := p.watch.ended[r]
 	if !ok { // its handler never started
-		p.watch.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.quiet}
+		p.watch.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.renewalStopped}
 	} else if e.outcome != req.Outcome {
 		p.fail(ruleOutcome, r, "finishes it as %v; its handler's return means %v", req.Outcome, e.outcome)
 	}

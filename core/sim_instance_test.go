@@ -43,7 +43,7 @@ func newSimProcess(n *simNode, name string) *simProcess {
 	p := &simProcess{w: w, node: n, name: name, started: w.now, origin: n.mono() - int64(time.Second), rand: w.random(name), maxRuns: w.plan.maxRuns[n.no], version: n.deployed}
 	p.watch.lost, p.watch.ended, p.watch.sent = map[*attempt]bool{}, map[*attempt]simEnded{}, map[store.ClaimID]int64{}
 	p.m = newMachine(machineConfig{
-		instance: name, kind: w.plan.kind, tellsJobs: w.plan.seed%2 == 0, maxRuns: p.maxRuns, atOnce: w.plan.atOnce, grace: w.plan.grace, unseen: mostUnseen,
+		instance: name, kind: w.plan.kind, supportsJobsQuery: w.plan.seed%2 == 0, maxRuns: p.maxRuns, maxInFlight: w.plan.atOnce, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
 		rand: w.random(name + " machine"), seed: fnv64(name), newID: p.newID,
 	})
 	return p
@@ -105,15 +105,15 @@ func (p *simProcess) step(inputs ...func(*machine, instant)) {
 	}
 	p.m.tick(p.instant())
 	p.w.seen.Steps++
-	for _, a := range p.m.take() {
+	for _, a := range p.m.drainActions() {
 		p.do(a)
 	}
 	p.checkAfterStep()
-	if p.m.idle() {
+	if p.m.shutdownComplete() {
 		p.exit()
 		return
 	}
-	p.setTimer(p.m.wake(p.instant()))
+	p.setTimer(p.m.nextTimeout(p.instant()))
 }
 
 func (p *simProcess) exit() {
@@ -123,7 +123,7 @@ func (p *simProcess) exit() {
 }
 
 func (p *simProcess) setTimer(d time.Duration) {
-	if d > longestTimer {
+	if d > maxSleep {
 		p.w.fail("the longest timer is a minute", p.w.now, "", 0, "%s wants to sleep %v", p.name, d)
 	}
 	p.timer = p.node.mono() + int64(d)

@@ -20,8 +20,8 @@ type simWatch struct {
 	skewTold   bool
 }
 
-func (p *simProcess) fail(rule string, x part, format string, args ...any) {
-	r, from := x.of(), p.w.now-int64(time.Minute)
+func (p *simProcess) fail(rule string, x runState, format string, args ...any) {
+	r, from := x.base(), p.w.now-int64(time.Minute)
 	if x := p.w.ledger[p.w.jobNo[r.job.spec.Name]].runs[r.slot]; x != nil {
 		from = min(from, x.attempts[0].at)
 	}
@@ -33,7 +33,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 	p.watch.sent[r.id] = p.w.now
 	v, ms := p.view(req.Job), p.instant().ms()
 	t := &v.spec.Timing
-	by := late(ms, req.Slot)
+	by := elapsed(ms, req.Slot)
 	if p.stopping {
 		p.fail(ruleStopped, r, "claims")
 	}
@@ -48,13 +48,13 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 			p.fail(ruleCapacity, r, "claims while it has %d runs of at most %d", busy-1, p.maxRuns)
 		}
 	}
-	if x := v.l.runs[req.Slot]; r.watched && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
+	if x := v.l.runs[req.Slot]; r.fromStandby && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
 		return // the store named it as the holder: perhaps it was granted this, and did not hear it
 	}
 	switch req.Reason {
 	case store.ReasonScheduled:
-		again := v.wishes[req.Slot] == req.ID                     // it was due when it was first asked for, on a clock that was ahead
-		if by < 0 && !again && !p.node.wentBack() && !r.unknown { // else it may have been granted then
+		again := v.wishes[req.Slot] == req.ID                          // it was due when it was first asked for, on a clock that was ahead
+		if by < 0 && !again && !p.node.wentBack() && !r.maybeGranted { // else it may have been granted then
 			p.fail(ruleEarly, r, "claims %v before the slot", -by)
 		}
 		if by > t.MaxLate {
@@ -81,7 +81,7 @@ func (p *simProcess) checkCatchUp(v *simJobView, r *claim, req *store.ClaimReque
 	if p.w.plan.kind != store.KindLease {
 		p.fail(ruleClaimOnly, r, "catches up")
 	}
-	if by := late(ms, req.Slot); by > v.spec.Timing.CatchUp {
+	if by := elapsed(ms, req.Slot); by > v.spec.Timing.CatchUp {
 		p.fail(ruleOnce, r, "catches it up after %v; catch-up is %v", by, v.spec.Timing.CatchUp)
 	}
 	if v.caughtUp == req.Slot {
@@ -104,10 +104,10 @@ func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 	}
 	newest := v.prev(ms)
 	missed := newest > v.l.newest && newest == v.settled && v.unanswered(newest) && v.caughtUp != newest
-	if missed && v.agrees() && !p.node.wentBack() && late(ms, newest) < v.spec.Timing.CatchUp {
+	if missed && v.agrees() && !p.node.wentBack() && elapsed(ms, newest) < v.spec.Timing.CatchUp {
 		p.fail(ruleNewer, r, "claims a takeover while the newer slot %s, which it missed for want of the store, can be caught up", simSlot(newest))
 	}
-	if newest <= r.slot || newest <= v.since || newest <= v.settled || v.unanswered(newest) || late(ms, newest) > v.spec.Timing.MaxLate {
+	if newest <= r.slot || newest <= v.since || newest <= v.settled || v.unanswered(newest) || elapsed(ms, newest) > v.spec.Timing.MaxLate {
 		return
 	}
 	if _, waits := v.early[newest]; waits {
@@ -142,7 +142,7 @@ func (l *simLedger) aware(p *simProcess, slot int64) {
 func (p *simProcess) noteClaimAnswer(r *claim, req *store.ClaimRequest, ans *store.ClaimAnswer, err error) {
 	v := p.view(req.Job)
 	if err != nil {
-		if errors.Is(err, store.ErrNotApplied) && !r.unknown && req.Reason != store.ReasonTakeover {
+		if errors.Is(err, store.ErrNotApplied) && !r.maybeGranted && req.Reason != store.ReasonTakeover {
 			v.wishes[req.Slot] = store.ClaimID{} // the store never saw it: any other will do
 		}
 		return
@@ -183,7 +183,7 @@ func (p *simProcess) noteBeatAnswer(r *attempt, ans *store.HeartbeatAnswer, err 
 	}
 	if ans.Renewed {
 		h.renewedAt = p.watch.sent[r.id]
-	} else if r.phase == running {
+	} else if r.phase == phaseRunning {
 		p.watch.lost[r] = true
 		p.watch.mustCancel = append(p.watch.mustCancel, h)
 	}
@@ -197,7 +197,7 @@ func (p *simProcess) checkBeat(r *attempt) {
 	if p.watch.lost[r] {
 		p.fail(ruleLost, r, "sends a heartbeat though it was told that the run is lost")
 	}
-	if h := p.handler(r); h != nil && r.phase == running && h.cause != nil && p.node.mono()-h.cancelledAt > int64(r.job.spec.Timing.StopTimeout+simNotices) {
+	if h := p.handler(r); h != nil && r.phase == phaseRunning && h.cause != nil && p.node.mono()-h.cancelledAt > int64(r.job.spec.Timing.StopTimeout+simNotices) {
 		p.fail(ruleStuck, r, "still renews, %v after its handler was cancelled", time.Duration(p.node.mono()-h.cancelledAt))
 	}
 }
@@ -252,7 +252,7 @@ func (p *simProcess) checkStart(h *simHandler) {
 	}
 	v := p.view(h.run.Job)
 	if a.reason == store.ReasonScheduled && a.number == 1 {
-		if by := late(p.instant().ms(), h.run.Slot); by > v.spec.Timing.MaxLate+store.LateTolerance {
+		if by := elapsed(p.instant().ms(), h.run.Slot); by > v.spec.Timing.MaxLate+store.LateTolerance {
 			p.fail(ruleLate, r, "starts a first attempt %v after the slot", by)
 		}
 	}

@@ -48,7 +48,7 @@ func (n *simNode) disturb() { n.disturbed = max(n.disturbed, n.w.now) }
 // disturbClocks: a process looks at its wall clock once in the longest timer, and
 // may notice only then what happened.
 func (n *simNode) disturbClocks() {
-	n.disturbed = n.w.now + int64(longestTimer+time.Second)
+	n.disturbed = n.w.now + int64(maxSleep+time.Second)
 	n.settled = n.disturbed
 }
 

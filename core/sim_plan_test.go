@@ -56,7 +56,7 @@ func (p *simPlan) spec(no, version int) *Job {
 		j := &p.jobs[no]
 		job := Job{Name: j.name, Schedule: j.schedule, Timeout: j.timeout, OnUnconfirmed: j.unconfirmed, Timing: j.timings[version],
 			Handler: func(context.Context, Run) error { return nil }}
-		full, _, err := job.check(Timing{}, p.describeStore())
+		full, _, err := job.validate(Timing{}, p.describeStore())
 		if err != nil {
 			panic(fmt.Sprintf("the plan of seed %d is wrong: %v", p.seed, err))
 		}

@@ -7,208 +7,209 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// job is a job in the machine. Most of its life it only waits for its next
-// slot, so it is small.
+// job is the machine's state of one job. It is kept small because an instance may have very many
+// jobs, most of which only wait for their next slot.
 type job struct {
-	// What is looked at for each slot comes first, and together: with many jobs
-	// reading a job from memory is most of the work.
-	at      int32   // ticket of machine.slots
-	fresh   bool    // catch-up is to be looked at
-	judging bool    // the history is asked whether a slot was missed
-	looked  bool    // whether slots were missed before it was added
-	won     bool    // it was granted a run: the store knows our fingerprint
-	slot    int64   // the next slot, Unix milliseconds
-	listed  *[]part // see parts
-	past    *past   // nil: nothing
+	// The fields that are read for every slot come first and together, because with many jobs cache
+	// misses dominate the cost.
+	handle          int32       // handle in machine.slots; -1 if no slot is scheduled
+	needsCatchUp    bool        // the next sweep must check for a missed slot
+	catchUpInFlight bool        // a jobs query or history read for catch-up is queued or in flight
+	missedReported  bool        // the slots missed before the job was added have been reported
+	hasWon          bool        // this instance has won a run, so the store has seen its fingerprint
+	slot            int64       // the next slot in Unix milliseconds, or noSlot
+	activeRuns      *[]runState // nil if empty; see runStates
+	extra           *jobExtra   // nil until needed; see ensureExtra
 
-	spec    spec
-	added   int64 // when it was added, Unix milliseconds
-	granted int64 // newest slot known to have been granted, here or elsewhere, or skipped beside one that was held
+	spec          jobSpec
+	addedAt       int64 // when the job was added, in Unix milliseconds
+	newestGranted int64 // newest slot known to be granted to any instance or skipped for overlap, or noSlot
 }
 
-// spec is a [Job], checked, with all defaults filled in.
-type spec struct {
+// jobSpec is a validated [Job] with all defaults filled in.
+type jobSpec struct {
 	Name     string
 	Schedule Schedule
 	Handler  Handler
-	*terms
+	*jobPolicy
 }
 
-// terms are what most jobs have in common, and is kept once for them.
-type terms struct {
+// jobPolicy holds the settings of a job. Jobs with equal settings share one value to save memory.
+type jobPolicy struct {
 	Timing        Timing
 	Timeout       time.Duration
 	OnUnconfirmed OnUnconfirmed
 	maxEarly      time.Duration
 }
 
-// termsOf returns those of a job whose slots are at least gap apart.
-func (m *machine) termsOf(j Job, gap time.Duration) *terms {
-	if len(m.terms) > m.jobs.len() { // those of jobs that were removed
-		clear(m.terms)
+// internPolicy returns the shared policy for a job whose slots are at least gap apart.
+func (m *machine) internPolicy(j Job, gap time.Duration) *jobPolicy {
+	if len(m.policies) > m.jobs.len() { // drop the policies of removed jobs
+		clear(m.policies)
 	}
-	t := terms{j.Timing, j.Timeout, j.OnUnconfirmed, maxEarly(gap)}
-	shared := m.terms[t]
+	t := jobPolicy{j.Timing, j.Timeout, j.OnUnconfirmed, maxEarly(gap)}
+	shared := m.policies[t]
 	if shared == nil {
 		shared = &t
-		m.terms[t] = shared
+		m.policies[t] = shared
 	}
 	return shared
 }
 
-// past is what a job has once something happened to it.
-type past struct {
-	removed bool
-	broken  bool    // its schedule panicked: no more slots are planned
-	silent  bool    // the store did not answer its last claim
-	ahead   bool    // it is fresh only because the store's clock had not reached the slot
-	missed  int64   // newest slot skipped because the store could not be asked
-	judged  int64   // the slot for which its history is asked
-	asked   instant // when that was
-	buried  bool    // under runs from when the clocks were ahead: it is read whole
-	warned  string  // the fingerprint of another schedule that was told
-	skipped Event   // the last [Skipped], or nil
-	paused  *pause  // the one that the store told of, or nil
+// jobExtra holds the rarely used state of a job.
+type jobExtra struct {
+	removed             bool
+	disabled            bool       // the schedule panicked, so no more slots are scheduled
+	lastClaimFailed     bool       // the job's last claim returned an error
+	storeBehindSlot     bool       // needsCatchUp is set only because the store's clock had not reached the slot
+	outageSlot          int64      // newest slot that was skipped because the store was unreachable, or noSlot
+	historySlot         int64      // the missed slot for which the history is being read
+	historySent         instant    // when the history request was sent
+	needsFullHistory    bool       // slots in the future, from a clock that was ahead, fill the newest history entries
+	reportedFingerprint string     // the fingerprint last reported in a ScheduleMismatch event
+	skipped             Event      // the last [Skipped], or nil
+	paused              *pauseInfo // the pause that the store last reported, or nil
 }
 
-// remember returns the job's past, to be written to.
-func (j *job) remember() *past {
-	if j.past == nil {
-		j.past = &past{missed: noSlot}
+// ensureExtra returns j.extra, allocating it if necessary.
+func (j *job) ensureExtra() *jobExtra {
+	if j.extra == nil {
+		j.extra = &jobExtra{outageSlot: noSlot}
 	}
-	return j.past
+	return j.extra
 }
 
-func (j *job) removed() bool { return j.past != nil && j.past.removed }
-func (j *job) broken() bool  { return j.past != nil && j.past.broken }
-func (j *job) silent() bool  { return j.past != nil && j.past.silent }
-func (j *job) ahead() bool   { return j.past != nil && j.past.ahead }
+func (j *job) removed() bool         { return j.extra != nil && j.extra.removed }
+func (j *job) disabled() bool        { return j.extra != nil && j.extra.disabled }
+func (j *job) lastClaimFailed() bool { return j.extra != nil && j.extra.lastClaimFailed }
+func (j *job) storeBehindSlot() bool { return j.extra != nil && j.extra.storeBehindSlot }
 
-func (j *job) missed() int64 {
-	if j.past == nil {
+func (j *job) outageSlot() int64 {
+	if j.extra == nil {
 		return noSlot
 	}
-	return j.past.missed
+	return j.extra.outageSlot
 }
 
-// fingerprint and text are those of the schedule, which is asked each time: they are needed
-// once a slot, and would take as much memory as the rest.
+// fingerprint returns the schedule's fingerprint, or "" if the schedule panics. Like scheduleText
+// it is not cached, because it is needed only once per slot and would double the size of a job.
 func (j *job) fingerprint() (fp string) {
-	guarded(func() { fp = fingerprint(j.spec.Schedule) })
+	safeCall(func() { fp = fingerprint(j.spec.Schedule) })
 	return fp
 }
 
-func (j *job) text() (text string) {
-	guarded(func() { text = scheduleText(j.spec.Schedule) })
+func (j *job) scheduleText() (text string) {
+	safeCall(func() { text = scheduleText(j.spec.Schedule) })
 	return text
 }
 
-func (j *job) place() *int32 { return &j.at }
+func (j *job) place() *int32 { return &j.handle }
 
 const noSlot = store.MinSlot - 1
 
-// lastSlot is the last one that is planned, a day before the wall clock's
-// nanoseconds overflow in the year 2262.
+// lastSlot is the latest slot that can be scheduled: one day before Unix nanoseconds overflow in
+// the year 2262.
 const lastSlot = (math.MaxInt64 - int64(24*time.Hour)) / int64(time.Millisecond)
 
-// newJob returns one that is not added yet. Its name never changes, and is all that others
-// than the machine may read.
-func newJob(name string) *job { return &job{spec: spec{Name: name}, at: -1, granted: noSlot} }
+// newJob returns a job that is not yet added to a machine. Its name is immutable and is the only
+// field that may be read outside the machine.
+func newJob(name string) *job {
+	return &job{spec: jobSpec{Name: name}, handle: -1, newestGranted: noSlot}
+}
 
-// add plans a new job, as spec says.
+// add initializes j from spec and schedules its first slot.
 func (m *machine) add(now instant, j *job, spec Job) {
-	m.observe(now)
+	m.observeClocks(now)
 	if m.stopping {
 		return
 	}
 	var gap time.Duration
-	panicked := guarded(func() { gap = spec.Schedule.MinGap() })
-	j.spec.Schedule, j.spec.Handler, j.spec.terms = spec.Schedule, spec.Handler, m.termsOf(spec, gap)
-	j.added, j.fresh = now.ms(), spec.Timing.CatchUp > 0
+	panicked := safeCall(func() { gap = spec.Schedule.MinGap() })
+	j.spec.Schedule, j.spec.Handler, j.spec.jobPolicy = spec.Schedule, spec.Handler, m.internPolicy(spec, gap)
+	j.addedAt, j.needsCatchUp = now.ms(), spec.Timing.CatchUp > 0
 	m.jobs.put(j)
 	if panicked != "" {
-		m.setAside(j, panicked)
+		m.disableJob(j, panicked)
 	}
 	m.recall.addJob(&j.spec.Timing)
-	m.plan(j, m.next(j, now.ms()))
-	if m.leases() {
+	m.scheduleSlot(j, m.nextSlot(j, now.ms()))
+	if m.hasLeases() {
 		m.recall.sweepNow(now)
 	}
 }
 
-// remove forgets a job. Its running handlers go on and are finished as usual.
+// remove removes a job. Its running handlers continue and are finished normally.
 func (m *machine) remove(now instant, name string) {
-	m.observe(now)
+	m.observeClocks(now)
 	j := m.jobs.remove(name)
 	if j == nil {
 		return
 	}
-	j.remember().removed = true
+	j.ensureExtra().removed = true
 	m.recall.removeJob(&j.spec.Timing)
-	m.letGo(now, j, SkipRemoved)
+	m.unschedule(now, j, SkipRemoved)
 }
 
-// letGo plans a job no more, names the slots that were due, and ends what only waits. Calls
-// in flight and granted runs go on.
-func (m *machine) letGo(now instant, j *job, reason SkipReason) {
+// unschedule cancels the job's timer, reports its due slots as skipped, and ends its standbys and
+// waiting claims. Claims in flight and granted runs continue.
+func (m *machine) unschedule(now instant, j *job, reason SkipReason) {
 	m.slots.remove(j)
 	m.skipDue(now, j, reason)
-	for i := len(j.parts()) - 1; i >= 0; i-- {
-		switch p := j.parts()[i].(type) {
+	for i := len(j.runStates()) - 1; i >= 0; i-- {
+		switch p := j.runStates()[i].(type) {
 		case *standby:
-			m.end(p)
+			m.endRun(p)
 		case *claim:
-			if p.state != inFlight {
-				m.skip(p, unlessUnknown(p, reason), 0)
-				m.end(p)
+			if p.state != claimInFlight {
+				m.skipClaim(p, skipReasonOrUnknown(p, reason), 0)
+				m.endRun(p)
 			}
 		}
 	}
 }
 
-// skipDue names the slots that are due and not asked for yet: they are in their jitter.
+// skipDue emits Skipped for the slots that are due but still waiting out their jitter.
 func (m *machine) skipDue(now instant, j *job, reason SkipReason) {
 	slot, last, ms := j.slot, j.slot, now.ms()
-	if slot == noSlot || slot > ms || j.find(slot) != nil {
+	if slot == noSlot || slot > ms || j.stateOf(slot) != nil {
 		return
 	}
-	if following := m.next(j, slot); following != noSlot && following <= ms {
-		last = max(m.prev(j, ms), following)
+	if following := m.nextSlot(j, slot); following != noSlot && following <= ms {
+		last = max(m.prevSlot(j, ms), following)
 	}
-	m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: last, Reason: reason})
+	m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: last, Reason: reason})
 }
 
-// plan sets the job's timer for a slot, or for none.
-func (m *machine) plan(j *job, slot int64) {
+// scheduleSlot sets the job's timer to slot plus jitter, or clears the timer if slot is noSlot.
+func (m *machine) scheduleSlot(j *job, slot int64) {
 	if j.slot = slot; slot == noSlot {
 		m.slots.remove(j)
 		return
 	}
-	following := m.next(j, slot)
-	if j.broken() {
+	following := m.nextSlot(j, slot)
+	if j.disabled() {
 		j.slot = noSlot
 		return
 	}
 	delay := m.jitter(j, j.slot)
 	if following != noSlot {
-		// Where a clock change makes a gap smaller than the nominal one, the
-		// jitter windows of two slots must still not meet.
-		delay = min(delay, (wallMs(following)-wallMs(j.slot)-1)/2)
+		// A daylight saving change can make a gap smaller than MinGap. The jitter windows of two
+		// slots must not overlap even then.
+		delay = min(delay, (msToWall(following)-msToWall(j.slot)-1)/2)
 	}
-	due := wallMs(j.slot) + delay
-	if due < wallMs(j.slot) {
+	due := msToWall(j.slot) + delay
+	if due < msToWall(j.slot) {
 		due = math.MaxInt64
 	}
 	m.slots.set(j, due)
 }
 
-// next returns the schedule's first slot after the given one. A schedule is
-// foreign code: one that does not move forward has no further slot, nor has one
-// that panics.
-func (m *machine) next(j *job, after int64) int64 {
+// nextSlot returns the job's first slot after the given time, or noSlot. A schedule that does not
+// advance, or that panics, has no further slots.
+func (m *machine) nextSlot(j *job, after int64) int64 {
 	t := time.UnixMilli(after)
-	for range 2 { // the first may be the given slot again, before its fraction was cut
-		if t = m.ask(j, Schedule.Next, t); t.IsZero() {
+	for range 2 { // the first result may truncate to the given millisecond again
+		if t = m.callSchedule(j, Schedule.Next, t); t.IsZero() {
 			return noSlot
 		}
 		if n := t.UnixMilli(); n > after {
@@ -221,10 +222,10 @@ func (m *machine) next(j *job, after int64) int64 {
 	return noSlot
 }
 
-// prev returns the schedule's newest slot at or before the given time, also one
-// that only its fraction puts after it.
-func (m *machine) prev(j *job, at int64) int64 {
-	t := m.ask(j, Schedule.Prev, time.UnixMilli(at+1).Add(-1))
+// prevSlot returns the job's newest slot at or before the given time, or noSlot. Slots are compared
+// after truncation to milliseconds.
+func (m *machine) prevSlot(j *job, at int64) int64 {
+	t := m.callSchedule(j, Schedule.Prev, time.UnixMilli(at+1).Add(-1))
 	if t.IsZero() {
 		return noSlot
 	}
@@ -234,109 +235,112 @@ func (m *machine) prev(j *job, at int64) int64 {
 	return noSlot
 }
 
-// ask asks a job's schedule, which may panic. The zero time is no slot.
-func (m *machine) ask(j *job, method func(Schedule, time.Time) time.Time, t time.Time) (slot time.Time) {
-	if j.broken() {
+// callSchedule calls a method of the job's schedule. If the method panics, it disables the job and
+// returns the zero time, which means no slot.
+func (m *machine) callSchedule(j *job, method func(Schedule, time.Time) time.Time, t time.Time) (slot time.Time) {
+	if j.disabled() {
 		return time.Time{}
 	}
 	defer func() {
 		if v := recover(); v != nil {
 			slot = time.Time{}
-			m.setAside(j, textOf(v))
+			m.disableJob(j, panicText(v))
 		}
 	}()
 	return method(j.spec.Schedule, t)
 }
 
-// setAside plans a job no more. What it has under way goes on, and so do the other
-// jobs: one bad schedule must not take them down.
-func (m *machine) setAside(j *job, panicked string) {
-	j.remember().broken, j.fresh, j.slot = true, false, noSlot
+// disableJob stops scheduling a job whose schedule panicked. The job's current runs and all other
+// jobs continue.
+func (m *machine) disableJob(j *job, panicked string) {
+	j.ensureExtra().disabled, j.needsCatchUp, j.slot = true, false, noSlot
 	m.slots.remove(j)
-	m.tell(ScheduleBroken{Job: j.spec.Name, Panic: panicked})
+	m.emitEvent(ScheduleBroken{Job: j.spec.Name, Panic: panicked})
 }
 
-// slotDue: a slot's jitter is over. Only the newest slot that is due is claimed:
-// a stale run after a newer one helps nobody.
+// slotDue starts a claim when a slot's jitter has elapsed. If several slots are due, it claims only
+// the newest and reports the others as skipped.
 func (m *machine) slotDue(now instant, j *job) {
 	slot, ms := j.slot, now.ms()
-	following := m.next(j, slot)
+	following := m.nextSlot(j, slot)
 	if following != noSlot && ms >= following {
-		newest := max(m.prev(j, ms), following)
+		newest := max(m.prevSlot(j, ms), following)
 		reason := SkipSuperseded
-		if late(ms, slot) > j.spec.Timing.MaxLate {
+		if elapsed(ms, slot) > j.spec.Timing.MaxLate {
 			reason = SkipLate
 		}
-		m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: max(m.prev(j, newest-1), slot), Reason: reason, By: late(ms, slot)})
-		slot, following = newest, m.next(j, newest)
+		m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: max(m.prevSlot(j, newest-1), slot), Reason: reason, By: elapsed(ms, slot)})
+		slot, following = newest, m.nextSlot(j, newest)
 	}
-	m.giveUpBefore(now, j, slot)
-	m.plan(j, following)
-	if by := late(ms, slot); by > j.spec.Timing.MaxLate {
-		m.tell(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipLate, By: by})
+	m.abandonOlderClaims(now, j, slot)
+	m.scheduleSlot(j, following)
+	if by := elapsed(ms, slot); by > j.spec.Timing.MaxLate {
+		m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipLate, By: by})
 		return
 	}
-	if j.find(slot) != nil {
-		return // already watched, or asked for by catch-up
+	if j.stateOf(slot) != nil {
+		return // already watched, or claimed by catch-up
 	}
 	until := slot + j.spec.Timing.MaxLate.Milliseconds()
 	if j.slot != noSlot {
 		until = min(until, j.slot)
 	}
-	m.askFor(now, j, slot, store.ReasonScheduled, until)
+	m.startClaim(now, j, slot, store.ReasonScheduled, until)
 }
 
-// find returns what this instance has to do with a slot of the job, or nil.
-func (j *job) find(slot int64) part {
-	for _, p := range j.parts() {
-		if p.of().slot == slot {
+// stateOf returns the state of the job's run for slot, or nil.
+func (j *job) stateOf(slot int64) runState {
+	for _, p := range j.runStates() {
+		if p.base().slot == slot {
 			return p
 		}
 	}
 	return nil
 }
 
-// noteGranted takes a slot that the store says was granted, if it can be one.
-func (j *job) noteGranted(slot int64) {
+// recordGranted records that the store has granted slot. It ignores values outside the valid range.
+func (j *job) recordGranted(slot int64) {
 	if isSlot(slot) {
-		j.granted = max(j.granted, slot)
+		j.newestGranted = max(j.newestGranted, slot)
 	}
 }
 
-// isSlot reports whether a slot that a store names is one of the protocol.
+// isSlot reports whether slot is in the range that the store protocol allows.
 func isSlot(slot int64) bool { return slot >= store.MinSlot && slot <= store.MaxSlot }
 
-// late is the time from a slot to now. It stops at the longest duration, 292 years;
-// what a store names, or never, is further away than that.
-func late(nowMs, slot int64) time.Duration {
-	const most = math.MaxInt64 / int64(time.Millisecond)
+// elapsed returns the time from slot to nowMs, both in Unix milliseconds. The result saturates at
+// about 292 years, because never and values from the store can be further apart than a Duration can
+// hold.
+func elapsed(nowMs, slot int64) time.Duration {
+	const limit = math.MaxInt64 / int64(time.Millisecond)
 	const far = math.MaxInt64 / 2 // so that the difference does not overflow
 	by := max(-far, min(nowMs, far)) - max(-far, min(slot, far))
-	return time.Duration(max(-most, min(by, most))) * time.Millisecond
+	return time.Duration(max(-limit, min(by, limit))) * time.Millisecond
 }
 
-// jitterSteps are the steps in which a jitter is drawn, by their edges in parts of it. The jobs
-// of a slot that draw the same step are claimed at the same moment, in one batch: drawn freely,
-// a thousand claims would be a thousand calls. Who is first in a step wins all that nobody
-// claimed before, so the early steps, where most is won, are narrow.
+// jitterSteps are the boundaries of the steps into which the jitter is divided, in units of
+// Jitter/jitterParts. Jobs that draw the same step for a slot are claimed together in one batch;
+// with independent delays, a thousand claims would be a thousand calls. The first instance in a
+// step wins all of its jobs that are still unclaimed, so the early steps, which decide the most
+// runs, are narrow.
 var jitterSteps = [...]int64{0, 1, 3, 6, 10, jitterParts}
 
 const jitterParts = 15
 
-// jitter draws how long this instance waits, in [0, the job's jitter), before it claims a
-// slot. Where within a step it claims is the same for all jobs of the slot, and another in
-// each step, on each instance and at each slot: for one job the delay is as random as one that
-// is drawn freely, and the batches of two instances seldom meet.
+// jitter draws the delay before this instance claims a slot, in nanoseconds in [0, Jitter). The
+// offset within a step is the same for all jobs of the slot, but differs by step, instance and
+// slot. The delay of a single job is therefore still uniformly distributed, and the batches of two
+// instances rarely collide.
 func (m *machine) jitter(j *job, slot int64) int64 {
-	part := int64(j.spec.Timing.Jitter) / jitterParts
-	if part == 0 {
+	unit := int64(j.spec.Timing.Jitter) / jitterParts
+	if unit == 0 {
 		return 0
 	}
-	step, drawn := 0, m.within(jitterParts)
+	step, drawn := 0, m.randN(jitterParts)
 	for jitterSteps[step+1] <= drawn {
 		step++
 	}
-	from, to := jitterSteps[step]*part, jitterSteps[step+1]*part
+	from, to := jitterSteps[step]*unit, jitterSteps[step+1]*unit
 	return from + int64(mix(mix(m.seed^uint64(slot))+uint64(step))%uint64(to-from))
 }
 

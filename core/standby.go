@@ -6,27 +6,35 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// standby is a run that another instance has: this one is its backup.
+// standby is the state of a run that this instance watches in order to take it over if its lease
+// expires. It has two modes:
+//
+//   - If unknownClaim is nil, the run is known to exist. At takeoverAt the standby
+//     becomes a takeover claim; each recall that shows a renewed lease postpones that.
+//   - Otherwise it is not known whether the run exists, and the standby has no timer.
+//     Once the store names a holder, the claim is resent if the holder is this instance,
+//     and the standby changes to the first mode if not.
+//
+// A standby ends when a recall no longer lists its run. Every standby is in recallState.watched.
 type standby struct {
-	run
-	number int     // the attempt that is watched; 0: not known
-	holder string  // who has it
-	over   int64   // monotonic: when its lease is over as far as we know
-	end    int64   // monotonic: when it may be claimed
-	since  instant // when it began to be watched
-	asked  int64   // monotonic: when the last recall that told of it was sent; 0: none did
+	runBase
+	number      int     // number of the watched attempt; 0 if unknown
+	holder      string  // holder of that attempt
+	leaseExpiry int64   // monotonic time at which the lease expires, as far as is known
+	takeoverAt  int64   // monotonic time of the takeover claim
+	since       instant // when watching started
+	lastPolled  int64   // monotonic send time of the last recall that covered the run; 0 if none
 
-	leaseEnd int64 // on the store's clock, as the last recall said; 0: not known
-	rests    int64 // monotonic: until then it is not asked for: the job is paused
+	storeLeaseEnd int64 // lease expiry on the store's clock, from the last recall; 0 if unknown
+	pausedUntil   int64 // monotonic time before which no takeover is sent, because the job is paused
 
-	// wish is a claim of our own that was given up and may have been granted: nobody said
-	// yet that there is such a run. The store will, and if it is ours, the wish is asked for
-	// again. Until then there is nothing to ask: it would be a first attempt in the dress of
-	// a takeover.
-	wish *claim
+	// unknownClaim is an abandoned claim of this instance that may have been granted. No takeover
+	// is sent while it is set, because if the run does not exist, the takeover would start a first
+	// attempt that bypasses MaxLate.
+	unknownClaim *claim
 }
 
-func (b *standby) count(m *machine, by int) {
+func (b *standby) adjustCounters(m *machine, by int) {
 	if by > 0 {
 		m.recall.watched[b] = struct{}{}
 	} else {
@@ -34,124 +42,132 @@ func (b *standby) count(m *machine, by int) {
 	}
 }
 
-// standBy ends a claim whose run another instance has.
+// standBy turns a claim into a standby because another instance holds the run.
 func (m *machine) standBy(now instant, c *claim, number int, holder string, left time.Duration) {
-	m.replyAll(c, nil) // it has its run
-	if m.stopping || c.job.removed() || !m.leases() {
-		m.end(c)
+	m.replyAll(c, nil) // the requested run exists
+	if m.stopping || c.job.removed() || !m.hasLeases() {
+		m.endRun(c)
 		return
 	}
-	b := &standby{run: newRun(c.job, c.slot), holder: c.holder, since: now, rests: c.rests}
-	m.become(c, b)
-	m.watchSoon(now, b)
-	m.learn(now, b, number, holder, left)
+	b := &standby{runBase: newRunBase(c.job, c.slot), holder: c.holder, since: now, pausedUntil: c.pausedUntil}
+	m.transition(c, b)
+	m.scheduleRecall(now, b)
+	m.updateStandby(now, b, number, holder, left)
 }
 
-// keep ends a claim that was given up and may have been granted.
-func (m *machine) keep(now instant, c *claim) {
-	m.replyAll(c, errUnsettled)
-	b := &standby{run: newRun(c.job, c.slot), since: now, wish: c}
-	m.become(c, b)
-	m.watchSoon(now, b)
+// watchUnknownClaim turns an abandoned claim that may have been granted into a standby.
+func (m *machine) watchUnknownClaim(now instant, c *claim) {
+	m.replyAll(c, errOutcomeUnknown)
+	b := &standby{runBase: newRunBase(c.job, c.slot), since: now, unknownClaim: c}
+	m.transition(c, b)
+	m.scheduleRecall(now, b)
 }
 
-// watch watches a slot of a job, unless this instance has something else to do with it: nil.
-func (m *machine) watch(now instant, j *job, slot int64, number int, holder string, left time.Duration) *standby {
-	if m.stopping || j.removed() || !m.leases() || !isSlot(slot) {
+// watchRun creates or updates the standby for a slot of the job. It returns nil if the run cannot
+// be watched, for example because this instance is claiming or executing it.
+func (m *machine) watchRun(now instant, j *job, slot int64, number int, holder string, left time.Duration) *standby {
+	if m.stopping || j.removed() || !m.hasLeases() || !isSlot(slot) {
 		return nil
 	}
-	p := j.find(slot)
-	b, watches := p.(*standby)
+	p := j.stateOf(slot)
+	b, isStandby := p.(*standby)
 	switch {
-	case watches:
-	case p != nil || len(j.parts()) >= mostRuns:
+	case isStandby:
+	case p != nil || len(j.runStates()) >= maxWatchedRuns:
 		return nil
 	default:
-		b = &standby{run: newRun(j, slot), since: now}
-		m.begin(b)
-		m.watchSoon(now, b)
+		b = &standby{runBase: newRunBase(j, slot), since: now}
+		m.beginRun(b)
+		m.scheduleRecall(now, b)
 	}
-	m.learn(now, b, max(number, b.number), holder, left)
+	m.updateStandby(now, b, max(number, b.number), holder, left)
 	return b
 }
 
-// mostRuns of a job are watched at once: a store could list millions. The others
-// are listed again when these are over.
-const mostRuns = 1000
+// maxWatchedRuns bounds the runs watched per job, because a store could list millions. A later
+// recall picks up the remaining runs when these have ended.
+const maxWatchedRuns = 1000
 
-// watchSoon: what was known of a run a moment ago is enough for a heartbeat of its job.
-func (m *machine) watchSoon(now instant, b *standby) {
+// scheduleRecall makes sure that a recall is sent within one heartbeat of b's job. It need not be
+// sooner, because the information about the run is current.
+func (m *machine) scheduleRecall(now instant, b *standby) {
 	due := now.mono + int64(b.job.spec.Timing.Heartbeat)
 	if len(m.recall.watched) > 1 {
-		due = min(due, m.recall.beatAt)
+		due = min(due, m.recall.pollAt)
 	}
-	m.recall.beatAt = due
+	m.recall.pollAt = due
 }
 
-// learn takes what the store says of a watched run.
-func (m *machine) learn(now instant, b *standby, number int, holder string, left time.Duration) {
-	if b.wish != nil && m.isUs(holder) {
-		m.askAgain(now, b)
+// updateStandby records what the store reported about a watched run, and schedules the takeover.
+func (m *machine) updateStandby(now instant, b *standby, number int, holder string, left time.Duration) {
+	if b.unknownClaim != nil && m.isOwnHolder(holder) {
+		m.resendClaim(now, b)
 		return
 	}
-	left = min(max(left, 0), store.MaxLease) // a store may say anything
-	if holder != "" && !m.isUs(holder) && holder != b.holder {
-		m.tell(Standby{Job: b.job.spec.Name, Slot: b.slot, Holder: holder, Left: left})
+	left = min(max(left, 0), store.MaxLease) // do not trust the store's value
+	if holder != "" && !m.isOwnHolder(holder) && holder != b.holder {
+		m.emitEvent(Standby{Job: b.job.spec.Name, Slot: b.slot, Holder: holder, Left: left})
 	}
-	// Each look draws no delay of its own, or frequent ones would put a takeover off.
-	if over := now.mono + int64(left); left > 0 || number != b.number || over < b.over || b.over == 0 {
-		b.over, b.end = over, max(over, b.rests)+m.within(int64(takeoverJitter(b.job)))
+	// If the lease had already expired, keep the jitter that was drawn. Redrawing it on every poll
+	// would keep postponing the takeover.
+	if expiry := now.mono + int64(left); left > 0 || number != b.number || expiry < b.leaseExpiry || b.leaseExpiry == 0 {
+		b.leaseExpiry, b.takeoverAt = expiry, max(expiry, b.pausedUntil)+m.randN(int64(takeoverJitter(b.job)))
 	}
-	b.holder, b.number, b.wish = holder, number, nil
-	m.timed.set(b, b.end)
+	b.holder, b.number, b.unknownClaim = holder, number, nil
+	m.runTimers.set(b, b.takeoverAt)
 }
 
-// takeoverJitter spreads the backups of a run at its lease's end, so that not
-// all of them ask at once.
+// takeoverJitter returns the window over which the standbys of a run spread their claims after its
+// lease expires.
 func takeoverJitter(j *job) time.Duration {
 	return min(j.spec.Timing.Lease/20, j.spec.Timing.Heartbeat/2, 500*time.Millisecond)
 }
 
-func guessed(p part) bool {
-	b, watches := p.(*standby)
-	return watches && b.wish != nil
+// hasUnknownClaim reports whether p is a standby for a claim of this instance that may have been
+// granted.
+func hasUnknownClaim(p runState) bool {
+	b, isStandby := p.(*standby)
+	return isStandby && b.unknownClaim != nil
 }
 
-// mayBeGranted: a store that stands still has calls waiting, and may answer reads before
-// it takes a claim that we gave up. A slot that is to be caught up is asked for anew.
-func (m *machine) mayBeGranted(now instant, b *standby) bool {
+// mayStillBeGranted reports whether the store could still apply b's unknown claim. A stalled store
+// may serve reads before it processes the queued claim, so a recall that omits the run proves
+// nothing until the claim would be rejected as late. It returns false for a slot that catch-up is
+// about to claim again.
+func (m *machine) mayStillBeGranted(now instant, b *standby) bool {
 	j := b.job
-	return b.wish != nil && late(now.ms(), b.slot) <= j.spec.Timing.MaxLate+2*store.LateTolerance && !(j.fresh && b.slot == m.missedSlot(now, j))
+	return b.unknownClaim != nil && elapsed(now.ms(), b.slot) <= j.spec.Timing.MaxLate+2*store.LateTolerance && !(j.needsCatchUp && b.slot == m.missedSlot(now, j))
 }
 
-// askAgain asks for what was granted to us while we did not hear it, with the same claim id:
-// the same grant is the answer.
-func (m *machine) askAgain(now instant, b *standby) {
-	c := b.wish
-	again := &claim{run: newRun(c.job, c.slot), id: c.id, reason: c.reason, until: never, unknown: true, told: true, watched: true, hand: c.hand}
-	m.become(b, again)
-	m.sendClaim(now, again)
+// resendClaim resends b's unknown claim with the same claim id. If the claim was granted, the store
+// responds with the same grant.
+func (m *machine) resendClaim(now instant, b *standby) {
+	c := b.unknownClaim
+	resent := &claim{runBase: newRunBase(c.job, c.slot), id: c.id, reason: c.reason, deadline: never, maybeGranted: true, skipReported: true, fromStandby: true, manual: c.manual}
+	m.transition(b, resent)
+	m.sendClaim(now, resent)
 }
 
-// look asks for a watched run once its lease is over.
-func (b *standby) look(m *machine, now instant) {
-	if now.mono < b.end {
-		m.timed.set(b, b.end)
+// onTimer starts a takeover once the watched run's lease has expired.
+func (b *standby) onTimer(m *machine, now instant) {
+	if now.mono < b.takeoverAt {
+		m.runTimers.set(b, b.takeoverAt)
 		return
 	}
-	if m.full() || !m.mayTake(now, &b.run) || m.stillRuns(&b.run) {
-		m.watchLater(now, b)
+	if m.atCapacity() || !m.mayTakeOver(now, &b.runBase) || m.handlerStillRuns(&b.runBase) {
+		m.postponeTakeover(now, b)
 		return
 	}
 	c := m.newClaim(b.job, b.slot, store.ReasonTakeover, never)
-	c.after, c.holder, c.watched = b.number, b.holder, true
-	m.become(b, c)
+	c.after, c.holder, c.fromStandby = b.number, b.holder, true
+	m.transition(b, c)
 	m.sendClaim(now, c)
 }
 
-// stillRuns: a handler of the run ignores here that it was cancelled. Others may take the run
-// over; this instance would begin it beside itself.
-func (m *machine) stillRuns(r *run) bool {
+// handlerStillRuns reports whether a cancelled handler of the run is still running on this
+// instance. Other instances may take the run over, but this instance would be executing it twice
+// concurrently.
+func (m *machine) handlerStillRuns(r *runBase) bool {
 	for a := range m.handlers {
 		if a.slot == r.slot && a.job.spec.Name == r.job.spec.Name {
 			return true
@@ -160,56 +176,59 @@ func (m *machine) stillRuns(r *run) bool {
 	return false
 }
 
-// mayTake: a newer slot that is due and can still be claimed goes first, and one that may
-// have been missed, until the store has told; then the store decides.
-func (m *machine) mayTake(now instant, r *run) bool {
+// mayTakeOver reports whether r may be taken over now. A newer slot has priority while it is due,
+// is being claimed, or is being checked for catch-up. After that, the store decides whether r was
+// superseded.
+func (m *machine) mayTakeOver(now instant, r *runBase) bool {
 	j := r.job
-	if (j.judging || j.fresh && !j.ahead()) && m.missedSlot(now, j) > r.slot {
+	if (j.catchUpInFlight || j.needsCatchUp && !j.storeBehindSlot()) && m.missedSlot(now, j) > r.slot {
 		return false
 	}
-	if ms := now.ms(); j.slot != noSlot && j.slot <= ms && m.prev(j, ms) > r.slot {
-		return false // due, and in its jitter or not looked at yet
+	if ms := now.ms(); j.slot != noSlot && j.slot <= ms && m.prevSlot(j, ms) > r.slot {
+		return false // a newer slot is due and not claimed yet
 	}
-	for _, p := range j.parts() {
-		if c, asks := p.(*claim); asks && c.slot > r.slot && !c.early {
+	for _, p := range j.runStates() {
+		if c, isClaim := p.(*claim); isClaim && c.slot > r.slot && !c.early {
 			return false
 		}
 	}
 	return true
 }
 
-// giveWay lets a newer slot go before a takeover. One that may have been granted keeps its id
-// for later, but not its place among MaxRuns: the slot may need it.
-func (m *machine) giveWay(now instant, c *claim) {
-	if !c.unknown {
-		m.watchAgain(now, c)
+// deferTakeover postpones a takeover in favour of a newer slot. A claim that may have been granted
+// keeps its id for the retry, but releases its MaxRuns reservation, which the newer slot may need.
+func (m *machine) deferTakeover(now instant, c *claim) {
+	if !c.maybeGranted {
+		m.resumeWatching(now, c)
 		return
 	}
-	m.vacate(c)
-	c.state = resting
-	m.retryIn(now, c, lookAgain(c.job))
+	m.releaseCapacity(c)
+	c.state = claimBackoff
+	m.retryClaimAfter(now, c, takeoverRetryDelay(c.job))
 }
 
-// watchAgain goes back to watching after a claim that was not settled.
-func (m *machine) watchAgain(now instant, c *claim) {
+// resumeWatching turns an unresolved claim back into a standby.
+func (m *machine) resumeWatching(now instant, c *claim) {
 	if m.stopping || c.job.removed() {
-		m.end(c)
+		m.endRun(c)
 		return
 	}
-	if c.unknown && c.after == 0 {
-		m.keep(now, c)
+	if c.maybeGranted && c.after == 0 {
+		m.watchUnknownClaim(now, c)
 		return
 	}
-	b := &standby{run: newRun(c.job, c.slot), number: c.after, holder: c.holder, since: now}
-	m.become(c, b)
-	m.recall.beatAt = min(m.recall.beatAt, now.mono+int64(b.job.spec.Timing.Heartbeat))
-	m.watchLater(now, b)
+	b := &standby{runBase: newRunBase(c.job, c.slot), number: c.after, holder: c.holder, since: now}
+	m.transition(c, b)
+	m.recall.pollAt = min(m.recall.pollAt, now.mono+int64(b.job.spec.Timing.Heartbeat))
+	m.postponeTakeover(now, b)
 }
 
-func (m *machine) watchLater(now instant, b *standby) {
-	b.end = now.mono + int64(lookAgain(b.job))
-	m.timed.set(b, b.end)
+func (m *machine) postponeTakeover(now instant, b *standby) {
+	b.takeoverAt = now.mono + int64(takeoverRetryDelay(b.job))
+	m.runTimers.set(b, b.takeoverAt)
 }
 
-// lookAgain is after how long a takeover that has to wait is looked at again.
-func lookAgain(j *job) time.Duration { return max(j.spec.Timing.Heartbeat/4, 50*time.Millisecond) }
+// takeoverRetryDelay returns how long a postponed takeover waits before it is checked again.
+func takeoverRetryDelay(j *job) time.Duration {
+	return max(j.spec.Timing.Heartbeat/4, 50*time.Millisecond)
+}

@@ -2,22 +2,21 @@ package core
 
 import "slices"
 
-// stop begins the graceful stop: no new claims; grants that still arrive are
-// given back; running handlers are cancelled after the grace and then have the
-// stop timeout to return. Heartbeats go on until then. It is over when idle
-// says so.
+// stop starts a graceful shutdown. No new claims are sent, and grants that still arrive are
+// released. Running handlers are cancelled after Options.Grace and then have StopTimeout to return;
+// their leases are renewed until then. The shutdown is complete when shutdownComplete returns true.
 func (m *machine) stop(now instant) {
-	m.observe(now)
+	m.observeClocks(now)
 	if m.stopping {
 		return
 	}
 	m.stopping = true
 	for _, name := range m.jobNames() {
 		j := m.jobs.get(name)
-		m.letGo(now, j, SkipStopped)
-		for _, p := range slices.Backward(j.parts()) {
-			if a, granted := p.(*attempt); granted && a.phase == confirming && !a.beating {
-				m.giveBack(now, a, ErrStopped)
+		m.unschedule(now, j, SkipStopped)
+		for _, p := range slices.Backward(j.runStates()) {
+			if a, granted := p.(*attempt); granted && a.phase == phaseConfirming && !a.beatInFlight {
+				m.releaseGrant(now, a, ErrStopped)
 			}
 		}
 	}
@@ -27,33 +26,33 @@ func (m *machine) stop(now instant) {
 	}
 }
 
-// unlessUnknown: a claim that may have been granted must not be called anything else.
-func unlessUnknown(c *claim, reason SkipReason) SkipReason {
-	if c.unknown {
+// skipReasonOrUnknown returns SkipUnknown if c may have been granted, and reason otherwise.
+func skipReasonOrUnknown(c *claim, reason SkipReason) SkipReason {
+	if c.maybeGranted {
 		return SkipUnknown
 	}
 	return reason
 }
 
-// cancelAll cancels every running handler that was not cancelled yet.
+// cancelAll cancels every running handler that has not been cancelled yet.
 func (m *machine) cancelAll(now instant) {
 	m.graceEnd = 0
-	for _, a := range m.running() {
+	for _, a := range m.runningAttempts() {
 		if a.cause == nil {
-			m.cancel(now, a, ErrStopped)
-			a.look(m, now)
+			m.cancelHandler(now, a, ErrStopped)
+			a.onTimer(m, now)
 		}
 	}
 }
 
-// idle reports whether a stopping machine has nothing left to do. Handlers that
-// ignore their context are not waited for; stuckRuns names them.
-func (m *machine) idle() bool {
+// shutdownComplete reports whether the machine is stopping and has nothing left to do. It does not
+// wait for stuck handlers, which stuckRuns lists.
+func (m *machine) shutdownComplete() bool {
 	if !m.stopping {
 		return false
 	}
 	for a := range m.handlers {
-		if a.phase == running && !a.quiet {
+		if a.phase == phaseRunning && !a.renewalStopped {
 			return false
 		}
 	}
@@ -63,8 +62,8 @@ func (m *machine) idle() bool {
 // stuckRuns returns the runs whose handlers did not return in time.
 func (m *machine) stuckRuns() []Run {
 	var runs []Run
-	for _, a := range m.running() {
-		runs = append(runs, m.describe(a))
+	for _, a := range m.runningAttempts() {
+		runs = append(runs, m.publicRun(a))
 	}
 	return runs
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Disabled turns a duration off where zero means the default: [Timing.Jitter]
-// and [Timing.CatchUp].
+// Disabled turns off [Timing.Jitter] or [Timing.CatchUp], for which zero selects the default.
 const Disabled time.Duration = -1
 
 // The values of [Timing.Overlap].
@@ -20,43 +19,41 @@ const (
 	OverlapAllow = store.OverlapAllow
 )
 
-// Timing is how a job is timed and protected. The zero value of each field is
-// its default; [Options.Timing] changes the default for all jobs, [Job.Timing]
-// for one. The rules that the values must keep together are checked by
-// [CheckTiming] when a job is added.
+// Timing holds the timing and lease settings of a job. A zero field selects the default.
+// [Options.Timing] sets the defaults for all jobs, and [Job.Timing] overrides them for one job.
+// [CheckTiming] validates the combination when a job is added.
 type Timing struct {
-	// Jitter: each instance waits a random delay in [0, Jitter) after a slot
-	// before it claims, so that the winner is nearly random. Default 2 s, at
-	// most a quarter of the smallest gap between slots. [Disabled] for none.
+	// Jitter spreads the claims for a slot. Each instance waits a random delay in [0, Jitter)
+	// before it claims, so that the winner is nearly random. The default is 2 s, or a quarter of
+	// the smallest gap between slots if that is less. Use [Disabled] for no jitter.
 	Jitter time.Duration
-	// MaxLate is how long after its slot a run may still be claimed. Default
-	// 60 s.
+	// MaxLate is how long after its slot a run may still be claimed. The default is 60 s.
 	MaxLate time.Duration
-	// Lease is how long a run is protected without renewal: a dead runner is
-	// replaced about so long after its last heartbeat, and a healthy one
-	// survives a pause of about Lease − Heartbeat. Default 30 s, also where slots come
-	// faster: a short lease asks more of the store. On a slow store
-	// keep Lease − 2 × Heartbeat above the longest time that a call to it takes. Lease
-	// backends only.
+	// Lease is how long a run is protected without renewal. A run whose instance died is taken over
+	// about this long after its last heartbeat, and a healthy instance survives a stall of about
+	// Lease − Heartbeat. The default is 30 s, even for more frequent slots, because a short lease
+	// puts more load on the store. On a slow store, keep Lease − 2 × Heartbeat above the duration
+	// of the slowest call. Lease backends only.
 	Lease time.Duration
-	// Heartbeat is the time between renewals. Default 5 s, or a sixth of Lease
-	// if that is less. Lease backends only.
+	// Heartbeat is the time between lease renewals. The default is 5 s, or a sixth of Lease if that
+	// is less. Lease backends only.
 	Heartbeat time.Duration
-	// CatchUp: at start, and after the store was unreachable, the newest slot
-	// that nobody ran is run if it is younger than this. Default 5 min.
-	// [Disabled] for none. Lease backends only.
+	// CatchUp is the maximum age of a missed slot that is still run. At startup and after a store
+	// outage, the newest missed slot is run if it is younger than this. The default is 5 min. Use
+	// [Disabled] for no catch-up. Lease backends only.
 	CatchUp time.Duration
-	// Overlap says whether a run may start while another run of the job is held.
-	// Default [OverlapSkip]. Lease backends only.
+	// Overlap selects whether a run may start while another run of the job is held. The default is
+	// [OverlapSkip]. Lease backends only.
 	Overlap store.Overlap
-	// MaxAttempts bounds how often a crashed run is started, 1 to 100. Default
-	// 3. With 1 a handler is begun once at most: a stop interrupts it for good.
+	// MaxAttempts limits how many times a run that keeps crashing is started, from 1 to 100. The
+	// default is 3. With 1, a handler starts at most once, and a run interrupted by a shutdown is
+	// not resumed.
 	MaxAttempts int
-	// HistorySize is how many runs of the job the store keeps, 1 to 10 000.
-	// Default 100.
+	// HistorySize is how many runs of the job the store keeps, from 1 to 10 000. The default is
+	// 100.
 	HistorySize int
-	// StopTimeout bounds how long a handler whose context was cancelled is
-	// waited for, and how long an unanswered finish is repeated. Default 30 s.
+	// StopTimeout limits how long the scheduler waits for a handler after cancelling its context,
+	// and how long it retries a failed finish. The default is 30 s.
 	StopTimeout time.Duration
 }
 
@@ -71,33 +68,31 @@ const (
 	defaultStopTimeout = 30 * time.Second
 
 	minInterval     = time.Second
-	leastLease      = 6 * time.Millisecond // a sixth of it, the default heartbeat, is a millisecond
-	maxEarlyCap     = 10 * time.Second     // a first claim so far before its slot, on the store's clock, is refused
-	clockTolerances = 20 * time.Second     // 10 s each way: without it two instances 5 s apart both win on a window of 63 s
+	minLease        = 6 * time.Millisecond // makes the default heartbeat, a sixth of the lease, at least 1 ms
+	maxEarlyCap     = 10 * time.Second     // the store rejects a first claim that arrives more than this before its slot
+	clockTolerances = 20 * time.Second     // 10 s each way; without it, two instances 5 s apart could both win with a 63 s memory window
 )
 
-// RuleError says which timing rule a job breaks, with which values, and what to
-// change.
+// RuleError describes a timing rule that a job breaks, the offending values, and the remedy.
 type RuleError struct {
 	Rule   string // the rule, e.g. "jitter < half the smallest gap between slots"
 	Found  string // the values that break it
 	Remedy string // what to change
 }
 
-// Error gives all three.
+// Error returns the rule, the values and the remedy.
 func (e *RuleError) Error() string {
 	return fmt.Sprintf("%s: %s; %s", e.Rule, e.Found, e.Remedy)
 }
 
-// CheckTiming fills in the defaults of t for a job whose slots are at least gap
-// apart, and checks all timing rules against the store that d describes. The
-// error joins a [RuleError] for each rule broken. The warnings are no faults.
-// The result is complete: no field of it is a default any more, and a disabled
-// one is 0.
+// CheckTiming fills in the defaults of t for a job whose slots are at least gap apart, and
+// validates the result for the store that d describes. The error joins one [RuleError] for each
+// broken rule. Warnings do not make the timing invalid. In the returned Timing every default is
+// resolved, and [Disabled] is replaced by 0.
 func CheckTiming(t Timing, gap time.Duration, d store.Description) (full Timing, warnings []string, err error) {
-	full = t.or(Timing{}).resolved(gap, d.Kind)
+	full = t.withDefaults(Timing{}).resolved(gap, d.Kind)
 	var errs []error
-	broken := func(ok bool, rule, remedy, found string, args ...any) {
+	require := func(ok bool, rule, remedy, found string, args ...any) {
 		if !ok {
 			for i, a := range args {
 				if d, is := a.(time.Duration); is {
@@ -107,16 +102,16 @@ func CheckTiming(t Timing, gap time.Duration, d store.Description) (full Timing,
 			errs = append(errs, &RuleError{rule, fmt.Sprintf(found, args...), remedy})
 		}
 	}
-	full.checkBounds(gap, broken)
-	full.checkMemory(gap, d, broken)
+	full.checkBounds(gap, require)
+	full.checkMemory(gap, d, require)
 	if derived := t.Heartbeat == 0; derived {
-		// A rule about a heartbeat that nobody chose would send its reader astray.
-		broken(full.Lease >= leastLease, "lease >= 6 ms, where the heartbeat is a part of it", "lengthen the lease, or set the heartbeat", "lease is %v", full.Lease)
+		// The user did not set Heartbeat, so report the problem in terms of Lease.
+		require(full.Lease >= minLease, "lease >= 6 ms, where the heartbeat is a part of it", "lengthen the lease, or set the heartbeat", "lease is %v", full.Lease)
 	} else {
-		broken(full.Heartbeat >= time.Millisecond, "heartbeat >= 1 ms", "lengthen the heartbeat", "heartbeat is %v", full.Heartbeat)
+		require(full.Heartbeat >= time.Millisecond, "heartbeat >= 1 ms", "lengthen the heartbeat", "heartbeat is %v", full.Heartbeat)
 	}
 	if d.Kind == store.KindLease {
-		broken(full.Heartbeat < full.Lease/2 || full.Lease < leastLease, "heartbeat < half the lease", "lengthen the lease or shorten the heartbeat: a lease must be renewed at least twice before it can end",
+		require(full.Heartbeat < full.Lease/2 || full.Lease < minLease, "heartbeat < half the lease", "lengthen the lease or shorten the heartbeat: a lease must be renewed at least twice before it can end",
 			"heartbeat is %v, half the lease is %v", full.Heartbeat, full.Lease/2)
 		if t.Lease != 0 && gap < full.Lease+full.Lease/2 {
 			warnings = append(warnings, fmt.Sprintf("the smallest gap between slots (%v) is not clearly above the lease (%v): a crashed run is often superseded by the next slot before its lease ends; shorten the lease or lengthen the interval", store.FormatDuration(gap), store.FormatDuration(full.Lease)))
@@ -125,55 +120,55 @@ func CheckTiming(t Timing, gap time.Duration, d store.Description) (full Timing,
 	return full, warnings, errors.Join(errs...)
 }
 
-// checkDefaults checks what no job can make good: a schedule with gaps as large as the
-// jitter asks for, or of the second that lets max late be shortest, and a store that
-// remembers for ever.
+// checkDefaults reports the rules that t breaks for every job. It checks t against the most
+// favourable case: the smallest gap that suits the jitter, but at least one second, and a store
+// with an unlimited memory window.
 func (t Timing) checkDefaults(kind store.Kind) error {
 	gap := max(minInterval, 3*min(t.Jitter, store.MaxBound))
 	_, _, err := CheckTiming(t, gap, store.Description{Kind: kind, Memory: store.Memory{Forever: true}})
 	return err
 }
 
-func (t Timing) checkBounds(gap time.Duration, broken func(ok bool, rule, remedy, found string, args ...any)) {
-	broken(gap >= minInterval, "smallest gap between slots >= 1 s", "plan the slots further apart", "the smallest gap is %v", gap)
-	broken(t.Jitter >= 0 && t.Jitter < gap/2, "0 <= jitter < half the smallest gap between slots", "shorten the jitter: else the jitter windows of two slots could meet",
+func (t Timing) checkBounds(gap time.Duration, require func(ok bool, rule, remedy, found string, args ...any)) {
+	require(gap >= minInterval, "smallest gap between slots >= 1 s", "schedule the slots further apart", "the smallest gap is %v", gap)
+	require(t.Jitter >= 0 && t.Jitter < gap/2, "0 <= jitter < half the smallest gap between slots", "shorten the jitter, or the jitter windows of two slots could overlap",
 		"jitter is %v, half the smallest gap is %v", t.Jitter, gap/2)
-	broken(t.MaxLate > t.Jitter, "max late > jitter", "lengthen max late: an instance that waits its whole jitter must not count as late",
+	require(t.MaxLate > t.Jitter, "max late > jitter", "lengthen max late: an instance that waits its whole jitter must not count as late",
 		"max late is %v, jitter is %v", t.MaxLate, t.Jitter)
-	broken(t.MaxLate <= store.MaxBound, "max late <= 366 days", "shorten max late", "max late is %v", t.MaxLate)
-	broken(t.CatchUp >= 0 && t.CatchUp <= store.MaxBound, "0 <= catch-up <= 366 days", "use core.Disabled to turn catch-up off", "catch-up is %v", t.CatchUp)
-	broken(t.Lease >= time.Millisecond && t.Lease <= store.MaxLease, "1 ms <= lease <= 30 days", "choose about three times the longest pause of a healthy instance", "lease is %v", t.Lease)
-	broken(t.Overlap == OverlapSkip || t.Overlap == OverlapAllow, "overlap is skip or allow", "use core.OverlapSkip or core.OverlapAllow", "overlap is %v", t.Overlap)
-	broken(t.MaxAttempts >= 1 && t.MaxAttempts <= store.MaxAttemptsCap, "1 <= max attempts <= 100", "choose a number in this range", "max attempts is %d", t.MaxAttempts)
-	broken(t.HistorySize >= 1 && t.HistorySize <= store.MaxHistory, "1 <= history size <= 10000", "choose a number in this range", "history size is %d", t.HistorySize)
-	broken(t.StopTimeout > 0 && t.StopTimeout <= store.MaxBound, "0 < stop timeout <= 366 days", "choose how long a handler may need to return", "stop timeout is %v", t.StopTimeout)
+	require(t.MaxLate <= store.MaxBound, "max late <= 366 days", "shorten max late", "max late is %v", t.MaxLate)
+	require(t.CatchUp >= 0 && t.CatchUp <= store.MaxBound, "0 <= catch-up <= 366 days", "use core.Disabled to turn catch-up off", "catch-up is %v", t.CatchUp)
+	require(t.Lease >= time.Millisecond && t.Lease <= store.MaxLease, "1 ms <= lease <= 30 days", "choose about three times the longest stall of a healthy instance", "lease is %v", t.Lease)
+	require(t.Overlap == OverlapSkip || t.Overlap == OverlapAllow, "overlap is skip or allow", "use core.OverlapSkip or core.OverlapAllow", "overlap is %v", t.Overlap)
+	require(t.MaxAttempts >= 1 && t.MaxAttempts <= store.MaxAttemptsCap, "1 <= max attempts <= 100", "choose a number in this range", "max attempts is %d", t.MaxAttempts)
+	require(t.HistorySize >= 1 && t.HistorySize <= store.MaxHistory, "1 <= history size <= 10000", "choose a number in this range", "history size is %d", t.HistorySize)
+	require(t.StopTimeout > 0 && t.StopTimeout <= store.MaxBound, "0 < stop timeout <= 366 days", "choose how long a handler may need to return", "stop timeout is %v", t.StopTimeout)
 }
 
-// checkMemory: a slot that is forgotten while a late claim can still be accepted
-// runs twice.
-func (t Timing) checkMemory(gap time.Duration, d store.Description, broken func(ok bool, rule, remedy, found string, args ...any)) {
+// checkMemory checks that the store's memory window is long enough. A slot that is forgotten while
+// a late claim can still be accepted would run twice.
+func (t Timing) checkMemory(gap time.Duration, d store.Description, require func(ok bool, rule, remedy, found string, args ...any)) {
 	m := d.Memory
 	if m.Forever {
 		return
 	}
 	need := MemoryNeed(t)
-	broken(!m.IsZero(), "the store says how long it remembers a run", "report it to the plugin's author", "the plugin declares neither a window nor a count")
-	broken(m.Window == 0 || need < m.Window, "jitter + max late + 20 s < the store's memory", "shorten max late, or lengthen the store's memory by the plugin's options"+thatSay(d, func(v string) bool { return isDuration(v, m.Window) }),
+	require(!m.IsZero(), "the store says how long it remembers a run", "report it to the plugin's author", "the plugin declares neither a window nor a count")
+	require(m.Window == 0 || need < m.Window, "jitter + max late + 20 s < the store's memory", "shorten max late, or lengthen the store's memory by the plugin's options"+matchingSettings(d, func(v string) bool { return isDuration(v, m.Window) }),
 		"%v + %v + 20s = %v, the store remembers %v", t.Jitter, t.MaxLate, need, m.Window)
 	covered := time.Duration(m.Runs) * gap
 	if m.Runs > 0 && gap > store.MaxBound/time.Duration(m.Runs) {
-		covered = store.MaxBound // the product could overflow; this is far more than any need
+		covered = store.MaxBound // avoids overflow, and is far more than any job needs
 	}
-	broken(m.Runs == 0 || covered > need, "runs remembered × smallest gap > jitter + max late + 20 s", "shorten max late, plan the slots further apart, or raise the count by the plugin's options"+thatSay(d, func(v string) bool { return v == strconv.Itoa(m.Runs) }),
-		"%d runs × %v = %v, needed are more than %v", m.Runs, gap, covered, need)
+	require(m.Runs == 0 || covered > need, "runs remembered × smallest gap > jitter + max late + 20 s", "shorten max late, schedule the slots further apart, or raise the count by the plugin's options"+matchingSettings(d, func(v string) bool { return v == strconv.Itoa(m.Runs) }),
+		"%d runs × %v = %v, but more than %v is needed", m.Runs, gap, covered, need)
 }
 
-// thatSay names the settings whose shown value is that of the store's memory: those that
-// an operator must change.
-func thatSay(d store.Description, value func(string) bool) string {
+// matchingSettings returns, in parentheses, the names of the plugin settings whose value matches.
+// Callers use it to name the setting that controls the memory window.
+func matchingSettings(d store.Description, matches func(string) bool) string {
 	var names []string
 	for _, s := range d.Settings {
-		if value(s.Value) {
+		if matches(s.Value) {
 			names = append(names, s.Name)
 		}
 	}
@@ -183,44 +178,43 @@ func thatSay(d store.Description, value func(string) bool) string {
 	return " (" + strings.Join(names, ", ") + ")"
 }
 
-// isDuration reports whether the text is the duration d, however it is written: plugins
-// are not all written in Go.
+// isDuration reports whether text parses as the duration d. Comparing strings is not enough,
+// because plugins in other languages format durations differently.
 func isDuration(text string, d time.Duration) bool {
 	read, err := time.ParseDuration(text)
 	return err == nil && read == d
 }
 
-// MemoryNeed returns how long a store must remember a granted slot for a job of this
-// timing, which must be complete (see [CheckTiming]): while an instance may still claim
-// it, and 10 s for the difference of clocks either way.
+// MemoryNeed returns how long a store must remember a granted slot for a job with timing t: as long
+// as an instance may still claim the slot, plus 10 s of clock skew in each direction. t must have
+// its defaults resolved; see [CheckTiming].
 func MemoryNeed(t Timing) time.Duration { return t.Jitter + t.MaxLate + clockTolerances }
 
-// or fills the zero fields of t from defaults.
-func (t Timing) or(defaults Timing) Timing {
-	pick(&t.Jitter, defaults.Jitter)
-	pick(&t.MaxLate, defaults.MaxLate)
-	pick(&t.Lease, defaults.Lease)
-	pick(&t.Heartbeat, defaults.Heartbeat)
-	pick(&t.CatchUp, defaults.CatchUp)
-	pick(&t.Overlap, defaults.Overlap)
-	pick(&t.MaxAttempts, defaults.MaxAttempts)
-	pick(&t.HistorySize, defaults.HistorySize)
-	pick(&t.StopTimeout, defaults.StopTimeout)
+// withDefaults fills the zero fields of t from defaults.
+func (t Timing) withDefaults(defaults Timing) Timing {
+	setDefault(&t.Jitter, defaults.Jitter)
+	setDefault(&t.MaxLate, defaults.MaxLate)
+	setDefault(&t.Lease, defaults.Lease)
+	setDefault(&t.Heartbeat, defaults.Heartbeat)
+	setDefault(&t.CatchUp, defaults.CatchUp)
+	setDefault(&t.Overlap, defaults.Overlap)
+	setDefault(&t.MaxAttempts, defaults.MaxAttempts)
+	setDefault(&t.HistorySize, defaults.HistorySize)
+	setDefault(&t.StopTimeout, defaults.StopTimeout)
 	return t
 }
 
-// resolved fills in the defaults that are still missing and turns [Disabled]
-// into 0.
+// resolved fills in the built-in defaults and replaces [Disabled] by 0.
 func (t Timing) resolved(gap time.Duration, kind store.Kind) Timing {
-	pick(&t.Jitter, min(defaultJitter, gap/4))
-	pick(&t.MaxLate, defaultMaxLate)
-	pick(&t.Lease, defaultLease)
-	pick(&t.Heartbeat, min(defaultHeartbeat, t.Lease/6))
-	pick(&t.CatchUp, defaultCatchUp)
-	pick(&t.Overlap, OverlapSkip)
-	pick(&t.MaxAttempts, defaultMaxAttempts)
-	pick(&t.HistorySize, defaultHistorySize)
-	pick(&t.StopTimeout, defaultStopTimeout)
+	setDefault(&t.Jitter, min(defaultJitter, gap/4))
+	setDefault(&t.MaxLate, defaultMaxLate)
+	setDefault(&t.Lease, defaultLease)
+	setDefault(&t.Heartbeat, min(defaultHeartbeat, t.Lease/6))
+	setDefault(&t.CatchUp, defaultCatchUp)
+	setDefault(&t.Overlap, OverlapSkip)
+	setDefault(&t.MaxAttempts, defaultMaxAttempts)
+	setDefault(&t.HistorySize, defaultHistorySize)
+	setDefault(&t.StopTimeout, defaultStopTimeout)
 	if t.Jitter == Disabled {
 		t.Jitter = 0
 	}
@@ -230,10 +224,10 @@ func (t Timing) resolved(gap time.Duration, kind store.Kind) Timing {
 	return t
 }
 
-// maxEarly bounds how far before its slot a first claim is granted.
+// maxEarly returns how long before its slot a first claim may be granted.
 func maxEarly(gap time.Duration) time.Duration { return min(maxEarlyCap, gap/2) }
 
-func pick[T comparable](field *T, def T) {
+func setDefault[T comparable](field *T, def T) {
 	var zero T
 	if *field == zero {
 		*field = def

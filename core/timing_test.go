@@ -196,7 +196,7 @@ func TestTimingWarnings(t *testing.T) {
 // TestDefaultsOfTheScheduler: a job's zero fields take the scheduler's.
 func TestDefaultsOfTheScheduler(t *testing.T) {
 	defaults := Timing{Jitter: Disabled, Lease: 12 * time.Second, Overlap: OverlapAllow}
-	j, _, err := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Lease: 60 * time.Second, Jitter: time.Second}}.check(defaults, leaseStore)
+	j, _, err := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Lease: 60 * time.Second, Jitter: time.Second}}.validate(defaults, leaseStore)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -289,7 +289,7 @@ func TestPauseAllPartialFailure(t *testing.T) {
 	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
 		t.Errorf("%s\n%s", r.Status, pageText(text))
 	}
-	wantText(t, pageText(text), "1 of 2 are done; ask again for the others", "no connection")
+	wantText(t, pageText(text), "1 of 2 were updated; repeat the request for the others", "no connection")
 }
 
 // A manual run can replace the next scheduled slot.

@@ -115,7 +115,7 @@ func TestBadForms(t *testing.T) {
 		{"?job=j&do=pause", url.Values{"for": {"soon"}}, http.StatusBadRequest, `the length is "soon"; it must be at least 1s`},
 		{"?job=j&do=pause", url.Values{"for": {"-1h"}}, http.StatusBadRequest, "at least 1s"},
 		{"?job=j&do=pause", url.Values{"for": {"1h"}, "why": {strings.Repeat("x", 501)}}, http.StatusBadRequest, "500"},
-		{"?job=j&do=stop", nil, http.StatusConflict, "no run of it is under way"},
+		{"?job=j&do=stop", nil, http.StatusConflict, "the job has no unfinished run"},
 		{"?job=none&do=pause", url.Values{"for": {"1h"}}, http.StatusNotFound, ""},
 		{"?job=none&do=run", url.Values{"slot": {"1700000000000"}}, http.StatusNotFound, "none"},
 		{"?do=run", nil, http.StatusNotFound, ""},
