@@ -109,7 +109,7 @@ func (m *machine) detectStall(now instant) {
 		return
 	}
 	c.longestStall = stall
-	m.emitEvent(Paused{For: stall, Lease: lease})
+	m.emitEvent(ProcessStalled{For: stall, Lease: lease})
 }
 
 // recordSkew compares the store's clock with the local clock. The store read its clock at some time

@@ -29,3 +29,8 @@ const Cancel = CancelHandler
 //
 // Deprecated: use [Standby].
 type Backup = Standby
+
+// Paused is the former name of ProcessStalled. The event is unrelated to [Scheduler.Pause].
+//
+// Deprecated: use [ProcessStalled].
+type Paused = ProcessStalled

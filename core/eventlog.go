@@ -36,7 +36,7 @@ func (Unconfirmed) level() slog.Level      { return slog.LevelWarn }
 func (Missed) level() slog.Level           { return slog.LevelWarn }
 func (ClockJump) level() slog.Level        { return slog.LevelWarn }
 func (StoreClockBack) level() slog.Level   { return slog.LevelWarn }
-func (Paused) level() slog.Level           { return slog.LevelWarn }
+func (ProcessStalled) level() slog.Level   { return slog.LevelWarn }
 func (ScheduleMismatch) level() slog.Level { return slog.LevelWarn }
 func (Warning) level() slog.Level          { return slog.LevelWarn }
 func (Failed) level() slog.Level           { return slog.LevelError }
@@ -101,7 +101,7 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 		return "the store's clock differs from this instance's", []slog.Attr{slog.Duration("by", e.By)}
 	case StoreClockBack:
 		return "the store's clock went back", []slog.Attr{slog.Duration("by", e.By)}
-	case Paused:
+	case ProcessStalled:
 		return "this process stalled for more than a third of the lease", []slog.Attr{slog.Duration("for", e.For), slog.Duration("lease", e.Lease)}
 	case StoreFailed:
 		if e.Job != "" {

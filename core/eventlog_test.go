@@ -47,7 +47,7 @@ func allEvents() []Event {
 		ClockSkew{By: time.Hour, Severe: true},
 		Missed{Job: "a", First: 1767225600000, Last: 1767225600000}, Missed{Job: "a", First: 1767225600000, Last: 1767312000000},
 		StoreClockBack{By: 8 * time.Hour},
-		Paused{For: 11 * time.Second, Lease: 30 * time.Second},
+		ProcessStalled{For: 11 * time.Second, Lease: 30 * time.Second},
 		StoreFailed{During: "claim", Err: err},
 		StoreFailed{During: "recall", Job: "a", Err: err},
 		StoreBack{Down: time.Minute},

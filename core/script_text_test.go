@@ -95,7 +95,7 @@ func (s *script) eventText(e Event) string {
 		return fmt.Sprintf("missed %s %s to %s", e.Job, s.slot(e.First), s.slot(e.Last))
 	case StoreClockBack:
 		return fmt.Sprintf("store-clock-back by=%v", e.By)
-	case Paused:
+	case ProcessStalled:
 		return fmt.Sprintf("paused for=%v lease=%v", e.For, e.Lease)
 	case StoreFailed:
 		return "store-error during=" + e.During + errText(e.Err)

@@ -87,7 +87,7 @@ func (p *simProcess) event(e Event) {
 	case StoreClockBack:
 		seen.StoreClockBacks++
 		w.note(simEntry{who: p.name, what: "says: the store's clock went back by {d}", d: e.By, aside: true})
-	case Paused:
+	case ProcessStalled:
 		seen.Paused++
 	case StoreFailed:
 		seen.StoreErrors++

@@ -111,7 +111,8 @@ func (w *writer) event(e core.Event) {
 		l.Left = e.By
 	case core.StoreClockBack:
 		l.Left = e.By
-	case core.Paused:
+	case core.ProcessStalled:
+		l.What = "paused"
 		l.Left = e.For
 	}
 	w.write(l)

@@ -14,7 +14,7 @@ func TestWordsOfEvents(t *testing.T) {
 		"started": core.Started{}, "succeeded": core.Succeeded{}, "failed": core.Failed{}, "interrupted": core.Interrupted{},
 		"lost": core.Lost{}, "unconfirmed": core.Unconfirmed{}, "confirmed": core.Confirmed{}, "unrecorded": core.Unrecorded{},
 		"stuck": core.Stuck{}, "backup": core.Standby{}, "skipped": core.Skipped{},
-		"storeerror": core.StoreFailed{}, "storeback": core.StoreBack{}, "clockskew": core.ClockSkew{},
+		"storeerror": core.StoreFailed{}, "storeback": core.StoreBack{}, "clockskew": core.ClockSkew{}, "paused": core.ProcessStalled{},
 	} {
 		var out bytes.Buffer
 		(&writer{out: &out}).event(e)
