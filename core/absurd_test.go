@@ -118,7 +118,7 @@ func (a *absurd) live(d time.Duration) error {
 		for _, act := range a.m.drainActions() {
 			a.do(act)
 		}
-		for j := range a.m.jobs.all() {
+		for _, j := range a.m.jobs {
 			if err := sane(j); err != nil {
 				return err
 			}
@@ -208,7 +208,7 @@ func TestAbsurdAnswers(t *testing.T) {
 		if open > 10 || len(a.replies) == 0 {
 			t.Errorf("seed %d: %d clicks of %d have no answer", seed, open, len(a.replies))
 		}
-		for j := range a.m.jobs.all() {
+		for _, j := range a.m.jobs {
 			if j.slot == noSlot || elapsed(j.slot, a.ms()) > 10*time.Second {
 				t.Errorf("seed %d: after %v job %s plans %s next", seed, lives, j.spec.Name, slotText(j.slot))
 			}

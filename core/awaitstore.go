@@ -95,7 +95,7 @@ func (s *Scheduler) submitJob(j Job, warnings []string) {
 	for _, w := range warnings {
 		s.events.put(Warning{Job: j.Name, Text: w})
 	}
-	s.inbox.put(addJobInput{s.added.get(j.Name), j})
+	s.inbox.put(addJobInput{s.added[j.Name], j})
 }
 
 // addJobInput is the input that adds a job. The machine that applies it takes ownership of job.

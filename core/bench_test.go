@@ -118,7 +118,7 @@ func rescheduling(tb testing.TB, jobs int) func() {
 	m, now := benchMachine(tb, jobs)
 	known := &standby{}
 	parts := []runState{known}
-	for j := range m.jobs.all() {
+	for _, j := range m.jobs {
 		j.activeRuns = &parts
 	}
 	m.recall.sweepAt = never
@@ -163,7 +163,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 	m, now := benchMachine(t, 100)
 	r, now := benchGrant(t, m, now)
 	m.recall.sweepAt = never
-	for j := range m.jobs.all() {
+	for _, j := range m.jobs {
 		m.slots.remove(j)
 	}
 	beat := func() {

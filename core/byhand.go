@@ -28,7 +28,7 @@ type manualRun struct {
 // run.
 func (m *machine) runNow(now instant, req *triggerRequest) {
 	m.observeClocks(now)
-	j := m.jobs.get(req.job)
+	j := m.jobs[req.job]
 	if j == nil || m.stopping {
 		m.reply(req, errorOr(m.stopping, ErrStopped, ErrUnknownJob))
 		return

@@ -107,7 +107,7 @@ func (m *machine) dispatchHistoryReads(now instant) {
 // deterministic.
 func (m *machine) jobsNeedingCatchUp() []*job {
 	var jobs []*job
-	for j := range m.jobs.all() {
+	for _, j := range m.jobs {
 		if j.needsCatchUp {
 			jobs = append(jobs, j)
 		}
@@ -142,7 +142,7 @@ func (m *machine) missedSlot(now instant, j *job) int64 {
 func (m *machine) groupUnfinishedByJob(runs []store.UnfinishedRun) map[*job][]*store.UnfinishedRun {
 	runsByJob := make(map[*job][]*store.UnfinishedRun)
 	for i := range runs {
-		if j := m.jobs.get(runs[i].Job); j != nil && j.needsCatchUp {
+		if j := m.jobs[runs[i].Job]; j != nil && j.needsCatchUp {
 			runsByJob[j] = append(runsByJob[j], &runs[i])
 		}
 	}

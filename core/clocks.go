@@ -71,7 +71,7 @@ func (m *machine) rescheduleAll(now instant) {
 		return
 	}
 	for _, name := range m.jobNames() {
-		j := m.jobs.get(name)
+		j := m.jobs[name]
 		after := now.ms()
 		if !m.hasLeases() {
 			after = max(after, j.newestGranted)
@@ -87,7 +87,7 @@ func (m *machine) rescheduleAll(now instant) {
 // forward, because their deadlines are wall-clock times.
 func (m *machine) advanceClaimDeadlines(now instant) {
 	for _, name := range m.jobNames() {
-		for _, p := range m.jobs.get(name).runStates() {
+		for _, p := range m.jobs[name].runStates() {
 			if c, isClaim := p.(*claim); isClaim && c.state != claimInFlight && c.deadline != never {
 				m.runTimers.sooner(c, now.mono+max(int64(elapsed(c.deadline, now.ms())), 0))
 			}

@@ -116,7 +116,7 @@ func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) e
 		paused[known[i].Job] = known[i].Pause.Stands(now)
 	}
 	s.mu.Lock()
-	for j := range s.added.all() {
+	for _, j := range s.added {
 		if _, isKnown := paused[j.spec.Name]; !isKnown {
 			paused[j.spec.Name] = false
 		}
@@ -191,14 +191,14 @@ func (s *Scheduler) enqueue(in input) {
 func (s *Scheduler) hasJob(job string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.added.get(job) != nil
+	return s.added[job] != nil
 }
 
 // isDeferred reports whether the job was added and is waiting for the store to become available.
 func (s *Scheduler) isDeferred(job string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.added.get(job) != nil && s.storeUnavailable
+	return s.added[job] != nil && s.storeUnavailable
 }
 
 // readJobStates returns the stored state of the named jobs, or of all jobs if none are named, and
@@ -214,7 +214,7 @@ func (s *Scheduler) setPause(ctx context.Context, req store.PauseRequest) error 
 		return controlError(req.Job, s.explainUnsupported(err))
 	}
 	s.enqueue(inputFunc(func(m *machine, now instant) {
-		if j := m.jobs.get(req.Job); j != nil {
+		if j := m.jobs[req.Job]; j != nil {
 			j.recordPause(now, ans.Pause, ans.Now)
 		}
 	}))

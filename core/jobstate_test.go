@@ -47,10 +47,10 @@ func TestManyJobsFailOnce(t *testing.T) {
 			m.jobsAnswered(now, l, store.JobsAnswer{}, store.ErrNotApplied)
 		}
 		judged := 0
-		for j := range m.jobs.all() {
+		for _, j := range m.jobs {
 			judged += len(j.runStates())
 		}
-		if want := map[bool]int{true: m.jobs.len()}[times == maxJobsQueryFailures-1]; judged != want {
+		if want := map[bool]int{true: len(m.jobs)}[times == maxJobsQueryFailures-1]; judged != want {
 			t.Errorf("after failure %d %d jobs are caught up; want %d", times+1, judged, want)
 		}
 	}

@@ -112,8 +112,8 @@ func (j *JobStatus) fillSchedule(s Schedule, now time.Time) {
 // jobStatus returns the status of all jobs, unordered, and their schedules, from which the caller
 // fills in Schedule and Next. The schedule of a disabled job is nil.
 func (m *machine) jobStatus(now instant) ([]JobStatus, []Schedule) {
-	jobs, schedules := make([]JobStatus, 0, m.jobs.len()), make([]Schedule, 0, m.jobs.len())
-	for j := range m.jobs.all() {
+	jobs, schedules := make([]JobStatus, 0, len(m.jobs)), make([]Schedule, 0, len(m.jobs))
+	for _, j := range m.jobs {
 		status := JobStatus{Name: j.spec.Name, Runs: m.runStatus(now, j)}
 		if j.extra != nil {
 			j.extra.fillStatus(now, &status)

@@ -35,7 +35,7 @@ import (
 type machine struct {
 	machineConfig
 
-	jobs      roster
+	jobs      map[string]*job
 	policies  map[jobPolicy]*jobPolicy
 	slots     queue[*job]     // jobs by the wall-clock time of their next claim, in nanoseconds
 	runTimers queue[runState] // run states by the monotonic time of their next onTimer
@@ -79,6 +79,7 @@ const maxSleep = time.Minute
 func newMachine(cfg machineConfig) *machine {
 	return &machine{
 		machineConfig: cfg,
+		jobs:          make(map[string]*job),
 		recall:        recallState{watched: make(map[*standby]struct{})},
 		slots:         queue[*job]{seed: cfg.seed},
 		policies:      make(map[jobPolicy]*jobPolicy),
@@ -124,7 +125,7 @@ type action struct {
 func (m *machine) emit(a action) { m.out = append(m.out, a) }
 func (m *machine) emitEvent(e Event) {
 	if s, skips := e.(Skipped); skips {
-		if j := m.jobs.get(s.Job); j != nil {
+		if j := m.jobs[s.Job]; j != nil {
 			j.ensureExtra().skipped = e
 		}
 	}
@@ -205,8 +206,8 @@ func (m *machine) atCapacity() bool { return m.maxRuns > 0 && m.reserved+len(m.h
 // jobNames returns the names of all jobs, sorted, because the machine's actions must not depend on
 // map iteration order.
 func (m *machine) jobNames() []string {
-	names := make([]string, 0, m.jobs.len())
-	for j := range m.jobs.all() {
+	names := make([]string, 0, len(m.jobs))
+	for _, j := range m.jobs {
 		names = append(names, j.spec.Name)
 	}
 	slices.Sort(names)

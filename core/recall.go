@@ -59,7 +59,7 @@ func (m *machine) sweepInterval() time.Duration {
 const maxNamesPerRequest = 1000
 
 // recallsEnabled reports whether this instance sends periodic recalls.
-func (m *machine) recallsEnabled() bool { return m.hasLeases() && !m.stopping && m.jobs.len() > 0 }
+func (m *machine) recallsEnabled() bool { return m.hasLeases() && !m.stopping && len(m.jobs) > 0 }
 
 // recallDue returns the monotonic time of the next recall; ok is false if none is scheduled.
 func (m *machine) recallDue() (due int64, ok bool) {
@@ -90,7 +90,7 @@ func (m *machine) recallIfDue(now instant) {
 
 // recallNames returns the names of the jobs to recall; nil means the whole namespace.
 func (m *machine) recallNames(sweep bool) []string {
-	if m.jobs.len() > maxNamesPerRequest && sweep {
+	if len(m.jobs) > maxNamesPerRequest && sweep {
 		return nil
 	}
 	if sweep {
@@ -166,7 +166,7 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 
 // recordUnfinished creates or updates the standby for a run that a recall listed.
 func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
-	j := m.jobs.get(u.Job)
+	j := m.jobs[u.Job]
 	if j == nil {
 		return
 	}
@@ -214,7 +214,7 @@ func (m *machine) dropEndedRuns(now instant, runs []store.UnfinishedRun) {
 		listed[key{runs[i].Job, runs[i].Slot}] = struct{}{}
 	}
 	for _, name := range m.recallNames(false) {
-		j := m.jobs.get(name)
+		j := m.jobs[name]
 		for i := len(j.runStates()) - 1; i >= 0; i-- {
 			b, isStandby := j.runStates()[i].(*standby)
 			if !isStandby || b.since.mono >= s.sent.mono {

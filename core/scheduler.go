@@ -25,9 +25,9 @@ type Scheduler struct {
 
 	mu               sync.Mutex
 	desc             store.Description
-	storeUnavailable bool   // Describe has not succeeded yet, and desc is [unknownStore]
-	deferredJobs     []*Job // jobs added while storeUnavailable, in order
-	added            roster // all added jobs by name; their other fields belong to the machine
+	storeUnavailable bool            // Describe has not succeeded yet, and desc is [unknownStore]
+	deferredJobs     []*Job          // jobs added while storeUnavailable, in order
+	added            map[string]*job // all added jobs by name; their other fields belong to the machine
 	health           error
 	started          bool
 	stopping         bool
@@ -58,7 +58,7 @@ func New(s store.Store, opts Options) (*Scheduler, error) {
 	}
 	sch := &Scheduler{
 		store: s, opts: opts, start: time.Now(),
-		loopDone: make(chan struct{}),
+		added: make(map[string]*job), loopDone: make(chan struct{}),
 	}
 	sch.desc, err = sch.describe(context.Background())
 	if sch.storeUnavailable = errors.Is(err, store.ErrAway); sch.storeUnavailable {
@@ -107,10 +107,10 @@ func (s *Scheduler) Add(j Job) error {
 	if s.stopping {
 		return fmt.Errorf("core: job %q cannot be added any more: %w", clipName(j.Name), ErrStopped)
 	}
-	if s.added.get(j.Name) != nil {
+	if s.added[j.Name] != nil {
 		return fmt.Errorf("core: job %q: %w; Remove it first to replace it", clipName(j.Name), ErrDuplicateJob)
 	}
-	s.added.put(newJob(j.Name))
+	s.added[j.Name] = newJob(j.Name)
 	s.events.put(Added{Job: j.Name})
 	if unavailable {
 		s.deferredJobs = append(s.deferredJobs, &j)
@@ -125,9 +125,10 @@ func (s *Scheduler) Add(j Job) error {
 func (s *Scheduler) Remove(name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.added.remove(name) == nil {
+	if s.added[name] == nil {
 		return fmt.Errorf("core: job %q: %w", clipName(name), ErrUnknownJob)
 	}
+	delete(s.added, name)
 	s.dropDeferred(name)
 	s.inbox.put(inputFunc(func(m *machine, now instant) { m.remove(now, name) }))
 	return nil
@@ -180,7 +181,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	}
 	s.started, s.m = true, s.newMachine()
 	unavailable := s.storeUnavailable
-	s.events.put(schedulerStarted{desc: s.desc, storeUnavailable: unavailable, jobs: s.added.len()})
+	s.events.put(schedulerStarted{desc: s.desc, storeUnavailable: unavailable, jobs: len(s.added)})
 	s.mu.Unlock()
 
 	d := &driver{Scheduler: s, batches: batchesOf(s.store), pendingCalls: make(callGroups)}

@@ -332,7 +332,7 @@ func (s *script) end() error {
 // checkCounts compares the machine's counters with what they count.
 func (s *script) checkCounts() error {
 	var watched, waiting, occupied, repeated int
-	for j := range s.m.jobs.all() {
+	for _, j := range s.m.jobs {
 		for _, p := range j.runStates() {
 			if p.base().ended {
 				return fmt.Errorf("what has ended of %s is still listed", slotText(p.base().slot))

@@ -157,7 +157,7 @@ func (p *simProcess) audit() {
 		if p.maxRuns > 0 { // it may wait for a place
 			bound = max(bound, v.spec.Timing.CatchUp)
 		}
-		limit := p.instant().ms() - (bound + callTimeout(p.m.jobs.get(v.spec.Name)) + 2*time.Second).Milliseconds()
+		limit := p.instant().ms() - (bound + callTimeout(p.m.jobs[v.spec.Name]) + 2*time.Second).Milliseconds()
 		for slot := v.next(v.cursor); slot <= limit; slot = v.next(slot) {
 			v.cursor = slot
 			if v.l.runs[slot] == nil && v.skip(slot) == nil {

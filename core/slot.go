@@ -44,7 +44,7 @@ type jobPolicy struct {
 
 // internPolicy returns the shared policy for a job whose slots are at least gap apart.
 func (m *machine) internPolicy(j Job, gap time.Duration) *jobPolicy {
-	if len(m.policies) > m.jobs.len() { // drop the policies of removed jobs
+	if len(m.policies) > len(m.jobs) { // drop the policies of removed jobs
 		clear(m.policies)
 	}
 	t := jobPolicy{j.Timing, j.Timeout, j.OnUnconfirmed, maxEarly(gap)}
@@ -127,7 +127,7 @@ func (m *machine) add(now instant, j *job, spec Job) {
 	panicked := safeCall(func() { gap = spec.Schedule.MinGap() })
 	j.spec.Schedule, j.spec.Handler, j.spec.jobPolicy = spec.Schedule, spec.Handler, m.internPolicy(spec, gap)
 	j.addedAt, j.needsCatchUp = now.ms(), spec.Timing.CatchUp > 0
-	m.jobs.put(j)
+	m.jobs[j.spec.Name] = j
 	if panicked != "" {
 		m.disableJob(j, panicked)
 	}
@@ -141,10 +141,11 @@ func (m *machine) add(now instant, j *job, spec Job) {
 // remove removes a job. Its running handlers continue and are finished normally.
 func (m *machine) remove(now instant, name string) {
 	m.observeClocks(now)
-	j := m.jobs.remove(name)
+	j := m.jobs[name]
 	if j == nil {
 		return
 	}
+	delete(m.jobs, name)
 	j.ensureExtra().removed = true
 	m.recall.removeJob(&j.spec.Timing)
 	m.unschedule(now, j, SkipRemoved)

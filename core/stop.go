@@ -12,7 +12,7 @@ func (m *machine) stop(now instant) {
 	}
 	m.stopping = true
 	for _, name := range m.jobNames() {
-		j := m.jobs.get(name)
+		j := m.jobs[name]
 		m.unschedule(now, j, SkipStopped)
 		for _, p := range slices.Backward(j.runStates()) {
 			if a, granted := p.(*attempt); granted && a.phase == phaseConfirming && !a.beatInFlight {
