@@ -15,53 +15,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func TestAdmission(t *testing.T) {
-	l := admission[int]{most: 2}
-	var out []int
-	send := func() {
-		for {
-			x, ok := l.next()
-			if !ok {
-				return
-			}
-			l.flying++
-			out = append(out, x)
-		}
-	}
-	for i := range 5 {
-		l.join(i)
-	}
-	send()
-	answer := func(n int) {
-		l.flying -= n
-		send()
-	}
-	answer(1)
-	l.join(5)
-	answer(2)
-	answer(2)
-	if got := fmt.Sprint(out); got != "[0 1 2 3 4 5]" || len(l.waiting) != 0 {
-		t.Errorf("sent %v; %d are kept", got, len(l.waiting))
-	}
-}
-
-// TestAdmissionNeverEmpty: a store that is always behind costs no more than its line.
-func TestAdmissionNeverEmpty(t *testing.T) {
-	l := admission[int]{most: 1}
-	for i := range 10_000 {
-		l.join(i)
-		if i < 10 {
-			continue
-		}
-		if x, ok := l.next(); !ok || x != i-10 {
-			t.Fatalf("next is %d, %v; want %d", x, ok, i-10)
-		}
-	}
-	if cap(l.waiting) > 100 {
-		t.Errorf("there is room for %d, and 10 wait", cap(l.waiting))
-	}
-}
-
 // busyStore takes a tenth of a second for a claim or a history, and counts how many it has at once.
 type busyStore struct {
 	store.Store

@@ -182,7 +182,7 @@ func (m *machine) heartbeatRequest(a *attempt) store.HeartbeatRequest {
 // timer for the next of these.
 func (a *attempt) onTimer(m *machine, now instant) {
 	if a.ended {
-		m.runTimers.remove(a)
+		m.runTimers.Remove(a)
 		return // the attempt ended while its handler is still running
 	}
 	if a.phase == phaseRunning && a.timeoutAt > 0 && now.mono >= a.timeoutAt && a.cause == nil {
@@ -210,9 +210,9 @@ func (a *attempt) onTimer(m *machine, now instant) {
 	}
 	m.updateRetrying(a)
 	if due := m.nextAttemptTimer(now, a); due != never {
-		m.runTimers.set(a, due)
+		m.runTimers.Set(a, due)
 	} else {
-		m.runTimers.remove(a)
+		m.runTimers.Remove(a)
 	}
 }
 

@@ -36,7 +36,7 @@ func benchMachine(tb testing.TB, n int) (*machine, instant) {
 
 // granted lets the first job's slot fall due and be granted.
 func benchGrant(tb testing.TB, m *machine, now instant) (*attempt, instant) {
-	due, _ := m.slots.next()
+	due, _ := m.slots.NextDue()
 	now.mono += due - now.wall
 	now.wall = due
 	m.tick(now)
@@ -84,7 +84,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 func renewing(tb testing.TB) func() {
 	m, now := benchMachine(tb, 1)
 	r, now := benchGrant(tb, m, now)
-	m.slots.remove(r.job) // its next slots are another matter
+	m.slots.Remove(r.job) // its next slots are another matter
 	m.recall.sweepAt = never
 	return func() {
 		step := r.beatAt - now.mono
@@ -123,10 +123,10 @@ func rescheduling(tb testing.TB, jobs int) func() {
 	}
 	m.recall.sweepAt = never
 	return func() {
-		due, _ := m.slots.next()
+		due, _ := m.slots.NextDue()
 		now.mono += due - now.wall
 		now.wall = due
-		j, _ := m.slots.first(now.wall)
+		j, _ := m.slots.PeekDue(now.wall)
 		known.job, known.slot = j, j.slot
 		m.slotDue(now, j)
 		if len(m.out) > 0 {
@@ -164,7 +164,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 	r, now := benchGrant(t, m, now)
 	m.recall.sweepAt = never
 	for _, j := range m.jobs {
-		m.slots.remove(j)
+		m.slots.Remove(j)
 	}
 	beat := func() {
 		step := r.beatAt - now.mono

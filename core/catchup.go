@@ -71,7 +71,7 @@ func (m *machine) evaluateCatchUp(now instant, j *job, unfinished []*store.Unfin
 	}
 	if j.spec.Timing.Overlap == OverlapSkip {
 		j.catchUpInFlight, j.ensureExtra().historySlot = true, slot
-		m.histories.join(j)
+		m.histories.Enqueue(j)
 		return
 	}
 	m.startCatchUpClaim(now, j, slot)
@@ -89,7 +89,7 @@ func (m *machine) retryCatchUp(now instant, j *job) {
 // dispatchHistoryReads sends as many queued history reads as the limiter allows.
 func (m *machine) dispatchHistoryReads(now instant) {
 	for {
-		j, ok := m.histories.next()
+		j, ok := m.histories.Dequeue()
 		if !ok {
 			return
 		}
@@ -97,7 +97,7 @@ func (m *machine) dispatchHistoryReads(now instant) {
 			j.catchUpInFlight = false
 			continue
 		}
-		m.histories.flying++
+		m.histories.Acquire()
 		j.ensureExtra().historySent = now
 		m.emit(action{kind: doHistory, job: j, timeout: callTimeout(j)})
 	}
@@ -174,7 +174,7 @@ func (m *machine) skipForOverlap(j *job, slot int64, holder string) {
 func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, err error) {
 	m.observeClocks(now)
 	m.recordStoreResult(now, "history", j.ensureExtra().historySent, ans.Now, err)
-	m.histories.flying--
+	m.histories.Release()
 	j.catchUpInFlight = false
 	defer m.dispatchHistoryReads(now)
 	if m.stopping || j.removed() {
@@ -185,7 +185,7 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 		j.extra.needsFullHistory = len(ans.Attempts) >= catchUpHistory && ans.Attempts[catchUpHistory/2].Slot > now.ms()
 		if j.extra.needsFullHistory && !whole {
 			j.catchUpInFlight = true
-			m.histories.join(j)
+			m.histories.Enqueue(j)
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/inflight"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -40,7 +41,7 @@ type claim struct {
 	pausedUntil       int64      // becomes standby.pausedUntil
 	manual            *manualRun // nil unless the claim comes from RunNow
 
-	limiter *admission[*claim] // the limiter in which the claim is queued or counted as in flight
+	limiter *inflight.Limiter[*claim] // the limiter in which the claim is queued or counted as in flight
 }
 
 // claimState says what a claim is waiting for. A new claim starts in claimBackoff. From every state
@@ -115,31 +116,31 @@ func (m *machine) sendClaim(now instant, c *claim) {
 	}
 	if c.needsOverlapCheck && c.job.spec.Timing.Overlap == OverlapSkip {
 		c.state = claimCheckingOverlap
-		m.histories.join(c.job)
+		m.histories.Enqueue(c.job)
 		m.dispatchHistoryReads(now)
 		return
 	}
 	if c.state != claimQueued {
 		c.limiter = m.limiterFor(c.job)
 	}
-	if c.limiter.full() {
+	if c.limiter.Full() {
 		if c.state != claimQueued {
 			c.state = claimQueued
-			c.limiter.join(c)
+			c.limiter.Enqueue(c)
 		}
 		m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
 		return
 	}
 	m.reserveCapacity(c)
 	c.state, c.early, c.sent = claimInFlight, false, now
-	c.limiter.flying++
+	c.limiter.Acquire()
 	m.emit(action{kind: doClaim, claim: c, timeout: callTimeout(c.job)})
 }
 
 // limiterFor returns the limiter for the job's claims. Jobs whose last claim failed share a
 // separate limiter. If part of the store is unavailable, their claims stay in flight until they
 // time out and would otherwise block the claims of healthy jobs.
-func (m *machine) limiterFor(j *job) *admission[*claim] {
+func (m *machine) limiterFor(j *job) *inflight.Limiter[*claim] {
 	if j.lastClaimFailed() {
 		return &m.failingClaims
 	}
@@ -148,9 +149,9 @@ func (m *machine) limiterFor(j *job) *admission[*claim] {
 
 // dispatchQueuedClaims sends as many queued claims as the limiters allow.
 func (m *machine) dispatchQueuedClaims(now instant) {
-	for _, limiter := range [...]*admission[*claim]{&m.claims, &m.failingClaims} {
+	for _, limiter := range [...]*inflight.Limiter[*claim]{&m.claims, &m.failingClaims} {
 		for {
-			c, ok := limiter.next()
+			c, ok := limiter.Dequeue()
 			if !ok {
 				break
 			}
@@ -183,7 +184,7 @@ func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 
 // onTimer sends a waiting claim, or ends it if it is no longer wanted.
 func (c *claim) onTimer(m *machine, now instant) {
-	m.runTimers.remove(c)
+	m.runTimers.Remove(c)
 	switch {
 	case c.reason == store.ReasonTakeover && !m.mayTakeOver(now, &c.runBase):
 		m.deferTakeover(now, c)
@@ -222,7 +223,7 @@ func (m *machine) retryClaim(now instant, c *claim) {
 
 func (m *machine) retryClaimAfter(now instant, c *claim, d time.Duration) {
 	d = min(d, elapsed(c.deadline, now.ms())) // no later than the deadline
-	m.runTimers.set(c, now.mono+int64(max(d, time.Millisecond)))
+	m.runTimers.Set(c, now.mono+int64(max(d, time.Millisecond)))
 }
 
 // backoff returns an exponential delay that starts at 100 ms and is randomly shortened by up to
@@ -237,11 +238,11 @@ func (m *machine) backoff(tries int, limit time.Duration) time.Duration {
 func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, err error) {
 	m.observeClocks(now)
 	m.recordStoreResult(now, "claim", c.sent, ans.Now, err)
-	c.limiter.flying--
+	c.limiter.Release()
 	if err == nil { // latency reflects the load of the whole store, so adjust both limiters
 		slow := now.since(c.sent) > callTimeout(c.job)/4
-		m.claims.answered(slow)
-		m.failingClaims.answered(slow)
+		m.claims.Adapt(slow)
+		m.failingClaims.Adapt(slow)
 	}
 	if failed := err != nil; failed != c.job.lastClaimFailed() {
 		c.job.ensureExtra().lastClaimFailed = failed

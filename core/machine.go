@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/inflight"
+	"github.com/anarchon-go/anarchon/core/internal/timerheap"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -37,16 +39,16 @@ type machine struct {
 
 	jobs      map[string]*job
 	policies  map[jobPolicy]*jobPolicy
-	slots     queue[*job]     // jobs by the wall-clock time of their next claim, in nanoseconds
-	runTimers queue[runState] // run states by the monotonic time of their next onTimer
+	slots     timerheap.Heap[*job]     // jobs by the wall-clock time of their next claim, in nanoseconds
+	runTimers timerheap.Heap[runState] // run states by the monotonic time of their next onTimer
 
 	handlers map[*attempt]struct{} // running handlers, including those of lost or abandoned runs
 	reserved int                   // MaxRuns capacity reserved by claims and by grants whose handlers have not started
 	pending  int                   // claims, and attempts that are confirming or finishing; shutdown waits for them
 
-	claims        admission[*claim]
-	failingClaims admission[*claim] // for claims of jobs whose last claim failed; see limiterFor
-	histories     admission[*job]
+	claims        inflight.Limiter[*claim]
+	failingClaims inflight.Limiter[*claim] // for claims of jobs whose last claim failed; see limiterFor
+	histories     inflight.Limiter[*job]
 
 	recall            recallState
 	health            healthState
@@ -76,17 +78,27 @@ type machineConfig struct {
 // wait takes several timers.
 const maxSleep = time.Minute
 
+const (
+	// maxInflightClaims is several times what a plugin handles in two concurrent calls, so
+	// the plugin never waits for work. It is also small enough for a store that handles a
+	// hundred claims per second to respond within a claim's timeout.
+	maxInflightClaims = 1024
+	// maxInflightHistories is lower because history reads are not batched and their
+	// responses can be large.
+	maxInflightHistories = 64
+)
+
 func newMachine(cfg machineConfig) *machine {
 	return &machine{
 		machineConfig: cfg,
 		jobs:          make(map[string]*job),
 		recall:        recallState{watched: make(map[*standby]struct{})},
-		slots:         queue[*job]{seed: cfg.seed},
+		slots:         timerheap.Heap[*job]{Seed: cfg.seed},
 		policies:      make(map[jobPolicy]*jobPolicy),
 		handlers:      make(map[*attempt]struct{}),
-		claims:        admission[*claim]{most: cmp.Or(cfg.maxInFlight, maxInflightClaims)},
-		failingClaims: admission[*claim]{most: cmp.Or(cfg.maxInFlight, maxInflightClaims)},
-		histories:     admission[*job]{most: maxInflightHistories},
+		claims:        inflight.New[*claim](cmp.Or(cfg.maxInFlight, maxInflightClaims)),
+		failingClaims: inflight.New[*claim](cmp.Or(cfg.maxInFlight, maxInflightClaims)),
+		histories:     inflight.New[*job](maxInflightHistories),
 	}
 }
 
@@ -160,14 +172,14 @@ func (m *machine) tick(now instant) {
 	m.observeClocks(now)
 	m.detectStall(now)
 	for range maxSlotsPerTick {
-		j, ok := m.slots.first(now.wall)
+		j, ok := m.slots.PeekDue(now.wall)
 		if !ok {
 			break
 		}
 		m.slotDue(now, j) // reschedules j, which removes it from the head of the queue
 	}
 	for {
-		p, ok := m.runTimers.first(now.mono)
+		p, ok := m.runTimers.PeekDue(now.mono)
 		if !ok {
 			break
 		}
@@ -183,10 +195,10 @@ func (m *machine) tick(now instant) {
 // nextTimeout returns how long the driver may wait before it calls tick, at most maxSleep.
 func (m *machine) nextTimeout(now instant) time.Duration {
 	wait := int64(maxSleep)
-	if due, ok := m.slots.next(); ok {
+	if due, ok := m.slots.NextDue(); ok {
 		wait = min(wait, due-now.wall)
 	}
-	if due, ok := m.runTimers.next(); ok {
+	if due, ok := m.runTimers.NextDue(); ok {
 		wait = min(wait, due-now.mono)
 	}
 	if due, ok := m.recallDue(); ok {
@@ -253,7 +265,7 @@ func (m *machine) runningAttempts() []*attempt {
 //     retire, and has at most one timer, in machine.runTimers.
 //   - A state that has ended ignores the store responses that still arrive for it.
 type runState interface {
-	place() *int32
+	HeapHandle() *int32
 	base() *runBase
 	onTimer(*machine, instant)         // handles the timer, and must reschedule or remove it
 	adjustCounters(m *machine, by int) // adds the state to (by = 1) or removes it from (by = -1) the machine's counters
@@ -268,8 +280,8 @@ type runBase struct {
 	retrying bool // a write failed and will be retried; counted in healthState.retryingWrites
 }
 
-func (r *runBase) place() *int32  { return &r.handle }
-func (r *runBase) base() *runBase { return r }
+func (r *runBase) HeapHandle() *int32 { return &r.handle }
+func (r *runBase) base() *runBase     { return r }
 
 func newRunBase(j *job, slot int64) runBase { return runBase{job: j, slot: slot, handle: -1} }
 
@@ -311,7 +323,7 @@ func (m *machine) transition(p, next runState) {
 // retire removes p's timer, subtracts p from the machine's counters and marks it as ended.
 func (m *machine) retire(p runState) {
 	r := p.base()
-	m.runTimers.remove(p)
+	m.runTimers.Remove(p)
 	p.adjustCounters(m, -1)
 	m.setRetrying(r, false)
 	r.ended = true

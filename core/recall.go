@@ -177,7 +177,7 @@ func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
 	}
 	if c, isClaim := j.stateOf(u.Slot).(*claim); isClaim && c.state != claimInFlight && (c.early || c.state == claimQueued) { // the waiting claim can be resolved now
 		if m.isOwnHolder(u.Holder) {
-			m.runTimers.sooner(c, now.mono) // granted to this instance, but the response was lost
+			m.runTimers.SetIfEarlier(c, now.mono) // granted to this instance, but the response was lost
 		} else {
 			m.standBy(now, c, u.Attempt, u.Holder, left)
 		}

@@ -70,7 +70,7 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 	if took := cpuTime() - before; took > time.Second {
 		t.Errorf("it took %v of processor time, at most 1 s is allowed", took)
 	}
-	if n := m.histories.flying; n != maxInflightHistories {
+	if n := m.histories.InFlight(); n != maxInflightHistories {
 		t.Errorf("%d histories are asked for at once, want %d", n, maxInflightHistories)
 	}
 }

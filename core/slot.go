@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/splitmix"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -103,7 +104,7 @@ func (j *job) scheduleText() (text string) {
 	return text
 }
 
-func (j *job) place() *int32 { return &j.handle }
+func (j *job) HeapHandle() *int32 { return &j.handle }
 
 const noSlot = store.MinSlot - 1
 
@@ -154,7 +155,7 @@ func (m *machine) remove(now instant, name string) {
 // unschedule cancels the job's timer, reports its due slots as skipped, and ends its standbys and
 // waiting claims. Claims in flight and granted runs continue.
 func (m *machine) unschedule(now instant, j *job, reason SkipReason) {
-	m.slots.remove(j)
+	m.slots.Remove(j)
 	m.skipDue(now, j, reason)
 	for i := len(j.runStates()) - 1; i >= 0; i-- {
 		switch p := j.runStates()[i].(type) {
@@ -184,7 +185,7 @@ func (m *machine) skipDue(now instant, j *job, reason SkipReason) {
 // scheduleSlot sets the job's timer to slot plus jitter, or clears the timer if slot is noSlot.
 func (m *machine) scheduleSlot(j *job, slot int64) {
 	if j.slot = slot; slot == noSlot {
-		m.slots.remove(j)
+		m.slots.Remove(j)
 		return
 	}
 	following := m.nextSlot(j, slot)
@@ -202,7 +203,7 @@ func (m *machine) scheduleSlot(j *job, slot int64) {
 	if due < msToWall(j.slot) {
 		due = math.MaxInt64
 	}
-	m.slots.set(j, due)
+	m.slots.Set(j, due)
 }
 
 // nextSlot returns the job's first slot after the given time, or noSlot. A schedule that does not
@@ -255,7 +256,7 @@ func (m *machine) callSchedule(j *job, method func(Schedule, time.Time) time.Tim
 // jobs continue.
 func (m *machine) disableJob(j *job, panicked string) {
 	j.ensureExtra().disabled, j.needsCatchUp, j.slot = true, false, noSlot
-	m.slots.remove(j)
+	m.slots.Remove(j)
 	m.emitEvent(ScheduleBroken{Job: j.spec.Name, Panic: panicked})
 }
 
@@ -342,15 +343,5 @@ func (m *machine) jitter(j *job, slot int64) int64 {
 		step++
 	}
 	from, to := jitterSteps[step]*unit, jitterSteps[step+1]*unit
-	return from + int64(mix(mix(m.seed^uint64(slot))+uint64(step))%uint64(to-from))
-}
-
-// mix is the finalizer of splitmix64: numbers that differ by little become numbers that have
-// nothing in common.
-func mix(x uint64) uint64 {
-	x ^= x >> 30
-	x *= 0xbf58476d1ce4e5b9
-	x ^= x >> 27
-	x *= 0x94d049bb133111eb
-	return x ^ x>>31
+	return from + int64(splitmix.Mix(splitmix.Mix(m.seed^uint64(slot))+uint64(step))%uint64(to-from))
 }

@@ -114,7 +114,7 @@ func (m *machine) updateStandby(now instant, b *standby, number int, holder stri
 		b.leaseExpiry, b.takeoverAt = expiry, max(expiry, b.pausedUntil)+m.randN(int64(takeoverJitter(b.job)))
 	}
 	b.holder, b.number, b.unknownClaim = holder, number, nil
-	m.runTimers.set(b, b.takeoverAt)
+	m.runTimers.Set(b, b.takeoverAt)
 }
 
 // takeoverJitter returns the window over which the standbys of a run spread their claims after its
@@ -151,7 +151,7 @@ func (m *machine) resendClaim(now instant, b *standby) {
 // onTimer starts a takeover once the watched run's lease has expired.
 func (b *standby) onTimer(m *machine, now instant) {
 	if now.mono < b.takeoverAt {
-		m.runTimers.set(b, b.takeoverAt)
+		m.runTimers.Set(b, b.takeoverAt)
 		return
 	}
 	if m.atCapacity() || !m.mayTakeOver(now, &b.runBase) || m.handlerStillRuns(&b.runBase) {
@@ -225,7 +225,7 @@ func (m *machine) resumeWatching(now instant, c *claim) {
 
 func (m *machine) postponeTakeover(now instant, b *standby) {
 	b.takeoverAt = now.mono + int64(takeoverRetryDelay(b.job))
-	m.runTimers.set(b, b.takeoverAt)
+	m.runTimers.Set(b, b.takeoverAt)
 }
 
 // takeoverRetryDelay returns how long a postponed takeover waits before it is checked again.

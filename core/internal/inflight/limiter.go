@@ -1,0 +1,72 @@
+// Package inflight limits how many requests the scheduler has in flight to a store.
+package inflight
+
+// minLimit is the value below which slow responses do not reduce a limit.
+const minLimit = 32
+
+// Limiter counts requests in flight and queues those that exceed its limit. It never
+// blocks and is not safe for concurrent use.
+//
+// Sending more requests than a store can handle does not make it respond sooner. Each
+// request in flight costs a goroutine and a message, and each one that times out is
+// retried, which adds load to a store that is already behind. A queued request costs
+// only a slice element.
+//
+// The store's capacity is unknown and shared with other clients, so the limit adapts:
+// a slow response lowers it by one and a fast response raises it again. With a fixed
+// limit, an overloaded store would spend its time on requests that are about to time
+// out.
+type Limiter[T any] struct {
+	limit    int // the configured maximum
+	withheld int // the current reduction of limit
+	inFlight int
+	waiting  []T
+	head     int // index of the first element of waiting that has not been dequeued
+}
+
+// New returns a limiter that allows at most limit requests in flight.
+func New[T any](limit int) Limiter[T] { return Limiter[T]{limit: limit} }
+
+// Full reports whether further requests must wait.
+func (l *Limiter[T]) Full() bool { return l.inFlight >= l.limit-l.withheld }
+
+// InFlight returns the number of requests in flight.
+func (l *Limiter[T]) InFlight() int { return l.inFlight }
+
+// Acquire records that a request was sent.
+func (l *Limiter[T]) Acquire() { l.inFlight++ }
+
+// Release records that a request is no longer in flight.
+func (l *Limiter[T]) Release() { l.inFlight-- }
+
+// Adapt adjusts the limit after a response. Do not call it for a failed request, which
+// may mean that part of the store is unavailable rather than overloaded.
+func (l *Limiter[T]) Adapt(slow bool) {
+	if slow {
+		l.withheld = min(l.withheld+1, max(l.limit-minLimit, 0))
+	} else {
+		l.withheld = max(l.withheld-1, 0)
+	}
+}
+
+// Enqueue adds a request to the end of the queue.
+func (l *Limiter[T]) Enqueue(x T) { l.waiting = append(l.waiting, x) }
+
+// Dequeue removes and returns the first queued request; ok is false if the queue is
+// empty or the limiter is full. The caller calls Acquire if it sends the request.
+func (l *Limiter[T]) Dequeue() (x T, ok bool) {
+	if l.Full() || l.head == len(l.waiting) {
+		return x, false
+	}
+	x, l.waiting[l.head] = l.waiting[l.head], x // zero the element so that it can be collected
+	l.head++
+	switch left := l.waiting[l.head:]; {
+	case len(left) == 0:
+		l.waiting, l.head = nil, 0
+	case len(left) <= l.head: // compact, or a queue that is never empty would grow indefinitely
+		copy(l.waiting, left)
+		clear(l.waiting[len(left):])
+		l.waiting, l.head = l.waiting[:len(left)], 0
+	}
+	return x, true
+}

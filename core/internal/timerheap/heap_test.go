@@ -1,0 +1,121 @@
+package timerheap
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+type testItem struct {
+	at  int32
+	due int64
+}
+
+func (i *testItem) HeapHandle() *int32 { return &i.at }
+
+// TestHeapMatchesSortedSlice sets, moves, removes and pops at random, and
+// compares with a slice that is sorted after every step.
+func TestHeapMatchesSortedSlice(t *testing.T) {
+	for seed := range uint64(50) {
+		rnd := rand.New(rand.NewPCG(seed, 1))
+		var h Heap[*testItem]
+		items := make([]*testItem, 60)
+		for i := range items {
+			items[i] = &testItem{at: -1}
+		}
+		var in []*testItem // by due time
+		for step := range 2000 {
+			item := items[rnd.IntN(len(items))]
+			switch rnd.IntN(5) {
+			case 0, 1, 2: // the range is small: equal due times are common
+				item.due = rnd.Int64N(100)
+				h.Set(item, item.due)
+				if !slices.Contains(in, item) {
+					in = append(in, item)
+				}
+			case 3:
+				h.Remove(item)
+				in = slices.DeleteFunc(in, func(o *testItem) bool { return o == item })
+			case 4:
+				now := rnd.Int64N(100)
+				got, ok := h.PeekDue(now)
+				if want := len(in) > 0 && in[0].due <= now; ok != want {
+					t.Fatalf("seed %d, step %d: PeekDue(%d) returned %v, want %v", seed, step, now, ok, want)
+				}
+				if ok {
+					h.Remove(got)
+					if got.due != in[0].due || got.at != -1 {
+						t.Fatalf("seed %d, step %d: took an item due %d with handle %d, want due %d", seed, step, got.due, got.at, in[0].due)
+					}
+					in = slices.DeleteFunc(in, func(o *testItem) bool { return o == got })
+				}
+			}
+			slices.SortStableFunc(in, func(a, b *testItem) int { return int(a.due - b.due) })
+			checkHeap(t, &h, in)
+		}
+	}
+}
+
+func checkHeap(t *testing.T, h *Heap[*testItem], in []*testItem) {
+	t.Helper()
+	if h.Len() != len(in) {
+		t.Fatalf("%d items, want %d", h.Len(), len(in))
+	}
+	if due, ok := h.NextDue(); ok != (len(in) > 0) || ok && due != in[0].due {
+		t.Fatalf("NextDue returned %d, %v", due, ok)
+	}
+	for i := root; i < len(h.heap); i++ {
+		x := h.heap[i]
+		item := h.items[x.handle]
+		if item == nil || item.at != x.handle || h.where[x.handle] != int32(i) || x.due != item.due {
+			t.Fatalf("the entry %+v at %d is of %+v, said to be at %d", x, i, item, h.where[x.handle])
+		}
+	}
+	if len(h.items) != h.Len()+len(h.free) {
+		t.Fatalf("%d handles for %d items, and %d free", len(h.items), h.Len(), len(h.free))
+	}
+}
+
+func TestHeapDoesNotAllocate(t *testing.T) {
+	var h Heap[*testItem]
+	items := make([]testItem, 1000)
+	for i := range items {
+		items[i].at = -1
+		h.Set(&items[i], int64(i))
+	}
+	due := int64(len(items))
+	allocs := testing.AllocsPerRun(1000, func() {
+		item, _ := h.PeekDue(due)
+		h.Remove(item)
+		h.Set(item, due)
+		due++
+	})
+	if allocs != 0 {
+		t.Errorf("%v allocations for a removal and a set, want none", allocs)
+	}
+}
+
+// Items that are due together come first equally often, so none starves when capacity is scarce.
+// Six standard deviations are 58.
+func TestSeedOrdersTiesFairly(t *testing.T) {
+	const items, each = 17, 100
+	h, first := Heap[*testItem]{Seed: 7}, map[*testItem]int{}
+	var jobs []*testItem
+	for range items {
+		jobs = append(jobs, &testItem{at: -1})
+	}
+	for slot := range int64(items * each) {
+		for _, j := range jobs {
+			h.Set(j, slot*int64(time.Second))
+		}
+		j, _ := h.PeekDue(math.MaxInt64)
+		first[j]++
+	}
+	for i, j := range jobs {
+		if n := first[j]; n < each-58 || n > each+58 {
+			t.Errorf("item %d was first %d times; want about %d", i, n, each)
+		}
+	}
+}
