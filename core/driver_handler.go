@@ -1,0 +1,90 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+)
+
+// execution is a running handler. After the handler returns, it is the input that delivers the
+// result to the machine.
+type execution struct {
+	driver  *driver
+	attempt *attempt
+	handler Handler
+	info    Run
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	err     error // what the handler returned
+}
+
+// startHandler runs an attempt's handler on a new goroutine. Only the machine cancels the handler's
+// context.
+func (d *driver) startHandler(a *attempt) {
+	e := &execution{driver: d, attempt: a, handler: a.job.spec.Handler, info: d.m.publicRun(a)}
+	e.ctx, e.cancel = context.WithCancelCause(d.handlerCtx)
+	a.execution = e
+	go e.run()
+}
+
+func (e *execution) run() {
+	returned := false
+	defer func() {
+		if !returned { // the handler called runtime.Goexit; the machine still needs a result
+			e.err = &PanicError{}
+		}
+		e.driver.inbox.put(e)
+	}()
+	e.err = snapshotError(callHandler(e.ctx, e.handler, e.info))
+	returned = true
+}
+
+func (e *execution) apply(m *machine, now instant) {
+	e.cancel(nil)
+	e.attempt.execution = nil
+	m.handlerReturned(now, e.attempt, e.err)
+}
+
+// callHandler calls a handler and turns a panic into an error.
+func callHandler(ctx context.Context, h Handler, r Run) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = &PanicError{Value: v, Stack: debug.Stack()}
+		}
+	}()
+	return h(ctx, r)
+}
+
+// handlerError is a snapshot of the error that a handler returned. The error's methods are user
+// code that may be slow or panic (on a nil pointer, for example), so they must not be called on the
+// goroutine that renews leases.
+type handlerError struct {
+	err      error
+	text     string
+	timedOut bool // err matches ErrTimeout
+}
+
+func (e *handlerError) Error() string { return e.text }
+
+// Unwrap lets an OnEvent callback match the handler's own errors.
+func (e *handlerError) Unwrap() error { return e.err }
+
+// snapshotError calls the methods of a handler's error and stores the results for the machine. A
+// panic in one of the methods is treated as a panic of the handler.
+func snapshotError(err error) (snapshot error) {
+	if err == nil {
+		return nil
+	}
+	defer func() {
+		if v := recover(); v != nil {
+			p := &PanicError{Value: fmt.Sprintf("returned a %T whose methods panic: %s", err, panicText(v)), Stack: debug.Stack()}
+			p.text = p.Error()
+			snapshot = p
+		}
+	}()
+	if p, ok := err.(*PanicError); ok { // p may be nil, because a handler can return its own *PanicError
+		return &PanicError{Value: p.Value, Stack: p.Stack, text: p.Error()}
+	}
+	return &handlerError{err: err, text: err.Error(), timedOut: errors.Is(err, ErrTimeout)}
+}

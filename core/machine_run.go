@@ -1,0 +1,102 @@
+package core
+
+import "slices"
+
+// runState is this instance's involvement in one run. It is a [claim] while the instance requests
+// the run, an [attempt] while it holds the run, and a [standby] while another instance holds it.
+//
+//	slot due, catch-up, RunNow               recall lists the run
+//	          |                                       |
+//	          v      held elsewhere, or abandoned     v
+//	      +-------+  with an unknown outcome     +---------+
+//	      | claim | ---------------------------> | standby |
+//	      +-------+ <--------------------------- +---------+
+//	          |      lease expired, or the            ^
+//	      Won |      unknown claim was granted        |
+//	          v                                       |
+//	     +---------+  lost, stuck, released, or       |
+//	     | attempt | ---------------------------------+
+//	     +---------+  outcome not recorded
+//
+// Any state can also end without a successor. Invariants:
+//
+//   - A job lists at most one state per slot. An attempt whose handler outlives its
+//     run is detached from the list, so that the run can be watched again.
+//   - A state is included in the machine's counters from beginRun or transition until
+//     retire, and has at most one timer, in machine.runTimers.
+//   - A state that has ended ignores the store responses that still arrive for it.
+type runState interface {
+	HeapHandle() *int32
+	base() *runBase
+	onTimer(*machine, instant)         // handles the timer, and must reschedule or remove it
+	adjustCounters(m *machine, by int) // adds the state to (by = 1) or removes it from (by = -1) the machine's counters
+}
+
+// runBase holds the fields that all implementations of runState share.
+type runBase struct {
+	job      *job
+	slot     int64
+	handle   int32 // handle in machine.runTimers; -1 if no timer is set
+	ended    bool
+	retrying bool // a write failed and will be retried; counted in healthState.retryingWrites
+}
+
+func (r *runBase) HeapHandle() *int32 { return &r.handle }
+func (r *runBase) base() *runBase     { return r }
+
+func newRunBase(j *job, slot int64) runBase { return runBase{job: j, slot: slot, handle: -1} }
+
+// runStates returns the states of the job's runs that this instance is involved in.
+func (j *job) runStates() []runState {
+	if j.activeRuns == nil {
+		return nil
+	}
+	return *j.activeRuns
+}
+
+// beginRun adds a new state to its job's list and to the machine's counters.
+func (m *machine) beginRun(p runState) {
+	j := p.base().job
+	if j.activeRuns == nil {
+		j.activeRuns = new([]runState)
+	}
+	*j.activeRuns = append(*j.activeRuns, p)
+	p.adjustCounters(m, 1)
+}
+
+// endRun ends a state without a successor.
+func (m *machine) endRun(p runState) {
+	if c, isClaim := p.(*claim); isClaim {
+		m.replyAll(c, errOutcomeUnknown) // a no-op if the waiters already have a reply
+	}
+	m.detach(p)
+	m.retire(p)
+}
+
+// transition ends p and puts next at p's position in the job's list.
+func (m *machine) transition(p, next runState) {
+	j := p.base().job
+	j.runStates()[slices.Index(j.runStates(), p)] = next
+	m.retire(p)
+	next.adjustCounters(m, 1)
+}
+
+// retire removes p's timer, subtracts p from the machine's counters and marks it as ended.
+func (m *machine) retire(p runState) {
+	r := p.base()
+	m.runTimers.Remove(p)
+	p.adjustCounters(m, -1)
+	m.setRetrying(r, false)
+	r.ended = true
+}
+
+// detach removes a state from its job's list without ending it, so that another instance's attempt
+// of the same slot can be watched while a lost handler is still running.
+func (m *machine) detach(p runState) {
+	j := p.base().job
+	if i := slices.Index(j.runStates(), p); i >= 0 {
+		if *j.activeRuns = slices.Delete(*j.activeRuns, i, i+1); len(*j.activeRuns) == 0 {
+			j.activeRuns = nil
+		}
+	}
+}

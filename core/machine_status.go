@@ -1,0 +1,111 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// jobStatus returns the status of all jobs, unordered, and their schedules, from which the caller
+// fills in Schedule and Next. The schedule of a disabled job is nil.
+func (m *machine) jobStatus(now instant) ([]JobStatus, []Schedule) {
+	jobs, schedules := make([]JobStatus, 0, len(m.jobs)), make([]Schedule, 0, len(m.jobs))
+	for _, j := range m.jobs {
+		status := JobStatus{Name: j.spec.Name, Runs: m.runStatus(now, j)}
+		if j.extra != nil {
+			j.extra.fillStatus(now, &status)
+		}
+		var schedule Schedule
+		if j.disabled() {
+			status.Schedule = j.scheduleText()
+		} else {
+			schedule = j.spec.Schedule
+		}
+		jobs, schedules = append(jobs, status), append(schedules, schedule)
+	}
+	return jobs, schedules
+}
+
+func (h *jobExtra) fillStatus(now instant, status *JobStatus) {
+	if h.skipped != nil {
+		s := h.skipped.(Skipped)
+		status.Skipped = &s
+	}
+	if p := h.paused; p != nil && p.until.After(now.time()) {
+		status.Paused = p.text
+		if p.until != pausedForever {
+			status.PausedUntil = p.until
+		}
+	}
+}
+
+func (m *machine) runStatus(now instant, j *job) []RunStatus {
+	var runs []RunStatus
+	for _, p := range j.runStates() {
+		r := RunStatus{Doing: Claiming, Slot: p.base().slot}
+		switch p := p.(type) {
+		case *attempt:
+			r.Attempt, r.Holder = p.number, m.instance
+			switch p.phase {
+			case phaseRunning:
+				r.Doing = Running
+			case phaseFinishing:
+				r.Doing = Finishing
+			}
+			if p.started != (instant{}) {
+				r.Since = p.started.time()
+			}
+			if m.hasLeases() {
+				r.Left = max(p.leaseLeft(now), 0)
+			}
+		case *standby:
+			if p.unknownClaim == nil {
+				r = RunStatus{StandingBy, p.slot, p.number, p.holder, p.since.time(), time.Duration(max(p.leaseExpiry-now.mono, 0))}
+			}
+		}
+		runs = append(runs, r)
+	}
+	slices.SortFunc(runs, func(a, b RunStatus) int { return cmp.Compare(a.Slot, b.Slot) })
+	return runs
+}
+
+// pauseInfo is a job's pause as the store last reported it.
+type pauseInfo struct {
+	text       string
+	until      time.Time // on this instance's clock
+	reportedAt int64     // when the store reported it, in Unix milliseconds
+}
+
+// pausedForever is the value of pauseInfo.until for an indefinite pause.
+var pausedForever = time.Unix(1<<55, 0)
+
+// recordPause records p as the job's pause, or clears the pause if p is not active.
+func (j *job) recordPause(now instant, p store.Pause, storeNow int64) {
+	switch {
+	case !p.Stands(storeNow):
+		if j.extra != nil {
+			j.extra.paused = nil
+		}
+	case p.Until == store.Forever:
+		j.ensureExtra().paused = &pauseInfo{p.String(), pausedForever, now.ms()}
+	default:
+		j.ensureExtra().paused = &pauseInfo{p.String(), now.time().Add(elapsed(p.Until, storeNow)), now.ms()}
+	}
+}
+
+// updatePauseFromClaim updates the job's pause from the response to a claim.
+func (j *job) updatePauseFromClaim(now instant, c *claim, ans *store.ClaimAnswer) {
+	switch {
+	case ans.Paused && ans.Left >= store.MaxLease:
+		j.ensureExtra().paused = &pauseInfo{ans.Holder, pausedForever, now.ms()}
+	case ans.Paused:
+		j.ensureExtra().paused = &pauseInfo{ans.Holder, now.time().Add(ans.Left), now.ms()}
+	case j.extra == nil || j.extra.paused == nil || c.manual != nil || c.after != 0:
+	case ans.Verdict == store.VerdictWon:
+		j.extra.paused = nil
+	case (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished) && c.slot > j.extra.paused.reportedAt:
+		j.extra.paused = nil // a slot after the pause was reported has been granted, so the pause has ended
+	}
+}
