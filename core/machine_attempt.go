@@ -35,9 +35,8 @@ type attempt struct {
 	beatAt       int64   // monotonic time of the next heartbeat
 	beatErr      error   // error of the last heartbeat
 
-	lost           bool  // the store rejected the token
+	lease          leaseState
 	renewalStopped bool  // no more heartbeats are sent, because the handler is stuck or the finish may be recorded
-	unconfirmed    bool  // the lease expired locally without a response from the store
 	cause          error // why the handler's context was cancelled; nil if it was not
 	started        instant
 	timeoutAt      int64 // monotonic time at which Job.Timeout expires; 0 if there is none
@@ -46,6 +45,22 @@ type attempt struct {
 	finishState
 	execution *execution // owned by the driver; set while the handler runs
 }
+
+// leaseState is what this instance knows about an attempt's lease:
+//
+//	               expired locally
+//	leaseHeld  ------------------->  leaseUnconfirmed
+//	    |      <-------------------         |
+//	    |             renewed               |
+//	    +----------> leaseLost <------------+
+//	             heartbeat rejected
+type leaseState uint8
+
+const (
+	leaseHeld        leaseState = iota
+	leaseUnconfirmed            // expired on the local clock while the handler was running
+	leaseLost                   // the store rejected the token; final
+)
 
 // attemptPhase is the progress of an attempt. It only moves forward:
 //
@@ -100,9 +115,9 @@ func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
 		m.releaseGrant(now, a, ErrStopped)
 	case a.job.removed():
 		m.releaseGrant(now, a, errRemoved)
-	case c.skipReported && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTakeOver(now, &a.runBase):
+	case c.skipReported() && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTakeOver(now, &a.runBase):
 		m.startFinish(now, a, store.OutcomeInterrupted, errNewerSlotDue) // the newer slot has priority, and this one stays skipped
-	case c.fromStandby && a.tooLateBy(now) > 0:
+	case c.fromStandby() && a.tooLateBy(now) > 0:
 		// The grant's response was lost, and it is now too late for a first attempt. Release the
 		// run, because a takeover has no such limit.
 		m.releaseGrant(now, a, errGrantResponseLost)
@@ -195,12 +210,12 @@ func (a *attempt) onTimer(m *machine, now instant) {
 		return
 	}
 	if m.shouldRenew(a) {
-		expired := a.phase == phaseRunning && !a.unconfirmed && a.leaseLeft(now) <= 0
+		expired := a.phase == phaseRunning && a.lease == leaseHeld && a.leaseLeft(now) <= 0
 		if !a.beatInFlight && (now.mono >= a.beatAt || expired) {
 			m.sendHeartbeat(now, a)
 		}
 		if expired {
-			a.unconfirmed = true
+			a.lease = leaseUnconfirmed
 			cancels := a.job.spec.OnUnconfirmed == CancelHandler && a.cause == nil
 			m.emitEvent(Unconfirmed{Run: m.publicRun(a), Err: a.beatErr, Cancelled: cancels})
 			if cancels {
@@ -217,7 +232,9 @@ func (a *attempt) onTimer(m *machine, now instant) {
 }
 
 // shouldRenew reports whether heartbeats are to be sent for a.
-func (m *machine) shouldRenew(a *attempt) bool { return m.hasLeases() && !a.renewalStopped && !a.lost }
+func (m *machine) shouldRenew(a *attempt) bool {
+	return m.hasLeases() && !a.renewalStopped && a.lease != leaseLost
+}
 
 // updateRetrying records whether a has a failed heartbeat or finish that will be retried.
 func (m *machine) updateRetrying(a *attempt) {
@@ -240,7 +257,7 @@ func (m *machine) nextAttemptTimer(now instant, a *attempt) int64 {
 		if !a.beatInFlight {
 			due = min(due, a.beatAt)
 		}
-		if a.phase == phaseRunning && !a.unconfirmed {
+		if a.phase == phaseRunning && a.lease == leaseHeld {
 			due = min(due, now.mono+int64(a.leaseLeft(now)))
 		}
 	}
@@ -255,7 +272,7 @@ func (m *machine) heartbeatAnswered(now instant, a *attempt, ans store.Heartbeat
 		return
 	}
 	a.beatInFlight = false
-	if a.ended || a.lost {
+	if a.ended || a.lease == leaseLost {
 		return
 	}
 	switch {
@@ -272,8 +289,8 @@ func (m *machine) heartbeatAnswered(now instant, a *attempt, ans store.Heartbeat
 		m.updateRetrying(a)
 		a.leaseFrom, a.leaseLen = a.beatSent, a.job.spec.Timing.Lease
 		m.scheduleHeartbeat(a)
-		if a.unconfirmed {
-			a.unconfirmed = false
+		if a.lease == leaseUnconfirmed {
+			a.lease = leaseHeld
 			m.emitEvent(Confirmed{Run: m.publicRun(a)})
 		}
 		if a.phase == phaseConfirming {
@@ -309,7 +326,7 @@ func (m *machine) handleConfirmed(now instant, a *attempt) {
 // result will not be sent to the store, and watches the run as a standby.
 func (m *machine) loseAttempt(now instant, a *attempt, during string) {
 	m.emitEvent(Lost{Run: m.publicRun(a), During: during})
-	a.lost = true
+	a.lease = leaseLost
 	m.detach(a)
 	if a.phase == phaseRunning {
 		if a.cause == nil {
@@ -336,12 +353,12 @@ func (m *machine) cancelHandler(now instant, a *attempt, cause error) {
 func (m *machine) handleStuck(now instant, a *attempt) {
 	a.stuckAt = 0
 	m.emitEvent(Stuck{Run: m.publicRun(a), Cause: a.cause})
-	if !a.lost && errors.Is(a.cause, ErrTimeout) {
+	if a.lease != leaseLost && errors.Is(a.cause, ErrTimeout) {
 		a.took = now.since(a.started)
 		m.startFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.job.spec.Timeout)))
 		return
 	}
-	if a.renewalStopped = true; a.lost {
+	if a.renewalStopped = true; a.lease == leaseLost {
 		return
 	}
 	m.detach(a)

@@ -312,7 +312,10 @@ func catchUpDeadline(j *job, slot int64) int64 {
 func (m *machine) startCatchUpClaim(now instant, j *job, slot int64) {
 	c := m.newClaim(j, slot, store.ReasonCatchUp, catchUpDeadline(j, slot))
 	if j.extra != nil {
-		c.skipReported, j.extra.outageSlot = slot == j.extra.outageSlot, noSlot
+		if slot == j.extra.outageSlot {
+			c.origin = originOutage
+		}
+		j.extra.outageSlot = noSlot
 	}
 	m.beginRun(c)
 	m.retryClaimAfter(now, c, time.Duration(m.jitter(j, slot)))

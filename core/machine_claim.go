@@ -23,6 +23,7 @@ type claim struct {
 	runBase
 	id       store.ClaimID // generated once and reused for every retry
 	reason   store.Reason
+	origin   claimOrigin
 	after    int    // for a takeover, the number of the attempt to replace; otherwise 0
 	holder   string // the holder of that attempt
 	deadline int64  // when the claim is abandoned, in Unix milliseconds, or never
@@ -36,13 +37,27 @@ type claim struct {
 	early             bool       // the store's clock had not reached the slot; cleared when the claim is resent
 	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
 	needsOverlapCheck bool       // became a catch-up while waiting for capacity; read the history before sending
-	skipReported      bool       // the slot was already reported as skipped
-	fromStandby       bool       // created by a standby
 	pausedUntil       int64      // becomes standby.pausedUntil
 	manual            *manualRun // nil unless the claim comes from RunNow
 
 	limiter *inflight.Limiter[*claim] // the limiter in which the claim is queued or counted as in flight
 }
+
+// claimOrigin says where a claim comes from. It never changes.
+type claimOrigin uint8
+
+const (
+	originNew      claimOrigin = iota // a due slot, a catch-up or RunNow
+	originOutage                      // the catch-up of a slot that this instance skipped during an outage
+	originTakeover                    // a standby whose watched lease has expired
+	originResend                      // a standby whose unknown claim turned out to be granted
+)
+
+// skipReported reports whether this instance has already emitted Skipped for the claim's slot.
+func (c *claim) skipReported() bool { return c.origin == originOutage || c.origin == originResend }
+
+// fromStandby reports whether the claim replaced a standby.
+func (c *claim) fromStandby() bool { return c.origin == originTakeover || c.origin == originResend }
 
 // claimState says what a claim is waiting for. A new claim starts in claimBackoff. From every state
 // but claimInFlight, sendClaim moves the claim to the first of these states whose condition holds:
@@ -303,7 +318,7 @@ func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
 			}
 		case *claim:
 			switch {
-			case p.slot >= slot || p.early || p.fromStandby:
+			case p.slot >= slot || p.early || p.fromStandby():
 			case p.state == claimInFlight:
 				p.abandoned = true // the response is still handled, but an error is not retried
 			default:
@@ -317,7 +332,7 @@ func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
 // have been granted becomes a standby, because otherwise no instance would handle the run until its
 // lease expires.
 func (m *machine) abandonClaim(now instant, c *claim) {
-	if c.fromStandby {
+	if c.fromStandby() {
 		m.resumeWatching(now, c)
 		return
 	}
@@ -362,7 +377,7 @@ func (m *machine) emitSkipped(c *claim, s Skipped) {
 		m.replyAll(c, triggerError(s))
 		return
 	}
-	if c.fromStandby {
+	if c.fromStandby() {
 		return
 	}
 	s.Job, s.Slot, s.Last = c.job.spec.Name, c.slot, c.slot

@@ -37,7 +37,7 @@ func (m *machine) handlerReturned(now instant, a *attempt, err error) {
 		return // the run ended while the handler was stuck
 	}
 	a.took = now.since(a.started)
-	if a.lost {
+	if a.lease == leaseLost {
 		m.endRun(a)
 		return
 	}

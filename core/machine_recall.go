@@ -19,14 +19,24 @@ type recallState struct {
 	maxLates       minDurationSet
 	sweepAt        int64 // monotonic time of the next sweep
 	pollAt         int64 // monotonic time of the next poll
-	inFlight       bool
-	sweeping       bool // the recall in flight is a sweep
+	inFlight       recallKind
 	sweepRequested bool // sweepNow was called after the last sweep was sent
 	sent           instant
 	next           int64         // expected monotonic send time of the recall after the one in flight
 	took           time.Duration // duration of the last recall
 	tries          int
 }
+
+// recallKind is the kind of the recall that is in flight or whose response is being handled.
+type recallKind uint8
+
+const (
+	recallNone recallKind = iota
+	recallPoll
+	recallSweep
+)
+
+func (s *recallState) sweeping() bool { return s.inFlight == recallSweep }
 
 func (s *recallState) addJob(t *Timing) {
 	s.leases.add(t.Lease)
@@ -64,7 +74,7 @@ func (m *machine) recallsEnabled() bool { return m.hasLeases() && !m.stopping &&
 // recallDue returns the monotonic time of the next recall; ok is false if none is scheduled.
 func (m *machine) recallDue() (due int64, ok bool) {
 	s := &m.recall
-	if !m.recallsEnabled() || s.inFlight {
+	if !m.recallsEnabled() || s.inFlight != recallNone {
 		return 0, false
 	}
 	due = s.sweepAt
@@ -80,12 +90,11 @@ func (m *machine) recallIfDue(now instant) {
 		return
 	}
 	s := &m.recall
-	s.inFlight, s.sent, s.next = true, now, now.mono+int64(max(m.minWatchedHeartbeat(), s.took))
-	s.sweeping = now.mono >= s.sweepAt
-	if s.sweeping {
-		s.sweepRequested = false
+	s.inFlight, s.sent, s.next = recallPoll, now, now.mono+int64(max(m.minWatchedHeartbeat(), s.took))
+	if now.mono >= s.sweepAt {
+		s.inFlight, s.sweepRequested = recallSweep, false
 	}
-	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping), timeout: min(max(s.heartbeats.min, time.Second), 10*time.Second)})
+	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping()), timeout: min(max(s.heartbeats.min, time.Second), 10*time.Second)})
 }
 
 // recallNames returns the names of the jobs to recall; nil means the whole namespace.
@@ -110,7 +119,7 @@ func (m *machine) recallNames(sweep bool) []string {
 // next recall is left out, so that one run with a short heartbeat does not cause thousands to be
 // polled. The set of covered jobs is the same when the response arrives, because all runs of a job
 // share one Heartbeat and a run watched in the meantime is due no sooner than the others.
-func (s *recallState) covers(b *standby) bool { return s.sweeping || s.pollDue(b) <= s.next }
+func (s *recallState) covers(b *standby) bool { return s.sweeping() || s.pollDue(b) <= s.next }
 
 // pollDue returns the monotonic time by which a watched run must be polled.
 func (s *recallState) pollDue(b *standby) int64 {
@@ -135,11 +144,12 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 	s := &m.recall
 	rerun := s.sweepRequested
 	m.recordStoreResult(now, "recall", s.sent, ans.Now, err)
-	s.inFlight, s.took = false, now.since(s.sent)
+	defer func() { s.inFlight = recallNone }()
+	s.took = now.since(s.sent)
 	if err != nil {
 		s.tries++
 		s.pollAt = now.mono + int64(m.backoff(s.tries, s.heartbeats.min))
-		if s.sweeping {
+		if s.sweeping() {
 			s.sweepAt = s.pollAt
 		}
 		return
@@ -148,7 +158,7 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 	defer func() { s.pollAt = max(s.nextPoll(), now.mono) }()
 	// rerun was read before recordStoreResult, because a sweep whose own response ends an outage
 	// need not be repeated.
-	swept := s.sweeping && !rerun
+	swept := s.sweeping() && !rerun
 	if swept {
 		s.sweepAt, s.sweepRequested = max(s.sent.mono+int64(m.sweepInterval()), now.mono), false
 	}

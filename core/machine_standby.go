@@ -143,7 +143,7 @@ func (m *machine) mayStillBeGranted(now instant, b *standby) bool {
 // responds with the same grant.
 func (m *machine) resendClaim(now instant, b *standby) {
 	c := b.unknownClaim
-	resent := &claim{runBase: newRunBase(c.job, c.slot), id: c.id, reason: c.reason, deadline: never, maybeGranted: true, skipReported: true, fromStandby: true, manual: c.manual}
+	resent := &claim{runBase: newRunBase(c.job, c.slot), id: c.id, reason: c.reason, deadline: never, maybeGranted: true, origin: originResend, manual: c.manual}
 	m.transition(b, resent)
 	m.sendClaim(now, resent)
 }
@@ -159,7 +159,7 @@ func (b *standby) onTimer(m *machine, now instant) {
 		return
 	}
 	c := m.newClaim(b.job, b.slot, store.ReasonTakeover, never)
-	c.after, c.holder, c.fromStandby = b.number, b.holder, true
+	c.after, c.holder, c.origin = b.number, b.holder, originTakeover
 	m.transition(b, c)
 	m.sendClaim(now, c)
 }

@@ -74,7 +74,7 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 func isBeingReleased(p runState) bool {
 	switch p := p.(type) {
 	case *claim:
-		return p.skipReported
+		return p.skipReported()
 	case *standby:
 		return p.unknownClaim != nil
 	case *attempt:
@@ -86,7 +86,7 @@ func isBeingReleased(p runState) bool {
 // handleInvalidClaim ends a claim that the store rejected as invalid or answered with an unknown
 // verdict.
 func (m *machine) handleInvalidClaim(now instant, c *claim) {
-	if c.fromStandby { // no Skipped event is emitted for these claims
+	if c.fromStandby() { // no Skipped event is emitted for these claims
 		m.emitRejected(c.job, "claim", c.lastErr)
 	}
 	if c.maybeGranted { // an earlier request may have been granted

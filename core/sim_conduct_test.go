@@ -19,7 +19,7 @@ func (h *simHandler) checkConduct() {
 	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simNotices) {
 		p.fail(ruleTimeout, h.r, "runs for %v; its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
 	}
-	if p.w.plan.kind != store.KindLease || h.r.lost || h.stuck || h.r.phase != phaseRunning {
+	if p.w.plan.kind != store.KindLease || h.r.lease == leaseLost || h.stuck || h.r.phase != phaseRunning {
 		return
 	}
 	h.checkBelief()
@@ -41,7 +41,7 @@ func (h *simHandler) leaseLeft() time.Duration {
 
 // believes is leaseLeft for a handler that may believe in it at all.
 func (h *simHandler) believes() time.Duration {
-	if h.r.phase != phaseRunning || h.r.lost || h.done || h.p.dead {
+	if h.r.phase != phaseRunning || h.r.lease == leaseLost || h.done || h.p.dead {
 		return 0
 	}
 	return h.leaseLeft()

@@ -48,7 +48,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 			p.fail(ruleCapacity, r, "claims while it has %d runs of at most %d", busy-1, p.maxRuns)
 		}
 	}
-	if x := v.l.runs[req.Slot]; r.fromStandby && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
+	if x := v.l.runs[req.Slot]; r.fromStandby() && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
 		return // the store named it as the holder: perhaps it was granted this, and did not hear it
 	}
 	switch req.Reason {
