@@ -49,32 +49,52 @@ func (m *machine) catchUp(now instant, unfinished []store.UnfinishedRun) {
 // evaluateCatchUp starts catching up the job's newest past slot if no instance ran it. unfinished
 // holds the job's runs from the sweep; state is the job's stored state, or nil.
 func (m *machine) evaluateCatchUp(now instant, j *job, unfinished []*store.UnfinishedRun, state *store.JobState) {
-	slot := m.missedSlot(now, j)
-	if p := j.stateOf(slot); p != nil {
-		j.needsCatchUp = hasUnknownClaim(p) // the next sweep resolves the unknown claim
-		return
-	}
-	if slot == noSlot || state != nil && m.outsideSchedule(now, j, slot, state) {
-		return
-	}
-	if state != nil && state.Granted && state.Newest == slot { // the common case at startup; no need to read the history
+	slot, ok := m.catchUpCandidate(now, j)
+	switch {
+	case !ok:
+	case state != nil && m.outsideSchedule(now, j, slot, state):
+	case state != nil && state.Granted && state.Newest == slot: // the common case at startup
 		j.recordGranted(slot)
-		return
+	case j.spec.Timing.Overlap == OverlapSkip:
+		m.checkOverlapInSweep(j, slot, unfinished)
+	default:
+		m.startCatchUpClaim(now, j, slot)
 	}
-	if u := overlappingRun(j, slot, unfinished); u != nil {
-		if u.End != 0 && u.End-u.Left.Milliseconds() < slot { // the response predates the slot, so the run may still end in time
-			j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true
-			return
-		}
+}
+
+// catchUpCandidate returns the job's missed slot; ok is false if there is none, or if this
+// instance already has a run state for it. If that state is an unknown claim, the job is
+// checked again after the next sweep, which resolves the claim.
+func (m *machine) catchUpCandidate(now instant, j *job) (slot int64, ok bool) {
+	slot = m.missedSlot(now, j)
+	if p := j.stateOf(slot); p != nil {
+		j.needsCatchUp = hasUnknownClaim(p)
+		return slot, false
+	}
+	return slot, slot != noSlot
+}
+
+// checkOverlapInSweep skips a missed slot if a run that is still unfinished overlapped it.
+// If there is no such run, it queues a history read to check the runs that have ended.
+func (m *machine) checkOverlapInSweep(j *job, slot int64, unfinished []*store.UnfinishedRun) {
+	switch u := overlappingRun(slot, unfinished); {
+	case u == nil:
+		j.ensureExtra().historySlot = slot
+		m.queueHistoryRead(j)
+	case u.End != 0 && u.End-u.Left.Milliseconds() < slot: // the run may still end before the slot
+		j.awaitStoreClock()
+	default:
 		m.skipForOverlap(j, slot, u.Holder)
-		return
 	}
-	if j.spec.Timing.Overlap == OverlapSkip {
-		j.catchUpInFlight, j.ensureExtra().historySlot = true, slot
-		m.histories.Enqueue(j)
-		return
-	}
-	m.startCatchUpClaim(now, j, slot)
+}
+
+// awaitStoreClock defers the catch-up check to the next sweep, because the store's
+// clock had not reached the missed slot when the store responded.
+func (j *job) awaitStoreClock() { j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true }
+
+func (m *machine) queueHistoryRead(j *job) {
+	j.catchUpInFlight = true
+	m.histories.Enqueue(j)
 }
 
 // retryCatchUp defers the job's catch-up check to the next sweep. If a takeover may be waiting for
@@ -149,13 +169,13 @@ func (m *machine) groupUnfinishedByJob(runs []store.UnfinishedRun) map[*job][]*s
 	return runsByJob
 }
 
-// overlappingRun returns the unfinished run that was held when slot became due, if the job has
-// OverlapSkip, or else nil. A run whose lease had expired or that had been released by then does
-// not count, because the slot supersedes it. If the store does not report the end of the lease, the
-// run counts as held and is left to be taken over.
-func overlappingRun(j *job, slot int64, unfinished []*store.UnfinishedRun) *store.UnfinishedRun {
+// overlappingRun returns the unfinished run that was held when slot became due, or nil. A run
+// whose lease had expired or that had been released by then does not count, because the slot
+// supersedes it. If the store does not report the end of the lease, the run counts as held and is
+// left to be taken over.
+func overlappingRun(slot int64, unfinished []*store.UnfinishedRun) *store.UnfinishedRun {
 	for _, u := range unfinished {
-		if j.spec.Timing.Overlap == OverlapSkip && u.Slot < slot && (u.End == 0 || u.End > slot) {
+		if u.Slot < slot && (u.End == 0 || u.End > slot) {
 			return u
 		}
 	}
@@ -180,30 +200,36 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 	if m.stopping || j.removed() {
 		return
 	}
-	if err == nil {
-		whole := j.extra.needsFullHistory
-		j.extra.needsFullHistory = len(ans.Attempts) >= catchUpHistory && ans.Attempts[catchUpHistory/2].Slot > now.ms()
-		if j.extra.needsFullHistory && !whole {
-			j.catchUpInFlight = true
-			m.histories.Enqueue(j)
-			return
-		}
+	if err == nil && j.widenHistory(now, ans.Attempts) {
+		m.queueHistoryRead(j)
+		return
 	}
-	if c := j.claimAwaitingHistory(); c != nil {
+	switch c := j.claimAwaitingHistory(); {
+	case c != nil:
 		m.resolveOverlapCheck(now, c, ans, err)
-		return
-	}
-	if err != nil {
-		if classify(err).invalid() { // a retry would be rejected too
-			m.emitRejected(j, "history", err)
-			return
-		}
+	case err == nil:
+		m.checkOverlapInHistory(now, j, ans)
+	case classify(err).invalid(): // a retry would be rejected too
+		m.emitRejected(j, "history", err)
+	default:
 		m.retryCatchUp(now, j)
-		return
 	}
-	slot := m.missedSlot(now, j)
-	if p := j.stateOf(slot); p != nil {
-		j.needsCatchUp = hasUnknownClaim(p)
+}
+
+// widenHistory updates needsFullHistory from a response, and reports whether the history
+// must be read again with the higher limit. That is the case if slots in the future,
+// granted while a clock was ahead, fill more than half of a short history.
+func (j *job) widenHistory(now instant, newestFirst []store.Attempt) bool {
+	wasFull := j.extra.needsFullHistory
+	j.extra.needsFullHistory = len(newestFirst) >= catchUpHistory && newestFirst[catchUpHistory/2].Slot > now.ms()
+	return j.extra.needsFullHistory && !wasFull
+}
+
+// checkOverlapInHistory claims the job's missed slot unless the history shows that the
+// slot was run, or was skipped for overlap.
+func (m *machine) checkOverlapInHistory(now instant, j *job, ans store.HistoryAnswer) {
+	slot, ok := m.catchUpCandidate(now, j)
+	if !ok {
 		return
 	}
 	older := attemptsUpTo(slot, ans.Attempts)
@@ -211,11 +237,10 @@ func (m *machine) historyAnswered(now instant, j *job, ans store.HistoryAnswer, 
 		older = attemptsUpTo(older[0].Slot-1, older)
 	}
 	switch {
-	case slot == noSlot:
-	case slot != j.extra.historySlot: // the clock was stepped, and no sweep has covered this slot
+	case slot != j.extra.historySlot: // the clock was set, and no sweep has covered this slot
 		m.retryCatchUp(now, j)
-	case ans.Now != 0 && ans.Now < slot: // the response predates the slot
-		j.needsCatchUp, j.ensureExtra().storeBehindSlot = true, true
+	case ans.Now != 0 && ans.Now < slot:
+		j.awaitStoreClock()
 	case !unfinishedAt(slot, older, false):
 		m.startCatchUpClaim(now, j, slot)
 	case older[0].Slot < slot:
