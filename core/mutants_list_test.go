@@ -139,7 +139,7 @@ var mutants = []mutant{
 		"bool", "true", "TestScripts/recalled-at-their-own-pace"},
 	{"recalled-a-call-too-late", "machine_recall.go", "s.sent, s.next = recallPoll, now, ⟦now.mono+int64(max(m.minWatchedHeartbeat(), s.took))⟧",
 		"int64", "now.mono", "TestScripts/recalled-at-their-own-pace"},
-	{"recall-judges-what-it-did-not-see", "machine_recall.go", "if !watches || ⟦b.since.mono >= s.sent.mono⟧ {",
+	{"recall-judges-what-it-did-not-see", "machine_recall.go", "if !isStandby || ⟦b.since.mono >= s.sent.mono⟧ {",
 		"bool", "false", "TestScripts/recall-crosses-a-claim"},
 	{"watched-for-as-long-as-the-store-says", "machine_standby.go", "left = ⟦min(max(left, 0), store.MaxLease)⟧",
 		"time.Duration", "left", "TestScripts/lease-longer-than-asked"},

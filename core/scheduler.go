@@ -43,7 +43,7 @@ const newTimeout = 10 * time.Second
 // if the store hangs. The scheduler never closes the store. If Options.Timing breaks a timing rule
 // regardless of schedule and memory window, the error contains a [RuleError].
 //
-// If Describe returns [store.ErrAway], as a plugin opened with StartWithoutStore does while its
+// If Describe returns [store.ErrUnavailable], as a plugin opened with StartWithoutStore does while its
 // store is unreachable, New succeeds and Run waits for the store. [Scheduler.Healthy], a
 // [StoreFailed] event and the log report the wait. Checks that depend on the store are then
 // deferred: a job that turns out not to suit the store is reported as a StoreFailed event and is
@@ -61,7 +61,7 @@ func New(s store.Store, opts Options) (*Scheduler, error) {
 		added: make(map[string]*job), loopDone: make(chan struct{}),
 	}
 	sch.desc, err = sch.describe(context.Background())
-	if sch.storeUnavailable = errors.Is(err, store.ErrAway); sch.storeUnavailable {
+	if sch.storeUnavailable = errors.Is(err, store.ErrUnavailable); sch.storeUnavailable {
 		sch.desc, err = unknownStore, nil
 	}
 	if errors.Is(err, errStorePanicked) { // the usual cause is a nil plugin pointer inside a non-nil interface

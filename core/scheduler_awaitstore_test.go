@@ -27,7 +27,7 @@ type late struct {
 
 func (l *late) Describe(ctx context.Context) (store.Description, error) {
 	if !l.there.Load() {
-		return store.Description{}, fmt.Errorf("%w: connection refused", store.ErrAway)
+		return store.Description{}, fmt.Errorf("%w: connection refused", store.ErrUnavailable)
 	}
 	d, err := l.Store.Describe(ctx)
 	d.Memory = l.memory
@@ -102,7 +102,7 @@ func TestStoreComesLate(t *testing.T) {
 					switch e := e.(type) {
 					case core.StoreFailed:
 						switch broken := (*core.RuleError)(nil); {
-						case e.During == "describe" && errors.Is(e.Err, store.ErrAway):
+						case e.During == "describe" && errors.Is(e.Err, store.ErrUnavailable):
 							away++
 						case e.During == "add" && e.Job == "slow" && errors.As(e.Err, &broken):
 							bad++
