@@ -57,7 +57,7 @@ func TestJobFaults(t *testing.T) {
 		{"every -1 s", with(func(j *Job) { j.Schedule = Every(-time.Second) }), []string{"every -1s"}},
 		{"every 1.0005 s", with(func(j *Job) { j.Schedule = Every(1000500 * time.Microsecond) }), []string{"whole number of milliseconds"}},
 		{"every 999 ms", with(func(j *Job) { j.Schedule = Every(999 * time.Millisecond) }), []string{"smallest gap between slots >= 1 s", "999ms"}},
-		{"gap 0", with(func(j *Job) { j.Schedule = odd{text: "never"} }), []string{"never", "smallest gap is 0s"}},
+		{"gap 0", with(func(j *Job) { j.Schedule = odd{text: "never"} }), []string{"never", "smallest gap of 0s"}},
 		{"fingerprint too long", with(func(j *Job) { j.Schedule = fingerprinted{odd{gap: time.Minute, fingerprint: strings.Repeat("x", 65)}} }), []string{"fingerprint", "64 bytes"}},
 		{"fingerprint not UTF-8", with(func(j *Job) { j.Schedule = odd{gap: time.Minute, text: "\xff"} }), []string{"fingerprint", "UTF-8"}},
 		{"long text is hashed", with(func(j *Job) { j.Schedule = odd{gap: time.Minute, text: strings.Repeat("é", 50)} }), nil},
