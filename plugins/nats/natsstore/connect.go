@@ -175,7 +175,7 @@ func (l *link) onError(err error, end func(why error)) {
 	}
 }
 
-// connectError classifies a failure to connect. The error matches [store.ErrAway] if no server
+// connectError classifies a failure to connect. The error matches [store.ErrUnavailable] if no server
 // responded, so that a later attempt may succeed.
 func connectError(err error, secure, tlsFirst bool) error {
 	remedy := connectRemedy(err, secure)
@@ -185,7 +185,7 @@ func connectError(err error, secure, tlsFirst bool) error {
 		// %w, because the host takes a reset connection for an unreachable store.
 		return notApplied("connect: %v%s", err, remedy)
 	case errors.Is(err, nats.ErrNoServers), backend.ConnectionClosed(err):
-		return fmt.Errorf("%w: %w", store.ErrAway, notApplied("connect: %w%s", err, remedy))
+		return fmt.Errorf("%w: %w", store.ErrUnavailable, notApplied("connect: %w%s", err, remedy))
 	}
 	return notApplied("connect: %w%s", err, remedy)
 }
