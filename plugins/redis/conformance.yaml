@@ -25,8 +25,8 @@ containers:
       take: [valkey-cli, -e, config, set, maxmemory, "1"]
       give: [valkey-cli, -e, config, set, maxmemory, "0"]
     connections: {idle: 500}
-  # Three nodes in one container. They tell clients the container's own address,
-  # which this machine must be able to reach: on Linux it is.
+  # Three nodes in one container. They announce the container's IP address, so the
+  # host must be able to reach that address, as it can on Linux.
   cluster:
     image: redis-8.6
     port: 6379
@@ -142,7 +142,7 @@ variants:
     clear: true
     damage: true
     faults:
-      link: the nodes tell clients their own addresses, which lead past any proxy
+      link: the nodes announce their own addresses, so clients bypass any proxy
   sentinel:
     kind: lease
     config: {addrs: "${sentinel}", sentinelMaster: main, waitReplicas: 1, strategy: lease}
@@ -150,4 +150,4 @@ variants:
     clear: true
     damage: true
     faults:
-      link: the Sentinel tells clients the primary's own address, which leads past any proxy
+      link: the Sentinel announces the primary's own address, so clients bypass any proxy

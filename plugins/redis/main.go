@@ -1,5 +1,4 @@
-// Command redis is the plugin that keeps a service's jobs in a Redis or Valkey.
-// Run it by hand to learn its options.
+// Command redis is the store plugin for Redis and Valkey. Run it directly to list its options.
 package main
 
 import (

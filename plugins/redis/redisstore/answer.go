@@ -10,14 +10,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// decoder reads the words that a script answered, from the left. The first fault
-// stays; after it every word reads as zero.
+// decoder reads the words of a script's reply from left to right. It keeps the first error in err,
+// so callers need to check only once, at the end.
 type decoder struct {
 	words []string
 	err   error
 }
 
-func (d *decoder) fault(format string, args ...any) {
+func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
 		d.err = fmt.Errorf(format, args...)
 	}
@@ -27,7 +27,7 @@ func (d *decoder) more() bool { return d.err == nil && len(d.words) > 0 }
 
 func (d *decoder) text() string {
 	if len(d.words) == 0 {
-		d.fault("it is cut short")
+		d.fail("the record is truncated")
 		return ""
 	}
 	w := d.words[0]
@@ -39,7 +39,7 @@ func (d *decoder) number() int64 {
 	w := d.text()
 	n, err := strconv.ParseInt(w, 10, 64)
 	if err != nil {
-		d.fault("%.40q is no whole number", w)
+		d.fail("%.40q is not an integer", w)
 	}
 	return n
 }
@@ -48,7 +48,7 @@ func (d *decoder) count() int { return int(d.number()) }
 
 func (d *decoder) span() time.Duration { return rules.Span(d.number()) }
 
-// numbers are a word of their own: "=", and the numbers with a comma between.
+// numbers reads a word that consists of "=" and a comma-separated list of integers.
 func (d *decoder) numbers() (all []int64) {
 	word := d.marked()
 	if word == "" {
@@ -59,31 +59,31 @@ func (d *decoder) numbers() (all []int64) {
 		all = append(all, each.number())
 	}
 	if each.err != nil {
-		d.fault("%w", each.err)
+		d.fail("%w", each.err)
 	}
 	return all
 }
 
-// name is an escaped text.
+// name reads and unescapes a word.
 func (d *decoder) name() string {
 	s, err := unescape(d.text())
 	if err != nil {
-		d.fault("%w", err)
+		d.fail("%w", err)
 	}
 	return s
 }
 
-// marked is an escaped text that follows an equals sign, so that it is a word
-// also if it is empty.
+// marked reads an escaped string with the prefix "=". The prefix keeps the word from being empty
+// when the string is.
 func (d *decoder) marked() string {
 	s, ok := strings.CutPrefix(d.name(), "=")
 	if !ok {
-		d.fault("a text is not marked")
+		d.fail("a text field lacks the prefix \"=\"")
 	}
 	return s
 }
 
-// status reads a status, and whether the attempt was handed over.
+// status reads a status and reports whether the attempt was released to another instance.
 func (d *decoder) status() (store.Status, bool) {
 	w := d.text()
 	if w == store.OutcomeReleased.String() {
@@ -91,29 +91,29 @@ func (d *decoder) status() (store.Status, bool) {
 	}
 	var s store.Status
 	if err := s.UnmarshalText([]byte(w)); err != nil {
-		d.fault("%w", err)
+		d.fail("%w", err)
 	}
 	return s, false
 }
 
-// claimAnswer reads the answer of a claim's script.
-func claimAnswer(q *store.ClaimRequest, s *script, words []string) (store.ClaimAnswer, error) {
+// parseClaimAnswer decodes the reply of a claim script.
+func parseClaimAnswer(q *store.ClaimRequest, s *script, words []string) (store.ClaimAnswer, error) {
 	d := decoder{words: words}
 	verdict := d.text()
 	switch verdict {
 	case "invalid":
-		return store.ClaimAnswer{}, foreignID(q, d.text(), d.name())
+		return store.ClaimAnswer{}, reusedClaimIDError(q, d.text(), d.name())
 	case "drift":
-		return store.ClaimAnswer{}, drift(d.text(), d.text(), d.text(), d.text(), d.text())
+		return store.ClaimAnswer{}, streamSettingsError(d.text(), d.text(), d.text(), d.text(), d.text())
 	}
 	var a store.ClaimAnswer
 	if verdict == "paused" {
 		a.Verdict, a.Paused = store.VerdictOverlap, true
 	} else if err := a.Verdict.UnmarshalText([]byte(verdict)); err != nil {
-		return store.ClaimAnswer{}, strange(s, words)
+		return store.ClaimAnswer{}, unexpectedReply(s, words)
 	}
 	a.Now = d.number()
-	d.number() // the history size before
+	d.number() // skip the previous history size
 	a.Fingerprint = d.marked()
 	switch a.Verdict {
 	case store.VerdictWon:
@@ -141,30 +141,31 @@ func claimAnswer(q *store.ClaimRequest, s *script, words []string) (store.ClaimA
 		a.By = d.span()
 	}
 	if d.err != nil {
-		return store.ClaimAnswer{}, strange(s, words)
+		return store.ClaimAnswer{}, unexpectedReply(s, words)
 	}
 	return a, nil
 }
 
-// foreignID says for whom a claim id is remembered.
-func foreignID(q *store.ClaimRequest, what, whose string) error {
+// reusedClaimIDError reports that the claim ID was already used for another job, slot or instance.
+func reusedClaimIDError(q *store.ClaimRequest, what, whose string) error {
 	if what != "slot" {
 		whose = strconv.Quote(whose)
 	}
-	return &store.InvalidError{Field: "claim id", Value: q.ID.String(), Rule: fmt.Sprintf("a fresh one: this one was used for %s %s", what, whose)}
+	return &store.InvalidError{Field: "claim id", Value: q.ID.String(), Rule: fmt.Sprintf("unique, but it was already used for %s %s", what, whose)}
 }
 
-// drift says that a stream has other settings than the namespace's record.
-func drift(seconds, ids, key, wantSeconds, wantIDs string) error {
-	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, which are not those of the options duration and maxSize: to change them clears what the stream remembers. When no late claim can come any more, run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s in redis-cli", store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
+// streamSettingsError reports that a stream's IDMP settings differ from those of the namespace.
+func streamSettingsError(seconds, ids, key, wantSeconds, wantIDs string) error {
+	return fmt.Errorf("%w: redis: the job's stream has IDMP-DURATION %s and IDMP-MAXSIZE %s, which differ from the options duration and maxSize. Changing them clears the stream's deduplication state. Once no late claim can arrive, run XCFGSET '%s' IDMP-DURATION %s IDMP-MAXSIZE %s in redis-cli", store.ErrNotApplied, seconds, ids, key, wantSeconds, wantIDs)
 }
 
-// yes reads an answer of two words: one of two verdicts, and now.
-func yes(s *script, words []string, affirmative, negative string) (bool, int64, error) {
+// parseBoolAnswer decodes a reply of two words: one of the two given verdicts, and the store's
+// time.
+func parseBoolAnswer(s *script, words []string, affirmative, negative string) (bool, int64, error) {
 	d := decoder{words: words}
 	verdict, now := d.text(), d.number()
 	if d.err != nil || verdict != affirmative && verdict != negative {
-		return false, 0, strange(s, words)
+		return false, 0, unexpectedReply(s, words)
 	}
 	return verdict == affirmative, now, nil
 }

@@ -30,8 +30,7 @@ func TestParseAttempts(t *testing.T) {
 	}
 }
 
-// A script's answer that is none must be an error that leaves open what
-// happened, and never a panic.
+// A malformed script reply must produce an unknown-outcome error, never a panic.
 func FuzzAnswers(f *testing.F) {
 	f.Add("won\n1\n0\n=\n1\n2\n3")
 	f.Add("running\n1\n0\n=f\n1\na%20b\n0")
@@ -42,13 +41,13 @@ func FuzzAnswers(f *testing.F) {
 	s := &script{name: "lease_claim"}
 	f.Fuzz(func(t *testing.T, text string) {
 		words := strings.Split(text, "\n")
-		if a, err := claimAnswer(&store.ClaimRequest{}, s, words); err != nil && !backend.Classed(err) || err == nil && a.Verdict == 0 {
+		if a, err := parseClaimAnswer(&store.ClaimRequest{}, s, words); err != nil && !backend.Classed(err) || err == nil && a.Verdict == 0 {
 			t.Errorf("%q reads as %+v, %v", words, a, err)
 		}
-		if _, _, err := yes(s, words, "recorded", "lost"); err != nil && !errors.Is(err, store.ErrUnknown) {
+		if _, _, err := parseBoolAnswer(s, words, "recorded", "lost"); err != nil && !errors.Is(err, store.ErrUnknown) {
 			t.Errorf("%q: %v", words, err)
 		}
-		_, _ = unfinishedRuns(new("j"), s, words)
+		_, _ = parseUnfinishedRuns(new("j"), s, words)
 		_, _ = parseAttempts(1, text)
 	})
 }

@@ -16,23 +16,23 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Backend is a backend on one namespace of a Redis or Valkey. Its verbs are safe
-// for concurrent use; their errors are classed as package store says.
+// Backend stores one namespace in Redis or Valkey. Its operations are safe for concurrent use, and
+// their errors are classified as described in package store.
 type Backend struct {
 	storekit.Unimplemented
 
-	log      *slog.Logger
-	clock    string // the scripts' part that reads the clock
-	time     []any  // the command that does
-	settings settings
-	keys     keyspace
-	pools    pools
-	strategy *strategy
-	scripts  struct{ setup, record, rights, open *script }
-	refused  string // why an instance with these options can't start, while we only look
-	confirm  *confirmer
-	names    jobNames
-	about    store.Description
+	log         *slog.Logger
+	clock       string // Lua code that reads the clock; tests replace it
+	time        []any  // command that reads the clock; tests replace it
+	settings    settings
+	keys        keyspace
+	pools       pools
+	strategy    *strategy
+	scripts     struct{ setup, record, rights, open *script }
+	startError  string // with create=false: why a service with these options could not start
+	waiter      *replicaWaiter
+	names       jobNames
+	description store.Description
 
 	seedTimeout time.Duration // see seedWarnings
 }
@@ -47,22 +47,22 @@ var (
 	_ storekit.FinishBatcher    = (*Backend)(nil)
 )
 
-// New makes a backend that is not configured yet. It is a [storekit.Factory].
+// New returns an unconfigured backend. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
 func newBackend(env storekit.Env) *Backend {
 	return &Backend{log: env.Logger, clock: luaPart("clock"), time: []any{"time"}, seedTimeout: seedTimeout}
 }
 
-// Info says what the plugin is.
+// Info returns the plugin's name, version and options.
 func (b *Backend) Info() storekit.Info { return Info() }
 
-// Configure connects, looks if the server is one to rely on, and records what
-// the namespace holds if it is new. It takes at most dialTimeout and callTimeout
-// together. A newer format is [store.ErrStoreFormat]; options that can't do are
-// [store.ErrInvalid]; the rest is [store.ErrNotApplied].
+// Configure connects, checks that the server is safe to use, and initializes the namespace if it is
+// new. It takes at most dialTimeout plus callTimeout. The error matches [store.ErrStoreFormat] if
+// the stored format is too new, [store.ErrInvalid] if the options are invalid, and
+// [store.ErrNotApplied] otherwise.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
-	quiet()
+	disableDriverLog()
 	set, err := readSettings(cfg)
 	if err != nil {
 		return err
@@ -72,21 +72,21 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 
 func (b *Backend) start(ctx context.Context, set settings) error {
 	b.settings, b.keys = set, newKeyspace(set.namespace)
-	b.makeScripts()
-	b.confirm = &confirmer{replicas: set.waitReplicas, timeout: set.waitTimeout, log: b.log}
+	b.buildScripts()
+	b.waiter = &replicaWaiter{replicas: set.waitReplicas, timeout: set.waitTimeout, log: b.log}
 
 	ctx, cancel := context.WithTimeout(ctx, set.dialTimeout+set.callTimeout)
 	defer cancel()
 	b.pools = newPools(&b.settings, b.keys.meta())
 	if err := b.prepare(ctx); err != nil {
-		err = b.settings.explainRight(errs.Connect("connect to "+set.target.String(), err, set.target.tls != nil))
+		err = b.settings.addACLHint(errs.Connect("connect to "+set.target.String(), err, set.target.tls != nil))
 		return errors.Join(err, b.pools.close())
 	}
 	return nil
 }
 
-// makeScripts needs settings and keys.
-func (b *Backend) makeScripts() {
+// buildScripts assembles the Lua scripts. b.settings and b.keys must be set.
+func (b *Backend) buildScripts() {
 	b.strategy = newStrategy(&b.settings, b.keys, b.clock)
 	b.scripts.setup = newScript(b.clock, flagsAllowOOM, "setup", "record")
 	b.scripts.record = newScript(b.clock, flagsNoWrites, "record")
@@ -94,20 +94,20 @@ func (b *Backend) makeScripts() {
 	b.scripts.open = newScript(b.clock, flagsNoWrites, "clock", "numbers", "open")
 }
 
-// prepare looks before it writes: a server that is refused is not touched.
+// prepare validates the server before it writes anything, so a rejected server is not modified.
 func (b *Backend) prepare(ctx context.Context) error {
-	if err := b.pools.explore(ctx); err != nil {
+	if err := b.pools.discoverCluster(ctx); err != nil {
 		return err
 	}
-	srv, err := b.observe(ctx)
+	srv, err := b.inspectServer(ctx)
 	if err != nil {
 		return err
 	}
-	steps := []func(context.Context) error{b.checkRights, b.setUp}
+	steps := []func(context.Context) error{b.checkPermissions, b.initNamespace}
 	if !b.settings.create {
-		steps = []func(context.Context) error{b.look, b.checkRights}
+		steps = []func(context.Context) error{b.openExisting, b.checkPermissions}
 	}
-	if err := srv.judge(&b.settings); err != nil {
+	if err := srv.validate(&b.settings); err != nil {
 		return err
 	}
 	for _, step := range steps {
@@ -118,8 +118,8 @@ func (b *Backend) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	b.about = b.describe(srv)
-	b.about.Warnings = append(b.about.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
+	b.description = b.describe(srv)
+	b.description.Warnings = append(b.description.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (b *Backend) describeEmpty(ctx context.Context, srv *server, empty *emptyst
 	empty.Description = b.describe(srv)
 	service := b.settings
 	service.create = true
-	if err := b.checkRightsFor(ctx, &service); err != nil {
+	if err := b.checkPermissionsFor(ctx, &service); err != nil {
 		empty.Description.Warnings = append(empty.Description.Warnings, "this user cannot run jobs: "+strings.TrimPrefix(err.Error(), refuse("").Error()))
 	}
 	if b.strategy.kind == store.KindLease {
@@ -148,29 +148,29 @@ func (b *Backend) describe(srv *server) store.Description {
 		Warnings: srv.warnings(set),
 		Settings: []store.Setting{{Name: "server", Value: set.target.String()}, {Name: "namespace", Value: set.namespace}},
 	}
-	if b.refused != "" {
-		d.Warnings = append(d.Warnings, emptystore.CannotStart+b.refused)
+	if b.startError != "" {
+		d.Warnings = append(d.Warnings, emptystore.CannotStart+b.startError)
 	}
-	d.Settings = slices.Concat(d.Settings, set.memorySettings(), srv.observed())
+	d.Settings = slices.Concat(d.Settings, set.memorySettings(), srv.observedSettings())
 	return d
 }
 
-// Describe says what the store can do, as observed at the start.
-func (b *Backend) Describe(context.Context) (store.Description, error) { return b.about, nil }
+// Describe returns the store's capabilities and settings as observed by Configure.
+func (b *Backend) Describe(context.Context) (store.Description, error) { return b.description, nil }
 
-// Remove deletes the keys of the namespace, a few at a time. It is for [storekit.Remover].
+// Remove deletes the keys of the namespace in small batches. It implements [storekit.Remover].
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
 	}
 	unlink := func(c *redis.Client, keys []string) error { return c.Unlink(ctx, keys...).Err() }
 	if err := b.pools.claims.scan(ctx, string(b.keys), unlink); err != nil {
-		return fmt.Errorf("redis: left are keys that begin with %[1]s; remove them by \"redis-cli --scan --pattern '%[1]s*' | xargs redis-cli unlink\", as a user who may run SCAN and UNLINK: %[2]w", b.keys, err)
+		return fmt.Errorf("redis: could not delete all keys with the prefix %[1]s; remove them with \"redis-cli --scan --pattern '%[1]s*' | xargs redis-cli unlink\", as a user who may run SCAN and UNLINK: %[2]w", b.keys, err)
 	}
 	return nil
 }
 
-// Close gives the connections back.
+// Close closes all connections.
 func (b *Backend) Close(context.Context) error {
 	if b.pools.claims == nil {
 		return nil

@@ -7,8 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// BenchmarkClaim measures granted claims in process, one call each against
-// batches; ns/op is per claim.
+// BenchmarkClaim measures granted claims in process, singly and in batches. ns/op is per claim.
 func BenchmarkClaim(b *testing.B) {
 	for _, size := range []int{1, 16, 64, 256} {
 		b.Run(fmt.Sprint("batch=", size), func(b *testing.B) {
@@ -16,7 +15,7 @@ func BenchmarkClaim(b *testing.B) {
 			l := newLoad(b, back)
 			qs := make([]store.ClaimRequest, 0, size)
 			for b.Loop() {
-				// One iteration is one claim; the batch goes out when it is full.
+				// One iteration is one claim; the batch is sent when it is full.
 				if qs = append(qs, l.claim()); len(qs) < size {
 					continue
 				}

@@ -14,30 +14,30 @@ import (
 
 type claimFunc func(context.Context, store.ClaimRequest) (store.ClaimAnswer, error)
 
-// budgetServer is a server to measure with: in a container, called through the
-// port that the engine publishes. A round trip through the engine's proxy takes
-// some tenths of a millisecond, as on a network; the budgets are meant for that.
+// budgetServer starts a server in a container, reached through its published port. The container
+// engine's proxy adds a few tenths of a millisecond per round trip, like the network that the
+// budgets assume.
 func budgetServer(t testing.TB) options {
 	t.Helper()
-	openHouse(t)
-	return freshOn(t, "redis://"+house.c.Addr())
+	openServerHost(t)
+	return freshOn(t, "redis://"+serverHost.c.Addr())
 }
 
-// forms are the ways in which a service has the backend, and what each must reach. Callers,
-// host, plugin and the engine's proxy have one core on a machine of two: the other is the
-// server's.
+// forms lists the ways in which a service can run the backend, with the budget for each. The
+// budgets assume two cores: one for the server, and one for the callers, host, plugin and container
+// proxy.
 var forms = []struct {
 	name  string
 	open  func(testing.TB, options) *storekit.Client
-	limit float64 // of the server's, with many callers
-	alone float64 // times a call of the driver
+	limit float64 // minimum throughput with many callers, as a fraction of the server's
+	alone float64 // maximum latency of one claim, as a multiple of a plain driver call
 }{
-	{"in the service's process", openInside, 0.9, 2},
+	{"in the service's process", openInProcess, 0.9, 2},
 	{"through the plugin", openPlugin, 0.7, 3},
 }
 
-// openInside runs the backend in this process, as a service can have it.
-func openInside(t testing.TB, o options) *storekit.Client {
+// openInProcess runs the backend in this process, without a plugin process.
+func openInProcess(t testing.TB, o options) *storekit.Client {
 	t.Helper()
 	c, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: o, Logger: discard()})
 	if err != nil {
@@ -47,8 +47,8 @@ func openInside(t testing.TB, o options) *storekit.Client {
 	return c
 }
 
-// What each form reaches, against what the server can do at most and against a driver that
-// sends each claim by itself.
+// Compares the throughput of each form with the server's maximum, and with a driver that sends each
+// claim separately.
 func TestThroughputBudget(t *testing.T) {
 	budget.Only(t)
 	o := budgetServer(t)
@@ -67,15 +67,15 @@ func TestThroughputBudget(t *testing.T) {
 	}
 	for range turns {
 		for i := range raw {
-			raw[i] = append(raw[i], l.raw(t, direct, url, i+1, 4*stepItems, stepItems, 200/(i+1), span))
+			raw[i] = append(raw[i], l.raw(t, direct, url, i+1, 4*itemsPerCall, itemsPerCall, 200/(i+1), span))
 		}
 		for i, c := range clients {
-			_, server0 := spent(t, client)
-			host0 := ownWork(t)
+			_, server0 := serverUsage(t, client)
+			host0 := hostCPUTime(t)
 			rate := l.callers(t, callers, span, c.Claim)
 			claims := time.Duration(rate * span.Seconds())
-			_, server1 := spent(t, client)
-			work[i] = fmt.Sprintf("a claim takes %v of the server's core and %v of the service's process", (server1-server0)/claims, (ownWork(t)-host0)/claims)
+			_, server1 := serverUsage(t, client)
+			work[i] = fmt.Sprintf("a claim takes %v of the server's core and %v of the service's process", (server1-server0)/claims, (hostCPUTime(t)-host0)/claims)
 			reached[i] = append(reached[i], rate)
 		}
 		unbatched = append(unbatched, l.callers(t, 64, span, direct.Claim))
@@ -88,7 +88,7 @@ func TestThroughputBudget(t *testing.T) {
 	}
 }
 
-// One claim alone: what each form adds to a call of the driver.
+// Measures the latency that each form adds to a single driver call.
 func TestLatencyBudget(t *testing.T) {
 	budget.Only(t)
 	o := budgetServer(t)
@@ -118,8 +118,8 @@ func TestLatencyBudget(t *testing.T) {
 	}
 }
 
-// ownWork is the time that this process, which is the host, used of a core so far.
-func ownWork(t testing.TB) time.Duration {
+// hostCPUTime returns the CPU time that this process, the plugin host, has used.
+func hostCPUTime(t testing.TB) time.Duration {
 	t.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

@@ -14,14 +14,13 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// server is what a server says of itself: INFO, and where the user may ask,
-// CONFIG GET.
+// server holds the server's replies to INFO and, if the user may run it, CONFIG GET.
 type server struct {
 	info   map[string]string
-	config map[string]string // nil if the user may not ask
+	config map[string]string // nil if CONFIG GET is not permitted
 }
 
-// parseInfo reads the answer of INFO.
+// parseInfo parses the reply to INFO.
 func parseInfo(text string) map[string]string {
 	info := map[string]string{}
 	for line := range strings.Lines(text) {
@@ -33,16 +32,16 @@ func parseInfo(text string) map[string]string {
 }
 
 const (
-	oldest     = "7.0.0" // scripts with flags, and clocks in scripts that write
-	oldestIDMP = "8.6.2" // before it the memory does not survive a restart
+	minVersion     = "7.0.0" // first version with script flags; also allows TIME in scripts that write
+	minVersionIDMP = "8.6.2" // earlier versions lose the IDMP state on restart
 )
 
-// mode is standalone, cluster or sentinel. Valkey has a name of its own for it.
+// mode returns "standalone", "cluster" or "sentinel". Valkey reports it under a different key.
 func (s *server) mode() string { return cmp.Or(s.info["server_mode"], s.info["redis_mode"]) }
 
 func (s *server) valkey() bool { return s.info["server_name"] == "valkey" }
 
-// product names product and version.
+// product returns the server's product name and version.
 func (s *server) product() string {
 	if s.valkey() {
 		return "Valkey " + s.info["valkey_version"]
@@ -50,30 +49,29 @@ func (s *server) product() string {
 	return "Redis " + s.info["redis_version"]
 }
 
-// judge refuses a server on which claims would not be safe. The error says what
-// to change.
-func (s *server) judge(set *settings) error {
-	// Valkey tells the version of Redis that it is compatible with.
+// validate rejects a server on which claims would not be safe. The error includes the remedy.
+func (s *server) validate(set *settings) error {
+	// Valkey reports the Redis version that it is compatible with.
 	version := s.info["redis_version"]
-	old, known := backend.Older(version, oldest)
-	tooOldForIDMP, _ := backend.Older(version, oldestIDMP)
+	old, known := backend.Older(version, minVersion)
+	tooOldForIDMP, _ := backend.Older(version, minVersionIDMP)
 	switch {
 	case s.mode() == "sentinel":
-		return refuse("the server is a Sentinel; set sentinelMaster to the name of the primary that it watches")
+		return refuse("the server is a Sentinel; set sentinelMaster to the name of the primary that it monitors")
 	case !known:
-		return refuse("INFO tells no redis_version; is it a Redis or Valkey, and not a proxy?")
+		return refuse("the reply to INFO has no redis_version; check that the server is Redis or Valkey and not a proxy")
 	case old:
-		return refuse("the server is %s; it must be Redis %s or newer, or Valkey", s.product(), oldest)
+		return refuse("the server is %s; it must be Redis %s or newer, or Valkey", s.product(), minVersion)
 	case set.strategy == strategyIDMP && s.valkey():
 		return refuse("strategy idmp needs XADD with IDMP, which %s does not have; use strategy lease, stream-id or script", s.product())
 	case set.strategy == strategyIDMP && tooOldForIDMP:
-		return refuse("strategy idmp needs Redis %s or newer, and the server is %s; use strategy lease, stream-id or script", oldestIDMP, s.product())
+		return refuse("strategy idmp needs Redis %s or newer, and the server is %s; use strategy lease, stream-id or script", minVersionIDMP, s.product())
 	case s.info["role"] != "master":
-		return refuse("the server is a replica of %s:%s; name the primary, or use Sentinel (sentinelMaster) or a Cluster (cluster), which follow a failover", s.info["master_host"], s.info["master_port"])
+		return refuse("the server is a replica of %s:%s; connect to the primary, or use Sentinel (sentinelMaster) or a Cluster (cluster), which follow a failover", s.info["master_host"], s.info["master_port"])
 	case s.clusterEnabled() && !set.target.cluster:
 		return refuse("the server is a node of a Cluster; set the option cluster")
 	case strings.HasPrefix(s.info["maxmemory_policy"], "allkeys-"):
-		return refuse("maxmemory-policy is %s: the server may drop what it remembers of a job, and the job's slots run again; set it to noeviction (volatile-* is good too: keys of this plugin never expire)", s.info["maxmemory_policy"])
+		return refuse("maxmemory-policy is %s: the server may evict a job's state, and the job's slots would run again; set it to noeviction (volatile-* is also safe, because the keys of this plugin never expire)", s.info["maxmemory_policy"])
 	}
 	return nil
 }
@@ -84,32 +82,32 @@ func refuse(format string, args ...any) error {
 
 func (s *server) clusterEnabled() bool { return s.info["cluster_enabled"] == "1" }
 
-// warnings are what the operator should know; each has its remedy.
+// warnings returns one message, with a remedy, for each risky server setting.
 func (s *server) warnings(set *settings) []string {
 	var all []string
 	warn := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
 	aof := s.info["aof_enabled"] == "1"
 	switch save, known := s.config["save"]; {
 	case !aof && known && save == "":
-		warn("appendonly is no and save is empty: a restart of the server forgets every claim, and slots run again; set appendonly yes")
+		warn("appendonly is no and save is empty: a restart of the server loses every claim, and slots run again; set appendonly yes")
 	case !aof:
-		warn("appendonly is no: a crash of the server forgets the claims since its last snapshot, and their slots run again; set appendonly yes")
+		warn("appendonly is no: a crash of the server loses the claims since its last snapshot, and their slots run again; set appendonly yes")
 	case s.config["appendfsync"] == "everysec":
-		warn("appendfsync is everysec: a power cut forgets up to the last second's claims, and their slots run again; set appendfsync always if that matters")
+		warn("appendfsync is everysec: a power failure loses up to one second of claims, and their slots run again; set appendfsync always if that matters")
 	case s.config["appendfsync"] == "no":
-		warn("appendfsync is no: a power cut forgets the claims that the kernel had not written; set appendfsync everysec or always")
+		warn("appendfsync is no: a power failure loses the claims that the kernel has not written to disk; set appendfsync everysec or always")
 	}
 	if _, known := s.config["appendfsync"]; aof && !known {
-		warn("appendfsync and the other settings of the append-only file cannot be read, because CONFIG GET is not allowed: unless appendfsync is always, a power cut forgets the last claims; check the server's configuration, or grant +config|get")
+		warn("appendfsync and the other settings of the append-only file cannot be read, because CONFIG GET is not allowed: unless appendfsync is always, a power failure loses the most recent claims; check the server's configuration, or grant +config|get")
 	}
 	if aof && s.config["no-appendfsync-on-rewrite"] == "yes" && s.config["appendfsync"] != "no" {
-		warn("no-appendfsync-on-rewrite is yes: while the server rewrites its log, a power cut forgets up to 30 s of claims, whatever appendfsync is; set it to no")
+		warn("no-appendfsync-on-rewrite is yes: while the server rewrites its append-only file, a power failure loses up to 30 s of claims, regardless of appendfsync; set it to no")
 	}
 	if status := s.info["aof_last_write_status"]; aof && status != "" && status != "ok" {
-		warn("aof_last_write_status is %s: the server can't write its log; see its log and the disk", status)
+		warn("aof_last_write_status is %s: the server cannot write its append-only file; check the server log and the disk", status)
 	}
 	if aof && set.strategy == strategyIDMP && s.config["aof-use-rdb-preamble"] == "no" {
-		warn("aof-use-rdb-preamble is no: a rewrite of the log forgets slots whose entries were trimmed; set it to yes")
+		warn("aof-use-rdb-preamble is no: a rewrite of the append-only file loses the slots whose entries were trimmed; set it to yes")
 	}
 	if used, most := s.number("used_memory"), s.number("maxmemory"); most > 0 && used > most/10*9 && s.info["maxmemory_policy"] == "noeviction" {
 		warn("%d of the %d bytes of maxmemory are used: a full server refuses claims, and their slots are skipped; raise maxmemory or free memory", used, most)
@@ -117,19 +115,19 @@ func (s *server) warnings(set *settings) []string {
 	replicas := int(s.number("connected_slaves"))
 	switch n, shown := s.minReplicas(); {
 	case n > 0 && n >= replicas:
-		warn("min-replicas-to-write is %s, and %d replicas follow the server: when one of them restarts, the server takes no writes, and running jobs can't renew their leases; have a replica more than that, or set it to 0 and use the option waitReplicas", shown, replicas)
+		warn("min-replicas-to-write is %s, and %d replicas follow the server: when one of them restarts, the server rejects writes, and running jobs cannot renew their leases; run at least one more replica than min-replicas-to-write, or set it to 0 and use the option waitReplicas", shown, replicas)
 	case replicas > 0 && set.waitReplicas == 0 && n == 0:
 		more := ""
 		if replicas > 1 {
 			more = ", and min-replicas-to-write 1 on the server"
 		}
-		warn("%d replicas follow the server, and nothing waits for them: a failover forgets the claims that had not reached the new primary, and their slots run again; set the option waitReplicas to 1%s", replicas, more)
+		warn("%d replicas follow the server, but claims do not wait for them: a failover loses the claims that had not reached the new primary, and their slots run again; set the option waitReplicas to 1%s", replicas, more)
 	}
 	if replicas < set.waitReplicas {
-		warn("waitReplicas is %d, and %d replicas follow the server: every batch of claims waits for waitTimeout; bring the replicas up or lower waitReplicas", set.waitReplicas, replicas)
+		warn("waitReplicas is %d, and %d replicas follow the server: every batch of claims waits for waitTimeout; start the missing replicas or lower waitReplicas", set.waitReplicas, replicas)
 	}
 	if set.target.tls != nil && set.target.tls.InsecureSkipVerify {
-		warn("insecureSkipVerify is set: whoever is in between can read and change everything; name the signer by caFile instead")
+		warn("insecureSkipVerify is set: an attacker on the network can read and modify all traffic; set caFile to the CA certificate instead")
 	}
 	return all
 }
@@ -147,14 +145,14 @@ func (s *server) minReplicas() (n int, shown string) {
 	return 0, "0"
 }
 
-// number is a figure of INFO, 0 if it is not told.
+// number returns an integer field of INFO, or 0 if the field is missing.
 func (s *server) number(key string) int64 {
 	n, _ := strconv.ParseInt(s.info[key], 10, 64)
 	return n
 }
 
-// observed are the settings that safety rests on.
-func (s *server) observed() []store.Setting {
+// observedSettings returns the server settings that affect the safety of claims.
+func (s *server) observedSettings() []store.Setting {
 	var all []store.Setting
 	add := func(name, value string) {
 		if value != "" {
@@ -176,11 +174,11 @@ func (s *server) observed() []store.Setting {
 	return all
 }
 
-// configKeys are asked for where the user may ask.
+// configKeys are the settings that are read with CONFIG GET.
 var configKeys = []string{"appendonly", "appendfsync", "no-appendfsync-on-rewrite", "aof-use-rdb-preamble", "save", "min-replicas-to-write", "min-replicas-max-lag"}
 
-// observe asks the server what it is.
-func (b *Backend) observe(ctx context.Context) (*server, error) {
+// inspectServer runs INFO and CONFIG GET.
+func (b *Backend) inspectServer(ctx context.Context) (*server, error) {
 	client, err := b.pools.claims.acquire(ctx)
 	if err != nil {
 		return nil, err
@@ -194,8 +192,8 @@ func (b *Backend) observe(ctx context.Context) (*server, error) {
 	for _, key := range configKeys {
 		args = append(args, key)
 	}
-	// Managed servers refuse CONFIG, and so may an ACL. INFO tells what must be
-	// known.
+	// Ignore an error reply, because managed servers and ACLs often forbid CONFIG. All mandatory
+	// checks use INFO.
 	config := redis.NewMapStringStringCmd(ctx, args...)
 	if err := client.Process(ctx, config); err != nil && !isReply(err) {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// good is a server that nothing can be said against; change bends it.
-func good(change map[string]string) *server {
+// healthyServer returns a server that causes no error or warning, with the overrides in change.
+func healthyServer(change map[string]string) *server {
 	s := &server{
 		info: map[string]string{
 			"redis_version": "8.6.3", "redis_mode": "standalone", "role": "master", "connected_slaves": "0", "cluster_enabled": "0",
@@ -29,12 +29,12 @@ func good(change map[string]string) *server {
 	return s
 }
 
-func TestJudgeServer(t *testing.T) {
+func TestValidateServer(t *testing.T) {
 	for _, c := range []struct {
 		strategy string
 		cluster  bool
 		change   map[string]string
-		words    []string // of the refusal; nil: it is taken
+		words    []string // expected in the error; nil if the server is accepted
 	}{
 		{strategyLease, false, nil, nil},
 		{strategyLease, false, map[string]string{"redis_version": "7.0.0"}, nil},
@@ -58,7 +58,7 @@ func TestJudgeServer(t *testing.T) {
 		{strategyLease, false, map[string]string{"maxmemory_policy": "volatile-ttl"}, nil},
 	} {
 		s := settings{strategy: c.strategy, target: target{cluster: c.cluster}}
-		err := good(c.change).judge(&s)
+		err := healthyServer(c.change).validate(&s)
 		if c.words == nil {
 			if err != nil {
 				t.Errorf("%s %v: refused: %v", c.strategy, c.change, err)
@@ -77,7 +77,7 @@ func TestWarnings(t *testing.T) {
 	for _, c := range []struct {
 		set    settings
 		change map[string]string
-		words  []string // of the one warning; nil: there is none
+		words  []string // expected in the only warning; nil for no warning
 	}{
 		{settings{}, nil, nil},
 		{settings{}, map[string]string{"config appendfsync": "everysec"}, []string{"appendfsync is everysec", "always"}},
@@ -100,7 +100,7 @@ func TestWarnings(t *testing.T) {
 		{settings{waitReplicas: 3}, map[string]string{"connected_slaves": "2"}, []string{"waitReplicas is 3", "2 replicas"}},
 		{settings{target: target{tls: &tls.Config{InsecureSkipVerify: true}}}, nil, []string{"insecureSkipVerify", "caFile"}},
 	} {
-		got := good(c.change).warnings(&c.set)
+		got := healthyServer(c.change).warnings(&c.set)
 		switch {
 		case c.words == nil && len(got) > 0:
 			t.Errorf("%v: warns %q", c.change, got)
@@ -110,8 +110,8 @@ func TestWarnings(t *testing.T) {
 			wantWords(t, got[0], c.words)
 		}
 	}
-	// Where CONFIG is refused, INFO alone must do.
-	s := good(map[string]string{"aof_enabled": "0"})
+	// Without permission for CONFIG, the warnings are based on INFO alone.
+	s := healthyServer(map[string]string{"aof_enabled": "0"})
 	s.config = nil
 	if got := s.warnings(&settings{}); len(got) != 1 || !strings.Contains(got[0], "appendonly") {
 		t.Errorf("without CONFIG it warns %q", got)
@@ -125,36 +125,37 @@ func TestParseInfo(t *testing.T) {
 	}
 }
 
-// TestRecordedMemory: a store that an older version made is not refused.
+// The stored form of a memory window must not change, or namespaces created by older versions would
+// be rejected.
 func TestRecordedMemory(t *testing.T) {
 	for want, m := range map[string]store.Memory{
 		"for ever":                   {Forever: true},
 		"5m0s":                       {Window: 5 * time.Minute},
 		"5m0s and 1000 runs per job": {Window: 5 * time.Minute, Runs: 1000},
 	} {
-		if got := recorded(m); got != want {
+		if got := encodeMemory(m); got != want {
 			t.Errorf("%v is recorded as %q, want %q", m, got, want)
 		}
 	}
 }
 
-func TestRecordAgrees(t *testing.T) {
-	mine := record{"1", "lease", "for ever"}
+func TestNamespaceCompatibility(t *testing.T) {
+	mine := namespaceMeta{"1", "lease", "for ever"}
 	for _, c := range []struct {
-		there record
-		class error // nil: they agree
+		there namespaceMeta
+		class error // nil if compatible
 		words []string
 	}{
-		{record{"1", "lease", "for ever"}, nil, nil},
-		{record{"2", "lease", "for ever"}, store.ErrStoreFormat, []string{"format 2", "1 to 1", "upgrade"}},
-		{record{"99", "other", "x"}, store.ErrStoreFormat, []string{"99"}},
-		{record{"", "", ""}, store.ErrNotApplied, []string{"format"}},
-		{record{"0", "lease", "for ever"}, store.ErrNotApplied, []string{"format", `"0"`}},
-		{record{"one", "lease", "for ever"}, store.ErrNotApplied, []string{`"one"`}},
-		{record{"1", "script", "5m0s"}, store.ErrNotApplied, []string{`"script"`, `"lease"`, "another namespace"}},
-		{record{"1", "lease", "5m0s and 10 runs per job"}, store.ErrNotApplied, []string{"5m0s and 10 runs", "for ever", "memory"}},
+		{namespaceMeta{"1", "lease", "for ever"}, nil, nil},
+		{namespaceMeta{"2", "lease", "for ever"}, store.ErrStoreFormat, []string{"format 2", "1 to 1", "upgrade"}},
+		{namespaceMeta{"99", "other", "x"}, store.ErrStoreFormat, []string{"99"}},
+		{namespaceMeta{"", "", ""}, store.ErrNotApplied, []string{"format"}},
+		{namespaceMeta{"0", "lease", "for ever"}, store.ErrNotApplied, []string{"format", `"0"`}},
+		{namespaceMeta{"one", "lease", "for ever"}, store.ErrNotApplied, []string{`"one"`}},
+		{namespaceMeta{"1", "script", "5m0s"}, store.ErrNotApplied, []string{`"script"`, `"lease"`, "another namespace"}},
+		{namespaceMeta{"1", "lease", "5m0s and 10 runs per job"}, store.ErrNotApplied, []string{"5m0s and 10 runs", "for ever", "memory"}},
 	} {
-		err := mine.agree(c.there, "the-key")
+		err := mine.checkCompatible(c.there, "the-key")
 		if !errors.Is(err, c.class) || (err == nil) != (c.class == nil) {
 			t.Errorf("%v: %v; want class %v", c.there, err, c.class)
 		} else if err != nil {

@@ -62,8 +62,8 @@ func (c *testCluster) owner(t testing.TB, key string) (slot int64, node int) {
 	return slot, int(slot * 3 / 16384)
 }
 
-// All keys of a namespace lie on one node, namespaces on several, and a batch of
-// many jobs is answered item by item.
+// Each namespace is stored on a single node, different namespaces use different nodes, and a batch
+// for many jobs gets one answer per item.
 func TestCluster(t *testing.T) {
 	c := startCluster(t)
 	used := map[int]bool{}
@@ -94,12 +94,12 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	if len(used) < 2 {
-		t.Errorf("six namespaces lie on %d node", len(used))
+		t.Errorf("six namespaces are stored on only %d node", len(used))
 	}
 }
 
-// While the keys of a namespace move to another node, claims go on or are
-// refused; nothing is lost and nothing granted twice.
+// While a namespace's keys migrate to another node, claims succeed or are refused. No claim is lost
+// or granted twice.
 func TestClusterMovesANamespace(t *testing.T) {
 	c := startCluster(t)
 	b := open(t, c.options("moving").with(options{"waitReplicas": 0}))
@@ -121,8 +121,7 @@ func TestClusterMovesANamespace(t *testing.T) {
 	t.Logf("%d claims, %d calls unknown", len(all), w.unknown.Load())
 }
 
-// move hands a slot over as redis-cli --cluster reshard does: key by key, while
-// clients go on.
+// move migrates a hash slot key by key while clients are active, like redis-cli --cluster reshard.
 func (c *testCluster) move(t testing.TB, slot int64, from, to int) {
 	t.Helper()
 	ctx := t.Context()
@@ -153,8 +152,7 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int) {
 	}
 }
 
-// A node that the client does not know yet is found, and one that is gone is an
-// error that says so.
+// The client discovers a new node, and reports an error for a node that is down.
 func TestClusterLosesANode(t *testing.T) {
 	c := startCluster(t)
 	b := open(t, c.options("losing"))
@@ -174,11 +172,11 @@ func TestClusterLosesANode(t *testing.T) {
 	})
 }
 
-// Where a node was there may be somebody else's server before the client looks at the
-// Cluster again: it gets no claim.
-func TestClusterNodeIsFollowedByAStranger(t *testing.T) {
-	openHouse(t)
-	srv := startServer(t, "--cluster-enabled", "yes", "--cluster-announce-ip", house.ip)
+// An unrelated server may take over a node's address before the client reloads the topology. That
+// server must not receive claims.
+func TestClusterRejectsUnrelatedServer(t *testing.T) {
+	openServerHost(t)
+	srv := startServer(t, "--cluster-enabled", "yes", "--cluster-announce-ip", serverHost.ip)
 	if err := driver(t, srv.url()).ClusterAddSlotsRange(t.Context(), 0, 16383).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -190,14 +188,14 @@ func TestClusterNodeIsFollowedByAStranger(t *testing.T) {
 	if err := srv.start(); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
-	await.Until(t, "the stranger is noticed", func() bool {
+	await.Until(t, "the unrelated server is detected", func() bool {
 		a, err := b.Claim(t.Context(), claimNow("j2"))
 		if err == nil {
-			t.Fatalf("a stranger answered a claim: %+v", a)
+			t.Fatalf("an unrelated server answered a claim: %+v", a)
 		}
-		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "is no Cluster")
+		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "is not in cluster mode")
 	})
 	if n := driver(t, srv.url()).DBSize(t.Context()).Val(); n != 0 {
-		t.Errorf("the stranger has %d keys of ours", n)
+		t.Errorf("the unrelated server has %d keys of the namespace", n)
 	}
 }

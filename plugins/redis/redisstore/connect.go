@@ -15,65 +15,67 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// quiet keeps the driver from logging every failed dial beside returning it. The
-// driver has one logger for the whole process. That is the plugin's own when it is
-// configured, but may be a service's when [New] is called (see [storekit.Embed]).
-var quiet = sync.OnceFunc(logging.Disable)
+// disableDriverLog keeps the driver from logging dial errors that it also returns. The driver's
+// logger is global. Call this from Configure, which runs in the plugin's process, and not from
+// [New], which may run in the service's process (see [storekit.Embed]).
+var disableDriverLog = sync.OnceFunc(logging.Disable)
 
-// pool is a number of connections to the primary that holds the namespace. It
-// never sends anything twice by itself.
+// pool is a set of connections to the primary that holds the namespace. It never resends a command
+// that may have been executed.
 type pool struct {
-	single  *redis.Client        // a server, or the primary that Sentinels name
-	cluster *redis.ClusterClient // or this
-	key     string               // any key of the namespace
-	turns   chan struct{}        // as many as connections
-	explain func(error) error    // adds what only the settings tell
+	single    *redis.Client        // client for a standalone server or a Sentinel-managed primary
+	cluster   *redis.ClusterClient // set instead of single for a Cluster
+	key       string               // any key of the namespace
+	semaphore chan struct{}        // semaphore with one token per connection
+	explain   func(error) error    // adds the ACL SETUSER command to a permission error
 }
 
 func newPool(s *settings, dialer *dialer, key string) *pool {
-	p := &pool{key: key, turns: make(chan struct{}, s.poolSize), explain: s.explainRight}
+	p := &pool{key: key, semaphore: make(chan struct{}, s.poolSize), explain: s.addACLHint}
 	t := &s.target
 	all := redis.UniversalOptions{
 		Addrs: t.addrs, MasterName: t.sentinelMaster,
-		Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1, // it logs in and chooses the database
-		Protocol: 2, DisableIdentity: true, // RESP2 spares every batch a look for push messages
-		MaxRetries:  -1, // the second try of a claim would say "taken"
+		Dialer: dialer.dial, DialTimeout: s.dialTimeout, DialerRetries: 1, // the dialer also sends AUTH and SELECT
+		Protocol: 2, DisableIdentity: true, // RESP2 avoids a check for push messages on every batch
+		MaxRetries:  -1, // a retried claim could find its own slot taken
 		ReadTimeout: s.callTimeout, WriteTimeout: s.callTimeout, ContextTimeoutEnabled: true,
-		ReadBufferSize: 8 << 10, WriteBufferSize: 16 << 10, // the driver would take 32 KiB for each
-		PoolSize: s.poolSize, PoolTimeout: s.callTimeout, // never waited for: see acquire
-		PipelinePoolSize:         -1, // pipelines share it, since there is nothing else
+		ReadBufferSize: 8 << 10, WriteBufferSize: 16 << 10, // the default is 32 KiB each
+		PoolSize: s.poolSize, PoolTimeout: s.callTimeout, // never reached, because acquire limits concurrency
+		PipelinePoolSize:         -1, // no separate pool, because almost all traffic is pipelined
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
 	switch {
 	case t.cluster:
 		o := all.Cluster()
-		o.DisableRoutingPolicies, o.ClusterStateReloadInterval, o.OnConnect = true, 10*time.Second, isNode
+		o.DisableRoutingPolicies, o.ClusterStateReloadInterval, o.OnConnect = true, 10*time.Second, requireClusterNode
 		p.cluster = redis.NewClusterClient(o)
 	case t.sentinelMaster != "":
 		p.single = redis.NewFailoverClient(all.Failover())
-		p.single.AddHook(dialHook{}) // the Sentinels are asked within a dial
+		p.single.AddHook(dialHook{}) // the driver queries the Sentinels inside this dial
 	default:
 		p.single = redis.NewClient(all.Simple())
 	}
 	return p
 }
 
-// isNode refuses a server that is no node of a Cluster: the address of one that is gone may
-// have gone to somebody else, who would take every claim.
-func isNode(ctx context.Context, conn *redis.Conn) error {
-	if err := conn.Do(ctx, "cluster", "slots").Err(); err != nil { // the question that the client asks, so every user may
-		// The driver takes one layer off, and an error reply for the answer to a call.
-		return &dialError{&dialError{refusedLogin(err.Error())}}
+// requireClusterNode rejects a server that is not a Cluster node. The address of a removed node may
+// have been reassigned to an unrelated server, which would grant every claim.
+func requireClusterNode(ctx context.Context, conn *redis.Conn) error {
+	if err := conn.Do(ctx, "cluster", "slots").Err(); err != nil { // the driver needs this command too, so the user is permitted to run it
+		// Wrap twice, because the driver unwraps the error once. Convert the reply, because the
+		// driver would treat a redis.Error as the reply to the pending command.
+		return &dialError{&dialError{handshakeError(err.Error())}}
 	}
 	return nil
 }
 
-// dialHook marks every dial to the primary that Sentinels name, and its errors.
+// dialHook marks the context of each dial to a Sentinel-managed primary with dataServerKey, and
+// wraps its errors in [dialError].
 type dialHook struct{}
 
 func (dialHook) DialHook(next redis.DialHook) redis.DialHook {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := next(context.WithValue(ctx, toServer{}, true), network, addr)
+		conn, err := next(context.WithValue(ctx, dataServerKey{}, true), network, addr)
 		if err != nil {
 			return nil, &dialError{err}
 		}
@@ -87,16 +89,16 @@ func (dialHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proces
 	return next
 }
 
-// acquire waits for a free connection, and returns the client to use it with.
-// The caller gives it back by release. An error is [store.ErrNotApplied].
+// acquire waits for a free connection and returns the client to use. On success the caller must
+// call release. Errors match [store.ErrNotApplied].
 func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
 	if ctx.Err() != nil {
 		return nil, errs.NotApplied("begin", context.Cause(ctx))
 	}
 	select {
-	case p.turns <- struct{}{}:
+	case p.semaphore <- struct{}{}:
 	case <-ctx.Done():
-		return nil, fmt.Errorf("%w: redis: given up before it was sent, all %d connections were busy: %w; a larger poolSize helps if the server is not what is slow", store.ErrNotApplied, cap(p.turns), context.Cause(ctx))
+		return nil, fmt.Errorf("%w: redis: the call was not sent because all %d connections were busy: %w; raise poolSize, unless the server itself is slow", store.ErrNotApplied, cap(p.semaphore), context.Cause(ctx))
 	}
 	if p.single != nil {
 		return p.single, nil
@@ -109,7 +111,7 @@ func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
 	return node, nil
 }
 
-func (p *pool) release() { <-p.turns }
+func (p *pool) release() { <-p.semaphore }
 
 func (p *pool) close() error {
 	if p.cluster != nil {
@@ -118,30 +120,31 @@ func (p *pool) close() error {
 	return p.single.Close()
 }
 
-// pools are two, so that heartbeats and finishes never wait behind claims.
+// pools holds two separate pools so that heartbeats and finishes never wait behind claims.
 type pools struct {
-	claims *pool // and recalls
-	duties *pool // heartbeats and finishes
-	dialer *dialer
+	claims  *pool // claims and recalls
+	updates *pool // heartbeats, finishes and pauses
+	dialer  *dialer
 }
 
 func newPools(s *settings, key string) pools {
 	d := &dialer{target: &s.target, timeout: s.dialTimeout}
-	return pools{claims: newPool(s, d, key), duties: newPool(s, d, key), dialer: d}
+	return pools{claims: newPool(s, d, key), updates: newPool(s, d, key), dialer: d}
 }
 
-// explore learns which nodes a Cluster has, from the first that answers. The driver
-// would ask one after the other, and two that are silent take all the time of a start.
-func (p pools) explore(ctx context.Context) error {
+// discoverCluster loads the Cluster topology from the first configured node that responds. The
+// driver would try the nodes sequentially, and two unresponsive nodes would use up the startup
+// timeout.
+func (p pools) discoverCluster(ctx context.Context) error {
 	if p.claims.cluster == nil {
 		return nil
 	}
-	done, err := p.dialer.prefer(ctx)
+	done, err := p.dialer.preferFirstResponder(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	for _, pool := range []*pool{p.claims, p.duties} {
+	for _, pool := range []*pool{p.claims, p.updates} {
 		if _, err := pool.cluster.MasterForKey(ctx, pool.key); err != nil {
 			return err
 		}
@@ -149,4 +152,4 @@ func (p pools) explore(ctx context.Context) error {
 	return nil
 }
 
-func (p pools) close() error { return errors.Join(p.claims.close(), p.duties.close()) }
+func (p pools) close() error { return errors.Join(p.claims.close(), p.updates.close()) }

@@ -11,10 +11,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// What a verb costs the server, by strategy, in batches of 100 on full histories:
-// bytes of its log, which is also what goes to replicas; time of its core; bytes of
-// memory per remembered run. docs/redis.md has the figures; the bounds here are
-// about twice those that do not depend on the machine.
+// Measures the server-side cost of each operation per strategy, in batches of 100 on full
+// histories: bytes of append-only file (which equals replication traffic), CPU time, and RAM per
+// stored run. docs/redis.md lists the figures. The limits here are about twice the
+// machine-independent ones.
 func TestCost(t *testing.T) {
 	srv := startServer(t, "--appendonly", "yes", "--appendfsync", "no")
 	c := driver(t, srv.url())
@@ -50,7 +50,7 @@ func TestCost(t *testing.T) {
 			var qs []store.FinishRequest
 			for i, q := range claims {
 				qs = append(qs, finishOf(q, answers[i], store.OutcomeSuccess))
-				claims[i].ID = store.NewClaimID() // of somebody who is later
+				claims[i].ID = store.NewClaimID() // a competing claim that arrives later
 			}
 			finished.start(t, c)
 			for _, r := range b.FinishBatch(t.Context(), qs) {
@@ -91,7 +91,7 @@ func claimAll(t testing.TB, b *Backend, qs []store.ClaimRequest, want store.Verd
 	return answers
 }
 
-// cost is what calls cost the server so far.
+// cost accumulates the server resources that calls have used.
 type cost struct {
 	n     int
 	bytes int64
@@ -100,13 +100,13 @@ type cost struct {
 
 func (c *cost) start(t testing.TB, server *redis.Client) {
 	t.Helper()
-	bytes, work := spent(t, server)
+	bytes, work := serverUsage(t, server)
 	c.bytes, c.work = c.bytes-bytes, c.work-work
 }
 
 func (c *cost) stop(t testing.TB, server *redis.Client, n int) {
 	t.Helper()
-	bytes, work := spent(t, server)
+	bytes, work := serverUsage(t, server)
 	c.n, c.bytes, c.work = c.n+n, c.bytes+bytes, c.work+work
 }
 
@@ -119,8 +119,8 @@ func (c *cost) String() string {
 	return fmt.Sprintf("%d B, %v", c.log(), (c.work / time.Duration(c.n)).Round(100*time.Nanosecond))
 }
 
-// spent is what a server spent so far: bytes of its log, and time of a core.
-func spent(t testing.TB, server *redis.Client) (bytes int64, work time.Duration) {
+// serverUsage returns the size of the server's append-only file and its CPU time.
+func serverUsage(t testing.TB, server *redis.Client) (bytes int64, work time.Duration) {
 	t.Helper()
 	text, err := server.Info(t.Context(), "persistence", "cpu").Result()
 	if err != nil {
@@ -129,7 +129,7 @@ func spent(t testing.TB, server *redis.Client) (bytes int64, work time.Duration)
 	info := parseInfo(text)
 	number := func(name string) float64 {
 		v, err := strconv.ParseFloat(info[name], 64)
-		if err != nil && name != "aof_current_size" { // it is missing where there is no log
+		if err != nil && name != "aof_current_size" { // missing if appendonly is off
 			t.Fatalf("INFO says %s: %q", name, info[name])
 		}
 		return v

@@ -16,40 +16,39 @@ import (
 	"time"
 )
 
-// dialer brings connections up to where a first command may go: the server answers,
-// knows the user, and has the database. Whatever fails on the way is a [dialError]:
-// no call was sent. The driver could log in too, but it tells what a server refuses
-// then from what it refuses of a call by nothing.
+// dialer opens a connection, authenticates and selects the database. Any failure is a [dialError],
+// which proves that no call was sent. The driver could authenticate too, but its errors do not
+// distinguish a rejected login from a rejected command.
 type dialer struct {
 	target  *target
 	timeout time.Duration
-	first   atomic.Pointer[string] // see prefer
+	first   atomic.Pointer[string] // if set, the only address that may be dialed; see preferFirstResponder
 }
 
-// dialError says that a connection never came up: nothing was sent.
+// dialError reports that a connection could not be established, so no call was sent.
 type dialError struct{ err error }
 
 func (e *dialError) Error() string { return e.err.Error() }
 func (e *dialError) Unwrap() error { return e.err }
 
-// refusedLogin is what a server answered in place of letting us in. It is no error reply
-// of the driver's kind: the driver takes those for answers to commands.
-type refusedLogin string
+// handshakeError is an error reply received during the handshake. It must not implement
+// redis.Error, because the driver treats those as replies to commands.
+type handshakeError string
 
-func (r refusedLogin) Error() string { return string(r) }
+func (r handshakeError) Error() string { return string(r) }
 
 var (
-	errNoRedis = errors.New("the server's first words are none of a Redis")
-	errPassed  = errors.New("another address answered first")
+	errNotRedis       = errors.New("the server's first reply is not in the Redis protocol")
+	errAddressSkipped = errors.New("address skipped because another address responded first")
 )
 
-// toServer marks the context of a dial to a server, which has another login than the
-// Sentinels that are asked within it.
-type toServer struct{}
+// dataServerKey is a context key that marks a dial to the primary, as opposed to a Sentinel. The
+// two use different credentials.
+type dataServerKey struct{}
 
 func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	if first := d.first.Load(); first != nil && *first != addr {
-		return nil, &dialError{errPassed}
+		return nil, &dialError{errAddressSkipped}
 	}
 	ctx, cancel := context.WithTimeout(ctx, d.timeout)
 	defer cancel()
@@ -58,20 +57,20 @@ func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 		return nil, &dialError{err}
 	}
 	login, db := d.target.login, d.target.db
-	sentinel := d.target.sentinelMaster != "" && ctx.Value(toServer{}) == nil
+	sentinel := d.target.sentinelMaster != "" && ctx.Value(dataServerKey{}) == nil
 	if sentinel {
 		login, db = d.target.sentinelLogin, 0
 	}
-	// Who gives the dial up must not have to wait for a silent server.
+	// Interrupt the handshake when ctx is done, in case the server is unresponsive.
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
-	err = begin(conn, login, db)
+	err = handshake(conn, login, db)
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		_ = conn.Close()
 		if sentinel {
-			err = fmt.Errorf("the Sentinel %s (its login is in the options sentinelUsername and sentinelPassword): %w", addr, err)
+			err = fmt.Errorf("the Sentinel %s (its credentials are in the options sentinelUsername and sentinelPassword): %w", addr, err)
 		}
 		return nil, &dialError{err}
 	}
@@ -86,8 +85,8 @@ func (d *dialer) connect(ctx context.Context, network, addr string) (net.Conn, e
 	return (&tls.Dialer{NetDialer: plain, Config: d.target.tlsFor(addr)}).DialContext(ctx, network, addr)
 }
 
-// begin says who we are and which database is meant, or just that we are there.
-func begin(conn net.Conn, login login, db int) error {
+// handshake sends AUTH and SELECT as needed, or PING if neither is needed.
+func handshake(conn net.Conn, login login, db int) error {
 	var words [][]string
 	user, password := login()
 	if password != "" {
@@ -114,24 +113,25 @@ func begin(conn net.Conn, login login, db int) error {
 		line, err := in.ReadString('\n')
 		switch {
 		case line != "" && line[0] != '+' && line[0] != '-':
-			return errNoRedis
+			return errNotRedis
 		case err != nil:
 			return err
-		case line[0] == '-' && (w[0] != "PING" || shutsOut(line[1:])):
-			return refusedLogin(strings.TrimSpace(line[1:]))
+		case line[0] == '-' && (w[0] != "PING" || rejectsConnection(line[1:])):
+			return handshakeError(strings.TrimSpace(line[1:]))
 		}
 	}
 	return nil
 }
 
-// shutsOut reports whether an error reply says that nothing else will be answered.
-func shutsOut(reply string) bool {
-	return slices.Contains([]string{"NOAUTH", "DENIED", "ERR max number of clients"}, refusalOf(refusedLogin(reply)).prefix)
+// rejectsConnection reports whether an error reply means that the server will reject every command
+// on this connection.
+func rejectsConnection(reply string) bool {
+	return slices.Contains([]string{"NOAUTH", "DENIED", "ERR max number of clients"}, refusalOf(handshakeError(reply)).prefix)
 }
 
-// prefer finds the first of the configured addresses that answers, and makes dials to
-// others fail at once until done is called.
-func (d *dialer) prefer(ctx context.Context) (done func(), err error) {
+// preferFirstResponder dials all configured addresses concurrently and picks the first that
+// responds. Until done is called, dials to other addresses fail immediately.
+func (d *dialer) preferFirstResponder(ctx context.Context) (done func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {

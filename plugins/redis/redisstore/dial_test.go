@@ -15,8 +15,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// mute is an address where somebody takes connections and says nothing.
-func mute(t testing.TB) string {
+// unresponsiveAddr returns the address of a listener that accepts connections and never responds.
+func unresponsiveAddr(t testing.TB) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -26,16 +26,17 @@ func mute(t testing.TB) string {
 	return l.Addr().String()
 }
 
-// mustNotApply fails unless an error says that a call was surely not applied, and why.
+// mustNotApply fails the test unless err matches store.ErrNotApplied and contains the words.
 func mustNotApply(t *testing.T, err error, words ...string) {
 	t.Helper()
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Fatalf("%v; want it surely not applied", err)
+		t.Fatalf("%v; want ErrNotApplied", err)
 	}
 	wantWords(t, err.Error(), words, testSecret)
 }
 
-// What a server refuses while a connection is set up was no claim, and the reason is told.
+// An error during the handshake means that the call was not applied, and includes the server's
+// reason.
 func TestRefusedConnections(t *testing.T) {
 	p := startServer(t, "--requirepass", testSecret, "--busy-reply-threshold", "1")
 	c := driver(t, "redis://:"+testSecret+"@"+p.addr())
@@ -44,7 +45,7 @@ func TestRefusedConnections(t *testing.T) {
 	go func() { busy <- c.Do(bg, "eval", "while true do end", 0).Err() }()
 	other := driver(t, "redis://:"+testSecret+"@"+p.addr())
 	await.Until(t, "the server is busy", func() bool { return redis.HasErrorPrefix(other.Do(bg, "get", "x").Err(), "BUSY") })
-	// The first finish opens a connection: those of claims are others.
+	// The first finish opens a new connection, because claims use a different pool.
 	_, err := b.Finish(bg, store.FinishRequest{Job: "j", Slot: noon, Token: 1, Outcome: store.OutcomeSuccess, ID: store.NewClaimID()})
 	mustNotApply(t, err, "BUSY", "SCRIPT KILL")
 	if err := other.Do(bg, "script", "kill").Err(); err != nil {
@@ -65,15 +66,15 @@ func TestRefusedConnections(t *testing.T) {
 	mustNotApply(t, err, "WRONGPASS", "password")
 }
 
-// Nodes and Sentinels that are silent don't keep an instance from starting: that is the
-// moment a failover is for.
-func TestSilentAddresses(t *testing.T) {
+// An instance must be able to start while some Cluster nodes or Sentinels are unresponsive, as they
+// are during a failover.
+func TestStartWithUnresponsiveAddresses(t *testing.T) {
 	c := startCluster(t)
 	primary := startServer(t)
-	sentinel := startServer(t, housed(t, fmt.Sprintf("sentinel monitor main %s %d 1\n", primary.host(), primary.port)), "--sentinel")
+	sentinel := startServer(t, writeContainerFile(t, fmt.Sprintf("sentinel monitor main %s %d 1\n", primary.host(), primary.port)), "--sentinel")
 	for name, o := range map[string]options{
-		"cluster":  {"addrs": []string{mute(t), mute(t), c.nodes[0].addr(), mute(t)}, "cluster": true},
-		"sentinel": {"addrs": []string{mute(t), mute(t), sentinel.addr(), mute(t)}, "sentinelMaster": "main"},
+		"cluster":  {"addrs": []string{unresponsiveAddr(t), unresponsiveAddr(t), c.nodes[0].addr(), unresponsiveAddr(t)}, "cluster": true},
+		"sentinel": {"addrs": []string{unresponsiveAddr(t), unresponsiveAddr(t), sentinel.addr(), unresponsiveAddr(t)}, "sentinelMaster": "main"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			begin := time.Now()

@@ -1,12 +1,12 @@
-// Package redisstore is a backend on Redis or Valkey, in four strategies: lease
-// has all verbs; stream-id, idmp and script are claim-only.
+// Package redisstore is the backend for Redis and Valkey. It has four strategies:
+// lease supports all operations, while stream-id, idmp and script are claim-only.
 //
-// Each verb is one Lua script, and so one atomic step in the server, on the
-// server's clock; one call judges some items of a batch. See docs/protocol.md for the
-// rules, and the files of lua/ for how they are kept.
+// Each operation that writes is a Lua script, so it is atomic and uses the server's
+// clock. One script call evaluates several items of a batch. The scripts in lua/
+// implement the rules in docs/protocol.md.
 //
-// The files: strategy.go chooses the scripts and makes their arguments,
-// answer.go and record.go read what they answer; send.go sends, connect.go
-// connects, errors.go says what an error means; check.go, rights.go and
-// format.go are the checks at the start.
+// strategy.go selects the scripts and builds their arguments, and answer.go and
+// record.go decode their replies. connect.go manages connections, send.go sends
+// pipelines, and errors.go classifies errors. check.go, permissions.go and format.go
+// contain the startup checks.
 package redisstore

@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// readPage is what is written about this backend.
+// readPage returns the text of docs/redis.md.
 func readPage(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile("../../../docs/redis.md")
@@ -18,7 +18,7 @@ func readPage(t testing.TB) string {
 	return string(text)
 }
 
-// The page's table of options is made of their schema.
+// The table of options in the docs must match the option schema.
 func TestPageListsOptions(t *testing.T) {
 	table := optiontable.Of(Info().Options)
 	if !strings.Contains(readPage(t), table) {
@@ -26,22 +26,22 @@ func TestPageListsOptions(t *testing.T) {
 	}
 }
 
-// The page has the rights that each strategy needs, and who only looks, in the order in
-// which a refusal names them.
-func TestPageNamesTheRights(t *testing.T) {
+// The docs must list the permissions for each strategy and for read-only use, in the same order as
+// the error message.
+func TestPageListsPermissions(t *testing.T) {
 	page := strings.ReplaceAll(readPage(t), "\n  +", " +")
 	for _, strategy := range strategies {
 		for _, create := range []bool{true, false} {
 			s := settings{strategy: strategy, namespace: "default", create: create}
 			s.target.login = func() (string, string) { return "app", "" }
-			_, rights, _ := strings.Cut(s.grant(), " '")
+			_, rights, _ := strings.Cut(s.aclCommand(), " '")
 			common, own := " +hget", " "
 			if create {
 				common = " +hdel"
 			}
 			all, rest, ok := strings.Cut(rights, common+own)
 			if !ok {
-				t.Fatalf("%s: the rights are %s", strategy, rights)
+				t.Fatalf("%s: the permissions are %s", strategy, rights)
 			}
 			_, all, _ = strings.Cut(all, "* ")
 			_, all, _ = strings.Cut(all, " ")
@@ -50,14 +50,14 @@ func TestPageNamesTheRights(t *testing.T) {
 					want = strings.TrimSuffix(want, "`")
 				}
 				if !strings.Contains(page, want) {
-					t.Errorf("docs/redis.md does not have the rights of %s, create %v: %s", strategy, create, want)
+					t.Errorf("docs/redis.md does not list the permissions of %s, create %v: %s", strategy, create, want)
 				}
 			}
 		}
 	}
 }
 
-// The page has a line for each setting that a server is refused for or warned of.
+// The docs must mention each server setting that causes an error or a warning.
 func TestPageListsWarnings(t *testing.T) {
 	page := readPage(t)
 	for _, name := range []string{

@@ -15,11 +15,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// said is an error reply of the server.
-type said string
+// errorReply is an error reply from the server.
+type errorReply string
 
-func (s said) Error() string { return string(s) }
-func (said) RedisError()     {}
+func (s errorReply) Error() string { return string(s) }
+func (errorReply) RedisError()     {}
 
 func TestClassify(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
@@ -34,25 +34,25 @@ func TestClassify(t *testing.T) {
 		{redis.ErrClosed, store.ErrNotApplied, ""},
 		{context.DeadlineExceeded, store.ErrNotApplied, ""},
 		{context.Canceled, store.ErrNotApplied, ""},
-		{said("NOSCRIPT No matching script"), store.ErrNotApplied, ""},
-		{said("OOM command not allowed when used memory > 'maxmemory'."), store.ErrNotApplied, "maxmemory"},
-		{said("READONLY You can't write against a read only replica."), store.ErrNotApplied, "primary"},
-		{said("NOAUTH Authentication required."), store.ErrNotApplied, "password"},
-		{said("WRONGPASS invalid username-password pair or user is disabled."), store.ErrNotApplied, "password"},
-		{said("NOPERM User u has no permissions to run the 'evalsha' command"), store.ErrNotApplied, "evalsha"},
-		{said("LOADING Redis is loading the dataset in memory"), store.ErrNotApplied, ""},
-		{said("MASTERDOWN Link with MASTER is down"), store.ErrNotApplied, ""},
-		{said("CLUSTERDOWN Hash slot not served"), store.ErrNotApplied, "slot"},
-		{said("TRYAGAIN Multiple keys request during rehashing of slot"), store.ErrNotApplied, ""},
-		{said("MOVED 1 127.0.0.1:1"), store.ErrNotApplied, "cluster"},
-		{said("BUSY Redis is busy running a script."), store.ErrNotApplied, ""},
-		{said("MISCONF Errors writing to the AOF file"), store.ErrNotApplied, "disk"},
-		{said("NOREPLICAS Not enough good replicas to write."), store.ErrNotApplied, "replicas"},
-		{said("ERR max number of clients reached"), store.ErrNotApplied, "maxclients"},
-		{said("ERR unknown command 'EVALSHA'"), store.ErrNotApplied, ""},
+		{errorReply("NOSCRIPT No matching script"), store.ErrNotApplied, ""},
+		{errorReply("OOM command not allowed when used memory > 'maxmemory'."), store.ErrNotApplied, "maxmemory"},
+		{errorReply("READONLY You can't write against a read only replica."), store.ErrNotApplied, "primary"},
+		{errorReply("NOAUTH Authentication required."), store.ErrNotApplied, "password"},
+		{errorReply("WRONGPASS invalid username-password pair or user is disabled."), store.ErrNotApplied, "password"},
+		{errorReply("NOPERM User u has no permissions to run the 'evalsha' command"), store.ErrNotApplied, "evalsha"},
+		{errorReply("LOADING Redis is loading the dataset in memory"), store.ErrNotApplied, ""},
+		{errorReply("MASTERDOWN Link with MASTER is down"), store.ErrNotApplied, ""},
+		{errorReply("CLUSTERDOWN Hash slot not served"), store.ErrNotApplied, "slot"},
+		{errorReply("TRYAGAIN Multiple keys request during rehashing of slot"), store.ErrNotApplied, ""},
+		{errorReply("MOVED 1 127.0.0.1:1"), store.ErrNotApplied, "cluster"},
+		{errorReply("BUSY Redis is busy running a script."), store.ErrNotApplied, ""},
+		{errorReply("MISCONF Errors writing to the AOF file"), store.ErrNotApplied, "disk"},
+		{errorReply("NOREPLICAS Not enough good replicas to write."), store.ErrNotApplied, "replicas"},
+		{errorReply("ERR max number of clients reached"), store.ErrNotApplied, "maxclients"},
+		{errorReply("ERR unknown command 'EVALSHA'"), store.ErrNotApplied, ""},
 
-		{said("ERR user_script:12: attempt to index a nil value"), store.ErrUnknown, "user_script"},
-		{said("SOMETHING new"), store.ErrUnknown, "SOMETHING"},
+		{errorReply("ERR user_script:12: attempt to index a nil value"), store.ErrUnknown, "user_script"},
+		{errorReply("SOMETHING new"), store.ErrUnknown, "SOMETHING"},
 		{io.EOF, store.ErrUnknown, "closed the connection"},
 		{&net.OpError{Op: "read", Err: syscall.ECONNRESET}, store.ErrUnknown, ""},
 		{&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}, store.ErrUnknown, "no answer in time"},

@@ -14,8 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// A server that is out of memory grants nothing new; what runs can be renewed,
-// handed over and finished.
+// A server that is out of memory grants no new claims, but active runs can still be renewed,
+// released and finished.
 func TestOutOfMemory(t *testing.T) {
 	srv := startServer(t)
 	c := driver(t, srv.url())
@@ -39,7 +39,7 @@ func TestOutOfMemory(t *testing.T) {
 			t.Fatalf("%s: a claim without memory: %v; want not applied", strategy, err)
 		}
 		wantWords(t, err.Error(), []string{"OOM", "maxmemory"})
-		restarted := open(t, o) // a service must be able to come back
+		restarted := open(t, o) // a service must be able to restart
 		mustFinish(t, restarted, finishOf(q, a, store.OutcomeFailed), true)
 		if h := history(t, restarted, "j"); len(h) != 1 || h[0].Status != store.StatusFailed {
 			t.Errorf("%s: history without memory: %+v", strategy, h)
@@ -59,9 +59,9 @@ func TestOutOfMemory(t *testing.T) {
 	}
 }
 
-// A server that forgot the scripts gets them again, alone and in the middle of a
-// batch; other's scripts don't matter.
-func TestForgottenScripts(t *testing.T) {
+// If the server's script cache is flushed, the backend resends the scripts, for single calls and
+// within a batch.
+func TestFlushedScriptsAreResent(t *testing.T) {
 	o := fresh(t)
 	b := open(t, o)
 	c := driver(t, o["url"].(string))
@@ -97,49 +97,49 @@ func TestForgottenScripts(t *testing.T) {
 	}
 }
 
-// acked is what a worker was told before a fault.
+// acked records the answers that a worker received for one run.
 type acked struct {
 	claim  store.ClaimRequest
-	answer store.ClaimAnswer // zero: unknown
+	answer store.ClaimAnswer // zero if the outcome is unknown
 	ended  bool              // the finish was recorded
 	begun  bool              // a finish was sent
 }
 
-// work is what workers do to a backend until they are told to stop.
-type work struct {
+// workload is a set of workers that call a backend until they are stopped.
+type workload struct {
 	b        *Backend
 	stop     chan struct{}
-	told     [][]acked // by worker, when all have stopped
+	results  [][]acked // per worker; valid after all have stopped
 	wg       sync.WaitGroup
 	answered atomic.Int64 // claims
 	unknown  atomic.Int64 // claims and finishes
 }
 
-func startWork(b *Backend, workers int) *work {
-	w := &work{b: b, stop: make(chan struct{}), told: make([][]acked, workers)}
-	for i := range w.told {
-		w.wg.Go(func() { w.told[i] = w.hammer(fmt.Sprint("w", i)) })
+func startWork(b *Backend, workers int) *workload {
+	w := &workload{b: b, stop: make(chan struct{}), results: make([][]acked, workers)}
+	for i := range w.results {
+		w.wg.Go(func() { w.results[i] = w.hammer(fmt.Sprint("w", i)) })
 	}
 	return w
 }
 
 // progress waits until more claims were answered.
-func (w *work) progress(t testing.TB) {
+func (w *workload) progress(t testing.TB) {
 	t.Helper()
 	const more = 30
 	before := w.answered.Load()
 	await.Until(t, fmt.Sprint(more, " more claims are answered"), func() bool { return w.answered.Load() >= before+more })
 }
 
-// end stops the workers and returns what they were told.
-func (w *work) end() []acked {
+// end stops the workers and returns the answers that they received.
+func (w *workload) end() []acked {
 	close(w.stop)
 	w.wg.Wait()
-	return slices.Concat(w.told...)
+	return slices.Concat(w.results...)
 }
 
 // hammer claims runs of fresh jobs and finishes every other one.
-func (w *work) hammer(name string) (all []acked) {
+func (w *workload) hammer(name string) (all []acked) {
 	for n := 0; ; n++ {
 		select {
 		case <-w.stop:
@@ -170,7 +170,7 @@ func (w *work) hammer(name string) (all []acked) {
 	}
 }
 
-// check asks about all that a worker was told.
+// check verifies that the store agrees with the answers that the worker received.
 func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 	t.Helper()
 	if k.answer.Verdict != 0 && k.answer.Verdict != store.VerdictWon {
@@ -183,14 +183,14 @@ func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Status != store.StatusSuccess || h[0].Token != k.answer.Token {
 			t.Errorf("a finish that was recorded reads %+v", h)
 		}
-	case k.begun: // either, and once
+	case k.begun: // the finish may or may not have been applied
 		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Token != k.answer.Token {
 			t.Errorf("a claim that was granted reads %+v", h)
 		}
 	default:
 		a := mustClaim(t, b, k.claim, store.VerdictWon)
 		if a.Attempt != 1 || k.answer.Token != 0 && a.Token != k.answer.Token {
-			t.Errorf("a claim was answered %+v, and asked again %+v", k.answer, a)
+			t.Errorf("a claim was answered %+v, and its retry %+v", k.answer, a)
 		}
 		if h := history(t, b, k.claim.Job); len(h) != 1 {
 			t.Errorf("one claim left %d attempts", len(h))
@@ -205,10 +205,9 @@ func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 	}
 }
 
-// A server that is killed, or stopped for a while, in the middle of claims and
-// finishes loses nothing that it acknowledged, and grants nothing twice. Its log
-// is written before each answer (appendfsync always).
-func TestFaultsInTheMiddle(t *testing.T) {
+// A server that is killed or frozen during claims and finishes loses nothing that it acknowledged
+// and grants nothing twice. The server runs with appendfsync always.
+func TestServerCrashLosesNoAcknowledgedCall(t *testing.T) {
 	faults := map[string]func(*testing.T, *proc){
 		"killed": func(t *testing.T, p *proc) {
 			p.kill(t)
@@ -232,7 +231,7 @@ func TestFaultsInTheMiddle(t *testing.T) {
 				w := startWork(b, 8)
 				for n := 0; n < 3 || w.unknown.Load() == 0; n++ {
 					if n == 30 {
-						t.Fatalf("%d faults met no call", n)
+						t.Fatalf("none of %d faults interrupted a call", n)
 					}
 					w.progress(t)
 					fault(t, srv)
@@ -256,9 +255,8 @@ func TestFaultsInTheMiddle(t *testing.T) {
 	}
 }
 
-// What is remembered outlasts a rewrite of the server's log and a restart, also
-// by strategy idmp, whose server drops from the log what belongs to trimmed
-// entries.
+// Granted slots survive a rewrite of the append-only file and a restart. That includes strategy
+// idmp, for which the rewrite omits trimmed entries.
 func TestMemoryOutlastsARewrite(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
@@ -290,7 +288,7 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 				inconclusive.Fatalf(t, "the server did not start: %v", err)
 			}
 			again := open(t, options{"url": srv.url(), "strategy": strategy, "maxSize": 20, "historySize": 20})
-			for _, q := range qs[30:] { // as many as every strategy here remembers
+			for _, q := range qs[30:] { // the slots that every strategy in this test still remembers
 				q.ID, q.Instance = store.NewClaimID(), "another"
 				if a, err := again.Claim(t.Context(), q); err != nil || a.Verdict == store.VerdictWon {
 					t.Errorf("slot %d after the restart: %+v, %v; it was granted before", q.Slot, a, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// dump is everything that a namespace holds, key by key.
+// dump returns the contents of every key of a namespace.
 func dump(t testing.TB, c *redis.Client, keys keyspace) map[string]string {
 	t.Helper()
 	ctx := context.Background()
@@ -34,7 +34,7 @@ func dump(t testing.TB, c *redis.Client, keys keyspace) map[string]string {
 	return all
 }
 
-// A newer format is refused, both numbers are named, and nothing is touched.
+// A newer format is rejected with an error that names both versions, and the store is not modified.
 func TestNewerFormat(t *testing.T) {
 	o := fresh(t)
 	c := driver(t, o["url"].(string))
@@ -46,15 +46,15 @@ func TestNewerFormat(t *testing.T) {
 	before := dump(t, c, b.keys)
 	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "knows 1 to 1", "upgrade")
 	if after := dump(t, c, b.keys); !maps.Equal(before, after) {
-		t.Errorf("the store was touched: keys %q, then %q", slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after)))
+		t.Errorf("the store was modified: keys %q, then %q", slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after)))
 	}
-	// Also through the wire, so that the host can tell.
+	// The host must get the same error class from a plugin process.
 	if _, err := startPlugin(t.Context(), o); err == nil || !strings.Contains(err.Error(), "format 2") {
 		t.Errorf("the plugin starts on a newer format: %v", err)
 	}
 }
 
-// A namespace whose key holds something else is not overwritten.
+// A meta key that holds another program's data is not overwritten.
 func TestForeignKeys(t *testing.T) {
 	o := fresh(t)
 	c := driver(t, o["url"].(string))
@@ -68,8 +68,7 @@ func TestForeignKeys(t *testing.T) {
 	}
 }
 
-// A verb that meets a key of something else changes nothing: its error says that it was
-// not applied.
+// An operation that finds a key of the wrong type changes nothing and returns ErrNotApplied.
 func TestForeignKeyChangesNothing(t *testing.T) {
 	for _, strategy := range []string{strategyLease, strategyStreamID, strategyScript} {
 		for i := range 3 {
@@ -108,19 +107,18 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 						t.Errorf("%s: %v", verb, err)
 					}
 					if after := dump(t, c, b.keys); !maps.Equal(before, after) {
-						t.Fatalf("%s said %v, and changed the store", verb, err)
+						t.Fatalf("%s returned %v, and changed the store", verb, err)
 					}
 				}
 				if verbs == 0 {
-					t.Error("no verb noticed")
+					t.Error("no operation returned an error for the foreign key")
 				}
 			})
 		}
 	}
 }
 
-// What a later version adds, fields of hashes and words of records, outlasts
-// every verb.
+// Every operation preserves the hash fields and record words that a later version adds.
 func TestUnknownIsKept(t *testing.T) {
 	for _, strategy := range []string{strategyLease, strategyStreamID, strategyScript} {
 		t.Run(strategy, func(t *testing.T) {
@@ -150,7 +148,7 @@ func TestUnknownIsKept(t *testing.T) {
 			for _, key := range hashes {
 				must(c.HSet(ctx, key, "later", "kept", "run-later", "kept").Err())
 			}
-			// At the end of the line, whatever ends the run.
+			// The extra words must stay at the end of the line, however the run ends.
 			line := strings.TrimRight(c.HGet(ctx, record, field).Val(), "\n")
 			end := c.HGet(ctx, record, field).Val()[len(line):]
 			must(c.HSet(ctx, record, field, line+" later=words kept"+end).Err())
@@ -203,8 +201,7 @@ func TestUnknownIsKept(t *testing.T) {
 	}
 }
 
-// A record that was changed by hand is an error that names it, and nothing is
-// written.
+// A damaged record causes an error that names it, and nothing is written.
 func TestDamagedRecords(t *testing.T) {
 	for _, strategy := range []string{strategyLease, strategyScript} {
 		o := fresh(t).with(options{"strategy": strategy})

@@ -34,8 +34,8 @@ func (o options) with(more options) options {
 	return c
 }
 
-// fresh are the options for the tests' server and a namespace of the test's own,
-// whose keys are removed after it.
+// fresh returns options for the shared server and a new namespace, whose keys are removed when the
+// test ends.
 func fresh(t testing.TB) options {
 	t.Helper()
 	return freshOn(t, sharedURL(t))
@@ -55,7 +55,7 @@ func freshOn(t testing.TB, url string) options {
 	return options{"url": url, "namespace": ns, "callTimeout": "20s"} // the machine may be busy
 }
 
-// driver is a plain client beside the backend, as another program would use it.
+// driver returns a plain client that bypasses the backend.
 func driver(t testing.TB, url string) *redis.Client {
 	t.Helper()
 	opt, err := redis.ParseURL(url)
@@ -86,7 +86,7 @@ func (l *log) String() string {
 	return l.text.String()
 }
 
-// configure configures a backend as the SDK does; change bends it before.
+// configure configures a backend as the SDK does, after applying the functions in change.
 func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *log, error) {
 	t.Helper()
 	cfg, err := storekit.ReadConfig(Info().Options, o)
@@ -116,8 +116,8 @@ func open(t testing.TB, o options, change ...func(*Backend)) *Backend {
 	return b
 }
 
-// clock is a store's clock that a test sets: a key of the server, which the
-// scripts read instead of its time. It lies in the namespace's slot.
+// clock is a fake store clock. The scripts read it from a key in the namespace's hash slot instead
+// of calling TIME.
 type clock struct {
 	t      testing.TB
 	client *redis.Client
@@ -198,12 +198,12 @@ func history(t testing.TB, b store.Store, job string) []store.Attempt {
 	return a.Attempts
 }
 
-// wantWords fails unless a text has all the words, and none of the secrets.
+// wantWords fails the test unless text contains all the words and none of the secrets.
 func wantWords(t testing.TB, text string, words []string, secrets ...string) {
 	t.Helper()
 	for _, w := range words {
 		if !strings.Contains(text, w) {
-			t.Errorf("%q does not say %q", text, w)
+			t.Errorf("%q does not contain %q", text, w)
 		}
 	}
 	for _, s := range secrets {
@@ -213,9 +213,9 @@ func wantWords(t testing.TB, text string, words []string, secrets ...string) {
 	}
 }
 
-// needs skips a test of a strategy that the server named by the environment does
-// not have; the tests' own has all.
-func needs(t testing.TB, strategy string) {
+// requireStrategy skips the test if the server set by envURL does not support the strategy. The
+// default server supports all strategies.
+func requireStrategy(t testing.TB, strategy string) {
 	t.Helper()
 	if strategy != strategyIDMP {
 		return
@@ -225,8 +225,8 @@ func needs(t testing.TB, strategy string) {
 		t.Fatal(err)
 	}
 	s := server{info: parseInfo(text)}
-	if old, _ := backend.Older(s.info["redis_version"], oldestIDMP); s.valkey() || old {
-		t.Skipf("the tests' server is %s; %s needs Redis %v: leave out %s", s.product(), strategy, oldestIDMP, envURL)
+	if old, _ := backend.Older(s.info["redis_version"], minVersionIDMP); s.valkey() || old {
+		t.Skipf("the tests' server is %s; %s needs Redis %v: leave out %s", s.product(), strategy, minVersionIDMP, envURL)
 	}
 }
 
@@ -254,7 +254,7 @@ func openPlugin(t testing.TB, o options) *storekit.Client {
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// contextIn is a context that is over after d.
+// contextIn returns a context that expires after d.
 func contextIn(t testing.TB, d time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(t.Context(), d)
 }
@@ -268,8 +268,8 @@ func splitAddr(t testing.TB, addr string) (host, port string) {
 	return host, port
 }
 
-// patience is for what happens soon, on a machine that has much else to do.
-const patience = time.Minute
+// waitLimit is a timeout that is generous enough for a loaded machine.
+const waitLimit = time.Minute
 
 // awaitCluster waits until a node finds its Cluster complete.
 func awaitCluster(t testing.TB, p *proc) {
@@ -281,5 +281,5 @@ func awaitCluster(t testing.TB, p *proc) {
 	})
 }
 
-// bg is for what goes on beside the test.
+// bg is the context for background work.
 var bg = context.Background()

@@ -12,13 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// historyRuns bounds the runs that one step reads: a page of thousands would
-// hold the server up. A page may be shorter than asked for; the next one
-// follows.
-const historyRuns = 500
+// maxHistoryRuns limits the runs that one script call reads, because thousands would block the
+// server. A page may therefore be shorter than requested.
+const maxHistoryRuns = 500
 
-// History recalls a page of a job's attempts. A page begins after a place, not
-// after a count, so that runs which come and go don't shift it.
+// History returns a page of a job's attempts. The page token is a cursor, not an offset, so adding
+// or trimming runs does not shift the pages.
 func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	after, err := rules.ParsePlace(q.Page)
 	if err != nil {
@@ -28,17 +27,17 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	if q.Page != "" {
 		from = strconv.FormatInt(after.Slot, 10)
 	}
-	// One more than fits tells that there are more; and of the first run maybe
-	// nothing is left, because the page before showed it.
-	limit := min(q.Limit, historyRuns)
+	// Read two extra runs: one to detect a next page, and one because the previous page may already
+	// contain all attempts of the first run.
+	limit := min(q.Limit, maxHistoryRuns)
 	var answer store.HistoryAnswer
 	var damage error
-	answer.Now, err = b.ask(ctx, b.pools.claims, b.strategy.call(b.strategy.history, q.Job, from, limit+2), func(d *decoder) {
+	answer.Now, err = b.query(ctx, b.pools.claims, b.strategy.call(b.strategy.history, q.Job, from, limit+2), func(d *decoder) {
 		attempts, err := parseAttempts(d.number(), d.text())
 		answer.Attempts, damage = append(answer.Attempts, attempts...), cmp.Or(damage, err)
 	})
 	if damage != nil {
-		err = damaged(q.Job, damage)
+		err = damagedRecordError(q.Job, damage)
 	}
 	if err != nil {
 		return store.HistoryAnswer{}, err
@@ -51,8 +50,8 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	return answer, nil
 }
 
-// damaged is the error of a read that found a record it can't read. Reading
-// changes nothing.
-func damaged(job string, err error) error {
-	return errs.NotApplied("read job "+strconv.Quote(job), fmt.Errorf("%w; it was changed by hand or by another program: restore a backup", err))
+// damagedRecordError reports a record that cannot be decoded. It matches [store.ErrNotApplied]
+// because reads change nothing.
+func damagedRecordError(job string, err error) error {
+	return errs.NotApplied("read job "+strconv.Quote(job), fmt.Errorf("%w; the record was changed manually or by another program: restore a backup", err))
 }

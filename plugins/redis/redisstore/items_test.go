@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestErrorAmongItems: an error is the answer of its item alone, whatever it says. The driver
-// makes errors of a type of their own of some texts.
+// An error fails only its own item of a batch, even if its text is one that the driver converts to
+// a special error type.
 func TestErrorAmongItems(t *testing.T) {
 	for _, strategy := range []string{strategyLease, strategyScript} {
 		o := fresh(t).with(options{"strategy": strategy, "poolSize": 1})
@@ -24,7 +24,7 @@ func TestErrorAmongItems(t *testing.T) {
 		}
 		for range 3 {
 			var qs []store.ClaimRequest
-			for i := range 3 * stepItems {
+			for i := range 3 * itemsPerCall {
 				qs = append(qs, claimNow(fmt.Sprint("j", i)))
 			}
 			qs[1].Job = damaged
@@ -41,8 +41,8 @@ func TestErrorAmongItems(t *testing.T) {
 	}
 }
 
-// TestManyDeadRuns: a service died that ran thousands of copies of a job. The next claim
-// closes them all.
+// After a service crashes with thousands of concurrent runs of one job, the next claim closes them
+// all.
 func TestManyDeadRuns(t *testing.T) {
 	o := fresh(t)
 	clock := newClock(t, o, noon)
@@ -66,6 +66,6 @@ func TestManyDeadRuns(t *testing.T) {
 	q = claimOf("j", clock.now)
 	mustClaim(t, b, q, store.VerdictWon)
 	if ids := c.HKeys(t.Context(), b.keys.open()).Val(); len(ids) != 1 || ids[0] != q.ID.String() {
-		t.Errorf("%d claim ids are known; want that of the last", len(ids))
+		t.Errorf("%d claim ids are in the index; want only that of the last claim", len(ids))
 	}
 }

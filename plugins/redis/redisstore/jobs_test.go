@@ -21,7 +21,8 @@ func jobOf(t testing.TB, b *Backend, name string) store.JobState {
 	return a.Jobs[0]
 }
 
-// A job that instances of the first release alone wrote is told with what they keep.
+// For a job that only the first release has written, Jobs reports the fields that this release
+// stored.
 func TestJobOfTheFirstRelease(t *testing.T) {
 	o := fresh(t)
 	b, c := open(t, o), driver(t, o["url"].(string))
@@ -30,7 +31,7 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 	mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 	full := jobOf(t, b, "j")
 	if full.Schedule != q.Schedule || full.Lease != q.Lease || full.End != full.Last.EndedAt {
-		t.Errorf("the job is told as %+v", full)
+		t.Errorf("the job is reported as %+v", full)
 	}
 
 	key := b.strategy.keys("j")[0]
@@ -40,19 +41,18 @@ func TestJobOfTheFirstRelease(t *testing.T) {
 	want := full
 	want.End, want.Schedule, want.Lease, want.Overlap, want.MaxAttempts = 0, "", 0, 0, 0
 	if got := jobOf(t, b, "j"); !reflect.DeepEqual(got, want) {
-		t.Errorf("the job is told as\n%+v\nwant\n%+v", got, want)
+		t.Errorf("the job is reported as\n%+v\nwant\n%+v", got, want)
 	}
 
-	// Its words come with the next grant.
+	// The next grant adds the newer words.
 	q.Slot, q.ID = q.Slot+1000, store.NewClaimID()
 	mustClaim(t, b, q, store.VerdictWon)
 	if got := jobOf(t, b, "j"); got.Schedule != q.Schedule || got.Newest != q.Slot {
-		t.Errorf("after a grant the job is told as %+v", got)
+		t.Errorf("after a grant the job is reported as %+v", got)
 	}
 }
 
-// A version that knows two gaps wrote the job, and goes on writing beside this one: no gap is
-// lost.
+// No gap is lost when a version that stores only two gaps writes the same job as this version.
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	o := fresh(t)
@@ -62,7 +62,7 @@ func TestTwoGaps(t *testing.T) {
 		q := claimOf("j", slot)
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 		if got := jobOf(t, b, "j"); got.Newest != slot {
-			t.Errorf("the newest slot is told as %d; want %d", got.Newest, slot)
+			t.Errorf("the newest slot is reported as %d; want %d", got.Newest, slot)
 		}
 	}
 	now := time.Now().UnixMilli()
@@ -81,7 +81,7 @@ func TestTwoGaps(t *testing.T) {
 	}
 	then := now + 8*hour
 	write(then, now-hour, now-10, now-10, then)
-	c.HSet(t.Context(), key, "state", strings.TrimSuffix(c.HGet(t.Context(), key, "state").Val(), " =")) // the word for others came later
+	c.HSet(t.Context(), key, "state", strings.TrimSuffix(c.HGet(t.Context(), key, "state").Val(), " =")) // that version lacks the word for older gaps
 	run(now - 5)
 	if words := write(then+hour, now-5, then, then, then+hour); words[10] != fmt.Sprintf("=%d,%d", now-hour, now-10) {
 		t.Errorf("the words of the gaps are %q", words[4:])
@@ -91,14 +91,14 @@ func TestTwoGaps(t *testing.T) {
 	mustClaim(t, b, claimOf("j", then+hour), store.VerdictFinished)
 }
 
-// To find all jobs needs a right that the first release did not ask for: without it the rest
-// works, and the error names it.
+// Listing all jobs needs permission for SCAN, which the first release did not require. Without it,
+// other operations work and the error names the permission.
 func TestAllJobsNeedScan(t *testing.T) {
 	o := fresh(t)
 	c, ctx := driver(t, o["url"].(string)), t.Context()
 	user := o["namespace"].(string)
 	rules := []string{"reset", "on", ">" + testSecret, "~" + KeyPrefix(user) + "*", "+info"}
-	for _, name := range rightsNeeded(strategyLease) {
+	for _, name := range permissionsNeeded(strategyLease) {
 		rules = append(rules, "+"+name)
 	}
 	if err := c.ACLSetUser(ctx, user, rules...).Err(); err != nil {
@@ -114,7 +114,7 @@ func TestAllJobsNeedScan(t *testing.T) {
 	}
 	all := store.JobsRequest{Limit: 10}
 	if a, err := b.Jobs(ctx, all); !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("all jobs without the right: %+v, %v", a, err)
+		t.Errorf("all jobs without permission for SCAN: %+v, %v", a, err)
 	} else {
 		wantWords(t, err.Error(), []string{"ACL SETUSER " + user, "+scan"})
 	}
@@ -122,12 +122,12 @@ func TestAllJobsNeedScan(t *testing.T) {
 		t.Fatal(err)
 	}
 	if a, err := b.Jobs(ctx, all); err != nil || len(a.Jobs) != 1 {
-		t.Errorf("all jobs with the right: %+v, %v", a, err)
+		t.Errorf("all jobs with permission for SCAN: %+v, %v", a, err)
 	}
 }
 
-// TestManyJobs: what all of 10,000 jobs cost the server, in pages, and one of them beside a
-// lost claim. docs/redis.md has the figures; the bound is some times that.
+// Measures the server's cost of listing 10,000 jobs in pages, and compares reading one job with a
+// lost claim. docs/redis.md lists the figures; the limit here is several times higher.
 func TestManyJobs(t *testing.T) {
 	o := fresh(t)
 	b, c := open(t, o), driver(t, o["url"].(string))
@@ -174,7 +174,7 @@ func TestManyJobs(t *testing.T) {
 	}
 	all.stop(t, c, 1)
 	if !slices.Equal(got, names) {
-		t.Errorf("%d jobs are told, or out of order; want %d", len(got), jobs)
+		t.Errorf("%d jobs are listed, or out of order; want %d", len(got), jobs)
 	}
 
 	const asked = 2000
@@ -189,7 +189,7 @@ func TestManyJobs(t *testing.T) {
 	lost.stop(t, c, asked)
 	one.start(t, c)
 	if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: names[:asked]}); err != nil || len(a.Jobs) != asked {
-		t.Errorf("%d of %d jobs are told, %v", len(a.Jobs), asked, err)
+		t.Errorf("%d of %d jobs are listed, %v", len(a.Jobs), asked, err)
 	}
 	one.stop(t, c, asked)
 	t.Logf("all %d jobs %v; one that is named %v; a lost claim %v", jobs, all.work.Round(time.Millisecond), &one, &lost)

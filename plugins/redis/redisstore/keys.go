@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// keyspace names the keys of one namespace. All of them have the same hash tag:
-// in a Cluster a namespace lies in one slot, so that a step may touch any of its
-// keys. That is what lets one step check a claim id against all jobs, and keep
-// the list of unfinished runs exact.
+// keyspace is the key prefix of one namespace. All keys share a hash tag, so in a
+// Cluster they are in one hash slot and a script may access any of them. That lets
+// one script check a claim ID against all jobs and keep the index of unfinished
+// runs exact.
 //
 //	anarchon:{default}:meta              hash: format, strategy, memory
 //	anarchon:{default}:open              lease: hash, claim id of each unfinished run -> job
@@ -20,7 +20,7 @@ import (
 //	anarchon:{default}:order:reports     claim-only: list or stream of slots
 type keyspace string
 
-// KeyPrefix is how the keys of a namespace begin.
+// KeyPrefix returns the prefix of all keys of a namespace.
 func KeyPrefix(namespace string) string { return string(newKeyspace(namespace)) }
 
 func newKeyspace(namespace string) keyspace {
@@ -30,30 +30,28 @@ func newKeyspace(namespace string) keyspace {
 func (k keyspace) meta() string { return string(k) + "meta" }
 func (k keyspace) open() string { return string(k) + "open" }
 
-// leaseKeys are the keys of a job, by its escaped name, in the order of
-// lua/lease.lua.
+// leaseKeys returns the keys of a job in the order that lua/lease_state.lua expects. job must be
+// escaped.
 func (k keyspace) leaseKeys(job string) [jobKeys]string {
 	return [jobKeys]string{string(k) + "job:" + job, string(k) + "history:" + job, k.open()}
 }
 
-// takenKeys are those of lua/taken.lua.
-func (k keyspace) takenKeys(job string) [jobKeys]string {
+// claimOnlyKeys is like leaseKeys for lua/taken.lua.
+func (k keyspace) claimOnlyKeys(job string) [jobKeys]string {
 	return [jobKeys]string{string(k) + "job:" + job, string(k) + "runs:" + job, string(k) + "order:" + job}
 }
 
-// plainInKey are the bytes of a name that stand for themselves in a key: no
-// colon or brace, so that keys are unambiguous and the hash tag whole, and
-// nothing that a key pattern would take for more than itself. It is for bytes
-// below 0x80; UTF-8 stays readable.
+// plainInKey reports whether an ASCII byte needs no escaping in a key. Colons, braces and glob
+// characters are escaped, so that keys are unambiguous, the hash tag stays intact and patterns
+// match literally. Non-ASCII bytes are never escaped, which keeps UTF-8 readable.
 func plainInKey(c byte) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.IndexByte("-_./@+=,~", c) >= 0
 }
 
-// plainInWord are the bytes that stand for themselves in a word of a record.
+// plainInWord reports whether an ASCII byte needs no escaping in a space-separated record.
 func plainInWord(c byte) bool { return c > ' ' && c != '%' && c != 0x7f }
 
-// escape writes every byte that is not plain as % and two hexadecimal digits, so
-// that different texts stay different.
+// escape percent-encodes every ASCII byte for which plain returns false.
 func escape(s string, plain func(byte) bool) string {
 	n := 0
 	for i := range len(s) {
@@ -76,16 +74,17 @@ func escape(s string, plain func(byte) bool) string {
 	return string(b)
 }
 
-// unescape is the inverse of escape, whatever was plain.
+// unescape is the inverse of escape for any plain function.
 func unescape(s string) (string, error) {
 	if strings.IndexByte(s, '%') < 0 {
 		return s, nil
 	}
-	if bad := noEscape.FindString(s); bad != "" {
-		return "", fmt.Errorf("%.60q has %q, which is no escape", s, bad)
+	if bad := lowercaseEscape.FindString(s); bad != "" {
+		return "", fmt.Errorf("%.60q contains the invalid escape sequence %q", s, bad)
 	}
 	return url.PathUnescape(s)
 }
 
-// noEscape finds small letters, which a URL may have there and escape never writes.
-var noEscape = regexp.MustCompile(`%.?[a-z]`)
+// lowercaseEscape matches escape sequences with lowercase letters. URLs allow those, but escape
+// never writes them.
+var lowercaseEscape = regexp.MustCompile(`%.?[a-z]`)

@@ -33,15 +33,14 @@ func TestEscape(t *testing.T) {
 	}
 }
 
-// Two names must never share a key, and a namespace never a slot of a Cluster
-// with half of its keys elsewhere.
+// Two names must never share a key, and all keys of a namespace must have the same hash tag.
 func TestKeysAreUnambiguous(t *testing.T) {
 	seen := map[string]string{}
 	for _, ns := range []string{"a", "a:", "a:b", "{", "}", "a}", "a}:{b", "%3A", "\x00"} {
 		k := newKeyspace(ns)
 		keys := []string{k.meta(), k.open()}
 		for _, job := range []string{"b", "b:c", ":b", "meta", "}", "{b}"} {
-			lease, taken := k.leaseKeys(escape(job, plainInKey)), k.takenKeys(escape(job, plainInKey))
+			lease, taken := k.leaseKeys(escape(job, plainInKey)), k.claimOnlyKeys(escape(job, plainInKey))
 			keys = append(keys, lease[0], lease[1], taken[1], taken[2])
 			if lease[2] != k.open() || taken[0] != lease[0] {
 				t.Errorf("keys of %q: %q, %q", job, lease, taken)
@@ -81,11 +80,11 @@ func FuzzEscape(f *testing.F) {
 				t.Fatalf("%q is escaped as %q and comes back as %q, %v", s, e, back, err)
 			}
 			if strings.ContainsAny(e, " \n\r\x00") || utf8.ValidString(s) != utf8.ValidString(e) {
-				t.Fatalf("%q is escaped as %q, which is no word", s, e)
+				t.Fatalf("%q is escaped as %q, which is not a single word", s, e)
 			}
 		}
 		if strings.ContainsAny(escape(s, plainInKey), ":{}") {
-			t.Fatalf("%q has a byte in a key that means something there", s)
+			t.Fatalf("%q leaves a special character unescaped in a key", s)
 		}
 	})
 }

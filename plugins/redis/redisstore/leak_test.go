@@ -9,9 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// A backend that was closed, or never came up, leaves no goroutine and no
-// connection behind.
-func TestNothingIsLeft(t *testing.T) {
+// A backend that was closed, or failed to start, leaks no goroutines or connections.
+func TestNoLeaks(t *testing.T) {
 	o := fresh(t)
 	c := driver(t, o["url"].(string))
 	use := func() {
@@ -24,7 +23,7 @@ func TestNothingIsLeft(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, _, err := configure(t, o.with(options{"strategy": "script"})); err == nil {
-			t.Fatal("another strategy starts")
+			t.Fatal("Configure accepted a different strategy for the namespace")
 		}
 	}
 	connections := func() int {
@@ -36,7 +35,7 @@ func TestNothingIsLeft(t *testing.T) {
 		d := decoder{words: []string{parseInfo(text)["connected_clients"]}}
 		return d.count()
 	}
-	use() // what the driver starts once stays
+	use() // start the driver's permanent goroutines before counting
 	before := connections()
 	ignore := goleak.IgnoreCurrent()
 	for range 5 {

@@ -16,9 +16,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// load is a service with many jobs and short histories, as it runs for a while:
-// every claim is granted, closes the run before, and trims the history. That is
-// the most that a claim has to do.
+// load simulates a service with many jobs and short histories. Every claim is granted, closes the
+// previous run and trims the history, which is the most expensive path.
 type load struct {
 	jobs []string
 	next atomic.Int64
@@ -26,7 +25,7 @@ type load struct {
 
 const loadJobs = 1024
 
-// newLoad fills the histories through b, so that what is measured is daily life.
+// newLoad fills the histories through b, so that measurements reflect the steady state.
 func newLoad(t testing.TB, b *Backend) *load {
 	t.Helper()
 	l := &load{}
@@ -47,7 +46,7 @@ func newLoad(t testing.TB, b *Backend) *load {
 	return l
 }
 
-// claim is the next claim of all, of the next job. It is safe for concurrent use.
+// claim returns the next claim, cycling through the jobs. It is safe for concurrent use.
 func (l *load) claim() store.ClaimRequest {
 	n := l.next.Add(1)
 	q := claimOf(l.jobs[n%loadJobs], noon+n/loadJobs)
@@ -56,8 +55,8 @@ func (l *load) claim() store.ClaimRequest {
 	return q
 }
 
-// callers has many ask one by one for a while, and returns how many claims were
-// granted per second.
+// callers runs n goroutines that send single claims for the duration span, and returns the number
+// of grants per second.
 func (l *load) callers(t testing.TB, n int, span time.Duration, claim func(context.Context, store.ClaimRequest) (store.ClaimAnswer, error)) float64 {
 	t.Helper()
 	var granted, lost atomic.Int64
@@ -76,9 +75,9 @@ func (l *load) callers(t testing.TB, n int, span time.Duration, claim func(conte
 	return rate
 }
 
-// raw is the server's own limit: the same script with the same arguments, from
-// as few bytes and as little work on this side as can be. Each connection has
-// depth claims on the way at a time, so many in a call, for a span or for so many rounds.
+// raw measures the server's maximum throughput by sending the same script and arguments with
+// minimal client overhead. Each connection keeps depth claims in flight, with items claims per
+// call. It stops after span or after the given number of rounds.
 func (l *load) raw(t testing.TB, b *Backend, server string, conns, depth, items, rounds int, span time.Duration) float64 {
 	t.Helper()
 	u, err := url.Parse(server)
@@ -98,16 +97,16 @@ func (l *load) raw(t testing.TB, b *Backend, server string, conns, depth, items,
 		defer conn.Close()
 		streams = append(streams, stream{conn: conn})
 	}
-	for range rounds { // in the order in which they are sent: slots rise
+	for range rounds { // in sending order, so that slots increase
 		for i := range streams {
 			var buf bytes.Buffer
 			for range depth / items {
-				c := b.strategy.steps(b.strategy.claim, items)
+				c := b.strategy.newBatchCall(b.strategy.claim, items)
 				for range items {
 					q := l.claim()
-					b.strategy.claimStep(&c, &q)
+					b.strategy.addClaim(&c, &q)
 				}
-				words := newOnce(t.Context(), &c, true).Args()
+				words := newCommand(t.Context(), &c, true).Args()
 				fmt.Fprintf(&buf, "*%d\r\n", len(words))
 				for _, w := range words {
 					s := fmt.Sprint(w)
@@ -145,7 +144,7 @@ func (l *load) raw(t testing.TB, b *Backend, server string, conns, depth, items,
 	return float64(answered.Load()) / time.Since(begin).Seconds()
 }
 
-// skipAnswers reads past the answer of a call, a list of one text for each claim.
+// skipAnswers discards the reply to one call, which is a list with one string per claim.
 func skipAnswers(r *bufio.Reader, items int) error {
 	for line := range 1 + 2*items { // no text has a line feed inside
 		text, err := r.ReadSlice('\n')

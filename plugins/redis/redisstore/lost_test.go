@@ -12,14 +12,14 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// ways in which an answer gets lost.
+// The ways in which a reply can be lost.
 var lostWays = []struct {
 	name string
 	cut  bool
 }{{"swallowed", false}, {"cut", true}}
 
-// A claim whose answer is lost is executed once, is unknown, and asked again
-// with its id it is won: the same attempt, the same token.
+// A claim whose reply is lost is executed once and reported as unknown. A retry with the same ID
+// wins the same attempt and token.
 func TestLostAnswers(t *testing.T) {
 	for _, strategy := range strategies {
 		for _, way := range lostWays {
@@ -33,8 +33,8 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// The same on a Cluster, where the driver counts redirects instead of retries
-// and would send again for that.
+// Like TestLostAnswers, for a Cluster, where the driver could use its redirect limit to resend the
+// claim.
 func TestLostAnswersOfACluster(t *testing.T) {
 	for _, way := range lostWays {
 		t.Run(way.name, func(t *testing.T) {
@@ -42,7 +42,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			p := newProxy(t, srv.addr())
 			c := driver(t, srv.url())
 			ctx := t.Context()
-			// The node tells clients the proxy's address as its own.
+			// Make the node announce the proxy's address as its own.
 			_, port := splitAddr(t, p.Addr())
 			for name, value := range map[string]string{"cluster-announce-ip": "127.0.0.1", "cluster-announce-port": port, "cluster-require-full-coverage": "no"} {
 				if err := c.ConfigSet(ctx, name, value).Err(); err != nil {
@@ -56,7 +56,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			o := options{"addrs": p.Addr(), "cluster": true}
 			loseAnswers(t, srv, p, way.cut, o)
 
-			// And on the way that a call takes which a node sent elsewhere.
+			// Also lose the reply to a redirected call.
 			b := open(t, o.with(options{"callTimeout": "20s"}))
 			q := claimNow("moved")
 			replies := make([]reply, 1)
@@ -64,11 +64,11 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			p.set(true, way.cut)
 			sent, cancel := contextIn(t, lostTimeout)
 			defer cancel()
-			one := b.strategy.steps(b.strategy.claim, 1)
-			b.strategy.claimStep(&one, &q)
-			b.pools.claims.follow(sent, []call{one}, []int{0}, replies)
+			one := b.strategy.newBatchCall(b.strategy.claim, 1)
+			b.strategy.addClaim(&one, &q)
+			b.pools.claims.followRedirects(sent, []call{one}, []int{0}, replies)
 			if err := errs.Call("claim", replies[0].err); !errors.Is(err, store.ErrUnknown) {
-				t.Errorf("a claim that was sent elsewhere and whose answer was lost: %v; want unknown", err)
+				t.Errorf("a claim that was redirected and whose answer was lost: %v; want unknown", err)
 			}
 			awaitExecutions(t, srv.url(), before, 1)
 			p.set(false, false)
@@ -77,19 +77,18 @@ func TestLostAnswersOfACluster(t *testing.T) {
 	}
 }
 
-// lostTimeout is how long a call waits for an answer that is swallowed. The server
-// has that long to execute it.
+// lostTimeout is how long a call waits for a dropped reply. The server must execute the call within
+// this time.
 const lostTimeout = 600 * time.Millisecond
 
 func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	patient := open(t, o.with(options{"callTimeout": "20s"}))
-	b := patient // whose answers are lost
+	b := patient // the backend whose replies are lost
 	if !cut {
 		b = open(t, o.with(options{"callTimeout": lostTimeout.String()}))
 	}
 	ctx := t.Context()
-	// The scripts are known and the connections up, so that what is counted are
-	// claims.
+	// Load the scripts and open the connections first, so that only claims are counted.
 	warm := claimNow("warm")
 	mustFinish(t, patient, finishOf(warm, mustClaim(t, patient, warm, store.VerdictWon), store.OutcomeSuccess), true)
 	await.Until(t, "the connections are up", func() bool {
@@ -108,12 +107,12 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	p.set(false, false)
 	a := mustClaim(t, patient, q, store.VerdictWon)
 	if again := mustClaim(t, patient, q, store.VerdictWon); a.Attempt != 1 || a.Token != again.Token {
-		t.Errorf("asked again: %+v, then %+v; want the same attempt 1 and token", a, again)
+		t.Errorf("retries: %+v, then %+v; want the same attempt 1 and token", a, again)
 	}
 
-	// And so each item of a batch.
+	// The same holds for each item of a batch.
 	var qs []store.ClaimRequest
-	for i := range stepItems + 1 {
+	for i := range itemsPerCall + 1 {
 		qs = append(qs, claimNow(fmt.Sprint("j", i)))
 	}
 	before = executions(t, srv.url())
@@ -127,11 +126,11 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	p.set(false, false)
 	for i, r := range patient.ClaimBatch(ctx, qs) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 1 {
-			t.Errorf("item %d asked again: %+v, %v; want won, attempt 1", i, r.Answer, r.Err)
+			t.Errorf("item %d retried: %+v, %v; want won, attempt 1", i, r.Answer, r.Err)
 		}
 	}
 
-	// A finish whose answer was lost is recorded, and so again.
+	// A finish whose reply was lost is recorded, and a retry reports it as recorded.
 	f := finishOf(q, a, store.OutcomeSuccess)
 	before = executions(t, srv.url())
 	p.set(true, cut)
@@ -143,15 +142,15 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	mustFinish(t, patient, f, true)
 }
 
-// A server that can't be reached has surely done nothing.
-func TestGoneServer(t *testing.T) {
+// A call to an unreachable server returns ErrNotApplied.
+func TestUnreachableServer(t *testing.T) {
 	srv := startServer(t)
 	b := open(t, options{"url": srv.url()})
 	q := claimNow("j")
 	mustClaim(t, b, q, store.VerdictWon)
 	srv.kill(t)
-	// The connections that are up may find out in the middle of a call, and a process that
-	// dies may still take one.
+	// The first calls may be unknown, because open connections fail only when they are used, and a
+	// dying process may still accept one.
 	var err error
 	await.Until(t, "nothing listens", func() bool {
 		_, err = b.Claim(t.Context(), q)
@@ -169,7 +168,8 @@ func TestGoneServer(t *testing.T) {
 	}
 }
 
-// A stopped server keeps a claim, and a deadline is honoured.
+// A call to a frozen server returns at its deadline, although the server may still execute the
+// claim later.
 func TestDeadlines(t *testing.T) {
 	srv := startServer(t)
 	b := open(t, options{"url": srv.url(), "callTimeout": "10s"})
@@ -190,15 +190,15 @@ func TestDeadlines(t *testing.T) {
 	done, cancel2 := contextIn(t, 0)
 	defer cancel2()
 	if _, err := b.Claim(done, q); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("a claim that is over before it begins: %v; want not applied", err)
+		t.Errorf("a claim with an expired context: %v; want not applied", err)
 	}
 	srv.resume(t)
 	mustClaim(t, b, q, store.VerdictWon)
 }
 
-// Heartbeats and finishes never wait behind claims, and who waits in vain for a
-// connection has sent nothing.
-func TestDutiesHaveTheirOwnConnections(t *testing.T) {
+// Heartbeats and finishes never wait behind claims. A call that times out waiting for a connection
+// was not applied.
+func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	b := open(t, fresh(t).with(options{"poolSize": 1}))
 	q := claimNow("j")
 	a := mustClaim(t, b, q, store.VerdictWon)

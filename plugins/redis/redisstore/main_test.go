@@ -13,14 +13,14 @@ import (
 const envActAs = "REDISSTORE_TEST_ACT_AS"
 
 func TestMain(m *testing.M) {
-	quiet()
+	disableDriverLog()
 	if as := os.Getenv(envActAs); as == "plugin" {
 		storekit.Serve(New)
 		return
 	}
 	flag.Parse()
 	code := m.Run()
-	if err := closeHouse(); err != nil {
+	if err := closeServerHost(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}

@@ -35,7 +35,7 @@ func TestAgainstModel(t *testing.T) {
 	}
 	for n, v := range walkVariants {
 		t.Run(fmt.Sprint(v.strategy, n), func(t *testing.T) {
-			needs(t, v.strategy)
+			requireStrategy(t, v.strategy)
 			t.Parallel()
 			modelwalk.Compare(t, modelwalk.Suite{Seeds: seeds, Steps: 300, New: v.newWalk}, v.answers)
 		})

@@ -17,7 +17,7 @@ const Version = "0.2.0"
 // a major version a format only grows.
 const Format = 1
 
-// The strategies, as the option spells them.
+// Values of the option strategy.
 const (
 	strategyLease    = "lease"
 	strategyStreamID = "stream-id"
@@ -29,10 +29,10 @@ var strategies = []string{strategyLease, strategyStreamID, strategyIDMP, strateg
 
 func ptr(n int64) *int64 { return &n }
 
-// millis is a bound of a duration option.
+// millis converts d to the Min or Max of a duration option.
 func millis(d time.Duration) *int64 { return ptr(d.Milliseconds()) }
 
-// Info says what the plugin is. It does no I/O.
+// Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
 	return storekit.Info{
 		Name:       "redis",
@@ -41,46 +41,46 @@ func Info() storekit.Info {
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true,
-				Help: "The server, as redis://[user[:password]@]host[:port][/database], rediss:// for TLS; or give addrs.",
+				Help: "The server URL, redis://[user[:password]@]host[:port][/database]; use rediss:// for TLS. Set either url or addrs.",
 			},
 			{
 				Name: "addrs", Type: storekit.TypeStrings,
-				Help: "Addresses host:port instead of url: one server; with cluster some of its nodes; with sentinelMaster the Sentinels.",
+				Help: "host:port addresses, instead of url: a single server, some Cluster nodes if cluster is set, or the Sentinels if sentinelMaster is set.",
 			},
-			{Name: "username", Type: storekit.TypeString, Help: "The ACL user; empty is the server's default user."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password; best as @file, which is read again for each connection."},
+			{Name: "username", Type: storekit.TypeString, Help: "The ACL user; empty means the server's default user."},
+			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password; prefer @file, which is reread for each connection."},
 			{
 				Name: "db", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(65535),
-				Help: "The database's number; a Cluster has 0 only, save one of Valkey 9 with cluster-databases.",
+				Help: "The database number. A Cluster has only database 0, except for Valkey 9 with cluster-databases.",
 			},
-			{Name: "sentinelMaster", Type: storekit.TypeString, Help: "The name of the primary that the Sentinels in addrs watch; empty: addrs are the servers themselves."},
-			{Name: "sentinelUsername", Type: storekit.TypeString, Help: "The user for the Sentinels, if they want one."},
-			{Name: "sentinelPassword", Type: storekit.TypeString, Secret: true, Help: "The password for the Sentinels, if they want one."},
-			{Name: "cluster", Type: storekit.TypeBool, Help: "The server is a Redis Cluster; a namespace lies on one of its primaries."},
+			{Name: "sentinelMaster", Type: storekit.TypeString, Help: "The name of the primary that the Sentinels in addrs monitor. Leave it empty if you do not use Sentinel."},
+			{Name: "sentinelUsername", Type: storekit.TypeString, Help: "The user for the Sentinels, if they require one."},
+			{Name: "sentinelPassword", Type: storekit.TypeString, Secret: true, Help: "The password for the Sentinels, if they require one."},
+			{Name: "cluster", Type: storekit.TypeBool, Help: "Connect to a Redis Cluster. Each namespace is stored on a single primary."},
 		}, backend.TLSOptions("rediss"), []storekit.Option{
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: "default",
-				Help: "Services that share a server don't see the jobs of another namespace; the default is good for one service per server.",
+				Help: "Separates the jobs of services that share a server. The default is fine if only one service uses the server.",
 			},
 			{
 				Name: "strategy", Type: storekit.TypeString, Default: strategyLease, Enum: strategies,
-				Help: "How claims are decided; lease has takeover, overlap guard and catch-up, the others decide who runs a slot and no more. All instances of a namespace must agree.",
+				Help: "How claims are decided. lease supports takeover, overlap prevention and catch-up; the others only pick the instance that runs a slot. All instances in a namespace must use the same strategy.",
 			},
 			{
 				Name: "dialTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(1), Max: millis(time.Minute),
-				Help: "How long a connection may take to come up; the default outlasts a lost packet.",
+				Help: "Timeout for establishing a connection. The default allows for one lost packet.",
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
-				Help: "How long one call to the server may take, at most the caller's own deadline; the default outlasts a fork of a server of some gigabytes.",
+				Help: "Timeout for one call, unless the caller's deadline is earlier. The default allows for the stall while a server with a few gigabytes of data forks.",
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "4", Min: ptr(1), Max: ptr(1000),
-				Help: "Connections for claims and recalls, and as many again for heartbeats and finishes, which so never wait behind claims; a connection carries a whole batch.",
+				Help: "Number of connections for claims and recalls. Heartbeats and finishes have a second pool of this size, so they never wait behind claims. A batch uses one connection.",
 			},
 			{
 				Name: "waitReplicas", Type: storekit.TypeInt, Min: ptr(0), Max: ptr(100),
-				Help: "Wait after claims until so many replicas have them; a grant that fewer have stands, and is reported in the log. 0 does not wait.",
+				Help: "Number of replicas to wait for after claims; 0 disables waiting. A grant that reaches fewer replicas remains valid, and a warning is logged.",
 			},
 			{
 				Name: "waitTimeout", Type: storekit.TypeDuration, Default: "500ms", Min: ptr(1), Max: millis(time.Minute),
@@ -88,7 +88,7 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "maxFuture", Type: storekit.TypeDuration, Default: "1m", Min: ptr(0), Max: millis(store.MaxBound),
-				Help: "Strategy stream-id: a slot further in the future is refused, whatever the claim allows, since it would bar all slots before it.",
+				Help: "Strategy stream-id: slots further in the future than this are refused even if the claim allows them, because granting one would block all earlier slots.",
 			},
 			{
 				Name: "duration", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(24 * time.Hour),
@@ -108,13 +108,13 @@ func Info() storekit.Info {
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Make the namespace if it is not there; false refuses to, for programs that only look.",
+				Help: "Create the namespace if it does not exist. Read-only programs set this to false.",
 			},
 		}),
 	}
 }
 
-// settings are the options, checked.
+// settings holds the validated options.
 type settings struct {
 	target    target
 	namespace string
@@ -133,7 +133,8 @@ type settings struct {
 	runs      int           // script
 }
 
-// readSettings checks what the schema can't. It reads the certificates' files.
+// readSettings reads the options and makes the checks that the schema cannot express. It also loads
+// the TLS certificate files.
 func readSettings(cfg storekit.Config) (settings, error) {
 	s := settings{
 		namespace:    cfg.String("namespace"),
@@ -154,17 +155,17 @@ func readSettings(cfg storekit.Config) (settings, error) {
 		return s, err
 	}
 	if s.duration%time.Second != 0 {
-		return s, backend.Invalid("duration is %v; it must be whole seconds, as the server counts them", store.FormatDuration(s.duration))
+		return s, backend.Invalid("duration is %v; it must be whole seconds, because the server supports no finer unit", store.FormatDuration(s.duration))
 	}
 	if s.waitReplicas > 0 && s.waitTimeout >= s.callTimeout {
-		return s, backend.Invalid("waitTimeout is %v and callTimeout %v; waitTimeout must be less, or a call ends while it waits", store.FormatDuration(s.waitTimeout), store.FormatDuration(s.callTimeout))
+		return s, backend.Invalid("waitTimeout is %v and callTimeout %v; waitTimeout must be less, or calls would time out while waiting for replicas", store.FormatDuration(s.waitTimeout), store.FormatDuration(s.callTimeout))
 	}
 	var err error
 	s.target, err = readTarget(cfg)
 	return s, err
 }
 
-// memory is what the strategy remembers of a job.
+// memory returns the strategy's memory window.
 func (s *settings) memory() store.Memory {
 	switch s.strategy {
 	case strategyIDMP:
@@ -175,7 +176,7 @@ func (s *settings) memory() store.Memory {
 	return store.Memory{Forever: true}
 }
 
-// memorySettings are the options that set the memory.
+// memorySettings returns the options that determine the memory window.
 func (s *settings) memorySettings() []store.Setting {
 	switch s.strategy {
 	case strategyIDMP:

@@ -60,7 +60,7 @@ func (p *proxy) set(swallow, cut bool) {
 	p.swallow, p.cut = swallow, cut
 }
 
-// executions is how many scripts a server ran to their end or refused.
+// executions returns the number of scripts that the server has completed or rejected.
 func executions(t testing.TB, url string) int {
 	t.Helper()
 	text, err := driver(t, url).Info(t.Context(), "commandstats").Result()
@@ -83,13 +83,13 @@ func executions(t testing.TB, url string) int {
 	return total
 }
 
-// awaitExecutions waits until the server ran so many scripts since before, and a
-// while longer to see if more come.
+// awaitExecutions waits until the server has run want scripts more than before, and then checks
+// that no others follow.
 func awaitExecutions(t testing.TB, url string, before, want int) {
 	t.Helper()
 	await.Until(t, fmt.Sprint("the server runs ", want, " scripts"), func() bool { return executions(t, url)-before >= want })
-	time.Sleep(100 * time.Millisecond) // a resent one would follow at once: the driver backs off for 8 to 512 ms
+	time.Sleep(100 * time.Millisecond) // time for a resend; the driver backs off for 8 to 512 ms
 	if got := executions(t, url) - before; got != want {
-		t.Fatalf("the server ran %d scripts; %d were asked for", got, want)
+		t.Fatalf("the server ran %d scripts; want %d", got, want)
 	}
 }

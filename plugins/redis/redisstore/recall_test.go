@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
 
-// A history longer than one step reads comes in pages, whole and in order.
+// A history that is longer than maxHistoryRuns is returned in pages, complete and in order.
 func TestLongHistory(t *testing.T) {
 	for _, strategy := range []string{strategyLease, strategyScript, strategyStreamID} {
 		b := open(t, fresh(t).with(options{"strategy": strategy, "historySize": 10_000}))
@@ -29,7 +29,7 @@ func TestLongHistory(t *testing.T) {
 				if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 					t.Fatalf("claim %d: %+v, %v", i, r.Answer, r.Err)
 				}
-				if i%25 > 0 { // the others go on
+				if i%25 > 0 { // leave every 25th run unfinished
 					ends = append(ends, finishOf(qs[i], r.Answer, store.OutcomeSuccess))
 				}
 			}
@@ -59,10 +59,10 @@ func TestLongHistory(t *testing.T) {
 	}
 }
 
-// Many jobs with unfinished runs are recalled, all or some.
+// Unfinished handles many jobs, with and without a filter.
 func TestManyUnfinished(t *testing.T) {
 	b := open(t, fresh(t))
-	const jobs = openJobs + 100 // more than one pipeline takes
+	const jobs = unfinishedJobsPerPipeline + 100 // more than one pipeline takes
 	var qs []store.ClaimRequest
 	for i := range jobs {
 		qs = append(qs, claimNow(fmt.Sprintf("job %04d", i)))
@@ -82,11 +82,11 @@ func TestManyUnfinished(t *testing.T) {
 	}
 }
 
-// Many ask for the same run at once: one gets it.
+// Exactly one of many concurrent claims for a run wins.
 func TestOneWinner(t *testing.T) {
 	for _, strategy := range strategies {
 		t.Run(strategy, func(t *testing.T) {
-			needs(t, strategy)
+			requireStrategy(t, strategy)
 			o := fresh(t).with(options{"strategy": strategy})
 			backends := make([]*Backend, 6)
 			for i := range backends {
@@ -118,8 +118,7 @@ func TestOneWinner(t *testing.T) {
 	}
 }
 
-// Items of a batch are judged in order, each alone; a bad one does not fail its
-// neighbours.
+// The items of a batch are evaluated in order, and an invalid item does not affect the others.
 func TestBatch(t *testing.T) {
 	b := open(t, fresh(t))
 	first := claimNow("a")
@@ -141,6 +140,6 @@ func TestBatch(t *testing.T) {
 		}
 	}
 	if none := b.ClaimBatch(t.Context(), nil); len(none) != 0 {
-		t.Errorf("no claims are answered %+v", none)
+		t.Errorf("an empty batch returned %+v", none)
 	}
 }

@@ -11,20 +11,20 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// attemptWords are the words of an attempt's line that this version knows; see
-// lua/attempt.lua. A later version may append some.
+// attemptWords is the number of words in an attempt's line that this version knows; see
+// lua/attempt.lua. Later versions may append more.
 const attemptWords = 8
 
-// byHand follows them if a person asked for the run.
-const byHand = "hand"
+// manualMarker is the word that is appended to an attempt's line if the run was triggered manually.
+const manualMarker = "hand"
 
-// parseAttempts reads the lines of a run's attempts.
+// parseAttempts parses a run's attempts, one per line.
 func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 	var all []store.Attempt
 	for line := range strings.SplitSeq(lines, "\n") {
 		words := strings.Split(line, " ")
 		if len(words) < attemptWords {
-			return nil, fmt.Errorf("the record of slot %d is damaged: an attempt has %d words, at least %d are due", slot, len(words), attemptWords)
+			return nil, fmt.Errorf("the record of slot %d is damaged: an attempt has %d words, want at least %d", slot, len(words), attemptWords)
 		}
 		d := decoder{words: words}
 		a := store.Attempt{Slot: slot, Attempt: d.count(), Token: store.Token(d.number())}
@@ -36,27 +36,28 @@ func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 	return all, nil
 }
 
-// execution reads an attempt from the time of its grant on.
+// execution reads the words of an attempt's line from "started" on into a.
 func (d *decoder) execution(a *store.Attempt) {
 	a.StartedAt, a.Instance = d.number(), d.name()
 	if err := a.Reason.UnmarshalText([]byte(d.text())); err != nil {
-		d.fault("%w", err)
+		d.fail("%w", err)
 	}
 	a.Status, a.HandedOver = d.status()
 	a.EndedAt, a.Error = d.number(), d.marked()
-	a.ByHand = slices.Contains(d.words, byHand)
+	a.ByHand = slices.Contains(d.words, manualMarker)
 }
 
-// jobRecord is a job as its hash has it; see lua/lease_state.lua.
+// jobRecord is the decoded hash of a job; see lua/lease_state.lua.
 type jobRecord struct {
 	rules.Job
-	ended    *rules.Attempt // the last one granted, if its run ended
-	schedule string         // of the grant of this token
-	granted  store.Token
-	latest   *rules.Attempt // the last attempt of the newest slot, once find or its caller found it
+	ended         *rules.Attempt // the most recently granted attempt, if its run has ended
+	schedule      string         // the schedule stored by the grant with token scheduleToken
+	scheduleToken store.Token
+	latest        *rules.Attempt // the last attempt of the newest slot; set by findLatest or its caller
 }
 
-// parseJob reads the fields state, runs, last and pause. Those that are missing are empty.
+// parseJob parses the hash fields state, runs, last and pause, in that order. A missing field is an
+// empty string.
 func parseJob(fields []string) (*jobRecord, error) {
 	if len(fields) != 4 {
 		return nil, errReply
@@ -73,16 +74,16 @@ func parseJob(fields []string) (*jobRecord, error) {
 	}
 	d := decoder{words: strings.Split(fields[0], " ")}
 	j.Granted, j.Newest, j.LastToken, j.HistorySize, j.Fingerprint = true, d.number(), store.Token(d.number()), d.count(), d.marked()
-	if d.more() { // not if instances of the first release alone granted
-		j.granted = store.Token(d.number())
+	if d.more() { // absent if only the first release has granted claims
+		j.scheduleToken = store.Token(d.number())
 		last := [4]int64{d.number(), d.number(), d.number(), d.number()}
 		j.schedule = d.marked()
 		var older []int64
-		if d.more() { // not if a version that knows two gaps granted first
+		if d.more() { // absent if written by a version that stores only two gaps
 			older = d.numbers()
 		}
 		if err := j.SetGaps(last, older); err != nil {
-			d.fault("%w", err)
+			d.fail("%w", err)
 		}
 	}
 	if d.err != nil {
@@ -96,7 +97,7 @@ func parseJob(fields []string) (*jobRecord, error) {
 	}
 	for text := range strings.SplitSeq(fields[1], "\n\n") {
 		if text == "" {
-			break // after the last one
+			break // every run ends with the separator, so the last element is empty
 		}
 		a, err := j.parseRun(text)
 		if err != nil {
@@ -121,31 +122,32 @@ func (j *jobRecord) parseRun(text string) (*rules.Attempt, error) {
 	if d.text() == "1" {
 		overlap = store.OverlapSkip
 	}
-	most, counted, _ := d.count(), d.count(), d.text()
+	maxAttempts, counted, _ := d.count(), d.count(), d.text()
 	a.Attempt = d.count()
 	d.execution(&a)
 	if d.err != nil {
 		return nil, d.err
 	}
-	if most < 1 || lease < 1 {
-		return nil, errors.New("a run without attempts or lease")
+	if maxAttempts < 1 || lease < 1 {
+		return nil, errors.New("a stored run has no positive attempt limit or lease length")
 	}
-	of := j.planned(a)
-	of.LeaseEnd, of.Lease, of.Overlap, of.Max, of.Counted = end, lease, overlap, most, counted
+	of := j.withSchedule(a)
+	of.LeaseEnd, of.Lease, of.Overlap, of.Max, of.Counted = end, lease, overlap, maxAttempts, counted
 	return of, nil
 }
 
-// planned adds the schedule to an attempt, if it is known.
-func (j *jobRecord) planned(a store.Attempt) *rules.Attempt {
+// withSchedule converts a to a [rules.Attempt] and sets its schedule if that is known.
+func (j *jobRecord) withSchedule(a store.Attempt) *rules.Attempt {
 	of := &rules.Attempt{Entry: a}
-	if a.Token == j.granted {
+	if a.Token == j.scheduleToken {
 		of.Schedule = j.schedule
 	}
 	return of
 }
 
-// find looks for the last attempt of the newest slot.
-func (j *jobRecord) find(now int64) {
+// findLatest clamps the leases and sets j.latest if the hash contains the last attempt of the
+// newest slot.
+func (j *jobRecord) findLatest(now int64) {
 	j.CutLeases(now)
 	slot := j.Latest(now)
 	if j.latest = j.Run(slot); j.latest == nil && j.ended != nil && j.ended.Slot == slot {

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// replicaOf starts a server that follows another, and waits until it does.
+// replicaOf starts a replica of primary and waits until it is connected.
 func replicaOf(t testing.TB, primary *proc) *proc {
 	t.Helper()
 	p := startServer(t, "--replicaof", primary.host(), fmt.Sprint(primary.port))
@@ -23,12 +23,12 @@ func replicaOf(t testing.TB, primary *proc) *proc {
 	return p
 }
 
-// A grant that fewer replicas have than asked for stands, and the log says so;
-// one that enough have is granted in silence.
+// A grant that reaches too few replicas remains valid and causes a warning. A grant that reaches
+// enough replicas causes none.
 func TestWaitReplicas(t *testing.T) {
 	primary := startServer(t, "--repl-diskless-sync-delay", "0")
 	replica := replicaOf(t, primary)
-	const says = "fewer replicas have"
+	const says = "reached fewer replicas"
 	with := func(wait string) (*Backend, *log) {
 		t.Helper()
 		b, l, err := configure(t, options{"url": primary.url(), "waitReplicas": 1, "waitTimeout": wait, "callTimeout": "1m"})
@@ -48,7 +48,7 @@ func TestWaitReplicas(t *testing.T) {
 
 	b, l = with("300ms")
 	replica.pause(t)
-	// Nothing to report of a claim that is refused.
+	// A refused claim causes no warning.
 	q.ID = store.NewClaimID()
 	mustClaim(t, b, q, store.VerdictRunning)
 	if log := l.String(); strings.Contains(log, says) {
@@ -65,7 +65,7 @@ func TestWaitReplicas(t *testing.T) {
 
 	// The report is not repeated for each batch.
 	mustClaim(t, b, claimNow("j3"), store.VerdictWon)
-	if n := strings.Count(l.String(), says); n != 1 && time.Since(begin) < reportEvery {
+	if n := strings.Count(l.String(), says); n != 1 && time.Since(begin) < reportInterval {
 		t.Errorf("reported %d times within seconds; want once", n)
 	}
 }
@@ -82,17 +82,17 @@ func TestWaitReplicasWarning(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantWords(t, strings.Join(d.Warnings, "\n"), []string{"waitReplicas is 2", "0 replicas"})
-	if log := l.String(); strings.Contains(log, "waitReplicas") { // the host tells it
-		t.Errorf("the warning is told twice: %s", log)
+	if log := l.String(); strings.Contains(log, "waitReplicas") { // the host logs it
+		t.Errorf("the warning is logged twice: %s", log)
 	}
 }
 
-// Behind Sentinel the plugin follows a failover: what was acknowledged by the
-// replica is still there, and tokens go on rising.
+// With Sentinel the plugin follows a failover. Replicated grants survive, and tokens keep
+// increasing.
 func TestSentinel(t *testing.T) {
 	primary := startServer(t, "--repl-diskless-sync-delay", "0")
 	replica := replicaOf(t, primary)
-	sentinel := startServer(t, housed(t, fmt.Sprintf(`
+	sentinel := startServer(t, writeContainerFile(t, fmt.Sprintf(`
 		sentinel monitor main %s %d 1
 		sentinel down-after-milliseconds main 2000
 		sentinel failover-timeout main 3000
@@ -124,7 +124,7 @@ func TestSentinel(t *testing.T) {
 	if a := mustClaim(t, b, next, store.VerdictWon); a.Token <= first.Token {
 		t.Errorf("after the failover the token is %d; before it %d", a.Token, first.Token)
 	}
-	// With nobody left to say who the primary is, nothing can be sent.
+	// Without a reachable Sentinel, calls are not applied.
 	sentinel.kill(t)
 	replica.kill(t)
 	await.Until(t, "claims are surely not sent", func() bool {
@@ -143,9 +143,9 @@ func TestWarningsWithoutConfig(t *testing.T) {
 	}
 	warnings := func() string {
 		o := options{"url": primary.url(), "username": "app", "password": "pw", "callTimeout": "20s"}
-		return strings.Join(open(t, o).about.Warnings, "\n")
+		return strings.Join(open(t, o).description.Warnings, "\n")
 	}
-	wantWords(t, warnings(), []string{"a failover forgets", "appendfsync", "cannot be read", "+config|get"})
+	wantWords(t, warnings(), []string{"a failover loses", "appendfsync", "cannot be read", "+config|get"})
 
 	if err := admin.ConfigSet(t.Context(), "min-replicas-to-write", "1").Err(); err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// secretFile keeps a secret in a file, as a service gets it; put changes it.
+// secretFile is a secret that is passed to the backend as a file. put changes it.
 type secretFile struct {
 	t    testing.TB
 	path string
@@ -45,9 +45,9 @@ func hangUp(t testing.TB, c *redis.Client) {
 	}
 }
 
-// A password that changes while jobs run costs no slot: each connection reads it again.
+// Rotating the password while jobs run loses no slot, because each new connection rereads it.
 func TestPasswordChangesUnderRunningJobs(t *testing.T) {
-	const every = 2 * time.Second // a claim that is refused is asked again until the next slot
+	const every = 2 * time.Second // a rejected claim is retried until the next slot
 	for _, in := range []string{"password", "url"} {
 		t.Run(in, func(t *testing.T) {
 			t.Parallel()
@@ -84,7 +84,7 @@ func TestPasswordChangesUnderRunningJobs(t *testing.T) {
 						t.Errorf("after slot %d came %d: %d were lost", last, slot, (slot-last)/every.Milliseconds()-1)
 					}
 					last = slot
-				case <-time.After(patience):
+				case <-time.After(waitLimit):
 					inconclusive.Fatalf(t, "the job runs no more")
 				}
 			}
@@ -105,10 +105,10 @@ func TestPasswordChangesUnderRunningJobs(t *testing.T) {
 	}
 }
 
-// Sentinels have a login of their own, which may change too.
+// The Sentinels' separate password can be rotated too.
 func TestSentinelPasswordChanges(t *testing.T) {
 	primary := startServer(t, "--requirepass", "server")
-	sentinel := startServer(t, housed(t, fmt.Sprintf("sentinel monitor main %s %d 1\nsentinel auth-pass main server\nrequirepass old\n", primary.host(), primary.port)), "--sentinel")
+	sentinel := startServer(t, writeContainerFile(t, fmt.Sprintf("sentinel monitor main %s %d 1\nsentinel auth-pass main server\nrequirepass old\n", primary.host(), primary.port)), "--sentinel")
 	file := newSecretFile(t, "old")
 	b := open(t, options{"addrs": sentinel.addr(), "sentinelMaster": "main", "password": "server", "sentinelPassword": file.option()})
 	mustClaim(t, b, claimNow("before"), store.VerdictWon)

@@ -7,31 +7,32 @@ import (
 	"strings"
 )
 
-// The scripts, one per verb and what they share; see script.
+// sources holds the parts from which newScript assembles scripts.
 //
 //go:embed lua/*.lua
 var sources embed.FS
 
-// script is what one atomic step runs. Its text is a line of flags and then
-// parts of lua/, in order; a part may use what the parts before it define.
+// script is a Lua script. Its text is a line of flags followed by files from lua/, called parts. A
+// part may use anything that earlier parts define.
 type script struct {
-	name string // of its last part: the verb
+	name string // the operation, for error messages; by default the name of the last part
 	text string
 	sha  string
 }
 
-// Flags of scripts, as Redis 7.0 knows them. Without allow-oom a script is
-// refused, before it begins, by a server that is out of memory.
+// Script flags, as introduced in Redis 7.0. A server that is out of memory rejects a writing script
+// without allow-oom before running it.
 const (
 	flagsNone     = "#!lua\n"
 	flagsAllowOOM = "#!lua flags=allow-oom\n"
 	flagsNoWrites = "#!lua flags=no-writes\n"
 )
 
-// stepFrom is in place of a part: what follows is the step of one item; see lua/steps.lua.
-const stepFrom = "step"
+// beginStep is a marker in a list of parts. The parts after it form the function that runs once per
+// batch item; see lua/steps.lua.
+const beginStep = "step"
 
-// newScript joins parts. clock is the text of the part "clock".
+// newScript concatenates parts into a script. clock is the source of the part "clock".
 func newScript(clock, flags string, parts ...string) *script {
 	var b strings.Builder
 	b.WriteString(flags)
@@ -40,9 +41,9 @@ func newScript(clock, flags string, parts ...string) *script {
 		switch part {
 		case "clock":
 			b.WriteString(clock)
-		case stepFrom:
+		case beginStep:
 			b.WriteString("local function step()\n")
-			end = "end\nreturn judge(step)\n"
+			end = "end\nreturn run_steps(step)\n"
 		default:
 			b.WriteString(luaPart(part))
 		}
@@ -57,7 +58,7 @@ func newScript(clock, flags string, parts ...string) *script {
 func luaPart(name string) string {
 	text, err := sources.ReadFile("lua/" + name + ".lua")
 	if err != nil {
-		panic("redisstore: there is no script part " + name) // a fault of this package, found by its first start
+		panic("redisstore: missing script part " + name) // a bug in this package, which any test would hit
 	}
 	return string(text)
 }

@@ -9,7 +9,7 @@ import (
 
 func TestUnrelatedSeedsWarn(t *testing.T) {
 	sentinelOf := func(primary *proc) string {
-		return startServer(t, housed(t, fmt.Sprintf("sentinel monitor main %s %d 2\n", primary.host(), primary.port)), "--sentinel").addr()
+		return startServer(t, writeContainerFile(t, fmt.Sprintf("sentinel monitor main %s %d 2\n", primary.host(), primary.port)), "--sentinel").addr()
 	}
 	primary := startServer(t)
 	cluster := func() string {
@@ -31,8 +31,8 @@ func TestUnrelatedSeedsWarn(t *testing.T) {
 		"two Clusters":               {options{"cluster": true, "addrs": []string{node, cluster()}}, true},
 	} {
 		b := open(t, test.options.with(options{"callTimeout": "20s"}), func(b *Backend) { b.seedTimeout = 20 * time.Second })
-		if got := strings.Contains(strings.Join(b.about.Warnings, "\n"), "different primaries"); got != test.warns {
-			t.Errorf("%s: warnings are %q; want one about different primaries: %v", name, b.about.Warnings, test.warns)
+		if got := strings.Contains(strings.Join(b.description.Warnings, "\n"), "different primaries"); got != test.warns {
+			t.Errorf("%s: warnings are %q; want one about different primaries: %v", name, b.description.Warnings, test.warns)
 		}
 	}
 }

@@ -12,15 +12,15 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// call is a script with its keys and arguments, or without one a command that only reads.
+// call is a script invocation or, if script is nil, a read-only command.
 type call struct {
 	script *script
-	args   []any // the command; of a script its first two words come last
-	items  int   // of a batch, if it carries some; see lua/steps.lua
+	args   []any // the full command; for a script, newCommand fills in the first two elements
+	items  int   // number of batch items, or 0 if the call is not a batch; see lua/steps.lua
 }
 
-// run is a call of a script.
-func run(s *script, keys []string, args ...any) call {
+// scriptCall returns a call that runs s.
+func scriptCall(s *script, keys []string, args ...any) call {
 	all := make([]any, 3, 3+len(keys)+len(args))
 	all[2] = len(keys)
 	for _, k := range keys {
@@ -29,10 +29,10 @@ func run(s *script, keys []string, args ...any) call {
 	return call{script: s, args: append(all, args...)}
 }
 
-// command is a call that only reads.
-func command(args ...any) call { return call{args: args} }
+// readCommand returns a call of a read-only command.
+func readCommand(args ...any) call { return call{args: args} }
 
-// name says what it does, for errors.
+// name returns the name of the script or command, for error messages.
 func (c *call) name() string {
 	if c.script == nil {
 		return fmt.Sprint(c.args[0])
@@ -40,23 +40,22 @@ func (c *call) name() string {
 	return c.script.name
 }
 
-// reply is what a script returned: texts. Or an error of one of the three
-// classes.
+// reply is the result of a call: a list of strings, or an error.
 type reply struct {
 	words []string
-	items []any // in place of words, if the call carried items
+	items []any // set instead of words for a batch, one element per item
 	err   error
 }
 
-// once is a command that the driver must not send twice. Setting the driver's
-// retries to none is not enough: in a Cluster it counts redirects, which must go
-// on, and resends also after a lost answer.
-type once struct{ *redis.Cmd }
+// noRetryCmd is a command that the driver must not resend. Disabling the driver's retries is not
+// enough: the Cluster client uses its redirect limit, which must stay positive, to also resend
+// commands whose reply was lost.
+type noRetryCmd struct{ *redis.Cmd }
 
-// NoRetry tells the driver.
-func (once) NoRetry() bool { return true }
+// NoRetry disables the driver's retries for this command.
+func (noRetryCmd) NoRetry() bool { return true }
 
-func newOnce(ctx context.Context, c *call, evalsha bool) once {
+func newCommand(ctx context.Context, c *call, evalsha bool) noRetryCmd {
 	switch {
 	case c.script == nil:
 	case evalsha:
@@ -64,16 +63,15 @@ func newOnce(ctx context.Context, c *call, evalsha bool) once {
 	default:
 		c.args[0], c.args[1] = "eval", c.script.text
 	}
-	return once{redis.NewCmd(ctx, c.args...)}
+	return noRetryCmd{redis.NewCmd(ctx, c.args...)}
 }
 
-// send runs the calls in order, in one pipeline on one connection. confirm, if
-// not nil, is asked on the same connection how many replicas have what was
-// written.
+// send runs the calls in order, in one pipeline on one connection. If confirm is not nil, it is a
+// WAIT command that is appended to the pipeline.
 //
-// A script that the server does not know is surely not executed: it is sent
-// again, with its text. So is one that a Cluster sends elsewhere. Such a call is
-// executed after the others of its batch; those are independent of it.
+// A call that fails with NOSCRIPT or a Cluster redirect was definitely not executed, so send
+// repeats it, with the script's text or on the other node. It then runs after the other calls of
+// its batch, which is safe because they do not depend on it.
 func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []reply {
 	client, err := p.acquire(ctx)
 	if err != nil {
@@ -87,9 +85,9 @@ func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []
 		all[i] = i
 	}
 	elsewhere := p.pipeline(ctx, client, calls, all, replies, true, confirm)
-	p.follow(ctx, calls, elsewhere, replies)
+	p.followRedirects(ctx, calls, elsewhere, replies)
 	if len(elsewhere) > 0 && confirm != nil {
-		confirm.SetErr(errors.New("some claims were sent on to another node of the Cluster"))
+		confirm.SetErr(errors.New("some claims were redirected to another node of the Cluster"))
 	}
 	failed := false
 	for i := range replies {
@@ -99,28 +97,28 @@ func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []
 		}
 	}
 	if failed && p.cluster != nil {
-		p.cluster.ReloadState(ctx) // in the background: another node may be the primary now
+		p.cluster.ReloadState(ctx) // asynchronous; the primary may have changed
 	}
 	return replies
 }
 
-// pipeline sends some of the calls and keeps their replies. It returns those
-// that a Cluster wants to have sent elsewhere.
+// pipeline sends the calls whose indexes are in which and stores their results in replies. It
+// returns the indexes of the calls that a Cluster node redirected.
 func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call, which []int, replies []reply, evalsha bool, confirm *redis.IntCmd) (elsewhere []int) {
 	pipe := client.Pipeline()
-	cmds := make([]once, len(which))
+	cmds := make([]noRetryCmd, len(which))
 	for n, i := range which {
-		cmds[n] = newOnce(ctx, &calls[i], evalsha)
-		_ = pipe.Process(ctx, cmds[n]) // queues it; the error comes with Exec
+		cmds[n] = newCommand(ctx, &calls[i], evalsha)
+		_ = pipe.Process(ctx, cmds[n]) // only queues the command
 	}
 	if confirm != nil {
-		_ = pipe.Process(ctx, onceInt{confirm})
+		_ = pipe.Process(ctx, noRetryIntCmd{confirm})
 	}
 	_, _ = pipe.Exec(ctx) // each command has its own error
 
 	var unknown []int
 	for n, i := range which {
-		replies[i] = read(&calls[i], cmds[n].Cmd)
+		replies[i] = readReply(&calls[i], cmds[n].Cmd)
 		switch err := replies[i].err; {
 		case err == nil:
 		case evalsha && redis.HasErrorPrefix(err, "NOSCRIPT"):
@@ -135,14 +133,14 @@ func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call,
 	return elsewhere
 }
 
-// follow sends calls that a node of a Cluster refused to where it pointed; the
-// driver then also looks at the Cluster anew.
-func (p *pool) follow(ctx context.Context, calls []call, which []int, replies []reply) {
+// followRedirects resends redirected calls through the Cluster client, which follows the redirect
+// and reloads the topology.
+func (p *pool) followRedirects(ctx context.Context, calls []call, which []int, replies []reply) {
 	for _, i := range which {
 		for _, evalsha := range []bool{true, false} {
-			cmd := newOnce(ctx, &calls[i], evalsha)
+			cmd := newCommand(ctx, &calls[i], evalsha)
 			_ = p.cluster.Process(ctx, cmd)
-			replies[i] = read(&calls[i], cmd.Cmd)
+			replies[i] = readReply(&calls[i], cmd.Cmd)
 			if !redis.HasErrorPrefix(replies[i].err, "NOSCRIPT") {
 				break
 			}
@@ -156,17 +154,17 @@ func isRedirect(err error) bool {
 	return moved || ask
 }
 
-var errReply = errors.New("the script's answer is none of its own")
+var errReply = errors.New("unexpected reply from the script")
 
-// read takes the answer of a script: words, in one text or in a list. In that of a command
-// what is missing is empty.
-func read(c *call, cmd *redis.Cmd) reply {
+// readReply converts the result of cmd. A script returns either a space-separated string or a list.
+// A nil element in a list becomes an empty word.
+func readReply(c *call, cmd *redis.Cmd) reply {
 	v, err := cmd.Result()
 	if err != nil {
 		return reply{err: err}
 	}
 	if c.items == 0 {
-		return texts(nil, v)
+		return appendWords(nil, v)
 	}
 	list, ok := v.([]any)
 	if !ok || len(list) != c.items {
@@ -175,8 +173,8 @@ func read(c *call, cmd *redis.Cmd) reply {
 	return reply{items: list}
 }
 
-// texts appends the words of an answer to those that are there.
-func texts(words []string, v any) reply {
+// appendWords returns a reply that holds words followed by the words of v.
+func appendWords(words []string, v any) reply {
 	switch v := v.(type) {
 	case string:
 		for w := range strings.SplitSeq(v, " ") {
@@ -184,25 +182,26 @@ func texts(words []string, v any) reply {
 		}
 		return reply{words: words}
 	case []any:
-		if words, ok := flat(slices.Grow(words, len(v)), v); ok {
+		if words, ok := flatten(slices.Grow(words, len(v)), v); ok {
 			return reply{words: words}
 		}
 	}
 	return reply{err: errReply}
 }
 
-// itemError is what the server says of one item. It comes as a text: of some error replies in
-// a list the driver makes the error of the whole, and leaves the rest unread.
+// itemError is the error of one batch item. Scripts return it as a string that starts with "-",
+// because the driver treats some error replies inside a list as an error of the whole command and
+// leaves the rest of the list unread.
 type itemError string
 
 func (e itemError) Error() string { return string(e) }
 
-// RedisError tells it from errors of the way to the server; see [redis.Error].
+// RedisError implements [redis.Error], which distinguishes server replies from network errors.
 func (itemError) RedisError() {}
 
-// answers sends calls that carry items, and returns the reply to each item. Its words are
-// gone with the next one's.
-func (p *pool) answers(ctx context.Context, calls []call, confirm *redis.IntCmd) iter.Seq[reply] {
+// sendBatch sends batch calls and yields one reply per item. The words of a reply are valid only
+// until the next one is yielded.
+func (p *pool) sendBatch(ctx context.Context, calls []call, confirm *redis.IntCmd) iter.Seq[reply] {
 	replies := p.send(ctx, calls, confirm)
 	return func(yield func(reply) bool) {
 		var words []string
@@ -213,7 +212,7 @@ func (p *pool) answers(ctx context.Context, calls []call, confirm *redis.IntCmd)
 					if text, ok := r.items[n].(string); ok && strings.HasPrefix(text, "-") {
 						one = reply{err: itemError(text[1:])}
 					} else {
-						one = texts(words[:0], r.items[n])
+						one = appendWords(words[:0], r.items[n])
 						words = one.words
 					}
 					if one.err != nil {
@@ -228,8 +227,9 @@ func (p *pool) answers(ctx context.Context, calls []call, confirm *redis.IntCmd)
 	}
 }
 
-// flat appends the texts of a list and of the lists in it.
-func flat(words []string, list []any) (_ []string, ok bool) {
+// flatten appends the strings of list and its nested lists to words. It returns false if an element
+// has another type.
+func flatten(words []string, list []any) (_ []string, ok bool) {
 	for _, item := range list {
 		switch v := item.(type) {
 		case string:
@@ -237,7 +237,7 @@ func flat(words []string, list []any) (_ []string, ok bool) {
 		case nil:
 			words = append(words, "")
 		case []any:
-			if words, ok = flat(words, v); !ok {
+			if words, ok = flatten(words, v); !ok {
 				return nil, false
 			}
 		default:
@@ -247,14 +247,14 @@ func flat(words []string, list []any) (_ []string, ok bool) {
 	return words, true
 }
 
-// one sends a single call.
-func (p *pool) one(ctx context.Context, c call) ([]string, error) {
+// sendOne sends a single call.
+func (p *pool) sendOne(ctx context.Context, c call) ([]string, error) {
 	r := p.send(ctx, []call{c}, nil)[0]
 	return r.words, r.err
 }
 
-// all sends commands that only read, and returns the words of each, or the first error.
-func (p *pool) all(ctx context.Context, calls []call) (words [][]string, err error) {
+// sendReads sends read-only commands and returns the words of each reply and the first error.
+func (p *pool) sendReads(ctx context.Context, calls []call) (words [][]string, err error) {
 	if len(calls) == 0 {
 		return nil, nil
 	}
@@ -264,17 +264,17 @@ func (p *pool) all(ctx context.Context, calls []call) (words [][]string, err err
 	return words, err
 }
 
-// scan gives found the keys that begin with a prefix, some at a time, so that the server is
-// never held up. A key may come twice.
+// scan calls found with batches of the keys that start with prefix. It uses SCAN so that it does
+// not block the server, and may therefore report a key twice.
 func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client, []string) error) error {
 	client, err := p.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer p.release()
-	const some = 1000 // keys that the server looks at in one go
+	const count = 1000 // keys that the server examines per SCAN
 	for cursor := uint64(0); ; {
-		keys, next, err := client.Scan(ctx, cursor, prefix+"*", some).Result()
+		keys, next, err := client.Scan(ctx, cursor, prefix+"*", count).Result()
 		if err == nil && len(keys) > 0 {
 			err = found(client, keys)
 		}
@@ -284,7 +284,7 @@ func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client
 	}
 }
 
-// strange is the error of an answer that this version's scripts don't give.
-func strange(s *script, words []string) error {
+// unexpectedReply returns the error for a reply that this version's scripts never produce.
+func unexpectedReply(s *script, words []string) error {
 	return errs.Unknown(s.name, fmt.Errorf("%w: %.120q", errReply, strings.Join(words, " ")))
 }

@@ -17,91 +17,91 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// envURL names a running server for the tests that need none of their own.
+// envURL is the environment variable with the URL of a running server, for tests that do not start
+// their own.
 const envURL = "ANARCHON_TEST_REDIS_URL"
 
-// house is the container in which all servers of the tests run: processes side by
-// side, so that a test may have several that reach each other, and kill or stop
-// one. They are called by the container's own address, which works on Linux and
-// spares the engine's proxy. Port 6379 is the server that tests share.
-var house struct {
+// serverHost is the container in which all test servers run as processes, so that they can reach
+// each other and a test can kill or freeze one. Tests connect to the container's IP address, which
+// works on Linux and bypasses the engine's proxy. The shared server is on port 6379.
+var serverHost struct {
 	once  sync.Once
 	c     *containers.Container
 	ip    string
 	err   error
-	ports atomic.Int64 // used by processes beside the shared one
+	ports atomic.Int64 // number of ports handed out by nextServerPort
 }
 
-func openHouse(t testing.TB) {
+func openServerHost(t testing.TB) {
 	t.Helper()
 	containertest.Need(t, "redis-8.6")
-	house.once.Do(func() {
-		house.c, house.err = containers.Start(bg, containers.Spec{
+	serverHost.once.Do(func() {
+		serverHost.c, serverHost.err = containers.Start(bg, containers.Spec{
 			Image:   "redis-8.6",
 			Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--save", "", "--appendonly", "no"},
 			Port:    6379,
 			Ready:   "Ready to accept connections",
 		})
-		if house.err == nil {
-			house.ip, house.err = house.c.IP(bg)
+		if serverHost.err == nil {
+			serverHost.ip, serverHost.err = serverHost.c.IP(bg)
 		}
 	})
-	if house.err != nil {
-		inconclusive.Fatalf(t, "the server did not start: %v", house.err)
+	if serverHost.err != nil {
+		inconclusive.Fatalf(t, "the server did not start: %v", serverHost.err)
 	}
 }
 
-// closeHouse ends all servers.
-func closeHouse() error {
-	if house.c == nil {
+// closeServerHost stops all servers.
+func closeServerHost() error {
+	if serverHost.c == nil {
 		return nil
 	}
-	return house.c.Remove()
+	return serverHost.c.Remove()
 }
 
-// inHouse runs a line of shell in the container; its arguments are $1 and so on.
-func inHouse(line string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(bg, patience)
+// runInContainer runs a shell command in the container, with args as $1 and so on.
+func runInContainer(line string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(bg, waitLimit)
 	defer cancel()
-	return house.c.Exec(ctx, append([]string{"sh", "-ec", line, "sh"}, args...)...)
+	return serverHost.c.Exec(ctx, append([]string{"sh", "-ec", line, "sh"}, args...)...)
 }
 
-// housed keeps a text in a file of the container and returns its path.
-func housed(t testing.TB, text string) string {
+// writeContainerFile writes text to a file in the container and returns its path.
+func writeContainerFile(t testing.TB, text string) string {
 	t.Helper()
-	openHouse(t)
-	path := fmt.Sprintf("/tmp/file-%d", housePort())
-	if _, err := inHouse(`printf %s "$2" >"$1"`, path, text); err != nil {
+	openServerHost(t)
+	path := fmt.Sprintf("/tmp/file-%d", nextServerPort())
+	if _, err := runInContainer(`printf %s "$2" >"$1"`, path, text); err != nil {
 		t.Fatal(err)
 	}
 	return path
 }
 
-// housePort is a port of the container that nobody uses.
-func housePort() int { return 7000 + int(house.ports.Add(1)) }
+// nextServerPort returns an unused port in the container.
+func nextServerPort() int { return 7000 + int(serverHost.ports.Add(1)) }
 
-// sharedURL is the server that tests share; each has a namespace of its own.
+// sharedURL returns the URL of the shared server, on which each test uses its own namespace.
 func sharedURL(t testing.TB) string {
 	t.Helper()
 	if url := os.Getenv(envURL); url != "" {
 		return url
 	}
-	openHouse(t)
-	return "redis://" + net.JoinHostPort(house.ip, "6379")
+	openServerHost(t)
+	return "redis://" + net.JoinHostPort(serverHost.ip, "6379")
 }
 
-// proc is the process of a server of a test's own.
+// proc is a server process that belongs to one test.
 type proc struct {
 	args []string
 	port int
 }
 
-// startServer starts a server that ends with the test. Arguments are options of
-// redis-server, or its file of settings and options.
+// startServer starts a server that is stopped when the test ends. args are passed to redis-server
+// and may start with a configuration file.
 func startServer(t testing.TB, args ...string) *proc {
 	t.Helper()
-	openHouse(t)
-	p := &proc{args: args, port: housePort()}
+	openServerHost(t)
+	p := &proc{args: args, port: nextServerPort()}
 	if err := p.start(); err != nil {
 		inconclusive.Fatalf(t, "the server did not start: %v", err)
 	}
@@ -113,8 +113,8 @@ func startServer(t testing.TB, args ...string) *proc {
 	return p
 }
 
-func (p *proc) host() string { return house.ip }
-func (p *proc) addr() string { return net.JoinHostPort(house.ip, fmt.Sprint(p.port)) }
+func (p *proc) host() string { return serverHost.ip }
+func (p *proc) addr() string { return net.JoinHostPort(serverHost.ip, fmt.Sprint(p.port)) }
 func (p *proc) url() string  { return "redis://" + p.addr() }
 func (p *proc) dir() string  { return fmt.Sprintf("/tmp/server-%d", p.port) }
 
@@ -124,19 +124,19 @@ func (p *proc) start() error {
 		mkdir -p "$1"; cd "$1"; port=$2; shift 2
 		settings=; case "$1" in /*) settings=$1; shift;; esac
 		exec redis-server $settings --port $port --bind 0.0.0.0 --protected-mode no --dir . --logfile log --pidfile pid --daemonize yes "$@"`
-	if _, err := inHouse(line, append([]string{p.dir(), fmt.Sprint(p.port)}, p.args...)...); err != nil {
+	if _, err := runInContainer(line, append([]string{p.dir(), fmt.Sprint(p.port)}, p.args...)...); err != nil {
 		return err
 	}
 	c := redis.NewClient(&redis.Options{Addr: p.addr(), Protocol: 2, DialerRetries: 1})
 	defer c.Close()
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(waitLimit); ; time.Sleep(5 * time.Millisecond) {
 		err := c.Ping(bg).Err()
 		if err == nil || isReply(err) && !redis.IsLoadingError(err) {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			said, _ := inHouse(`cat "$1/log"`, p.dir())
-			return fmt.Errorf("a server does not come up: %w\n%s", err, said)
+			said, _ := runInContainer(`cat "$1/log"`, p.dir())
+			return fmt.Errorf("the server did not start: %w\n%s", err, said)
 		}
 	}
 }
@@ -155,9 +155,9 @@ func (p *proc) must(t testing.TB, signal string) {
 	}
 }
 
-// signal sends a signal to the process, if it is not gone.
+// signal sends a signal to the process if it is still running.
 func (p *proc) signal(name string) error {
-	_, err := inHouse(`pid=$(cat "$1/pid"); if kill -0 $pid; then kill -$2 $pid; fi 2>/dev/null`, p.dir(), name)
+	_, err := runInContainer(`pid=$(cat "$1/pid"); if kill -0 $pid; then kill -$2 $pid; fi 2>/dev/null`, p.dir(), name)
 	return err
 }
 

@@ -18,13 +18,13 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// A start that can't succeed says why within this.
+// A failing start must return its error within this time.
 const startBound = 5 * time.Second
 
 const testSecret = "hunter2secret"
 
-// mustRefuse fails unless the start is refused in time, with an error of the
-// class that has the words; and no secret is in it or in the log.
+// mustRefuse fails the test unless Configure promptly returns an error of the given class that
+// contains the words. Neither the error nor the log may contain a secret.
 func mustRefuse(t *testing.T, o options, class error, words ...string) {
 	t.Helper()
 	begin := time.Now()
@@ -49,14 +49,14 @@ func TestNoServer(t *testing.T) {
 	mustRefuse(t, options{"url": "redis://u:" + testSecret + "@" + nobody}, store.ErrNotApplied, nobody, "nothing listens")
 	mustRefuse(t, options{"addrs": nobody, "cluster": true}, store.ErrNotApplied, nobody, "nothing listens")
 	mustRefuse(t, options{"addrs": nobody, "sentinelMaster": "m", "sentinelPassword": testSecret}, store.ErrNotApplied, nobody, `"m"`)
-	mustRefuse(t, options{"addrs": "no..such.host"}, store.ErrNotApplied, "no..such.host", "resolver") // no name server is asked for an empty label
+	mustRefuse(t, options{"addrs": "no..such.host"}, store.ErrNotApplied, "no..such.host", "resolver") // an empty label fails without a DNS query
 }
 
-// A server that has no connection left says so and closes, and the driver, which
-// asks for another version of the protocol then, sees the end only.
+// A server at its connection limit sends an error and closes the connection. The backend must
+// report that error, although the driver alone would see only EOF.
 func TestServerWithoutConnections(t *testing.T) {
 	p := startServer(t, "--maxclients", "1")
-	only := driver(t, p.url()) // takes the connection that there is
+	only := driver(t, p.url()) // uses the only available connection
 	if err := only.Ping(t.Context()).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -98,15 +98,14 @@ func TestUnsafeServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	mustRefuse(t, options{"url": p.url()}, store.ErrNotApplied, "replica of "+primary.addr(), "sentinelMaster")
-	mustRefuse(t, options{"url": p.url(), "cluster": true}, store.ErrNotApplied, "no Cluster")
+	mustRefuse(t, options{"url": p.url(), "cluster": true}, store.ErrNotApplied, "not in cluster mode")
 
 	node := startServer(t, "--cluster-enabled", "yes")
 	mustRefuse(t, options{"url": node.url()}, store.ErrNotApplied, "option cluster")
-	mustRefuse(t, options{"url": node.url(), "cluster": true}, store.ErrNotApplied, "slot") // it serves none
+	mustRefuse(t, options{"url": node.url(), "cluster": true}, store.ErrNotApplied, "slot") // the node serves no hash slot
 }
 
-// Instances that would not see each other's claims, or make each other forget,
-// are kept apart.
+// An instance is rejected if its strategy or memory window differs from the namespace's.
 func TestInstancesAgree(t *testing.T) {
 	o := fresh(t)
 	open(t, o)
@@ -117,13 +116,13 @@ func TestInstancesAgree(t *testing.T) {
 	open(t, o)
 	mustRefuse(t, o.with(options{"window": "1m"}), store.ErrNotApplied, "5m0s and 1000", "1m0s and 1000", "memory")
 	mustRefuse(t, o.with(options{"historySize": 5}), store.ErrNotApplied, "5 runs")
-	open(t, o.with(options{"maxSize": 5})) // of another strategy
+	open(t, o.with(options{"maxSize": 5})) // an option of another strategy is ignored
 
-	// Who does what the refusal says can start.
+	// The command in the error message must fix the problem.
 	longer := o.with(options{"window": "6m"})
 	_, _, err := configure(t, longer)
 	if err == nil {
-		t.Fatal("another memory is taken")
+		t.Fatal("Configure accepted a different memory window")
 	}
 	said := regexp.MustCompile(`HSET '([^']*)' (\S+) '([^']*)'`).FindStringSubmatch(err.Error())
 	if said == nil {
@@ -135,7 +134,7 @@ func TestInstancesAgree(t *testing.T) {
 	open(t, longer)
 }
 
-// Any number of plugins may set a namespace up at once.
+// Many plugins can initialize a namespace concurrently.
 func TestConcurrentSetUp(t *testing.T) {
 	for range 5 {
 		o := fresh(t)
@@ -161,7 +160,7 @@ func TestConcurrentSetUp(t *testing.T) {
 	}
 }
 
-// A secret is in no message, also when it goes through the host.
+// No message contains a secret, including those that pass through the plugin host.
 func TestSecretsThroughTheHost(t *testing.T) {
 	p := startServer(t, "--requirepass", testSecret)
 	for _, o := range []options{
@@ -171,7 +170,7 @@ func TestSecretsThroughTheHost(t *testing.T) {
 	} {
 		_, err := startPlugin(t.Context(), o)
 		if err == nil {
-			t.Fatal("a wrong password is taken")
+			t.Fatal("the plugin started with a wrong password")
 		}
 		wantWords(t, err.Error(), nil, testSecret)
 	}
@@ -197,7 +196,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// A start that hangs on the server's side ends in time.
+// Configure times out if the server is frozen.
 func TestStoppedServer(t *testing.T) {
 	p := startServer(t)
 	p.pause(t)
@@ -205,7 +204,7 @@ func TestStoppedServer(t *testing.T) {
 	mustRefuse(t, options{"url": p.url(), "callTimeout": "300ms"}, store.ErrNotApplied, p.addr(), "no answer in time")
 }
 
-// The start itself is bounded by the caller too.
+// Configure also honors the caller's deadline.
 func TestStartIsCancelled(t *testing.T) {
 	p := startServer(t)
 	p.pause(t)
@@ -219,16 +218,16 @@ func TestStartIsCancelled(t *testing.T) {
 	begin := time.Now()
 	err = newBackend(storekit.Env{Logger: discard()}).start(ctx, set)
 	if took := time.Since(begin); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("after %v: %v; want it given up after 100ms", took, err)
+		t.Errorf("after %v: %v; want it to return after 100ms", took, err)
 	} else if took > 10*time.Second {
 		inconclusive.Errorf(t, "after %v: %v; want it given up after 100ms", took, err)
 	}
 }
 
-// The driver must not be able to ask for more than this package means.
+// The driver's settings must match what this package relies on.
 func TestDriverSettings(t *testing.T) {
 	b := open(t, fresh(t))
-	for _, p := range []*pool{b.pools.claims, b.pools.duties} {
+	for _, p := range []*pool{b.pools.claims, b.pools.updates} {
 		opt := p.single.Options()
 		if opt.MaxRetries != 0 || opt.Protocol != 2 || !opt.ContextTimeoutEnabled || opt.PoolSize != 4 {
 			t.Errorf("the driver is set to %d retries, RESP%d, context timeouts %v, pool %d", opt.MaxRetries, opt.Protocol, opt.ContextTimeoutEnabled, opt.PoolSize)
@@ -237,11 +236,11 @@ func TestDriverSettings(t *testing.T) {
 			t.Errorf("a connection has %d bytes to read and %d to write; want 8 and 16 KiB", opt.ReadBufferSize, opt.WriteBufferSize)
 		}
 	}
-	if !(once{}).NoRetry() || !(onceInt{}).NoRetry() {
+	if !(noRetryCmd{}).NoRetry() || !(noRetryIntCmd{}).NoRetry() {
 		t.Error("commands may be sent twice")
 	}
-	if b.pools.claims.single == b.pools.duties.single {
+	if b.pools.claims.single == b.pools.updates.single {
 		t.Error("heartbeats share the claims' connections")
 	}
-	var _ redis.Cmder = once{}
+	var _ redis.Cmder = noRetryCmd{}
 }

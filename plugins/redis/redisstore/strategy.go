@@ -10,27 +10,28 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// jobKeys are how many keys a job has, whatever the strategy.
+// jobKeys is the number of keys per job in every strategy.
 const jobKeys = 3
 
-// strategy is one way to decide claims: its scripts, and what they are told.
+// strategy holds the scripts and script arguments of one value of the option strategy.
 type strategy struct {
 	kind store.Kind
-	keys func(job string) [jobKeys]string // of a job, by its escaped name
+	keys func(job string) [jobKeys]string // returns the keys for an escaped job name
 
 	claim, finish, history *script
 	heartbeat, unfinished  *script // nil on claim-only strategies
-	pause                  *script // too
+	pause                  *script // nil on claim-only strategies
 
-	// appendJobs tells of some jobs; nil where that is not cheap.
+	// appendJobs appends the state of the named jobs to answer. It is nil if the strategy cannot
+	// read the state cheaply.
 	appendJobs func(b *Backend, ctx context.Context, answer *store.JobsAnswer, names []string) error
 
-	// extra are the arguments that this strategy's claim has after those of its
-	// kind; last those that all its scripts have at their end.
-	extra, last []any
+	// claimArgs follow the common arguments of a claim. trailingArgs end the arguments of every
+	// script of the strategy.
+	claimArgs, trailingArgs []any
 }
 
-// newStrategy makes the scripts of a strategy. clock is the text of their part
+// newStrategy assembles the scripts of the configured strategy. clock is the source of the part
 // "clock".
 func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 	lua := func(flags string, parts ...string) *script {
@@ -42,15 +43,15 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 			s.name = name
 			return s
 		}
-		unfinished := verb(flagsAllowOOM, "lease_unfinished", "lease_write", stepFrom, "lease_state", "lease", "lease_gap", "lease_run")
+		unfinished := verb(flagsAllowOOM, "lease_unfinished", "lease_write", beginStep, "lease_state", "lease", "lease_gap", "lease_run")
 		if !s.create {
-			unfinished = verb(flagsNoWrites, "lease_unfinished", "lease_look", stepFrom, "lease_state", "lease", "lease_gap", "lease_run")
+			unfinished = verb(flagsNoWrites, "lease_unfinished", "lease_look", beginStep, "lease_state", "lease", "lease_gap", "lease_run")
 		}
 		return &strategy{
 			kind: store.KindLease, keys: keys.leaseKeys,
-			claim:      verb(flagsNone, "lease_claim", "lease_write", "lease_owners", "attempt", stepFrom, "lease_state", "lease_over", "lease", "lease_gap", "lease_run"),
-			heartbeat:  verb(flagsAllowOOM, "lease_heartbeat", "lease_write", stepFrom, "lease_state", "lease"),
-			finish:     verb(flagsAllowOOM, "lease_finish", "lease_write", "attempt", stepFrom, "lease_state", "lease", "lease_run"),
+			claim:      verb(flagsNone, "lease_claim", "lease_write", "lease_owners", "attempt", beginStep, "lease_state", "lease_over", "lease", "lease_gap", "lease_run"),
+			heartbeat:  verb(flagsAllowOOM, "lease_heartbeat", "lease_write", beginStep, "lease_state", "lease"),
+			finish:     verb(flagsAllowOOM, "lease_finish", "lease_write", "attempt", beginStep, "lease_state", "lease", "lease_run"),
 			pause:      lua(flagsAllowOOM, "lease_state", "lease_pause"),
 			unfinished: unfinished,
 			appendJobs: (*Backend).appendLeaseJobs,
@@ -58,80 +59,81 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 		}
 	}
 	t := &strategy{
-		kind: store.KindClaimOnly, keys: keys.takenKeys,
-		finish:  lua(flagsAllowOOM, "steps", "attempt", stepFrom, "taken", "taken_finish"),
+		kind: store.KindClaimOnly, keys: keys.claimOnlyKeys,
+		finish:  lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "taken_finish"),
 		history: lua(flagsNoWrites, "attempt", "taken", "taken_history"),
 	}
 	switch s.strategy {
 	case strategyStreamID:
-		t.claim = lua(flagsNone, "steps", "attempt", stepFrom, "taken", "taken_claim", "stream_claim")
-		t.extra = []any{rules.MS(s.maxFuture)}
+		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "stream_claim")
+		t.claimArgs = []any{rules.MS(s.maxFuture)}
 		t.appendJobs = (*Backend).appendStreamJobs
 	case strategyIDMP:
-		t.claim = lua(flagsNone, "steps", "attempt", stepFrom, "taken", "taken_claim", "idmp_claim")
-		t.extra = []any{int64(s.duration / time.Second), s.maxSize}
+		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "taken_claim", "idmp_claim")
+		t.claimArgs = []any{int64(s.duration / time.Second), s.maxSize}
 	case strategyScript:
-		t.claim = lua(flagsNone, "steps", "attempt", stepFrom, "taken", "script_find", "taken_claim", "script_claim")
-		t.finish = lua(flagsAllowOOM, "steps", "attempt", stepFrom, "taken", "script_find", "taken_finish")
+		t.claim = lua(flagsNone, "steps", "attempt", beginStep, "taken", "script_find", "taken_claim", "script_claim")
+		t.finish = lua(flagsAllowOOM, "steps", "attempt", beginStep, "taken", "script_find", "taken_finish")
 		t.history = lua(flagsNoWrites, "attempt", "taken", "script_find", "taken_history")
-		t.extra, t.last = []any{s.runs}, []any{rules.MS(s.window)}
+		t.claimArgs, t.trailingArgs = []any{s.runs}, []any{rules.MS(s.window)}
 	}
 	return t
 }
 
-// call is a script that is about one job.
+// call returns a call of s for a single job.
 func (t *strategy) call(s *script, job string, args ...any) call {
 	keys := t.keys(escape(job, plainInKey))
-	return run(s, keys[:], append(args, t.last...)...)
+	return scriptCall(s, keys[:], append(args, t.trailingArgs...)...)
 }
 
-// steps begins a call of so many items; see lua/steps.lua. step adds each.
-func (t *strategy) steps(s *script, items int) call {
-	const perItem = 16 // keys and words, or fewer
+// newBatchCall returns a call of s with room for the given number of items; see lua/steps.lua. The
+// caller must call addItem that many times.
+func (t *strategy) newBatchCall(s *script, items int) call {
+	const perItem = 16 // upper bound on the keys and arguments of one item
 	keys := jobKeys * items
 	c := call{script: s, args: make([]any, 3+keys+1, 4+perItem*items)}
 	c.args[2], c.args[3+keys] = keys, items
 	return c
 }
 
-func (t *strategy) step(c *call, job string, words ...any) {
+func (t *strategy) addItem(c *call, job string, words ...any) {
 	for i, key := range t.keys(escape(job, plainInKey)) {
 		c.args[3+jobKeys*c.items+i] = key
 	}
 	c.items++
-	c.args = append(append(c.args, words...), t.last...)
+	c.args = append(append(c.args, words...), t.trailingArgs...)
 }
 
-func (t *strategy) claimStep(c *call, q *store.ClaimRequest) {
-	// As they are stored: a script that need not take them apart does not.
+func (t *strategy) addClaim(c *call, q *store.ClaimRequest) {
+	// Pass the values in their stored form, so that the script need not reformat them.
 	who := escape(q.Instance, plainInWord) + " " + q.Reason.String()
 	schedule := strconv.Itoa(q.HistorySize) + " =" + escape(q.Fingerprint, plainInWord)
 	planned := "=" + escape(q.Schedule, plainInWord)
 	late := rules.MS(q.MaxLate) + rules.MS(store.LateTolerance)
 	hand := ""
 	if q.ByHand {
-		hand = " " + byHand
+		hand = " " + manualMarker
 	}
 	if t.kind == store.KindLease {
 		skipMax := "0 "
 		if q.Overlap == store.OverlapSkip {
 			skipMax = "1 "
 		}
-		t.step(c, q.Job, q.Slot, q.ID.String(), q.After, who, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
+		t.addItem(c, q.Job, q.Slot, q.ID.String(), q.After, who, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
 			skipMax+strconv.Itoa(q.MaxAttempts), schedule, planned, hand)
 		return
 	}
-	args := append([]any{q.Slot, q.ID.String(), q.After, who, rules.MS(q.MaxEarly), late, schedule}, t.extra...)
+	args := append([]any{q.Slot, q.ID.String(), q.After, who, rules.MS(q.MaxEarly), late, schedule}, t.claimArgs...)
 	if t.appendJobs != nil {
 		args = append(args, " "+planned+hand)
 	}
-	t.step(c, q.Job, args...)
+	t.addItem(c, q.Job, args...)
 }
 
-func (t *strategy) heartbeatStep(c *call, q *store.HeartbeatRequest) {
-	t.step(c, q.Job, q.Slot, int64(q.Token), rules.MS(q.Lease))
+func (t *strategy) addHeartbeat(c *call, q *store.HeartbeatRequest) {
+	t.addItem(c, q.Job, q.Slot, int64(q.Token), rules.MS(q.Lease))
 }
 
-func (t *strategy) finishStep(c *call, q *store.FinishRequest) {
-	t.step(c, q.Job, q.Slot, int64(q.Token), q.Outcome.String(), escape(store.CutError(q.Error), plainInWord))
+func (t *strategy) addFinish(c *call, q *store.FinishRequest) {
+	t.addItem(c, q.Job, q.Slot, int64(q.Token), q.Outcome.String(), escape(store.CutError(q.Error), plainInWord))
 }

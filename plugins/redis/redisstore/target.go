@@ -13,23 +13,22 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// target says where the server is and how to be let in.
+// target holds the server's addresses, credentials and TLS settings.
 type target struct {
 	addrs   []string
 	login   login
 	db      int
 	cluster bool
-	tls     *tls.Config // nil: none
+	tls     *tls.Config // nil without TLS
 
-	sentinelMaster string // empty: addrs are servers
+	sentinelMaster string // if set, addrs are Sentinels
 	sentinelLogin  login
 }
 
-// login is the user and the password as they are at this moment. Without a password
-// there is none to log in with.
+// login returns the current credentials. An empty password means that AUTH is not sent.
 type login func() (username, password string)
 
-// String names the target without any secret.
+// String describes the target without credentials.
 func (t *target) String() string {
 	where := strings.Join(t.addrs, ", ")
 	switch {
@@ -91,11 +90,11 @@ func (t *target) checkAddrs(form backend.Form) error {
 	return nil
 }
 
-// readURL tells if the url asks for TLS. The driver's own parser is not used: it takes
-// settings from the query that would undo what this package relies on.
+// readURL applies the option url and reports whether it requests TLS. It avoids the driver's
+// parser, which accepts query parameters that would override settings this package relies on.
 func (t *target) readURL(cfg storekit.Config, form backend.Form) (secure bool, err error) {
 	if len(t.addrs) > 0 {
-		return false, backend.Invalid("url and addrs are both given; give one of them")
+		return false, backend.Invalid("url and addrs are both set; set only one of them")
 	}
 	urls, err := parseURL(form, cfg.String("url"))
 	if err != nil {
@@ -131,37 +130,37 @@ func (t *target) readDatabase(u *url.URL) error {
 	}
 	n, err := strconv.ParseUint(name, 10, 16)
 	if err != nil {
-		return backend.Invalid("url ends in a database that is no number from 0 to 65535")
+		return backend.Invalid("the database in url must be a number from 0 to 65535")
 	}
 	if t.db != 0 && t.db != int(n) {
-		return backend.Invalid("db is %d, and url names database %d; give it once", t.db, n)
+		return backend.Invalid("db is %d, and url names database %d; set the database in only one place", t.db, n)
 	}
 	t.db = int(n)
 	return nil
 }
 
-// check finds settings that contradict each other.
+// check rejects missing or contradictory settings.
 func (t *target) check() error {
 	username, password := t.login()
 	sentinelUsername, sentinelPassword := t.sentinelLogin()
 	switch {
 	case len(t.addrs) == 0:
-		return backend.Invalid("no server is named; give url (redis://host:6379) or addrs")
+		return backend.Invalid("no server is configured; set url (redis://host:6379) or addrs")
 	case t.cluster && t.sentinelMaster != "":
-		return backend.Invalid("cluster and sentinelMaster are both given; a Cluster has no Sentinels, give one of them")
+		return backend.Invalid("cluster and sentinelMaster are both set; a Cluster has no Sentinels, so set only one of them")
 	case len(t.addrs) > 1 && !t.cluster && t.sentinelMaster == "":
-		return backend.Invalid("%d servers are named; with more than one, set cluster, or sentinelMaster if they are Sentinels", len(t.addrs))
+		return backend.Invalid("%d servers are configured; with more than one, set cluster, or sentinelMaster if they are Sentinels", len(t.addrs))
 	case t.sentinelMaster == "" && sentinelUsername+sentinelPassword != "":
-		return backend.Invalid("sentinelUsername or sentinelPassword is given without sentinelMaster; name the primary")
+		return backend.Invalid("sentinelUsername or sentinelPassword is set without sentinelMaster; set sentinelMaster to the name of the primary")
 	case username != "" && password == "":
-		return backend.Invalid("username is %q without a password; give password, or leave both empty for the server's default user", username)
+		return backend.Invalid("username is %q without a password; set password, or leave both empty for the server's default user", username)
 	}
 	return nil
 }
 
-// tlsFor is how to speak TLS with an address. The nodes of a Cluster, and the primary
-// that Sentinels name, are mostly dialled by a number, and certificates are for names:
-// there one for a name among the configured addresses is good too.
+// tlsFor returns the TLS configuration for addr. Cluster nodes and Sentinel-managed primaries are
+// usually dialed by IP address, while certificates are issued for host names. For an IP address, a
+// certificate for any configured host name is therefore accepted too.
 func (t *target) tlsFor(addr string) *tls.Config {
 	host, _, _ := net.SplitHostPort(addr)
 	var names []string
@@ -171,11 +170,11 @@ func (t *target) tlsFor(addr string) *tls.Config {
 		}
 	}
 	if t.tls.InsecureSkipVerify || net.ParseIP(host) == nil || len(names) == 0 {
-		return t.tls // the name is that of addr
+		return t.tls // the default verification against addr applies
 	}
 	c := t.tls.Clone()
 	c.ServerName = names[0]
-	c.InsecureSkipVerify = true // VerifyConnection does what this leaves out
+	c.InsecureSkipVerify = true // VerifyConnection verifies the chain and the name instead
 	c.VerifyConnection = func(s tls.ConnectionState) error {
 		chain := x509.VerifyOptions{Roots: c.RootCAs, Intermediates: x509.NewCertPool()}
 		for _, cert := range s.PeerCertificates[1:] {

@@ -27,7 +27,7 @@ func readOptions(t testing.TB, o options) (settings, error) {
 	return readSettings(cfg)
 }
 
-// TestMemorySettings: the options that bound the memory are shown, with its value.
+// The description includes the options that determine the memory window, with their values.
 func TestMemorySettings(t *testing.T) {
 	for strategy, want := range map[string]string{
 		strategyLease: "[]", strategyStreamID: "[]",
@@ -44,7 +44,7 @@ func TestMemorySettings(t *testing.T) {
 func TestTarget(t *testing.T) {
 	for _, c := range []struct {
 		o    options
-		want string // addresses, user, password, database, and what else
+		want string // addresses, user, password, database, and flags
 	}{
 		{options{"url": "redis://h"}, "h:6379   0"},
 		{options{"url": "redis://h:1/"}, "h:1   0"},
@@ -59,7 +59,7 @@ func TestTarget(t *testing.T) {
 		{options{"addrs": "h", "tls": true}, "h:6379   0 tls"},
 		{options{"addrs": []string{"a", "b:1"}, "cluster": true}, "a:6379,b:1   0"},
 		{options{"url": "redis://a", "cluster": true}, "a:6379   0"},
-		{options{"url": "redis://a/2", "cluster": true}, "a:6379   2"}, // Valkey 9 has several
+		{options{"url": "redis://a/2", "cluster": true}, "a:6379   2"}, // a Valkey 9 Cluster can have several databases
 		{options{"addrs": "s1,s2:1", "sentinelMaster": "m"}, "s1:26379,s2:1   0"},
 		{options{"url": "redis://h/3", "db": 3}, "h:6379   3"},
 	} {
@@ -79,8 +79,7 @@ func TestTarget(t *testing.T) {
 	}
 }
 
-// Each error says which option is wrong and what it must be; none shows a
-// secret.
+// Each error names the option and the rule, and none contains a secret.
 func TestBadOptions(t *testing.T) {
 	dir := t.TempDir()
 	empty := filepath.Join(dir, "empty.pem")
@@ -138,8 +137,7 @@ func TestBadOptions(t *testing.T) {
 	}
 }
 
-// The schema must hold together, and its defaults be those that the README and
-// the issue promise.
+// The schema must be valid, and the defaults must be the documented ones.
 func TestDefaults(t *testing.T) {
 	s, err := readOptions(t, options{"addrs": "h"})
 	if err != nil {
@@ -159,8 +157,8 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// TestLoginIsCurrent: user and password are those that the url's file and the password's
-// hold by now; of a file that can't be understood, those of the start.
+// Credentials come from the current contents of the url and password files. If a file becomes
+// invalid, the initial credentials are used.
 func TestLoginIsCurrent(t *testing.T) {
 	url, password := newSecretFile(t, "redis://u:old@h"), newSecretFile(t, "old")
 	for name, o := range map[string]options{
@@ -187,7 +185,7 @@ func TestLoginIsCurrent(t *testing.T) {
 		}
 		if url.put("http://"); name == "in the url" {
 			if user, got := target.login(); user != "u" || got != "old" {
-				t.Errorf("%s: %s, %s; want those of the start", name, user, got)
+				t.Errorf("%s: %s, %s; want the initial credentials", name, user, got)
 			}
 		}
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
-// certificates writes a signer's certificate, and one with its key for a server
-// of a name or at an address that is also good for a client.
+// certificates writes a CA certificate, and a certificate and key for host that both servers and
+// clients can use.
 func certificates(t testing.TB, host string) (ca, cert, key string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -67,13 +67,13 @@ func certificates(t testing.TB, host string) (ca, cert, key string) {
 	return ca, cert, write("key.pem", "EC PRIVATE KEY", der)
 }
 
-// Nodes of a Cluster, and the primary that Sentinels name, are dialled by their address,
-// and their certificates are for names.
+// Cluster nodes and Sentinel-managed primaries are dialed by IP address, while their certificates
+// are for host names.
 func TestCertificateOfANode(t *testing.T) {
 	for _, c := range []struct {
 		certificate string
 		addrs       []string
-		word        string // of the error; empty: it is good
+		word        string // expected in the error; empty for success
 	}{
 		{"redis.test", []string{"redis.test"}, ""},
 		{"redis.test", []string{"10.0.0.1", "a.test", "redis.test"}, ""},
@@ -96,7 +96,7 @@ func TestCertificateOfANode(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			conn, err := (&dialer{target: &s.target, timeout: patience}).dial(t.Context(), "tcp", addr)
+			conn, err := (&dialer{target: &s.target, timeout: waitLimit}).dial(t.Context(), "tcp", addr)
 			if err == nil {
 				conn.Close()
 			}
@@ -111,7 +111,7 @@ func TestCertificateOfANode(t *testing.T) {
 	}
 }
 
-// pong is a server that answers whatever it reads.
+// pong starts a TLS server that responds to any request.
 func pong(t testing.TB, c *tls.Config) (addr string) {
 	t.Helper()
 	l, err := tls.Listen("tcp", "127.0.0.1:0", c)
@@ -139,18 +139,18 @@ func pong(t testing.TB, c *tls.Config) (addr string) {
 }
 
 func TestTLS(t *testing.T) {
-	openHouse(t)
-	ca, cert, key := certificates(t, house.ip)
-	otherCA, _, _ := certificates(t, house.ip)
-	in := func(path string) string { // the container
+	openServerHost(t)
+	ca, cert, key := certificates(t, serverHost.ip)
+	otherCA, _, _ := certificates(t, serverHost.ip)
+	in := func(path string) string { // copies a file into the container
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return housed(t, string(text))
+		return writeContainerFile(t, string(text))
 	}
-	port := fmt.Sprint(housePort())
-	// The plain port serves the tests' own questions.
+	port := fmt.Sprint(nextServerPort())
+	// The test's own client uses the plain port.
 	p := startServer(t, "--tls-port", port, "--tls-ca-cert-file", in(ca), "--tls-cert-file", in(cert), "--tls-key-file", in(key), "--tls-auth-clients", "optional")
 	secure := net.JoinHostPort(p.host(), port)
 
@@ -160,7 +160,7 @@ func TestTLS(t *testing.T) {
 	open(t, options{"addrs": secure, "tls": true, "caFile": ca, "certFile": cert, "keyFile": key})
 	d, err := open(t, options{"url": "rediss://" + secure, "insecureSkipVerify": true}).Describe(t.Context())
 	if err != nil || !strings.Contains(strings.Join(d.Warnings, "\n"), "insecureSkipVerify") {
-		t.Errorf("whoever believes every certificate is not warned: %q, %v", d.Warnings, err)
+		t.Errorf("no warning about insecureSkipVerify: %q, %v", d.Warnings, err)
 	}
 
 	mustRefuse(t, options{"url": "rediss://" + secure}, store.ErrNotApplied, "caFile")
@@ -171,7 +171,7 @@ func TestTLS(t *testing.T) {
 	mustRefuse(t, options{"url": "redis://:" + testSecret + "@" + secure}, store.ErrNotApplied, "set tls")
 	mustRefuse(t, options{"url": "rediss://" + p.addr()}, store.ErrNotApplied, "not speak TLS")
 
-	// The server may want the client's certificate.
+	// The server may require a client certificate.
 	c := driver(t, p.url())
 	if err := c.ConfigSet(t.Context(), "tls-auth-clients", "yes").Err(); err != nil {
 		t.Fatal(err)

@@ -11,9 +11,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Unfinished recalls the unfinished runs of the jobs, or, without names, of all
-// jobs of the namespace. It first asks which jobs have such runs: they are few,
-// however many jobs there are.
+// Unfinished returns the unfinished runs of q.Jobs, or of all jobs in the namespace if q.Jobs is
+// empty. It first reads the index of jobs with unfinished runs, which is small even when there are
+// many jobs.
 func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	if b.strategy.unfinished == nil {
 		return store.UnfinishedAnswer{}, store.ErrUnsupported
@@ -21,7 +21,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
 	open := map[string]bool{}
-	now, err := b.ask(ctx, b.pools.claims, run(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
+	now, err := b.query(ctx, b.pools.claims, scriptCall(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
@@ -31,9 +31,9 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	}
 	slices.Sort(jobs)
 	answer := store.UnfinishedAnswer{Now: now}
-	step := func(c *call, job *string) { b.strategy.step(c, *job) }
-	for part := range slices.Chunk(slices.Compact(jobs), openJobs) {
-		for _, r := range batch(ctx, b, b.pools.claims, b.strategy.unfinished, part, nil, step, unfinishedRuns) {
+	step := func(c *call, job *string) { b.strategy.addItem(c, *job) }
+	for part := range slices.Chunk(slices.Compact(jobs), unfinishedJobsPerPipeline) {
+		for _, r := range runBatch(ctx, b, b.pools.claims, b.strategy.unfinished, part, nil, step, parseUnfinishedRuns) {
 			if r.Err != nil {
 				return store.UnfinishedAnswer{}, r.Err
 			}
@@ -43,11 +43,12 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	return answer, nil
 }
 
-// openJobs bounds the jobs of one pipeline: in a burst each pipeline waits behind the claims.
-const openJobs = 4096
+// unfinishedJobsPerPipeline is the maximum number of jobs in one pipeline. It is large because
+// during a burst each pipeline has to wait behind claims.
+const unfinishedJobsPerPipeline = 4096
 
-// unfinishedRuns reads the answer of lua/lease_unfinished.lua.
-func unfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAnswer, error) {
+// parseUnfinishedRuns decodes the reply of lua/lease_unfinished.lua.
+func parseUnfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAnswer, error) {
 	d := decoder{words: words}
 	now, newest := d.number(), d.number()
 	var runs []store.UnfinishedRun
@@ -57,7 +58,7 @@ func unfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAns
 		a.LeaseEnd, a.Counted = d.number(), d.count()
 		line := decoder{words: strings.Split(d.text(), " ")}
 		if line.execution(&a.Entry); line.err != nil || open != a.Open() {
-			d.fault("a run can't be read")
+			d.fail("malformed run record")
 		}
 		runs = append(runs, store.UnfinishedRun{
 			Job: *job, Slot: a.Slot, Attempt: a.Attempt, Token: a.Token, Open: open,
@@ -68,7 +69,7 @@ func unfinishedRuns(job *string, s *script, words []string) (store.UnfinishedAns
 		return cmp.Compare(a.Slot, b.Slot)
 	})
 	if d.err != nil {
-		return store.UnfinishedAnswer{}, strange(s, words)
+		return store.UnfinishedAnswer{}, unexpectedReply(s, words)
 	}
 	return store.UnfinishedAnswer{Runs: runs, Now: now}, nil
 }

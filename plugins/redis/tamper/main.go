@@ -1,5 +1,5 @@
-// Command tamper changes a store of plugin redis past the plugin, for the
-// conformance suite: see tamper in package conformance/subject.
+// Command tamper modifies the data of the redis plugin directly, bypassing the plugin. The
+// conformance suite runs it; see tamper in package conformance/subject.
 package main
 
 import (
@@ -16,7 +16,7 @@ import (
 
 func main() { tamper.Main(open) }
 
-// options are those of the plugin that name its keys' server.
+// options are the plugin options that locate the server and the namespace.
 type options struct {
 	URL, Addrs, Namespace, SentinelMaster string
 	Cluster                               bool
@@ -39,10 +39,10 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 	return keyspace{redis.NewUniversalClient(all), redisstore.KeyPrefix(o.Namespace)}, nil
 }
 
-// keys are those of the namespace.
+// keys returns all keys of the namespace.
 func (k keyspace) keys(ctx context.Context) (_ []string, err error) {
 	node := k.UniversalClient
-	if cluster, ok := node.(*redis.ClusterClient); ok { // a node knows its own keys only, and these lie in one slot
+	if cluster, ok := node.(*redis.ClusterClient); ok { // KEYS covers only one node, so query the owner of the namespace's hash slot
 		if node, err = cluster.MasterForKey(ctx, k.prefix); err != nil {
 			return nil, err
 		}
@@ -50,8 +50,8 @@ func (k keyspace) keys(ctx context.Context) (_ []string, err error) {
 	return node.Keys(ctx, k.prefix+"*").Result()
 }
 
-// each calls f for the keys of the namespace, with their fields if they are hashes, and
-// returns the lines of all, sorted.
+// each calls f for every key of the namespace, with its fields if it is a hash. It returns all
+// lines that f returned, sorted.
 func (k keyspace) each(ctx context.Context, f func(key string, fields map[string]string) ([]string, error)) (all []string, err error) {
 	keys, err := k.keys(ctx)
 	for _, key := range keys {
@@ -81,8 +81,8 @@ func (k keyspace) Newer(ctx context.Context) error {
 	return k.HIncrBy(ctx, k.prefix+"meta", "format", 1).Err()
 }
 
-// Unknown puts a field into the hash of each job, and into that of the namespace.
-// Other hashes hold a record in each field, and have no room for one of no record.
+// Unknown adds an unknown field to each job's hash and to the meta hash. It skips the other hashes,
+// in which every field must be a record.
 func (k keyspace) Unknown(ctx context.Context) ([]string, error) {
 	return k.each(ctx, func(key string, _ map[string]string) ([]string, error) {
 		if key != k.prefix+"meta" && !strings.HasPrefix(key, k.prefix+"job:") {
@@ -92,8 +92,8 @@ func (k keyspace) Unknown(ctx context.Context) ([]string, error) {
 	})
 }
 
-// Damage lets every field of a job say what another program might have put there,
-// and makes everything else of jobs a key of another type.
+// Damage overwrites every hash field with garbage and replaces all other keys by strings. It leaves
+// the meta key intact.
 func (k keyspace) Damage(ctx context.Context) ([]string, error) {
 	return k.each(ctx, func(key string, fields map[string]string) (lines []string, err error) {
 		switch {
@@ -110,7 +110,7 @@ func (k keyspace) Damage(ctx context.Context) ([]string, error) {
 	})
 }
 
-// Dump writes lines for each key, with its whole contents.
+// Dump returns lines that describe the full contents of every key.
 func (k keyspace) Dump(ctx context.Context) ([]string, error) {
 	return k.each(ctx, func(key string, fields map[string]string) (lines []string, err error) {
 		if len(fields) == 0 {

@@ -2,13 +2,13 @@
 --
 --   attempt token started instance reason status ended =error
 --
--- and "hand" if a person asked for the run. Instance and error are escaped by the plugin,
--- so that no word holds a space or a line feed. Later versions may append words; they are
--- carried along. Slots and tokens stay text wherever they are not compared.
+-- followed by "hand" for a manual run. The plugin escapes instance and error, so no word
+-- contains a space or newline. Later versions may append words, which are preserved.
+-- Slots and tokens remain strings except where they are compared.
 
--- finished ends an attempt that runs: rest is its line from "started" on,
--- and whatever follows the line. nil if it does not run.
+-- finished returns rest with the attempt's status, end time and error filled in, or nil if
+-- the attempt is not running. rest is the line from "started" on, plus any following text.
 local function finished(rest, status, text)
   local head, tail = string.match(rest, '^(%S+ %S+ %S+) running 0 =(.*)$')
-  if head then return head .. ' ' .. status .. ' ' .. moment .. ' =' .. text .. tail end
+  if head then return head .. ' ' .. status .. ' ' .. now_text .. ' =' .. text .. tail end
 end

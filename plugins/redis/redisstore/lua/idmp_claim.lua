@@ -1,6 +1,6 @@
--- Strategy idmp: a claim is an entry whose idempotent id is the slot. The server
--- answers a repeated id with the entry that was there first; its claim id tells
--- who won. ARGV[8]: duration in seconds, ARGV[9]: how many ids are kept.
+-- Strategy idmp: a claim adds a stream entry with the slot as its idempotency id. For a
+-- duplicate id XADD returns the original entry, whose claim id identifies the winner.
+-- ARGV[8]: IDMP-DURATION in seconds. ARGV[9]: IDMP-MAXSIZE.
 
 local run = find(slot)
 if run and (run.id == id or run.status == 'running') then return taken(run) end
@@ -9,7 +9,7 @@ if not run or now - run.started >= ARGV[8] * 1000 then
   if refused then return refused end
 end
 
--- The settings come before the first claim: to change them clears the memory.
+-- Configure the stream before its first claim, because XCFGSET clears the remembered ids.
 local info = redis.pcall('XINFO', 'STREAM', KEYS[3])
 if info.err then
   local first = redis.call('XADD', KEYS[3], '*', 'settings', '')
@@ -28,17 +28,17 @@ local entry = redis.call('XRANGE', KEYS[3], first, first)[1]
 if not entry or entry[2][4] ~= id then return answer('finished', run and run.status or '') end
 local won = grant()
 
--- An entry stays as long as its id may be remembered.
-local most = math.max(tonumber((string.match(ARGV[7], '^%d+'))), tonumber(ARGV[9]))
-local over = redis.call('XLEN', KEYS[3]) - most
+-- Keep each entry for as long as the server may remember its idempotency id.
+local limit = math.max(tonumber((string.match(ARGV[7], '^%d+'))), tonumber(ARGV[9]))
+local over = redis.call('XLEN', KEYS[3]) - limit
 local gone = {}
 if over > 0 then
   for _, old in ipairs(redis.call('XRANGE', KEYS[3], '-', '+', 'COUNT', over)) do
-    -- Not by find: after the grant a damaged record must not be an error.
+    -- Avoid find, because a damaged record must not raise an error after the grant.
     local of = string.match(redis.call('HGET', KEYS[2], old[2][2]) or '', '^(%x+) 1 ')
     if not of or of == old[2][4] then gone[#gone + 1] = old[2][2] end
   end
-  redis.call('XTRIM', KEYS[3], 'MAXLEN', '=', most)
+  redis.call('XTRIM', KEYS[3], 'MAXLEN', '=', limit)
 end
 forget(gone, 0)
 return won

@@ -1,18 +1,18 @@
--- What the scripts of strategy lease share: the runs of the job.
+-- Parses the job's unfinished runs for the scripts of strategy lease.
 --
--- An unfinished run is some words, its last attempt's line from "started" on,
--- and the lines of the attempts before, newest first:
+-- An unfinished run is stored as a header, the line of its last attempt from "started"
+-- on (see attempt.lua), and then the lines of earlier attempts, newest first:
 --
 --   slot end lease open token skip max counted id attempt started ...
 --
--- An ended run is the lines of its attempts. A script reads everything, decides, and
--- writes last (lease_write.lua): an error on the way leaves nothing half done. Fields
--- that are not named here, and words after those that are, are kept.
+-- An ended run is stored as just the lines of its attempts. A script reads and decides
+-- first and writes last (lease_write.lua), so an error leaves no partial update.
+-- Unknown hash fields and unknown trailing words are preserved.
 --
--- There are few functions: to make one costs the server more than to call it.
+-- The scripts define few functions, because creating one costs more than calling it.
 
 local runs = {}
-local changed = false -- are they to be written?
+local changed = false -- whether runs must be written back
 local state, history, replaced, granted -- see lease_write.lua
 
 local text, from = stored[2] or '', 1
@@ -22,10 +22,10 @@ while from <= #text do
   if not slot or not stop then damaged('runs') end
   local ends, stays = tonumber(lease_end), from
   if open == '1' and ends > now + lease then
-    -- The store's clock went back: a dead runner must not stay protected until it
-    -- caught up.
+    -- The store's clock went back. Clamp the lease, or the run of a crashed instance
+    -- could not be taken over until the clock caught up.
     ends, stays, changed = now + lease, nil, true
-    lease_end = whole(ends)
+    lease_end = format_int(ends)
   end
   runs[#runs + 1] = {
     slot = slot, lease_end = lease_end, ends = ends, lease = lease, open = open == '1', live = open == '1' and now < ends, token = of,

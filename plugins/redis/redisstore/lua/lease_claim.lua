@@ -1,10 +1,10 @@
--- May an instance execute this run? The rules, and their numbers, are those of
--- docs/protocol.md.
+-- Decides whether an instance may execute a run. The numbers in comments refer to the
+-- claim rules in docs/protocol.md.
 --
--- ARGV: slot, claim id, after, "instance reason", lease, max early, max late with
--- its tolerance, "skip max", "history =fingerprint", =schedule, and " hand" if a
--- person asks, else nothing: words as they are stored. Answer: verdict, now, history and
--- fingerprint before, and up to three more words.
+-- ARGV, in stored form: slot, claim id, after, "instance reason", lease, MaxEarly,
+-- MaxLate plus tolerance, "skip max", "history =fingerprint", =schedule, and " hand"
+-- for a manual run or else an empty string.
+-- Returns: verdict, now, previous history size and fingerprint, and up to three more words.
 
 local slot, id = ARGV[1], ARGV[2]
 local skips = string.sub(ARGV[8], 1, 1)
@@ -26,13 +26,13 @@ end
 
 local highest = latest and tonumber(latest)
 local verdict, more
-local held -- the run in the way, whose holder and lease left end the answer
-local status -- of this run, if it ended
-if not run and highest and at <= highest then status = endedas(slot) or at == highest and '' end -- '': trimmed
+local held -- the blocking run; its holder and remaining lease are appended to the answer
+local status -- the final status of the claimed run, if it has ended
+if not run and highest and at <= highest then status = ended_status(slot) or at == highest and '' end -- '' means that the record was trimmed
 
-repeat -- the first rule that applies
+repeat -- runs once; the first rule that applies breaks out
   if run and detail(run).id == id and run.open then -- 1
-    verdict, more = 'won', run.attempt .. ' ' .. run.token .. ' ' .. (run.live and whole(run.ends - now) or '0')
+    verdict, more = 'won', run.attempt .. ' ' .. run.token .. ' ' .. (run.live and format_int(run.ends - now) or '0')
     changed = true -- Write again, because WAIT covers only the writes of its own connection.
     break
   end
@@ -51,15 +51,15 @@ repeat -- the first rule that applies
   end
   if not run then -- 5
     if now - at > tonumber(ARGV[7]) then
-      verdict, more = 'late', whole(now - at)
+      verdict, more = 'late', format_int(now - at)
       break
     end
     if at - now > tonumber(ARGV[6]) then
-      verdict, more = 'early', whole(at - now)
+      verdict, more = 'early', format_int(at - now)
       break
     end
   end
-  for i = 1, #runs do -- 6; of several the oldest slot is named
+  for i = 1, #runs do -- 6; if several runs overlap, report the oldest slot
     local other = runs[i]
     if other ~= run and other.live and (skips == '1' or detail(other).skip == '1') and not (held and tonumber(held.slot) < tonumber(other.slot)) then
       held = other
@@ -79,7 +79,7 @@ repeat -- the first rule that applies
     break
   end
 
-  -- What a person asked for passes a pause, and so does its takeover.
+  -- A manual run ignores a pause, and so does its takeover.
   local hand = ARGV[11]
   if run and string.find(string.match(run.rest, '^%S+ %S+ %S+ %S+ %S+ =%S*([^\n]*)') .. ' ', ' hand ', 1, true) then hand = ' hand' end
   if stored[3] and hand == '' then
@@ -87,14 +87,14 @@ repeat -- the first rule that applies
     if not till then damaged('pause') end
     local wait = till - now
     if by ~= '' and wait > 0 then
-      verdict, more = 'paused', by .. ' ' .. why .. ' ' .. whole(math.min(wait, 2592000000))
+      verdict, more = 'paused', by .. ' ' .. why .. ' ' .. format_int(math.min(wait, 2592000000))
       break
     end
   end
 
   -- 8
   local place, before = #runs + 1, ''
-  local attempt, counted, most = '1', '1', string.sub(ARGV[8], 3)
+  local attempt, counted, limit = '1', '1', string.sub(ARGV[8], 3)
   for i = 1, #runs do
     if runs[i] == run then
       place = i
@@ -105,21 +105,21 @@ repeat -- the first rule that applies
   if run then
     if run.open then run.rest = finished(run.rest, 'interrupted', '') or damaged('runs') end
     before, replaced = '\n' .. run.attempt .. ' ' .. run.token .. ' ' .. run.rest, run.id
-    attempt, counted, most = whole(run.attempt + 1), whole(run.counted + 1), run.max
+    attempt, counted, limit = format_int(run.attempt + 1), format_int(run.counted + 1), run.max
   end
-  local fence = token and tonumber(token) >= now and whole(token + 1) or moment
+  local fence = token and tonumber(token) >= now and format_int(token + 1) or now_text
   runs[place] = {
-    slot = slot, lease_end = whole(now + ARGV[5]), lease = ARGV[5], open = true, token = fence,
-    skip = skips, max = most, counted = counted, id = id, attempt = attempt, rest = moment .. ' ' .. ARGV[4] .. ' running 0 =' .. hand .. before,
+    slot = slot, lease_end = format_int(now + ARGV[5]), lease = ARGV[5], open = true, token = fence,
+    skip = skips, max = limit, counted = counted, id = id, attempt = attempt, rest = now_text .. ' ' .. ARGV[4] .. ' running 0 =' .. hand .. before,
   }
   granted, changed, token = id, true, fence
   verdict, more = 'won', attempt .. ' ' .. fence .. ' ' .. ARGV[5]
 until true
 
-if held then more = more .. ' ' .. string.match(detail(held).rest, '^%S+ (%S+)') .. ' ' .. (held.live and whole(held.ends - now) or '0') end
-local answer = verdict .. ' ' .. moment .. ' ' .. (schedule or '0 =') .. ' ' .. more
+if held then more = more .. ' ' .. string.match(detail(held).rest, '^%S+ (%S+)') .. ' ' .. (held.live and format_int(held.ends - now) or '0') end
+local answer = verdict .. ' ' .. now_text .. ' ' .. (schedule or '0 =') .. ' ' .. more
 
--- History size and fingerprint are those of the last claim, but for one that is repeated.
+-- Each claim updates the history size and fingerprint, unless it repeats a granted claim.
 if schedule ~= ARGV[9] and (granted or newest and verdict ~= 'won') then history = string.match(ARGV[9], '^%d+') end
 for i = 1, #runs do
   local over = runs[i]
@@ -132,10 +132,10 @@ end
 if granted then
   if not edges then gaps() end
   if at ~= highest then
-    -- The gap between this slot and the granted one below it. An older one is forgotten when
-    -- it ended as long ago as it is wide if the new one is as wide, and else four times as
-    -- long ago.
-    local below = latest or whole(at - 86400001) -- a new machine may begin with a wrong clock
+    -- Record the gap between this slot and the granted slot below it. Drop an older gap
+    -- once the time since its end reaches four times its width, or just its width if
+    -- the new gap is equally wide.
+    local below = latest or format_int(at - 86400001) -- the clock may already be wrong at the first grant
     local kept, n = {}, 0
     for i = 2, #edges, 2 do
       local from, to = edges[i - 1], edges[i]

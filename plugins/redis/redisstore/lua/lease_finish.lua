@@ -1,7 +1,7 @@
--- Ends an attempt, or hands it over. It is judged by the attempt's own record,
--- whatever came after. Allowed when the server is out of memory.
+-- Ends or releases an attempt. The result depends only on the attempt's own record,
+-- not on later attempts. Allowed when the server is out of memory.
 --
--- ARGV: slot, token, outcome, error. Answer: recorded or lost, now.
+-- ARGV: slot, token, outcome, error. Returns: "recorded" or "lost", now.
 
 local run, recorded
 for i = 1, #runs do
@@ -13,7 +13,7 @@ if run and run.open and run.token == ARGV[2] then
   run.rest = finished(run.rest, ARGV[3], ARGV[4]) or damaged('runs')
   run.open, run.from, changed = false, nil, true
   if ARGV[3] == 'released' then
-    run.counted = whole(run.counted - 1)
+    run.counted = format_int(run.counted - 1)
   else
     run.over, history = true, string.match(schedule, '^%d+')
   end
@@ -23,4 +23,4 @@ else
     if of == ARGV[2] then recorded = status == ARGV[3] end
   end
 end
-local answer = (recorded and 'recorded ' or 'lost ') .. moment
+local answer = (recorded and 'recorded ' or 'lost ') .. now_text

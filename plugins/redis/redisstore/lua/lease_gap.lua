@@ -1,15 +1,18 @@
--- A clock of the store that was ahead and is right again must not silence a job: where
--- nothing was granted below its newest slot, it may go on. core/rules has the rule.
+-- If the store's clock was ahead and has been corrected, the job's newest slot is in the
+-- future and would supersede every claim. To keep the job running, claims are allowed in
+-- gaps, which are ranges in which no slot was granted. core/rules defines the rule.
 --
--- After the words that lease_state.lua names, a job's state says:
+-- The field "state" continues after the words listed in lease_state.lua:
 --
 --   granted from to from to =schedule =from,to,...
 --
--- granted is the token of the grant that wrote them, and the schedule is that grant's. A
--- gap lies between two slots; 0 0 is none. The last word has the gaps before these two; a
--- version that knows only two keeps it, and the first release all the words.
+-- granted is the token of the grant that wrote these words, and schedule belongs to that
+-- grant. Each from-to pair is a gap between two slots; "0 0" means no gap. The last word
+-- lists older gaps. Versions that support only two gaps preserve the last word, and the
+-- first release preserves all of these words.
 
-local edges, unknown -- from, to, from, to, the oldest gap first; and the words after them
+-- edges holds the from-to pairs, oldest first. unknown holds words added by later versions.
+local edges, unknown
 local function gaps()
   edges, unknown = {}, ''
   if not later or later > #stored[1] then return end
@@ -25,8 +28,8 @@ local function gaps()
   if from2 ~= to2 then edges[#edges + 1], edges[#edges + 2] = from2, to2 end
 end
 
--- latest is the newest granted slot as far as this claim is concerned, or a recall, which
--- has no slot; gap is the place of the end of the gap that says so.
+-- latest is the newest granted slot that applies to this claim, or to the current time
+-- for a recall. If a gap determined latest, gap is the index of its end in edges.
 local at = tonumber(ARGV[1] or now)
 local latest, gap = newest
 if newest and tonumber(token) > now + 60000 then

@@ -1,9 +1,9 @@
--- The runs of one job from a slot downwards, whole, the newest first.
+-- Returns the runs of one job at or below a slot, with all their attempts.
 --
--- ARGV: slot or +inf, how many ended runs. Answer: now, and per run: slot,
--- attempts. The unfinished runs come first, in no order.
+-- ARGV: slot or +inf, maximum number of ended runs. Returns: now, and per run: slot,
+-- attempts. Unfinished runs come first, unordered, followed by ended runs, newest first.
 
-local answer = {moment}
+local answer = {now_text}
 local highest = tonumber(ARGV[1]) or math.huge
 for _, run in ipairs(runs) do
   if tonumber(run.slot) <= highest then

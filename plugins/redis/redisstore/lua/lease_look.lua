@@ -1,3 +1,3 @@
--- In place of lease_write.lua for programs that only look: leases that the store's clock
--- cuts are cut in the answer.
+-- Replaces lease_write.lua for read-only programs. Leases that were clamped because the
+-- store's clock went back are clamped only in the answer.
 return answer

@@ -1,17 +1,17 @@
--- Which claim ids have unfinished runs: KEYS[3], a hash of the namespace, claim id -> job.
--- It is written once for all items, after their steps.
+-- Maintains KEYS[3], the namespace's index of unfinished runs: a hash from claim id to job.
+-- Changes are buffered and written once, after all items of the batch.
 
 local open = keys[3]
-redis.call('HGET', open, '') -- a key of another type is an error before anything is written
+redis.call('HGET', open, '') -- fail on WRONGTYPE before anything is written
 
-local owner, turned = {}, {}
-local function turn(id, job)
-  owner[id], turned[#turned + 1] = job, id
+local owner, dirty_ids = {}, {}
+local function set_owner(id, job)
+  owner[id], dirty_ids[#dirty_ids + 1] = job, id
 end
 
-function settle()
+function flush()
   local set, gone = {}, {}
-  for _, id in ipairs(turned) do
+  for _, id in ipairs(dirty_ids) do
     if owner[id] then
       set[#set + 1], set[#set + 2] = id, owner[id]
     else
@@ -19,7 +19,7 @@ function settle()
     end
   end
   if #set > 0 then redis.call('HSET', open, unpack(set)) end
-  for i = 1, #gone, 1000 do -- Lua unpacks some thousand
+  for i = 1, #gone, 1000 do -- unpack is limited to a few thousand values
     redis.call('HDEL', open, unpack(gone, i, math.min(i + 999, #gone)))
   end
 end

@@ -1,10 +1,10 @@
--- The unfinished runs of one job. It writes only if the store's clock went back:
--- like every step, this one cuts the leases then.
+-- Returns the unfinished runs of one job. It writes only if the store's clock went back,
+-- in which case lease.lua clamps the leases.
 --
--- Answer: now, newest slot, and per run: slot, attempt, token, open (0 or 1), when the
--- lease ends, attempts that count, and its line from "started" on.
+-- Returns: now, newest slot, and per run: slot, attempt, token, open (0 or 1), lease end,
+-- number of counted attempts, and the attempt's line from "started" on.
 
-local answer = {moment, latest or '0'}
+local answer = {now_text, latest or '0'}
 for _, run in ipairs(runs) do
   local n = #answer
   detail(run)

@@ -1,11 +1,11 @@
--- Writes what was decided, and answers.
+-- Writes the changes that earlier parts recorded in these variables, and returns answer.
 --
---   changed   whether the runs are to be written: those without from changed, and those
---             that are over, as their attempts say, go to the history
---   state     the job's own words, if they changed
---   history   so many ended runs are kept, if it is given
---   replaced  the claim id of an attempt that another one follows
---   granted   the claim id of a new one
+--   changed   whether to write the runs. A run whose "from" offset is nil was modified
+--             and is encoded again. A run marked "over" moves to the history.
+--   state     the new value of the field "state", if it changed
+--   history   if set, the number of ended runs to keep
+--   replaced  the claim id of an attempt that was taken over
+--   granted   the claim id of a newly granted attempt
 
 local all, last = {}
 for i = 1, changed and #runs or 0 do
@@ -16,7 +16,7 @@ for i = 1, changed and #runs or 0 do
     local rest = run.rest
     if run.over then
       redis.call('ZADD', KEYS[2], run.slot, run.attempt .. ' ' .. run.token .. ' ' .. rest)
-      turn(run.id, false)
+      set_owner(run.id, false)
     end
     if not run.over or run.token == token then
       if run.id then rest = run.skip .. ' ' .. run.max .. ' ' .. run.counted .. ' ' .. run.id .. ' ' .. run.attempt .. ' ' .. rest end
@@ -29,8 +29,8 @@ if history then
   if tonumber(token) <= now + 60000 then
     redis.call('ZREMRANGEBYRANK', KEYS[2], 0, -history - 1) -- the oldest slots go first
   else
-    -- Slots that were granted while the store's clock was ahead are not the newest runs
-    -- when it is right again: the lowest tokens go first.
+    -- The store's clock went back. Slots granted while it was ahead have the highest
+    -- scores but are not the newest runs, so trim the lowest tokens first.
     local members, tokens, sorted = redis.call('ZRANGEBYSCORE', KEYS[2], '-inf', '+inf'), {}, {}
     for i = 1, #members do
       tokens[i] = tonumber(string.match(members[i], '^%d+ (%d+)') or 0)
@@ -47,6 +47,6 @@ if last then redis.call('HSET', KEYS[1], 'runs', table.concat(all), 'last', last
 elseif state and changed then redis.call('HSET', KEYS[1], 'state', state, 'runs', table.concat(all))
 elseif changed then redis.call('HSET', KEYS[1], 'runs', table.concat(all)) end
 if state and (last or not changed) then redis.call('HSET', KEYS[1], 'state', state) end
-if replaced then turn(replaced, false) end
-if granted then turn(granted, job) end
+if replaced then set_owner(replaced, false) end
+if granted then set_owner(granted, job) end
 return answer

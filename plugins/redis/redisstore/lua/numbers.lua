@@ -1,13 +1,13 @@
--- whole spells a whole number with all its digits. Lua's own rule stops at 14;
--- and halves, since %d takes a C long, which has 32 bits on some servers.
-local spelled = {}
-local function whole(n)
-  local text = spelled[n]
+-- format_int formats an integer with all its digits; Lua's default conversion keeps only 14.
+-- Large numbers are split in two, because %d takes a C long, which has 32 bits on some servers.
+local formatted = {}
+local function format_int(n)
+  local text = formatted[n]
   if not text then
     text = n < 1e6 and string.format('%d', n) or string.format('%d%06d', n / 1e6, n % 1e6)
-    spelled[n] = text
+    formatted[n] = text
   end
   return text
 end
 
-local moment = whole(now)
+local now_text = format_int(now)

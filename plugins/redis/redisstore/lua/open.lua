@@ -1,6 +1,6 @@
--- The jobs of the namespace that have unfinished runs; one with several is there
--- several times. KEYS[1]: hash, claim id -> job. Answer: now, jobs.
+-- Lists the jobs that have unfinished runs, once per run.
+-- KEYS[1]: hash from claim id to job. Returns: now, jobs.
 
 local answer = redis.call('HVALS', KEYS[1])
-table.insert(answer, 1, whole(now))
+table.insert(answer, 1, format_int(now))
 return answer

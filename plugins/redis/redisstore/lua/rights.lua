@@ -1,4 +1,4 @@
--- Which of these commands may this user not run? It runs none of them.
+-- Returns the given commands that the user may not run, without running them.
 --
 -- KEYS: as many as the commands need. ARGV: commands, each a line of words; a
 -- word KEYn is the n-th key.

@@ -1,5 +1,5 @@
--- Strategy script forgets a run that ended longer ago than the window: the last of ARGV
--- in all its scripts.
+-- Wraps find to ignore runs that ended more than a window ago. The window is the last
+-- element of ARGV in all scripts of strategy script.
 
 window = tonumber(ARGV[#ARGV])
 local recorded = find

@@ -1,5 +1,5 @@
--- Records what a new namespace holds. An existing record is not touched. Allowed when
--- the server is out of memory: a service must be able to restart.
+-- Writes the metadata of a namespace unless it already exists. Allowed when
+-- the server is out of memory, so that a service can restart.
 --
 -- KEYS[1]: hash of the namespace. ARGV: format, strategy, memory.
 

@@ -1,24 +1,24 @@
--- One call carries some items of a batch. Each is judged in a step of its own, in order,
--- with KEYS and ARGV of its own; an error is the answer of its item alone. Nothing else
--- happens on the server in between, and its clock stands still.
+-- Runs several items of a batch in one script call. The function step evaluates each item
+-- in order, with KEYS and ARGV set to that item's values. An error fails only its own item.
+-- No other command runs between the items, and all of them see the same time.
 --
--- KEYS: those of the items, one after the other. ARGV: how many items, and their words.
+-- KEYS: the keys of all items, concatenated. ARGV: the number of items, then their arguments.
 
 local items, keys, words = tonumber(ARGV[1]), KEYS, ARGV
 local width = (#words - 1) / items
 local KEYS, ARGV = {}, {}
-local settle -- what is to be done once for all items, after their steps
+local flush -- optional function that runs once, after all items
 
-local function judge(step)
-  local answers, height = {}, #keys / items
+local function run_steps(step)
+  local answers, keys_per_item = {}, #keys / items
   for i = 0, items - 1 do
-    for n = 1, height do KEYS[n] = keys[i * height + n] end
+    for n = 1, keys_per_item do KEYS[n] = keys[i * keys_per_item + n] end
     for n = 1, width do ARGV[n] = words[i * width + n + 1] end
-    local fine, answer = pcall(step)
+    local ok, answer = pcall(step)
     if type(answer) == 'table' and answer.err then answer = '-' .. answer.err
-    elseif not fine then answer = '-' .. answer end
+    elseif not ok then answer = '-' .. answer end
     answers[i + 1] = answer
   end
-  if settle then settle() end
+  if flush then flush() end
   return answers
 end

@@ -1,8 +1,8 @@
--- Strategy stream-id: a claim is an entry whose ID is the slot. A stream takes
--- IDs in rising order only, and keeps the highest for ever, also when its
--- entries were trimmed. ARGV[8]: how far in the future a slot may lie, whatever
--- the claim allows: one slot of a fast clock would bar all before it. ARGV[9]: " =schedule",
--- and " hand" if a person asks, which are kept with the run.
+-- Strategy stream-id: a claim adds a stream entry with the slot as its ID. A stream accepts
+-- only increasing IDs and remembers the highest one even after its entries are trimmed.
+-- ARGV[8]: maxFuture. It applies in addition to the claim's MaxEarly, because one slot from
+-- a fast clock would block all earlier slots.
+-- ARGV[9]: " =schedule", plus " hand" for a manual run; stored with the run.
 
 local run = find(slot)
 if run then return taken(run) end
@@ -10,26 +10,26 @@ if run then return taken(run) end
 local last = redis.call('XREVRANGE', KEYS[3], '+', '-', 'COUNT', 1)[1]
 local newest = last and tonumber(string.match(last[1], '^%d+'))
 if newest and at <= newest then
-  -- Among the records that are kept it was never granted; before them, nobody
-  -- knows.
+    -- A slot in the retained range has no record, so it was never granted. A slot in the
+    -- trimmed range may have been granted.
   local trimmed = tonumber(redis.call('HGET', KEYS[1], 'trimmed') or '-1')
   if at == newest or at <= trimmed then return answer('finished', '') end
-  return answer('superseded', whole(newest))
+  return answer('superseded', format_int(newest))
 end
 local refused = refuse()
 if refused then return refused end
-if at - now > tonumber(ARGV[8]) then return answer('early', whole(at - now)) end
+if at - now > tonumber(ARGV[8]) then return answer('early', format_int(at - now)) end
 
 local added = redis.pcall('XADD', KEYS[3], slot .. '-1', 'claim', id)
 if added.err then
-  -- Entries were deleted by hand; the stream still knows.
+  -- Entries were deleted manually, but the stream remembers its highest ID.
   if string.find(added.err, 'equal or smaller', 1, true) then return answer('finished', '') end
   return added
 end
 planned = ARGV[9]
 local won = grant()
--- Some records more than the history shows: whose answer was lost must find its
--- claim, although newer slots were granted.
+-- Keep at least 10 records even if the history is shorter, so that a claim that is resent
+-- after a lost reply still finds its grant when newer slots have been granted.
 local keep = math.max(tonumber((string.match(ARGV[7], '^%d+'))), 10)
 local over = redis.call('XLEN', KEYS[3]) - keep
 local gone = {}

@@ -1,14 +1,13 @@
--- What the claim-only strategies share: which slots of one job were taken.
+-- Reads and writes the granted slots of one job, for all claim-only strategies.
 --
 --   KEYS[1]  hash of the job:
 --            state  last token, history size, =fingerprint
 --            trimmed  stream-id: the highest slot whose record was dropped
---            long   slots of runs that lasted longer than their place in KEYS[3]
+--            long   slots of runs whose records are kept although they were trimmed from KEYS[3]
 --   KEYS[2]  hash of its runs: slot -> claim id, and the line of its attempt
---   KEYS[3]  the slots in the order of their grants: a list or a stream, by
---            which each strategy remembers
+--   KEYS[3]  the slots in grant order: a list or a stream, depending on the strategy
 --
--- Fields that are not named here, and words after those that are, are kept.
+-- Unknown hash fields and unknown trailing words are preserved.
 
 local window -- how long a run is remembered after its end, if the strategy has one
 

@@ -1,7 +1,7 @@
 -- Adds the outcome to the record of a run. Allowed when the server is out of
 -- memory.
 --
--- ARGV: slot, token, outcome, error. Answer: recorded or lost, now.
+-- ARGV: slot, token, outcome, error. Returns: "recorded" or "lost", now.
 
 local slot, token, outcome = ARGV[1], ARGV[2], ARGV[3]
 local run = find(slot)
@@ -10,4 +10,4 @@ if recorded and run.status == 'running' then
   run.rest = finished(run.rest, outcome, ARGV[4])
   store(slot, run)
 end
-return (recorded and 'recorded ' or 'lost ') .. whole(now)
+return (recorded and 'recorded ' or 'lost ') .. format_int(now)

@@ -12,26 +12,25 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// rightsNeeded are the names of the commands that a user of the strategy must be
-// allowed, besides INFO.
-func rightsNeeded(strategy string) []string {
+// permissionsNeeded returns the commands, other than INFO, that the strategy's user must be
+// permitted to run.
+func permissionsNeeded(strategy string) []string {
 	names := map[string]bool{}
-	for _, line := range slices.Concat(rightsOfAll, rightsOf[strategy]) {
+	for _, line := range slices.Concat(commonCommands, commandsByStrategy[strategy]) {
 		name, _, _ := strings.Cut(line, " ")
 		names[name] = true
 	}
 	return slices.Sorted(maps.Keys(names))
 }
 
-// The rights that are looked for are those of the commands that the scripts run:
-// none is missing, none is too much.
-func TestRightsAreThoseOfTheScripts(t *testing.T) {
+// The permission check must cover exactly the commands that the scripts run.
+func TestPermissionsMatchScripts(t *testing.T) {
 	command := regexp.MustCompile(`redis\.p?call\('([A-Z]+)'`)
 	for _, name := range strategies {
 		b := &Backend{clock: luaPart("clock")}
 		b.settings.create = true
 		b.settings.strategy, b.keys = name, newKeyspace("n")
-		b.makeScripts()
+		b.buildScripts()
 		s := b.strategy
 		runs := map[string]bool{"eval": true, "evalsha": true}
 		for _, script := range []*script{b.scripts.setup, b.scripts.rights, b.scripts.open, s.claim, s.heartbeat, s.finish, s.history, s.unfinished} {
@@ -42,19 +41,19 @@ func TestRightsAreThoseOfTheScripts(t *testing.T) {
 				runs[strings.ToLower(m[1])] = true
 			}
 		}
-		if got, want := rightsNeeded(name), slices.Sorted(maps.Keys(runs)); !slices.Equal(got, want) {
-			t.Errorf("strategy %s asks for the rights\n%v, and its scripts run\n%v", name, got, want)
+		if got, want := permissionsNeeded(name), slices.Sorted(maps.Keys(runs)); !slices.Equal(got, want) {
+			t.Errorf("strategy %s checks the permissions\n%v, and its scripts run\n%v", name, got, want)
 		}
 	}
 }
 
-// A right that is missing is named, whichever it is.
-func TestMissingRights(t *testing.T) {
+// The error names any missing permission.
+func TestMissingPermissions(t *testing.T) {
 	p := startServer(t)
 	c := driver(t, p.url())
 	ctx := t.Context()
 	for _, strategy := range strategies {
-		needed := append(rightsNeeded(strategy), "info")
+		needed := append(permissionsNeeded(strategy), "info")
 		o := options{"addrs": p.addr(), "username": "app", "password": testSecret, "strategy": strategy, "namespace": strategy}
 		acl := func(without string) {
 			t.Helper()
@@ -72,10 +71,10 @@ func TestMissingRights(t *testing.T) {
 			acl(name)
 			_, _, err := configure(t, o)
 			if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(strings.ToLower(err.Error()), name) {
-				t.Errorf("%s without the right to %s: %v; want an error that names it", strategy, name, err)
+				t.Errorf("%s without permission for %s: %v; want an error that names it", strategy, name, err)
 			}
 		}
-		// No more than these is needed, for any verb.
+		// These permissions are sufficient for every operation.
 		acl("")
 		b := open(t, o)
 		q := claimNow("j")

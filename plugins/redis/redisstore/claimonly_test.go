@@ -11,30 +11,30 @@ import (
 )
 
 // Strategy stream-id never forgets, whatever is trimmed or deleted.
-func TestStreamRemembersForEver(t *testing.T) {
+func TestStreamNeverForgets(t *testing.T) {
 	o := fresh(t).with(options{"strategy": strategyStreamID})
 	b := open(t, o)
 	c := driver(t, o["url"].(string))
 	first := claimNow("j")
 	first.HistorySize = 1
-	ask := func(n int64) store.ClaimRequest {
+	claimAt := func(n int64) store.ClaimRequest {
 		q := first
 		q.Slot, q.ID, q.Instance = first.Slot-3_000_000+n*1000, store.NewClaimID(), "b"
 		return q
 	}
 	for n := range int64(50) {
-		q := ask(2 * n) // every other second
+		q := claimAt(2 * n) // every other second
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 	}
 	for n := range int64(50) {
-		mustClaim(t, b, ask(2*n), store.VerdictFinished)
+		mustClaim(t, b, claimAt(2*n), store.VerdictFinished)
 	}
-	// Between records that are kept it is known that a slot was not granted.
-	if a := mustClaim(t, b, ask(97), store.VerdictSuperseded); a.Slot != ask(98).Slot {
-		t.Errorf("superseded by slot %d; want %d", a.Slot, ask(98).Slot)
+	// Within the retained range, the store knows that a slot was not granted.
+	if a := mustClaim(t, b, claimAt(97), store.VerdictSuperseded); a.Slot != claimAt(98).Slot {
+		t.Errorf("superseded by slot %d; want %d", a.Slot, claimAt(98).Slot)
 	}
-	mustClaim(t, b, ask(1), store.VerdictFinished)
-	if h := history(t, b, "j"); len(h) != 1 || h[0].Slot != ask(98).Slot || h[0].Status != store.StatusSuccess {
+	mustClaim(t, b, claimAt(1), store.VerdictFinished)
+	if h := history(t, b, "j"); len(h) != 1 || h[0].Slot != claimAt(98).Slot || h[0].Status != store.StatusSuccess {
 		t.Errorf("a history of one run is %+v", h)
 	}
 	keys := b.strategy.keys("j")
@@ -44,7 +44,7 @@ func TestStreamRemembersForEver(t *testing.T) {
 	if n := c.HLen(t.Context(), keys[1]).Val(); n != 10 {
 		t.Errorf("there are %d records; want 10", n)
 	}
-	// An operator cleans up thoroughly.
+	// Simulate an operator who deletes the entries.
 	if err := c.XTrimMaxLen(t.Context(), keys[2], 0).Err(); err != nil {
 		t.Fatal(err)
 	}
@@ -52,12 +52,12 @@ func TestStreamRemembersForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range []int64{0, 97, 98} {
-		mustClaim(t, b, ask(n), store.VerdictFinished)
+		mustClaim(t, b, claimAt(n), store.VerdictFinished)
 	}
-	mustClaim(t, b, ask(99), store.VerdictWon)
+	mustClaim(t, b, claimAt(99), store.VerdictWon)
 }
 
-// One slot of a fast clock must not bar all slots before it.
+// A slot from a fast clock must not block all earlier slots.
 func TestStreamRefusesTheFarFuture(t *testing.T) {
 	b := open(t, fresh(t).with(options{"strategy": strategyStreamID, "maxFuture": "1m"}))
 	q := claimNow("j")
@@ -74,12 +74,12 @@ func TestStreamRefusesTheFarFuture(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictSuperseded)
 }
 
-// A winner whose answer was lost finds its claim by the id, also when newer
-// slots were granted meanwhile.
-func TestTakenFindsItsClaim(t *testing.T) {
+// A claim that is retried after a lost reply still wins, even if newer slots were granted in
+// between.
+func TestClaimOnlyRetryFindsItsGrant(t *testing.T) {
 	for _, strategy := range []string{strategyStreamID, strategyScript, strategyIDMP} {
 		t.Run(strategy, func(t *testing.T) {
-			needs(t, strategy)
+			requireStrategy(t, strategy)
 			b := open(t, fresh(t).with(options{"strategy": strategy}))
 			q := claimNow("j")
 			q.HistorySize = 1
@@ -99,34 +99,34 @@ func TestTakenFindsItsClaim(t *testing.T) {
 	}
 }
 
-// Strategy idmp remembers as many slots as maxSize, and forgets the one before.
+// Strategy idmp remembers exactly the last maxSize slots.
 func TestIDMPForgetsByCount(t *testing.T) {
-	needs(t, strategyIDMP)
+	requireStrategy(t, strategyIDMP)
 	o := fresh(t).with(options{"strategy": strategyIDMP, "maxSize": 2})
 	b := open(t, o)
 	q := claimNow("j")
 	q.HistorySize = 1
-	ask := func(n int64) store.ClaimRequest {
+	claimAt := func(n int64) store.ClaimRequest {
 		r := q
 		r.Slot, r.ID = q.Slot+n, store.NewClaimID()
 		return r
 	}
 	for n := range int64(3) {
-		q := ask(n)
+		q := claimAt(n)
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 	}
-	mustClaim(t, b, ask(1), store.VerdictFinished)
-	mustClaim(t, b, ask(2), store.VerdictFinished)
-	mustClaim(t, b, ask(0), store.VerdictWon) // forgotten, as declared
+	mustClaim(t, b, claimAt(1), store.VerdictFinished)
+	mustClaim(t, b, claimAt(2), store.VerdictFinished)
+	mustClaim(t, b, claimAt(0), store.VerdictWon) // forgotten, as declared
 	d, err := b.Describe(t.Context())
 	if err != nil || d.Memory != (store.Memory{Window: 5 * time.Minute, Runs: 2}) {
 		t.Errorf("the memory is declared as %v, %v", d.Memory, err)
 	}
 }
 
-// A claim that is granted says so, also if a record that it lets go of is damaged.
+// A grant is reported even if a record that it trims is damaged.
 func TestIDMPGrantsDespiteDamage(t *testing.T) {
-	needs(t, strategyIDMP)
+	requireStrategy(t, strategyIDMP)
 	o := fresh(t).with(options{"strategy": strategyIDMP, "maxSize": 2})
 	b, c := open(t, o), driver(t, o["url"].(string))
 	q := claimNow("j")
@@ -145,14 +145,14 @@ func TestIDMPGrantsDespiteDamage(t *testing.T) {
 	}
 }
 
-// Strategies with a window forget when it is over, and not before.
+// Strategies with a memory window forget a slot when the window ends, and no earlier.
 func TestWindowsEnd(t *testing.T) {
 	for _, v := range []options{
 		{"strategy": strategyScript, "window": "2s"},
 		{"strategy": strategyIDMP, "duration": "2s"},
 	} {
 		t.Run(v["strategy"].(string), func(t *testing.T) {
-			needs(t, v["strategy"].(string))
+			requireStrategy(t, v["strategy"].(string))
 			t.Parallel()
 			b := open(t, fresh(t).with(v))
 			q := claimNow("j")
@@ -179,8 +179,8 @@ func TestWindowsEnd(t *testing.T) {
 	}
 }
 
-// A run that lasts longer than its job remembers slots reads running until it ends, and
-// can finish; then it goes like others.
+// A run that outlasts the memory window is reported as running and can still finish. After that it
+// expires like any other run.
 func TestLongRunsOutlastTheMemory(t *testing.T) {
 	for _, v := range []options{
 		{"strategy": strategyScript},
@@ -189,7 +189,7 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 		{"strategy": strategyStreamID},
 	} {
 		t.Run(fmt.Sprint(v), func(t *testing.T) {
-			needs(t, v["strategy"].(string))
+			requireStrategy(t, v["strategy"].(string))
 			o := fresh(t).with(v)
 			clock := newClock(t, o, noon)
 			b := open(t, o, clock.use)
@@ -207,7 +207,7 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 					mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
 				}
 			}
-			status := func() (s store.Status) { // of the long run, zero if it is not told
+			status := func() (s store.Status) { // status of the long run, or zero if it is not listed
 				for _, a := range history(t, b, "j") {
 					if a.Slot == noon {
 						s = a.Status
@@ -217,7 +217,7 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 			}
 
 			long, granted := run(0)
-			_, dead := run(1) // its runner does not come back
+			_, dead := run(1) // never finishes, as after a crash
 			short(2, 20)
 			if got := status(); got != store.StatusRunning {
 				t.Errorf("after twenty minutes and newer runs it reads %v", got)
@@ -231,20 +231,20 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 			}
 			short(21, 40)
 			if got := status(); got != 0 {
-				t.Errorf("twenty minutes after its end it is still told, as %v", got)
+				t.Errorf("twenty minutes after its end it is still listed, as %v", got)
 			}
 			h := history(t, b, "j")
 			if last := h[len(h)-1]; last.Token != dead.Token || last.Status != store.StatusRunning {
-				t.Errorf("the run of the dead runner is not told: %+v", h)
+				t.Errorf("the run of the crashed instance is not listed: %+v", h)
 			}
 		})
 	}
 }
 
-// The runs of dead runners are bounded.
+// The number of records left by crashed instances is bounded.
 func TestDeadRunsAreBounded(t *testing.T) {
 	for _, v := range []options{{"strategy": strategyScript, "historySize": 20}, {"strategy": strategyIDMP, "maxSize": 20}, {"strategy": strategyStreamID}} {
-		needs(t, v["strategy"].(string))
+		requireStrategy(t, v["strategy"].(string))
 		o := fresh(t).with(v)
 		b := open(t, o)
 		var qs []store.ClaimRequest
@@ -264,10 +264,10 @@ func TestDeadRunsAreBounded(t *testing.T) {
 	}
 }
 
-// The stream's settings are there before its first claim; who changes them later
-// clears its memory, and is found out before anything is granted.
+// The stream is configured before its first claim. Changing its settings later clears its
+// deduplication state, which the backend must detect before it grants anything.
 func TestIDMPDrift(t *testing.T) {
-	needs(t, strategyIDMP)
+	requireStrategy(t, strategyIDMP)
 	o := fresh(t).with(options{"strategy": strategyIDMP, "duration": "7m", "maxSize": 77})
 	b := open(t, o)
 	c := driver(t, o["url"].(string))
@@ -300,7 +300,7 @@ func TestIDMPDrift(t *testing.T) {
 }
 
 // Many slots leave a bounded number of records.
-func TestTakenIsBounded(t *testing.T) {
+func TestClaimOnlyRecordsAreBounded(t *testing.T) {
 	for _, v := range []options{
 		{"strategy": strategyScript, "historySize": 20},
 		{"strategy": strategyIDMP, "maxSize": 20},
@@ -308,7 +308,7 @@ func TestTakenIsBounded(t *testing.T) {
 	} {
 		strategy := v["strategy"].(string)
 		t.Run(strategy, func(t *testing.T) {
-			needs(t, strategy)
+			requireStrategy(t, strategy)
 			o := fresh(t).with(v)
 			b := open(t, o)
 			c := driver(t, o["url"].(string))
@@ -327,8 +327,8 @@ func TestTakenIsBounded(t *testing.T) {
 	}
 }
 
-// A claim-only backend says what it can't do.
-func TestTakenUnsupported(t *testing.T) {
+// A claim-only strategy returns ErrUnsupported for lease operations.
+func TestClaimOnlyUnsupportedOperations(t *testing.T) {
 	b := open(t, fresh(t).with(options{"strategy": strategyScript}))
 	q := claimNow("j")
 	a := mustClaim(t, b, q, store.VerdictWon)

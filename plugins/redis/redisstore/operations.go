@@ -9,7 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Claim judges one claim.
+// Claim evaluates one claim.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
@@ -26,13 +26,12 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 
 func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }
 
-// ClaimBatch judges claims in order, in one pipeline: one way to the server and
-// back for all of them.
+// ClaimBatch evaluates claims in order, in a single round trip.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	confirm := b.confirm.ask(ctx)
-	results := batch(ctx, b, b.pools.claims, b.strategy.claim, qs, confirm, b.strategy.claimStep, claimAnswer)
+	confirm := b.waiter.newCommand(ctx)
+	results := runBatch(ctx, b, b.pools.claims, b.strategy.claim, qs, confirm, b.strategy.addClaim, parseClaimAnswer)
 	if confirm != nil {
-		b.confirm.report(confirm, results)
+		b.waiter.report(confirm, results)
 	}
 	return results
 }
@@ -42,27 +41,28 @@ func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatReques
 	if b.strategy.heartbeat == nil {
 		return slices.Repeat([]store.Result[store.HeartbeatAnswer]{{Err: store.ErrUnsupported}}, len(qs))
 	}
-	return batch(ctx, b, b.pools.duties, b.strategy.heartbeat, qs, nil, b.strategy.heartbeatStep,
+	return runBatch(ctx, b, b.pools.updates, b.strategy.heartbeat, qs, nil, b.strategy.addHeartbeat,
 		func(_ *store.HeartbeatRequest, s *script, words []string) (store.HeartbeatAnswer, error) {
-			renewed, now, err := yes(s, words, "renewed", "lost")
+			renewed, now, err := parseBoolAnswer(s, words, "renewed", "lost")
 			return store.HeartbeatAnswer{Renewed: renewed, Now: now}, err
 		})
 }
 
 // FinishBatch ends attempts in order, in one pipeline.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return batch(ctx, b, b.pools.duties, b.strategy.finish, qs, nil, b.strategy.finishStep,
+	return runBatch(ctx, b, b.pools.updates, b.strategy.finish, qs, nil, b.strategy.addFinish,
 		func(_ *store.FinishRequest, s *script, words []string) (store.FinishAnswer, error) {
-			recorded, now, err := yes(s, words, "recorded", "lost")
+			recorded, now, err := parseBoolAnswer(s, words, "recorded", "lost")
 			return store.FinishAnswer{Recorded: recorded, Now: now}, err
 		})
 }
 
-// stepItems are so many that the server does nothing else for half a millisecond or so.
-const stepItems = 32
+// itemsPerCall is chosen so that one script call blocks the server for about half a millisecond.
+const itemsPerCall = 32
 
-// batch sends the items in one pipeline, some in a call, and reads their answers.
-func batch[Q, A any](
+// runBatch splits qs into script calls of at most itemsPerCall items, sends them in one pipeline
+// and decodes the replies.
+func runBatch[Q, A any](
 	ctx context.Context, b *Backend, p *pool, s *script, qs []Q, confirm *redis.IntCmd,
 	step func(*call, *Q), answer func(*Q, *script, []string) (A, error),
 ) []store.Result[A] {
@@ -72,16 +72,16 @@ func batch[Q, A any](
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
-	calls := make([]call, 0, (len(qs)+stepItems-1)/stepItems)
-	for some := range slices.Chunk(qs, stepItems) {
-		c := b.strategy.steps(s, len(some))
+	calls := make([]call, 0, (len(qs)+itemsPerCall-1)/itemsPerCall)
+	for some := range slices.Chunk(qs, itemsPerCall) {
+		c := b.strategy.newBatchCall(s, len(some))
 		for i := range some {
 			step(&c, &some[i])
 		}
 		calls = append(calls, c)
 	}
 	i := 0
-	for r := range p.answers(ctx, calls, confirm) {
+	for r := range p.sendBatch(ctx, calls, confirm) {
 		if results[i].Err = r.err; r.err == nil {
 			results[i].Answer, results[i].Err = answer(&qs[i], s, r.words)
 		}
@@ -90,11 +90,12 @@ func batch[Q, A any](
 	return results
 }
 
-// ask runs a script whose answer is the store's now, and then records: read takes each.
-func (b *Backend) ask(ctx context.Context, p *pool, c call, read func(*decoder)) (now int64, err error) {
+// query runs a script that returns the store's time followed by records. It calls read for each
+// record.
+func (b *Backend) query(ctx context.Context, p *pool, c call, read func(*decoder)) (now int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
-	words, err := p.one(ctx, c)
+	words, err := p.sendOne(ctx, c)
 	if err != nil {
 		return 0, err
 	}
@@ -103,7 +104,7 @@ func (b *Backend) ask(ctx context.Context, p *pool, c call, read func(*decoder))
 		read(&d)
 	}
 	if d.err != nil {
-		return 0, strange(c.script, words)
+		return 0, unexpectedReply(c.script, words)
 	}
 	return now, nil
 }
@@ -114,14 +115,14 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (a store.Paus
 		return store.PauseAnswer{}, store.ErrUnsupported
 	}
 	c := b.strategy.call(b.strategy.pause, q.Job, q.Until, escape(q.By, plainInWord), escape(q.Why, plainInWord))
-	a.Now, err = b.ask(ctx, b.pools.duties, c, func(d *decoder) {
+	a.Now, err = b.query(ctx, b.pools.updates, c, func(d *decoder) {
 		a.Pause = d.pause()
-		d.words = nil // a later version may append some
+		d.words = nil // ignore words appended by later versions
 	})
 	return a, err
 }
 
-// pause reads a pause as it is stored.
+// pause reads a pause in its stored form.
 func (d *decoder) pause() store.Pause {
 	return store.Pause{From: d.number(), Until: d.number(), By: d.name(), Why: d.marked()}
 }

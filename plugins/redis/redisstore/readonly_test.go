@@ -9,9 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// With create=false nothing is made, and what is there can be looked into by who knows
-// only where it is, and may only read.
-func TestLookOnly(t *testing.T) {
+// With create=false nothing is created, and a read-only user can inspect a namespace without
+// knowing its strategy.
+func TestReadOnly(t *testing.T) {
 	p := startServer(t)
 	c := driver(t, p.url())
 	for _, used := range []options{
@@ -23,9 +23,9 @@ func TestLookOnly(t *testing.T) {
 		strategy := used["strategy"].(string)
 		keys := newKeyspace(strategy)
 		look := options{"addrs": p.addr(), "namespace": strategy, "create": false}
-		mustRefuse(t, look, store.ErrNotApplied, "create=false", `"`+strategy+`"`, "slip")
+		mustRefuse(t, look, store.ErrNotApplied, "create=false", `"`+strategy+`"`, "typo")
 		if got := dump(t, c, keys); len(got) > 0 {
-			t.Fatalf("looking made %v", got)
+			t.Fatalf("create=false created %v", got)
 		}
 
 		service := open(t, used.with(options{"addrs": p.addr(), "namespace": strategy}))
@@ -34,7 +34,7 @@ func TestLookOnly(t *testing.T) {
 		before := dump(t, c, keys)
 		s := settings{strategy: strategy, namespace: strategy}
 		s.target.login = func() (string, string) { return "looker", testSecret }
-		rules := strings.Fields(strings.ReplaceAll(strings.TrimPrefix(s.grant(), "ACL SETUSER looker "), "'", ""))
+		rules := strings.Fields(strings.ReplaceAll(strings.TrimPrefix(s.aclCommand(), "ACL SETUSER looker "), "'", ""))
 		if err := c.ACLSetUser(t.Context(), "looker", append([]string{"reset", "on", ">" + testSecret}, rules...)...).Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func TestLookOnly(t *testing.T) {
 			t.Errorf("%s is described as %s, %v, %v: %v", strategy, d.Strategy, d.Kind, d.Memory, err)
 		}
 		if told := strings.Contains(strings.Join(d.Warnings, "\n"), "an instance with these options can't start here: the namespace is used with strategy"); told != (strategy != strategyLease) {
-			t.Errorf("%s: that an instance with these options can't start is told: %v", strategy, told)
+			t.Errorf("%s: warned that an instance with these options cannot start: %v", strategy, told)
 		}
 		if h := history(t, b, "j"); len(h) != 1 || h[0].Status != store.StatusRunning {
 			t.Errorf("%s: the history is %+v", strategy, h)
@@ -58,10 +58,10 @@ func TestLookOnly(t *testing.T) {
 		q.ID = store.NewClaimID()
 		q.Slot++
 		if a, err := b.Claim(t.Context(), q); err == nil && a.Verdict == store.VerdictWon {
-			t.Errorf("%s: who may only read can claim", strategy)
+			t.Errorf("%s: a read-only user can claim", strategy)
 		}
 		if after := dump(t, c, keys); !maps.Equal(before, after) {
-			t.Errorf("%s: looking changed the store", strategy)
+			t.Errorf("%s: a read-only backend changed the store", strategy)
 		}
 	}
 	d, err := open(t, options{"addrs": p.addr(), "namespace": strategyScript, "create": false, "strategy": strategyScript, "window": "8m"}).Describe(t.Context())
@@ -75,9 +75,8 @@ func TestLookOnly(t *testing.T) {
 	mustRefuse(t, options{"addrs": p.addr(), "namespace": strategyScript, "create": false}, store.ErrStoreFormat, "format 2")
 }
 
-// After a jump back of the store's clock the leases that are told are cut, and nothing
-// is written.
-func TestLookingCutsNoLease(t *testing.T) {
+// After the store's clock goes back, a read-only backend reports clamped leases but writes nothing.
+func TestReadOnlyDoesNotWriteClampedLeases(t *testing.T) {
 	o := fresh(t)
 	clock := newClock(t, o, noon)
 	mustClaim(t, open(t, o, clock.use), claimOf("j", noon), store.VerdictWon)
@@ -89,6 +88,6 @@ func TestLookingCutsNoLease(t *testing.T) {
 		t.Errorf("unfinished: %+v, %v; want a lease of 30s", u.Runs, err)
 	}
 	if !maps.Equal(before, dump(t, clock.client, b.keys)) {
-		t.Error("looking changed the store")
+		t.Error("a read-only backend changed the store")
 	}
 }

@@ -1,0 +1,95 @@
+package redisstore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// The commands that the backend needs, with sample arguments, in the format of lua/rights.lua.
+var (
+	readOnlyCommands       = []string{"eval 0 1 KEY1", "evalsha 0 1 KEY1", "time", "hmget KEY1 f", "hget KEY1 f"}
+	commonCommands         = append(slices.Clip(readOnlyCommands), "exists KEY1", "hset KEY1 f v")
+	readOnlyCommandsByKind = map[bool][]string{ // for create=false; the key is true for strategy lease
+		true:  {"hvals KEY1", "zrevrangebyscore KEY1 0 0"},
+		false: {"hkeys KEY1"},
+	}
+	commandsByStrategy = map[string][]string{
+		strategyLease: {
+			"hdel KEY1 f", "hvals KEY1", "zadd KEY1 0 m",
+			"zrangebyscore KEY1 0 0", "zrevrangebyscore KEY1 0 0", "zremrangebyrank KEY1 0 0",
+		},
+		strategyStreamID: {
+			"hdel KEY1 f", "hkeys KEY1", "xadd KEY1 1-1 f v", "xlen KEY1", "xrange KEY1 - +", "xrevrange KEY1 + -", "xtrim KEY1 MAXLEN 1",
+		},
+		strategyIDMP: {
+			"hdel KEY1 f", "hkeys KEY1", "xadd KEY1 1-1 f v", "xlen KEY1", "xrange KEY1 - +", "xtrim KEY1 MAXLEN 1",
+			"xdel KEY1 1-1", "xinfo STREAM KEY1", "xcfgset KEY1 IDMP-MAXSIZE 1",
+		},
+		strategyScript: {
+			"hdel KEY1 f", "hkeys KEY1", "lindex KEY1 0", "llen KEY1", "lpop KEY1", "rpush KEY1 v",
+		},
+	}
+)
+
+// requiredCommands returns the commands that the user must be permitted to run with these settings.
+func (s *settings) requiredCommands() []string {
+	lines := slices.Concat(commonCommands, commandsByStrategy[s.strategy])
+	if !s.create {
+		lines = slices.Concat(readOnlyCommands, readOnlyCommandsByKind[s.strategy == strategyLease])
+	}
+	if s.waitReplicas > 0 {
+		lines = append(lines, "wait 0 0")
+	}
+	return lines
+}
+
+// aclCommand returns the ACL SETUSER command that grants all permissions that these settings need.
+func (s *settings) aclCommand() string {
+	user, _ := s.target.login()
+	words := []string{"ACL SETUSER", cmp.Or(user, "default"), "'~" + KeyPrefix(s.namespace) + "*'", "+info"}
+	if s.target.db != 0 {
+		words = append(words, "+select")
+	}
+	if s.target.cluster {
+		words = append(words, "+cluster|slots")
+	}
+	for _, line := range s.requiredCommands() {
+		name, _, _ := strings.Cut(line, " ")
+		words = append(words, "+"+name)
+	}
+	return strings.Join(words, " ")
+}
+
+// checkPermissions returns an error that lists the required commands that the user may not run on
+// the namespace's keys. It does not run those commands.
+func (b *Backend) checkPermissions(ctx context.Context) error {
+	return b.checkPermissionsFor(ctx, &b.settings)
+}
+
+// checkPermissionsFor is checkPermissions for the commands that the given settings need.
+func (b *Backend) checkPermissionsFor(ctx context.Context, set *settings) error {
+	c := scriptCall(b.scripts.rights, []string{b.keys.meta()})
+	for _, line := range set.requiredCommands() {
+		c.args = append(c.args, line)
+	}
+	missing, err := b.pools.claims.sendOne(ctx, c)
+	if err != nil || len(missing) == 0 {
+		return err
+	}
+	user, _ := set.target.login()
+	return fmt.Errorf("%w: redis: the user %q may not run %s on the keys of namespace %q; grant it with %s", store.ErrNotApplied,
+		cmp.Or(user, "default"), strings.ToUpper(strings.Join(missing, ", ")), set.namespace, set.aclCommand())
+}
+
+// addACLHint appends the ACL SETUSER command to a NOPERM error. It returns other errors unchanged.
+func (s *settings) addACLHint(err error) error {
+	if refusalOf(err).prefix != "NOPERM" {
+		return err
+	}
+	return fmt.Errorf("%w; grant it with %s", err, s.aclCommand())
+}
