@@ -4,7 +4,7 @@ containers:
     image: rabbitmq-4.3
     port: 5672
     ready: completed with
-    space: &space # the alarm for disk space: publishers are blocked
+    space: &space # raises the disk alarm, which blocks publishers
       take: [rabbitmqctl, set_disk_free_limit, "1000000000000000"]
       give: [rabbitmqctl, set_disk_free_limit, 50MB]
     connections: &connections
@@ -16,8 +16,8 @@ containers:
     ready: completed with
     space: *space
     connections: *connections
-  # Three nodes in one container, each of which keeps a copy of the log. Clients don't
-  # hear of the others, so that the way to the first is the only one, and can be broken.
+  # Three nodes in one container, each with a replica of the log. Clients do not discover
+  # other nodes, so all traffic goes to the first node and the suite can interrupt it.
   cluster:
     image: rabbitmq-4.3
     port: 5672
@@ -35,14 +35,14 @@ containers:
         wait
         echo the cluster is complete
         exec sleep infinity
-      /node: | # starts one, by its number, and waits until it serves
+      /node: | # starts node number $1 and waits until it is ready
         [ $1 = 1 ] || export RABBITMQ_NODENAME=rabbit-$1@localhost
-        export RABBITMQ_NODE_PORT=$((5671 + $1)) PATH=/usr/lib/rabbitmq/bin:$PATH # Debian's wrapper takes the log away
+        export RABBITMQ_NODE_PORT=$((5671 + $1)) PATH=/usr/lib/rabbitmq/bin:$PATH # Debian's wrapper would redirect the log
         RUNNING_UNDER_SYSTEMD=true rabbitmq-server >/tmp/$1.log 2>&1 &
         echo $! >/tmp/$1.pid
         until grep -q 'completed with' /tmp/$1.log; do sleep 0.1; done
     ready: the cluster is complete
-    space: *space # an alarm of one node blocks the publishers of all
+    space: *space # an alarm on one node blocks publishers on all nodes
     connections: *connections
 variants:
   default:

@@ -1,5 +1,4 @@
-// Command rabbitmq is the plugin that keeps a service's jobs in a RabbitMQ
-// stream. Run it by hand to learn its options.
+// Command rabbitmq is the store plugin for RabbitMQ streams. Run it directly to list its options.
 package main
 
 import (

@@ -12,8 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Backend is a claim-only backend on one RabbitMQ stream. Its verbs are safe for
-// concurrent use; their errors are classed as package store says.
+// Backend is a claim-only backend on one RabbitMQ stream. Its operations are safe for concurrent
+// use, and their errors are classified as described in package store.
 type Backend struct {
 	storekit.Unimplemented
 
@@ -29,15 +29,15 @@ var (
 	_ store.JobsRecaller     = (*Backend)(nil)
 )
 
-// New makes a backend that is not configured yet. It is a [storekit.Factory].
+// New returns an unconfigured backend. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return &Backend{log: env.Logger} }
 
-// Info says what the plugin is.
+// Info returns the plugin's name, version and options.
 func (b *Backend) Info() storekit.Info { return Info() }
 
-// Configure connects, makes the log if there is none, and reads what is in it.
-// A newer format is [store.ErrStoreFormat]; options and a log that don't suit
-// are [store.ErrInvalid]; the rest is [store.ErrNotApplied].
+// Configure connects, creates the log if it does not exist, and reads its contents. The error
+// matches [store.ErrStoreFormat] if the log's format is too new, [store.ErrInvalid] if the options
+// are invalid or conflict with the log, and [store.ErrNotApplied] otherwise.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
@@ -47,10 +47,12 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	return err
 }
 
-// Describe says what the store can do, as observed at the start.
-func (b *Backend) Describe(context.Context) (store.Description, error) { return b.link.about, nil }
+// Describe returns the store's capabilities and settings as observed by Configure.
+func (b *Backend) Describe(context.Context) (store.Description, error) {
+	return b.link.description, nil
+}
 
-// Close ends the connection. The log stays.
+// Close closes the connection. It does not delete the log.
 func (b *Backend) Close(context.Context) error {
 	if b.link != nil {
 		b.link.close()
@@ -58,8 +60,8 @@ func (b *Backend) Close(context.Context) error {
 	return nil
 }
 
-// Remove deletes the log of the namespace, also one that no instance could start with. It
-// is for [storekit.Remover].
+// Remove deletes the namespace's log, even if Configure would reject that log. It implements
+// [storekit.Remover].
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
@@ -80,5 +82,5 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		}
 		errs = append(errs, err)
 	}
-	return fmt.Errorf("rabbitmq: left is the queue %s; remove it by \"rabbitmqctl delete_queue %s\": %w", l.name, l.name, errors.Join(errs...))
+	return fmt.Errorf("rabbitmq: could not delete the queue %s; remove it with \"rabbitmqctl delete_queue %s\": %w", l.name, l.name, errors.Join(errs...))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// BenchmarkClaims measures claims of different slots: from 256 callers, in batches
-// of 64 from four, and one alone.
+// BenchmarkClaims measures claims for distinct slots: from 256 callers, from four callers in
+// batches of 64, and from a single caller.
 func BenchmarkClaims(b *testing.B) {
 	url := brokerURL(b)
 	for _, c := range []struct{ callers, size int }{{256, 1}, {4, 64}, {1, 1}} {

@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
-// What callers get through the plugin's process, against the client library that
-// publishes messages of a claim's size to a stream of the same kind, with as many
-// confirms under way. Both have one connection.
+// Compares claim throughput through the plugin process with the bare client library, which
+// publishes messages of the same size to a similar stream with the same number of confirms in
+// flight. Both use one connection.
 func TestThroughputBudget(t *testing.T) {
 	budget.Only(t)
 	url := brokerURL(t)
@@ -45,7 +45,7 @@ func newPublisher(t testing.TB, url string, pending int) *publisher {
 	t.Helper()
 	ch, p := driver(t, url), &publisher{queue: fresh(t, url)["namespace"].(string), pending: pending}
 	p.ch, p.queue = ch, LogName(p.queue)
-	if _, err := ch.QueueDeclare(p.queue, true, false, false, false, logArgs(settings{slotTTL: defaultSlotTTL, spare: time.Minute}.keep())); err != nil {
+	if _, err := ch.QueueDeclare(p.queue, true, false, false, false, logArgs(settings{slotTTL: defaultSlotTTL, retentionMargin: time.Minute}.retention())); err != nil {
 		t.Fatal(err)
 	}
 	if err := ch.Confirm(false); err != nil {
@@ -54,7 +54,7 @@ func newPublisher(t testing.TB, url string, pending int) *publisher {
 	return p
 }
 
-// rate is how many messages a second are confirmed.
+// rate returns the number of messages confirmed per second.
 func (p *publisher) rate(t testing.TB, span time.Duration) float64 {
 	t.Helper()
 	start, sent := time.Now(), 0

@@ -14,32 +14,33 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// segmentBytes is the size of the log's files. The broker drops whole files, and
-// only when it begins a new one: a quiet log is never shortened.
+// segmentBytes is the size of the log's segment files. The broker deletes only whole segments, and
+// only when it starts a new one, so an idle log is never truncated.
 const segmentBytes = 16 << 20
 
-// logArgs are the arguments of the log's declaration.
+// logArgs returns the arguments for declaring the log's queue.
 func logArgs(keep time.Duration) amqp.Table {
 	return amqp.Table{
-		// Explicit, for the vhost's default may be another one.
+		// Set the type explicitly, because the vhost may have a different default.
 		"x-queue-type":                    "stream",
 		"x-max-age":                       strconv.Itoa(int(keep.Seconds())) + "s",
 		"x-stream-max-segment-size-bytes": int64(segmentBytes),
 	}
 }
 
-// RabbitMQ 4.0 names ages as they were declared, 4.3 in milliseconds.
-var otherAge = regexp.MustCompile(`inequivalent arg 'x-max-age' .* current is '(\d+)([smhDMY]?)'`)
+// maxAgeMismatch matches the broker's error for a conflicting x-max-age. RabbitMQ 4.0 reports the
+// age as it was declared, and 4.3 reports it in milliseconds.
+var maxAgeMismatch = regexp.MustCompile(`inequivalent arg 'x-max-age' .* current is '(\d+)([smhDMY]?)'`)
 
 var ageUnits = map[string]time.Duration{
 	"": time.Millisecond, "s": time.Second, "m": time.Minute, "h": time.Hour,
 	"D": 24 * time.Hour, "M": 30 * 24 * time.Hour, "Y": 365 * 24 * time.Hour,
 }
 
-// declaredAge reads from a refused declaration how far back the log that is
-// there is kept. ok is false if that is not why it was refused.
+// declaredAge extracts the existing log's x-max-age from the error of a rejected declaration. ok is
+// false if the declaration failed for another reason.
 func declaredAge(err error) (age time.Duration, ok bool) {
-	m := otherAge.FindStringSubmatch(replyOf(err).Reason)
+	m := maxAgeMismatch.FindStringSubmatch(replyOf(err).Reason)
 	if m == nil || replyOf(err).Code != amqp.PreconditionFailed {
 		return 0, false
 	}
@@ -50,23 +51,23 @@ func declaredAge(err error) (age time.Duration, ok bool) {
 	return time.Duration(n) * ageUnits[m[2]], true
 }
 
-// judgeAge says what to do with a log that is kept for another time than this
-// configuration asks for: warn if it carries the memory, refuse if not.
-func judgeAge(age time.Duration, set settings, queue string) (warning string, err error) {
-	least := 2*set.slotTTL + set.spare
-	if age < least {
-		return "", fmt.Errorf("%w: rabbitmq: the log %q was made to be kept for %v, and slotTtl %v needs %v (twice and a minute); lower slotTtl, choose another namespace, or stop all instances and delete the queue, which forgets its claims",
-			store.ErrInvalid, queue, store.FormatDuration(age), store.FormatDuration(set.slotTTL), store.FormatDuration(least))
+// checkRetention handles an existing log whose retention differs from the configured one. It
+// returns a warning if the retention is long enough for slotTtl, and an error otherwise.
+func checkRetention(age time.Duration, set settings, queue string) (warning string, err error) {
+	minAge := 2*set.slotTTL + set.retentionMargin
+	if age < minAge {
+		return "", fmt.Errorf("%w: rabbitmq: the log %q was created with a retention of %v, but slotTtl %v needs %v (twice slotTtl plus a minute); lower slotTtl, choose another namespace, or stop all instances and delete the queue, which discards its claims",
+			store.ErrInvalid, queue, store.FormatDuration(age), store.FormatDuration(set.slotTTL), store.FormatDuration(minAge))
 	}
-	return fmt.Sprintf("the log %s was made to be kept for %v, not for the %v that historyTtl and slotTtl ask for; history follows the log. It can be changed only by deleting the queue while all instances are stopped", queue, store.FormatDuration(age), store.FormatDuration(set.keep())), nil
+	return fmt.Sprintf("the log %s was created with a retention of %v, not the %v that historyTtl and slotTtl specify; history is kept for the log's retention. To change it, delete the queue while all instances are stopped", queue, store.FormatDuration(age), store.FormatDuration(set.retention())), nil
 }
 
-// describe says what is true of a log. A warning that the broker could answer
-// better is there always: policies can't be seen by a client.
+// describe builds the store's description. It always warns about policies, because an AMQP client
+// cannot query them.
 func describe(set settings, product, queue string, kept time.Duration, warnings []string) store.Description {
 	window := set.slotTTL
-	if !set.create { // the log may be one that an instance with these options would be refused
-		window = max(time.Millisecond, min(window, (kept-set.spare)/2))
+	if !set.create { // the log's retention may be too short for slotTtl, which create=false tolerates
+		window = max(time.Millisecond, min(window, (kept-set.retentionMargin)/2))
 	}
 	d := store.Description{
 		Kind: store.KindClaimOnly, Memory: store.Memory{Window: window}, Clock: store.ClockNone,
@@ -83,26 +84,26 @@ func describe(set settings, product, queue string, kept time.Duration, warnings 
 		},
 	}
 	d.Warnings = append(d.Warnings,
-		"a policy (max-age, max-length-bytes) that matches the queue "+queue+" shortens its memory, and a client can't see policies while the log is whole; let none match it")
+		"a policy (max-age, max-length-bytes) that matches the queue "+queue+" shortens the memory window, and the plugin cannot detect a policy until it has truncated the log; make sure that no such policy matches")
 	if len(set.nodes) < 3 {
-		d.Warnings = append(d.Warnings, "RabbitMQ acknowledges before the data are forced to the disk: a power loss on a single node can forget the last claims; use three nodes")
+		d.Warnings = append(d.Warnings, "RabbitMQ acknowledges writes before it syncs them to disk: a power loss on a single node can lose the most recent claims; use three nodes")
 	}
-	if old := older(product); old != "" {
+	if old := versionWarning(product); old != "" {
 		d.Warnings = append(d.Warnings, old)
 	}
 	if set.nodes[0].tls != nil && set.nodes[0].tls.InsecureSkipVerify {
-		d.Warnings = append(d.Warnings, "insecureSkipVerify is set: the broker's certificate is not checked; name its authority by caFile instead")
+		d.Warnings = append(d.Warnings, "insecureSkipVerify is set: the broker's certificate is not checked; set caFile to the CA certificate instead")
 	}
 	return d
 }
 
-// older warns of a broker that this plugin was never tried on. One that does not
-// tell its version is not warned of.
-func older(product string) string {
+// versionWarning returns a warning if the broker is older than the oldest tested version. It
+// returns "" otherwise, or if the version is unknown.
+func versionWarning(product string) string {
 	const oldest = "4.0"
 	version, ok := strings.CutPrefix(product, "RabbitMQ ")
 	if old, _ := backend.Older(version, oldest); !ok || !old {
 		return ""
 	}
-	return fmt.Sprintf("the broker is %.60q, and this plugin is tested on RabbitMQ %s and newer; renew the broker", product, oldest)
+	return fmt.Sprintf("the broker is %.60q, and this plugin is tested on RabbitMQ %s and newer; upgrade the broker", product, oldest)
 }

@@ -15,11 +15,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// cluster is three nodes, from 1 to 3, in one container, as the conformance suite has
-// them.
+// cluster is the conformance suite's cluster: nodes 1 to 3 in one container.
 type cluster struct {
 	c   *containers.Container
-	url string // names them all
+	url string // lists all nodes
 }
 
 func startCluster(t *testing.T) cluster {
@@ -43,11 +42,11 @@ func nodeName(node int) string {
 	return fmt.Sprintf("rabbit-%d@localhost", node)
 }
 
-// leader is the node that leads a namespace's log, as another one that runs says.
-func (c cluster) leader(t *testing.T, asked int, namespace string) (node int) {
+// leader queries the running node via for the leader of a namespace's log.
+func (c cluster) leader(t *testing.T, via int, namespace string) (node int) {
 	t.Helper()
 	await.Until(t, "the log's leader", func() bool {
-		out, err := c.c.Exec(t.Context(), "rabbitmqctl", "-q", "-n", nodeName(asked), "list_queues", "--no-table-headers", "name", "leader")
+		out, err := c.c.Exec(t.Context(), "rabbitmqctl", "-q", "-n", nodeName(via), "list_queues", "--no-table-headers", "name", "leader")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -77,17 +76,17 @@ func (c cluster) start(t *testing.T, node int) {
 	}
 }
 
-// TestCluster: many ask for the same slots while the node that leads the log is killed,
-// then the next one, and while one comes back that has an old copy of the log. Each slot
-// has one winner, claims go on as long as two nodes run, and without them nothing is
-// granted. With -full, a leader hangs first, until the others give it up, and wakes again.
+// Many callers claim the same slots while the log's leader is killed, then the next leader, and
+// while a node with a stale replica rejoins. Each slot has one winner, claims continue while two
+// nodes are up, and nothing is granted without a majority. With -full, a leader is first frozen
+// until the others replace it, and then resumed.
 func TestCluster(t *testing.T) {
 	c := startCluster(t)
 	const namespace = "contested"
 	o := options{"url": c.url, "namespace": namespace}
 	backends, logs := make([]*Backend, 4), make([]*logText, 4)
 	var opening sync.WaitGroup
-	for i := range backends { // at once: the log is there before each node can read it
+	for i := range backends { // concurrently, so that the log exists before every node can read it
 		opening.Go(func() {
 			b, log, err := configure(t, o)
 			if err != nil {
@@ -108,20 +107,20 @@ func TestCluster(t *testing.T) {
 	made := time.Now()
 	r := startContest(t, backends)
 	defer r.end()
-	r.goesOn(t, "three nodes")
+	r.awaitProgress(t, "three nodes")
 
 	if *full {
 		hangs := c.leader(t, 1, namespace)
 		c.signal(t, hangs, "STOP")
-		r.goesOn(t, "a leader that hangs")
+		r.awaitProgress(t, "a leader that hangs")
 		c.signal(t, hangs, "CONT")
-		r.goesOn(t, "it woke")
+		r.awaitProgress(t, "it woke")
 	}
 
-	time.Sleep(time.Until(made.Add(7 * time.Second))) // see mortal
+	time.Sleep(time.Until(made.Add(7 * time.Second))) // see killableBroker
 	first := c.leader(t, 1, namespace)
 	c.signal(t, first, "KILL")
-	r.goesOn(t, "two nodes")
+	r.awaitProgress(t, "two nodes")
 
 	second := c.leader(t, first%3+1, namespace)
 	c.signal(t, second, "KILL")
@@ -131,7 +130,7 @@ func TestCluster(t *testing.T) {
 		if err == nil {
 			probe = claimOf("probe", probe.Slot+1)
 		}
-		return err != nil && strings.Contains(err.Error(), "none of 3 nodes serves")
+		return err != nil && strings.Contains(err.Error(), "all 3 nodes failed")
 	})
 	before := r.won()
 	_, err := backends[0].Claim(t.Context(), probe)
@@ -140,13 +139,13 @@ func TestCluster(t *testing.T) {
 		t.Errorf("%d slots were won without a majority", n)
 	}
 	c.start(t, first)
-	r.goesOn(t, "one that was away and one that was not")
+	r.awaitProgress(t, "a rejoined node and a surviving node")
 
 	r.end()
-	r.judge(t, open(t, o))
+	r.verify(t, open(t, o))
 	for _, log := range logs {
 		if strings.Contains(log.String(), "was deleted") {
-			t.Errorf("a log that is there is called deleted:\n%s", log)
+			t.Errorf("an existing log was reported as deleted:\n%s", log)
 		}
 	}
 }

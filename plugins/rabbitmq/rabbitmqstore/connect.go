@@ -14,20 +14,20 @@ import (
 	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
-// setUpTimeout bounds the connection to a node, and how long a node that is well may take
+// setUpTimeout is the timeout for connecting to a node, and the time that a healthy node may take
 // to open the log.
 func (l *link) setUpTimeout() time.Duration { return max(5*time.Second, 2*l.set.callTimeout) }
 
-// attach begins a session with a node: it makes the log if there is none, begins to read
-// where the last session ended, or else one memory ago, and waits until its own
-// first mark came back, so that the book is complete up to then.
+// attach starts a session with a node. It creates the log if necessary and starts reading where the
+// last session ended, or else one retention period ago. It then waits until its first mark has been
+// read back, so that the state is complete up to that point.
 func (l *link) attach(ctx context.Context, node *target) (*session, error) {
 	s, err := l.dial(ctx, node)
 	if err != nil {
 		return nil, err
 	}
 	var deliveries <-chan amqp.Delivery
-	err = l.step(ctx, "open the log "+l.name+" at", node, l.patience, func(ctx context.Context) (err error) {
+	err = l.step(ctx, "open the log "+l.name+" at", node, l.openTimeout, func(ctx context.Context) (err error) {
 		defer context.AfterFunc(ctx, func() { s.socket.Close() })()
 		deliveries, err = l.setUp(s)
 		return err
@@ -35,37 +35,38 @@ func (l *link) attach(ctx context.Context, node *target) (*session, error) {
 	if err != nil {
 		return nil, s.end(err)
 	}
-	b, left := l.book, l.last
+	b, left := l.state, l.last
 	resume := left.known
 	if !resume {
-		b = newBook(l.set.slotTTL, l.kept)
+		b = newLogState(l.set.slotTTL, l.retention)
 	}
 	s.watch()
 	s.wg.Go(func() {
 		if err := l.read(s, b, resume, deliveries); err != nil {
 			s.fail(err)
 		}
-		sleep(s.life, time.Second) // for the reason, which comes another way
+		sleep(s.life, time.Second) // wait for the actual cause, which watch reports
 		s.fail(amqp.ErrClosed)
 	})
 	if err = l.catchUp(ctx, s); err != nil {
 		err = s.end(err)
 	}
-	// Also after a failure: a broker that takes no mark (an alarm, a permission) is tried
-	// every few seconds, and must not have to deliver the whole log each time.
+	// Keep the state even after a failure. A broker that rejects marks, because of an alarm or a
+	// missing permission, is retried every few seconds and should not have to deliver the whole log
+	// each time.
 	l.mu.Lock()
-	l.book = b
+	l.state = b
 	l.mu.Unlock()
 	if err == nil {
 		return s, nil
 	}
-	// If it does not go on there, it may from the start: one that ends before is another
-	// log, unless the node that answers was behind the others. One that shows no message at
-	// all may be another log, too, or its leader hangs; then the mark that was sent will be
-	// seen the next time.
+	// Resuming made no progress, so read from the start next time. If the log ends before the saved
+	// offset, it has been replaced, unless this node lags behind the others. If the log showed no
+	// messages at all, it may have been replaced or its leader may hang. In that case keep the
+	// position: the next attempt will see the mark that was just sent.
 	if errors.Is(err, errNoProgress) && s.newest >= 0 {
 		if l.last == left && s.newest < left.offset {
-			l.otherLog()
+			l.handleReplacedLog()
 		}
 		l.last = position{}
 	}
@@ -81,20 +82,20 @@ func (l *link) dial(ctx context.Context, node *target) (s *session, err error) {
 	return s, err
 }
 
-// step bounds something whose only other end is that its socket is closed, and says where
-// it failed, and why.
-func (l *link) step(ctx context.Context, what string, node *target, most time.Duration, do func(context.Context) error) error {
-	silent := fmt.Errorf("%w within %v: the node hangs, or its cluster has lost the majority of its nodes or looks for a new leader (rabbitmqctl cluster_status)", errNoAnswer, store.FormatDuration(most))
-	ctx, cancel := context.WithTimeoutCause(ctx, most, silent)
+// step runs do with a timeout, because the driver's calls otherwise block until the socket is
+// closed. It adds the operation, the node and a remedy to any error.
+func (l *link) step(ctx context.Context, what string, node *target, timeout time.Duration, do func(context.Context) error) error {
+	timeoutErr := fmt.Errorf("%w within %v: the node hangs, or its cluster has lost the majority of its nodes or is electing a new leader (rabbitmqctl cluster_status)", errNoAnswer, store.FormatDuration(timeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, timeoutErr)
 	defer cancel()
 	if err := do(ctx); err != nil {
-		// If its time was over, what the driver says of the closed socket tells nothing.
+		// After a timeout, prefer its cause: the driver would only report the closed socket.
 		return fmt.Errorf("%s %v: %w", what, node, cmp.Or(context.Cause(ctx), explain(err, node, l.name)))
 	}
 	return nil
 }
 
-// setUp makes the log, looks at its ends and begins to read.
+// setUp creates the log if necessary, inspects its first and last messages, and starts consuming.
 func (l *link) setUp(s *session) (<-chan amqp.Delivery, error) {
 	if l.last.known {
 		if deliveries, err := l.resume(s); deliveries != nil || err != nil {
@@ -103,40 +104,41 @@ func (l *link) setUp(s *session) (<-chan amqp.Delivery, error) {
 	}
 	found, err := l.declare(s)
 	if err == nil && found {
-		err = l.look(s)
+		err = l.inspectLog(s)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if !l.writes.Load() {
-		return s.consume(l.name, "first") // or no mark would tell when all was read
+		return s.consume(l.name, "first") // without a mark, only reading up to s.newest shows that the state is complete
 	}
-	// An interval, not a time: it is subtracted from the broker's clock.
-	return s.consume(l.name, strconv.Itoa(int(l.kept.Seconds()))+"s")
+	// Pass an interval, not a timestamp, so that only the broker's clock is used.
+	return s.consume(l.name, strconv.Itoa(int(l.retention.Seconds()))+"s")
 }
 
-// resume looks at the log and begins to read where the last session ended. It does both
-// at once and declares nothing, for each of that takes long while another node hangs. It
-// returns nothing if the log is another one.
+// resume inspects the log and starts consuming where the last session ended. It does both
+// concurrently and declares nothing, because each step is slow while another node hangs. It returns
+// nil, nil if the log has been replaced.
 func (l *link) resume(s *session) (<-chan amqp.Delivery, error) {
 	offset := l.last.offset
-	looked := make(chan error, 1)
-	go func() { looked <- l.look(s) }()
+	inspected := make(chan error, 1)
+	go func() { inspected <- l.inspectLog(s) }()
 	deliveries, err := s.consume(l.name, offset)
-	lookErr := <-looked
+	inspectErr := <-inspected
 	switch {
-	case replyOf(lookErr).Code == amqp.NotFound:
-		l.otherLog()
-	case lookErr != nil:
-		return nil, lookErr
+	case replyOf(inspectErr).Code == amqp.NotFound:
+		l.handleReplacedLog()
+	case inspectErr != nil:
+		return nil, inspectErr
 	case l.last.known || err != nil:
 		return deliveries, err
 	}
-	s.in.Close() // if the broker has not
+	s.in.Close() // the broker may have closed it already
 	return nil, nil
 }
 
-// consume begins to read the log. The offset is a message's, or an age.
+// consume starts reading the log. offset is a value for x-stream-offset: a message offset, an
+// interval or "first".
 func (s *session) consume(log string, offset any) (deliveries <-chan amqp.Delivery, err error) {
 	if s.in, err = s.conn.Channel(); err != nil {
 		return nil, err
@@ -147,8 +149,8 @@ func (s *session) consume(log string, offset any) (deliveries <-chan amqp.Delive
 	return s.in.Consume(log, "", false, false, false, false, amqp.Table{"x-stream-offset": offset})
 }
 
-// declare makes the log if it is not there, and tells whether it was. One that
-// was made for another time is used if it carries the memory.
+// declare creates the log if it does not exist, and reports whether it existed. An existing log
+// with a different retention is accepted if the retention is long enough for slotTtl.
 func (l *link) declare(s *session) (found bool, err error) {
 	err = s.onChannel(func(ch *amqp.Channel) error {
 		_, err := ch.QueueDeclarePassive(l.name, true, false, false, false, nil)
@@ -160,37 +162,37 @@ func (l *link) declare(s *session) (found bool, err error) {
 		return false, err
 	case !found && !l.set.create:
 		return false, &emptystore.Error{
-			Err:         fmt.Errorf("%w: look for a slip in namespace, vhost and url, or start the service that makes it", errNoLog),
-			Description: describe(l.set, s.product, l.name, l.kept, nil),
+			Err:         fmt.Errorf("%w: check namespace, vhost and url for a typo, or start the service that creates it", errNoLog),
+			Description: describe(l.set, s.product, l.name, l.retention, nil),
 		}
 	}
 	err = s.onChannel(func(ch *amqp.Channel) error {
-		_, err := ch.QueueDeclare(l.name, true, false, false, false, logArgs(l.kept))
+		_, err := ch.QueueDeclare(l.name, true, false, false, false, logArgs(l.retention))
 		return err
 	})
 	age, drifted := declaredAge(err)
 	if !drifted {
 		if replyOf(err).Code == amqp.AccessRefused && !l.set.create {
-			l.warn("this user may look, and run no jobs: " + explain(err, &l.set.nodes[0], l.name).Error())
+			l.warn("this user can read the log but cannot run jobs: " + explain(err, &l.set.nodes[0], l.name).Error())
 			err = nil
 		}
 		return found, err
 	}
-	warning, err := judgeAge(age, l.set, l.name)
+	warning, err := checkRetention(age, l.set, l.name)
 	if err != nil && !l.set.create {
 		warning, err = emptystore.CannotStart+err.Error(), nil
 	}
 	if err == nil {
 		l.warn(warning)
-		l.kept = age
+		l.retention = age
 	}
 	return found, err
 }
 
-// errNoLog: there is nothing to look at.
-var errNoLog = errors.New("there is no such log, and create=false forbids to make one")
+// errNoLog is returned with create=false if the log does not exist.
+var errNoLog = errors.New("there is no such log, and create=false forbids creating it")
 
-// onChannel does something on a channel of its own, which an error ends.
+// onChannel runs do on a temporary channel, because an AMQP error closes the channel.
 func (s *session) onChannel(do func(*amqp.Channel) error) error {
 	ch, err := s.conn.Channel()
 	if err != nil {
@@ -200,38 +202,35 @@ func (s *session) onChannel(do func(*amqp.Channel) error) error {
 	return do(ch)
 }
 
-// otherLog: the log that was read before, if any, is gone.
-func (l *link) otherLog() {
+// handleReplacedLog resets the read position, and warns if the previous log had been read.
+func (l *link) handleReplacedLog() {
 	if l.last.known {
-		l.warn("the log " + l.name + " was deleted while this plugin used it: slots that it held are forgotten, and one that is claimed again within its memory runs again; delete it only while all instances are stopped, for longer than slotTtl")
+		l.warn("the log " + l.name + " was deleted while this plugin used it: its claims are forgotten, so a slot that is claimed again runs again; delete the log only while all instances are stopped, for longer than slotTtl")
 	}
 	l.last = position{}
 }
 
-var errNoProgress = errors.New("the broker does not deliver the log; see its alarms, and whether the queue has a running leader")
+var errNoProgress = errors.New("the broker does not deliver the log; check its alarms, and whether the queue has a running leader")
 
-// catchUp reads the log as it was found, then sends the session's first mark and
-// waits until it is back. Nothing is written before the log is known to be of
-// no newer format.
+// catchUp reads the existing records, then sends the session's first mark and waits until the mark
+// is read back. Reading first ensures that nothing is written to a log with a newer format.
 //
-// A log whose last message is older than what is read of it delivers nothing:
-// the broker attaches us after its end. From quiet on that is taken for what it
-// is. If the broker was only slow, nothing is lost but the order in which formats
-// are found out: look has seen that of the newest message, and the mark comes
-// back after everything that is before it.
+// If all messages are older than the requested interval, the broker delivers nothing. catchUp
+// assumes this case after emptyLogTimeout and sends the mark. That is safe even if the broker was
+// only slow: inspectLog has already checked the format of the newest messages, and the mark is
+// delivered after everything before it.
 //
-// Who only looks sends no mark, and reads from the first message to the one that was the
-// newest.
+// A read-only link sends no mark. It reads from the first message to s.newest.
 func (l *link) catchUp(ctx context.Context, s *session) error {
-	looks := !l.writes.Load()
-	if looks && s.newest < 0 {
+	readOnly := !l.writes.Load()
+	if readOnly && s.newest < 0 {
 		return nil
 	}
-	most := l.patience
+	timeout := l.openTimeout
 	began := int64(l.now())
 	s.progress.Store(began)
-	silence := time.After(quiet)
-	seen, back := s.seen, make(chan error, 1)
+	silence := time.After(emptyLogTimeout)
+	seen, back := s.caughtUp, make(chan error, 1)
 	mark := func() {
 		seen = nil
 		go func() {
@@ -245,12 +244,12 @@ func (l *link) catchUp(ctx context.Context, s *session) error {
 	for {
 		select {
 		case <-seen:
-			if looks {
+			if readOnly {
 				return nil
 			}
 			mark()
 		case <-silence:
-			if !looks && seen != nil && s.progress.Load() == began {
+			if !readOnly && seen != nil && s.progress.Load() == began {
 				mark()
 			}
 		case err := <-back:
@@ -258,10 +257,10 @@ func (l *link) catchUp(ctx context.Context, s *session) error {
 		case <-s.life.Done():
 			return context.Cause(s.life)
 		case <-ctx.Done():
-			return fmt.Errorf("%w: rabbitmq: read the log %s: %w: a start reads what all instances claimed and finished in the last %v; lower historyTtl, or raise the host's StartTimeout",
-				store.ErrNotApplied, l.name, context.Cause(ctx), store.FormatDuration(l.kept))
-		case <-time.After(most / 10):
-			if l.now()-time.Duration(s.progress.Load()) <= most {
+			return fmt.Errorf("%w: rabbitmq: read the log %s: %w: startup reads all claims and finishes of the last %v; lower historyTtl, or raise the host's StartTimeout",
+				store.ErrNotApplied, l.name, context.Cause(ctx), store.FormatDuration(l.retention))
+		case <-time.After(timeout / 10):
+			if l.now()-time.Duration(s.progress.Load()) <= timeout {
 				continue
 			}
 			if why := s.blocked.Load(); why != nil {

@@ -47,7 +47,7 @@ func TestStartBehindClosingProxy(t *testing.T) {
 func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 	t.Parallel()
 	host := hostOf(brokerURL(t))
-	addr, ca, _ := secureDoor(t, host, tls.RequireAnyClientCert)
+	addr, ca, _ := startTLSProxy(t, host, tls.RequireAnyClientCert)
 	closing := testproxy.Start(t, host, nil)
 	closing.SetUnreachable(true)
 	for name, config := range map[string]map[string]any{

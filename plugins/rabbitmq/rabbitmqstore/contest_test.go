@@ -12,16 +12,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// contest is many callers who ask for the same slots of one job, one after the other,
-// until it ends.
+// contest is a set of callers that claim the same successive slots of one job until end is called.
 type contest struct {
-	end     func() // and waits for the callers
+	end     func() // stops the callers and waits for them
 	mu      sync.Mutex
-	asked   int64 // slots
+	claimed int64 // number of slots claimed
 	winners map[int64][]string
 	answers map[string]int
 	lastWin time.Time
-	gap     time.Duration // the longest without a winner since it was looked at
+	gap     time.Duration // longest time without a winner since the last report
 }
 
 func startContest(t *testing.T, backends []*Backend) *contest {
@@ -42,16 +41,16 @@ func startContest(t *testing.T, backends []*Backend) *contest {
 	return r
 }
 
-// claim asks until there is an answer: with the same claim id from the first time on that
-// it is unknown if the claim was made, and with another as long as it surely was not. If it
-// was all the same, the slot has no winner.
+// claim retries until it gets an answer. It uses a new claim ID after ErrNotApplied, and keeps the
+// ID once an outcome was unknown. A claim that is wrongly reported as not applied therefore leaves
+// its slot without a winner.
 func (r *contest) claim(t *testing.T, b *Backend, slot int64, caller string) {
 	q := claimOf("contested", slot)
 	q.Instance = caller
 	unknown := false
 	for deadline := time.Now().Add(2 * time.Minute); ; {
 		a, err := b.Claim(context.Background(), q)
-		r.note(t, q, a, err)
+		r.record(t, q, a, err)
 		switch {
 		case err == nil:
 			return
@@ -66,12 +65,12 @@ func (r *contest) claim(t *testing.T, b *Backend, slot int64, caller string) {
 	}
 }
 
-// note counts an answer. It reports a double grant immediately, because a timeout can end the
+// record counts an answer. It reports a double grant immediately, because a timeout can end the
 // test before the final evaluation.
-func (r *contest) note(t *testing.T, q store.ClaimRequest, a store.ClaimAnswer, err error) {
+func (r *contest) record(t *testing.T, q store.ClaimRequest, a store.ClaimAnswer, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.asked = max(r.asked, q.Slot+1)
+	r.claimed = max(r.claimed, q.Slot+1)
 	switch {
 	case errors.Is(err, store.ErrNotApplied):
 		r.answers["not applied"]++
@@ -95,8 +94,8 @@ func (r *contest) won() int {
 	return len(r.winners)
 }
 
-// goesOn waits until a hundred more slots are won.
-func (r *contest) goesOn(t *testing.T, when string) {
+// awaitProgress waits until a hundred more slots are won.
+func (r *contest) awaitProgress(t *testing.T, when string) {
 	t.Helper()
 	n := r.won()
 	await.Within(t, when+": 100 more slots are won", 2*time.Minute, func() bool { return r.won() >= n+100 })
@@ -106,16 +105,16 @@ func (r *contest) goesOn(t *testing.T, when string) {
 	r.gap = 0
 }
 
-// judge wants one winner for each slot that was asked for, and that another backend
-// reads the same in the log.
-func (r *contest) judge(t *testing.T, b *Backend) {
+// verify checks that each claimed slot has exactly one winner, and that b reads the same winner
+// from the log.
+func (r *contest) verify(t *testing.T, b *Backend) {
 	t.Helper()
-	for slot := range r.asked {
+	for slot := range r.claimed {
 		if w := r.winners[slot]; len(w) != 1 {
 			t.Errorf("slot %d was won by %q; want one", slot, w)
 			continue
 		}
-		b.link.withBook(func(b *book) {
+		b.link.withState(func(b *logState) {
 			if _, run := b.run("contested", slot); run == nil || run.Instance != r.winners[slot][0] {
 				t.Errorf("slot %d was won by %q, and the log says %+v", slot, r.winners[slot], run)
 			}

@@ -9,30 +9,32 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// position is the last message that was read. Its content tells the log from
-// another one that has grown in its place.
+// position identifies the last message that was read. The digest detects a log that was deleted and
+// recreated and has since reached the same offset.
 type position struct {
 	known  bool
 	offset int64
 	digest [sha256.Size]byte
 }
 
-// prefetch is how many messages may be under way to us.
+// prefetch is the maximum number of unacknowledged deliveries.
 const prefetch = 1000
 
-// What was read is acknowledged: each half of the prefetch at once, and what is left
-// every ackEvery. That takes nothing out of the log; but a broker ends a channel that
-// leaves a message unacknowledged for longer than its consumer_timeout (30 min).
-const ackEvery = 5 * time.Second
+// ackInterval is how often pending deliveries are acknowledged; they are also acknowledged whenever
+// half of the prefetch is used. Acknowledging removes nothing from a stream, but the broker closes
+// a channel that leaves a message unacknowledged for longer than consumer_timeout (30 minutes by
+// default).
+const ackInterval = 5 * time.Second
 
-// errOtherLog: the log does not go on where we left it.
-var errOtherLog = errors.New("the log is not the one that was read before: it was deleted, shortened or restored; it is read again from the start of its memory")
+// errLogReplaced means that the message at the saved offset is not the one that was read there
+// before.
+var errLogReplaced = errors.New("the log is not the one that was read before: it was deleted, shortened or restored; reading it again from the start of the retention period")
 
-// read is the reading goroutine of a session: it brings a book up to date. A
-// session that resumes gets the last message once more first.
-func (l *link) read(s *session, b *book, resume bool, deliveries <-chan amqp.Delivery) error {
+// read applies deliveries to b until the session ends. It runs in its own goroutine. If resume is
+// set, the first delivery repeats the last message of the previous session.
+func (l *link) read(s *session, b *logState, resume bool, deliveries <-chan amqp.Delivery) error {
 	var last amqp.Delivery
-	unacked, unseen, tick := 0, s.newest >= 0, time.Tick(ackEvery)
+	unacked, unseen, tick := 0, s.newest >= 0, time.Tick(ackInterval)
 	for {
 		enough := prefetch / 2
 		select {
@@ -48,7 +50,7 @@ func (l *link) read(s *session, b *book, resume bool, deliveries <-chan amqp.Del
 			last, unacked, resume = d, unacked+1, false
 			if unseen && l.last.offset >= s.newest {
 				unseen = false
-				close(s.seen)
+				close(s.caughtUp)
 			}
 		}
 		if unacked >= enough {
@@ -60,18 +62,18 @@ func (l *link) read(s *session, b *book, resume bool, deliveries <-chan amqp.Del
 	}
 }
 
-// readOne brings one message into the book. The first of a session that resumes is
-// compared with the last that was read.
-func (l *link) readOne(s *session, b *book, resume bool, d *amqp.Delivery) error {
+// readOne applies one message to b. If resume is set, it only verifies that the message matches the
+// saved position.
+func (l *link) readOne(s *session, b *logState, resume bool, d *amqp.Delivery) error {
 	offset, ok := d.Headers["x-stream-offset"].(int64)
 	if !ok {
-		return errors.New("a delivery has no offset: the log is no stream")
+		return errors.New("a delivery has no offset: the log's queue is not a stream")
 	}
 	at := position{true, offset, sha256.Sum256(d.Body)}
 	if resume {
 		if at != l.last {
-			l.otherLog()
-			return errOtherLog
+			l.handleReplacedLog()
+			return errLogReplaced
 		}
 	} else if err := l.apply(s, b, d.Body); err != nil {
 		return err
@@ -81,25 +83,25 @@ func (l *link) readOne(s *session, b *book, resume bool, d *amqp.Delivery) error
 	return nil
 }
 
-// apply brings one message into the book, and answers the calls that it
-// carries, if it is our own.
-func (l *link) apply(s *session, b *book, body []byte) error {
+// apply applies one message to b. If this session sent the message, apply passes the answers to the
+// waiting call.
+func (l *link) apply(s *session, b *logState, body []byte) error {
 	r, err := decode(body)
 	if err != nil {
-		l.foreign(body)
+		l.warnForeignMessage(body)
 		return nil
 	}
 	if r.Format > Format {
 		return newerFormat(l.name, r.Format)
 	}
-	f := s.landed(r)
+	f := s.takePending(r)
 	if f != nil && f.entries != len(r.Entries) {
 		return errForged
 	}
 	l.mu.Lock()
 	answers := b.apply(l.now(), r)
 	if f != nil {
-		b.cameBack(f.sent)
+		b.advanceHorizon(f.sent)
 	}
 	l.mu.Unlock()
 	if f != nil {
@@ -108,25 +110,27 @@ func (l *link) apply(s *session, b *book, body []byte) error {
 	return nil
 }
 
-// errForged: somebody writes to the log as if he were us, so that nothing can be
-// said of what we sent ourselves.
-var errForged = errors.New("a record came back with another number of entries than it was sent with: another program writes to the log under this plugin's name; give no other the permission to write to it")
+// errForged means that another program uses this session's writer ID, so the results of the
+// session's own records cannot be trusted.
+var errForged = errors.New("a record was read back with a different number of entries than was sent: another program writes to the log with this plugin's writer ID; revoke its write permission")
 
-// landed takes our own record out of those under way; nil for all others.
-func (s *session) landed(r *record) *flight {
+// takePending removes and returns the pending record that r corresponds to. It returns nil if this
+// session is not waiting for r.
+func (s *session) takePending(r *record) *pendingRecord {
 	if r.Writer != s.writer {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f := s.flights[r.Seq]
-	delete(s.flights, r.Seq)
+	f := s.pending[r.Seq]
+	delete(s.pending, r.Seq)
 	return f
 }
 
-// foreign says once that somebody else writes to the log.
-func (l *link) foreign(body []byte) {
+// warnForeignMessage logs, only once, that the log contains a message that is not an anarchon
+// record.
+func (l *link) warnForeignMessage(body []byte) {
 	l.foreignOnce.Do(func() {
-		l.log.Warn("the log holds messages of somebody else, which are left out; give no other program the permission to write to it", "queue", l.name, "message", fmt.Sprintf("%.100q", body))
+		l.log.Warn("ignoring messages that another program wrote to the log; allow only anarchon to write to this queue", "queue", l.name, "message", fmt.Sprintf("%.100q", body))
 	})
 }

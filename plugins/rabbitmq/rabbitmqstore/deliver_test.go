@@ -13,29 +13,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestForgedRecord: a record under our name that does not carry what we sent answers no
-// call, and ends the session; it does not end the process.
+// A record with this session's writer ID but other entries answers no call. It ends the session and
+// does not crash the process.
 func TestForgedRecord(t *testing.T) {
 	for _, entries := range [][]entry{nil, {*claimRecord("1", 1)}, {*claimRecord("1", 1), *claimRecord("2", 2), *claimRecord("3", 3)}} {
 		l := &link{name: "q", log: slog.New(slog.DiscardHandler), now: func() time.Duration { return 0 }}
-		f := &flight{entries: 2, done: make(chan []answer, 1)}
-		s := &session{writer: "w", flights: map[uint64]*flight{7: f}}
+		f := &pendingRecord{entries: 2, done: make(chan []answer, 1)}
+		s := &session{writer: "w", pending: map[uint64]*pendingRecord{7: f}}
 		r := record{Format: Format, Writer: "w", Seq: 7, Entries: entries}
-		if err := l.apply(s, newBook(time.Minute, time.Hour), r.encode()); !errors.Is(err, errForged) || len(f.done) > 0 {
+		if err := l.apply(s, newLogState(time.Minute, time.Hour), r.encode()); !errors.Is(err, errForged) || len(f.done) > 0 {
 			t.Errorf("%d entries: %v, %d answers", len(entries), err, len(f.done))
 		}
 	}
 }
 
-// acked notes up to where a session acknowledged.
+// acked records the delivery tags that a session acknowledged.
 type acked struct{ tags []uint64 }
 
 func (a *acked) Ack(tag uint64, _ bool) error  { a.tags = append(a.tags, tag); return nil }
 func (a *acked) Nack(uint64, bool, bool) error { return errors.New("nack") }
 func (a *acked) Reject(uint64, bool) error     { return errors.New("reject") }
 
-// A broker ends the channel of a consumer that leaves a message unacknowledged for half
-// an hour, so those of a quiet service are acknowledged soon, too.
+// The broker closes a channel that leaves a message unacknowledged for half an hour, so deliveries
+// must be acknowledged promptly even when there are few.
 func TestQuietServiceAcknowledges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
@@ -43,7 +43,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		s := newSession()
 		deliveries := make(chan amqp.Delivery)
 		var a acked
-		go l.read(s, newBook(time.Minute, time.Hour), false, deliveries)
+		go l.read(s, newLogState(time.Minute, time.Hour), false, deliveries)
 		tag := uint64(0)
 		deliver := func(messages int) {
 			for range messages {
@@ -61,7 +61,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		}
 		deliver(3)
 		expect("at once", 0, 0)
-		time.Sleep(ackEvery + time.Second)
+		time.Sleep(ackInterval + time.Second)
 		synctest.Wait()
 		expect("after some seconds", 1, 3)
 		time.Sleep(time.Hour)
@@ -73,24 +73,24 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 	})
 }
 
-// TestWhatWaitsIsNeverSent: a call that is given up before its turn was not applied, and its
-// record does not follow later.
-func TestWhatWaitsIsNeverSent(t *testing.T) {
+// A call that is abandoned before it is published returns ErrNotApplied, and its record is never
+// sent.
+func TestAbandonedRecordIsNeverSent(t *testing.T) {
 	l := &link{name: "q", now: func() time.Duration { return 0 }}
-	s := newSession() // to publish on it panics
+	s := newSession() // has no channel, so publishing would panic
 	s.sending.Lock()
 	ctx, cancel := context.WithTimeoutCause(t.Context(), time.Millisecond, errTimeout)
 	defer cancel()
-	for _, ctx := range []context.Context{ctx, t.Context()} { // after the first the session is over
+	for _, ctx := range []context.Context{ctx, t.Context()} { // the first call ends the session
 		if _, err := l.send(ctx, s, nil); !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, errTimeout) {
 			t.Errorf("%v; want not applied, in time", err)
 		}
 	}
 	s.sending.Unlock()
-	f := &flight{}
-	f.state.Store(flightGivenUp)
+	f := &pendingRecord{}
+	f.state.Store(pendingAbandoned)
 	l.publish(s, f, nil)
-	if len(s.flights) > 0 {
-		t.Errorf("%d records are under way", len(s.flights))
+	if len(s.pending) > 0 {
+		t.Errorf("%d records are still pending", len(s.pending))
 	}
 }

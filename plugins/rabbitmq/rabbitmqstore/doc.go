@@ -1,22 +1,24 @@
 // Package rabbitmqstore is a claim-only backend on RabbitMQ.
 //
-// One stream queue per namespace is the log of all claims. A claim is appended
-// to it, and the first claim of a slot in the log wins: the broker's order
-// decides, and every plugin reads the same order. A claim is answered when it
-// comes back to its writer, so the writer has read everything before it; the
-// record of the winner, running, is that same message. A finish is a message
-// too. Nothing is ever consumed, changed or taken back.
+// Each namespace has one stream queue, called the log. Claims are appended to the log,
+// and the first claim for a slot wins. All plugins agree on the winner because they
+// read the log in the same order. A plugin answers a claim only after it has read the
+// claim back, and with it every earlier record. The winning claim also serves as the
+// record of the running attempt. Finishes are appended in the same way. Messages are
+// never modified, and reading does not remove them.
 //
-// What was read is kept in a [book], bounded by the memory of slots and the
-// size of histories. The broker's clock decides how much of the log there is at
-// a start; afterwards the book alone forgets, by a rule that does not trust the
-// speed at which messages arrive (see [book.horizon]).
+// A mark is a record without entries. A plugin writes one and reads it back to make
+// sure that it has seen all earlier records.
 //
-// The files: record.go and names.go say how things are laid out; book.go,
-// check.go decide and do no I/O; session.go is one connection,
-// connect.go and look.go its beginning, write.go and deliver.go its two
-// directions; nodes.go finds a node for it, and link.go keeps one session after
-// the other alive; verbs.go and backend.go are what the SDK calls. See
-// docs/rabbitmq.md for what the broker must be, and
-// docs/internals/decisions.md for why it is a stream.
+// Each plugin applies the records to a [logState], whose size is bounded by the memory
+// window and the history sizes. The broker's clock determines how much of the log is
+// read at startup. After that the plugin prunes its state by a rule that does not
+// depend on how fast messages arrive (see [logState.horizon]).
+//
+// record.go and names.go define the stored format. state.go and check.go contain logic
+// without I/O. session.go is one connection, which connect.go and inspect.go set up,
+// write.go publishes on and deliver.go consumes from. nodes.go picks a node, and link.go
+// reconnects when a session ends. operations.go and backend.go implement the plugin
+// interfaces. See docs/rabbitmq.md for the broker requirements, and
+// docs/internals/decisions.md for why the backend uses a stream.
 package rabbitmqstore

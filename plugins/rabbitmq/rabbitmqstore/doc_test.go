@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// TestPageListsOptions: the page's table of options is made of their schema.
+// The table of options in the docs must match the option schema.
 func TestPageListsOptions(t *testing.T) {
 	const page = "docs/rabbitmq.md"
 	text, err := os.ReadFile("../../../" + page)

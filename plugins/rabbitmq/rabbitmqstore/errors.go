@@ -15,9 +15,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// classed gives an error a class, unless it has one: [store.ErrNotApplied] for what surely left
-// no trace in the log, [store.ErrUnknown] for a record that was sent and did not come back.
-func classed(class, err error) error {
+// withClass wraps err in class unless err is already classified. Use [store.ErrNotApplied] if
+// nothing can have reached the log, and [store.ErrUnknown] if a record was sent but not read back.
+func withClass(class, err error) error {
 	if backend.Classed(err) {
 		return err
 	}
@@ -35,32 +35,32 @@ func closedEarly(err error) error { return fmt.Errorf("%w: %w", errNoAnswer, err
 // if a node did not respond, unless another node rejected the login.
 func startError(err error) error {
 	if errors.Is(err, errNoAnswer) && replyOf(err).Code != amqp.AccessRefused {
-		return classed(store.ErrAway, err)
+		return withClass(store.ErrAway, err)
 	}
-	return classed(store.ErrNotApplied, err)
+	return withClass(store.ErrNotApplied, err)
 }
 
-// replyOf is what the broker said in an error; it is empty if that is none of the broker's.
+// replyOf returns the AMQP error in err's chain, or an empty one if there is none.
 func replyOf(err error) *amqp.Error {
 	reply, _ := errors.AsType[*amqp.Error](err)
 	return cmp.Or(reply, &amqp.Error{})
 }
 
-// lacksReplica: the node that we are connected to does not hold the log, or not yet.
+// lacksReplica reports whether e means that the connected node has no running replica of the log.
 func lacksReplica(e *amqp.Error) bool {
 	return e.Code == amqp.PreconditionFailed && strings.Contains(e.Reason, "running replica")
 }
 
-// errTimeout: a record that was sent did not come back within callTimeout.
-var errTimeout = errors.New("the broker did not deliver the record back within callTimeout; look at its load and alarms, or raise callTimeout")
+// errTimeout means that a record was not read back within callTimeout.
+var errTimeout = errors.New("the broker did not deliver the record back within callTimeout; check its load and alarms, or raise callTimeout")
 
-// errBlocked is why nothing is sent while the broker blocks publishers.
+// errBlocked returns the error for a broker that is blocking publishers.
 func errBlocked(reason string) error {
 	return fmt.Errorf("the broker blocks publishers (%s): it is short of memory or disk; see its alarms (rabbitmq-diagnostics alarms)", reason)
 }
 
-// explain adds to an error of connecting or of setting up what it means and
-// what to do. It names no secret.
+// explain appends the likely cause and remedy to a connection or setup error. It never includes
+// secrets.
 func explain(err error, t *target, queue string) error {
 	if hint := hintOf(err, t, queue); hint != "" {
 		return fmt.Errorf("%w: %s", err, hint)
@@ -73,9 +73,9 @@ func hintOf(err error, t *target, queue string) string {
 	refused := e.Code == amqp.AccessRefused || e.Code == amqp.NotAllowed
 	switch text := e.Reason; {
 	case strings.Contains(text, "vhost") && strings.Contains(text, "not found"):
-		return fmt.Sprintf("there is no vhost %.60q; make it (rabbitmqctl add_vhost) or name another by vhost", t.vhost)
+		return fmt.Sprintf("there is no vhost %.60q; create it (rabbitmqctl add_vhost) or change the option vhost", t.vhost)
 	case refused && strings.Contains(text, "connection limit"):
-		return "the broker has as many connections as it may take: raise the limit that it names (rabbitmqctl set_vhost_limits, set_user_limits, or connection_max), or end connections; each plugin needs one"
+		return "the broker has reached a connection limit: raise the limit (rabbitmqctl set_vhost_limits, set_user_limits, or connection_max), or close other connections; each plugin needs one"
 	case refused && strings.Contains(text, "vhost") && !strings.Contains(text, "access to queue") && !strings.Contains(text, "access to exchange"):
 		return fmt.Sprintf("give the user %.60q permissions in the vhost %.60q (rabbitmqctl set_permissions)", t.username, t.vhost)
 	case refused && strings.Contains(text, "access to exchange"):
@@ -85,23 +85,23 @@ func hintOf(err error, t *target, queue string) string {
 	case refused || errors.Is(e, amqp.ErrSASL):
 		return loginHint(t)
 	case e.Code == amqp.PreconditionFailed && strings.Contains(text, "x-queue-type"):
-		return fmt.Sprintf("a queue %q of another type is there, made by someone else; remove it, or choose another namespace or vhost", queue)
+		return fmt.Sprintf("a queue %q already exists and is not a stream; remove it, or choose another namespace or vhost", queue)
 	case lacksReplica(e):
-		return fmt.Sprintf("the broker's node that url names has no running replica of the queue %q: name one that has, start the nodes that hold it, or give this node one (rabbitmq-streams add_replica); delete nothing, the claims are still there", queue)
+		return fmt.Sprintf("the node in url has no running replica of the queue %q: connect to a node that has one, start the nodes that hold the queue, or add a replica on this node (rabbitmq-streams add_replica); do not delete the queue, its claims are intact", queue)
 	case e.Code == amqp.PreconditionFailed && strings.Contains(text, "inequivalent arg"):
-		return fmt.Sprintf("a queue %q is there that was made in another way; remove it (which forgets its claims), or choose another namespace", queue)
+		return fmt.Sprintf("a queue %q already exists with different arguments; remove it (which discards its claims), or choose another namespace", queue)
 	case e.Code == amqp.InternalError:
-		return fmt.Sprintf("the broker fails to open the queue %q; its log says why. If it says stream_not_found, the broker was killed within moments of its first stream and forgot that; stop all instances and delete the queue, which forgets its claims", queue)
+		return fmt.Sprintf("the broker cannot open the queue %q; check the broker's log. If it shows stream_not_found, the broker was killed just after creating its first stream and lost it; stop all instances and delete the queue, which discards its claims", queue)
 	case e.Code == amqp.ResourceLocked:
-		return fmt.Sprintf("a queue %q that belongs to another connection alone is there, made by someone else; choose another namespace", queue)
-	case e.Code == amqp.FrameError: // the driver's word for the end of a connection within a handshake
+		return fmt.Sprintf("a queue %q already exists and is exclusive to another connection; choose another namespace", queue)
+	case e.Code == amqp.FrameError: // the driver reports a connection closed during the handshake this way
 		err = io.EOF
 	}
 	return backend.ConnectHint(err, t.tls != nil)
 }
 
-// mayNotRunYet reports whether the broker knows the log and can't read it: it has not
-// started it yet, or never will.
+// mayNotRunYet reports whether the log exists but is not running, possibly because the broker has
+// not started it yet.
 func mayNotRunYet(err error) bool {
 	var nodes nodeErrors
 	if errors.As(err, &nodes) {
@@ -111,16 +111,16 @@ func mayNotRunYet(err error) bool {
 }
 
 func loginHint(t *target) string {
-	hint := fmt.Sprintf("the broker does not let the user %.60q in; see username and password", t.username)
+	hint := fmt.Sprintf("the broker rejected the login of user %.60q; check username and password", t.username)
 	if t.username == "guest" && !t.loopback() {
-		hint = "the user guest may come from the broker's own host only (loopback_users in rabbitmq.conf); make another user and give username and password"
+		hint = "the user guest may connect only from the broker's own host (loopback_users in rabbitmq.conf); create another user and set username and password"
 	} else if t.username == "guest" {
-		hint += "; guest may come from the broker's own host only, and to a broker in a container this host is another one (loopback_users in rabbitmq.conf)"
+		hint += "; guest may connect only from the broker's own host, and a broker in a container sees this host as remote (loopback_users in rabbitmq.conf)"
 	}
 	return hint
 }
 
-// overdue classes a call that was given up before anything was sent.
-func overdue(ctx context.Context) error {
-	return fmt.Errorf("%w: rabbitmq: given up before anything was sent: %w", store.ErrNotApplied, context.Cause(ctx))
+// notSentError returns the error for a call whose context ended before anything was sent.
+func notSentError(ctx context.Context) error {
+	return fmt.Errorf("%w: rabbitmq: the call ended before anything was sent: %w", store.ErrNotApplied, context.Cause(ctx))
 }

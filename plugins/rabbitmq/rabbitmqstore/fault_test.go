@@ -16,8 +16,8 @@ import (
 
 func hostOf(url string) string { return strings.TrimPrefix(url, "amqp://") }
 
-// TestLostAnswers: a claim whose answer is lost is unknown, and asked again with
-// the same claim id, through this or another process, it is won.
+// A claim whose answer is lost is reported as unknown. A retry with the same claim ID wins, through
+// the same or another process.
 func TestLostAnswers(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
@@ -31,7 +31,7 @@ func TestLostAnswers(t *testing.T) {
 			return err == nil
 		})
 	}
-	for i, asked := range []store.Store{b, other, b} {
+	for i, retrier := range []store.Store{b, other, b} {
 		connected()
 		q := claimOf("j", int64(i))
 		p.swallows.Store(true)
@@ -40,8 +40,8 @@ func TestLostAnswers(t *testing.T) {
 		}
 		p.swallows.Store(false)
 		p.Disconnect()
-		if a := await.Answer(t, asked.Claim, q); a.Verdict != store.VerdictWon {
-			t.Fatalf("asked again: %+v", a)
+		if a := await.Answer(t, retrier.Claim, q); a.Verdict != store.VerdictWon {
+			t.Fatalf("the retry returned: %+v", a)
 		}
 		mustClaim(t, other, claimOf("j", int64(i)), store.VerdictFinished)
 		f := finishOf(q, store.OutcomeFailed)
@@ -62,7 +62,7 @@ func TestLostAnswers(t *testing.T) {
 	}
 }
 
-// TestNotSent: without a connection nothing is sent, and that is said.
+// Without a connection, calls return ErrNotApplied.
 func TestNotSent(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
@@ -80,8 +80,8 @@ func TestNotSent(t *testing.T) {
 	}
 }
 
-// TestRestarts: the log outlives the broker, killed or stopped, for those who
-// stay and for those who come; a log that was deleted is made anew.
+// The log survives a stop or kill of the broker, for both running and new instances. A deleted log
+// is recreated.
 func TestRestarts(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c)).with("callTimeout", "2s")
@@ -93,18 +93,17 @@ func TestRestarts(t *testing.T) {
 	check := func(b *Backend) {
 		t.Helper()
 		if a := await.Answer(t, b.Claim, won); a.Verdict != store.VerdictWon {
-			t.Errorf("the winner asked again: %+v", a)
+			t.Errorf("the winner's retry returned: %+v", a)
 		}
 		if a := await.Answer(t, b.Claim, claimOf("j", 1)); a.Verdict != store.VerdictFinished || a.Status != store.StatusRunning {
-			t.Errorf("another asker: %+v", a)
+			t.Errorf("a competing claim returned: %+v", a)
 		}
 		if a := await.Answer(t, b.Claim, claimOf("j", 2)); a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess {
-			t.Errorf("of the run that ended: %+v", a)
+			t.Errorf("a claim for the ended run returned: %+v", a)
 		}
 	}
-	// Stopped as by its operator first, and not killed at the end of the patience:
-	// a broker killed within moments of its very first stream forgets that it has
-	// streams; see docs/rabbitmq.md.
+	// Stop the broker gracefully first, without falling back to a kill. A broker that is killed
+	// just after creating its first stream loses its streams; see docs/rabbitmq.md.
 	start := time.Now()
 	if err := c.Stop(t.Context()); err != nil {
 		t.Fatal(err)
@@ -135,26 +134,26 @@ func TestRestarts(t *testing.T) {
 	}
 }
 
-// TestAnotherLogInItsPlace: a log that was deleted and has grown again while we
-// were away is not taken for the old one, whether it is longer by now or shorter.
-func TestAnotherLogInItsPlace(t *testing.T) {
-	t.Run("longer", func(t *testing.T) { anotherLog(t, 1, 9) })
-	t.Run("shorter", func(t *testing.T) { anotherLog(t, 9, 1) })
+// A log that was deleted and recreated while the plugin was disconnected is not mistaken for the
+// old one, whether it is longer or shorter.
+func TestReplacedLog(t *testing.T) {
+	t.Run("longer", func(t *testing.T) { testReplacedLog(t, 1, 9) })
+	t.Run("shorter", func(t *testing.T) { testReplacedLog(t, 9, 1) })
 }
 
-// anotherLog deletes a log of so many claims, and lets another one grow.
-func anotherLog(t *testing.T, before, after int64) {
+// testReplacedLog replaces a log that has before claims with one that has after claims.
+func testReplacedLog(t *testing.T, before, after int64) {
 	t.Parallel()
 	url := brokerURL(t)
 	o := fresh(t, url)
 	p := newProxy(t, hostOf(url))
-	away, log, err := configure(t, o.with("url", "amqp://"+p.Addr()).with("callTimeout", "2s"))
+	disconnected, log, err := configure(t, o.with("url", "amqp://"+p.Addr()).with("callTimeout", "2s"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer away.Close(context.Background())
+	defer disconnected.Close(context.Background())
 	for slot := range before {
-		mustClaim(t, away, claimOf("j", 1+slot), store.VerdictWon)
+		mustClaim(t, disconnected, claimOf("j", 1+slot), store.VerdictWon)
 	}
 	p.swallows.Store(true)
 	p.Disconnect()
@@ -168,25 +167,25 @@ func anotherLog(t *testing.T, before, after int64) {
 	}
 	p.swallows.Store(false)
 	p.Disconnect()
-	if a := await.Answer(t, away.Claim, claimOf("j", 100)); a.Verdict != store.VerdictFinished {
+	if a := await.Answer(t, disconnected.Claim, claimOf("j", 100)); a.Verdict != store.VerdictFinished {
 		t.Errorf("a slot of the new log: %+v", a)
 	}
-	if a := await.Answer(t, away.Claim, claimOf("j", 1)); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, disconnected.Claim, claimOf("j", 1)); a.Verdict != store.VerdictWon {
 		t.Errorf("a slot that only the old log had: %+v", a)
 	}
 	if !strings.Contains(log.String(), "was deleted while this plugin used it") {
-		t.Error("that claims were forgotten is not said")
+		t.Error("no warning that the log was deleted")
 	}
 }
 
-// TestPausedBroker: calls are bounded, and end as unknown.
+// Calls to a frozen broker time out with an unknown outcome.
 func TestPausedBroker(t *testing.T) {
 	c := broker(t)
 	b := open(t, fresh(t, urlOf(c)).with("callTimeout", "500ms"))
 	if err := c.Pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = c.Resume(context.Background()) }) // it goes on already, if all is well
+	t.Cleanup(func() { _ = c.Resume(context.Background()) }) // already resumed unless the test failed
 	q, start := claimOf("j", 1), time.Now()
 	_, err := b.Claim(t.Context(), q)
 	if took := time.Since(start); took > 5*time.Second {
@@ -201,8 +200,8 @@ func TestPausedBroker(t *testing.T) {
 	}
 }
 
-// TestLogHangs: a broker that is alive and says nothing of the log, as while the log's
-// leader hangs, keeps no plugin from ending.
+// The plugin can shut down while the broker sends only heartbeats, as it does when the log's leader
+// hangs.
 func TestLogHangs(t *testing.T) {
 	c := broker(t)
 	p := newProxy(t, c.Addr())
@@ -212,7 +211,7 @@ func TestLogHangs(t *testing.T) {
 	}
 	p.alive.Store(true)
 	p.swallows.Store(true)
-	await.Until(t, "a look at the log that gets no answer", func() bool { return p.lost.Load() > 0 })
+	await.Until(t, "a truncation check that gets no response", func() bool { return p.lost.Load() > 0 })
 	closed := make(chan struct{})
 	go func() {
 		b.Close(context.Background())
@@ -226,8 +225,8 @@ func TestLogHangs(t *testing.T) {
 	p.swallows.Store(false)
 }
 
-// TestBlocked: a broker short of memory takes no claims; the first is unknown,
-// the others are not sent, and both say why.
+// During a memory alarm the first claim is unknown and later claims are not sent. Both errors name
+// the alarm.
 func TestBlocked(t *testing.T) {
 	c := broker(t)
 	b := open(t, fresh(t, urlOf(c)).with("callTimeout", "2s"))
@@ -236,7 +235,8 @@ func TestBlocked(t *testing.T) {
 	})
 	ctl(t, c, "set_vm_memory_high_watermark", "0.00001")
 	q := claimOf("j", 1)
-	// The broker looks at its memory now and then, and speaks of it at a publish.
+	// The broker checks its memory periodically, and sends the blocked notification only after a
+	// publish.
 	await.Until(t, "a claim that is caught by the alarm", func() bool {
 		_, err := b.Claim(t.Context(), q)
 		if err == nil {
@@ -247,7 +247,7 @@ func TestBlocked(t *testing.T) {
 	})
 	_, err := b.Claim(t.Context(), claimOf("j", 1000))
 	wantError(t, err, store.ErrNotApplied, []string{"blocks publishers", "alarms"})
-	refuse(t, fresh(t, urlOf(c)).with("callTimeout", "1s"), store.ErrNotApplied, "blocks publishers", "memory")
+	mustRefuse(t, fresh(t, urlOf(c)).with("callTimeout", "1s"), store.ErrNotApplied, "blocks publishers", "memory")
 	ctl(t, c, "set_vm_memory_high_watermark", "0.6")
 	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {
 		t.Errorf("%+v", a)
@@ -257,8 +257,8 @@ func TestBlocked(t *testing.T) {
 	}
 }
 
-// TestRefusedMarks: a plugin that may read and no longer write says so, and does not
-// have the whole log delivered each time it tries again.
+// A plugin that has lost its write permission reports that, and does not reread the whole log on
+// every retry.
 func TestRefusedMarks(t *testing.T) {
 	c := broker(t)
 	ctl(t, c, "add_user", "mute", "s3cret")
@@ -280,10 +280,10 @@ func TestRefusedMarks(t *testing.T) {
 		_, err := b.Claim(t.Context(), claimOf("j", 1000))
 		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "permission write")
 	})
-	tries, said := p.Accepted(), p.said.Load()
+	tries, said := p.Accepted(), p.received.Load()
 	await.Until(t, "three more attempts", func() bool { return p.Accepted() > tries+3 })
-	if n := p.said.Load() - said; n > size {
-		t.Errorf("the broker sent %d bytes for three attempts; the log has some %d", n, size)
+	if n := p.received.Load() - said; n > size {
+		t.Errorf("the broker sent %d bytes for three attempts; the log has about %d", n, size)
 	}
 	ctl(t, c, "set_permissions", "mute", ".*", ".*", ".*")
 	if a := await.Answer(t, b.Claim, claimOf("j", 1000)); a.Verdict != store.VerdictWon {
@@ -294,8 +294,7 @@ func TestRefusedMarks(t *testing.T) {
 	}
 }
 
-// TestNoLeaks: a backend that was closed leaves nothing behind, here or in the
-// broker, but the log.
+// A closed backend leaves nothing behind in the process or the broker, except for the log.
 func TestNoLeaks(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c))
@@ -311,8 +310,8 @@ func TestNoLeaks(t *testing.T) {
 				mustFinish(t, b, finishOf(q, store.OutcomeSuccess), true)
 			}
 		}
-		if n := len(b.link.session.flights); n != 0 {
-			t.Errorf("%d records are under way after the last answer", n)
+		if n := len(b.link.session.pending); n != 0 {
+			t.Errorf("%d records are still pending after the last answer", n)
 		}
 		if err := b.Close(t.Context()); err != nil {
 			t.Error(err)

@@ -25,8 +25,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// envURL names a broker for the tests that only need one; envImage another image
-// than the newest. Without envURL the tests start one in a container.
+// Environment variables. envURL selects a running broker for the tests that do not need a
+// container. Without it, the tests start a container from envImage, which defaults to the newest
+// image.
 const (
 	envURL   = "ANARCHON_TEST_RABBITMQ_URL"
 	envImage = "ANARCHON_TEST_RABBITMQ_IMAGE"
@@ -34,7 +35,7 @@ const (
 
 func TestMain(m *testing.M) {
 	if role := os.Getenv(roleEnv); role != "" {
-		if err := playRole(role); err != nil {
+		if err := runChild(role); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -50,16 +51,16 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// shared is the broker of all tests. Those that break it don't run in parallel,
-// and mend it.
+// shared is the broker that all tests use. Tests that disrupt it do not run in parallel, and
+// restore it afterwards.
 var shared struct {
 	once  sync.Once
 	c     *containers.Container
-	since time.Time // it has a stream
+	since time.Time // the broker has had a stream since this time
 	err   error
 }
 
-// image is the image of the shared broker.
+// image returns the image of the shared broker.
 var image = cmp.Or(os.Getenv(envImage), "rabbitmq-4.3")
 
 func startShared() {
@@ -92,9 +93,9 @@ func broker(t testing.TB) *containers.Container {
 	return shared.c
 }
 
-// mortal is the broker for a test that kills it. One that is killed within moments
-// of its very first stream forgets that it has streams; see docs/rabbitmq.md.
-func mortal(t testing.TB) *containers.Container {
+// killableBroker returns the shared broker once it is safe to kill. A broker that is killed just
+// after creating its first stream loses its streams; see docs/rabbitmq.md.
+func killableBroker(t testing.TB) *containers.Container {
 	t.Helper()
 	c := broker(t)
 	time.Sleep(time.Until(shared.since.Add(7 * time.Second)))
@@ -120,8 +121,7 @@ func (o options) with(name string, value any) options {
 	return c
 }
 
-// fresh are options for a namespace of the test's own, whose log is deleted
-// after it.
+// fresh returns options for a new namespace, whose log is deleted when the test ends.
 func fresh(t testing.TB, url string) options {
 	t.Helper()
 	ns := "test-" + store.NewClaimID().String()[:12]
@@ -138,10 +138,10 @@ func fresh(t testing.TB, url string) options {
 	return options{"url": url, "namespace": ns, "callTimeout": "10s"} // for a busy machine
 }
 
-// unique is a name for something of the broker that no run of a test had before.
+// unique returns name with a random suffix.
 func unique(name string) string { return name + "-" + store.NewClaimID().String()[:8] }
 
-// driver is a plain client beside the backend, as another program would use it.
+// driver returns a plain AMQP channel that bypasses the backend.
 func driver(t testing.TB, url string) *amqp.Channel {
 	t.Helper()
 	conn, err := amqp.Dial(url)
@@ -230,7 +230,8 @@ func mustFinish(t testing.TB, b store.Store, q store.FinishRequest, want bool) {
 	}
 }
 
-// wantError fails unless err is of a class, has all the words and no secret.
+// wantError fails the test unless err matches class and contains all the words and none of the
+// secrets.
 func wantError(t testing.TB, err error, class error, words []string, secrets ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
@@ -239,7 +240,7 @@ func wantError(t testing.TB, err error, class error, words []string, secrets ...
 	}
 	for _, w := range words {
 		if !strings.Contains(err.Error(), w) {
-			t.Errorf("%q does not say %q", err, w)
+			t.Errorf("%q does not contain %q", err, w)
 		}
 	}
 	for _, s := range secrets {

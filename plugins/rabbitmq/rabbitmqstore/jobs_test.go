@@ -11,13 +11,13 @@ import (
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
 
-// TestStates: what the log says of jobs is what the model says, by name and in pages.
+// The job states derived from the log match the model's, both by name and in pages.
 func TestStates(t *testing.T) {
 	m := model.New(model.Options{
 		Now:       func() time.Time { return store.Time(1_790_000_000_000) },
 		ClaimOnly: &model.ClaimOnly{NoClock: true, NoFence: true},
 	})
-	b := newBook(time.Minute, time.Hour)
+	b := newLogState(time.Minute, time.Hour)
 	r := rand.New(rand.NewPCG(1, 7))
 	var claims []store.ClaimRequest
 	for range 300 {
@@ -27,26 +27,26 @@ func TestStates(t *testing.T) {
 		claims = append(claims, q)
 		want, err := m.Claim(t.Context(), q)
 		sent := claimEntry(&q)
-		if got := b.claim(0, through(t, sent)); err != nil || got != want {
+		if got := b.claim(0, reencode(t, sent)); err != nil || got != want {
 			t.Fatalf("%+v: %+v; want %+v, %v", q, got, want, err)
 		}
 		if f := finishOf(modelwalk.Pick(r, claims), store.OutcomeFailed); r.IntN(2) == 0 {
 			if _, err := m.Finish(t.Context(), f); err != nil {
 				t.Fatal(err)
 			}
-			b.finish(through(t, finishEntry(&f)))
+			b.finish(reencode(t, finishEntry(&f)))
 		}
-		ask := store.JobsRequest{Limit: 1 + r.IntN(4)}
+		req := store.JobsRequest{Limit: 1 + r.IntN(4)}
 		if r.IntN(2) == 0 {
-			ask.Jobs = []string{modelwalk.Pick(r, modelwalk.DefaultJobs), modelwalk.Pick(r, modelwalk.DefaultJobs), "never heard of"}
+			req.Jobs = []string{modelwalk.Pick(r, modelwalk.DefaultJobs), modelwalk.Pick(r, modelwalk.DefaultJobs), "never heard of"}
 		}
 		for more := true; more; {
-			got := b.states(&ask)
-			want, err := m.Jobs(t.Context(), ask)
+			got := b.states(&req)
+			want, err := m.Jobs(t.Context(), req)
 			if err != nil || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%+v\n got %+v\nwant %+v, %v", ask, got, want, err)
+				t.Fatalf("%+v\n got %+v\nwant %+v, %v", req, got, want, err)
 			}
-			ask.Page, more = got.Next, got.Next != ""
+			req.Page, more = got.Next, got.Next != ""
 		}
 	}
 	if a := b.states(&store.JobsRequest{Limit: 100}); len(a.Jobs) != len(modelwalk.DefaultJobs) {
@@ -54,8 +54,8 @@ func TestStates(t *testing.T) {
 	}
 }
 
-// through is an entry as it comes back from the log.
-func through(t *testing.T, e entry) *entry {
+// reencode returns e as it would be read back from the log.
+func reencode(t *testing.T, e entry) *entry {
 	t.Helper()
 	r, err := decode((&record{Format: Format, Writer: "w", Entries: []entry{e}}).encode())
 	if err != nil {

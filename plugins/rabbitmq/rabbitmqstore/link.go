@@ -14,32 +14,32 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// link keeps one session after the other with the log, and the book that they
-// fill. It is safe for concurrent use.
+// link maintains the connection to the log, starting a new session whenever one ends, and holds the
+// state that the sessions read. It is safe for concurrent use.
 type link struct {
 	set  settings
 	log  *slog.Logger
-	name string // of the log's queue
+	name string // name of the log's queue
 	now  func() time.Duration
 
-	kept        time.Duration // how far back the log is kept and read at a start; of the keeper
-	node        int           // the one that is tried next, of the keeper
-	patience    time.Duration // with a node that opens the log, of the keeper; see connect
-	last        position      // of the reading goroutine, or of the keeper between sessions
+	retention   time.Duration // how long the log keeps records; owned by reconnectLoop
+	node        int           // index of the next node to try; owned by reconnectLoop
+	openTimeout time.Duration // time allowed for opening the log; owned by reconnectLoop, see connect
+	last        position      // owned by the reading goroutine, and by reconnectLoop between sessions
 	foreignOnce sync.Once
 
-	// writes: a program that only looks (create=false) writes nothing to the log, no marks
-	// either, until it claims or finishes a run.
+	// writes reports whether the link may write to the log. With create=false it is false until the
+	// first claim or finish, so a read-only program does not even write marks.
 	writes atomic.Bool
 
 	mu       sync.Mutex
-	book     *book
-	session  *session      // nil while there is none
+	state    *logState
+	session  *session      // nil while disconnected
 	changed  chan struct{} // closed when session changes
-	why      error         // why there is none
+	why      error         // why session is nil
 	warnings []string
 
-	about store.Description // fixed at the start
+	description store.Description // constant after openLink
 
 	stop context.CancelCauseFunc
 	wg   sync.WaitGroup
@@ -47,22 +47,22 @@ type link struct {
 
 var errClosed = errors.New("the backend is closed")
 
-// openLink connects, and goes on connecting until it is closed.
+// openLink connects to the broker. The returned link reconnects until it is closed.
 func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error) {
 	start := time.Now()
 	l := &link{
-		set: set, log: log, name: LogName(set.namespace), kept: set.keep(),
-		now:  func() time.Duration { return time.Since(start) },
-		book: newBook(set.slotTTL, set.keep()), changed: make(chan struct{}),
-		node:     rand.IntN(len(set.nodes)), // so that instances spread over a cluster
-		patience: startPatience,
+		set: set, log: log, name: LogName(set.namespace), retention: set.retention(),
+		now:   func() time.Duration { return time.Since(start) },
+		state: newLogState(set.slotTTL, set.retention()), changed: make(chan struct{}),
+		node:        rand.IntN(len(set.nodes)), // so that instances spread over a cluster
+		openTimeout: initialOpenTimeout,
 	}
 	l.writes.Store(set.create)
 	s, err := l.connect(ctx)
-	// A log that another instance makes at this moment is there before it runs, and so is
-	// each log after the broker's own start.
+	// Retry if the log exists but is not running yet. That happens while another instance is
+	// creating it, and just after the broker has started.
 	for mayNotRunYet(err) && ctx.Err() == nil && l.now() < l.setUpTimeout() {
-		time.Sleep(firstPause)
+		time.Sleep(minReconnectDelay)
 		s, err = l.connect(ctx)
 	}
 	if err != nil {
@@ -70,14 +70,14 @@ func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error
 	}
 	life, stop := context.WithCancelCause(context.Background())
 	l.stop = stop
-	l.use(s, nil)
-	l.about = describe(set, s.product, l.name, l.kept, l.warnings)
-	l.wg.Go(func() { l.keep(life, s) })
+	l.setSession(s, nil)
+	l.description = describe(set, s.product, l.name, l.retention, l.warnings)
+	l.wg.Go(func() { l.reconnectLoop(life, s) })
 	return l, nil
 }
 
-// use changes the session that calls use.
-func (l *link) use(s *session, why error) {
+// setSession sets the session that calls use. If s is nil, why is the reason.
+func (l *link) setSession(s *session, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.session, l.why = s, why
@@ -85,82 +85,81 @@ func (l *link) use(s *session, why error) {
 	l.changed = make(chan struct{})
 }
 
-// Pauses between attempts to connect.
+// Bounds of the delay between connection attempts.
 const (
-	firstPause = 100 * time.Millisecond
-	mostPause  = 2 * time.Second
+	minReconnectDelay = 100 * time.Millisecond
+	maxReconnectDelay = 2 * time.Second
 )
 
-// keep tends sessions until the link is closed.
-func (l *link) keep(life context.Context, s *session) {
-	pause := firstPause
+// reconnectLoop maintains s and replaces it whenever it ends, until the link is closed.
+func (l *link) reconnectLoop(life context.Context, s *session) {
+	delay := minReconnectDelay
 	for {
 		if s != nil {
 			began := l.now()
-			l.tend(life, s)
+			l.maintain(life, s)
 			why := context.Cause(s.life)
-			l.use(nil, why)
+			l.setSession(nil, why)
 			s.end(why)
-			if life.Err() != nil || l.over(why) {
+			if life.Err() != nil || l.isFatal(why) {
 				return
 			}
-			l.log.Warn("the connection to RabbitMQ ended; claims in flight are unknown, and it is made again", "queue", l.name, "error", why)
-			if l.now()-began > 2*mostPause {
-				pause = firstPause
+			l.log.Warn("the connection to RabbitMQ ended; the outcome of in-flight claims is unknown; reconnecting", "queue", l.name, "error", why)
+			if l.now()-began > 2*maxReconnectDelay {
+				delay = minReconnectDelay
 			}
 		}
-		if !sleep(life, pause/2+rand.N(pause/2)) {
+		if !sleep(life, delay/2+rand.N(delay/2)) {
 			return
 		}
-		pause = min(2*pause, mostPause)
+		delay = min(2*delay, maxReconnectDelay)
 		var err error
 		if s, err = l.connect(life); err != nil {
-			l.use(nil, err)
-			if life.Err() != nil || l.over(err) {
+			l.setSession(nil, err)
+			if life.Err() != nil || l.isFatal(err) {
 				return
 			}
 			l.log.Warn("can't connect to RabbitMQ; trying again", "error", err)
 			continue
 		}
-		l.use(s, nil)
+		l.setSession(s, nil)
 		l.log.Info("connected to RabbitMQ again", "queue", l.name)
 	}
 }
 
-// over reports whether there must be no other session: whoever connects writes a
-// mark, and nothing may be written to a log of a newer format.
-func (l *link) over(err error) bool {
+// isFatal reports whether err rules out reconnecting, and logs it if so. That is the case for a log
+// with a newer format, because every new session would write a mark to it.
+func (l *link) isFatal(err error) bool {
 	if !errors.Is(err, store.ErrStoreFormat) {
 		return false
 	}
-	l.log.Error("the log is of a newer format; this plugin answers nothing more", "error", err)
+	l.log.Error("the log has a newer format; all calls fail until this plugin is upgraded", "error", err)
 	return true
 }
 
-// markEvery is how often an idle link reads and forgets up to a mark of its
-// own.
-func (l *link) markEvery() time.Duration {
+// markInterval is how often an idle link writes a mark, which advances the horizon so that old runs
+// can be pruned.
+func (l *link) markInterval() time.Duration {
 	return min(max(l.set.slotTTL/2, 250*time.Millisecond), 5*time.Minute)
 }
 
-// tend lets the book forget from time to time, until the session or the link
-// ends.
-func (l *link) tend(life context.Context, s *session) {
-	s.wg.Go(func() { l.watchReach(s) })
+// maintain periodically prunes the state until the session or the link ends.
+func (l *link) maintain(life context.Context, s *session) {
+	s.wg.Go(func() { l.watchTruncation(s) })
 	defer context.AfterFunc(life, func() { s.fail(errClosed) })()
-	for sleep(s.life, l.markEvery()) {
+	for sleep(s.life, l.markInterval()) {
 		l.mu.Lock()
-		idle := l.now()-l.book.horizon >= l.markEvery()
+		idle := l.now()-l.state.horizon >= l.markInterval()
 		l.mu.Unlock()
 		if idle && l.writes.Load() {
-			// The error concerns the session, which says so itself.
-			_, _ = l.ask(life, nil)
+			// Ignore the error: a broken session is detected through s.life.
+			_, _ = l.roundTrip(life, nil)
 		}
-		l.withBook((*book).forget)
+		l.withState((*logState).prune)
 	}
 }
 
-// sleep reports whether so much time passed before ctx was over.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
@@ -170,26 +169,27 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// ask sends entries to the log and returns their answers, within callTimeout.
-func (l *link) ask(ctx context.Context, entries []entry) ([]answer, error) {
+// roundTrip writes entries to the log and returns their answers, within callTimeout. With no
+// entries it writes a mark.
+func (l *link) roundTrip(ctx context.Context, entries []entry) ([]answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, l.set.callTimeout, errTimeout)
 	defer cancel()
 	if ctx.Err() != nil {
-		return nil, overdue(ctx)
+		return nil, notSentError(ctx)
 	}
-	s, err := l.await(ctx)
+	s, err := l.awaitSession(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if len(entries) > 0 {
 		l.writes.Store(true)
 	} else if !l.writes.Load() {
-		return nil, nil // what others wrote is read as it comes
+		return nil, nil // read-only: skip the mark and use the records read so far
 	}
 	return l.send(ctx, s, entries)
 }
 
-func (l *link) await(ctx context.Context) (*session, error) {
+func (l *link) awaitSession(ctx context.Context) (*session, error) {
 	for {
 		l.mu.Lock()
 		s, changed, why := l.session, l.changed, l.why
@@ -197,7 +197,7 @@ func (l *link) await(ctx context.Context) (*session, error) {
 		switch {
 		case s != nil:
 			return s, nil
-		case errors.Is(why, store.ErrStoreFormat): // for good
+		case errors.Is(why, store.ErrStoreFormat): // permanent
 			return nil, why
 		}
 		select {
@@ -206,19 +206,19 @@ func (l *link) await(ctx context.Context) (*session, error) {
 			if context.Cause(ctx) == errTimeout {
 				return nil, fmt.Errorf("%w: rabbitmq: there is no connection to the broker: %w", store.ErrNotApplied, why)
 			}
-			return nil, overdue(ctx)
+			return nil, notSentError(ctx)
 		}
 	}
 }
 
-// withBook reads the book.
-func (l *link) withBook(f func(*book)) {
+// withState calls f with the state locked.
+func (l *link) withState(f func(*logState)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f(l.book)
+	f(l.state)
 }
 
-// warn keeps a warning for Describe and says it, once.
+// warn logs a warning and saves it for Describe, unless it has been reported before.
 func (l *link) warn(text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -228,7 +228,7 @@ func (l *link) warn(text string) {
 	}
 }
 
-// close ends the link.
+// close stops the link and waits for its goroutines.
 func (l *link) close() {
 	l.stop(errClosed)
 	l.wg.Wait()

@@ -7,27 +7,27 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestWindow: a slot is remembered for slotTtl whatever the history size, and
-// forgotten some time after it; then it has one winner again.
+// A slot is remembered for slotTtl regardless of the history size, and forgotten some time later.
+// It then has exactly one winner again.
 func TestWindow(t *testing.T) {
 	t.Parallel()
 	const window = 2 * time.Second
 	o := fresh(t, brokerURL(t)).with("slotTtl", window.String()).with("historyTtl", "1s")
 	b, other := open(t, o), open(t, o)
-	ask := func(slot int64) store.ClaimRequest {
+	claimAt := func(slot int64) store.ClaimRequest {
 		q := claimOf("j", slot)
 		q.HistorySize = 1
 		return q
 	}
-	old := ask(1)
+	old := claimAt(1)
 	start := time.Now()
 	mustClaim(t, b, old, store.VerdictWon)
 	mustFinish(t, b, finishOf(old, store.OutcomeSuccess), true)
-	mustClaim(t, b, ask(2), store.VerdictWon)
+	mustClaim(t, b, claimAt(2), store.VerdictWon)
 	var again time.Time
-	for asked := 0; ; asked++ {
+	for claims := 0; ; claims++ {
 		again = time.Now()
-		a, err := other.Claim(t.Context(), ask(1))
+		a, err := other.Claim(t.Context(), claimAt(1))
 		age := time.Since(start)
 		if err != nil {
 			t.Fatal(err)
@@ -36,7 +36,7 @@ func TestWindow(t *testing.T) {
 			if age < window {
 				t.Fatalf("a slot was forgotten after %v at most; slotTtl is %v", age, window)
 			}
-			t.Logf("remembered for %d questions, forgotten after %v at most", asked, age)
+			t.Logf("remembered for %d claims, forgotten after %v at most", claims, age)
 			break
 		}
 		if age > 10*window {
@@ -44,17 +44,17 @@ func TestWindow(t *testing.T) {
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
-	// Whether b has forgotten it too or not, nobody else wins it now.
+	// No other claim may win the slot now, whether or not b has forgotten the first grant.
 	for _, b := range []*Backend{b, other} {
-		a, err := b.Claim(t.Context(), ask(1))
+		a, err := b.Claim(t.Context(), claimAt(1))
 		if age := time.Since(again); err != nil || a.Verdict != store.VerdictFinished && age < window {
 			t.Errorf("%v at most after it was granted again, the slot's claim is answered %+v, %v", age, a, err)
 		}
 	}
 }
 
-// TestHistorySize: the history lists as many runs as the last grant asked for,
-// and outlives the processes; the memory of slots is not cut with it.
+// The history has the size that the last grant requested, and survives restarts. Trimming it does
+// not shorten the memory window.
 func TestHistorySize(t *testing.T) {
 	t.Parallel()
 	o := fresh(t, brokerURL(t))
@@ -73,7 +73,7 @@ func TestHistorySize(t *testing.T) {
 	}
 }
 
-// TestNamespaces: names that a careless store would mix up are apart.
+// Namespaces with similar names are kept separate.
 func TestNamespaces(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// queuePrefix begins the names of the logs; permissions and policies are given
-// for it.
+// queuePrefix starts the name of every log. Operators refer to it in permissions and policies.
 const queuePrefix = "anarchon."
 
 // maxEscaped keeps the name below the 255 bytes that AMQP allows.
 const maxEscaped = 200
 
-// LogName is the name of the queue that holds a namespace's log. Bytes that look odd in tools
-// and in regular expressions are written as =XX; what becomes too long by that is
-// hashed. The two forms can't be mistaken for each other.
+// LogName returns the name of the queue that holds a namespace's log. Bytes other than ASCII
+// letters, digits, '-' and '_' are written as =XX, so that the name is easy to use in tools and
+// regular expressions. A name that would be too long is hashed instead, with a different prefix to
+// prevent collisions.
 func LogName(namespace string) string {
 	var b strings.Builder
 	for i := range len(namespace) {

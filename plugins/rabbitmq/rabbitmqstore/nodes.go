@@ -10,19 +10,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// While one node of a cluster hangs or is cut off, the others need some ten seconds for
-// each step that opens a log. So whoever finds no node that serves has more patience in
-// the next round; a start, which has one round only, begins with some.
+// While one node of a cluster hangs or is partitioned, the other nodes take about ten seconds for
+// each step of opening a log. The timeout therefore grows after each round in which all nodes
+// failed. Startup has only one round, so it begins with a long timeout.
 const (
-	startPatience = 20 * time.Second
-	mostPatience  = 40 * time.Second
+	initialOpenTimeout = 20 * time.Second
+	maxOpenTimeout     = 40 * time.Second
 )
 
-// connect begins a session with the first node that serves, each being tried once.
-// A session that ended is followed by one with another node, if there is one: a node
-// that is frozen still takes connections.
+// connect tries each node once and returns a session with the first that works. It starts with the
+// node after the one used last, because a frozen node still accepts connections.
 func (l *link) connect(ctx context.Context) (*session, error) {
-	// A password may have been changed. What can't be read just now is what it was.
+	// Reread the options, because the password may have been rotated. On error, keep the old
+	// values.
 	if nodes, err := l.set.readNodes(); err == nil {
 		l.set.nodes, l.node = nodes, l.node%len(nodes)
 	}
@@ -32,27 +32,27 @@ func (l *link) connect(ctx context.Context) (*session, error) {
 		l.node = (l.node + 1) % len(l.set.nodes)
 		s, err := l.attach(ctx, node)
 		if err == nil {
-			l.patience = l.setUpTimeout()
+			l.openTimeout = l.setUpTimeout()
 			return s, nil
 		}
-		if ctx.Err() != nil || ofTheLog(err) {
+		if ctx.Err() != nil || isNodeIndependent(err) {
 			return nil, err
 		}
 		errs = append(errs, err)
 	}
-	l.patience = max(l.setUpTimeout(), min(4*l.patience, mostPatience))
+	l.openTimeout = max(l.setUpTimeout(), min(4*l.openTimeout, maxOpenTimeout))
 	if len(errs) == 1 {
 		return nil, errs[0]
 	}
 	return nil, errs
 }
 
-// ofTheLog reports whether an error is the same whichever node is asked.
-func ofTheLog(err error) bool {
+// isNodeIndependent reports whether every node would return the same error.
+func isNodeIndependent(err error) bool {
 	return errors.Is(err, store.ErrStoreFormat) || errors.Is(err, store.ErrInvalid) || errors.Is(err, errNoLog)
 }
 
-// nodeErrors is why none of several nodes serves, an error for each.
+// nodeErrors holds one error per node when all nodes have failed.
 type nodeErrors []error
 
 func (e nodeErrors) Error() string {
@@ -60,13 +60,13 @@ func (e nodeErrors) Error() string {
 	for i, err := range e {
 		texts[i] = err.Error()
 	}
-	return fmt.Sprintf("none of %d nodes serves: %s", len(e), strings.Join(texts, "; "))
+	return fmt.Sprintf("all %d nodes failed: %s", len(e), strings.Join(texts, "; "))
 }
 
-// Unwrap gives the errors to package errors.
+// Unwrap supports [errors.Is] and [errors.As].
 func (e nodeErrors) Unwrap() []error { return e }
 
-// addresses names the nodes without any secret.
+// addresses returns the nodes' addresses, separated by commas.
 func addresses(nodes []target) string {
 	texts := make([]string, len(nodes))
 	for i := range nodes {

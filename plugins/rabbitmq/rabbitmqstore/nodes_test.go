@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// TestNextNode: when a node answers nothing more, or is gone, another one is taken, and
-// an error names all that were tried.
+// The backend switches to another node when one is unresponsive or down. If all fail, the error
+// names each of them.
 func TestNextNode(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
@@ -26,17 +26,17 @@ func TestNextNode(t *testing.T) {
 	q := claimOf("j", 1)
 	used.swallows.Store(true)
 	if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrUnknown) {
-		t.Fatalf("a claim through a node that answers nothing: %v", err)
+		t.Fatalf("a claim through an unresponsive node: %v", err)
 	}
 	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon || other.Accepted() == 0 {
-		t.Fatalf("asked again: %+v, and %d connections to the other node", a, other.Accepted())
+		t.Fatalf("the retry returned: %+v, and %d connections to the other node", a, other.Accepted())
 	}
 	used.Stop()
 	other.Stop()
 	var err error
 	await.Until(t, "the loss of both", func() bool {
 		_, err = b.Claim(t.Context(), claimOf("j", 2))
-		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "none of 2 nodes serves")
+		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "all 2 nodes failed")
 	})
 	for _, node := range nodes {
 		if !strings.Contains(err.Error(), node.Addr()) {
@@ -45,8 +45,8 @@ func TestNextNode(t *testing.T) {
 	}
 }
 
-// TestFirstNodes: a start takes the first node that serves, wherever it begins, and does
-// not ask another one what is true of the log.
+// Startup uses the first node that works, whichever it tries first. It does not try other nodes
+// after an error that concerns the log itself.
 func TestFirstNodes(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
@@ -63,5 +63,5 @@ func TestFirstNodes(t *testing.T) {
 			t.Errorf("%+v, %v; want both addresses", d.Settings, err)
 		}
 	}
-	refuse(t, both.with("slotTtl", "13h"), store.ErrInvalid, "slotTtl 13h ")
+	mustRefuse(t, both.with("slotTtl", "13h"), store.ErrInvalid, "slotTtl 13h ")
 }

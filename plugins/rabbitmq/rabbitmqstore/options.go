@@ -22,7 +22,7 @@ const (
 	maxHistoryTTL     = 30 * 24 * time.Hour
 )
 
-// Info says what the plugin is. It does no I/O.
+// Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
 	ptr := func(n int64) *int64 { return &n }
 	millis := func(d time.Duration) *int64 { return ptr(d.Milliseconds()) }
@@ -32,59 +32,59 @@ func Info() storekit.Info {
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true, Default: "amqp://127.0.0.1:5672",
-				Help: "The broker: amqp://[user:password@]host[:port][/vhost], or amqps:// for TLS; the nodes of a cluster with commas, host,host,host. The default is a broker on this host.",
+				Help: "The broker URL: amqp://[user:password@]host[:port][/vhost], or amqps:// for TLS. Separate the nodes of a cluster with commas: host,host,host. The default is a broker on this host.",
 			},
-			{Name: "vhost", Type: storekit.TypeString, Help: "The virtual host, if not in url; empty: /."},
-			{Name: "username", Type: storekit.TypeString, Help: "The user, if not in url; empty: guest, which brokers let in from their own host only."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url; best as @file, which is read again for each connection."},
+			{Name: "vhost", Type: storekit.TypeString, Help: "The virtual host, if not in url. Empty means /."},
+			{Name: "username", Type: storekit.TypeString, Help: "The user, if not in url. Empty means guest, which brokers accept only from their own host."},
+			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url; prefer @file, which is reread for each connection."},
 		}, backend.TLSOptions("amqps"), []storekit.Option{
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: "default",
-				Help: "Services that share a vhost don't see the jobs of another namespace; each has a log of its own. The default is good for one service per vhost.",
+				Help: "Separates the jobs of services that share a vhost; each namespace has its own log. The default is fine if only one service uses the vhost.",
 			},
 			{
 				Name: "slotTtl", Type: storekit.TypeDuration, Default: "5m", Min: ptr(1000), Max: millis(maxHistoryTTL),
-				Help: "How long a slot is remembered after it was granted; it must be more than jitter and max late of every job and 20 s. The default covers the scheduler's defaults.",
+				Help: "How long a slot is remembered after it was granted. It must exceed every job's jitter plus MaxLate plus 20 s. The default covers the scheduler's defaults.",
 			},
 			{
 				Name: "historyTtl", Type: storekit.TypeDuration, Default: "24h", Min: ptr(1000), Max: millis(maxHistoryTTL),
-				Help: "How long the log keeps history; every start reads so much of the log. The default suits some hundred thousand runs a day.",
+				Help: "How long the log keeps history. The plugin reads this much of the log at every start. The default suits a few hundred thousand runs a day.",
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "2s", Min: ptr(10), Max: millis(time.Minute),
-				Help: "How long one verb may take, at most the caller's own deadline; the default outlasts a slow disk, and a cluster that looks for a new leader after a crash.",
+				Help: "Timeout for one call, unless the caller's deadline is earlier. The default allows for a slow disk or a leader election after a crash.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Make the log if it is not there; false refuses to, for programs that only look.",
+				Help: "Create the log if it does not exist. Read-only programs set this to false.",
 			},
 		}),
 	}
 }
 
-// settings are the options, checked.
+// settings holds the validated options.
 type settings struct {
-	nodes       []target                 // at least one; they differ in their address only
-	readNodes   func() ([]target, error) // as the options and their files are at this moment
-	create      bool
-	namespace   string
-	slotTTL     time.Duration
-	historyTTL  time.Duration
-	callTimeout time.Duration
-	spare       time.Duration // see keep; a minute, but in tests
+	nodes           []target                 // at least one; they differ only in their address
+	readNodes       func() ([]target, error) // rereads the options and the files they refer to
+	create          bool
+	namespace       string
+	slotTTL         time.Duration
+	historyTTL      time.Duration
+	callTimeout     time.Duration
+	retentionMargin time.Duration // see retention; one minute except in tests
 }
 
-// readSettings checks what the schema can't. It reads the files of
-// certificates.
+// readSettings reads the options and makes the checks that the schema cannot express. It also loads
+// the TLS certificate files.
 func readSettings(cfg storekit.Config) (settings, error) {
 	s := settings{
-		namespace:   cfg.String("namespace"),
-		slotTTL:     cfg.Duration("slotTtl"),
-		historyTTL:  cfg.Duration("historyTtl"),
-		callTimeout: cfg.Duration("callTimeout"),
-		spare:       time.Minute,
-		create:      cfg.Bool("create"),
-		readNodes:   func() ([]target, error) { return readTargets(cfg) },
+		namespace:       cfg.String("namespace"),
+		slotTTL:         cfg.Duration("slotTtl"),
+		historyTTL:      cfg.Duration("historyTtl"),
+		callTimeout:     cfg.Duration("callTimeout"),
+		retentionMargin: time.Minute,
+		create:          cfg.Bool("create"),
+		readNodes:       func() ([]target, error) { return readTargets(cfg) },
 	}
 	if err := store.CheckName("namespace", s.namespace); err != nil {
 		return s, err
@@ -94,9 +94,9 @@ func readSettings(cfg storekit.Config) (settings, error) {
 	return s, err
 }
 
-// keep is how far back the log is kept and read at a start. That is the memory
-// twice and a minute, whatever the history, so that a broker's clock that is
-// corrected by less than the memory and a minute costs nothing.
-func (s settings) keep() time.Duration {
-	return max(s.historyTTL, 2*s.slotTTL+s.spare).Round(time.Second)
+// retention returns how long the log keeps records, which is also how much of it is read at
+// startup. It is at least twice slotTtl plus a minute, so that correcting the broker's clock by
+// less than slotTtl plus a minute loses no claim.
+func (s settings) retention() time.Duration {
+	return max(s.historyTTL, 2*s.slotTTL+s.retentionMargin).Round(time.Second)
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestBadOptions: what can be told without a broker is told so, names the
-// option and no secret.
+// Invalid options are rejected without contacting a broker. The error names the option and contains
+// no secret.
 func TestBadOptions(t *testing.T) {
 	notPEM := filepath.Join(t.TempDir(), "ca.pem")
 	if err := os.WriteFile(notPEM, []byte("no"), 0o600); err != nil {
@@ -50,13 +50,13 @@ func TestBadOptions(t *testing.T) {
 		{`{"callTimeout":"2"}`, []string{"callTimeout"}},
 	} {
 		cfg, err := storekit.ParseConfig(Info().Options, json.RawMessage(c.options))
-		class := err // of the schema; the SDK classes it
+		class := err // a schema error, which the SDK classifies
 		if err == nil {
 			_, err = readSettings(cfg)
 			class = store.ErrInvalid
 		}
 		if err == nil {
-			t.Errorf("%s is taken", c.options)
+			t.Errorf("%s was accepted", c.options)
 			continue
 		}
 		wantError(t, err, class, c.words, "s3cret")
@@ -102,9 +102,9 @@ func TestTargets(t *testing.T) {
 	}
 }
 
-// TestDrift reads what brokers say of a log that was made for another time:
-// 4.0 as it was declared, 4.3 in milliseconds.
-func TestDrift(t *testing.T) {
+// TestRetentionMismatch parses the errors for a log with a different x-max-age. RabbitMQ 4.0
+// reports the age as declared, and 4.3 in milliseconds.
+func TestRetentionMismatch(t *testing.T) {
 	refusal := func(current string) error {
 		return &amqp.Error{Code: 406, Reason: "PRECONDITION_FAILED - inequivalent arg 'x-max-age' for queue 'q' in vhost '/': received '60s' but current is '" + current + "'"}
 	}
@@ -121,19 +121,19 @@ func TestDrift(t *testing.T) {
 			t.Errorf("%v is read as %v", err, age)
 		}
 	}
-	set := settings{slotTTL: 5 * time.Minute, historyTTL: time.Hour, spare: time.Minute}
-	if _, err := judgeAge(10*time.Minute, set, "q"); err == nil {
-		t.Error("a log that does not carry the memory is used")
+	set := settings{slotTTL: 5 * time.Minute, historyTTL: time.Hour, retentionMargin: time.Minute}
+	if _, err := checkRetention(10*time.Minute, set, "q"); err == nil {
+		t.Error("a log whose retention is too short for slotTtl was accepted")
 	} else {
 		wantError(t, err, store.ErrInvalid, []string{"slotTtl", "11m", "10m"})
 	}
-	if warning, err := judgeAge(11*time.Minute, set, "q"); err != nil || warning == "" {
-		t.Errorf("a log that carries the memory: %q, %v", warning, err)
+	if warning, err := checkRetention(11*time.Minute, set, "q"); err != nil || warning == "" {
+		t.Errorf("a log whose retention is long enough for slotTtl: %q, %v", warning, err)
 	}
 }
 
-// TestQueueHints: only a queue that is not ours may be removed; one that is short
-// of nodes holds the claims.
+// A hint may suggest removing only a foreign queue. A queue that lacks replicas still holds the
+// claims.
 func TestQueueHints(t *testing.T) {
 	for reason, want := range map[string]string{
 		"PRECONDITION_FAILED - inequivalent arg 'x-max-length-bytes' for queue 'q' in vhost '/': received none but current is the value '1000' of type 'signedint'": "remove it",
@@ -148,25 +148,25 @@ func TestQueueHints(t *testing.T) {
 	}
 }
 
-func TestOlder(t *testing.T) {
+func TestVersionWarning(t *testing.T) {
 	for product, want := range map[string]bool{"RabbitMQ 4.3.1": false, "RabbitMQ 4.0.5": false, "RabbitMQ 3.13.7": true, "RabbitMQ 10.0.0": false, "LavinMQ 2.1": false, "<nil> <nil>": false} {
-		if got := older(product) != ""; got != want {
+		if got := versionWarning(product) != ""; got != want {
 			t.Errorf("%s is warned of: %v; want %v", product, got, want)
 		}
 	}
 }
 
-// TestReach: a log whose beginning is gone must reach back as far as the memory.
-func TestReach(t *testing.T) {
+// A truncated log must still cover the memory window.
+func TestTruncationCheck(t *testing.T) {
 	now := time.Now()
 	oldest := func(offset int64, age time.Duration) *amqp.Delivery {
 		return &amqp.Delivery{Headers: amqp.Table{"x-stream-offset": offset}, Body: (&record{Format: 1, Writer: "w", SentAt: now.Add(-age).UnixMilli()}).encode()}
 	}
-	if err := judgeReach(oldest(0, time.Second), now, time.Minute, "q"); err != nil {
+	if err := checkTruncation(oldest(0, time.Second), now, time.Minute, "q"); err != nil {
 		t.Error("a new log is refused:", err)
 	}
-	if err := judgeReach(oldest(7, time.Minute), now, time.Minute, "q"); err != nil {
-		t.Error("a log that its age shortened is refused:", err)
+	if err := checkTruncation(oldest(7, time.Minute), now, time.Minute, "q"); err != nil {
+		t.Error("a log that was truncated by x-max-age is refused:", err)
 	}
-	wantError(t, judgeReach(oldest(7, 20*time.Second), now, time.Minute, "q"), store.ErrNotApplied, []string{"20s", "1m", "policy", "40s"})
+	wantError(t, checkTruncation(oldest(7, 20*time.Second), now, time.Minute, "q"), store.ErrNotApplied, []string{"20s", "1m", "policy", "40s"})
 }

@@ -26,15 +26,15 @@ const roleEnv = "RABBITMQSTORE_TEST_ROLE"
 
 var full = flag.Bool("full", false, "TestOneWinnerThroughRestart in full size, 50 processes and 1000 slots, and TestCluster with a leader that hangs")
 
-// role is what a process does: it claims so many slots of one job.
+// role configures a child process, which claims a number of slots of one job.
 type role struct {
 	Options options
 	Slots   int
 }
 
-// playRole claims all slots, asking again with the same claim id until it is
-// answered, and prints what it won.
-func playRole(text string) error {
+// runChild claims all slots, retrying with the same claim ID until it gets an answer, and prints
+// the slots that it won.
+func runChild(text string) error {
 	var r role
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		return err
@@ -76,20 +76,20 @@ func claimAll(ctx context.Context, b *Backend, name string, slots int) error {
 				return err
 			}
 		}
-		time.Sleep(rand.N(20 * time.Millisecond)) // or the one who is ahead wins them all
+		time.Sleep(rand.N(20 * time.Millisecond)) // otherwise the fastest process wins every slot
 	}
 	fmt.Println("again", again)
 	return nil
 }
 
-// TestOneWinnerThroughRestart: many processes ask for the same slots, and the
-// broker is killed in the middle. Each slot has one winner, and the log agrees.
+// Many processes claim the same slots while the broker is killed. Each slot has one winner, and the
+// log agrees.
 func TestOneWinnerThroughRestart(t *testing.T) {
 	processes, slots := 8, 200
 	if *full {
 		processes, slots = 50, 1000
 	}
-	c := mortal(t)
+	c := killableBroker(t)
 	o := fresh(t, urlOf(c))
 	raw, err := json.Marshal(role{o, slots})
 	if err != nil {
@@ -111,7 +111,7 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = cmd.Process.Kill() }) // it ended already, if all is well
+		t.Cleanup(func() { _ = cmd.Process.Kill() }) // already exited unless the test failed
 		lines := bufio.NewScanner(stdout)
 		if !lines.Scan() || lines.Text() != "ready" {
 			t.Fatalf("a process is not ready: %q, %v: %s", lines.Text(), cmd.Wait(), &stderr)
@@ -164,19 +164,19 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 		t.Errorf("%d of %d slots have a winner", len(winner), slots)
 	}
 	if again == 0 {
-		t.Error("no claim was asked again: the kill hit nothing")
+		t.Error("no claim was retried, so the kill interrupted no call")
 	}
 	winners := map[string]int{}
 	for _, name := range holders {
 		winners[name]++
 	}
-	t.Logf("%d processes, %d claims in %v, the restart of the broker included; %d were asked again; %d processes won something",
+	t.Logf("%d processes, %d claims in %v, the restart of the broker included; %d were retried; %d processes won something",
 		processes, processes*slots, took.Round(time.Millisecond), again, len(winners))
 	b := open(t, o)
 	for slot, name := range holders {
 		q := claimOf("race", int64(slot))
 		mustClaim(t, b, q, store.VerdictFinished)
-		if _, r := b.link.book.run("race", int64(slot)); r == nil || r.Instance != name {
+		if _, r := b.link.state.run("race", int64(slot)); r == nil || r.Instance != name {
 			t.Fatalf("the log says of slot %d: %+v; %s won it", slot, r, name)
 		}
 	}

@@ -12,7 +12,7 @@ type proxy struct {
 	*testproxy.Proxy
 	swallows atomic.Bool  // drop what the broker sends
 	alive    atomic.Bool  // but forward heartbeat frames
-	said     atomic.Int64 // bytes that the broker sent
+	received atomic.Int64 // bytes that the broker sent
 	lost     atomic.Int64 // reads that were dropped
 }
 
@@ -26,7 +26,7 @@ func newProxy(t *testing.T, broker string) *proxy {
 }
 
 func (p *proxy) filterResponse(data []byte) ([]byte, bool) {
-	p.said.Add(int64(len(data)))
+	p.received.Add(int64(len(data)))
 	if p.swallows.Load() && !(p.alive.Load() && string(data) == heartbeatFrame) {
 		p.lost.Add(1)
 		return nil, false

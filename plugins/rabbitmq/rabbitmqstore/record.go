@@ -8,19 +8,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// record is one message of the log. Its entries are judged in order. One
-// without entries is a mark: it says that its writer has read up to here.
+// record is one message of the log. Its entries are evaluated in order. A record without entries is
+// a mark, which its writer reads back to find the current end of the log.
 //
-// Readers skip fields and kinds of entry that they don't know; what they must
-// not skip has a greater format.
+// Readers ignore unknown fields and unknown kinds of entry. A change that they must not ignore
+// requires a higher Format.
 type record struct {
 	Format int    `json:"format"`
-	Writer string `json:"writer"` // of this session of one plugin process
-	Seq    uint64 `json:"seq"`    // of that writer's records, from 1
-	// SentAt is the writer's clock, Unix milliseconds. It decides nothing.
+	Writer string `json:"writer"` // random ID of the session that wrote the record
+	Seq    uint64 `json:"seq"`    // sequence number per writer, starting at 1
+	// SentAt is the writer's time in Unix milliseconds. It does not affect which claim wins.
 	SentAt int64 `json:"sentAt"`
-	// SlotTTL is how long the writer declares slots to be remembered, in
-	// milliseconds. Every reader remembers as long as the longest.
+	// SlotTTL is the writer's memory window in milliseconds. Every reader uses the longest window
+	// that it has seen.
 	SlotTTL int64   `json:"slotTtl"`
 	Entries []entry `json:"entries,omitempty"`
 }
@@ -38,16 +38,16 @@ type entry struct {
 	Slot int64  `json:"slot"`
 	ID   string `json:"id"` // claim id, hexadecimal
 
-	// Of a claim.
+	// Fields of a claim.
 	After       int    `json:"after,omitempty"`
 	Instance    string `json:"instance,omitempty"`
 	Reason      string `json:"reason,omitempty"`
 	HistorySize int    `json:"historySize,omitempty"`
 	Fingerprint string `json:"fingerprint,omitempty"`
-	Schedule    string `json:"schedule,omitempty"` // these two came after the first release
+	Schedule    string `json:"schedule,omitempty"` // Schedule and ByHand were added after the first release
 	ByHand      bool   `json:"byHand,omitempty"`
 
-	// Of a finish.
+	// Fields of a finish.
 	Outcome string `json:"outcome,omitempty"`
 	Error   string `json:"error,omitempty"`
 }
@@ -67,22 +67,22 @@ func finishEntry(q *store.FinishRequest) entry {
 	}
 }
 
-// reason is what the entry's text says. One that this version does not know
-// must not cost the claim: it is recorded and decides nothing.
+// reason parses e.Reason. An unknown reason is not an error, because the reason is informational
+// and must not invalidate the claim.
 func (e *entry) reason() store.Reason {
 	r := store.ReasonScheduled
 	_ = r.UnmarshalText([]byte(e.Reason))
 	return r
 }
 
-// status is how a run reads after this finish.
+// status returns the run's status after this finish.
 func (e *entry) status() store.Status {
 	o := store.OutcomeInterrupted
 	_ = o.UnmarshalText([]byte(e.Outcome))
 	return o.Status()
 }
 
-// encode writes the record. It can't fail: requests are validated before.
+// encode returns the record as JSON. It cannot fail, because requests have already been validated.
 func (r *record) encode() []byte {
 	b, err := json.Marshal(r)
 	if err != nil {
@@ -91,14 +91,13 @@ func (r *record) encode() []byte {
 	return b
 }
 
-// errForeign is a message that is none of ours.
-var errForeign = errors.New("not a record of anarchon")
+// errForeign means that a message is not an anarchon record.
+var errForeign = errors.New("not an anarchon record")
 
-// decode reads a record of this or a newer format. Of a newer one only the
-// format is told.
+// decode parses a record. If the record has a newer format, only Format is set in the result.
 func decode(b []byte) (*record, error) {
 	r := new(record)
-	err := json.Unmarshal(b, r) // which goes on after a field of another type
+	err := json.Unmarshal(b, r) // fills in the other fields even if one has the wrong type
 	switch {
 	case r.Writer != "" && r.Format > Format:
 		return &record{Format: r.Format}, nil

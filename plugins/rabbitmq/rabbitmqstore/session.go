@@ -17,40 +17,39 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// session is one connection to the broker, from its attachment to the log to
-// its end: a channel that writes and one that reads. A session that fails is
-// over; the link begins another one. The driver's own recovery is not used: it
-// would send again what may have been sent.
+// session is one connection to the broker, with one channel for publishing and one for consuming. A
+// failed session is never reused; the link starts a new one. The driver's automatic recovery is not
+// used, because it could publish a record twice.
 type session struct {
-	writer  string // names our records in the log
+	writer  string // identifies this session's records in the log
 	conn    *amqp.Connection
 	socket  net.Conn
 	out, in *amqp.Channel
 	product string
 
 	sending sync.Mutex // held while a record is sent
-	seq     uint64     // of the last one
+	seq     uint64     // sequence number of the last record sent
 
-	blocked atomic.Pointer[string] // why the broker takes no publishes; nil: it does
+	blocked atomic.Pointer[string] // why the broker blocks publishers; nil if it does not
 
 	mu       sync.Mutex
-	flights  map[uint64]*flight      // sent and not back, by seq
-	newest   int64                   // a message near the end of the log, as it was found; -1 if it was empty
-	seen     chan struct{}           // closed when that was read
-	progress atomic.Int64            // when the last message was read
-	life     context.Context         // its cause says why the session ended
-	fail     context.CancelCauseFunc // the first reason counts
+	pending  map[uint64]*pendingRecord // sent but not yet read back, by sequence number
+	newest   int64                     // offset near the end of the log when it was inspected; -1 if it was empty
+	caughtUp chan struct{}             // closed once offset newest has been read
+	progress atomic.Int64              // when the last message was read
+	life     context.Context           // canceled, with the cause, when the session ends
+	fail     context.CancelCauseFunc   // cancels life; the first cause wins
 	wg       sync.WaitGroup
 }
 
 func newSession() *session {
-	s := &session{writer: rand.Text(), flights: map[uint64]*flight{}, newest: -1, seen: make(chan struct{})}
+	s := &session{writer: rand.Text(), pending: map[uint64]*pendingRecord{}, newest: -1, caughtUp: make(chan struct{})}
 	s.life, s.fail = context.WithCancelCause(context.Background())
 	return s
 }
 
-// heartbeat finds a dead connection within three of it. Calls have their own,
-// shorter bound.
+// heartbeat is the AMQP heartbeat interval. A dead connection is detected within three intervals.
+// Calls have their own, shorter timeout.
 const heartbeat = 5 * time.Second
 
 // dial connects, bounded by ctx.
@@ -59,8 +58,7 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	if err != nil {
 		return nil, err
 	}
-	// The driver's handshakes and declarations wait for ever: closing the socket
-	// ends them.
+	// The driver's handshake has no timeout, so close the socket to interrupt it.
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	defer stop()
 	defer func() {
@@ -68,7 +66,7 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 			raw.Close()
 		}
 	}()
-	socket := net.Conn(&boundedConn{raw, set.callTimeout})
+	socket := net.Conn(&writeTimeoutConn{raw, set.callTimeout})
 	if t.tls != nil {
 		secure := tls.Client(socket, t.tls)
 		if err := secure.HandshakeContext(ctx); backend.ConnectionClosed(err) {
@@ -80,15 +78,15 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	}
 	properties := amqp.NewConnectionProperties()
 	properties.SetClientConnectionName("anarchon " + set.namespace)
-	heard := newHearingConn(socket)
-	conn, err := amqp.Open(heard, amqp.Config{
+	recorder := newReadErrorConn(socket)
+	conn, err := amqp.Open(recorder, amqp.Config{
 		SASL:       []amqp.Authentication{&amqp.PlainAuth{Username: t.username, Password: t.password}},
 		Vhost:      t.vhost,
 		Heartbeat:  heartbeat,
 		Properties: properties,
 	})
 	if err != nil {
-		return nil, heard.cause(err)
+		return nil, recorder.cause(err)
 	}
 	s = newSession()
 	s.conn, s.socket, s.product = conn, raw, fmt.Sprint(conn.Properties["product"], " ", conn.Properties["version"])
@@ -96,35 +94,35 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 	return s, err
 }
 
-// boundedConn bounds each write: a broker that takes nothing more must not hold
-// a call, or the heartbeats, for ever.
-type boundedConn struct {
+// writeTimeoutConn sets a deadline for each write, so that a broker that stops reading cannot block
+// calls or heartbeats forever.
+type writeTimeoutConn struct {
 	net.Conn
-	most time.Duration
+	timeout time.Duration
 }
 
-func (c *boundedConn) Write(b []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(c.most)); err != nil {
+func (c *writeTimeoutConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(c.timeout)); err != nil {
 		return 0, err
 	}
 	return c.Conn.Write(b)
 }
 
-// hearingConn remembers how reading ended. If the broker hangs up while the driver opens
-// the connection, for want of a client's certificate, say, the driver may tell only that
-// it could not write any more.
-type hearingConn struct {
+// readErrorConn records the first read error. If the broker closes the connection during the
+// handshake, for example because a client certificate is missing, the driver may report only a
+// failed write, while the read error has the actual cause.
+type readErrorConn struct {
 	net.Conn
 	received  atomic.Bool // the peer has sent at least one byte
 	ended     atomic.Pointer[error]
 	readEnded chan struct{} // closed when ended is set
 }
 
-func newHearingConn(conn net.Conn) *hearingConn {
-	return &hearingConn{Conn: conn, readEnded: make(chan struct{})}
+func newReadErrorConn(conn net.Conn) *readErrorConn {
+	return &readErrorConn{Conn: conn, readEnded: make(chan struct{})}
 }
 
-func (c *hearingConn) Read(b []byte) (int, error) {
+func (c *readErrorConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
 		c.received.Store(true)
@@ -137,7 +135,7 @@ func (c *hearingConn) Read(b []byte) (int, error) {
 
 // Write delays an error during the handshake until reading has ended too, because the driver
 // closes the connection on a write error, and a TLS alert may still be unread.
-func (c *hearingConn) Write(b []byte) (int, error) {
+func (c *readErrorConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	if err != nil && !c.received.Load() {
 		select {
@@ -148,31 +146,32 @@ func (c *hearingConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// cause returns why the driver could not open the connection: what the broker said, if it
-// said something, or else how reading ended.
-func (c *hearingConn) cause(err error) error {
+// cause returns the most informative error for a failed handshake: the broker's AMQP error if there
+// is one, and otherwise the read error.
+func (c *readErrorConn) cause(err error) error {
 	ended := c.ended.Load()
 	if ended != nil && !c.received.Load() && backend.ConnectionClosed(*ended) {
 		return closedEarly(*ended)
 	}
-	var said *amqp.Error
-	if ended == nil || errors.As(err, &said) && said != amqp.ErrClosed {
+	var reply *amqp.Error
+	if ended == nil || errors.As(err, &reply) && reply != amqp.ErrClosed {
 		return err
 	}
 	return *ended
 }
 
-// end closes the connection, waits for the session's goroutines, and returns the first reason
-// for its end. It takes a second at most if the broker does not answer.
+// end closes the connection, waits for the session's goroutines, and returns the first error that
+// ended the session. It waits at most a second for an unresponsive broker.
 func (s *session) end(why error) error {
 	s.fail(why)
-	_ = s.conn.CloseDeadline(time.Now().Add(time.Second)) // a goodbye; the socket is closed anyway
+	_ = s.conn.CloseDeadline(time.Now().Add(time.Second)) // best effort; the socket is closed anyway
 	s.socket.Close()
 	s.wg.Wait()
 	return context.Cause(s.life)
 }
 
-// watch turns what the broker says beside deliveries into the session's state.
+// watch starts goroutines that update the session on the broker's close, cancel and blocked
+// notifications.
 func (s *session) watch() {
 	closed := s.conn.NotifyClose(make(chan *amqp.Error, 1))
 	outClosed := s.out.NotifyClose(make(chan *amqp.Error, 1))
@@ -189,15 +188,15 @@ func (s *session) watch() {
 		}
 	})
 	s.wg.Go(func() {
-		var said *amqp.Error
+		var reply *amqp.Error
 		select {
-		case said = <-closed:
-		case said = <-outClosed:
-		case said = <-inClosed:
+		case reply = <-closed:
+		case reply = <-outClosed:
+		case reply = <-inClosed:
 		case <-cancelled:
 			s.fail(errCancelled)
 		case <-s.life.Done():
 		}
-		s.fail(cmp.Or(said, amqp.ErrClosed))
+		s.fail(cmp.Or(reply, amqp.ErrClosed))
 	})
 }

@@ -32,18 +32,19 @@ func ctl(t testing.TB, c *containers.Container, args ...string) string {
 	return out
 }
 
-// refuse fails unless the start is refused as said.
-func refuse(t *testing.T, o options, class error, words ...string) {
+// mustRefuse fails the test unless Configure returns an error of the given class that contains the
+// words.
+func mustRefuse(t *testing.T, o options, class error, words ...string) {
 	t.Helper()
 	b, _, err := configure(t, o)
 	if err == nil {
 		b.Close(context.Background())
-		t.Fatalf("%v is taken", o)
+		t.Fatalf("%v was accepted", o)
 	}
 	wantError(t, err, class, words, "s3cret")
 }
 
-// TestBadStarts: what a broker says against a start is explained.
+// When the broker rejects the start, the error includes a remedy.
 func TestBadStarts(t *testing.T) {
 	c := broker(t)
 	url := urlOf(c)
@@ -55,48 +56,48 @@ func TestBadStarts(t *testing.T) {
 	closed.Close()
 
 	t.Run("connection", func(t *testing.T) {
-		refuse(t, o.with("url", "amqp://no..such.host"), store.ErrNotApplied, "resolver") // no name server is asked for an empty label
-		refuse(t, o.with("url", "amqp://"+closed.Addr().String()), store.ErrNotApplied, "nothing listens there")
-		refuse(t, o.with("url", "amqps://"+c.Addr()), store.ErrNotApplied, "TLS")
+		mustRefuse(t, o.with("url", "amqp://no..such.host"), store.ErrNotApplied, "resolver") // an empty label fails without a DNS query
+		mustRefuse(t, o.with("url", "amqp://"+closed.Addr().String()), store.ErrNotApplied, "nothing listens there")
+		mustRefuse(t, o.with("url", "amqps://"+c.Addr()), store.ErrNotApplied, "TLS")
 	})
 	t.Run("user", func(t *testing.T) {
-		refuse(t, o.with("url", "amqp://guest:s3cret@"+c.Addr()), store.ErrNotApplied, "guest", "password", "loopback_users")
-		refuse(t, o.with("vhost", "nowhere"), store.ErrNotApplied, `no vhost "nowhere"`, "add_vhost")
+		mustRefuse(t, o.with("url", "amqp://guest:s3cret@"+c.Addr()), store.ErrNotApplied, "guest", "password", "loopback_users")
+		mustRefuse(t, o.with("vhost", "nowhere"), store.ErrNotApplied, `no vhost "nowhere"`, "add_vhost")
 		user, crowded := unique("u"), unique("crowded")
 		ctl(t, c, "add_vhost", crowded)
 		ctl(t, c, "set_permissions", "-p", crowded, "guest", ".*", ".*", ".*")
 		ctl(t, c, "set_vhost_limits", "-p", crowded, `{"max-connections": 0}`)
-		refuse(t, o.with("vhost", crowded), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
+		mustRefuse(t, o.with("vhost", crowded), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
 		ctl(t, c, "add_user", user, "s3cret")
 		as := o.with("username", user).with("password", "s3cret")
-		refuse(t, as, store.ErrNotApplied, "set_permissions", user)
+		mustRefuse(t, as, store.ErrNotApplied, "set_permissions", user)
 		ctl(t, c, "set_permissions", user, "", ".*", ".*")
-		refuse(t, as, store.ErrNotApplied, "configure", LogName(o["namespace"].(string)))
+		mustRefuse(t, as, store.ErrNotApplied, "configure", LogName(o["namespace"].(string)))
 		ctl(t, c, "set_permissions", user, ".*", "^anarchon", ".*")
-		refuse(t, as, store.ErrNotApplied, "write", "amq.default")
+		mustRefuse(t, as, store.ErrNotApplied, "write", "amq.default")
 		ctl(t, c, "set_permissions", user, ".*", ".*", "")
-		refuse(t, as, store.ErrNotApplied, "read", LogName(o["namespace"].(string)))
-		// What the errors advise suffices.
+		mustRefuse(t, as, store.ErrNotApplied, "read", LogName(o["namespace"].(string)))
+		// The permissions that the errors suggest are sufficient.
 		ctl(t, c, "set_permissions", user, `^anarchon\.`, `^(anarchon\.|amq\.default$)`, `^anarchon\.`)
 		mustClaim(t, open(t, as), claimOf("j", 1), store.VerdictWon)
 	})
-	t.Run("queue of somebody else", func(t *testing.T) {
+	t.Run("foreign queue", func(t *testing.T) {
 		o, ch := fresh(t, url), driver(t, url)
 		name := LogName(o["namespace"].(string))
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "classic"}); err != nil {
 			t.Fatal(err)
 		}
-		refuse(t, o, store.ErrNotApplied, "another type", name, "namespace")
+		mustRefuse(t, o, store.ErrNotApplied, "another type", name, "namespace")
 		if _, err := ch.QueueDelete(name, false, false, false); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": int64(1000)}); err != nil {
 			t.Fatal(err)
 		}
-		refuse(t, o, store.ErrNotApplied, "made in another way", name)
+		mustRefuse(t, o, store.ErrNotApplied, "different arguments", name)
 	})
 	t.Run("policy", func(t *testing.T) {
-		// A policy cuts whole files only, which are large; this log has small ones.
+		// A policy deletes only whole segments, so declare this log with small ones.
 		o, ch := fresh(t, url), driver(t, url)
 		name := LogName(o["namespace"].(string))
 		ctl(t, c, "set_policy", "short", "^"+regexp.QuoteMeta(name)+"$", `{"max-length-bytes":100000,"stream-max-segment-size-bytes":50000}`, "--apply-to", "streams")
@@ -111,7 +112,7 @@ func TestBadStarts(t *testing.T) {
 			mustFinish(t, b, f, true)
 		}
 		await.Until(t, "the start to be refused", func() bool {
-			// Retention is looked at when a file begins.
+			// The broker applies retention when it starts a new segment.
 			mark := (&record{Format: Format, Writer: "w", SentAt: time.Now().UnixMilli(), Entries: []entry{{Kind: "filler", Error: filler}}}).encode()
 			for range 10 {
 				if err := ch.Publish("", name, false, false, amqp.Publishing{Body: mark}); err != nil {
@@ -124,23 +125,23 @@ func TestBadStarts(t *testing.T) {
 				return false
 			}
 			if !strings.Contains(err.Error(), "reaches back only") {
-				t.Log(err) // a reader of a file that is dropped is thrown out
+				t.Log(err) // the broker disconnects a reader whose segment is deleted
 				return false
 			}
 			wantError(t, err, store.ErrNotApplied, []string{"policy", "max-length-bytes"})
 			return true
 		})
-		// The instance that runs tells of it, too.
+		// The running instance warns about the truncation too.
 		await.Until(t, "a warning", func() bool {
 			b.link.mu.Lock()
 			s := b.link.session
 			b.link.mu.Unlock()
 			if s != nil {
-				b.link.checkReach(s)
+				b.link.warnIfTruncated(s)
 			}
 			b.link.mu.Lock()
 			defer b.link.mu.Unlock()
-			return slices.ContainsFunc(b.link.warnings, func(w string) bool { return strings.Contains(w, "does not reach back") })
+			return slices.ContainsFunc(b.link.warnings, func(w string) bool { return strings.Contains(w, "covers less than slotTtl") })
 		})
 		if a, err := b.Claim(t.Context(), claimOf("j", 0)); err == nil && a.Verdict == store.VerdictWon {
 			t.Error("a slot that the log lost is granted again")
@@ -157,8 +158,8 @@ func TestBadStarts(t *testing.T) {
 	})
 }
 
-// TestFormats: a newer format is refused before anything is written, also one
-// that appears while the plugin runs; fields of others change nothing.
+// A newer format is rejected before anything is written, even if it appears while the plugin runs.
+// Unknown fields are ignored.
 func TestFormats(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
@@ -183,10 +184,10 @@ func TestFormats(t *testing.T) {
 		a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
 		return err == nil && len(a.Attempts) == 2
 	})
-	if !strings.Contains(l.String(), "somebody else") {
+	if !strings.Contains(l.String(), "another program") {
 		t.Error("a foreign message is not warned of")
 	}
-	// Published at once, so the broker stores them together.
+	// Publish without waiting, so that the broker stores the messages in one chunk.
 	for range 20 {
 		publish(`{"format":1,"writer":"w"}`)
 	}
@@ -199,7 +200,7 @@ func TestFormats(t *testing.T) {
 	if _, err := b.Claim(t.Context(), claimOf("j", 3)); !errors.Is(err, store.ErrStoreFormat) || !strings.Contains(err.Error(), "format 2") {
 		t.Errorf("a claim on a log of a newer format: %v", err)
 	}
-	refuse(t, o, store.ErrStoreFormat, "format 2", "format 1")
+	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "format 1")
 	publish("the end")
 	for i, body := range bodies(t, ch, name, "the end") {
 		if i > 0 && body != "the end" {
@@ -208,7 +209,7 @@ func TestFormats(t *testing.T) {
 	}
 }
 
-// bodies reads a log from its first message of format 2 to the one named.
+// bodies returns the messages of a log from the first with format 2 up to last.
 func bodies(t *testing.T, ch *amqp.Channel, log, last string) (all []string) {
 	t.Helper()
 	if err := ch.Qos(100, 0, false); err != nil {
@@ -234,8 +235,8 @@ func bodies(t *testing.T, ch *amqp.Channel, log, last string) (all []string) {
 	}
 }
 
-// TestStartsAtOnce: instances that make a new log at the same moment all start.
-func TestStartsAtOnce(t *testing.T) {
+// Instances that create a new log concurrently all start.
+func TestConcurrentStarts(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
 	for range 10 {
@@ -257,22 +258,22 @@ func TestStartsAtOnce(t *testing.T) {
 	}
 }
 
-// TestDriftOnBroker: another slotTtl or historyTtl uses the log if that carries
-// the memory, with a warning, and refuses if not.
-func TestDriftOnBroker(t *testing.T) {
+// With a different slotTtl or historyTtl, an existing log is used with a warning if its retention
+// covers the memory window, and rejected otherwise.
+func TestRetentionMismatchOnBroker(t *testing.T) {
 	t.Parallel()
 	o := fresh(t, brokerURL(t)).with("historyTtl", "1s").with("slotTtl", "2m") // kept for 5 min
 	mustClaim(t, open(t, o), claimOf("j", 1), store.VerdictWon)
-	refuse(t, o.with("slotTtl", "3m"), store.ErrInvalid, "slotTtl 3m ", "5m,", "7m ")
+	mustRefuse(t, o.with("slotTtl", "3m"), store.ErrInvalid, "slotTtl 3m ", "5m,", "7m ")
 	b := open(t, o.with("historyTtl", "1h"))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
 	d, err := b.Describe(t.Context())
-	if err != nil || !strings.Contains(fmt.Sprint(d.Warnings), "was made to be kept for 5m,") || !slices.Contains(d.Settings, store.Setting{Name: "x-max-age", Value: "5m"}) {
+	if err != nil || !strings.Contains(fmt.Sprint(d.Warnings), "was created with a retention of 5m,") || !slices.Contains(d.Settings, store.Setting{Name: "x-max-age", Value: "5m"}) {
 		t.Errorf("%v, %v, %v", d.Warnings, d.Settings, err)
 	}
 }
 
-// openExact opens a backend whose log is kept for twice slotTtl, without the minute.
+// openExact opens a backend whose retention is exactly twice slotTtl, without the extra minute.
 func openExact(t *testing.T, o options) *Backend {
 	t.Helper()
 	raw, err := json.Marshal(o)
@@ -287,7 +288,7 @@ func openExact(t *testing.T, o options) *Backend {
 	if err != nil {
 		t.Fatal(err)
 	}
-	set.spare = 0
+	set.retentionMargin = 0
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	l, err := openLink(ctx, set, slog.New(slog.DiscardHandler))
@@ -298,20 +299,20 @@ func openExact(t *testing.T, o options) *Backend {
 	return &Backend{log: l.log, link: l}
 }
 
-// TestStartReadsWhatIsKept: an instance with a short slotTtl remembers, from its start
-// on, what one with a longer one was granted.
-func TestStartReadsWhatIsKept(t *testing.T) {
+// A new instance with a short slotTtl remembers the slots that were granted to an instance with a
+// longer one.
+func TestStartReadsWholeRetention(t *testing.T) {
 	t.Parallel()
 	o := fresh(t, brokerURL(t)).with("historyTtl", "1s")
 	long := openExact(t, o.with("slotTtl", "1m"))
 	mustClaim(t, long, claimOf("j", 1), store.VerdictWon)
-	time.Sleep(3 * time.Second) // more than the other would read of a log of its own
+	time.Sleep(3 * time.Second) // longer than the second instance's own retention
 	mustClaim(t, long, claimOf("j", 2), store.VerdictWon)
 	mustClaim(t, openExact(t, o.with("slotTtl", "1s")), claimOf("j", 1), store.VerdictFinished)
 }
 
-// TestIdleLog: a log that was left alone for longer than it is read back can be
-// opened again, and what is claimed then has one winner.
+// A log that was idle for longer than its retention can be reopened, and later claims have one
+// winner.
 func TestIdleLog(t *testing.T) {
 	t.Parallel()
 	o := fresh(t, brokerURL(t)).with("slotTtl", "1s").with("historyTtl", "1s")
@@ -319,10 +320,10 @@ func TestIdleLog(t *testing.T) {
 	first := openExact(t, o)
 	mustClaim(t, first, claimOf("j", 1), store.VerdictWon)
 	first.link.close()
-	time.Sleep(kept + time.Second) // the broker's clock must go on, and nobody may write
+	time.Sleep(kept + time.Second) // let the broker's clock advance without any writes
 	second := openExact(t, o)
-	if len(second.link.book.jobs) != 0 {
-		t.Error("the log was read from before its interval: this test shows nothing")
+	if len(second.link.state.jobs) != 0 {
+		t.Error("the log was read from before its interval: the test's precondition does not hold")
 	}
 	q := claimOf("j", 2)
 	mustClaim(t, second, q, store.VerdictWon)
@@ -341,7 +342,7 @@ func TestDescribe(t *testing.T) {
 	if !strings.HasPrefix(d.Product, "RabbitMQ 4.") {
 		t.Errorf("product %q", d.Product)
 	}
-	// A job that the memory can't carry is refused, with the option that would help.
+	// A job that needs a longer memory window is rejected, and the error names the option to raise.
 	if _, _, err := core.CheckTiming(core.Timing{MaxLate: 7 * time.Minute}, time.Hour, d); err == nil || !strings.Contains(err.Error(), "(slotTtl)") {
 		t.Errorf("%v", err)
 	}

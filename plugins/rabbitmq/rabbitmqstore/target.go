@@ -11,25 +11,24 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// target says which node to connect to, and as whom.
+// target holds the address and credentials for one node.
 type target struct {
 	host, port         string
 	vhost              string
 	username, password string
-	tls                *tls.Config // nil: none
+	tls                *tls.Config // nil without TLS
 }
 
-// String names the target without any secret.
+// String returns the node's address, without credentials.
 func (t *target) String() string { return net.JoinHostPort(t.host, t.port) }
 
-// loopback reports whether the broker is on this host, as far as the name
-// tells.
+// loopback reports whether the host is "localhost" or a loopback address.
 func (t *target) loopback() bool {
 	ip := net.ParseIP(t.host)
 	return t.host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// form returns how the url is written. With TLS servers listen on another port.
+// form returns the syntax of the option url. The default port depends on whether TLS is used.
 func form(secure bool) backend.Form {
 	const text, port, portTLS = "amqp://[user:password@]host[:port][,host[:port]…][/vhost]", "5672", "5671"
 	if secure {
@@ -38,9 +37,8 @@ func form(secure bool) backend.Form {
 	return backend.Form{Text: text, Ports: map[string]string{"amqp": port, "amqps": portTLS}, Path: true}
 }
 
-// readTargets reads the options of the connection: a target for each node that
-// they name. The driver's own parser of URLs is not used: it takes settings from
-// the query, and its errors repeat passwords.
+// readTargets reads the connection options and returns one target per node. It avoids the driver's
+// URL parser, which accepts settings in the query and includes passwords in its errors.
 func readTargets(cfg storekit.Config) ([]target, error) {
 	text := strings.TrimSuffix(strings.TrimSpace(cfg.Current("url")), "?") // an empty query is allowed
 	secure, err := backend.TLS(cfg, strings.HasPrefix(strings.ToLower(text), "amqps://"))
@@ -49,7 +47,7 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	}
 	form := form(secure != nil)
 	if strings.Count(text, "://") > 1 {
-		return nil, backend.Invalid("url holds several URLs; name all nodes of a cluster in one: %s", form.Text)
+		return nil, backend.Invalid("url holds several URLs; list all nodes of a cluster in one URL: %s", form.Text)
 	}
 	urls, err := form.ParseURL(text)
 	if err != nil {
@@ -63,9 +61,9 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	case t.username == "" && t.password == "":
 		t.username, t.password = "guest", "guest"
 	case t.username == "":
-		return nil, backend.Invalid("password is set and username is not; both go together")
+		return nil, backend.Invalid("password is set and username is not; set both or neither")
 	case t.password == "":
-		return nil, backend.Invalid("username is %.60q without a password; give password", t.username)
+		return nil, backend.Invalid("username is %.60q without a password; set password", t.username)
 	}
 	if t.vhost, err = readVhost(cfg.String("vhost"), urls[0]); err != nil {
 		return nil, err
@@ -82,8 +80,8 @@ func readTargets(cfg storekit.Config) ([]target, error) {
 	return all, nil
 }
 
-// readVhost reads brokers' URLs as they are: /name is the vhost "name", / alone is left to
-// the option, and a vhost with a slash in its name has it as %2F.
+// readVhost returns the virtual host from the URL or the option. The path /name means the vhost
+// "name", and a bare / defers to the option. A slash within a name is written %2F.
 func readVhost(option string, u *url.URL) (string, error) {
 	name := strings.TrimPrefix(u.EscapedPath(), "/")
 	if strings.Contains(name, "/") {
@@ -91,7 +89,7 @@ func readVhost(option string, u *url.URL) (string, error) {
 	}
 	name = strings.TrimPrefix(u.Path, "/")
 	if name != "" && option != "" && name != option {
-		return "", backend.Invalid("vhost is %.60q, and url names another one; give it once", option)
+		return "", backend.Invalid("vhost is %.60q, and url names another one; set the vhost in only one place", option)
 	}
 	return cmp.Or(name, option, "/"), nil
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
-// secureDoor is a TLS port before the broker. It returns its address and the
-// files of its certificate, which is good for 127.0.0.1 only, and of its key.
-func secureDoor(t *testing.T, broker string, clients tls.ClientAuthType) (addr, caFile, keyFile string) {
+// startTLSProxy starts a TLS proxy in front of the broker. It returns the proxy's address and the
+// files of its certificate and key. The certificate is valid only for 127.0.0.1.
+func startTLSProxy(t *testing.T, broker string, clients tls.ClientAuthType) (addr, caFile, keyFile string) {
 	t.Helper()
 	caFile, keyFile = certtest.SelfSignedFiles(t, t.TempDir(), "ca")
 	pair, err := tls.LoadX509KeyPair(caFile, keyFile)
@@ -35,12 +35,12 @@ func TestTLS(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
 	o := fresh(t, url)
-	addr, ca, _ := secureDoor(t, hostOf(url), tls.NoClientCert)
+	addr, ca, _ := startTLSProxy(t, hostOf(url), tls.NoClientCert)
 	_, port, _ := net.SplitHostPort(addr)
 	secure := o.with("url", "amqps://"+addr)
-	refuse(t, secure, store.ErrNotApplied, "caFile")
-	refuse(t, o.with("url", "amqps://localhost:"+port).with("caFile", ca), store.ErrNotApplied, "another name")
-	refuse(t, o.with("url", "amqp://"+addr), store.ErrNotApplied, "set tls")
+	mustRefuse(t, secure, store.ErrNotApplied, "caFile")
+	mustRefuse(t, o.with("url", "amqps://localhost:"+port).with("caFile", ca), store.ErrNotApplied, "another name")
+	mustRefuse(t, o.with("url", "amqp://"+addr), store.ErrNotApplied, "set tls")
 	mustClaim(t, open(t, secure.with("caFile", ca)), claimOf("j", 1), store.VerdictWon)
 	b := open(t, secure.with("insecureSkipVerify", true))
 	mustClaim(t, b, claimOf("j", 1), store.VerdictFinished)
@@ -48,22 +48,22 @@ func TestTLS(t *testing.T) {
 	if err != nil || len(d.Warnings) != 3 {
 		t.Errorf("warnings %q, %v", d.Warnings, err)
 	}
-	addr, ca, key := secureDoor(t, hostOf(url), tls.RequireAnyClientCert)
+	addr, ca, key := startTLSProxy(t, hostOf(url), tls.RequireAnyClientCert)
 	secure = o.with("url", "amqps://"+addr).with("caFile", ca)
-	refuse(t, secure, store.ErrNotApplied, "certificate")
+	mustRefuse(t, secure, store.ErrNotApplied, "certificate")
 	mustClaim(t, open(t, secure.with("certFile", ca).with("keyFile", key)), claimOf("j", 1), store.VerdictFinished)
 }
 
-// refusing hangs up at the first read, as a broker does that wants a certificate.
+// refusing fails the first read, like a connection to a broker that requires a client certificate.
 type refusing struct{ net.Conn }
 
 var errCertificate = errors.New("certificate required")
 
 func (refusing) Read([]byte) (int, error) { return 0, errCertificate }
 
-// The driver may notice the end of a connection first, and not why it ended.
-func TestWhyABrokerHungUp(t *testing.T) {
-	c := newHearingConn(refusing{})
+// The read error is reported even if the driver notices only that the connection was closed.
+func TestHandshakeErrorCause(t *testing.T) {
+	c := newReadErrorConn(refusing{})
 	if err := c.cause(amqp.ErrClosed); err != amqp.ErrClosed {
 		t.Errorf("nothing was read, and the cause is %v", err)
 	}

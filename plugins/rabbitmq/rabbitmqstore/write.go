@@ -12,31 +12,32 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// flight is a record under way. That it comes back is what proves it to be in the log.
-type flight struct {
+// pendingRecord is a record that is being sent or has not been read back yet. Only reading it back
+// proves that it is in the log.
+type pendingRecord struct {
 	entries int
 	sent    time.Duration
 	state   atomic.Int32
-	done    chan []answer // holds one: an answer for each entry
+	done    chan []answer // buffered; receives one answer per entry
 }
 
-// States of a flight.
+// States of a pendingRecord.
 const (
-	flightWaiting int32 = iota // nothing was sent
-	flightSent                 // it may be in the log
-	flightGivenUp              // it will not be sent
+	pendingQueued    int32 = iota // nothing was sent
+	pendingSent                   // the record may be in the log
+	pendingAbandoned              // the record will never be sent
 )
 
-var errCancelled = errors.New("the log was deleted or its leader is gone")
+var errCancelled = errors.New("the log was deleted or its leader is unavailable")
 
-// send writes entries as one record, and waits until it was read again and they are judged.
-// Without entries it is a mark.
+// send writes entries as one record and waits until the record has been read back and evaluated.
+// With no entries it writes a mark.
 func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer, error) {
 	if why := s.blocked.Load(); why != nil {
-		return nil, classed(store.ErrNotApplied, errBlocked(*why))
+		return nil, withClass(store.ErrNotApplied, errBlocked(*why))
 	}
-	f := &flight{entries: len(entries), done: make(chan []answer, 1)}
-	go l.publish(s, f, entries) // a broker that takes nothing more must not hold the caller
+	f := &pendingRecord{entries: len(entries), done: make(chan []answer, 1)}
+	go l.publish(s, f, entries) // in a goroutine, so that a stalled broker cannot block the caller
 	var why error
 	select {
 	case answers := <-f.done:
@@ -48,25 +49,25 @@ func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer,
 		if reason := s.blocked.Load(); reason != nil {
 			why = errBlocked(*reason)
 		} else if why == errTimeout {
-			s.fail(errTimeout) // a broker that answers nothing is looked for on a new connection
+			s.fail(errTimeout) // reconnect, because the broker is unresponsive
 		}
 	}
-	if f.state.CompareAndSwap(flightWaiting, flightGivenUp) {
-		return nil, classed(store.ErrNotApplied, why)
+	if f.state.CompareAndSwap(pendingQueued, pendingAbandoned) {
+		return nil, withClass(store.ErrNotApplied, why)
 	}
 	select {
-	case answers := <-f.done: // at the last moment
+	case answers := <-f.done: // the answer arrived just in time
 		return answers, nil
 	default:
-		return nil, classed(store.ErrUnknown, why)
+		return nil, withClass(store.ErrUnknown, why)
 	}
 }
 
-// publish sends a record, unless it was given up.
-func (l *link) publish(s *session, f *flight, entries []entry) {
+// publish sends a record unless its caller has abandoned it.
+func (l *link) publish(s *session, f *pendingRecord, entries []entry) {
 	s.sending.Lock()
 	defer s.sending.Unlock()
-	if !f.state.CompareAndSwap(flightWaiting, flightSent) {
+	if !f.state.CompareAndSwap(pendingQueued, pendingSent) {
 		return
 	}
 	s.seq++
@@ -76,7 +77,7 @@ func (l *link) publish(s *session, f *flight, entries []entry) {
 	}
 	s.mu.Lock()
 	f.sent = l.now()
-	s.flights[r.Seq] = f
+	s.pending[r.Seq] = f
 	s.mu.Unlock()
 	err := s.out.Publish("", l.name, false, false, amqp.Publishing{DeliveryMode: amqp.Persistent, ContentType: "application/json", Body: r.encode()})
 	if err != nil {

@@ -1,5 +1,5 @@
-// Command tamper changes a store of plugin rabbitmq past the plugin, for the
-// conformance suite: see tamper in package conformance/subject.
+// Command tamper modifies the data of the rabbitmq plugin directly, bypassing the plugin. The
+// conformance suite runs it; see tamper in package conformance/subject.
 package main
 
 import (
@@ -21,8 +21,8 @@ func main() { tamper.Main(open) }
 
 type options struct{ URL, Namespace string }
 
-// log is that of a namespace. Nobody can change what is in it: all that a stranger or a later version can do is to
-// write more.
+// log is a namespace's stream. Existing messages cannot be changed, so another program or a later
+// version can only append.
 type log struct {
 	conn *amqp.Connection
 	ch   *amqp.Channel
@@ -41,11 +41,11 @@ func open(_ context.Context, o options) (tamper.Store, error) {
 func (l log) Close() error { return l.conn.Close() }
 
 func (l log) Clear(context.Context) error {
-	_, err := l.ch.QueueDelete(l.name, false, false, false) // also one that is not there
+	_, err := l.ch.QueueDelete(l.name, false, false, false) // succeeds even if the queue does not exist
 	return err
 }
 
-// write appends messages and waits until the broker has them.
+// write appends messages and waits until the broker has confirmed them.
 func (l log) write(ctx context.Context, bodies ...string) error {
 	if err := l.ch.Confirm(false); err != nil {
 		return err
@@ -56,13 +56,13 @@ func (l log) write(ctx context.Context, bodies ...string) error {
 			return err
 		}
 		if acked, err := c.WaitContext(ctx); err != nil || !acked {
-			return errors.Join(fmt.Errorf("the broker did not take %q", body), err)
+			return errors.Join(fmt.Errorf("the broker did not confirm %q", body), err)
 		}
 	}
 	return nil
 }
 
-// Dump reads the log from its first message to the one that is its last now.
+// Dump reads all messages that are currently in the log.
 func (l log) Dump(ctx context.Context) (lines []string, err error) {
 	if err := l.ch.Qos(100, 0, false); err != nil {
 		return nil, err
@@ -71,7 +71,8 @@ func (l log) Dump(ctx context.Context) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	// The log does not say where it ends, and a mark of ours would change it.
+	// A stream does not signal its end, and writing a mark would modify it, so stop after a second
+	// without deliveries.
 	for {
 		select {
 		case d, ok := <-in:
@@ -92,15 +93,15 @@ func (l log) Newer(ctx context.Context) error {
 	return l.write(ctx, `{"format":2,"writer":"later"}`)
 }
 
-// Unknown writes what a later version might: fields in a record and in its entries,
-// and an entry of a kind that is not known.
+// Unknown appends a record as a later version might write it, with unknown fields and an unknown
+// kind of entry.
 func (l log) Unknown(ctx context.Context) ([]string, error) {
 	claim := fmt.Sprintf(`{"kind":"claim","job":"later","slot":1,"id":%q,"instance":"later","reason":"scheduled","historySize":9,"extra":{"a":[1]}}`, store.NewClaimID())
 	record := fmt.Sprintf(`{"format":1,"writer":"later","seq":1,"sentAt":%d,"slotTtl":1000,"mood":"new","entries":[{"kind":"dance","job":"later","slot":1,"id":"x"},%s]}`, time.Now().UnixMilli(), claim)
 	return []string{record}, l.write(ctx, record)
 }
 
-// Damage writes, of every record, what a stranger might have made of it.
+// Damage appends malformed messages, including corrupted copies of every record.
 func (l log) Damage(ctx context.Context) ([]string, error) {
 	records, err := l.Dump(ctx)
 	if err != nil {

@@ -19,23 +19,23 @@ func finishRecord(id string, slot int64) *entry {
 	return &entry{Kind: kindFinish, Job: "j", Slot: slot, ID: id, Outcome: "success"}
 }
 
-// TestRunningIsKept: the finish of a run that lasts longer than the memory, and
-// that newer runs have pushed out of the history, is recorded while there is a log.
+// The finish of a run that outlasts the memory window and the history size is still recorded,
+// within the log's retention period.
 func TestRunningIsKept(t *testing.T) {
 	const memory, keep = time.Minute, time.Hour
 	for _, c := range []struct {
 		age  time.Duration
 		want bool
 	}{{2 * memory, true}, {keep, true}, {keep + time.Second, false}} {
-		b := newBook(memory, keep)
+		b := newLogState(memory, keep)
 		for slot := range int64(5) {
 			b.claim(0, claimRecord(fmt.Sprint(slot), slot))
 			if slot > 0 {
 				b.finish(finishRecord(fmt.Sprint(slot), slot))
 			}
 		}
-		b.cameBack(c.age)
-		b.forget()
+		b.advanceHorizon(c.age)
+		b.prune()
 		if a := b.finish(finishRecord("0", 0)); a.Recorded != c.want {
 			t.Errorf("after %v the finish is recorded: %v; want %v", c.age, a.Recorded, c.want)
 		}
@@ -45,12 +45,12 @@ func TestRunningIsKept(t *testing.T) {
 	}
 }
 
-// TestForgets: a run is remembered until every claim that may still come is
-// younger than it by more than the memory, and in the history even longer.
+// A run is remembered until every unread claim is newer than it by more than the memory window, and
+// longer if it is in the history.
 func TestForgets(t *testing.T) {
 	const memory = time.Minute
-	b := newBook(memory, time.Hour)
-	at := func(d time.Duration) { b.cameBack(d); b.forget() }
+	b := newLogState(memory, time.Hour)
+	at := func(d time.Duration) { b.advanceHorizon(d); b.prune() }
 	won := func(now time.Duration, id string, slot int64, want store.Verdict) {
 		t.Helper()
 		if a := b.claim(now, claimRecord(id, slot)); a.Verdict != want {
@@ -61,55 +61,54 @@ func TestForgets(t *testing.T) {
 	b.finish(finishRecord("1", 10))
 	won(time.Second, "2", 20, store.VerdictWon) // the history keeps one run, the newest
 	at(memory)
-	won(memory, "3", 10, store.VerdictFinished) // starts the memory anew
+	won(memory, "3", 10, store.VerdictFinished) // restarts the memory window
 	at(2 * memory)
 	won(2*memory, "4", 10, store.VerdictFinished)
-	// What is read is old, whatever the time: nothing of ours came back.
-	b.forget()
+	// Elapsed time alone prunes nothing, because the horizon has not advanced.
+	b.prune()
 	won(9*memory, "5", 10, store.VerdictFinished)
 	at(10*memory + time.Millisecond)
 	won(10*memory+time.Millisecond, "6", 10, store.VerdictWon)
 	won(10*memory+time.Millisecond, "7", 20, store.VerdictFinished)
 	at(time.Hour + 11*memory)
 	if len(b.jobs) != 0 {
-		t.Errorf("after the history's time %d jobs are kept", len(b.jobs))
+		t.Errorf("after the retention period %d jobs are kept", len(b.jobs))
 	}
 }
 
-// TestLongestMemoryCounts: an instance that declares a longer memory relies on
-// what all the others remember.
+// Every reader uses the longest memory window that any instance has declared.
 func TestLongestMemoryCounts(t *testing.T) {
-	b := newBook(time.Minute, 0)
+	b := newLogState(time.Minute, 0)
 	b.apply(0, &record{Format: 1, Writer: "w", SlotTTL: time.Hour.Milliseconds(), Entries: []entry{*claimRecord("1", 10), *claimRecord("2", 20)}})
-	b.cameBack(30 * time.Minute)
-	b.forget()
+	b.advanceHorizon(30 * time.Minute)
+	b.prune()
 	if len(b.jobs["j"].runs) != 2 {
 		t.Error("a run was forgotten within the memory that another instance declares")
 	}
-	b.cameBack(61 * time.Minute)
-	b.forget()
+	b.advanceHorizon(61 * time.Minute)
+	b.prune()
 	if len(b.jobs) != 0 {
-		t.Error("a run is remembered after the memory of all")
+		t.Error("a run is remembered beyond the longest memory window")
 	}
 }
 
-func TestClaimsThatFollow(t *testing.T) {
-	b := newBook(time.Minute, time.Hour)
+func TestTakeoverOfUnknownRun(t *testing.T) {
+	b := newLogState(time.Minute, time.Hour)
 	e := claimRecord("1", 10)
 	e.After = 1
 	if a := b.claim(0, e); a.Verdict != store.VerdictFinished || len(b.jobs) != 0 {
-		t.Errorf("a claim that follows an attempt nobody knows: %+v, %d jobs", a, len(b.jobs))
+		t.Errorf("a takeover of an unknown attempt: %+v, %d jobs", a, len(b.jobs))
 	}
 }
 
-// TestRecordsOfOthers: what this version does not know costs nothing, and what
-// it can't read is told apart.
-func TestRecordsOfOthers(t *testing.T) {
+// Unknown fields and kinds of entry are ignored, and foreign messages and newer formats are
+// detected.
+func TestUnknownAndForeignRecords(t *testing.T) {
 	r, err := decode([]byte(`{"format":1,"writer":"w","new":{"a":1},"entries":[{"kind":"pause","job":"j"},{"kind":"claim","job":"j","slot":1,"id":"x","instance":"i","reason":"whim","historySize":3,"why":[]},{"kind":"finish","job":"j","slot":1,"id":"x","outcome":"abandoned"}]}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := newBook(time.Minute, time.Hour)
+	b := newLogState(time.Minute, time.Hour)
 	answers := b.apply(0, r)
 	if answers[1].claim.Verdict != store.VerdictWon || !answers[2].finish.Recorded {
 		t.Errorf("answers are %+v", answers)
@@ -136,20 +135,20 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r, err := decode(body)
 		if err == nil && r.Format <= Format {
-			b := newBook(time.Minute, time.Hour)
+			b := newLogState(time.Minute, time.Hour)
 			b.apply(0, r)
 			for name := range b.jobs {
 				b.list(name, rules.First, 10)
 			}
-			b.cameBack(time.Hour)
-			b.forget()
+			b.advanceHorizon(time.Hour)
+			b.prune()
 		}
 	})
 }
 
-// TestOneWinnerInEveryView lets readers of one log disagree as they may: they
-// begin at different places, read late and in bursts, and forget at different
-// moments. No slot may be granted twice within the memory.
+// TestOneWinnerInEveryView simulates readers of one log that start at different offsets, read late
+// and in bursts, and prune at different times. No slot may be granted twice within the memory
+// window.
 func TestOneWinnerInEveryView(t *testing.T) {
 	total := 0
 	for seed := range uint64(300) {
@@ -160,20 +159,19 @@ func TestOneWinnerInEveryView(t *testing.T) {
 		total += grants
 	}
 	t.Logf("%d grants", total)
-	// The test must be able to fail: a book that takes the time of reading for the
-	// time of writing forgets too early.
+	// Check that the test can fail: a state that treats read times as write times prunes too early.
 	for seed := range uint64(300) {
 		if _, err := manyViews(seed, true); err != nil {
 			return
 		}
 	}
-	t.Error("a book that trusts arrival times is not found out")
+	t.Error("the test did not detect a state that trusts arrival times")
 }
 
 // view is one reader of the log.
 type view struct {
-	book *book
-	next int // to read
+	state *logState
+	next int // index of the next record to read
 }
 
 func manyViews(seed uint64, trusting bool) (grants int, err error) {
@@ -187,7 +185,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 	var log []written
 	views := make([]view, 3)
 	start := func(now time.Duration) view {
-		v := view{book: newBook(memory, keep)}
+		v := view{state: newLogState(memory, keep)}
 		for v.next < len(log) && now-log[v.next].at > keep {
 			v.next++
 		}
@@ -196,7 +194,7 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 	for i := range views {
 		views[i] = start(0)
 	}
-	last := map[int64]time.Duration{} // grant of a slot
+	last := map[int64]time.Duration{} // when each slot was last granted
 	now := time.Duration(0)
 	// catchUp reads some of the log, as if it arrived now; sent is when the
 	// reader's own record at the end was sent.
@@ -204,20 +202,20 @@ func manyViews(seed uint64, trusting bool) (grants int, err error) {
 		v := &views[i]
 		for ; v.next < to; v.next++ {
 			if trusting {
-				v.book.cameBack(now)
-				v.book.forget()
+				v.state.advanceHorizon(now)
+				v.state.prune()
 			}
 			if e := log[v.next].e; e.Kind == kindFinish {
-				v.book.finish(e)
+				v.state.finish(e)
 			} else {
-				a = v.book.claim(now, e)
+				a = v.state.claim(now, e)
 			}
 		}
 		if sent >= 0 {
-			v.book.cameBack(sent)
+			v.state.advanceHorizon(sent)
 		}
 		if r.IntN(2) == 0 {
-			v.book.forget()
+			v.state.prune()
 		}
 		return a
 	}

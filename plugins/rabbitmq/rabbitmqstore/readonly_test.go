@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// messages is how many a log holds, read to a message of the test's own.
+// messages counts the messages in a log by appending a marker and reading up to it.
 func messages(t *testing.T, ch *amqp.Channel, log string) int {
 	t.Helper()
 	end := fmt.Sprintf(`{"format":1,"writer":%q}`, store.NewClaimID())
@@ -38,22 +38,22 @@ func messages(t *testing.T, ch *amqp.Channel, log string) int {
 			}
 			_ = d.Ack(false)
 		case <-time.After(30 * time.Second):
-			t.Fatal("the log does not end")
+			t.Fatal("the end marker was not delivered")
 		}
 	}
 }
 
-// TestOnlyLooks: with create=false nothing is made or written, and what is there can be
-// looked at, whatever the options say of it.
-func TestOnlyLooks(t *testing.T) {
+// With create=false nothing is created or written, and an existing log can be read even if the
+// options do not match it.
+func TestReadOnly(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
 	o := fresh(t, url).with("historyTtl", "1s").with("slotTtl", "2m")
 	look := o.with("create", false)
 	name := LogName(o["namespace"].(string))
-	refuse(t, look, store.ErrNotApplied, "create=false", name)
+	mustRefuse(t, look, store.ErrNotApplied, "create=false", name)
 	if _, err := driver(t, url).QueueDeclarePassive(name, true, false, false, false, nil); replyOf(err).Code != amqp.NotFound {
-		t.Fatalf("a program that only looks made a queue: %v", err)
+		t.Fatalf("a read-only backend created a queue: %v", err)
 	}
 
 	b := open(t, o)
@@ -77,18 +77,18 @@ func TestOnlyLooks(t *testing.T) {
 	if err != nil || d.Memory.Window != 2*time.Minute || !strings.Contains(fmt.Sprint(d.Warnings), "can't start here") {
 		t.Errorf("%+v, %v", d, err)
 	}
-	if after := messages(t, ch, name); after != before+1 { // the end of the count before
-		t.Errorf("the log held %d messages, and after a look %d", before, after-1)
+	if after := messages(t, ch, name); after != before+1 { // plus the marker of the previous count
+		t.Errorf("the log held %d messages, and %d after read-only use", before, after-1)
 	}
 	mustFinish(t, b, finishOf(q, store.OutcomeSuccess), true)
 	await.Until(t, "what others write", func() bool { return list()[0].Status == store.StatusSuccess })
-	// A service may say create=false, too.
+	// A service that runs jobs may also set create=false.
 	mustClaim(t, looking, claimOf("j", 2), store.VerdictWon)
 	mustClaim(t, b, claimOf("j", 2), store.VerdictFinished)
 }
 
-// TestRightsToLook: who may only read can look, and is told what he may not.
-func TestRightsToLook(t *testing.T) {
+// A read-only user can read the log, and is warned that it cannot run jobs.
+func TestReadOnlyUser(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c))
 	mustClaim(t, open(t, o), claimOf("j", 1), store.VerdictWon)
@@ -96,7 +96,7 @@ func TestRightsToLook(t *testing.T) {
 	ctl(t, c, "add_user", user, "s3cret")
 	ctl(t, c, "set_permissions", user, "^$", "^$", `^anarchon\.`)
 	as := o.with("username", user).with("password", "s3cret")
-	refuse(t, as, store.ErrNotApplied, "configure")
+	mustRefuse(t, as, store.ErrNotApplied, "configure")
 	b := open(t, as.with("create", false))
 	if a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10}); err != nil || len(a.Attempts) != 1 {
 		t.Errorf("the history is %+v, %v", a, err)
@@ -106,8 +106,7 @@ func TestRightsToLook(t *testing.T) {
 	}
 }
 
-// TestPasswordIsChanged: jobs that run go on with what the file says when the next
-// connection is made.
+// A rotated password is read from its file for the next connection, so running jobs continue.
 func TestPasswordIsChanged(t *testing.T) {
 	c := broker(t)
 	user := unique("changes")

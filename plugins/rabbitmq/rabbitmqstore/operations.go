@@ -1,0 +1,88 @@
+package rabbitmqstore
+
+import (
+	"context"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Claim evaluates one claim.
+func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
+}
+
+// Finish ends one run.
+func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
+	return single(b.FinishBatch(ctx, []store.FinishRequest{q}))
+}
+
+func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }
+
+// ClaimBatch evaluates claims in order. It writes up to 500 of them in one message.
+func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+	return runBatch(ctx, b.link, qs, (*logState).cachedClaim, claimEntry, func(a answer) store.ClaimAnswer { return a.claim })
+}
+
+// FinishBatch ends runs in order. It writes up to 500 finishes in one message.
+func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
+	return runBatch(ctx, b.link, qs, (*logState).cachedFinish, finishEntry, func(a answer) store.FinishAnswer { return a.finish })
+}
+
+// maxEntriesPerRecord keeps a message below the broker's size limit even if all entries have the
+// maximum size.
+const maxEntriesPerRecord = 500
+
+// runBatch answers the requests that known can answer from the current state, and writes the rest
+// to the log.
+func runBatch[Q, A any](ctx context.Context, l *link, qs []Q, known func(*logState, *Q) (A, bool), entryOf func(*Q) entry, pick func(answer) A) []store.Result[A] {
+	results := make([]store.Result[A], len(qs))
+	var entries []entry
+	var indexes []int // index in qs of each entry
+	l.withState(func(b *logState) {
+		for i := range qs {
+			var done bool
+			if results[i].Answer, done = known(b, &qs[i]); !done {
+				entries, indexes = append(entries, entryOf(&qs[i])), append(indexes, i)
+			}
+		}
+	})
+	for part := range slices.Chunk(indexes, maxEntriesPerRecord) {
+		answers, err := l.roundTrip(ctx, entries[:len(part)])
+		for k, i := range part {
+			if err != nil {
+				results[i].Err = err
+			} else {
+				results[i].Answer = pick(answers[k])
+			}
+		}
+		entries = entries[len(part):]
+	}
+	return results
+}
+
+// History returns a page of a job's runs. It first writes a mark and reads it back, so that the
+// result includes all earlier writes of other instances.
+func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+	from, err := rules.ParsePlace(q.Page)
+	if err != nil {
+		return store.HistoryAnswer{}, err
+	}
+	if _, err := b.link.roundTrip(ctx, nil); err != nil {
+		return store.HistoryAnswer{}, err
+	}
+	var a store.HistoryAnswer
+	b.link.withState(func(b *logState) { a = b.list(q.Job, from, q.Limit) })
+	return a, nil
+}
+
+// Jobs returns the state of jobs. Like [Backend.History], it first reads up to a new mark.
+func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	if _, err := b.link.roundTrip(ctx, nil); err != nil {
+		return store.JobsAnswer{}, err
+	}
+	var a store.JobsAnswer
+	b.link.withState(func(b *logState) { a = b.states(&q) })
+	return a, nil
+}

@@ -1,0 +1,238 @@
+package rabbitmqstore
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/rules"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit/backend"
+)
+
+// logState is the state that results from applying the records of the log in order. It does no I/O
+// and reads no clock: callers pass monotonic times relative to an arbitrary origin. It is not safe
+// for concurrent use.
+//
+// Readers start at different offsets and prune at different times, so their states differ for
+// claims older than the memory window. A slot is still never granted twice within the window: a
+// reader grants a claim only if the log has no other claim for that slot in the window before it.
+// For this to hold, every claim, even a refused one, restarts the slot's window (see [run.seen]).
+type logState struct {
+	jobs map[string]*job
+	// memory is the longest memory window that any writer has declared, because an instance with a
+	// longer window relies on all the others to honor it.
+	memory  time.Duration
+	history time.Duration
+	// horizon is a lower bound on the write time of every unread record. It is the time at which
+	// this process sent the latest of its own records that it has read back. Arrival times cannot
+	// serve this purpose: after a stall, messages that were written minutes apart arrive together.
+	horizon time.Duration
+}
+
+// job is the state of one job.
+type job struct {
+	size        int // history size requested by the last granted claim
+	fingerprint string
+	schedule    string // from the last grant; runs with an equal schedule share this string
+	runs        []*run // sorted by slot
+}
+
+// run is one slot that was granted.
+type run struct {
+	id string
+	// seen is when the latest claim for the slot was read, which is an upper bound on when it was
+	// written.
+	seen     time.Duration
+	schedule string
+	store.Attempt
+}
+
+func newLogState(memory, history time.Duration) *logState {
+	return &logState{jobs: map[string]*job{}, memory: memory, history: history}
+}
+
+// find returns the index at which slot is or would be in j.runs, and whether it is present.
+func (j *job) find(slot int64) (int, bool) {
+	// Most claims are for the newest slot or a later one.
+	if n := len(j.runs); n == 0 || j.runs[n-1].Slot < slot {
+		return n, false
+	}
+	return slices.BinarySearchFunc(j.runs, slot, func(r *run, slot int64) int { return cmp.Compare(r.Slot, slot) })
+}
+
+// run returns the named job and its run for slot. Either is nil if it is unknown.
+func (b *logState) run(name string, slot int64) (*job, *run) {
+	j := b.jobs[name]
+	if j == nil {
+		return nil, nil
+	}
+	i, ok := j.find(slot)
+	if !ok {
+		return j, nil
+	}
+	return j, j.runs[i]
+}
+
+// claim evaluates a claim that was read at time now. The first claim for a slot wins.
+func (b *logState) claim(now time.Duration, e *entry) store.ClaimAnswer {
+	j, r := b.run(e.Job, e.Slot)
+	if r != nil {
+		r.seen = now
+		a := takenAnswer(j, r)
+		if r.id == e.ID && r.Instance == e.Instance && r.Status == store.StatusRunning {
+			a.Verdict, a.Attempt, a.Status = store.VerdictWon, 1, 0
+		}
+		return a
+	}
+	a := store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}
+	if j != nil {
+		a.Fingerprint = j.fingerprint
+	}
+	if e.After > 0 {
+		// A takeover implies that the slot was granted, although the run has been pruned.
+		a.Verdict, a.Attempt = store.VerdictFinished, 0
+		return a
+	}
+	if j == nil {
+		j = &job{}
+		b.jobs[e.Job] = j
+	}
+	j.size, j.fingerprint = max(0, e.HistorySize), e.Fingerprint // values read from the log are not validated
+	if j.schedule != e.Schedule {
+		j.schedule = e.Schedule
+	}
+	i, _ := j.find(e.Slot)
+	j.runs = slices.Insert(j.runs, i, &run{id: e.ID, seen: now, schedule: j.schedule, Attempt: store.Attempt{
+		Slot: e.Slot, Attempt: 1, Instance: e.Instance, Reason: e.reason(), Status: store.StatusRunning, ByHand: e.ByHand,
+	}})
+	return a
+}
+
+// takenAnswer returns the answer to a claim for a run that has ended or that another claim won.
+func takenAnswer(j *job, r *run) store.ClaimAnswer {
+	return store.ClaimAnswer{Verdict: store.VerdictFinished, Status: r.Status, Fingerprint: j.fingerprint}
+}
+
+// finish evaluates a finish. The first finish with the winning claim's ID is recorded.
+func (b *logState) finish(e *entry) store.FinishAnswer {
+	_, r := b.run(e.Job, e.Slot)
+	switch {
+	case r == nil || r.id != e.ID:
+		return store.FinishAnswer{}
+	case r.Status == store.StatusRunning:
+		r.Status, r.Error = e.status(), e.Error
+		return store.FinishAnswer{Recorded: true}
+	}
+	return store.FinishAnswer{Recorded: r.Status == e.status()}
+}
+
+// cachedClaim answers a claim without writing to the log, if it can. That is possible for a run
+// that has ended, because such a run never changes.
+func (b *logState) cachedClaim(q *store.ClaimRequest) (store.ClaimAnswer, bool) {
+	j, r := b.run(q.Job, q.Slot)
+	if r == nil || r.Status == store.StatusRunning {
+		return store.ClaimAnswer{}, false
+	}
+	return takenAnswer(j, r), true
+}
+
+// cachedFinish is like [logState.cachedClaim] for a finish.
+func (b *logState) cachedFinish(q *store.FinishRequest) (store.FinishAnswer, bool) {
+	if q.Token != 0 { // this backend never issues tokens
+		return store.FinishAnswer{}, true
+	}
+	_, r := b.run(q.Job, q.Slot)
+	if r == nil || r.Status == store.StatusRunning {
+		return store.FinishAnswer{}, false
+	}
+	return store.FinishAnswer{Recorded: r.id == q.ID.String() && r.Status == q.Outcome.Status()}, true
+}
+
+// list returns a page of a job's history, newest first.
+func (b *logState) list(name string, from rules.Place, limit int) (a store.HistoryAnswer) {
+	j := b.jobs[name]
+	if j == nil {
+		return a
+	}
+	for _, r := range slices.Backward(j.runs[max(0, len(j.runs)-j.size):]) {
+		if from.Precedes(&r.Attempt) && len(a.Attempts) <= limit {
+			a.Attempts = append(a.Attempts, r.Attempt)
+		}
+	}
+	backend.CutHistory(&a, limit)
+	a.Next = strings.TrimSuffix(a.Next, ".1") // use the page token format of the first release, which may receive it during a rolling upgrade
+	return a
+}
+
+// advanceHorizon records that a record that this process sent at time sent has been read back.
+func (b *logState) advanceHorizon(sent time.Duration) { b.horizon = max(b.horizon, sent) }
+
+// prune drops the runs that are outside both the memory window and the history. A run may be
+// dropped only when every unread claim is newer than it by more than the window. A run that is
+// still running is kept for the log's retention period regardless of the history size, so that its
+// finish can be recorded.
+func (b *logState) prune() {
+	for name, j := range b.jobs {
+		kept := j.runs[:0]
+		for i, r := range j.runs {
+			age := b.horizon - r.seen
+			listed := r.Status == store.StatusRunning || len(j.runs)-i <= j.size
+			if age <= b.memory || age <= b.history && listed {
+				kept = append(kept, r)
+			}
+		}
+		clear(j.runs[len(kept):])
+		if j.runs = kept; len(kept) == 0 {
+			delete(b.jobs, name)
+		}
+	}
+}
+
+// states returns the state of the named jobs or, if none are named, of one page of all jobs.
+func (b *logState) states(q *store.JobsRequest) (a store.JobsAnswer) {
+	names := slices.Compact(slices.Sorted(slices.Values(q.Jobs)))
+	if len(names) == 0 {
+		names, a.Next = backend.NamesAfter(slices.Sorted(maps.Keys(b.jobs)), q.Page, q.Limit)
+	}
+	for _, name := range names {
+		if j := b.jobs[name]; j != nil {
+			a.Jobs = append(a.Jobs, j.state(name))
+		}
+	}
+	return a
+}
+
+// state returns the job's state. j.runs is never empty, because prune deletes jobs without runs.
+func (j *job) state(name string) store.JobState {
+	last := j.runs[len(j.runs)-1]
+	return store.JobState{
+		Job: name, Granted: true, Newest: last.Slot, Last: last.Attempt, Schedule: last.schedule,
+		Fingerprint: j.fingerprint, HistorySize: j.size,
+	}
+}
+
+// apply evaluates the entries of a record in order and returns one answer per entry.
+func (b *logState) apply(now time.Duration, r *record) []answer {
+	if d := time.Duration(r.SlotTTL) * time.Millisecond; d > b.memory && d <= maxHistoryTTL {
+		b.memory = d
+	}
+	answers := make([]answer, len(r.Entries))
+	for i := range r.Entries {
+		switch e := &r.Entries[i]; e.Kind {
+		case kindClaim:
+			answers[i].claim = b.claim(now, e)
+		case kindFinish:
+			answers[i].finish = b.finish(e)
+		}
+	}
+	return answers
+}
+
+// answer is the result of one entry. Only the field for the entry's kind is set.
+type answer struct {
+	claim  store.ClaimAnswer
+	finish store.FinishAnswer
+}
