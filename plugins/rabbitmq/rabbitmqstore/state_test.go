@@ -171,7 +171,7 @@ func TestOneWinnerInEveryView(t *testing.T) {
 // view is one reader of the log.
 type view struct {
 	state *logState
-	next int // index of the next record to read
+	next  int // index of the next record to read
 }
 
 func manyViews(seed uint64, trusting bool) (grants int, err error) {

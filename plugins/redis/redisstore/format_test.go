@@ -86,7 +86,7 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 					t.Fatal(err)
 				}
 				verbs := 0
-				for verb, ask := range map[string]func() error{
+				for verb, call := range map[string]func() error{
 					"finish": func() error { _, err := b.Finish(ctx, finishOf(q, a, store.OutcomeSuccess)); return err },
 					"hand":   func() error { _, err := b.Finish(ctx, finishOf(q, a, store.OutcomeReleased)); return err },
 					"claim":  func() error { _, err := b.Claim(ctx, next); return err },
@@ -98,7 +98,7 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 					},
 				} {
 					before := dump(t, c, b.keys)
-					err := ask()
+					err := call()
 					if err == nil || errors.Is(err, store.ErrUnsupported) {
 						continue // it does not need the key
 					}

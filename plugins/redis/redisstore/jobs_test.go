@@ -177,21 +177,21 @@ func TestManyJobs(t *testing.T) {
 		t.Errorf("%d jobs are listed, or out of order; want %d", len(got), jobs)
 	}
 
-	const asked = 2000
+	const named = 2000
 	var losers []store.ClaimRequest
-	for _, name := range names[:asked] {
+	for _, name := range names[:named] {
 		q := first
 		q.Job, q.ID, q.Schedule = name, store.NewClaimID(), "30 2 * * * Europe/Athens"
 		losers = append(losers, q)
 	}
 	lost.start(t, c)
 	claimAll(t, b, losers, store.VerdictFinished)
-	lost.stop(t, c, asked)
+	lost.stop(t, c, named)
 	one.start(t, c)
-	if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: names[:asked]}); err != nil || len(a.Jobs) != asked {
-		t.Errorf("%d of %d jobs are listed, %v", len(a.Jobs), asked, err)
+	if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: names[:named]}); err != nil || len(a.Jobs) != named {
+		t.Errorf("%d of %d jobs are listed, %v", len(a.Jobs), named, err)
 	}
-	one.stop(t, c, asked)
+	one.stop(t, c, named)
 	t.Logf("all %d jobs %v; one that is named %v; a lost claim %v", jobs, all.work.Round(time.Millisecond), &one, &lost)
 	if all.work > 100*time.Millisecond {
 		t.Errorf("all jobs cost the server %v", all.work)

@@ -44,8 +44,8 @@ func TestReadOnly(t *testing.T) {
 		if err != nil || d.Strategy != strategy || d.Kind != want.Kind || d.Memory != want.Memory {
 			t.Errorf("%s is described as %s, %v, %v: %v", strategy, d.Strategy, d.Kind, d.Memory, err)
 		}
-		if told := strings.Contains(strings.Join(d.Warnings, "\n"), "an instance with these options can't start here: the namespace is used with strategy"); told != (strategy != strategyLease) {
-			t.Errorf("%s: warned that an instance with these options cannot start: %v", strategy, told)
+		if warned := strings.Contains(strings.Join(d.Warnings, "\n"), "an instance with these options can't start here: the namespace is used with strategy"); warned != (strategy != strategyLease) {
+			t.Errorf("%s: warned that an instance with these options cannot start: %v", strategy, warned)
 		}
 		if h := history(t, b, "j"); len(h) != 1 || h[0].Status != store.StatusRunning {
 			t.Errorf("%s: the history is %+v", strategy, h)

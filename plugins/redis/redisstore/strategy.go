@@ -106,7 +106,7 @@ func (t *strategy) addItem(c *call, job string, words ...any) {
 
 func (t *strategy) addClaim(c *call, q *store.ClaimRequest) {
 	// Pass the values in their stored form, so that the script need not reformat them.
-	who := escape(q.Instance, plainInWord) + " " + q.Reason.String()
+	instanceReason := escape(q.Instance, plainInWord) + " " + q.Reason.String()
 	schedule := strconv.Itoa(q.HistorySize) + " =" + escape(q.Fingerprint, plainInWord)
 	planned := "=" + escape(q.Schedule, plainInWord)
 	late := rules.MS(q.MaxLate) + rules.MS(store.LateTolerance)
@@ -119,11 +119,11 @@ func (t *strategy) addClaim(c *call, q *store.ClaimRequest) {
 		if q.Overlap == store.OverlapSkip {
 			skipMax = "1 "
 		}
-		t.addItem(c, q.Job, q.Slot, q.ID.String(), q.After, who, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
+		t.addItem(c, q.Job, q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.Lease), rules.MS(q.MaxEarly), late,
 			skipMax+strconv.Itoa(q.MaxAttempts), schedule, planned, hand)
 		return
 	}
-	args := append([]any{q.Slot, q.ID.String(), q.After, who, rules.MS(q.MaxEarly), late, schedule}, t.claimArgs...)
+	args := append([]any{q.Slot, q.ID.String(), q.After, instanceReason, rules.MS(q.MaxEarly), late, schedule}, t.claimArgs...)
 	if t.appendJobs != nil {
 		args = append(args, " "+planned+hand)
 	}
