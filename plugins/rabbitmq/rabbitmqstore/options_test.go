@@ -34,7 +34,7 @@ func TestBadOptions(t *testing.T) {
 		{`{"url":"amqp://u:s3cret@g,amqp://u:s3cret@h"}`, []string{"url", "in one", "host[:port][,host[:port]…]"}},
 		{`{"url":"amqp://h?heartbeat=1"}`, []string{"?"}},
 		{`{"url":"amqp://h/a/b"}`, []string{"%2F"}},
-		{`{"url":"amqp://h/a","vhost":"b"}`, []string{"vhost", "give it once"}},
+		{`{"url":"amqp://h/a","vhost":"b"}`, []string{"vhost", "only one place"}},
 		{`{"url":"amqp://u:s3cret@h","username":"v"}`, []string{"give it once"}},
 		{`{"url":"amqp://u@h"}`, []string{"without a password"}},
 		{`{"password":"s3cret"}`, []string{"username is not"}},
@@ -137,7 +137,7 @@ func TestRetentionMismatch(t *testing.T) {
 func TestQueueHints(t *testing.T) {
 	for reason, want := range map[string]string{
 		"PRECONDITION_FAILED - inequivalent arg 'x-max-length-bytes' for queue 'q' in vhost '/': received none but current is the value '1000' of type 'signedint'": "remove it",
-		"PRECONDITION_FAILED - inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': received 'stream' but current is 'classic'":                              "another type",
+		"PRECONDITION_FAILED - inequivalent arg 'x-queue-type' for queue 'q' in vhost '/': received 'stream' but current is 'classic'":                              "not a stream",
 		"PRECONDITION_FAILED - queue 'q' in vhost '/' does not have a running replica on the local node":                                                            "add_replica",
 		"PRECONDITION_FAILED - something else": "",
 	} {

@@ -101,7 +101,7 @@ func TestReadOnlyUser(t *testing.T) {
 	if a, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10}); err != nil || len(a.Attempts) != 1 {
 		t.Errorf("the history is %+v, %v", a, err)
 	}
-	if d, _ := b.Describe(t.Context()); !strings.Contains(fmt.Sprint(d.Warnings), "run no jobs") {
+	if d, _ := b.Describe(t.Context()); !strings.Contains(fmt.Sprint(d.Warnings), "cannot run jobs") {
 		t.Errorf("%q", d.Warnings)
 	}
 }

@@ -87,7 +87,7 @@ func TestBadStarts(t *testing.T) {
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "classic"}); err != nil {
 			t.Fatal(err)
 		}
-		mustRefuse(t, o, store.ErrNotApplied, "another type", name, "namespace")
+		mustRefuse(t, o, store.ErrNotApplied, "not a stream", name, "namespace")
 		if _, err := ch.QueueDelete(name, false, false, false); err != nil {
 			t.Fatal(err)
 		}
