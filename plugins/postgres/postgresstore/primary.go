@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -25,6 +26,7 @@ type serverIdentity struct {
 	writable bool
 	started  string // start time; equal for two addresses of one server, such as two poolers
 	system   string // system identifier, which standbys share; empty if the role may not read it
+	timeline uint64 // WAL timeline, which each promotion increases; 0 on a standby or if unreadable
 }
 
 func readIdentity(ctx context.Context, conn *pgconn.PgConn) (serverIdentity, error) {
@@ -41,7 +43,26 @@ func readIdentity(ctx context.Context, conn *pgconn.PgConn) (serverIdentity, err
 	case state != noPrivilege && state != noFunction:
 		return id, err
 	}
+	if id.writable {
+		id.timeline, err = readTimeline(ctx, conn)
+		return id, err
+	}
 	return id, nil
+}
+
+// readTimeline returns the timeline of a primary, or 0 if the server rejects the query, as a
+// managed service may. The timeline is the first eight hexadecimal digits of a WAL file name.
+// pg_control_checkpoint() is not used because it lags after a promotion until the next checkpoint.
+func readTimeline(ctx context.Context, conn *pgconn.PgConn) (uint64, error) {
+	row, err := queryRow(ctx, conn, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)")
+	if err != nil {
+		if sqlState(err) != "" && !conn.IsClosed() {
+			return 0, nil
+		}
+		return 0, err
+	}
+	timeline, _ := strconv.ParseUint(string(row[0]), 16, 32) // 0 for a name of another form
+	return timeline, nil
 }
 
 func queryRow(ctx context.Context, conn *pgconn.PgConn, query string) ([][]byte, error) {
@@ -60,9 +81,14 @@ func queryRow(ctx context.Context, conn *pgconn.PgConn, query string) ([][]byte,
 type primaryGuard struct {
 	log *slog.Logger
 
-	mu      sync.Mutex
-	current serverIdentity    // the server that was last accepted; zero before the first connection
-	systems map[string]string // the system identifier that was last seen at each address
+	mu        sync.Mutex
+	current   serverIdentity    // the server that was last accepted; zero before the first connection
+	systems   map[string]string // the system identifier that was last seen at each address
+	timelines map[string]uint64 // the highest timeline seen for each system identifier
+}
+
+func newPrimaryGuard(log *slog.Logger) *primaryGuard {
+	return &primaryGuard{log: log, systems: map[string]string{}, timelines: map[string]uint64{}}
 }
 
 // guardHosts checks the hosts of the url and returns their guard, or nil if there is only one host.
@@ -71,7 +97,7 @@ func guardHosts(ctx context.Context, set settings, log *slog.Logger) (*primaryGu
 	if err != nil || !several(cfg.ConnConfig) {
 		return nil, errs.NotApplied("start", err)
 	}
-	g := &primaryGuard{log: log, systems: map[string]string{}}
+	g := newPrimaryGuard(log)
 	return g, g.checkHosts(ctx, set)
 }
 
@@ -100,8 +126,9 @@ func (g *primaryGuard) validate(ctx context.Context, conn *pgconn.PgConn) error 
 	return g.accept(id)
 }
 
-// accept makes a writable server the current one, unless it belongs to another cluster. An
-// address of the current cluster may change its system identifier, because pg_upgrade does that.
+// accept makes a writable server the current one, unless it belongs to another cluster or is a
+// former primary. An address of the current cluster may change its system identifier, because
+// pg_upgrade does that.
 func (g *primaryGuard) accept(id serverIdentity) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -111,11 +138,23 @@ func (g *primaryGuard) accept(id serverIdentity) error {
 			"name only one primary and its standbys in the url, or restart all instances if the database has moved",
 			previous.address, id.system, previous.system)
 	}
+	if highest := g.timelines[id.system]; id.timeline != 0 && id.timeline < highest {
+		return fmt.Errorf("the server is a former primary: its timeline is %d, but the cluster has moved to timeline %d; "+
+			"stop the server or make it a standby, or restart all instances if the failover was undone on purpose", id.timeline, highest)
+	}
+	g.recordTimeline(id)
 	if previous.address != "" && previous.address != id.address && previous.started != id.started {
 		g.log.Warn("the PostgreSQL primary changed", "from", previous.address, "to", id.address)
 	}
 	g.current, g.systems[id.address] = id, id.system
 	return nil
+}
+
+// recordTimeline raises the highest known timeline of the server's cluster. The caller holds g.mu.
+func (g *primaryGuard) recordTimeline(id serverIdentity) {
+	if id.system != "" {
+		g.timelines[id.system] = max(g.timelines[id.system], id.timeline)
+	}
 }
 
 // checkHosts returns an error if the hosts of the url lead to more than one writable server.
@@ -153,6 +192,7 @@ func (g *primaryGuard) findPrimaries(ctx context.Context, set settings) []string
 				g.systems[id.address] = id.system
 			}
 			if id.writable {
+				g.recordTimeline(id)
 				primaries[serverIdentity{started: id.started, system: id.system}] = id.address
 			}
 		})

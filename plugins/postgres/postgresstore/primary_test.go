@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -67,7 +69,7 @@ func TestUnrelatedPrimaries(t *testing.T) {
 
 func TestGuardFollowsFailoverAndUpgrade(t *testing.T) {
 	log := &logMatcher{text: "from=a to=b"}
-	g := &primaryGuard{log: slog.New(slog.NewTextHandler(log, nil)), systems: map[string]string{}}
+	g := newPrimaryGuard(slog.New(slog.NewTextHandler(log, nil)))
 	for _, step := range []struct {
 		name     string
 		id       serverIdentity
@@ -89,7 +91,50 @@ func TestGuardFollowsFailoverAndUpgrade(t *testing.T) {
 	}
 }
 
-// A role starts and works without access to the replication views and the system identifier.
+func TestGuardRejectsFormerPrimary(t *testing.T) {
+	type step struct {
+		id       serverIdentity
+		accepted bool
+	}
+	on := func(address, system string, timeline uint64) serverIdentity {
+		return serverIdentity{address: address, system: system, timeline: timeline}
+	}
+	for name, steps := range map[string][]step{
+		"old primary restarts":      {{on("a", "x", 1), true}, {on("b", "x", 2), true}, {on("a", "x", 1), false}, {on("b", "x", 2), true}},
+		"failback by promotion":     {{on("b", "x", 2), true}, {on("a", "x", 3), true}, {on("b", "x", 2), false}},
+		"timeline is unreadable":    {{on("b", "x", 2), true}, {on("a", "x", 0), true}, {on("a", "x", 1), false}},
+		"identifier is unreadable":  {{on("b", "", 2), true}, {on("a", "", 1), true}},
+		"upgrade restarts timeline": {{on("a", "x", 5), true}, {on("a", "y", 1), true}},
+	} {
+		g := newPrimaryGuard(slog.New(slog.DiscardHandler))
+		for i, step := range steps {
+			if err := g.accept(step.id); (err == nil) != step.accepted {
+				t.Errorf("%s, step %d: %v; want accepted = %v", name, i, err, step.accepted)
+			}
+		}
+	}
+}
+
+// A role without special privileges can read the timeline, and a url with one host has no guard.
+func TestOrdinaryRoleReadsTimeline(t *testing.T) {
+	set := testSettings(t)
+	set = set.as(t, newAdmin(t, set).role())
+	log := slog.New(slog.DiscardHandler)
+	if g, err := guardHosts(t.Context(), set, log); g != nil || err != nil {
+		t.Errorf("with one host: guard %v, error %v; want neither", g, err)
+	}
+	set = set.withURL(t, func(u *url.URL) { u.Host += "," + testproxy.Start(t, u.Host, nil).Addr() })
+	g, err := guardHosts(t.Context(), set, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := slices.Collect(maps.Values(g.timelines)); len(got) != 1 || got[0] == 0 {
+		t.Errorf("timelines are %v; want one above 0", g.timelines)
+	}
+}
+
+// A role starts and works without access to the replication views, the system identifier and
+// the timeline.
 func TestRestrictedCatalog(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
@@ -107,6 +152,7 @@ func TestRestrictedCatalog(t *testing.T) {
 	inside := newAdmin(t, set)
 	inside.exec("REVOKE SELECT ON pg_stat_replication FROM PUBLIC")
 	inside.exec("REVOKE EXECUTE ON FUNCTION pg_control_system() FROM PUBLIC")
+	inside.exec("REVOKE EXECUTE ON FUNCTION pg_current_wal_lsn() FROM PUBLIC")
 
 	b := open(t, set.as(t, role))
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
