@@ -17,13 +17,13 @@ import (
 
 type backend struct {
 	storekit.Unimplemented
-	plugin Plugin
-	log    *slog.Logger
-	store  Store
-	space  space
-	about  store.Description
-	looks  bool     // create=false: a store without a format is given none
-	told   sync.Map // errors of damaged records that were logged
+	plugin      Plugin
+	log         *slog.Logger
+	store       Store
+	space       space
+	description store.Description
+	skipCreate  bool     // the option create is false: do not write a missing format record
+	logged      sync.Map // error texts of the damaged records that were already logged
 }
 
 var (
@@ -38,28 +38,28 @@ var (
 func (b *backend) Info() storekit.Info {
 	return storekit.Info{Name: b.plugin.Name, Version: b.plugin.Version, Options: append(slices.Clone(b.plugin.Options), storekit.Option{
 		Name: "namespace", Type: storekit.TypeString, Default: "default",
-		Help: "Services that share a store don't see the jobs of another namespace; the default is good for one service per store.",
+		Help: "Separates the jobs of services that share a store; keep the default if only one service uses the store.",
 	})}
 }
 
-// Configure opens the store and looks at its format.
+// Configure opens the store and checks its format.
 func (b *backend) Configure(ctx context.Context, cfg storekit.Config) (err error) {
 	namespace := cfg.String("namespace")
 	if err := store.CheckName("namespace", namespace); err != nil {
 		return err
 	}
 	b.space = spaceOf(namespace)
-	if b.store, b.about, err = b.plugin.Open(ctx, cfg); err != nil {
+	if b.store, b.description, err = b.plugin.Open(ctx, cfg); err != nil {
 		if empty, ok := errors.AsType[*emptystore.Error](err); ok {
 			addCapabilities(&empty.Description)
 		}
 		return notApplied(err)
 	}
-	addCapabilities(&b.about)
-	b.looks = slices.ContainsFunc(b.plugin.Options, func(o storekit.Option) bool {
+	addCapabilities(&b.description)
+	b.skipCreate = slices.ContainsFunc(b.plugin.Options, func(o storekit.Option) bool {
 		return o.Name == "create" && o.Type == storekit.TypeBool && !cfg.Bool(o.Name)
 	})
-	if err := b.prepare(ctx); err != nil {
+	if err := b.ensureFormat(ctx); err != nil {
 		return errors.Join(err, b.Close(ctx))
 	}
 	return nil
@@ -71,25 +71,26 @@ func addCapabilities(d *store.Description) {
 	d.Fenced, d.History, d.Format = true, true, Format
 }
 
-// prepare reads the format, without a lock and writing nothing if there is one.
-func (b *backend) prepare(ctx context.Context) error {
-	found, _, err := b.store.Read(ctx, []Range{one(formatKey)})
+// ensureFormat checks the store's format record and creates it if it is missing. If the record
+// exists, ensureFormat takes no lock and writes nothing.
+func (b *backend) ensureFormat(ctx context.Context) error {
+	found, _, err := b.store.Read(ctx, []Range{keyRange(formatKey)})
 	if err != nil {
 		return notApplied(fmt.Errorf("reading the store's format: %w", err))
 	}
 	if len(found) == 0 {
-		if b.looks {
+		if b.skipCreate {
 			return nil
 		}
-		err = b.store.Step(ctx, []string{formatKey}, []Range{one(formatKey)}, func(now []Record, _ int64) ([]Record, error) {
+		err = b.store.Step(ctx, []string{formatKey}, []Range{keyRange(formatKey)}, func(now []Record, _ int64) ([]Record, error) {
 			if found = now; len(index(now)) > 0 {
-				return nil, nil // another process was faster
+				return nil, nil // another process created the record first
 			}
 			found = []Record{{formatKey, strconv.AppendInt(nil, Format, 10)}}
 			return found, nil
 		})
 		if errors.Is(err, ErrAgain) && ctx.Err() == nil {
-			return b.prepare(ctx)
+			return b.ensureFormat(ctx)
 		}
 		if err != nil {
 			return notApplied(fmt.Errorf("writing the store's format: %w", err))
@@ -98,15 +99,15 @@ func (b *backend) prepare(ctx context.Context) error {
 	text := string(index(found)[formatKey])
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 {
-		return damaged(formatKey, fmt.Errorf("it is %.20q, and must be a number from 1", text))
+		return damagedError(formatKey, fmt.Errorf("the format is %.20q, but must be a positive integer", text))
 	}
 	return checkFormat(n)
 }
 
-// Describe says what the store can do, as observed at the start.
-func (b *backend) Describe(context.Context) (store.Description, error) { return b.about, nil }
+// Describe returns the description that Configure obtained.
+func (b *backend) Describe(context.Context) (store.Description, error) { return b.description, nil }
 
-// Close gives the store back.
+// Close closes the store if it implements io.Closer.
 func (b *backend) Close(context.Context) error {
 	if c, ok := b.store.(io.Closer); ok {
 		return c.Close()

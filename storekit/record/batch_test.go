@@ -14,16 +14,16 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// held is a store in which a frozen process has the lock of a key. It is called back if deaf
-// is false.
-type held struct {
+// lockedStore is a store in which a stalled process holds the lock of one key. If deaf is positive,
+// Step ignores cancellation for that long.
+type lockedStore struct {
 	*memory
 	key   string
 	deaf  time.Duration
 	steps atomic.Int32
 }
 
-func (h *held) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
+func (h *lockedStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
 	h.steps.Add(1)
 	if slices.Contains(lock, h.key) {
 		time.Sleep(h.deaf)
@@ -33,42 +33,42 @@ func (h *held) Step(ctx context.Context, lock []string, read []Range, decide Dec
 	return h.memory.Step(ctx, lock, read, decide)
 }
 
-// One lock that is not given back costs the others of a batch a second or two, and each of
-// them is judged.
-func TestFrozenHolder(t *testing.T) {
+// A lock that is never released delays the other jobs of a batch by a second or two, but does not
+// fail them.
+func TestHeldLockDoesNotFailBatch(t *testing.T) {
 	for _, deaf := range []time.Duration{0, time.Minute} {
-		t.Run(fmt.Sprint("deaf for ", deaf), func(t *testing.T) {
+		t.Run(fmt.Sprint("ignores cancellation for ", deaf), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := &held{memory: newMemory(noon), key: "job.n.j40", deaf: deaf}
+				h := &lockedStore{memory: newMemory(noon), key: "job.n.j40", deaf: deaf}
 				b := open(t, h, "n")
 				var qs []store.ClaimRequest
 				for n := range 100 {
-					qs = append(qs, ask(fmt.Sprint("j", n), noon))
+					qs = append(qs, newClaim(fmt.Sprint("j", n), noon))
 				}
 				h.steps.Store(0)
 				began := time.Now()
 				results := b.ClaimBatch(t.Context(), qs)
-				if took := time.Since(began); took > deaf+patienceAll+patienceOne {
+				if took := time.Since(began); took > deaf+batchLockTimeout+jobLockTimeout {
 					t.Errorf("the batch took %v", took)
 				}
 				for n, r := range results {
 					if deaf > 0 || n == 40 {
 						if r.Err == nil || store.IsUnknown(r.Err) || r.Answer != (store.ClaimAnswer{}) {
-							t.Errorf("job %d: %+v; want it surely not applied", n, r)
+							t.Errorf("job %d: %+v; want it ErrNotApplied", n, r)
 						}
 					} else if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 						t.Errorf("job %d: %+v; want it won", n, r)
 					}
 				}
 				if n := h.steps.Load(); deaf > 0 && n != 1 {
-					t.Errorf("a store that is not called back was asked for %d steps; want one", n)
+					t.Errorf("a store that ignores cancellation received %d steps; want one", n)
 				}
 			})
 		})
 	}
 }
 
-// panicking is a store that panics for a job.
+// panicking is a store whose Get panics for one job.
 type panicking struct{ *cellMemory }
 
 func (p panicking) Get(ctx context.Context, keys []string) ([]Cell, error) {
@@ -78,27 +78,28 @@ func (p panicking) Get(ctx context.Context, keys []string) ([]Cell, error) {
 	return p.cellMemory.Get(ctx, keys)
 }
 
-// A panic comes out of the call, where it is guarded against, and not in a goroutine, where it
+// A panic is raised in the calling goroutine, where storekit recovers it. In another goroutine it
 // would end the process.
-func TestPanicOfACall(t *testing.T) {
+func TestPanicReachesCaller(t *testing.T) {
 	b := open(t, Steps(panicking{newCells(noon)}), "n")
 	defer func() {
 		if text, _ := recover().(string); !strings.Contains(text, "a test") || !strings.Contains(text, "panicking.Get") {
-			t.Errorf("%q; want the panic, and where it was", text)
+			t.Errorf("%q; want the panic's value and stack", text)
 		}
 	}()
-	b.ClaimBatch(t.Context(), []store.ClaimRequest{ask("good", noon), ask("bad", noon)})
+	b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("good", noon), newClaim("bad", noon)})
 }
 
-// A claim id that one job gives back and another is granted in the same step is that one's.
-func TestIDChangesItsJob(t *testing.T) {
+// If one job releases a claim id and another is granted it in the same step, the second job holds
+// the id.
+func TestClaimIDMovesToAnotherJob(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
-	q := ask("z", noon)
-	win(t, b, q)
-	m.now += time.Minute.Milliseconds() // its lease is over
+	q := newClaim("z", noon)
+	mustWin(t, b, q)
+	m.now += time.Minute.Milliseconds() // the lease expires
 	q.Job = "a"
-	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{ask("z", noon+1), q}) {
+	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("z", noon+1), q}) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 			t.Fatalf("%+v; want it won", r)
 		}

@@ -13,43 +13,44 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Format is the format of what this package stores. Within a major version data only
-// grows: fields are added, and those that a version does not know are written back.
+// Format is the version of the stored data. Within a major version, fields are only added, and a
+// version preserves the fields that it does not know.
 const Format = 1
 
-// jobDoc is a job's record. It is there once something was granted, or the job was paused;
-// then it has no newest slot.
+// jobDoc is a job's stored record. It exists once the job has been granted or paused. A job that
+// was only paused has no Newest.
 type jobDoc struct {
-	Format      int          `json:"format"`
-	Job         string       `json:"job"`
-	Newest      *ms          `json:"newest,omitzero"` // slot ever granted
-	LastToken   store.Token  `json:"lastToken,omitzero"`
-	Runs        []attemptDoc `json:"runs"` // that go on, by slot: the last attempt of each
-	Ended       int          `json:"ended"`
-	HistorySize int          `json:"historySize,omitzero"`
-	Fingerprint string       `json:"fingerprint,omitzero"`
-	Gaps        []ms         `json:"gaps,omitempty"` // the last two: from, to, from, to; see [rules.Job.KeptGaps]
-	OlderGaps   []ms         `json:"olderGaps,omitempty"`
-	PausedFrom  ms           `json:"pausedFrom,omitzero"`
-	PausedUntil ms           `json:"pausedUntil,omitzero"`
-	PausedBy    string       `json:"pausedBy,omitzero"`
-	PausedWhy   string       `json:"pausedWhy,omitzero"`
-	Repeats     uint64       `json:"repeats,omitzero"` // see [page.needsBarrier]; older versions write it back unchanged
-	Outcome     outcome      `json:",embed"`
-	Others      more         `json:",embed"`
+	Format      int           `json:"format"`
+	Job         string        `json:"job"`
+	Newest      *ms           `json:"newest,omitzero"` // the newest slot ever granted
+	LastToken   store.Token   `json:"lastToken,omitzero"`
+	Runs        []attemptDoc  `json:"runs"` // the last attempt of each unfinished run, sorted by slot
+	Ended       int           `json:"ended"`
+	HistorySize int           `json:"historySize,omitzero"`
+	Fingerprint string        `json:"fingerprint,omitzero"`
+	Gaps        []ms          `json:"gaps,omitempty"` // the last two: from, to, from, to; see [rules.Job.KeptGaps]
+	OlderGaps   []ms          `json:"olderGaps,omitempty"`
+	PausedFrom  ms            `json:"pausedFrom,omitzero"`
+	PausedUntil ms            `json:"pausedUntil,omitzero"`
+	PausedBy    string        `json:"pausedBy,omitzero"`
+	PausedWhy   string        `json:"pausedWhy,omitzero"`
+	Repeats     uint64        `json:"repeats,omitzero"` // see [jobState.needsBarrier]; older versions write it back unchanged
+	Outcome     outcome       `json:",embed"`
+	Others      unknownFields `json:",embed"`
 }
 
-// outcome is how the run of the newest slot ended, so that those who claim it after that need
-// not read the history. It counts while its token is the last one: a version that does not know
-// it writes it back as it was.
+// outcome records how the run of the newest slot ended, so that later claims of that slot need not
+// read the history. It is valid only while Token equals the job's last token, because an older
+// version preserves the fields without updating them.
 type outcome struct {
 	Token  store.Token  `json:"outcomeOf,omitzero"`
 	Status store.Status `json:"outcome,omitzero"`
 }
 
-// attemptDoc is an attempt: in its job's record, or, once it is over, in its own.
+// attemptDoc is a stored attempt. It is part of the job's record until it ends, and then has its
+// own.
 type attemptDoc struct {
-	Format int    `json:"format,omitzero"` // these two in a record of its own
+	Format int    `json:"format,omitzero"` // Format and Job are set only in a separate record
 	Job    string `json:"job,omitzero"`
 
 	Slot       ms            `json:"slot"`
@@ -70,10 +71,11 @@ type attemptDoc struct {
 	Claim      string        `json:"claim"`
 	Schedule   string        `json:"schedule,omitzero"`
 	ByHand     bool          `json:"byHand,omitzero"`
-	Others     more          `json:",embed"`
+	Others     unknownFields `json:",embed"`
 }
 
-// claimDoc says which job a claim id was granted for, while it must not come for another.
+// claimDoc names the job that holds a claim id. While the job holds the id, no other job may use
+// it.
 type claimDoc struct {
 	Format int    `json:"format"`
 	Job    string `json:"job"`
@@ -83,41 +85,42 @@ type claimDoc struct {
 func claimedFor(r Record) (job string, err error) {
 	var doc claimDoc
 	if err := unmarshal(r.Data, &doc); err != nil || doc.Job == "" {
-		return "", damaged(r.Key, cmp.Or(err, errors.New("it names no job")))
+		return "", damagedError(r.Key, cmp.Or(err, errors.New("the field \"job\" is missing or empty")))
 	}
 	return doc.Job, nil
 }
 
-// more are the fields of an object that a newer version wrote.
-type more = jsontext.Value
+// unknownFields holds the members of a JSON object that a newer version wrote.
+type unknownFields = jsontext.Value
 
-// dialect is the JSON of records. The package is Go 1.27's encoding/json/v2, which keeps unknown
-// fields by itself, and reads in one pass.
-var dialect = json.JoinOptions(
+// jsonOptions configures the encoding of records. The json package is the one that becomes
+// encoding/json/v2 in Go 1.27. It is used because it preserves unknown fields and decodes in one
+// pass.
+var jsonOptions = json.JoinOptions(
 	json.Deterministic(true), jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true),
 	jsonv1.FormatByteArrayAsArray(true), jsonv1.FormatDurationAsNano(true),
 )
 
-func unmarshal(doc []byte, into any) error { return json.Unmarshal(doc, into, dialect) }
+func unmarshal(doc []byte, into any) error { return json.Unmarshal(doc, into, jsonOptions) }
 
-// strictly reads an object that must have no other fields.
-func strictly(doc []byte, into any) error {
-	return json.Unmarshal(doc, into, dialect, json.RejectUnknownMembers(true))
+// unmarshalStrict is like unmarshal but rejects unknown fields.
+func unmarshalStrict(doc []byte, into any) error {
+	return json.Unmarshal(doc, into, jsonOptions, json.RejectUnknownMembers(true))
 }
 
 func marshal(v any, options ...json.Options) []byte {
-	doc, err := json.Marshal(v, append(options, dialect)...)
+	doc, err := json.Marshal(v, append(options, jsonOptions)...)
 	if err != nil {
-		panic(err) // these types can't fail, and a panic of a call costs that call
+		panic(err) // unreachable for this package's types; a panic fails only the current call
 	}
 	return doc
 }
 
-// plain writes a request without its zero fields, so that one that a later version adds is
-// met by older ones only if it is used.
-func plain(q any) jsontext.Value { return marshal(q, json.OmitZeroStructFields(true)) }
+// marshalRequests omits zero fields, so that an older version meets a newly added field only in
+// requests that use it.
+func marshalRequests(q any) jsontext.Value { return marshal(q, json.OmitZeroStructFields(true)) }
 
-func docOf(a *rules.Attempt, others more) attemptDoc {
+func docOf(a *rules.Attempt, others unknownFields) attemptDoc {
 	return attemptDoc{
 		Slot: ms(a.Slot), Attempt: a.Attempt, Status: a.Status, Holder: a.Instance, Started: ms(a.StartedAt), LeaseEnd: ms(a.LeaseEnd),
 		Ended: ms(a.EndedAt), HandedOver: a.HandedOver, Error: a.Error, Reason: a.Reason, Overlap: a.Overlap,
@@ -126,14 +129,15 @@ func docOf(a *rules.Attempt, others more) attemptDoc {
 	}
 }
 
-// attempt reads the record of an attempt that is over. It is never written again.
-func (f found) attempt(key string) (a *rules.Attempt, err error) {
+// attempt decodes the record of an ended attempt. Such a record is never rewritten, so its unknown
+// fields are not kept.
+func (f recordMap) attempt(key string) (a *rules.Attempt, err error) {
 	var doc attemptDoc
 	if err = unmarshal(f[key], &doc); err == nil {
 		a, err = doc.attempt()
 	}
 	if err != nil {
-		return nil, damaged(key, err)
+		return nil, damagedError(key, err)
 	}
 	return a, nil
 }
@@ -145,7 +149,7 @@ func (doc *attemptDoc) attempt() (a *rules.Attempt, err error) {
 			HandedOver: doc.HandedOver, StartedAt: int64(doc.Started), EndedAt: int64(doc.Ended), Error: doc.Error, ByHand: doc.ByHand,
 		},
 		Overlap: doc.Overlap, Lease: doc.LeaseMS, LeaseEnd: int64(doc.LeaseEnd), Max: doc.Max, Counted: doc.Counted,
-		Unfinished: doc.Job == "", // else it would be in its job's record
+		Unfinished: doc.Job == "", // only ended attempts have a separate record, which names the job
 		Schedule:   doc.Schedule,
 	}
 	if a.Claim, err = store.ParseClaimID(doc.Claim); err != nil {
@@ -154,13 +158,13 @@ func (doc *attemptDoc) attempt() (a *rules.Attempt, err error) {
 	return a, errors.Join(checkFormat(max(1, doc.Format)), a.Check())
 }
 
-// checkFormat judges the number that a record, or the store, says.
+// checkFormat validates the format number of a record or of the store.
 func checkFormat(n int) error {
 	switch {
 	case n < 1:
-		return fmt.Errorf("format %d; it must be a number from 1", n)
+		return fmt.Errorf("the format is %d, but must be a positive integer", n)
 	case n > Format:
-		return fmt.Errorf("%w: it has format %d, and this version knows up to %d; upgrade this instance", store.ErrStoreFormat, n, Format)
+		return fmt.Errorf("%w: the data has format %d, but this version supports only up to %d; upgrade this instance", store.ErrStoreFormat, n, Format)
 	}
 	return nil
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Times are written and read as package time does with their layout.
-func TestTimes(t *testing.T) {
+// Times are formatted and parsed exactly as package time does with the layout msText.
+func TestTimeEncoding(t *testing.T) {
 	for _, at := range []ms{-1, 0, 7, ms(noon), ms(noon) + 90, 253402300799999} {
 		text, _ := at.AppendText(nil)
 		var back ms
@@ -19,43 +19,44 @@ func TestTimes(t *testing.T) {
 	}
 	for _, bad := range []string{"", "2026-02-30T00:00:00.000Z", "2026-02-01T00:00:00Z", "2026-02-01T00:00:00+01:00"} {
 		if new(ms).UnmarshalText([]byte(bad)) == nil {
-			t.Errorf("%q is read", bad)
+			t.Errorf("%q was parsed; want an error", bad)
 		}
 	}
 }
 
-// BenchmarkCodec reads and writes the record of a job that runs, as each call does.
+// BenchmarkCodec decodes and encodes the record of a running job, as every call does.
 func BenchmarkCodec(b *testing.B) {
-	p := load(nil, "job.n.j", "j")
+	p := loadJob(nil, "job.n.j", "j")
 	for n := range int64(10) {
-		q := ask("j", noon+n*3_600_000)
+		q := newClaim("j", noon+n*3_600_000)
 		if a, err := p.Claim(q.Slot, &q, nil); err != nil || a.Verdict != store.VerdictWon {
 			b.Fatal(a, err)
 		}
 	}
-	f := found{p.key: p.encode()}
+	f := recordMap{p.key: p.encode()}
 	b.ReportAllocs()
 	for b.Loop() {
-		load(f, p.key, p.name).encode()
+		loadJob(f, p.key, p.name).encode()
 	}
 }
 
-// Plugins that use encoding/json share a store with this one.
+// Older plugins that use encoding/json share a store with this version, so both libraries must
+// agree.
 func TestBothLibrariesReadTheSame(t *testing.T) {
 	for _, text := range []string{"<&>\"\\", "\x00\b\f\x7f", "\u2028\U0001F600", "a\xff\xc3", "\xed\xa0\x80"} {
-		q := ask(text, noon)
+		q := newClaim(text, noon)
 		var ours, theirs store.ClaimRequest
 		written, err := json.Marshal(q)
-		err = errors.Join(err, strictly(written, &ours), json.Unmarshal(plain(q), &theirs))
+		err = errors.Join(err, unmarshalStrict(written, &ours), json.Unmarshal(marshalRequests(q), &theirs))
 		if q.Job = string([]rune(text)); err != nil || ours != q || theirs != q {
-			t.Errorf("%q: we read %+v, they %+v, %v", text, ours, theirs, err)
+			t.Errorf("%q: this package decodes %+v, encoding/json %+v, %v", text, ours, theirs, err)
 		}
 	}
 }
 
 func TestNewerCellWhoseFormatComesLast(t *testing.T) {
 	c := Cell{Record: Record{"job.n.j", []byte(`{"aside":[],"cell":2}`)}}
-	if _, err := c.open(); !errors.Is(err, store.ErrStoreFormat) {
+	if _, err := c.decode(); !errors.Is(err, store.ErrStoreFormat) {
 		t.Error(err)
 	}
 }

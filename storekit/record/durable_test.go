@@ -76,7 +76,7 @@ func TestRepeatedCallsAreDurable(t *testing.T) {
 			return got.Pause.Stands(noon) == (until > noon), err
 		}
 	}
-	next := ask("j", noon+1)
+	next := newClaim("j", noon+1)
 	next.ByHand = true // The fixture's job is paused.
 	calls := map[string]struct {
 		call   func(*backend, store.Token) (accepted bool, err error)
@@ -109,7 +109,7 @@ func TestRepeatedCallsAreDurable(t *testing.T) {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				d := &disk{}
 				b := open(t, newStore(d), "n")
-				token := win(t, b, ask("j", noon)).Token
+				token := mustWin(t, b, newClaim("j", noon)).Token
 				if _, err := pause(noon+1000)(b, token); err != nil {
 					t.Fatal(err)
 				}
@@ -120,7 +120,7 @@ func TestRepeatedCallsAreDurable(t *testing.T) {
 						t.Errorf("call %d on a stalled disk: error %v; want an unknown outcome", n, err)
 					}
 				}
-				if got, err := b.Claim(ctx, ask("j", noon)); err != nil || got.Verdict == store.VerdictWon {
+				if got, err := b.Claim(ctx, newClaim("j", noon)); err != nil || got.Verdict == store.VerdictWon {
 					t.Errorf("another claim on a stalled disk = %+v, %v; want a refusal, which writes nothing", got, err)
 				}
 				d.stalled = false

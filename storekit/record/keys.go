@@ -10,39 +10,39 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Keys are readable, and work in every store: as a file's name, a subject, a primary
-// key. What differs differs in lower case, and no key begins with another one and a dot
-// unless it belongs to it.
+// Keys are human-readable and valid in every store, whether as a file name, a NATS subject or a
+// primary key. They contain no upper-case letters. Dots in names are escaped, so a prefix that ends
+// in a dot matches only the records of that namespace, job or slot.
 
 const (
 	formatKey = "format"
-	maxName   = 100 // characters of a name in a key
+	maxName   = 100 // maximum length of an escaped name in a key
 	slotText  = "2006-01-02.15-04-05.000"
 )
 
-// space is a namespace as keys have it.
+// space is a namespace, escaped for use in keys.
 type space string
 
 func spaceOf(namespace string) space { return space(escape(namespace)) }
 
-// under begins the keys of a kind of records: job, run or claim.
-func (s space) under(kind string) string { return kind + "." + string(s) + "." }
+// prefix returns the key prefix of one kind of record: "job", "run" or "claim".
+func (s space) prefix(kind string) string { return kind + "." + string(s) + "." }
 
-func (s space) job(name string) string { return s.under("job") + escape(name) }
+func (s space) job(name string) string { return s.prefix("job") + escape(name) }
 
-func (s space) claim(id store.ClaimID) string { return s.under("claim") + id.String() }
+func (s space) claim(id store.ClaimID) string { return s.prefix("claim") + id.String() }
 
-// runPrefix begins the keys of a job's attempts that are over, oldest slot first.
+// runPrefix returns the key prefix of a job's ended attempts. Their keys sort oldest slot first.
 func runPrefix(jobKey string) string { return "run" + strings.TrimPrefix(jobKey, "job") + "." }
 
 func runKey(jobKey string, slot int64, attempt int) string {
 	return fmt.Sprintf("%s%06d", slotPrefix(jobKey, slot), attempt)
 }
 
-// slotPrefix begins the keys of a slot's attempts that are over.
+// slotPrefix returns the key prefix of a slot's ended attempts.
 func slotPrefix(jobKey string, slot int64) string { return runPrefix(jobKey) + slotKey(slot) + "." }
 
-// jobOf returns the key of the job whose runs begin with a key; any other key as it is.
+// jobOf returns the job key for a run key or run prefix. It returns any other key unchanged.
 func jobOf(key string) string {
 	if parts := strings.SplitN(key, ".", 4); len(parts) == 4 && parts[0] == "run" {
 		return "job." + parts[1] + "." + parts[2]
@@ -56,13 +56,13 @@ func isClaim(key string) bool { return strings.HasPrefix(key, "claim.") }
 
 func slotKey(slot int64) string { return store.Time(slot).Format(slotText) }
 
-// slotOf is the slot in the key of an attempt, as slotKey writes it.
+// slotOf returns the slot part of an attempt's key, in the format of slotKey.
 func slotOf(key, runPrefix string) string {
 	return key[len(runPrefix):min(len(key), len(runPrefix)+len(slotText))]
 }
 
-// escape writes what is not in the alphabet of keys as = and two digits, and cuts a long
-// name to its beginning and a hash. Two equal signs begin the hash, and nothing else.
+// escape replaces each byte that is not allowed in a name by "=" and two hexadecimal digits. It
+// truncates a long name and appends "==" and a hash; "==" cannot occur otherwise.
 func escape(name string) string {
 	var b strings.Builder
 	b.Grow(len(name))
@@ -81,22 +81,22 @@ func escape(name string) string {
 	return b.String()[:maxName-34] + "==" + hex.EncodeToString(sum[:16])
 }
 
-// under is the range of the keys that begin with a prefix, which ends in a dot.
-func under(prefix string, limit int) Range {
+// prefixRange selects the first limit keys that begin with prefix, which must end in a dot.
+func prefixRange(prefix string, limit int) Range {
 	return Range{From: prefix, To: prefix[:len(prefix)-1] + "/", Limit: limit}
 }
 
-// lastUnder is the range of the last keys that begin with a prefix.
-func lastUnder(prefix string, limit int) Range {
-	r := under(prefix, limit)
+// lastInPrefix selects the last limit keys that begin with prefix.
+func lastInPrefix(prefix string, limit int) Range {
+	r := prefixRange(prefix, limit)
 	r.Last = true
 	return r
 }
 
-// one is the range of one key.
-func one(key string) Range { return Range{From: key, To: key + "-", Limit: 1} }
+// keyRange selects exactly one key. It relies on "-" being the lowest character in keys.
+func keyRange(key string) Range { return Range{From: key, To: key + "-", Limit: 1} }
 
-// ms is a time on the store's clock in Unix milliseconds, written as people do.
+// ms is a time on the store's clock in Unix milliseconds. It is stored as RFC 3339 text.
 type ms int64
 
 func converted[To, From ~int64](all []From) []To {
@@ -109,8 +109,8 @@ func converted[To, From ~int64](all []From) []To {
 
 const msText = "2006-01-02T15:04:05.000Z"
 
-// AppendText writes msText. Package time is several times as fast with RFC 3339 as with any other
-// layout, and times are much of a record.
+// AppendText formats t in the layout msText. It starts from time.RFC3339 because package time
+// formats that layout several times faster than any other, and records consist largely of times.
 func (t ms) AppendText(b []byte) ([]byte, error) {
 	at := store.Time(int64(t))
 	b, n := at.AppendFormat(b, time.RFC3339), at.Nanosecond()/1e6

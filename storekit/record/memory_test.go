@@ -14,17 +14,17 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// memory is the simplest store: a map and a lock. It counts what a step costs.
+// memory is a minimal Store: a map and a mutex. It counts the reads and writes of each step.
 type memory struct {
 	mu      sync.Mutex
 	now     int64
-	keys    []string // in order
+	keys    []string // sorted
 	records map[string]string
 
 	lock                 []string                       // of the last step
 	reads, writes, bytes int                            // of the last step
-	before               func() error                   // a step begins
-	after                func(write func()) (err error) // it is to be made lasting
+	before               func() error                   // called when a step begins
+	after                func(write func()) (err error) // intercepts the commit; calling write applies it
 }
 
 func newMemory(now int64) *memory { return &memory{now: now, records: map[string]string{}} }
@@ -71,7 +71,7 @@ func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide D
 		}
 	}
 	if !slices.IsSorted(lock) || len(slices.Compact(slices.Clone(lock))) != len(lock) {
-		panic("locks are not in order: two steps could wait for each other")
+		panic("lock keys are not sorted, so two steps could deadlock")
 	}
 	m.lock = lock
 	found := m.read(ranges)
@@ -84,7 +84,7 @@ func (m *memory) Step(_ context.Context, lock []string, ranges []Range, decide D
 		for _, r := range write {
 			m.bytes += len(r.Data)
 			if len(r.Data) > 0 && !json.Valid(r.Data) || len(r.Key) > 250 || strings.Trim(r.Key, "abcdefghijklmnopqrstuvwxyz0123456789-_./=") != "" {
-				panic("a record breaks its own rules: " + r.Key)
+				panic("invalid key or JSON in record: " + r.Key)
 			}
 			m.write(r)
 		}
@@ -102,7 +102,7 @@ func plugin(s Store) Plugin {
 	}}
 }
 
-// open makes a backend on a store.
+// open returns a configured backend on s.
 func open(t testing.TB, s Store, namespace string) *backend {
 	t.Helper()
 	b := plugin(s).New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}).(*backend)
@@ -122,7 +122,7 @@ func open(t testing.TB, s Store, namespace string) *backend {
 
 const noon = 1_790_000_000_000 // some noon, Unix milliseconds
 
-func ask(job string, slot int64) store.ClaimRequest {
+func newClaim(job string, slot int64) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
 		Lease: 30 * time.Second, MaxEarly: time.Hour, MaxLate: time.Hour,
@@ -130,7 +130,7 @@ func ask(job string, slot int64) store.ClaimRequest {
 	}
 }
 
-func win(t testing.TB, b *backend, q store.ClaimRequest) store.ClaimAnswer {
+func mustWin(t testing.TB, b *backend, q store.ClaimRequest) store.ClaimAnswer {
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil || a.Verdict != store.VerdictWon {
@@ -139,7 +139,7 @@ func win(t testing.TB, b *backend, q store.ClaimRequest) store.ClaimAnswer {
 	return a
 }
 
-func end(t testing.TB, b *backend, q store.ClaimRequest, token store.Token) {
+func mustFinish(t testing.TB, b *backend, q store.ClaimRequest, token store.Token) {
 	t.Helper()
 	a, err := b.Finish(t.Context(), store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: token, Outcome: store.OutcomeSuccess})
 	if err != nil || !a.Recorded {

@@ -18,7 +18,7 @@ func TestAgainstModel(t *testing.T) {
 		"cells, written late": func() (*memory, Store) {
 			m, r := newCells(noon), rand.New(rand.NewPCG(0, 0))
 			m.set = func(record Record, write func()) error {
-				if strings.HasPrefix(record.Key, "job.") && r.IntN(3) == 0 { // what was judged may be late, over or free by then
+				if strings.HasPrefix(record.Key, "job.") && r.IntN(3) == 0 { // by the time of the write, a slot may be late or a lease expired
 					m.now += int64(r.IntN(8_000))
 				}
 				write()
@@ -54,7 +54,7 @@ func newWalk(t testing.TB, p modelwalk.Params, mem *memory, s Store) *modelwalk.
 	// A refusal writes nothing, so the history size and the fingerprint are constant in a walk.
 	w.HistorySizes = []int{modelwalk.Pick(w.Rand, []int{1, 2, 3, 100})}
 	// Cells evaluate the jobs of a batch concurrently, so a batch has no order across jobs.
-	_, concurrent := s.(*cells)
+	_, concurrent := s.(*casStore)
 	if concurrent {
 		w.MaxUpdateBatch = 1
 	}

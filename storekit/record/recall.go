@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	readJobs  = 1000 // records of jobs that are read at once
-	readNamed = 100  // of jobs that were named, each a range
+	readJobs  = 1000 // job records per read when listing all jobs
+	readNamed = 100  // job records per read when jobs are named; each needs its own range
 )
 
-// Unfinished recalls the unfinished runs of the jobs, or, without names, of all jobs of
-// the namespace.
+// Unfinished returns the unfinished runs of the named jobs, or of all jobs in the namespace if q
+// names none.
 func (b *backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (answer store.UnfinishedAnswer, err error) {
-	answer.Now, err = b.recall(ctx, q.Jobs, func(p *page, now int64) {
+	answer.Now, err = b.visitJobs(ctx, q.Jobs, func(p *jobState, now int64) {
 		for _, a := range p.Runs {
 			u := p.Recall(a, now)
 			u.Job = p.name
@@ -35,11 +35,11 @@ func (b *backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (an
 	return answer, nil
 }
 
-// Jobs recalls what is known of jobs: their records, and, of those that are idle, the run of
-// the newest slot.
+// Jobs returns the state of jobs. For an idle job it also reads the last attempt of the latest
+// slot.
 func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.JobsAnswer, err error) {
-	var jobs []*page
-	answer.Now, err = b.recall(ctx, q.Jobs, func(p *page, _ int64) {
+	var jobs []*jobState
+	answer.Now, err = b.visitJobs(ctx, q.Jobs, func(p *jobState, _ int64) {
 		if len(q.Jobs) > 0 || p.name > q.Page {
 			jobs = append(jobs, p)
 		}
@@ -47,7 +47,7 @@ func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.J
 	if err != nil {
 		return store.JobsAnswer{}, err
 	}
-	slices.SortFunc(jobs, func(x, y *page) int { return cmp.Compare(x.name, y.name) })
+	slices.SortFunc(jobs, func(x, y *jobState) int { return cmp.Compare(x.name, y.name) })
 	if len(q.Jobs) == 0 && len(jobs) > q.Limit {
 		jobs = jobs[:q.Limit]
 		answer.Next = jobs[q.Limit-1].name
@@ -56,7 +56,7 @@ func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.J
 		var idle []Range
 		for _, p := range some {
 			if slot := p.Latest(answer.Now); p.Granted && p.Run(slot) == nil {
-				idle = append(idle, one(p.key), lastUnder(slotPrefix(p.key, slot), 1))
+				idle = append(idle, keyRange(p.key), lastInPrefix(slotPrefix(p.key, slot), 1))
 			}
 		}
 		ended, _, err := b.read(ctx, idle...)
@@ -67,7 +67,7 @@ func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.J
 			slot := p.Latest(answer.Now)
 			last := p.Run(slot)
 			if keys := ended.keys(slotPrefix(p.key, slot)); len(keys) > 0 {
-				last, _ = ended.attempt(keys[len(keys)-1]) // the history tells what is wrong with it
+				last, _ = ended.attempt(keys[len(keys)-1]) // History reports a damaged record
 			}
 			s := p.State(last, answer.Now)
 			s.Job = p.name
@@ -77,8 +77,8 @@ func (b *backend) Jobs(ctx context.Context, q store.JobsRequest) (answer store.J
 	return answer, nil
 }
 
-// read reads without a lock, if there is something to read.
-func (b *backend) read(ctx context.Context, ranges ...Range) (found, int64, error) {
+// read calls Store.Read unless ranges is empty.
+func (b *backend) read(ctx context.Context, ranges ...Range) (recordMap, int64, error) {
 	if len(ranges) == 0 {
 		return nil, 0, nil
 	}
@@ -86,47 +86,48 @@ func (b *backend) read(ctx context.Context, ranges ...Range) (found, int64, erro
 	return index(records), now, notApplied(err)
 }
 
-// recall reads the records of the jobs that are named, or of all. One that can't be read
-// costs its own job only, and the log says so once.
-func (b *backend) recall(ctx context.Context, names []string, each func(p *page, now int64)) (now int64, err error) {
+// visitJobs calls visit for each named job, or for all jobs if names is empty. It skips a job whose
+// record cannot be decoded and logs that once. It returns the decoding error only if no job could
+// be decoded.
+func (b *backend) visitJobs(ctx context.Context, names []string, visit func(p *jobState, now int64)) (now int64, err error) {
 	var left []Range
-	all := under(b.space.under("job"), readJobs)
+	all := prefixRange(b.space.prefix("job"), readJobs)
 	if len(names) == 0 {
 		left = append(left, all)
 	}
 	for _, name := range unique(names) {
-		left = append(left, one(b.space.job(name)))
+		left = append(left, keyRange(b.space.job(name)))
 	}
-	if c, ok := b.store.(*cells); ok && len(left) > readNamed {
-		if left, now, err = c.existing(ctx, all, left); err != nil {
+	if c, ok := b.store.(*casStore); ok && len(left) > readNamed {
+		if left, now, err = c.filterExisting(ctx, all, left); err != nil {
 			return 0, notApplied(err)
 		}
 	}
 	var broken error
 	good := 0
 	for len(left) > 0 {
-		var f found
+		var f recordMap
 		n := min(len(left), readNamed)
 		if f, now, err = b.read(ctx, left[:n]...); err != nil {
 			return 0, err
 		}
 		keys := f.keys("")
-		if left = left[n:]; len(keys) >= readJobs { // of all there may be more
+		if left = left[n:]; len(keys) >= readJobs { // the listing may continue
 			all.From = keys[len(keys)-1] + "-"
 			left = append(left, all)
 		}
 		for _, key := range keys {
-			p := load(f, key, "")
+			p := loadJob(f, key, "")
 			if p.err != nil {
 				broken = p.err
-				if _, told := b.told.LoadOrStore(broken.Error(), true); !told {
-					b.log.Error("a job is left out of recalls: nobody takes its runs over", "error", broken)
+				if _, logged := b.logged.LoadOrStore(broken.Error(), true); !logged {
+					b.log.Error("skipping a job with an unreadable record; its runs will not be taken over", "error", broken)
 				}
 				continue
 			}
 			good++
 			p.CutLeases(now)
-			each(p, now)
+			visit(p, now)
 		}
 	}
 	if broken != nil && good == 0 {
@@ -135,33 +136,35 @@ func (b *backend) recall(ctx context.Context, names []string, each func(p *page,
 	return now, nil
 }
 
-// historyReads bounds how often a page is read, for a job that changes all the time.
-const historyReads = 8
+// maxHistoryReads limits the reads of one history page when the job keeps changing.
+const maxHistoryReads = 8
 
-// History recalls a page of a job's attempts. It is read again if a step came between its
-// records: it would show a run as closed, and not the grant that closed it.
+// History returns a page of a job's attempts. It reads the page again if a step committed between
+// the reads of its records, because the page could show a closed run without the grant that closed
+// it.
 func (b *backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	for reads := 1; ; reads++ {
-		if answer, torn, err := b.readHistory(ctx, q); !torn || reads == historyReads {
+		if answer, torn, err := b.readHistory(ctx, q); !torn || reads == maxHistoryReads {
 			return answer, err
 		}
 	}
 }
 
-// readHistory reads the job's record first: what ends meanwhile is then there twice, and not
-// missed. torn says that an attempt ended that the job has as open, or does not know yet.
+// readHistory reads the job's record before the history, so that an attempt that ends in between is
+// seen twice instead of being missed. torn reports that the history has an ended attempt that the
+// job's record shows as open or does not have yet.
 func (b *backend) readHistory(ctx context.Context, q store.HistoryRequest) (answer store.HistoryAnswer, torn bool, err error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {
 		return store.HistoryAnswer{}, false, err
 	}
 	key := b.space.job(q.Job)
-	past := lastUnder(runPrefix(key), q.Limit+1)
+	past := lastInPrefix(runPrefix(key), q.Limit+1)
 	if from != rules.First {
 		past.To = runKey(key, from.Slot, from.Attempt)
 	}
-	f, now, err := b.read(ctx, one(key), past)
-	p := load(f, key, q.Job)
+	f, now, err := b.read(ctx, keyRange(key), past)
+	p := loadJob(f, key, q.Job)
 	if err := cmp.Or(err, p.err); err != nil {
 		return store.HistoryAnswer{}, false, err
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// rangeByRange lets something happen, once, after the first range of a read.
+// rangeByRange is a store that calls a hook once, after the first range of a Read.
 type rangeByRange struct {
 	*memory
 	between func()
@@ -25,28 +25,28 @@ func (s *rangeByRange) Read(ctx context.Context, ranges []Range) ([]Record, int6
 }
 
 // A history that shows a run as closed shows the grant that closed it.
-func TestHistoryIsOfOneMoment(t *testing.T) {
+func TestHistoryIsConsistent(t *testing.T) {
 	s := &rangeByRange{memory: newMemory(1_800_000_000_000)}
 	b := open(t, s, "default")
-	crashed := ask("a", s.now)
-	win(t, b, crashed)
+	crashed := newClaim("a", s.now)
+	mustWin(t, b, crashed)
 	s.now += crashed.Lease.Milliseconds() + 1
-	s.between = func() { win(t, b, ask("a", s.now)) }
+	s.between = func() { mustWin(t, b, newClaim("a", s.now)) }
 	got, err := b.History(t.Context(), store.HistoryRequest{Job: "a", Limit: 10})
 	if err != nil || len(got.Attempts) != 2 {
 		t.Errorf("history is %+v, %v; want the new run and the one that it closed", got.Attempts, err)
 	}
 }
 
-// A history that shows a run as ended does not lack the one that was granted before that end.
+// A history that shows a run as ended also shows every run that was granted before that end.
 func TestHistoryLacksNoEarlierGrant(t *testing.T) {
 	s := &rangeByRange{memory: newMemory(1_800_000_000_000)}
 	b := open(t, s, "default")
 	s.between = func() {
-		goesOn, ends := ask("a", s.now-1), ask("a", s.now)
+		goesOn, ends := newClaim("a", s.now-1), newClaim("a", s.now)
 		goesOn.Overlap, ends.Overlap = store.OverlapAllow, store.OverlapAllow
-		win(t, b, goesOn)
-		end := store.FinishRequest{Job: "a", Slot: ends.Slot, Token: win(t, b, ends).Token, Outcome: store.OutcomeSuccess}
+		mustWin(t, b, goesOn)
+		end := store.FinishRequest{Job: "a", Slot: ends.Slot, Token: mustWin(t, b, ends).Token, Outcome: store.OutcomeSuccess}
 		if _, err := b.Finish(t.Context(), end); err != nil {
 			t.Error(err)
 		}

@@ -1,25 +1,30 @@
-// Package record makes a lease backend of any store that can read and write records in
-// an atomic step: a SQL transaction, an embedded key-value store, a locked file. One that
-// can only write a record if it is unchanged does, too: [Cells].
+// Package record builds a lease backend on any store that can read and write several records
+// atomically, such as a SQL database, an embedded key-value store or a locked file. A store
+// that offers only compare-and-set on single records works too; see [Cells].
 //
-// The author implements [Store], two methods, and says how it is opened: [Plugin]. The
-// package keeps the protocol's rules (core/rules), the format of what is stored, claim
-// ids, history and its trimming, recalls, batches, the classes of errors, and what the
-// conformance suite asks for. docs/writing-a-backend.md leads through it, and
-// examples/mybackend is one to copy.
+// A backend author implements the two methods of [Store] and describes in a [Plugin] how to
+// open the store. This package supplies the rest: the protocol's rules (core/rules), the stored
+// format, claim ids, history and its trimming, recalls, batches, error classes, and the hooks
+// that the conformance suite needs. docs/writing-a-backend.md is the tutorial, and
+// examples/mybackend is a template to copy.
 //
-// # What lies in the store
+// # Stored data
 //
-// Keys and data are text that people can read:
+// Keys and values are human-readable text:
 //
 //	format                                             1
 //	job.NAMESPACE.JOB                                  {"format":1,"job":"nightly","newest":…,"runs":[{"slot":…,"status":"running","holder":"web-1",…}]}
 //	run.NAMESPACE.JOB.2026-12-21.02-30-00.000.000001   {"format":1,"job":"nightly","slot":…,"status":"success","holder":"web-1",…}
 //	claim.NAMESPACE.ID                                 {"format":1,"job":"nightly"}
 //
-// A job's record holds what decides: it grows with the runs that go on, not with the
-// history. Each attempt that is over has a record of its own. In [Cells] the job's record
-// has a frame, with what was asked last.
+// A job's record holds the state that decides claims. It grows with the number of unfinished
+// runs, not with the history, because each ended attempt has a record of its own. With [Cells],
+// the job's record is wrapped in an envelope that also holds the most recent requests.
+//
+// # Source files
+//
+// The files txn_*.go run requests on a [Store], and cas_*.go run them on [Cells]. The other
+// files are shared by both.
 package record
 
 import (
@@ -31,67 +36,103 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Record is what a store keeps under a key.
+// Record is a key and the value that a store keeps under it.
 type Record struct {
-	// Key has 1 to 250 characters of a-z, 0-9, and - _ . / =, and differs from all others
-	// also where case is ignored.
+	// Key has 1 to 250 characters from a-z, 0-9 and - _ . / =. Keys have no upper-case letters, so
+	// they stay distinct in a store that ignores case.
 	Key string
-	// Data is JSON text in UTF-8, below 1 MB. Empty: remove the record; there may be none.
+	// Data is UTF-8 JSON text of less than 1 MB. In a write, empty Data deletes the record, and
+	// deleting a record that does not exist is not an error.
 	Data []byte
 }
 
-// Range asks for records whose key is at least From and below To, compared byte by byte
-// (in SQL: VARBINARY, or COLLATE "C"): the first Limit of them, or the last.
+// Range selects the records with From <= key < To. Keys are compared byte by byte (in SQL, use
+// VARBINARY or COLLATE "C"). From and To need not be valid keys.
 type Range struct {
-	From, To string
-	Limit    int
-	Last     bool
+	From, To string // From is inclusive and To is exclusive
+	Limit    int    // the maximum number of records; if fewer match, all are selected
+	Last     bool   // select the Limit highest keys instead of the Limit lowest
 }
 
-// Store is all that is asked of a store. Its methods are called from many goroutines at
-// once. An error needs no class: one that comes after decide returned records leaves open
-// if they were written, unless it is a [store.ErrNotApplied]; an [ErrAgain] has the step
-// done again, and an [ErrHeld] has the jobs of a batch judged one by one.
+// Store is the interface that a transactional store implements. Its methods are called
+// concurrently. If a Store also implements [io.Closer], it is closed when the backend closes.
 //
-// One that is an io.Closer is closed at the end.
+// # Errors
+//
+// A Store may return its driver's errors unchanged. An error from Read, and an error from a Step in
+// which decide returned no records, is reported as [store.ErrNotApplied]. After decide has returned
+// records, an error means that the outcome is unknown, unless it wraps one of the following. Return
+// these only if it is certain that nothing was or will be written:
+//
+//   - [store.ErrNotApplied]: the requests fail.
+//   - [ErrAgain]: the step is retried.
+//   - [ErrHeld]: the step is retried, or split into one step per job.
+//
+// # Clock
+//
+// Step and Read return the time of one clock that all instances share, normally the server's, in
+// Unix milliseconds. It must be read during the call and after the records. Do not use a time that
+// is fixed at the start of the transaction, such as now() in PostgreSQL, because a step may wait a
+// long time for its locks.
 type Store interface {
-	// Step is one atomic step: begin; lock the keys, in this order, also those that have no
-	// record yet; read; read the store's clock; call decide; write all that it returns, and
-	// make it last. If that is nothing, or an error, nothing is written; the error is
-	// returned. Whoever locks more, up to all of the store, is right too, and slower. A key
-	// without a record need not be locked if the step fails, as an [ErrAgain], when another has
-	// written one there: before this step writes one, too, or, unless it is a claim id's, before
-	// the clock was read.
+	// Step runs one atomic read-modify-write transaction. In this order, it must:
+	//
+	//  1. Lock the keys in lock, in the given order, including keys that have no record.
+	//  2. Read the ranges in read, seeing every write of the steps that held those locks before.
+	//  3. Read the store's clock.
+	//  4. Call decide with the records and the time.
+	//  5. Write either all of the records that decide returns or none, and commit.
+	//
+	// The locks are held until the writes are visible to other steps. If decide returns an error or
+	// no records, Step writes nothing and returns that error, or nil. Step must not return nil
+	// without calling decide. The ranges and the writes may include keys that are not in lock;
+	// those keys need no lock of their own.
+	//
+	// Locking more than lock, up to the whole store, is correct but slower. A key that has no
+	// record may stay unlocked if Step detects conflicts instead. Step must then fail with
+	// [ErrAgain] if another step creates that record
+	//
+	//   - before this step writes the same key, or
+	//   - before this step reads the clock, unless the key begins with "claim.".
 	//
 	// When Step returns nil after a write, that write and all earlier writes of the same records
-	// must be durable. Other steps may see a write sooner.
+	// must be durable. Other steps may see a write before it is durable.
 	//
-	// A process that is frozen or dead must not keep its lock for longer than a lease.
+	// A stalled or dead process must not hold its locks for longer than a lease. Step should stop
+	// waiting for a lock when ctx is done.
 	Step(ctx context.Context, lock []string, read []Range, decide Decide) error
 
-	// Read reads what was written last, range by range or at one moment, and then the
-	// clock. It waits for no lock.
+	// Read returns the records in the ranges, in any order, and then reads the clock. It must see
+	// every step that completed before the call, so it must not use a lagging replica, and it must
+	// not wait for the locks of a step. It may read all ranges from one snapshot, or one after
+	// another in the given order.
 	Read(ctx context.Context, read []Range) (found []Record, now int64, err error)
 }
 
-// Decide is told what was found, in any order, and the store's clock in Unix
-// milliseconds, read after the locks were had.
+// Decide computes the writes of a step. found holds the records of all ranges, in any order, and
+// may contain duplicates. now is the store's clock in Unix milliseconds, read after the locks were
+// acquired and the records were read.
 type Decide = func(found []Record, now int64) (write []Record, err error)
 
-// ErrAgain is for steps that the store undid for sure and that may work the next time: it
-// chose this one to end a deadlock, or did not get a lock in time.
-var ErrAgain = errors.New("the store undid the step")
+// ErrAgain means that the store definitely rolled a step back and that a retry may succeed, for
+// example after a deadlock, a serialization failure or a lock timeout.
+var ErrAgain = errors.New("the store rolled the transaction back")
 
-// Plugin is a backend.
+// ErrHeld means that a step wrote nothing because it did not acquire a lock in time. A [Store]
+// should return it when the server's own lock timeout expires. The backend then evaluates the jobs
+// of a batch separately, so that one locked job does not fail the others.
+var ErrHeld = errors.New("record: timed out waiting for a lock; another transaction holds the job, or the store is slow")
+
+// Plugin describes a backend that is built on a [Store].
 type Plugin struct {
 	Name, Version string
-	Options       []storekit.Option // beside namespace, which every backend has
-	// Open opens the store, makes what is missing in it, and says what it is: Product,
-	// Settings and Warnings as observed; the rest of the description is filled in.
+	Options       []storekit.Option // in addition to "namespace", which every backend has
+	// Open connects to the store and creates any missing tables or buckets. In the description it
+	// sets Product, Settings and Warnings from what it observes; this package fills in the rest.
 	Open func(ctx context.Context, cfg storekit.Config) (Store, store.Description, error)
 }
 
-// Serve is the whole main function of a plugin, as [storekit.Serve] is.
+// Serve runs p as a plugin process, like [storekit.Serve]. It is all that main needs to call.
 func Serve(p Plugin) {
 	if len(os.Args) == 3 && os.Args[1] == "tamper" && os.Getenv(workDir) != "" {
 		os.Exit(tamperMain(p, os.Args[2]))
@@ -99,5 +140,5 @@ func Serve(p Plugin) {
 	storekit.Serve(p.New)
 }
 
-// New makes a backend that is not configured yet. It is a [storekit.Factory].
+// New returns an unconfigured backend. It is a [storekit.Factory].
 func (p Plugin) New(env storekit.Env) storekit.Backend { return &backend{plugin: p, log: env.Logger} }

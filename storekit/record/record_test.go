@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// What a call reads and writes does not grow with the history.
+// The reads and writes of a call do not grow with the history.
 func TestCostsWithHistory(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
@@ -21,22 +21,22 @@ func TestCostsWithHistory(t *testing.T) {
 	var few [3]cost
 	for n := range store.MaxHistory + 10 {
 		var costs [3]cost
-		q := ask("j", noon+int64(n))
+		q := newClaim("j", noon+int64(n))
 		q.HistorySize = store.MaxHistory
-		a := win(t, b, q)
+		a := mustWin(t, b, q)
 		costs[0] = cost{m.reads, m.writes, m.bytes}
 		if r, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: q.Slot, Token: a.Token, Lease: time.Minute}); err != nil || !r.Renewed {
 			t.Fatal(r, err)
 		}
 		costs[1] = cost{m.reads, m.writes, m.bytes}
-		end(t, b, q, a.Token)
+		mustFinish(t, b, q, a.Token)
 		costs[2] = cost{m.reads, m.writes, m.bytes}
 		if n == 10 {
 			few = costs
 			t.Logf("grant, heartbeat, finish: %+v", costs)
 		}
 		for i, c := range costs {
-			if n > 10 && (c.reads > few[i].reads || c.writes > few[i].writes+1 || c.bytes > few[i].bytes+20) { // a run is dropped, a number has more digits
+			if n > 10 && (c.reads > few[i].reads || c.writes > few[i].writes+1 || c.bytes > few[i].bytes+20) { // allow for one trimmed run and longer numbers
 				t.Fatalf("with a history of %d runs a call costs %+v; with 10 it costs %+v", n, c, few[i])
 			}
 		}
@@ -44,11 +44,12 @@ func TestCostsWithHistory(t *testing.T) {
 	if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: store.MaxHistory}); err != nil || len(h.Attempts) != store.MaxHistory || h.Next != "" {
 		t.Errorf("the history has %d attempts, and more %q, %v; want %d", len(h.Attempts), h.Next, err, store.MaxHistory)
 	}
-	// A job that wants less is rid of it after a while; no step drops thousands.
-	for n := range store.MaxHistory/trimMost + 1 {
-		q := ask("j", noon+20_000+int64(n))
-		end(t, b, q, win(t, b, q).Token)
-		if m.writes > 2*trimMost {
+	// A smaller HistorySize takes effect over several steps; no single step trims thousands of
+	// runs.
+	for n := range store.MaxHistory/maxTrimRuns + 1 {
+		q := newClaim("j", noon+20_000+int64(n))
+		mustFinish(t, b, q, mustWin(t, b, q).Token)
+		if m.writes > 2*maxTrimRuns {
 			t.Fatalf("a step writes %d records", m.writes)
 		}
 	}
@@ -60,7 +61,7 @@ func TestCostsWithHistory(t *testing.T) {
 	}
 }
 
-// Only what may have been written is unknown.
+// The outcome is unknown only if something may have been written.
 func TestErrorClasses(t *testing.T) {
 	broken := errors.New("connection reset")
 	for name, test := range map[string]struct {
@@ -69,15 +70,15 @@ func TestErrorClasses(t *testing.T) {
 		written bool
 		unknown bool
 	}{
-		"no connection":                  {before: broken},
-		"the answer to COMMIT lost":      {after: broken, written: true, unknown: true},
-		"COMMIT lost":                    {after: broken, unknown: true},
-		"rolled back, as the store says": {after: fmt.Errorf("%w: %w", store.ErrNotApplied, broken)},
+		"no connection":            {before: broken},
+		"response to COMMIT lost":  {after: broken, written: true, unknown: true},
+		"COMMIT lost":              {after: broken, unknown: true},
+		"store reports a rollback": {after: fmt.Errorf("%w: %w", store.ErrNotApplied, broken)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newMemory(noon)
 			b := open(t, m, "n")
-			q := ask("j", noon)
+			q := newClaim("j", noon)
 			m.before = func() error { return test.before }
 			m.after = func(write func()) error {
 				if test.written {
@@ -90,17 +91,17 @@ func TestErrorClasses(t *testing.T) {
 				t.Errorf("got %+v, %v, unknown %v; want the store's error, unknown %v", a, err, store.IsUnknown(err), test.unknown)
 			}
 			m.before, m.after = nil, nil
-			if a := win(t, b, q); a.Attempt != 1 {
+			if a := mustWin(t, b, q); a.Attempt != 1 {
 				t.Errorf("the same claim again: %+v; want attempt 1", a)
 			}
 		})
 	}
 }
 
-// forgiving keeps decide's errors to itself, as a careless Step does.
-type forgiving struct{ *memory }
+// errorSwallower is a faulty Store whose Step discards the error of decide.
+type errorSwallower struct{ *memory }
 
-func (f forgiving) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
+func (f errorSwallower) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
 	refused := false
 	err := f.memory.Step(ctx, lock, read, func(found []Record, now int64) (write []Record, err error) {
 		write, err = decide(found, now)
@@ -113,24 +114,25 @@ func (f forgiving) Step(ctx context.Context, lock []string, read []Range, decide
 	return err
 }
 
-// Nothing is told as granted that a step did not write since it had read too little.
-func TestStepKeepsErrorToItself(t *testing.T) {
+// If a step read too little and wrote nothing, it reports no grant, even if the store discards the
+// error.
+func TestStepDiscardsDecideError(t *testing.T) {
 	m := newMemory(noon)
-	b := open(t, forgiving{m}, "n")
+	b := open(t, errorSwallower{m}, "n")
 	for n := range int64(3) {
-		q := ask("j", noon+n)
-		end(t, b, q, win(t, b, q).Token)
+		q := newClaim("j", noon+n)
+		mustFinish(t, b, q, mustWin(t, b, q).Token)
 	}
-	q := ask("j", noon+3)
-	q.HistorySize = 1 // three runs are to be dropped, which a claim does not read at first
-	win(t, b, q)
-	if a, err := b.Claim(t.Context(), ask("j", noon+3)); err != nil || a.Verdict != store.VerdictRunning {
-		t.Errorf("a slot that was granted, asked for by another instance: %+v, %v; want it running", a, err)
+	q := newClaim("j", noon+3)
+	q.HistorySize = 1 // three runs must be trimmed, which a claim's first read does not cover
+	mustWin(t, b, q)
+	if a, err := b.Claim(t.Context(), newClaim("j", noon+3)); err != nil || a.Verdict != store.VerdictRunning {
+		t.Errorf("another instance's claim of a granted slot: %+v, %v; want it running", a, err)
 	}
 }
 
-// A step that the store undid is done again, on what is there then.
-func TestUndone(t *testing.T) {
+// A step that the store rolled back is retried with fresh records and a fresh time.
+func TestRolledBackStepIsRetried(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	tries := 0
@@ -142,23 +144,23 @@ func TestUndone(t *testing.T) {
 		write()
 		return nil
 	}
-	if a := win(t, b, ask("j", noon)); a.Token != noon+3 || tries != 4 {
-		t.Errorf("after %d tries: %+v; want the fourth's time", tries, a)
+	if a := mustWin(t, b, newClaim("j", noon)); a.Token != noon+3 || tries != 4 {
+		t.Errorf("after %d tries: %+v; want the time of the fourth try", tries, a)
 	}
 	m.after = func(func()) error { return ErrAgain }
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
-	if _, err := b.Claim(ctx, ask("k", noon)); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("undone until the end: %v; want not applied", err)
+	if _, err := b.Claim(ctx, newClaim("k", noon)); !errors.Is(err, store.ErrNotApplied) {
+		t.Errorf("rolled back until the deadline: %v; want not applied", err)
 	}
 }
 
-// A record that can't be read costs its own job, and the error names it.
+// A damaged record affects only its own job, and the error names its key.
 func TestDamage(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	for _, job := range []string{"bad", "good"} {
-		win(t, b, ask(job, noon))
+		mustWin(t, b, newClaim(job, noon))
 	}
 	sound := m.records["job.n.bad"]
 	for name, text := range map[string]string{
@@ -177,7 +179,7 @@ func TestDamage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m.records["job.n.bad"] = text
-			results := b.ClaimBatch(t.Context(), []store.ClaimRequest{ask("bad", noon+1), ask("good", noon)})
+			results := b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("bad", noon+1), newClaim("good", noon)})
 			if err := results[0].Err; !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "job.n.bad") {
 				t.Errorf("a claim: %v; want not applied, and the record's key", err)
 			}
@@ -191,21 +193,21 @@ func TestDamage(t *testing.T) {
 				t.Errorf("recall of the bad one: %v; want the record's key", err)
 			}
 			if m.records["job.n.bad"] != text {
-				t.Error("it was written over")
+				t.Error("the record was overwritten")
 			}
 		})
 	}
 }
 
-// What lies in the store is for people, too.
-func TestReadable(t *testing.T) {
+// Keys and values are human-readable.
+func TestRecordsAreReadable(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "default")
-	q := ask("invoices/nightly", noon)
+	q := newClaim("invoices/nightly", noon)
 	q.Instance = "web-1 <eu>"
-	end(t, b, q, win(t, b, q).Token)
+	mustFinish(t, b, q, mustWin(t, b, q).Token)
 	q.Slot, q.ID = noon+1000, store.NewClaimID()
-	win(t, b, q)
+	mustWin(t, b, q)
 	for key, words := range map[string][]string{
 		"format":                       {"1"},
 		"job.default.invoices/nightly": {`"job":"invoices/nightly"`, `"newest":"2026-09-21T14:13:21.000Z"`, `"status":"running"`, `"holder":"web-1 <eu>"`},
@@ -226,8 +228,8 @@ func TestReadable(t *testing.T) {
 func TestTamper(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
-	q := ask("j", noon)
-	end(t, b, q, win(t, b, q).Token)
+	q := newClaim("j", noon)
+	mustFinish(t, b, q, mustWin(t, b, q).Token)
 	p := plugin(m)
 	run := func(what string) string {
 		t.Helper()
@@ -241,14 +243,14 @@ func TestTamper(t *testing.T) {
 	if fields := strings.Fields(run("unknown")); len(fields) != 2 || run("dump") == before {
 		t.Errorf("unknown fields: %q", fields)
 	}
-	win(t, b, ask("j", noon+1))
+	mustWin(t, b, newClaim("j", noon+1))
 	if !strings.Contains(m.records["job.n.j"], `"later1":{"a":[1]}`) {
 		t.Errorf("an unknown field is gone: %s", m.records["job.n.j"])
 	}
 	if run("newer"); m.records["format"] != "2" {
 		t.Error("the format is not newer")
 	}
-	if err := b.prepare(t.Context()); !errors.Is(err, store.ErrStoreFormat) {
+	if err := b.ensureFormat(t.Context()); !errors.Is(err, store.ErrStoreFormat) {
 		t.Errorf("a newer format: %v", err)
 	}
 	if run("clear"); len(m.keys) != 1 {
@@ -256,7 +258,7 @@ func TestTamper(t *testing.T) {
 	}
 }
 
-// Keys of different names differ, also where case is ignored.
+// Different names have different keys, even if case is ignored.
 func TestKeys(t *testing.T) {
 	seen := map[string]string{}
 	long := strings.Repeat("ä", 99)
@@ -277,24 +279,24 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// Steps for different jobs go on at the same time in most stores. One claim id for two jobs
-// is seen only if both wait for the id.
+// Most stores run steps for different jobs concurrently, so reuse of a claim id for two jobs is
+// detected only if both steps lock the id.
 func TestLocks(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
-	q, r := ask("b", noon), ask("a", noon)
+	q, r := newClaim("b", noon), newClaim("a", noon)
 	b.ClaimBatch(t.Context(), []store.ClaimRequest{q, r, q})
 	want := []string{spaceOf("n").claim(q.ID), spaceOf("n").claim(r.ID), "job.n.a", "job.n.b"}
 	slices.Sort(want)
 	if !slices.Equal(m.lock, want) {
 		t.Errorf("two claims lock %q; want %q", m.lock, want)
 	}
-	if end(t, b, q, store.Token(noon)); !slices.Equal(m.lock, []string{"job.n.b"}) {
+	if mustFinish(t, b, q, store.Token(noon)); !slices.Equal(m.lock, []string{"job.n.b"}) {
 		t.Errorf("a finish locks %q; want its job", m.lock)
 	}
 }
 
-// A job may be paused, and the pause ended, before anything was granted of it.
+// A job can be paused and resumed before its first grant.
 func TestPauseBeforeTheFirstGrant(t *testing.T) {
 	for name, s := range map[string]Store{"steps": newMemory(noon), "cells": Steps(newCells(noon))} {
 		b := open(t, s, "n")
@@ -306,20 +308,20 @@ func TestPauseBeforeTheFirstGrant(t *testing.T) {
 		if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j"}}); err != nil || len(a.Jobs) != 1 || a.Jobs[0].Pause.Until != noon {
 			t.Errorf("%s: the job reads %+v, %v", name, a.Jobs, err)
 		}
-		win(t, b, ask("j", noon))
+		mustWin(t, b, newClaim("j", noon))
 	}
 }
 
-// TestOlderGaps: a record has a place for two gaps, which each version with gaps knows, and
-// one for the others.
+// The last two gaps are stored in the field that every version with gaps knows, and older gaps in a
+// separate field.
 func TestOlderGaps(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	run := func(slot int64) {
 		t.Helper()
 		m.now = slot
-		q := ask("j", slot)
-		end(t, b, q, win(t, b, q).Token)
+		q := newClaim("j", slot)
+		mustFinish(t, b, q, mustWin(t, b, q).Token)
 	}
 	const hour = int64(time.Hour / time.Millisecond)
 	for _, slot := range []int64{noon, noon + 20*hour, noon + 24*hour, noon + 25*hour, noon + 33*hour} {
@@ -333,41 +335,40 @@ func TestOlderGaps(t *testing.T) {
 	run(noon + 27*hour)
 }
 
-// TestFormatOfAnother: of many who set a store up at once one writes the format, and the others
-// take it.
-func TestFormatOfAnother(t *testing.T) {
+// If several instances set a store up concurrently, one writes the format and the others accept it.
+func TestConcurrentFormatCreation(t *testing.T) {
 	m := newMemory(noon)
 	m.after = func(write func()) error {
 		m.after = nil
-		write() // the other's
-		return fmt.Errorf("%w: there is one by now", ErrAgain)
+		write() // as if another instance had written it
+		return fmt.Errorf("%w: the record already exists", ErrAgain)
 	}
-	win(t, open(t, m, "n"), ask("j", noon))
+	mustWin(t, open(t, m, "n"), newClaim("j", noon))
 }
 
-// A claim of a run that has just ended is told how by the job's record, in one step. What a
-// version left there that does not keep it up is not believed.
-func TestOutcome(t *testing.T) {
+// A claim of a run that has just ended gets the outcome from the job's record, in one step. A stale
+// outcome, which an older version leaves behind, is ignored.
+func TestOutcomeAvoidsHistoryRead(t *testing.T) {
 	m := newMemory(noon)
 	b := open(t, m, "n")
 	steps := 0
 	m.before = func() error { steps++; return nil }
-	told := func(slot int64, inSteps int) {
+	checkOutcome := func(slot int64, inSteps int) {
 		t.Helper()
 		steps = 0
-		if a, err := b.Claim(t.Context(), ask("j", slot)); err != nil || a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess || steps != inSteps {
+		if a, err := b.Claim(t.Context(), newClaim("j", slot)); err != nil || a.Verdict != store.VerdictFinished || a.Status != store.StatusSuccess || steps != inSteps {
 			t.Errorf("%+v, %v in %d steps; want a success, in %d", a, err, steps, inSteps)
 		}
 	}
 	for n := range int64(2) {
-		q := ask("j", noon+n)
-		end(t, b, q, win(t, b, q).Token)
-		told(q.Slot, 1)
+		q := newClaim("j", noon+n)
+		mustFinish(t, b, q, mustWin(t, b, q).Token)
+		checkOutcome(q.Slot, 1)
 	}
-	told(noon, 2)
+	checkOutcome(noon, 2)
 	known, _, _ := strings.Cut(m.records["job.n.j"], `,"outcomeOf"`)
 	for _, rest := range []string{`}`, fmt.Sprintf(`,"outcome":"failed","outcomeOf":%d}`, noon)} {
 		m.records["job.n.j"] = known + rest
-		told(noon+1, 2)
+		checkOutcome(noon+1, 2)
 	}
 }

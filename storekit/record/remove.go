@@ -7,19 +7,19 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// removeAtOnce is how many records one step removes.
-const removeAtOnce = 500
+// removeBatchSize is the number of records that one step deletes.
+const removeBatchSize = 500
 
-// Remove removes all records of the namespace; the store's format stays. It is for
-// [storekit.Remover].
+// Remove implements [storekit.Remover]. It deletes all records of the namespace and keeps the
+// store's format record.
 func (b *backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
 	}
 	for _, kind := range []string{"job", "run", "claim"} {
-		prefix := b.space.under(kind)
+		prefix := b.space.prefix(kind)
 		for {
-			left, _, err := b.store.Read(ctx, []Range{under(prefix, removeAtOnce)})
+			left, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, removeBatchSize)})
 			if err == nil && len(left) > 0 {
 				for i := range left {
 					left[i].Data = nil
@@ -27,7 +27,7 @@ func (b *backend) Remove(ctx context.Context, cfg storekit.Config) error {
 				err = b.put(ctx, prefix+"remove", left...)
 			}
 			if err != nil {
-				return fmt.Errorf("records are left whose keys begin with job.%[1]s., run.%[1]s. and claim.%[1]s.: %[2]w", b.space, err)
+				return fmt.Errorf("removal is incomplete; records may remain under the key prefixes job.%[1]s., run.%[1]s. and claim.%[1]s.: %[2]w", b.space, err)
 			}
 			if len(left) == 0 {
 				break

@@ -9,16 +9,16 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// The same where records are only compared and set, with runs in the cell and outside.
+// Remove also works on Cells, with both buffered and flushed runs.
 func TestRemoveCells(t *testing.T) {
 	m := newCells(noon)
 	s := Steps(m)
 	for _, namespace := range []string{"n", "na"} {
 		b := open(t, s, namespace)
 		for n := range int64(30) {
-			q := ask("j", noon+n)
-			if a := win(t, b, q); n < 29 {
-				end(t, b, q, a.Token)
+			q := newClaim("j", noon+n)
+			if a := mustWin(t, b, q); n < 29 {
+				mustFinish(t, b, q, a.Token)
 			}
 		}
 	}
@@ -34,21 +34,21 @@ func TestRemoveCells(t *testing.T) {
 	}
 }
 
-// A namespace is removed with all that is in it, and no other one.
+// Remove deletes all records of its namespace and none of another.
 func TestRemove(t *testing.T) {
 	m := newMemory(noon)
 	for _, namespace := range []string{"n", "n.a", "N", "na"} {
 		b := open(t, m, namespace)
 		runs := int64(3)
 		if namespace == "n" {
-			runs = removeAtOnce + 10
+			runs = removeBatchSize + 10
 		}
 		for n := range runs {
-			q := ask("j", noon+n)
+			q := newClaim("j", noon+n)
 			q.HistorySize = 10_000
-			a := win(t, b, q)
+			a := mustWin(t, b, q)
 			if n > 0 {
-				end(t, b, q, a.Token)
+				mustFinish(t, b, q, a.Token)
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func TestRemove(t *testing.T) {
 	}
 	m.after = func(func()) error { return errors.New("disk full") }
 	if err := b.Remove(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), "run.n.") || !strings.Contains(err.Error(), "disk full") {
-		t.Errorf("a store that fails: %v; want what is left, and why", err)
+		t.Errorf("with a failing store: %v; want the remaining prefixes and the cause", err)
 	}
 	m.after = nil
 	if err := b.Remove(t.Context(), cfg); err != nil {

@@ -1,96 +1,40 @@
 package record
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
-	"math"
-	"math/rand/v2"
 	"slices"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// step is one atomic step: the requests of a batch, judged in order on what was read.
+// step is the state of one atomic evaluation: requests are applied in order to the records that
+// were read.
 type step struct {
-	space space
-	now   int64
-	asked []Range
-	read  found
-	jobs  map[string]found         // the same, by the key of the job
-	pages map[string]*page         // by key
-	won   map[store.ClaimID]string // the job that each was granted for last in this step
-	want  []Range                  // it lacks these: nothing is written, and the step is done again with them
-	final bool                     // it makes do with what was read
+	space     space
+	now       int64
+	ranges    []Range // the ranges that were read
+	read      recordMap
+	jobs      map[string]recordMap     // read, grouped by job key
+	states    map[string]*jobState     // the decoded jobs, by job key
+	won       map[store.ClaimID]string // the job for which this step last granted each id
+	missing   []Range                  // ranges that are needed but were not read; if any, the step is repeated with them
+	replaying bool                     // the step replays a cell and cannot read more
 }
 
-func newStep(in space, now int64, asked []Range, read found) *step {
-	s := &step{space: in, now: now, asked: asked, read: read, jobs: map[string]found{}, pages: map[string]*page{}, won: map[store.ClaimID]string{}}
+func newStep(in space, now int64, ranges []Range, read recordMap) *step {
+	s := &step{space: in, now: now, ranges: ranges, read: read, jobs: map[string]recordMap{}, states: map[string]*jobState{}, won: map[store.ClaimID]string{}}
 	for k, data := range read {
 		job := jobOf(k)
 		if s.jobs[job] == nil {
-			s.jobs[job] = found{}
+			s.jobs[job] = recordMap{}
 		}
 		s.jobs[job][k] = data
 	}
 	return s
 }
-
-// step has the store do one step. It is done again if it read too little, or if the store
-// undid it. Only an error that comes when there is something to write leaves open what
-// became of it. With a patience above 0 the error is ErrHeld if it takes longer until the
-// locks are had.
-func (b *backend) step(ctx context.Context, patience time.Duration, lock []string, reads []Range, judge func(*step)) error {
-	began := time.Now()
-	for pause := time.Millisecond; ; pause = min(2*pause, 50*time.Millisecond) {
-		var s *step
-		writing := false
-		waiting, stop := context.WithCancelCause(ctx)
-		bound := time.AfterFunc(cmp.Or(patience, math.MaxInt64), func() { stop(ErrHeld) })
-		err := b.store.Step(waiting, lock, reads, func(records []Record, now int64) ([]Record, error) {
-			if !bound.Stop() && s == nil {
-				return nil, ErrHeld
-			}
-			s = newStep(b.space, now, reads, index(records))
-			judge(s)
-			write := append(s.write(), s.barriers()...)
-			if len(s.want) > 0 {
-				return nil, errMore
-			}
-			writing = len(write) > 0
-			return write, nil
-		})
-		if bound.Stop(); s == nil && context.Cause(waiting) == ErrHeld {
-			err = ErrHeld
-		}
-		stop(nil)
-		again := errors.Is(err, ErrAgain) || errors.Is(err, ErrHeld) && (patience == 0 || time.Since(began) < patience)
-		switch {
-		case s != nil && len(s.want) > 0: // whatever the store makes of errMore
-			reads = append(slices.Clone(reads), s.want...)
-			continue
-		case err == nil && s == nil:
-			return errors.New("record: a step ended without a decision: Step must call decide")
-		case err == nil:
-			return nil
-		case again && ctx.Err() == nil:
-			select {
-			case <-time.After(pause/2 + rand.N(pause)):
-				continue
-			case <-ctx.Done():
-			}
-			return notApplied(err)
-		case writing && !errors.Is(err, ErrAgain) && !errors.Is(err, ErrHeld):
-			return err // unknown, if it has no class
-		}
-		return notApplied(err)
-	}
-}
-
-var errMore = errors.New("record: the step needs to read more")
 
 func notApplied(err error) error {
 	if err == nil || errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
@@ -99,44 +43,44 @@ func notApplied(err error) error {
 	return fmt.Errorf("%w: %w", store.ErrNotApplied, err)
 }
 
-// has reports whether a range was read. If not, it is the next time.
-func (s *step) has(r Range) bool {
-	if s.final || slices.Contains(s.asked, r) {
+// require reports whether r was read. If not, it adds r to the ranges for the next try.
+func (s *step) require(r Range) bool {
+	if s.replaying || slices.Contains(s.ranges, r) {
 		return true
 	}
-	s.want = append(s.want, r)
+	s.missing = append(s.missing, r)
 	return false
 }
 
-func (s *step) page(job string) *page {
+func (s *step) job(job string) *jobState {
 	key := s.space.job(job)
-	if s.pages[key] == nil {
-		s.pages[key] = load(s.jobs[key], key, job)
+	if s.states[key] == nil {
+		s.states[key] = loadJob(s.jobs[key], key, job)
 	}
-	return s.pages[key]
+	return s.states[key]
 }
 
-// changed returns the jobs that the decisions change: a refusal changes none.
-func (s *step) changed() (pages []*page) {
-	for _, key := range slices.Sorted(maps.Keys(s.pages)) {
-		if p := s.pages[key]; p.modified() {
+// changedJobs returns the jobs that the step modified, sorted by key. A refusal modifies nothing.
+func (s *step) changedJobs() (pages []*jobState) {
+	for _, key := range slices.Sorted(maps.Keys(s.states)) {
+		if p := s.states[key]; p.modified() {
 			pages = append(pages, p)
 		}
 	}
 	return pages
 }
 
-// write returns the records that the decisions ask for. Those that decide come last.
-func (s *step) write() (write []Record) {
+// writes returns the records that store the step's decisions. The records of jobs come last.
+func (s *step) writes() (write []Record) {
 	var heads []Record
-	others := make(found, 3*len(s.pages))
-	for _, p := range s.changed() {
-		for _, a := range p.over() {
+	others := make(recordMap, 3*len(s.states))
+	for _, p := range s.changedJobs() {
+		for _, a := range p.endedAttempts() {
 			doc := docOf(a, p.unknown[a])
 			doc.Format, doc.Job = Format, p.name
 			others[runKey(p.key, a.Slot, a.Attempt)] = marshal(&doc)
 			others[s.space.claim(a.Claim)] = nil
-			if a.Slot == p.Newest && !s.final { // all versions make the same of a cell
+			if a.Slot == p.Newest && !s.replaying { // not in a replay, whose result must be equal in all versions
 				p.outcome = outcome{a.Token, a.Status}
 			}
 		}
@@ -145,7 +89,7 @@ func (s *step) write() (write []Record) {
 		}
 		heads = append(heads, Record{p.key, p.encode()})
 	}
-	for _, id := range s.granted() { // also one that another job gave back just before
+	for _, id := range s.grantedIDs() { // overrides the deletion of an id that another job released in this step
 		others[id.Key] = id.Data
 	}
 	write = make([]Record, 0, len(others)+len(heads))
@@ -155,10 +99,10 @@ func (s *step) write() (write []Record) {
 	return append(write, heads...)
 }
 
-// barriers returns the records of the jobs that need a barrier write; see [page.needsBarrier].
+// barriers returns the records of the jobs that need a barrier write; see [jobState.needsBarrier].
 func (s *step) barriers() (write []Record) {
-	for _, key := range slices.Sorted(maps.Keys(s.pages)) {
-		if p := s.pages[key]; p.needsBarrier() {
+	for _, key := range slices.Sorted(maps.Keys(s.states)) {
+		if p := s.states[key]; p.needsBarrier() {
 			p.repeats++
 			write = append(write, Record{key, p.encode()})
 		}
@@ -166,10 +110,10 @@ func (s *step) barriers() (write []Record) {
 	return write
 }
 
-// granted are the records of claim ids that a step granted: other jobs must know them from
-// then on.
-func (s *step) granted() (ids []Record) {
-	for _, p := range s.pages {
+// grantedIDs returns the records of the claim ids that the step granted. Claims for other jobs read
+// them to detect a reused id.
+func (s *step) grantedIDs() (ids []Record) {
+	for _, p := range s.states {
 		for _, a := range p.New {
 			if a.Unfinished {
 				ids = append(ids, Record{s.space.claim(a.Claim), marshal(&claimDoc{Format, p.name})})
@@ -179,7 +123,7 @@ func (s *step) granted() (ids []Record) {
 	return ids
 }
 
-// put writes records, whatever is there.
+// put writes records unconditionally.
 func (b *backend) put(ctx context.Context, lock string, records ...Record) error {
 	return b.store.Step(ctx, []string{lock}, nil, func([]Record, int64) ([]Record, error) { return records, nil })
 }

@@ -14,13 +14,14 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// workDir is the variable by which the conformance suite says where the options' paths
-// count from. Nobody else sets it, so nobody tampers by mistake.
+// workDir names the environment variable with the directory that paths in options are relative to.
+// Only the conformance suite sets it, and the tamper command requires it, which prevents accidental
+// use.
 const workDir = "ANARCHON_PLUGIN_WORKDIR"
 
-// tamperMain changes a store past the plugin, as a later version might have, or a
-// stranger: the suite asks for that to judge how formats and damage are treated. Its
-// input is the plugin's options, as JSON.
+// tamperMain modifies the store directly, as a newer version or another program might. The
+// conformance suite uses it to check how formats and damaged records are handled. It reads the
+// plugin's options as JSON from standard input and returns the exit code.
 func tamperMain(p Plugin, what string) int {
 	err := os.Chdir(os.Getenv(workDir))
 	if err == nil {
@@ -47,8 +48,8 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		return err
 	}
 	defer b.Close(ctx)
-	if _, ok := b.store.(*cells); ok { // a job that is written gives what its cell keeps keys of their own
-		jobs, _, err := b.store.Read(ctx, []Range{under("job.", math.MaxInt)})
+	if _, ok := b.store.(*casStore); ok { // rewriting each job flushes the records that its cell buffers
+		jobs, _, err := b.store.Read(ctx, []Range{prefixRange("job.", math.MaxInt)})
 		if err := errors.Join(err, b.put(ctx, "job.", jobs...)); err != nil {
 			return err
 		}
@@ -70,7 +71,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 			continue
 		case what == "newer" && r.Key == formatKey:
 			text = strconv.Itoa(Format + 1)
-		case what == "unknown" && ofJob: // a field into each object
+		case what == "unknown" && ofJob: // add an unknown field to every JSON object
 			parts := strings.Split(text, `{"`)
 			for i := range parts[1:] {
 				n++
@@ -84,7 +85,7 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 			n++
 			fmt.Fprintln(out, r.Key, text)
 		case what == "drop",
-			what == "clear" && strings.HasPrefix(r.Key, b.space.under(kind)):
+			what == "clear" && strings.HasPrefix(r.Key, b.space.prefix(kind)):
 			text = ""
 		default:
 			continue
@@ -96,8 +97,8 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 	return nil
 }
 
-// damages are what a stranger might leave of a record. The suite has few then, so they
-// are few; and they are JSON, for stores that take nothing else.
+// damages are ways to corrupt a record. The list is short because the suite's damage check stores
+// only a few records. The results are valid JSON, because some stores accept nothing else.
 var damages = []func(text string) string{
 	func(text string) string { return string(marshal(text[:len(text)/2])) },
 	func(string) string { return "{}" },

@@ -9,25 +9,25 @@ import (
 )
 
 const (
-	trimFirst = 4                      // records of the oldest runs that a finish reads, to drop one
-	trimMost  = 200                    // runs that one step drops; the next one goes on
-	allRuns   = 100 * store.MaxHistory // more records than a history has
+	trimFirst   = 4                      // oldest run records that a finish reads in order to trim one run
+	maxTrimRuns = 200                    // runs that one step trims; later steps trim the rest
+	allRuns     = 100 * store.MaxHistory // a limit above the number of records in any history
 )
 
-// pastRun is a run in the history: the keys of its attempts.
+// pastRun is a run in the history, with the keys of its attempts.
 type pastRun struct {
 	slot  string
 	keys  []string
-	read  int         // of the keys; this step itself adds others
-	token store.Token // of the last attempt, if runs are dropped by it
+	read  int         // how many of keys were read; the others were added by this step
+	token store.Token // the last attempt's token; set only when trimming by token
 }
 
-// pastRuns returns the runs that were read, with those that this step has ended, in the
-// order in which they are dropped. Earlier attempts of runs that go on are not among them,
-// but count as read.
-func (s *step) pastRuns(p *page) (runs []pastRun) {
+// pastRuns returns the runs that were read or that this step ended, in the order in which they are
+// trimmed. The result can include earlier attempts of unfinished runs; trim counts those as read
+// but keeps them.
+func (s *step) pastRuns(p *jobState) (runs []pastRun) {
 	prefix, tokens := runPrefix(p.key), map[string]store.Token{}
-	for _, a := range p.over() {
+	for _, a := range p.endedAttempts() {
 		tokens[runKey(p.key, a.Slot, a.Attempt)] = a.Token
 	}
 	keys := p.read.keys(prefix)
@@ -55,7 +55,8 @@ func (s *step) pastRuns(p *page) (runs []pastRun) {
 	return runs
 }
 
-// tokenIn returns the token in the record of an attempt, or of what a cell keeps of one.
+// tokenIn returns the token in an attempt's record, or the bare token that a cell keeps in its
+// place.
 func tokenIn(data []byte) (t store.Token) {
 	var doc struct {
 		Token store.Token `json:"token"`
@@ -63,14 +64,14 @@ func tokenIn(data []byte) (t store.Token) {
 	if unmarshal(data, &doc) == nil {
 		return doc.Token
 	}
-	_ = unmarshal(data, &t) // damaged: the first to go
+	_ = unmarshal(data, &t) // a damaged record has token 0 and is trimmed first
 	return t
 }
 
-// oldest is how many of the first records of a job's runs were asked for.
-func (s *step) oldest(key string) (limit int) {
-	all := under(runPrefix(key), 0)
-	for _, r := range s.asked {
+// oldestLimit returns how many of the job's oldest run records the step requested.
+func (s *step) oldestLimit(key string) (limit int) {
+	all := prefixRange(runPrefix(key), 0)
+	for _, r := range s.ranges {
 		if r.From == all.From && r.To == all.To {
 			limit = max(limit, r.Limit)
 		}
@@ -78,21 +79,22 @@ func (s *step) oldest(key string) (limit int) {
 	return limit
 }
 
-// trim returns the keys of the runs that are to be dropped: the oldest ones, or those with
-// the lowest tokens, for which all must be read.
-func (s *step) trim(p *page) (drop []string) {
-	if rest := p.Trim - trimMost; rest > 0 {
-		p.Trim, p.Ended = trimMost, p.Ended+rest
+// trim returns the keys of the runs to delete from the history. These are the runs with the oldest
+// slots or, if p.ByToken is set, with the lowest tokens, which requires reading all runs. If too
+// few records were read, trim adds a range to s.missing and returns nil.
+func (s *step) trim(p *jobState) (drop []string) {
+	if rest := p.Trim - maxTrimRuns; rest > 0 {
+		p.Trim, p.Ended = maxTrimRuns, p.Ended+rest
 	}
 	if p.Trim == 0 {
 		return nil
 	}
-	limit := s.oldest(p.key)
+	limit := s.oldestLimit(p.key)
 	more := 2*(limit+p.Trim) + trimFirst
 	if p.ByToken {
 		more = allRuns
 	}
-	if !p.ByToken || s.final || limit == allRuns {
+	if !p.ByToken || s.replaying || limit == allRuns {
 		all := len(p.read.keys(runPrefix(p.key))) < limit
 		runs, read := 0, 0
 		for _, r := range s.pastRuns(p) {
@@ -100,7 +102,7 @@ func (s *step) trim(p *page) (drop []string) {
 				return drop
 			}
 			if read += r.read; !all && read >= limit {
-				break // it may have more attempts, and others may come before the next one
+				break // this run may have unread attempts, and unread runs may precede the next one
 			}
 			if !slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == r.slot }) {
 				runs, drop = runs+1, append(drop, r.keys...)
@@ -109,11 +111,11 @@ func (s *step) trim(p *page) (drop []string) {
 		if all || runs == p.Trim {
 			return drop
 		}
-		if s.final {
-			p.Trim, p.Ended = runs, p.Ended+p.Trim-runs // the next one goes on
+		if s.replaying {
+			p.Trim, p.Ended = runs, p.Ended+p.Trim-runs // a later step trims the rest
 			return drop
 		}
 	}
-	s.want = append(s.want, under(runPrefix(p.key), more))
+	s.missing = append(s.missing, prefixRange(runPrefix(p.key), more))
 	return nil
 }

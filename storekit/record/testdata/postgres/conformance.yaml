@@ -7,7 +7,7 @@ containers:
     env: {POSTGRES_PASSWORD: conformance}
     tmpfs: {/small: "size=32m"}
     ready: database system is ready to accept connections
-    space: # the tables lie on a small file system, which is filled
+    space: # moves the tables to a small file system and fills it
       take:
         - sh
         - -ec

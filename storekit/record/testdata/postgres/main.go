@@ -1,6 +1,6 @@
-// Command postgres proves package record on a server with a lock per key: other than in
-// the example's file, steps wait for each other, end in deadlocks, and lose the answer to
-// COMMIT. A grant takes two trips to the server, a refusal too.
+// Command postgres tests package record on a server with one lock per key. Unlike in the
+// SQLite template, steps can wait for individual keys, deadlock, and lose the response to
+// COMMIT. A grant and a refusal each take two round trips.
 //
 //	go test ./conformance -plugin=./storekit/record/testdata/postgres
 package main
@@ -24,7 +24,7 @@ func main() {
 		Name: "record-postgres", Version: "0.1.0", Open: open,
 		Options: []storekit.Option{
 			{Name: "url", Type: storekit.TypeString, Required: true, Secret: true, Help: "The database, as postgres://user:password@host/database."},
-			{Name: "table", Type: storekit.TypeString, Default: "records", Help: "The table, made if missing; the default is good for one store per database."},
+			{Name: "table", Type: storekit.TypeString, Default: "records", Help: "The table, created if missing; keep the default if the database holds only one store."},
 		},
 	})
 }
@@ -44,13 +44,13 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 	}
 	c.MaxConns = 8
 	c.ConnConfig.RuntimeParams["default_transaction_isolation"] = "read committed"
-	c.ConnConfig.RuntimeParams["idle_in_transaction_session_timeout"] = "2000" // of a frozen plugin
+	c.ConnConfig.RuntimeParams["idle_in_transaction_session_timeout"] = "2000" // releases the locks of a stalled plugin
 	pool, err := pgxpool.NewWithConfig(ctx, c)
 	if err != nil {
 		return nil, d, err
 	}
 	db := database{pool, pgx.Identifier{cfg.String("table")}.Sanitize()}
-	// Many make the table at once, which PostgreSQL does not bear without a lock.
+	// Concurrent CREATE TABLE IF NOT EXISTS statements can fail in PostgreSQL, so take a lock.
 	_, err = pool.Exec(ctx, `DO $$ BEGIN PERFORM pg_advisory_xact_lock(1); CREATE TABLE IF NOT EXISTS `+db.table+` (key text COLLATE "C" PRIMARY KEY, data json NOT NULL); END $$`)
 	if err == nil {
 		err = pool.QueryRow(ctx, `SELECT 'PostgreSQL ' || current_setting('server_version')`).Scan(&d.Product)
@@ -63,7 +63,8 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 
 func (db database) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) error {
 	err := db.AcquireFunc(ctx, func(c *pgxpool.Conn) error {
-		// All in one trip. A lock by name needs no record; it ends with the transaction.
+		// Send everything in one round trip. Advisory locks need no row and end with the
+		// transaction.
 		b := &pgx.Batch{}
 		b.Queue(`BEGIN`)
 		for _, key := range lock {
@@ -76,7 +77,7 @@ func (db database) Step(ctx context.Context, lock []string, ranges []record.Rang
 		}
 		if err != nil || len(write) == 0 {
 			if _, failed := c.Exec(ctx, `ROLLBACK`); failed != nil {
-				c.Conn().Close(context.Background()) // the server rolls back what it leaves
+				c.Conn().Close(context.Background()) // closing the connection makes the server roll back
 			}
 			return err
 		}
@@ -106,7 +107,7 @@ func (db database) Read(ctx context.Context, ranges []record.Range) ([]record.Re
 	return db.read(ctx, db, &pgx.Batch{}, ranges)
 }
 
-// read sends a batch with the ranges and the clock at its end.
+// read appends queries for the ranges and the clock to b, and sends it.
 func (db database) read(ctx context.Context, on interface {
 	SendBatch(context.Context, *pgx.Batch) pgx.BatchResults
 }, b *pgx.Batch, ranges []record.Range) (found []record.Record, now int64, err error) {

@@ -13,11 +13,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// found are the records that a store returned, by key.
-type found map[string]jsontext.Value
+// recordMap holds the data of records by key.
+type recordMap map[string]jsontext.Value
 
-func index(records []Record) found {
-	f := make(found, len(records))
+func index(records []Record) recordMap {
+	f := make(recordMap, len(records))
 	for _, r := range records {
 		if len(r.Data) > 0 {
 			f[r.Key] = r.Data
@@ -26,8 +26,8 @@ func index(records []Record) found {
 	return f
 }
 
-// keys returns those that begin with a prefix, in order.
-func (f found) keys(prefix string) (keys []string) {
+// keys returns the sorted keys that begin with prefix.
+func (f recordMap) keys(prefix string) (keys []string) {
 	for k := range f {
 		if strings.HasPrefix(k, prefix) {
 			keys = append(keys, k)
@@ -37,32 +37,32 @@ func (f found) keys(prefix string) (keys []string) {
 	return keys
 }
 
-// page is a job as it was read, in the middle of a step.
-type page struct {
+// jobState is a job's decoded record, with the changes that the current step has made.
+type jobState struct {
 	rules.Job
 	name, key string
-	others    more                    // of the job's record
-	unknown   map[*rules.Attempt]more // of attempts
+	others    unknownFields                    // unknown fields of the job's record
+	unknown   map[*rules.Attempt]unknownFields // unknown fields of its attempts
 	outcome   outcome
 	repeats   uint64 // the number of barrier writes so far
 	accepted  bool   // this step responds Won, Renewed or Recorded, or confirms a pause
-	read      found
-	err       error // it can't be read; then nothing else is here
+	read      recordMap
+	err       error // the record cannot be decoded; only name and key are set
 }
 
-// load makes a job of its record. Without a name it is whatever job the record says.
-func load(f found, key, name string) *page {
-	p := &page{name: name, key: key, unknown: map[*rules.Attempt]more{}, read: f}
+// loadJob decodes the job stored under key. If name is empty, it is taken from the record.
+func loadJob(f recordMap, key, name string) *jobState {
+	p := &jobState{name: name, key: key, unknown: map[*rules.Attempt]unknownFields{}, read: f}
 	if raw, ok := f[key]; ok {
 		if err := p.decode(raw); err != nil {
-			return &page{name: name, key: key, err: damaged(key, err)}
+			return &jobState{name: name, key: key, err: damagedError(key, err)}
 		}
 	}
 	return p
 }
 
 // modified reports whether the step's decisions changed the job.
-func (p *page) modified() bool {
+func (p *jobState) modified() bool {
 	return p.Changes.Job || p.Paused || len(p.New) > 0 || len(p.Updated) > 0
 }
 
@@ -72,18 +72,18 @@ func (p *page) modified() bool {
 // writes the job's record again, and a store that has made this barrier write durable has the
 // earlier write too. The record must differ, because a store may skip an identical value.
 //
-// A refusal needs no barrier. If the write behind a refusal is lost, nobody was told that the
+// A refusal needs no barrier. If the write behind a refusal is lost, no caller has seen that the
 // write succeeded, and the refusal has started no run.
-func (p *page) needsBarrier() bool { return p.accepted && !p.modified() }
+func (p *jobState) needsBarrier() bool { return p.accepted && !p.modified() }
 
-func damaged(key string, err error) error {
+func damagedError(key string, err error) error {
 	if errors.Is(err, store.ErrStoreFormat) {
 		return fmt.Errorf("record %s: %w", key, err)
 	}
 	return fmt.Errorf("%w: record %s is damaged: %w; restore it from a backup", store.ErrNotApplied, key, err)
 }
 
-func (p *page) decode(raw []byte) error {
+func (p *jobState) decode(raw []byte) error {
 	var doc jobDoc
 	if err := unmarshal(raw, &doc); err != nil && doc.Format <= Format {
 		return err
@@ -94,11 +94,11 @@ func (p *page) decode(raw []byte) error {
 	p.name, p.outcome, p.repeats, p.others = cmp.Or(p.name, doc.Job), doc.Outcome, doc.Repeats, doc.Others
 	switch {
 	case doc.Job == "" || doc.Job != p.name || !strings.HasSuffix(p.key, "."+escape(doc.Job)):
-		return fmt.Errorf("it is of job %q", doc.Job)
-	case doc.Newest == nil && doc.LastToken == 0 && len(doc.Runs) == 0 && doc.PausedUntil != 0: // maybe ended
+		return fmt.Errorf("the record names job %q, which does not match its key", doc.Job)
+	case doc.Newest == nil && doc.LastToken == 0 && len(doc.Runs) == 0 && doc.PausedUntil != 0: // only ever paused; the pause may have ended
 		doc.Newest = new(ms)
 	case doc.Newest == nil || doc.LastToken < 1 || doc.HistorySize < 1 || doc.Ended < 0 || len(doc.Gaps) > 4 || len(doc.Gaps)%2 != 0:
-		return errors.New("a job without its newest slot, its last token or the size of its history")
+		return errors.New("one of the fields newest, lastToken, historySize, ended and gaps is missing or invalid")
 	}
 	p.Granted, p.Newest, p.LastToken = doc.LastToken > 0, int64(*doc.Newest), doc.LastToken
 	p.Pause = store.Pause{From: int64(doc.PausedFrom), Until: int64(doc.PausedUntil), By: doc.PausedBy, Why: doc.PausedWhy}
@@ -114,14 +114,14 @@ func (p *page) decode(raw []byte) error {
 			return err
 		}
 		if n := len(p.Runs); n > 0 && p.Runs[n-1].Slot >= a.Slot || a.Slot > p.Newest {
-			return errors.New("its runs are not in order")
+			return errors.New("the job's runs are not sorted by slot")
 		}
 		p.Runs, p.unknown[a] = append(p.Runs, a), run.Others
 	}
 	return nil
 }
 
-func (p *page) encode() []byte {
+func (p *jobState) encode() []byte {
 	doc := jobDoc{
 		Format: Format, Job: p.name, LastToken: p.LastToken, Runs: make([]attemptDoc, len(p.Runs)), Others: p.others,
 		Ended: p.Ended, HistorySize: p.HistorySize, Fingerprint: p.Fingerprint, Repeats: p.repeats,
@@ -141,9 +141,9 @@ func (p *page) encode() []byte {
 	return marshal(&doc)
 }
 
-// past returns the attempts of a slot that are over, as far as they were read, oldest
-// first. What this step itself has ended is among them, and not what it drops.
-func (s *step) past(p *page, slot int64) (past []*rules.Attempt, err error) {
+// slotAttempts returns the ended attempts of a slot that were read, oldest first. It includes
+// attempts that this step ended and excludes those that this step trims.
+func (s *step) slotAttempts(p *jobState, slot int64) (past []*rules.Attempt, err error) {
 	dropped := s.trim(p)
 	for _, k := range p.read.keys(slotPrefix(p.key, slot)) {
 		if slices.Contains(dropped, k) {
@@ -155,7 +155,7 @@ func (s *step) past(p *page, slot int64) (past []*rules.Attempt, err error) {
 		}
 		past = append(past, a)
 	}
-	for _, a := range p.over() {
+	for _, a := range p.endedAttempts() {
 		if a.Slot == slot && !slices.Contains(dropped, runKey(p.key, slot, a.Attempt)) {
 			past = append(past, a)
 		}
@@ -163,8 +163,8 @@ func (s *step) past(p *page, slot int64) (past []*rules.Attempt, err error) {
 	return past, nil
 }
 
-// over are the attempts that this step has ended, oldest grant first.
-func (p *page) over() (over []*rules.Attempt) {
+// endedAttempts returns the attempts that this step ended, in the order of their tokens.
+func (p *jobState) endedAttempts() (over []*rules.Attempt) {
 	for _, a := range slices.Concat(p.Updated, p.New) {
 		if !a.Unfinished {
 			over = append(over, a)

@@ -9,19 +9,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// ClaimBatch judges claims, those of many jobs in one step.
+// ClaimBatch evaluates claims, with many jobs in one step.
 func (b *backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return batch(ctx, b, qs, claims)
+	return evaluateBatch(ctx, b, qs, claimOp)
 }
 
-// HeartbeatBatch renews leases, those of many jobs in one step.
+// HeartbeatBatch renews leases, with many jobs in one step.
 func (b *backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return batch(ctx, b, qs, heartbeats)
+	return evaluateBatch(ctx, b, qs, heartbeatOp)
 }
 
-// FinishBatch ends attempts, those of many jobs in one step.
+// FinishBatch ends attempts, with many jobs in one step.
 func (b *backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return batch(ctx, b, qs, finishes)
+	return evaluateBatch(ctx, b, qs, finishOp)
 }
 
 func (b *backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -39,18 +39,18 @@ func (b *backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 	return r.Answer, r.Err
 }
 
-// A claim needs to know if its id stands for another job, and how its run ended. The id is
-// locked too: two jobs that are claimed with it at the same moment have different locks.
-var claims = verb[store.ClaimRequest, store.ClaimAnswer]{
+// A claim depends on whether another job holds its id, and on how the slot's run ended. The id is
+// locked too, because concurrent claims of two jobs with the same id would otherwise share no lock.
+var claimOp = operation[store.ClaimRequest, store.ClaimAnswer]{
 	name: "claim",
 	job:  func(q *store.ClaimRequest) string { return q.Job },
 	slot: func(q *store.ClaimRequest) int64 { return q.Slot },
 	id:   func(q *store.ClaimRequest) store.ClaimID { return q.ID },
-	judge: func(s *step, p *page, q *store.ClaimRequest) (store.ClaimAnswer, error) {
+	evaluate: func(s *step, p *jobState, q *store.ClaimRequest) (store.ClaimAnswer, error) {
 		if err := s.checkID(q.ID, p); err != nil {
 			return store.ClaimAnswer{}, err
 		}
-		ended, err := s.ended(p, q.Slot)
+		ended, err := s.lastEndedAttempt(p, q.Slot)
 		if err != nil {
 			return store.ClaimAnswer{}, err
 		}
@@ -63,20 +63,21 @@ var claims = verb[store.ClaimRequest, store.ClaimAnswer]{
 	accepts: func(a store.ClaimAnswer) bool { return a.Verdict == store.VerdictWon },
 }
 
-// ended returns the last attempt of a run that ended, as far as a claim looks at it, if the history
-// has it. As a rule the job's record tells.
-func (s *step) ended(p *page, slot int64) (*rules.Attempt, error) {
+// lastEndedAttempt returns the last attempt of the slot's ended run, or nil if the history has
+// none. Usually the outcome in the job's record is enough; the result then has only Status, which
+// is all that a claim uses.
+func (s *step) lastEndedAttempt(p *jobState, slot int64) (*rules.Attempt, error) {
 	switch {
 	case !p.Granted || slot > p.Newest || p.Run(slot) != nil:
 		return nil, nil
-	case slot == p.Newest && p.outcome.Token == p.LastToken: // by slot and by token the last to be dropped
+	case slot == p.Newest && p.outcome.Token == p.LastToken: // this run is trimmed last, whether by slot or by token
 		return &rules.Attempt{Entry: rules.Entry{Status: p.outcome.Status}}, nil
-	case !s.has(lastUnder(slotPrefix(p.key, slot), 1)):
+	case !s.require(lastInPrefix(slotPrefix(p.key, slot), 1)):
 		return nil, nil
 	}
 	// Decode only the last attempt: a cell may have placeholders for the earlier ones.
 	dropped := s.trim(p)
-	for _, a := range slices.Backward(p.over()) {
+	for _, a := range slices.Backward(p.endedAttempts()) {
 		if a.Slot == slot && !slices.Contains(dropped, runKey(p.key, slot, a.Attempt)) {
 			return a, nil
 		}
@@ -89,7 +90,7 @@ func (s *step) ended(p *page, slot int64) (*rules.Attempt, error) {
 }
 
 // checkID refuses a claim id that is held for another job.
-func (s *step) checkID(id store.ClaimID, p *page) (err error) {
+func (s *step) checkID(id store.ClaimID, p *jobState) (err error) {
 	job := s.won[id]
 	if key := s.space.claim(id); job == "" && s.read[key] != nil {
 		job, err = claimedFor(Record{key, s.read[key]})
@@ -97,35 +98,35 @@ func (s *step) checkID(id store.ClaimID, p *page) (err error) {
 	if job == "" || job == p.name {
 		return err
 	}
-	if other := s.pages[s.space.job(job)]; other != nil && !other.Holds(id) {
-		return nil // it was given back in this step
+	if other := s.states[s.space.job(job)]; other != nil && !other.Holds(id) {
+		return nil // the other job released the id in this step
 	}
 	return rules.UsedID(id, "for job "+strconv.Quote(job))
 }
 
-var heartbeats = verb[store.HeartbeatRequest, store.HeartbeatAnswer]{
+var heartbeatOp = operation[store.HeartbeatRequest, store.HeartbeatAnswer]{
 	name: "heartbeat",
 	job:  func(q *store.HeartbeatRequest) string { return q.Job },
-	judge: func(s *step, p *page, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+	evaluate: func(s *step, p *jobState, q *store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
 		return p.Heartbeat(s.now, q), nil
 	},
 	accepts: func(a store.HeartbeatAnswer) bool { return a.Renewed },
 }
 
-// A finish may end a run, and then the oldest is dropped. Only a stale one asks for an
-// attempt that is over.
-var finishes = verb[store.FinishRequest, store.FinishAnswer]{
+// A finish may end a run, which trims the oldest run from the history. Only a stale or repeated
+// finish needs to read ended attempts.
+var finishOp = operation[store.FinishRequest, store.FinishAnswer]{
 	name:  "finish",
 	job:   func(q *store.FinishRequest) string { return q.Job },
 	trims: true,
-	judge: func(s *step, p *page, q *store.FinishRequest) (store.FinishAnswer, error) {
+	evaluate: func(s *step, p *jobState, q *store.FinishRequest) (store.FinishAnswer, error) {
 		if a := p.Run(q.Slot); a != nil && a.Token == q.Token {
 			return p.Finish(s.now, q, a), nil
 		}
-		if !p.Granted || !s.has(under(slotPrefix(p.key, q.Slot), store.MaxHistory)) {
+		if !p.Granted || !s.require(prefixRange(slotPrefix(p.key, q.Slot), store.MaxHistory)) {
 			return p.Finish(s.now, q, nil), nil
 		}
-		past, err := s.past(p, q.Slot)
+		past, err := s.slotAttempts(p, q.Slot)
 		if err != nil {
 			return store.FinishAnswer{}, err
 		}
@@ -144,16 +145,16 @@ var finishes = verb[store.FinishRequest, store.FinishAnswer]{
 	},
 }
 
-// Pause pauses a job, or ends its pause.
+// Pause pauses or resumes a job.
 func (b *backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	r := batch(ctx, b, []store.PauseRequest{q}, pauses)[0]
+	r := evaluateBatch(ctx, b, []store.PauseRequest{q}, pauseOp)[0]
 	return r.Answer, r.Err
 }
 
-var pauses = verb[store.PauseRequest, store.PauseAnswer]{
+var pauseOp = operation[store.PauseRequest, store.PauseAnswer]{
 	name: "pause",
 	job:  func(q *store.PauseRequest) string { return q.Job },
-	judge: func(s *step, p *page, q *store.PauseRequest) (store.PauseAnswer, error) {
+	evaluate: func(s *step, p *jobState, q *store.PauseRequest) (store.PauseAnswer, error) {
 		return p.SetPause(s.now, q), nil
 	},
 	// A job that was never paused may have no record, and resuming it depends on no write.

@@ -107,10 +107,10 @@ func TestFullRecordRecovers(t *testing.T) {
 						c.reported = 0
 					}
 					b := open(t, Steps(c), "n")
-					q := ask("j", noon)
+					q := newClaim("j", noon)
 					q.Schedule, q.HistorySize = strings.Repeat("*", schedule), 20
 					for range 30 { // The history is full, so finishes also trim it.
-						end(t, b, q, win(t, b, q).Token)
+						mustFinish(t, b, q, mustWin(t, b, q).Token)
 						q.Slot, q.ID = q.Slot+1, store.NewClaimID()
 					}
 					runs, err := fillJob(t, b, q)
@@ -122,7 +122,7 @@ func TestFullRecordRecovers(t *testing.T) {
 					exit(t, fixture{b, c, runs, stuck})
 					for q.Slot = noon + 2000; q.Slot < noon+2005; q.Slot++ {
 						q.ID = store.NewClaimID()
-						end(t, b, q, win(t, b, q).Token)
+						mustFinish(t, b, q, mustWin(t, b, q).Token)
 					}
 					history, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000})
 					open, openErr := b.Unfinished(t.Context(), store.UnfinishedRequest{})

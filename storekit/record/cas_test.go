@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// cellMemory is the simplest store that compares and sets. Its clock is that of a memory.
+// cellMemory is a minimal in-memory Cells. It uses the clock of the embedded memory.
 type cellMemory struct {
 	*memory
 	mu    sync.Mutex
@@ -24,7 +24,7 @@ type cellMemory struct {
 	sets  int
 	lists int
 
-	set func(r Record, write func()) error // what becomes of a Set
+	set func(r Record, write func()) error // intercepts Set; calling write applies it
 }
 
 func newCells(now int64) *cellMemory {
@@ -86,19 +86,19 @@ func (m *cellMemory) Keys(_ context.Context, prefix string) (keys []string, err 
 	return keys, nil
 }
 
-// A grant takes three trips, a refusal two, and what a call writes does not grow with the
+// A grant takes three round trips and a refusal two, and the size of a write does not grow with the
 // history.
 func TestCellCosts(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
 	most, more := 0, 0
 	for n := range int64(1000) {
-		q := ask("j", noon+n)
+		q := newClaim("j", noon+n)
 		q.HistorySize = 300
 		m.gets, m.sets = 0, 0
-		a := win(t, b, q)
+		a := mustWin(t, b, q)
 		if m.gets != 2 || m.sets != 2 {
-			more++ // now and then runs that ended are written, or the oldest looked for
+			more++ // occasionally ended runs are flushed, or the oldest keys are listed
 		}
 		m.gets, m.sets = 0, 0
 		other := q
@@ -106,14 +106,14 @@ func TestCellCosts(t *testing.T) {
 		if r, err := b.Claim(t.Context(), other); err != nil || r.Verdict != store.VerdictRunning || m.gets != 2 || m.sets != 0 {
 			t.Fatalf("a refusal: %+v, %v, %d reads, %d writes; want two reads", r, err, m.gets, m.sets)
 		}
-		end(t, b, q, a.Token)
+		mustFinish(t, b, q, a.Token)
 		most = max(most, len(m.cells["job.n.j"].Data))
 	}
 	if more > 250 {
 		t.Errorf("%d of 1000 grants took more than a read, a write, and a read of its time", more)
 	}
 	if m.lists > 60 {
-		t.Errorf("the keys of the history were listed %d times, while 700 runs left it", m.lists)
+		t.Errorf("the keys of the history were listed %d times, while 700 runs were trimmed", m.lists)
 	}
 	if most > 10_000 {
 		t.Errorf("a job's cell has up to %d bytes", most)
@@ -121,16 +121,16 @@ func TestCellCosts(t *testing.T) {
 	if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000}); err != nil || len(h.Attempts) != 300 {
 		t.Errorf("the history has %d attempts, %v; want 300", len(h.Attempts), err)
 	}
-	if keys, _ := m.Keys(t.Context(), ""); len(keys) > 300+2*asideMost {
+	if keys, _ := m.Keys(t.Context(), ""); len(keys) > 300+2*flushRecords {
 		t.Errorf("%d records are left", len(keys))
 	}
 }
 
-// Who asks for thousands of jobs pays for those that are there.
+// A recall that names thousands of jobs reads only those that exist.
 func TestCellRecallOfMany(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
-	win(t, b, ask("job 7", noon))
+	mustWin(t, b, newClaim("job 7", noon))
 	var names []string
 	for n := range 5000 {
 		names = append(names, fmt.Sprint("job ", n))
@@ -144,23 +144,23 @@ func TestCellRecallOfMany(t *testing.T) {
 	}
 }
 
-// A process that was frozen for long may bring back a run that was dropped meanwhile. It is
-// dropped again.
-func TestCellRunComesBack(t *testing.T) {
+// A process that stalled during a flush may recreate a run that was already trimmed. The run is
+// trimmed again.
+func TestCellRecreatedRunIsTrimmedAgain(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
 	var back Cell
 	for n := range int64(100) {
-		q := ask("j", noon+n)
+		q := newClaim("j", noon+n)
 		q.HistorySize = 20
-		end(t, b, q, win(t, b, q).Token)
+		mustFinish(t, b, q, mustWin(t, b, q).Token)
 		key := runKey("job.n.j", noon+5, 1)
 		if c := m.cells[key]; len(c.Data) > 0 {
 			back = c
 		}
 		if n == 70 {
 			if len(back.Data) == 0 || len(m.cells[key].Data) > 0 {
-				t.Fatalf("the run was never outside the cell, or is there still")
+				t.Fatalf("the run was never flushed, or was not trimmed")
 			}
 			m.cells[key] = back
 		}
@@ -171,14 +171,14 @@ func TestCellRunComesBack(t *testing.T) {
 	}
 }
 
-// Of one claim id for two jobs the first has it, also if both come in one batch.
+// If two jobs use one claim id, the first gets it, even within one batch.
 func TestCellClaimIDInBatch(t *testing.T) {
 	for _, steps := range []func(now int64) Store{
 		func(now int64) Store { return newMemory(now) },
 		func(now int64) Store { return Steps(newCells(now)) },
 	} {
 		b := open(t, steps(noon), "n")
-		qs := []store.ClaimRequest{ask("a", noon), ask("b", noon), ask("c", noon), ask("a", noon+1)}
+		qs := []store.ClaimRequest{newClaim("a", noon), newClaim("b", noon), newClaim("c", noon), newClaim("a", noon+1)}
 		qs[1].ID, qs[3].Overlap = qs[0].ID, store.OverlapSkip
 		results := b.ClaimBatch(t.Context(), qs)
 		if r := results[0]; r.Err != nil || r.Answer.Verdict != store.VerdictWon {
@@ -188,24 +188,24 @@ func TestCellClaimIDInBatch(t *testing.T) {
 			t.Errorf("the second with its id: %+v; want ErrInvalid", r)
 		}
 		if r := results[2]; r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-			t.Errorf("one beside: %+v", r)
+			t.Errorf("an unrelated claim: %+v", r)
 		}
 		if r := results[3]; r.Err != nil || r.Answer.Verdict != store.VerdictOverlap {
-			t.Errorf("a job's second: %+v; want overlap", r)
+			t.Errorf("the second claim of a job: %+v; want overlap", r)
 		}
 	}
 }
 
-// An answer that is lost leaves open what became of the call. Asked again, the store tells.
+// A lost response makes the outcome unknown. Repeating the request resolves it.
 func TestCellLostAnswers(t *testing.T) {
 	broken := errors.New("connection reset")
 	for name, test := range map[string]struct {
 		err              error
 		written, unknown bool
 	}{
-		"lost on the way back":       {broken, true, true},
-		"lost on the way":            {broken, false, true},
-		"refused, as the store says": {fmt.Errorf("%w: %w", store.ErrNotApplied, broken), false, false},
+		"response lost":             {broken, true, true},
+		"request lost":              {broken, false, true},
+		"store reports not applied": {fmt.Errorf("%w: %w", store.ErrNotApplied, broken), false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newCells(noon)
@@ -223,9 +223,9 @@ func TestCellLostAnswers(t *testing.T) {
 				}
 				m.set = nil
 			}
-			q := ask("j", noon)
+			q := newClaim("j", noon)
 			lose(func() error { _, err := b.Claim(t.Context(), q); return err })
-			a := win(t, b, q)
+			a := mustWin(t, b, q)
 			if a.Attempt != 1 {
 				t.Errorf("the same claim again: %+v; want attempt 1", a)
 			}
@@ -245,8 +245,8 @@ func TestCellLostAnswers(t *testing.T) {
 	}
 }
 
-// A write may land long after its sender gave up. It counts from then, and only if nobody
-// wrote before it.
+// A write may arrive long after its sender gave up. It takes effect at its arrival, and only if no
+// other write came first.
 func TestCellLateWrite(t *testing.T) {
 	for name, test := range map[string]struct {
 		by      int64 // ms
@@ -263,16 +263,16 @@ func TestCellLateWrite(t *testing.T) {
 			b := open(t, Steps(m), "n")
 			var land func()
 			m.set = func(_ Record, write func()) error { land = write; return errors.New("no answer") }
-			q := ask("j", noon)
-			q.MaxLate = 0 // and 10 s
+			q := newClaim("j", noon)
+			q.MaxLate = 0 // the tolerance of 10 s still applies
 			if _, err := b.Claim(t.Context(), q); !store.IsUnknown(err) {
 				t.Fatal(err)
 			}
 			m.set = nil
 			if test.between {
-				other := ask("j", noon)
+				other := newClaim("j", noon)
 				other.Instance = "other"
-				win(t, b, other)
+				mustWin(t, b, other)
 			}
 			m.now += test.by
 			land()
@@ -290,11 +290,11 @@ func TestCellLateWrite(t *testing.T) {
 	}
 }
 
-// What a newer version asks is not guessed at: the job is left alone.
+// A cell that a newer version wrote is rejected and left unchanged.
 func TestCellFormats(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
-	win(t, b, ask("j", noon))
+	mustWin(t, b, newClaim("j", noon))
 	sound := m.cells["job.n.j"]
 	for name, change := range map[string][2]string{
 		"a newer cell":          {`"cell":1`, `"cell":2`},
@@ -306,16 +306,16 @@ func TestCellFormats(t *testing.T) {
 			c := sound
 			c.Data = []byte(strings.Replace(string(sound.Data), change[0], change[1], 1))
 			m.cells["job.n.j"] = c
-			_, err := b.Claim(t.Context(), ask("j", noon+1))
+			_, err := b.Claim(t.Context(), newClaim("j", noon+1))
 			if !errors.Is(err, store.ErrStoreFormat) || !strings.Contains(err.Error(), "job.n.j") || !strings.Contains(err.Error(), "upgrade") {
 				t.Errorf("%v; want a newer format, the record and the remedy", err)
 			}
 			if string(m.cells["job.n.j"].Data) != string(c.Data) {
-				t.Error("it was written over")
+				t.Error("the record was overwritten")
 			}
-			win(t, b, ask("sound", noon+int64(m.rev)))
+			mustWin(t, b, newClaim("sound", noon+int64(m.rev)))
 			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) == 0 || u.Runs[0].Job != "sound" {
-				t.Errorf("recall of all: %+v, %v; want the sound job", u, err)
+				t.Errorf("recall of all: %+v, %v; want the undamaged job", u, err)
 			}
 			if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"j"}}); !errors.Is(err, store.ErrStoreFormat) {
 				t.Errorf("recall: %v; want a newer format", err)
@@ -324,8 +324,8 @@ func TestCellFormats(t *testing.T) {
 	}
 }
 
-// What is asked reads as it was written, each field of it.
-func TestPlain(t *testing.T) {
+// Every field of a request survives being stored in a cell.
+func TestRequestsRoundTrip(t *testing.T) {
 	for _, q := range []any{&store.ClaimRequest{}, &store.HeartbeatRequest{}, &store.FinishRequest{}, &store.PauseRequest{}} {
 		v := reflect.ValueOf(q).Elem()
 		for _, f := range v.Fields() {
@@ -343,22 +343,22 @@ func TestPlain(t *testing.T) {
 			}
 		}
 		again := reflect.New(v.Type())
-		if err := strictly(plain(v.Interface()), again.Interface()); err != nil || !reflect.DeepEqual(again.Interface(), q) {
+		if err := unmarshalStrict(marshalRequests(v.Interface()), again.Interface()); err != nil || !reflect.DeepEqual(again.Interface(), q) {
 			t.Errorf("%v\ngot  %+v\nwant %+v", err, again, q)
 		}
-		older := reflect.New(v.Type()) // versions read it by encoding/json
-		if err := json.Unmarshal(plain(v.Interface()), older.Interface()); err != nil || !reflect.DeepEqual(older.Interface(), q) {
+		older := reflect.New(v.Type()) // older versions decode with encoding/json
+		if err := json.Unmarshal(marshalRequests(v.Interface()), older.Interface()); err != nil || !reflect.DeepEqual(older.Interface(), q) {
 			t.Errorf("%v\nan older version reads %+v\nwant %+v", err, older, q)
 		}
-		if got := string(plain(reflect.Zero(v.Type()).Interface())); got != "{}" {
+		if got := string(marshalRequests(reflect.Zero(v.Type()).Interface())); got != "{}" {
 			t.Errorf("zero is %s", got)
 		}
 	}
 }
 
-// What lies in a cell is answered by whoever reads it, in every version alike. If this test
-// fails since a rule changed, cellFormat must rise.
-func TestCellAnswersForEver(t *testing.T) {
+// Every version must replay a stored cell with the same result. If this test fails because a rule
+// changed, increase cellFormat.
+func TestCellReplayIsStable(t *testing.T) {
 	raw, err := os.ReadFile("testdata/cell.json")
 	if err != nil {
 		t.Fatal(err)
@@ -371,13 +371,13 @@ func TestCellAnswersForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range cases {
-		d, err := Cell{Record{"job.n.j", c.Cell}, 7, int64(c.At)}.open()
+		d, err := Cell{Record{"job.n.j", c.Cell}, 7, int64(c.At)}.decode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		var again cellDoc
-		if err := strictly(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) || len(d.Job) > 0 && string(d.Job) != string(c.Job) {
-			t.Errorf("%s\nis written in other bytes, %v:\n%s\n%s", c.Cell, err, marshal(again), d.Job)
+		if err := unmarshalStrict(c.Cell, &again); err != nil || string(marshal(again)) != string(c.Cell) || len(d.Job) > 0 && string(d.Job) != string(c.Job) {
+			t.Errorf("%s\nis encoded differently, %v:\n%s\n%s", c.Cell, err, marshal(again), d.Job)
 		}
 		var got, want any
 		if len(d.Job) > 0 && json.Unmarshal(d.Job, &got) != nil || json.Unmarshal(c.Job, &want) != nil || !reflect.DeepEqual(got, want) {

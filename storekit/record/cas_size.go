@@ -17,13 +17,13 @@ import (
 // errNoRoom means that nothing was written because of the limit of a [SizeLimiter].
 var errNoRoom = errors.New("the job's record is full")
 
-func noRoomError(p *page, size, allowed, limit int) error {
+func noRoomError(p *jobState, size, allowed, limit int) error {
 	return notApplied(fmt.Errorf("%w: job %q would need %d bytes for %d unfinished runs, and this call may use %d of the store's limit of %d; "+
 		"wait for runs to end, or raise the store's size limit (max_payload on NATS)", errNoRoom, p.name, size, len(p.Runs), allowed, limit))
 }
 
 // sizeLimit returns the maximum size of a cell in bytes.
-func (c *cells) sizeLimit() int {
+func (c *casStore) sizeLimit() int {
 	if limiter, ok := c.Cells.(SizeLimiter); ok {
 		if limit := limiter.MaxRecordSize(); limit > 0 {
 			return limit
@@ -35,12 +35,12 @@ func (c *cells) sizeLimit() int {
 // checkGrowth rejects decisions that would use up the room for later requests. Every write
 // holds the job's record and a request, so a record that fills its cell could never shrink.
 // Takeovers, and grants that close at least one expired run, add no run and always pass.
-func checkGrowth(p *page, limit int) error {
+func checkGrowth(p *jobState, limit int) error {
 	handedOver := func(a *rules.Attempt) bool { return a.Unfinished && a.HandedOver }
 	addsText := func(a *rules.Attempt) bool { return handedOver(a) && a.Error != "" }
 	var allowed int
 	switch {
-	case len(p.New) > len(p.over()), slices.ContainsFunc(p.Updated, addsText):
+	case len(p.New) > len(p.endedAttempts()), slices.ContainsFunc(p.Updated, addsText):
 		allowed = limit / 2
 	case slices.ContainsFunc(p.Updated, handedOver):
 		// A hand-over adds a few bytes. Only a record that was written without this check
@@ -57,18 +57,18 @@ func checkGrowth(p *page, limit int) error {
 
 // encodeWithin completes the next cell of a job and encodes it in at most limit bytes. If the
 // cell is too large, optional parts are removed, those that are cheapest to lose first.
-func (c *cells) encodeWithin(ctx context.Context, a asking, l *looked, next *cellDoc, limit int) ([]byte, error) {
+func (c *casStore) encodeWithin(ctx context.Context, a jobRequests, l *evaluation, next *cellDoc, limit int) ([]byte, error) {
 	encode := func(flush bool) ([]byte, error) {
 		if flush {
-			if err := c.putAside(ctx, a.key, next.Aside); err != nil {
+			if err := c.flush(ctx, a.key, next.Aside); err != nil {
 				return nil, notApplied(fmt.Errorf("writing runs that ended: %w", err))
 			}
-			next.leave(runPrefix(a.key))
+			next.markFlushed(runPrefix(a.key))
 		}
-		next.Ask.Read, next.Ask.Oldest = l.evidence(a, next)
+		next.Ask.Read, next.Ask.Oldest = l.replayInputs(a, next)
 		return marshal(next), nil
 	}
-	data, err := encode(next.full())
+	data, err := encode(next.needsFlush())
 	if err == nil && len(data) > limit && len(next.Aside) > 0 {
 		data, err = encode(true)
 	}
@@ -76,7 +76,7 @@ func (c *cells) encodeWithin(ctx context.Context, a asking, l *looked, next *cel
 		return data, err
 	}
 	for _, shrink := range []func(){
-		func() { next.postponeTrim(a.key, l.asked) },
+		func() { next.postponeTrim(a.key, l.ranges) },
 		func() { next.dropOldSchedules(a.key, a.job) },
 		func() { next.Writes = nil }, // A writer that misses its write's time reports an unknown outcome.
 	} {
@@ -85,15 +85,15 @@ func (c *cells) encodeWithin(ctx context.Context, a asking, l *looked, next *cel
 			return data, nil
 		}
 	}
-	return nil, noRoomError(l.page(a.job), len(data), limit, limit)
+	return nil, noRoomError(l.job(a.job), len(data), limit, limit)
 }
 
 // postponeTrim removes the keys of the oldest runs, which only serve to trim the history. A
 // later step lists the keys again. Runs that were read for a request's own slot stay.
-func (d *cellDoc) postponeTrim(key string, asked []Range) {
+func (d *cellDoc) postponeTrim(key string, ranges []Range) {
 	d.First, d.Ask.Oldest = nil, 0
 	maps.DeleteFunc(d.Ask.Read, func(k string, _ jsontext.Value) bool {
-		return !isClaim(k) && !slices.ContainsFunc(asked, func(r Range) bool {
+		return !isClaim(k) && !slices.ContainsFunc(ranges, func(r Range) bool {
 			return r.From != runPrefix(key) && strings.HasPrefix(k, r.From)
 		})
 	})
@@ -102,7 +102,7 @@ func (d *cellDoc) postponeTrim(key string, asked []Range) {
 // dropOldSchedules removes the schedule text from all runs but that of the newest slot, which
 // is the one that recalls report.
 func (d *cellDoc) dropOldSchedules(key, job string) {
-	p := load(d.found(key, nil), key, job)
+	p := loadJob(d.records(key, nil), key, job)
 	if len(p.Runs) == 0 {
 		return
 	}

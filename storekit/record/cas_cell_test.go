@@ -10,27 +10,27 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestLeave: a cell knows the oldest runs outside it without a gap, also if several runs ended
-// that are older than some of them.
-func TestLeave(t *testing.T) {
-	d := &cellDoc{First: []string{"a", "f", "m"}, Aside: found{"run.f": null}}
+// After a flush, First lists the oldest flushed runs without a gap, even if some newly flushed runs
+// are older than those already listed.
+func TestFlushKeepsOldestKeys(t *testing.T) {
+	d := &cellDoc{First: []string{"a", "f", "m"}, Aside: recordMap{"run.f": null}}
 	for _, k := range []string{"b", "c", "d", "e", "g", "h", "i", "j", "k", "l", "z"} {
 		d.Aside["run."+k] = jsontext.Value("{}")
 	}
-	d.leave("run.")
+	d.markFlushed("run.")
 	if want := []string{"a", "b", "c", "d", "e", "g", "h", "i", "j", "k", "l", "m"}; !slices.Equal(d.First, want) {
 		t.Errorf("%q; want %q", d.First, want)
 	}
 }
 
-// TestDamagedRunBeside: a record that a stranger damaged costs the requests that need it, and
-// no others of the batch, let alone the process.
-func TestDamagedRunBeside(t *testing.T) {
+// A damaged run record fails only the requests that need it. It must not fail the rest of the batch
+// or cause a panic.
+func TestDamagedRunFailsOnlyItsRequest(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
 	for n := range int64(40) {
-		q := ask("j", noon+n)
-		end(t, b, q, win(t, b, q).Token)
+		q := newClaim("j", noon+n)
+		mustFinish(t, b, q, mustWin(t, b, q).Token)
 	}
 	key := runKey("job.n.j", noon+5, 1)
 	c := m.cells[key]
@@ -39,7 +39,7 @@ func TestDamagedRunBeside(t *testing.T) {
 	}
 	c.Data = []byte(`{"format":1,`)
 	m.cells[key] = c
-	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{ask("j", noon+5), ask("j", noon+50)})
+	r := b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("j", noon+5), newClaim("j", noon+50)})
 	if r[0].Err == nil || store.IsUnknown(r[0].Err) {
 		t.Errorf("the damaged run: %+v", r[0])
 	}

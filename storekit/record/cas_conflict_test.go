@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Many instances at once: each attempt has one winner, each finish counts once.
+// With many concurrent instances, each attempt has one winner and each finish is recorded once.
 func TestCellConflicts(t *testing.T) {
 	m := newCells(noon)
 	var all sync.WaitGroup
@@ -20,9 +20,9 @@ func TestCellConflicts(t *testing.T) {
 		b := open(t, Steps(m), "n")
 		all.Go(func() {
 			for n := range int64(slots) {
-				q := ask("j", noon+n)
+				q := newClaim("j", noon+n)
 				q.Instance = fmt.Sprint(i)
-				a, err := insist(t, b.Claim, q)
+				a, err := retryUnknown(t, b.Claim, q)
 				if err != nil {
 					t.Error(err)
 				}
@@ -30,8 +30,8 @@ func TestCellConflicts(t *testing.T) {
 					continue
 				}
 				won.Add(1)
-				if i%2 == 0 { // else it goes on, and does not stand in the way
-					r, err := insist(t, b.Finish, store.FinishRequest{Job: "j", Slot: q.Slot, Token: a.Token, Outcome: store.OutcomeSuccess})
+				if i%2 == 0 { // the other runs stay unfinished and do not block claims
+					r, err := retryUnknown(t, b.Finish, store.FinishRequest{Job: "j", Slot: q.Slot, Token: a.Token, Outcome: store.OutcomeSuccess})
 					if err != nil || !r.Recorded {
 						t.Error(r, err)
 					}
@@ -59,8 +59,8 @@ func TestCellConflicts(t *testing.T) {
 	}
 }
 
-// insist asks again while the outcome is unknown, as core does.
-func insist[Q, A any](t *testing.T, call func(context.Context, Q) (A, error), q Q) (a A, err error) {
+// retryUnknown repeats a call while its outcome is unknown, as core does.
+func retryUnknown[Q, A any](t *testing.T, call func(context.Context, Q) (A, error), q Q) (a A, err error) {
 	for range 10 {
 		if a, err = call(t.Context(), q); !store.IsUnknown(err) {
 			break
@@ -69,26 +69,26 @@ func insist[Q, A any](t *testing.T, call func(context.Context, Q) (A, error), q 
 	return a, err
 }
 
-// A writer that stands still before it reads the time of its write learns it from those who
-// wrote since. After too many of them its outcome is unknown, until it asks again.
+// A writer that stalls before reading the time of its write finds that time in cellDoc.Writes.
+// After too many later writes, its outcome is unknown until it repeats the request.
 func TestCellWriterIsOvertaken(t *testing.T) {
-	for others, unknown := range map[int64]bool{writesKept: false, writesKept + 1: true} {
+	for others, unknown := range map[int64]bool{maxWriteStamps: false, maxWriteStamps + 1: true} {
 		m := newCells(noon)
 		b, other := open(t, Steps(m), "n"), open(t, Steps(m), "n")
 		m.set = func(r Record, write func()) error {
 			if write(); r.Key == "job.n.j" {
 				m.set = nil
 				for n := range others {
-					win(t, other, ask("j", noon+1+n))
+					mustWin(t, other, newClaim("j", noon+1+n))
 				}
 			}
 			return nil
 		}
-		q := ask("j", noon)
+		q := newClaim("j", noon)
 		if _, err := b.Claim(t.Context(), q); store.IsUnknown(err) != unknown || err != nil && !unknown {
 			t.Errorf("after %d writes of others: %v; want unknown: %t", others, err, unknown)
 		}
-		if a := win(t, b, q); a.Attempt != 1 {
+		if a := mustWin(t, b, q); a.Attempt != 1 {
 			t.Errorf("after %d writes of others, the same claim again: %+v; want attempt 1", others, a)
 		}
 	}

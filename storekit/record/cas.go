@@ -1,0 +1,182 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"io"
+)
+
+// Cell is a record with the revision and time of its last write.
+type Cell struct {
+	Record
+	// Rev identifies the last write. A key must never have the same revision twice, even after its
+	// record was deleted and created again. Rev is 0 if there is no record, and is never AnyRev. A
+	// store may instead return a deleted record with its revision and without Data.
+	Rev  uint64
+	Time int64 // time of the last write, in Unix milliseconds on the clock of Now; equal for all readers
+}
+
+// Cells is the interface for a store that has no multi-record transactions but can compare-and-set
+// a single record, such as NATS, etcd, Consul or DynamoDB. [Steps] turns it into a [Store]. Its
+// methods are called concurrently. If it also implements [io.Closer], it is closed when the backend
+// closes.
+//
+// Only a single Set must be atomic. Get need not read its keys at the same instant.
+//
+// A request takes effect at the [Cell.Time] of its write, so the store must keep a time with every
+// write. If the server does not timestamp writes, store the writer's clock with the record; the
+// clocks of all hosts must then be synchronized. If a write gets its time before it becomes visible
+// to Get, which is always so with a writer's clock, implement [Confirmer] too. If records have a
+// maximum size, implement [SizeLimiter].
+type Cells interface {
+	// Get returns the cells of those keys that have a record, in any order. It must see every Set
+	// that completed before the call, so it must not use a lagging replica.
+	Get(ctx context.Context, keys []string) (found []Cell, err error)
+
+	// Now returns the store's clock in Unix milliseconds. This is the clock that timestamps writes.
+	// The value must be read during the call, not cached.
+	Now(ctx context.Context) (int64, error)
+
+	// Set atomically writes r if the revision of r.Key is rev, and returns the new revision. Empty
+	// r.Data deletes the record. A rev of 0 requires that there is no record, and [AnyRev] matches
+	// everything. When Set returns nil, the write must be durable.
+	//
+	// If the revision differs, Set writes nothing and returns [ErrChanged]. An error that wraps
+	// [store.ErrNotApplied] also guarantees that nothing was or will be written. Any other error
+	// means that the outcome is unknown.
+	//
+	// Set must not resend a request, and neither may its driver: if the first request was applied,
+	// the second would conflict with it and wrongly report ErrChanged.
+	Set(ctx context.Context, r Record, rev uint64) (uint64, error)
+
+	// Keys returns all keys that begin with prefix and have a record, in any order. The prefix is
+	// empty or ends in a dot.
+	Keys(ctx context.Context, prefix string) ([]string, error)
+}
+
+// Confirmer must be implemented by all [Cells] that timestamp a write before they commit it. That
+// includes a replicated log whose leader timestamps entries, such as a NATS cluster, and any store
+// that takes the time from the writer.
+//
+// A refusal writes nothing, so it is valid only if no write with an earlier time appears
+// afterwards. Otherwise a claim could be refused because a run is in progress, although that
+// run's finish has an earlier time and is still being committed. Without a Confirmer, the backend
+// checks with a second Get, which cannot see such a write.
+type Confirmer interface {
+	// Unchanged returns nil only if key has the revision rev and no write of key that was
+	// timestamped before this call can still be committed. If the revision differs, or such a write
+	// will change it, Unchanged returns [ErrChanged]. It may wait for pending writes, or order
+	// itself behind them with a conditional request.
+	Unchanged(ctx context.Context, key string, rev uint64) error
+}
+
+// SizeLimiter is implemented by [Cells] whose records have a maximum size. A job's record grows
+// with its unfinished runs. When it fills half of the limit, claims that would add a run fail
+// with [store.ErrNotApplied], so that there is room to renew, finish and pause.
+type SizeLimiter interface {
+	// MaxRecordSize returns the largest Data that Set currently accepts, in bytes, or 0 if
+	// there is no limit. It is called before every write of a job and must not block.
+	MaxRecordSize() int
+}
+
+// AnyRev makes [Cells.Set] write unconditionally.
+const AnyRev = ^uint64(0)
+
+// ErrChanged means that a record does not have the expected revision. Nothing was written.
+var ErrChanged = errors.New("the record was changed by another writer")
+
+// Steps adapts c to a [Store] for [Plugin.Open] to return. Return the result unwrapped: the backend
+// recognizes its type, and its own Step method is not atomic. A granted claim takes three round
+// trips, and a refused claim takes two.
+func Steps(c Cells) Store {
+	s := &casStore{Cells: c}
+	for i := range s.retryLocks {
+		s.retryLocks[i] = make(chan struct{}, 1)
+	}
+	return s
+}
+
+// casStore evaluates requests by compare-and-set on the record of one job, the job's cell.
+//
+// The rules need the time at which a request takes effect. That is the time of the write, which the
+// writer does not know in advance. So the writer does not store the result. It stores the job as it
+// was, together with the requests (see cellDoc), and every reader replays the requests at the
+// cell's timestamp. One try goes as follows:
+//
+//  1. Read the cell and the clock, replay the stored requests, and evaluate the new ones.
+//  2. If all are refused, confirm that the cell is unchanged and return the refusals.
+//  3. Otherwise write the job and the new requests, provided that the cell is unchanged.
+//  4. Read the time of that write, and evaluate the requests again at that time. Only this
+//     second result is returned.
+//
+// The invariants are:
+//
+//   - Requests change a job only by compare-and-set on its cell, so the cell's revisions put
+//     them in one order. There is no order between jobs.
+//   - Replay depends only on the cell's data and timestamp. Whatever else the evaluation read is
+//     copied into pendingRequests.Read. Every version that accepts the cell's format must compute
+//     the same result; see cellFormat.
+//   - The record of an ended attempt is buffered in cellDoc.Aside, and leaves the cell only after
+//     it was written to its own key. Aside overrides those keys. Flushing is idempotent, so several
+//     writers may do it concurrently.
+//   - The record of a claim id is only a hint. It is written after the grant and may be stale, so
+//     it counts only while the cell of the job that it names holds the id.
+//   - An error before the cell is written means "not applied". An error afterwards means "unknown".
+type casStore struct {
+	Cells
+	retryLocks [256]chan struct{} // locks, by hash of the job's key, that serialize this process's retries after a conflict
+}
+
+func (c *casStore) Close() error {
+	if c, ok := c.Cells.(io.Closer); ok {
+		return c.Close()
+	}
+	return nil
+}
+
+// confirmUnchanged returns ErrChanged if the record has changed since it was read as was.
+func (c *casStore) confirmUnchanged(ctx context.Context, was Cell) error {
+	if c, ok := c.Cells.(Confirmer); ok {
+		return c.Unchanged(ctx, was.Key, was.Rev)
+	}
+	is, err := c.getCell(ctx, was.Key)
+	if err == nil && is.Rev != was.Rev {
+		err = ErrChanged
+	}
+	return err
+}
+
+// getCell reads one record. It returns the zero Cell if there is none.
+func (c *casStore) getCell(ctx context.Context, key string) (Cell, error) {
+	found, err := c.Get(ctx, []string{key})
+	if len(found) == 0 {
+		return Cell{}, err
+	}
+	return found[0], err
+}
+
+// snapshot holds cells by key, and the store's clock at about the time when they were read.
+type snapshot struct {
+	cells map[string]Cell
+	now   int64
+}
+
+// readSnapshot reads the records and the clock concurrently, so that both take one round trip.
+func (c *casStore) readSnapshot(ctx context.Context, keys []string) (*snapshot, error) {
+	s := &snapshot{cells: map[string]Cell{}}
+	err := runParallel(2, 2, func(i int) (err error) {
+		if i == 0 {
+			s.now, err = c.Now(ctx)
+			return err
+		}
+		found, err := c.Get(ctx, keys)
+		for _, cell := range found {
+			s.cells[cell.Key] = cell
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}

@@ -1,0 +1,216 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	maxParallelJobs   = 256 // jobs of a batch that are evaluated concurrently; they mostly wait for the store
+	maxParallelWrites = 32  // concurrent writes for one job
+)
+
+// jobRequests are requests of one operation for one job.
+type jobRequests struct {
+	space          space
+	key, job       string
+	keys           []string // the keys of the job and of the claim ids
+	runs           []Range  // the ended runs that the evaluation may need
+	encodeRequests func() *pendingRequests
+	evaluate       func(s *step)
+	prefetched     *snapshot // read once for the whole batch; nil if the keys must be read
+}
+
+// compareAndSet evaluates a batch with one compare-and-set per job, for several jobs concurrently.
+func compareAndSet[Q, A any](ctx context.Context, c *casStore, in space, qs []Q, v operation[Q, A]) (results []store.Result[A]) {
+	var do func(own []Q, known *snapshot) []store.Result[A]
+	do = func(own []Q, known *snapshot) []store.Result[A] {
+		answers := make([]store.Result[A], len(own))
+		job := v.job(&own[0])
+		a := jobRequests{space: in, key: in.job(job), job: job, keys: v.keys(in, own), prefetched: known}
+		a.encodeRequests = func() *pendingRequests { return &pendingRequests{Verb: v.name, Requests: marshalRequests(own)} }
+		a.evaluate = func(s *step) { v.evaluateAll(s, own, answers) }
+		for i := 0; v.slot != nil && i < len(own); i++ {
+			a.runs = append(a.runs, lastInPrefix(slotPrefix(a.key, v.slot(&own[i])), 1))
+		}
+		err := c.apply(ctx, a)
+		if errors.Is(err, errNoRoom) { // Nothing was written, and a smaller write may fit.
+			if half := len(own) / 2; half > 0 {
+				return append(do(own[:half], nil), do(own[half:], nil)...)
+			}
+			if q := own[0]; v.shorten != nil && v.shorten(&q) {
+				return do([]Q{q}, nil)
+			}
+		}
+		return withStepError(answers, err)
+	}
+	if len(qs) == 1 || v.sharesID(qs) { // in sequence, because the second request with an id must see the first one's write
+		for i := range qs {
+			results = append(results, do(qs[i:i+1], nil)...)
+		}
+		return results
+	}
+	known, _ := c.readSnapshot(ctx, v.keys(in, qs)) // One read is cheaper than one per job. If it fails, each job reads for itself.
+	return forEachJob(qs, maxParallelJobs, v.job, func(own []Q) []store.Result[A] { return do(own, known) })
+}
+
+// sharesID reports whether the requests use one claim id for two different jobs.
+func (v operation[Q, A]) sharesID(qs []Q) bool {
+	jobs := map[store.ClaimID]string{}
+	for i := 0; v.id != nil && i < len(qs); i++ {
+		id, job := v.id(&qs[i]), v.job(&qs[i])
+		if other, there := jobs[id]; there && other != job {
+			return true
+		}
+		jobs[id] = job
+	}
+	return false
+}
+
+// apply calls tryApply until there is no conflict with another writer or ctx is done.
+func (c *casStore) apply(ctx context.Context, a jobRequests) error {
+	err := c.tryApply(ctx, a)
+	if !errors.Is(err, ErrChanged) {
+		return err
+	}
+	a.prefetched = nil
+	turn := c.retryLocks[crc32.ChecksumIEEE([]byte(a.key))%uint32(len(c.retryLocks))]
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+	}
+	for delay := time.Millisecond; errors.Is(err, ErrChanged); delay = min(2*delay, 20*time.Millisecond) {
+		if ctx.Err() != nil {
+			return notApplied(fmt.Errorf("every try conflicted with another writer of the job: %w", ctx.Err()))
+		}
+		if err = c.tryApply(ctx, a); errors.Is(err, ErrChanged) {
+			time.Sleep(rand.N(delay))
+		}
+	}
+	return err
+}
+
+// tryApply reads the job and evaluates the requests. If they change the job or need a barrier write,
+// it writes them and evaluates them again at the time of the write. A barrier write always
+// differs from the previous cell, because Writes grows. The error is ErrChanged on a conflict.
+func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
+	l, err := c.readAndEvaluate(ctx, a)
+	if err != nil {
+		return notApplied(err)
+	}
+	p := l.job(a.job)
+	if !p.modified() && !p.needsBarrier() {
+		return notApplied(c.confirmUnchanged(ctx, l.head))
+	}
+	limit := c.sizeLimit()
+	if err := checkGrowth(p, limit); err != nil {
+		return err
+	}
+
+	next := &cellDoc{Format: cellFormat, Job: l.cell.Job, Aside: l.cell.Aside, Outside: l.cell.Outside, First: l.cell.First}
+	next.Writes = append(l.cell.Writes, stamp{l.head.Rev, ms(l.head.Time)})
+	next.Writes = next.Writes[max(0, len(next.Writes)-maxWriteStamps):]
+	next.Ask = a.encodeRequests()
+	data, err := c.encodeWithin(ctx, a, l, next, limit)
+	if err != nil {
+		return err
+	}
+	rev, err := c.Set(ctx, Record{a.key, data}, l.head.Rev)
+	if err != nil {
+		return err
+	}
+
+	// The cell is written, so every error from here on is ErrUnknown. %v hides the cause's own
+	// class.
+	ids := l.grantedIDs()
+	var at int64
+	err = runParallel(1+len(ids), maxParallelWrites, func(i int) (err error) {
+		if i < len(ids) {
+			_, err = c.Set(ctx, ids[i], AnyRev)
+		} else {
+			at, err = c.writeTime(ctx, a.key, rev)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w: write succeeded, but reading its timestamp failed: %v", store.ErrUnknown, err)
+	}
+	s := next.replayStep(a.key, at)
+	a.evaluate(s)
+	for _, r := range s.grantedIDs() { // a blocking lease may have expired before the write, which grants more claims
+		if !slices.ContainsFunc(ids, func(id Record) bool { return id.Key == r.Key }) {
+			if _, err := c.Set(ctx, r, AnyRev); err != nil {
+				return fmt.Errorf("%w: write succeeded, but storing the claim id failed: %v", store.ErrUnknown, err)
+			}
+		}
+	}
+	return nil
+}
+
+// evaluation is a job's cell and the result of evaluating requests at the time of the read.
+type evaluation struct {
+	*step
+	head Cell
+	cell *cellDoc
+}
+
+// readAndEvaluate reads the job and evaluates the requests, again and again until the evaluation
+// needs no further records. It writes nothing.
+func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evaluation, err error) {
+	if a.prefetched == nil {
+		if a.prefetched, err = c.readSnapshot(ctx, a.keys); err != nil {
+			return nil, err
+		}
+	}
+	l = &evaluation{head: a.prefetched.cells[a.key]}
+	l.head.Key = a.key // set even if the record does not exist
+	if l.cell, err = l.head.decode(); err != nil {
+		return nil, err
+	}
+	now, err := c.clockAfter(ctx, l.head, a.prefetched.now)
+	if err != nil {
+		return nil, err
+	}
+	others := recordMap{}
+	for _, key := range a.keys {
+		if id := a.prefetched.cells[key]; key != a.key && len(id.Data) > 0 {
+			if held, err := c.heldByOtherJob(ctx, a, id); err != nil {
+				return nil, err
+			} else if held {
+				others[key] = id.Data
+			}
+		}
+	}
+	var ranges []Range
+	if !l.cell.Outside {
+		ranges = append(ranges, prefixRange(runPrefix(a.key), allRuns)) // the cell holds the whole history
+	}
+	for more := a.runs; l.step == nil || len(more) > 0; more = l.missing {
+		for _, r := range more {
+			if err := c.fetch(ctx, a, l.cell, r, others); err != nil {
+				return nil, err
+			}
+		}
+		ranges = append(ranges, more...)
+		l.step = newStep(a.space, now, ranges, l.cell.records(a.key, others))
+		a.evaluate(l.step)
+		if p := l.job(a.job); l.oldestLimit(a.key) == 0 && len(p.New) > 0 && p.Ended+len(p.Runs)-len(p.New) > p.HistorySize {
+			// A lease may expire before the write. Its run then enters the history, which must be
+			// trimmed.
+			l.missing = append(l.missing, prefixRange(runPrefix(a.key), 2*len(p.Runs)+trimFirst))
+			continue
+		}
+		for _, p := range l.changedJobs() {
+			l.trim(p) // may add ranges to l.missing
+		}
+	}
+	return l, nil
+}

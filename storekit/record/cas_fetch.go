@@ -1,0 +1,203 @@
+package record
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/anarchon-go/anarchon/core/rules"
+)
+
+// clockAfter returns a reading of the store's clock that was taken after the cell was written. now
+// is read concurrently with the cell, so it can be older than the write; it also is if the clock
+// went back. In both cases the clock is read again.
+func (c *casStore) clockAfter(ctx context.Context, read Cell, now int64) (int64, error) {
+	if read.Time <= now {
+		return now, nil
+	}
+	return c.Now(ctx)
+}
+
+// filterExisting returns those single-key ranges of some that have a record, and the clock. Listing
+// all keys once is cheaper than getting many keys.
+func (c *casStore) filterExisting(ctx context.Context, all Range, some []Range) (there []Range, now int64, err error) {
+	if now, err = c.Now(ctx); err != nil {
+		return nil, 0, err
+	}
+	keys, err := c.keysIn(ctx, all)
+	return slices.DeleteFunc(some, func(r Range) bool {
+		_, there := slices.BinarySearch(keys, r.From)
+		return !there
+	}), now, err
+}
+
+// writeTime returns the time of the write with revision rev, even if the cell was overwritten
+// since.
+func (c *casStore) writeTime(ctx context.Context, key string, rev uint64) (int64, error) {
+	is, err := c.getCell(ctx, key)
+	if err != nil || is.Rev == rev {
+		return is.Time, err
+	}
+	var d cellDoc
+	if err := unmarshal(is.Data, &d); err != nil {
+		return 0, err
+	}
+	for _, w := range d.Writes {
+		if w.Rev == rev {
+			return int64(w.At), nil
+		}
+	}
+	return 0, errors.New("the record was overwritten too many times since the write")
+}
+
+// flush writes the records that a job's cell buffers to their own keys. Other writers may flush the
+// same records concurrently.
+func (c *casStore) flush(ctx context.Context, job string, aside recordMap) error {
+	keys := aside.keys("")
+	return runParallel(len(keys), maxParallelWrites, func(i int) error {
+		r, rev := Record{keys[i], aside[keys[i]]}, AnyRev
+		if bytes.Equal(r.Data, null) {
+			r.Data = nil
+		}
+		if isClaim(r.Key) {
+			id, err := c.getCell(ctx, r.Key)
+			if of, _ := claimedFor(id.Record); err != nil || spaceIn(job).job(of) != job {
+				return err // nil if the id's record is deleted or belongs to another job by now
+			}
+			rev = id.Rev
+		}
+		if _, err := c.Set(ctx, r, rev); !errors.Is(err, ErrChanged) {
+			return err
+		}
+		return nil
+	})
+}
+
+// heldByOtherJob reports whether the record of a claim id names another job that still holds the
+// id. The other job's cell must be checked because the id's record may be stale.
+func (c *casStore) heldByOtherJob(ctx context.Context, a jobRequests, id Cell) (bool, error) {
+	job, err := claimedFor(id.Record)
+	if err != nil || job == a.job {
+		return false, err
+	}
+	other, err := c.getCell(ctx, a.space.job(job))
+	if err != nil {
+		return false, err
+	}
+	d, err := other.decode()
+	if err != nil {
+		return false, nil // a damaged record must affect only its own job
+	}
+	p := loadJob(d.records(other.Key, nil), other.Key, job)
+	return slices.ContainsFunc(p.Runs, func(r *rules.Attempt) bool { return a.space.claim(r.Claim) == id.Key }), nil
+}
+
+// placeholder stands for a record of which only the key was read.
+const placeholder = "0"
+
+// fetch reads the ended runs in r into the map into, unless the cell has them or none can exist.
+// For the oldest runs, which are needed only for trimming, it reads just the keys.
+func (c *casStore) fetch(ctx context.Context, a jobRequests, d *cellDoc, r Range, into recordMap) error {
+	if !d.Outside {
+		return nil
+	}
+	prefix, p := runPrefix(a.key), loadJob(d.records(a.key, into), a.key, a.job)
+	slot := slotOf(r.From, prefix)
+	// The cell has the last attempt of an unfinished run, but its earlier attempts may be outside.
+	read := p.read.keys(r.From)
+	hasLast := len(read) > 0 && string(p.read[read[len(read)-1]]) != placeholder ||
+		slices.ContainsFunc(p.Runs, func(a *rules.Attempt) bool { return slotKey(a.Slot) == slot })
+	if r.From != prefix && (!p.Granted || slot > slotKey(p.Newest) || r.Last && hasLast) {
+		return nil
+	}
+	keys, known := d.oldestKeys(prefix, r.Limit)
+	if r.From != prefix || !known {
+		var err error
+		if keys, err = c.Keys(ctx, r.From); err != nil {
+			return err
+		}
+		keys = slices.DeleteFunc(keys, func(k string) bool { _, aside := d.Aside[k]; return aside })
+		slices.Sort(keys)
+		if r.From == prefix {
+			d.recountEnded(p, keys)
+			d.setOldestKeys(prefix, keys)
+		}
+	}
+	if r.From == prefix && r.Limit < allRuns { // trimming by slot needs only the keys
+		for _, k := range keys[:min(r.Limit, len(keys))] {
+			if into[k] == nil { // Keep a record that another range has read.
+				into[k] = jsontext.Value(placeholder)
+			}
+		}
+		return nil
+	}
+	if r.Last {
+		keys = keys[max(0, len(keys)-1):]
+	}
+	found, err := c.Get(ctx, keys)
+	for _, cell := range found {
+		if len(cell.Data) > 0 {
+			into[cell.Key] = validJSON(cell.Data)
+		}
+	}
+	return err
+}
+
+// validJSON returns data if it is valid JSON, because nothing else can be embedded in a cell.
+// Otherwise it returns a JSON value that also fails to decode as a record.
+func validJSON(data []byte) jsontext.Value {
+	if jsontext.Value(data).IsValid(jsonOptions) {
+		return data
+	}
+	return jsontext.Value(`"damaged"`)
+}
+
+// recountEnded corrects the job's number of ended runs, given all run keys outside the cell. A
+// process that stalled during a flush may have recreated a run that was already trimmed. Counting
+// that run gets it trimmed again.
+func (d *cellDoc) recountEnded(p *jobState, outside []string) {
+	slots := map[string]bool{}
+	for _, k := range slices.Concat(outside, d.bufferedKeys(runPrefix(p.key))) {
+		slots[slotOf(k, runPrefix(p.key))] = true
+	}
+	for _, a := range p.Runs {
+		delete(slots, slotKey(a.Slot))
+	}
+	if n := len(slots); p.Granted && n != p.Ended {
+		p.Ended = n
+		d.Job = p.encode()
+	}
+}
+
+// replayInputs returns the values for pendingRequests.Read and Oldest: the records that the
+// evaluation read and that next does not hold. These are ended runs and the claim ids of other
+// jobs. Most runs are needed only for trimming, and are reduced to their tokens.
+func (l *evaluation) replayInputs(a jobRequests, next *cellDoc) (read recordMap, oldest int) {
+	read, oldest = recordMap{}, l.oldestLimit(a.key)
+	for _, k := range l.read.keys("claim.") {
+		read[k] = l.read[k]
+	}
+	p := l.job(a.job)
+	var keys []string
+	for _, r := range l.pastRuns(p) {
+		keys = append(keys, r.keys...)
+	}
+	if few := 2*(p.Trim+len(p.Runs)) + trimFirst; l.cell.Outside && oldest > few && len(keys) > few {
+		keys, oldest = keys[:few], few
+	}
+	for _, k := range keys {
+		data, there := l.read[k]
+		if _, aside := next.Aside[k]; !there || aside {
+			continue
+		}
+		read[k] = marshal(tokenIn(data))
+		if slices.ContainsFunc(l.ranges, func(r Range) bool { return r.From != runPrefix(a.key) && strings.HasPrefix(k, r.From) }) {
+			read[k] = data
+		}
+	}
+	return read, oldest
+}

@@ -1,0 +1,72 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	maxStepJobs      = 128 // jobs that one step locks; a busy host has twice as many in flight
+	maxParallelSteps = 8   // concurrent steps of one batch; each uses a connection
+)
+
+// A stalled process may hold the lock of one job. A step for several jobs waits batchLockTimeout
+// for its locks, and is then split into one step per job. Each of those waits only jobLockTimeout,
+// because the batch cannot return until all of its jobs are done.
+const (
+	batchLockTimeout = time.Second
+	jobLockTimeout   = 2 * time.Second
+)
+
+// evaluateInSteps evaluates requests in transactions of up to maxStepJobs jobs each.
+func evaluateInSteps[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
+	results := make([]store.Result[A], 0, len(qs))
+	for len(qs) > 0 {
+		n, jobs := 0, map[string]bool{}
+		for n < len(qs) && (len(jobs) < maxStepJobs || jobs[v.job(&qs[n])]) {
+			jobs[v.job(&qs[n])] = true
+			n++
+		}
+		if len(jobs) == 1 {
+			some, _ := evaluateInStep(ctx, b, qs[:n], v, 0)
+			results = append(results, some...)
+		} else {
+			results = append(results, evaluateOrSplit(ctx, b, qs[:n], v)...)
+		}
+		qs = qs[n:]
+	}
+	return results
+}
+
+// evaluateOrSplit evaluates the requests of several jobs in one step, or in one step per job if a
+// lock is not available in time.
+func evaluateOrSplit[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A]) []store.Result[A] {
+	began := time.Now()
+	results, err := evaluateInStep(ctx, b, qs, v, batchLockTimeout)
+	if !errors.Is(err, ErrHeld) || time.Since(began) > 2*batchLockTimeout { // a store that ignores cancellation has one global lock, so splitting would not help
+		return results
+	}
+	return forEachJob(qs, maxParallelSteps, v.job, func(own []Q) []store.Result[A] {
+		answers, _ := evaluateInStep(ctx, b, own, v, jobLockTimeout)
+		return answers
+	})
+}
+
+// evaluateInStep evaluates the requests in one step. It returns the step's error, which is also set
+// on the results.
+func evaluateInStep[Q, A any](ctx context.Context, b *backend, qs []Q, v operation[Q, A], lockTimeout time.Duration) ([]store.Result[A], error) {
+	results := make([]store.Result[A], len(qs))
+	lock := v.keys(b.space, qs)
+	reads := make([]Range, 0, len(lock))
+	for _, key := range lock {
+		reads = append(reads, keyRange(key))
+		if v.trims {
+			reads = append(reads, prefixRange(runPrefix(key), trimFirst))
+		}
+	}
+	err := b.runStep(ctx, lockTimeout, lock, reads, func(s *step) { v.evaluateAll(s, qs, results) })
+	return withStepError(results, err), err
+}

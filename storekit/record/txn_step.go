@@ -1,0 +1,63 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// runStep calls Store.Step, and repeats it if the evaluation needs more records or the store rolled
+// back. An error leaves the outcome unknown only if there were records to write. If lockTimeout is
+// positive and acquiring the locks takes longer, the error is ErrHeld.
+func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock []string, reads []Range, evaluate func(*step)) error {
+	began := time.Now()
+	for delay := time.Millisecond; ; delay = min(2*delay, 50*time.Millisecond) {
+		var s *step
+		writing := false
+		waiting, stop := context.WithCancelCause(ctx)
+		bound := time.AfterFunc(cmp.Or(lockTimeout, math.MaxInt64), func() { stop(ErrHeld) })
+		err := b.store.Step(waiting, lock, reads, func(records []Record, now int64) ([]Record, error) {
+			if !bound.Stop() && s == nil {
+				return nil, ErrHeld
+			}
+			s = newStep(b.space, now, reads, index(records))
+			evaluate(s)
+			write := append(s.writes(), s.barriers()...)
+			if len(s.missing) > 0 {
+				return nil, errReadMore
+			}
+			writing = len(write) > 0
+			return write, nil
+		})
+		if bound.Stop(); s == nil && context.Cause(waiting) == ErrHeld {
+			err = ErrHeld
+		}
+		stop(nil)
+		again := errors.Is(err, ErrAgain) || errors.Is(err, ErrHeld) && (lockTimeout == 0 || time.Since(began) < lockTimeout)
+		switch {
+		case s != nil && len(s.missing) > 0: // do not rely on the store to return errReadMore
+			reads = append(slices.Clone(reads), s.missing...)
+			continue
+		case err == nil && s == nil:
+			return errors.New("record: Store.Step returned nil without calling decide; Step must call decide")
+		case err == nil:
+			return nil
+		case again && ctx.Err() == nil:
+			select {
+			case <-time.After(delay/2 + rand.N(delay)):
+				continue
+			case <-ctx.Done():
+			}
+			return notApplied(err)
+		case writing && !errors.Is(err, ErrAgain) && !errors.Is(err, ErrHeld):
+			return err // the outcome is unknown unless the store classified the error
+		}
+		return notApplied(err)
+	}
+}
+
+var errReadMore = errors.New("record: the step needs to read more")
