@@ -6,5 +6,5 @@ variants:
       path: ${tmp}/jobs.db
     fresh:
       path: ${tmp}/${fresh}.db
-    tamper: [., tamper] # the plugin itself, by storekit/record
+    tamper: [., tamper] # runs the plugin's own tamper command, which storekit/record provides
     damage: true

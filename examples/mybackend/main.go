@@ -1,6 +1,6 @@
-// Command mybackend is a backend to copy: a plugin that keeps a service's jobs in a
-// database, here a SQLite file. It is small, complete, and passes the conformance suite;
-// docs/writing-a-backend.md says what to change for yours.
+// Command mybackend is a template for a backend: a plugin that stores a service's jobs in a
+// database, here a SQLite file. It is complete and passes the conformance suite.
+// docs/writing-a-backend.md explains how to adapt it to your store.
 package main
 
 import (
@@ -23,17 +23,17 @@ func main() {
 		Name: "mybackend", Version: "0.1.0", Open: open,
 		Options: []storekit.Option{{
 			Name: "path", Type: storekit.TypeString, Required: true,
-			Help: "The database file, made if missing; its folder must exist, on a disk of this host.",
+			Help: "The database file, created if missing; its directory must exist and be on a local disk.",
 		}},
 	})
 }
 
-// database is the store. All that is asked of it are Step and Read.
+// database implements record.Store, which consists of Step and Read.
 type database struct{ *sql.DB }
 
-// open opens the database and says what it is. The settings are those that the promises
-// rest on: a step has the lock from its beginning (immediate), and a commit is on the
-// disk before it is told (FULL).
+// open opens the database and describes it. Correctness depends on two settings: _txlock=immediate
+// takes the write lock when a transaction begins, and _synchronous=FULL syncs a commit to disk
+// before it returns.
 func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
 	var d store.Description
 	file := url.URL{Scheme: "file", Opaque: url.PathEscape(cfg.String("path"))}
@@ -44,17 +44,17 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 	const table = `CREATE TABLE IF NOT EXISTS anarchon (key TEXT PRIMARY KEY, data TEXT NOT NULL) STRICT, WITHOUT ROWID`
 	_, err = db.ExecContext(ctx, table)
 	for busy := (*sqlite.Error)(nil); errors.As(err, &busy) && busy.Code()&0xff == sqlite3.SQLITE_BUSY && ctx.Err() == nil; {
-		_, err = db.ExecContext(ctx, table) // who makes a file WAL beside others is not let wait
+		_, err = db.ExecContext(ctx, table) // switching to WAL ignores busy_timeout, so retry
 	}
 	if err != nil {
 		db.Close()
-		return nil, d, fmt.Errorf("making the table in %s: %w", cfg.String("path"), err)
+		return nil, d, fmt.Errorf("creating the table in %s: %w", cfg.String("path"), err)
 	}
 	err = db.QueryRowContext(ctx, `SELECT 'SQLite ' || sqlite_version()`).Scan(&d.Product)
 	return database{db}, d, err
 }
 
-// Step locks more than it is asked to: all of the file.
+// Step ignores the keys to lock, because a SQLite transaction locks the whole file.
 func (db database) Step(ctx context.Context, _ []string, ranges []record.Range, decide record.Decide) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
@@ -86,7 +86,7 @@ func (db database) Read(ctx context.Context, ranges []record.Range) ([]record.Re
 	return read(ctx, db, ranges)
 }
 
-// read reads in a transaction or without one.
+// read returns the records in the ranges and then the clock, inside or outside a transaction.
 func read(ctx context.Context, on interface {
 	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
 }, ranges []record.Range) (found []record.Record, now int64, err error) {
