@@ -7,7 +7,7 @@ containers:
     env: {POSTGRES_PASSWORD: conformance}
     tmpfs: {/small: "size=32m"}
     ready: database system is ready to accept connections
-    space: &filled # the tables lie on a small file system, which is filled
+    space: &filled # moves the tables to a small file system and fills it
       take:
         - sh
         - -ec
@@ -24,7 +24,7 @@ containers:
           rm -f /small/fill
           psql -qU postgres -v ON_ERROR_STOP=1 -c "ALTER TABLE ALL IN TABLESPACE small SET TABLESPACE pg_default" \
             -c "ALTER INDEX ALL IN TABLESPACE small SET TABLESPACE pg_default" -c "DROP TABLESPACE small"
-    connections: {idle: 700} # the server takes twice max_connections that have not said who they are
+    connections: {idle: 700} # the server accepts twice max_connections before authentication
   postgres-15:
     image: postgres-15
     port: 5432
@@ -55,7 +55,7 @@ containers:
     ready: database system is ready to accept connections
     space: *filled
     connections: {idle: 700}
-  # What its defaults make hard.
+  # A server with unfavourable defaults.
   strict:
     image: postgres-18
     port: 5432
@@ -76,7 +76,7 @@ containers:
     ready: database system is ready to accept connections
     space: *filled
     connections: {idle: 700}
-  # In transaction mode.
+  # PgBouncer in transaction mode.
   pgbouncer:
     image: pgbouncer
     port: 6432
@@ -118,7 +118,7 @@ variants:
     tamper: [./tamper]
     clear: true
     faults:
-      space: PgBouncer keeps nothing; variant default fills the server behind it
+      space: PgBouncer stores no data; variant default fills the server behind it
   pgbouncer-15:
     kind: lease
     config:
@@ -127,7 +127,7 @@ variants:
     tamper: [./tamper]
     clear: true
     faults:
-      space: PgBouncer keeps nothing; variant postgres-15 fills the server behind it
+      space: PgBouncer stores no data; variant postgres-15 fills the server behind it
   skewed:
     kind: lease
     config:

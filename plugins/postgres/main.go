@@ -1,5 +1,5 @@
-// Command postgres is the plugin that keeps a service's jobs in a PostgreSQL
-// database. Run it by hand to learn its options.
+// Command postgres is the plugin that stores a service's jobs in a PostgreSQL database. Run it
+// without arguments to list its options.
 package main
 
 import (

@@ -13,21 +13,21 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Backend is a lease backend on a PostgreSQL database. Its verbs are safe for
-// concurrent use; their errors are classed as package store says.
+// Backend is a lease backend on a PostgreSQL database. Its methods are safe for concurrent use, and
+// its errors have the classes that package store defines.
 type Backend struct {
 	storekit.Unimplemented
 
-	now    string // SQL of the store's clock
-	set    settings
-	fewest int // items that go to a function for many; 0: the constant
+	now           string // SQL expression for the store's clock
+	set           settings
+	bulkThreshold int // overrides minBulkItems in tests if not 0
 
 	log               *slog.Logger
 	hostCheckInterval time.Duration
 	stopHostChecks    func() // nil unless the url names several hosts
 
-	schema  atomic.Pointer[schema] // as it was last looked at
-	looking sync.Mutex
+	schema    atomic.Pointer[schema] // the result of the last inspection
+	inspectMu sync.Mutex
 
 	claims   *caller // claims and recalls
 	renewals *caller // heartbeats and finishes, which must not wait for claims
@@ -42,22 +42,21 @@ var (
 	_ store.Pauser              = (*Backend)(nil)
 )
 
-// New makes a backend that is not configured yet. It is a [storekit.Factory].
+// New returns an unconfigured backend. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
 func newBackend(env storekit.Env) *Backend {
 	b := &Backend{now: storeNow, log: env.Logger, hostCheckInterval: hostCheckInterval}
-	b.schema.Store(&schema{}) // until it is configured
+	b.schema.Store(&schema{}) // placeholder until Configure
 	return b
 }
 
-// Info says what the plugin is.
+// Info returns the plugin's name, version and options.
 func (b *Backend) Info() storekit.Info { return Info() }
 
-// Configure connects, makes the schema and what is in it if they are not there,
-// and looks at what safety rests on. A newer format is [store.ErrStoreFormat];
-// options that can't do, and a server whose settings can't, are
-// [store.ErrInvalid]; the rest is [store.ErrNotApplied].
+// Configure connects, creates the schema if it is missing, and checks the server settings that
+// correctness depends on. It returns [store.ErrStoreFormat] for a newer format, [store.ErrInvalid]
+// for unusable options or server settings, and [store.ErrNotApplied] for all other errors.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	set, err := readSettings(cfg)
 	if err != nil {
@@ -95,16 +94,14 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	return nil
 }
 
-// Describe says what the store can do, as observed at the start, or when the schema was
-// last looked at.
+// Describe returns the store's capabilities and settings, as of the last inspection of the schema.
 func (b *Backend) Describe(context.Context) (store.Description, error) {
-	return b.schema.Load().about, nil
+	return b.schema.Load().description, nil
 }
 
 func (b *Backend) namespace() []byte { return []byte(b.set.namespace) }
 
-// Close gives the connections back. It waits for calls under way, at most as
-// long as ctx.
+// Close closes the connections. It waits for calls in flight until ctx is done.
 func (b *Backend) Close(ctx context.Context) error {
 	if b.claims == nil {
 		return nil
@@ -122,6 +119,6 @@ func (b *Backend) Close(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return errors.Join(store.ErrUnknown, fmt.Errorf("postgres: close: calls are still under way: %w", context.Cause(ctx)))
+		return errors.Join(store.ErrUnknown, fmt.Errorf("postgres: close: calls are still in flight: %w", context.Cause(ctx)))
 	}
 }

@@ -19,8 +19,8 @@ func claims(n int, slot int64) []store.ClaimRequest {
 	return qs
 }
 
-// TestBadItem: an item that the database refuses, in its step or at the end of
-// the transaction, leaves nothing and fails nobody else.
+// An item that the database rejects, immediately or at commit, stores nothing and does not fail the
+// other items.
 func TestBadItem(t *testing.T) {
 	for when, trigger := range map[string]string{
 		"in its step":   "CREATE TRIGGER bad BEFORE INSERT ON attempt FOR EACH ROW EXECUTE FUNCTION disturb()",
@@ -59,7 +59,7 @@ func TestBadItem(t *testing.T) {
 	}
 }
 
-// TestEmptyBatch: no items, no answers, no error.
+// An empty batch returns no results and no error.
 func TestEmptyBatch(t *testing.T) {
 	b := open(t, testSettings(t))
 	if r := b.ClaimBatch(t.Context(), nil); len(r) != 0 {
@@ -67,7 +67,7 @@ func TestEmptyBatch(t *testing.T) {
 	}
 }
 
-// TestLargeBatch: the most that a call carries.
+// A batch of the maximum size works.
 func TestLargeBatch(t *testing.T) {
 	b := open(t, testSettings(t))
 	now := time.Now().UnixMilli()
@@ -96,8 +96,8 @@ func TestLargeBatch(t *testing.T) {
 	}
 }
 
-// TestOneRoundTrip: a batch of plain items goes to the server and back once, whatever
-// its size, also where the transaction must be begun and committed explicitly.
+// A batch of plain items takes one round trip regardless of its size, even with an explicit
+// transaction.
 func TestOneRoundTrip(t *testing.T) {
 	for _, level := range []string{"read committed", "serializable"} {
 		t.Run(level, func(t *testing.T) {
@@ -110,8 +110,8 @@ func TestOneRoundTrip(t *testing.T) {
 				runOfAll(t, b, size, slot, 3, func(do func()) { do() })
 			}
 			for _, size := range []int{1, 30} {
-				// A pool asks connections that were idle for a second whether they live:
-				// that must not count.
+				// The pool pings connections that were idle for a second. Those pings must not be
+				// counted.
 				await.Until(t, "two runs within a second", func() bool {
 					begin := time.Now()
 					all(size) // connects and prepares
@@ -129,7 +129,7 @@ func TestOneRoundTrip(t *testing.T) {
 	}
 }
 
-// TestSameJobInBatch: a later item sees what an earlier one did.
+// A later item of a batch sees the effect of an earlier one.
 func TestSameJobInBatch(t *testing.T) {
 	b := open(t, testSettings(t))
 	now := time.Now().UnixMilli()
@@ -150,24 +150,24 @@ func TestSameJobInBatch(t *testing.T) {
 	}
 }
 
-// TestOwnNow: each item that is not judged together with others has a now of its own.
-func TestOwnNow(t *testing.T) {
+// On the general path, the clock is read for each item.
+func TestClockIsReadPerItem(t *testing.T) {
 	set := testSettings(t)
-	b := open(t, set, func(b *Backend) { b.fewest = 10 })
+	b := open(t, set, func(b *Backend) { b.bulkThreshold = 10 })
 	a := newAdmin(t, set)
 	a.exec(`CREATE FUNCTION dawdle() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.02); RETURN NEW; END $$`)
 	a.exec("CREATE TRIGGER slow BEFORE INSERT ON attempt FOR EACH ROW EXECUTE FUNCTION dawdle()")
 	last := int64(0)
 	for i, r := range b.ClaimBatch(t.Context(), claims(5, time.Now().UnixMilli())) {
 		if r.Err != nil || i > 0 && r.Answer.Now < last+20 {
-			t.Errorf("item %d was judged at %d, the one before at %d; want 20 ms between (%v)", i, r.Answer.Now, last, r.Err)
+			t.Errorf("item %d was evaluated at %d, the one before at %d; want 20 ms between (%v)", i, r.Answer.Now, last, r.Err)
 		}
 		last = r.Answer.Now
 	}
 }
 
-// TestClockAfterLock: a claim that waits for the job's lock is judged by the
-// time at which it got it: a lease that ends meanwhile is over.
+// A claim that waits for the job's lock is evaluated at the time when it gets the lock, so a lease
+// that ends during the wait has expired.
 func TestClockAfterLock(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -194,15 +194,14 @@ func TestClockAfterLock(t *testing.T) {
 	}
 }
 
-// awaitBlocked waits until so many of the plugins' statements in the schema wait
-// for a lock.
+// awaitBlocked waits until the given number of statements on the schema are waiting for a lock.
 func awaitBlocked(a *admin, n int) {
 	a.t.Helper()
 	await.Until(a.t, fmt.Sprint(n, " statements that wait for a lock"), func() bool { return len(blocked(a)) == n })
 }
 
-// blocked are the server processes that run a statement on the admin's schema
-// and wait for a lock.
+// blocked returns the server processes that are waiting for a lock in a statement on the admin's
+// schema.
 func blocked(a *admin) []int {
 	a.t.Helper()
 	return get[[]int](a, `SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity

@@ -11,12 +11,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// benchConnections is how many connections a benchmark uses, each always busy.
+// benchConnections is the number of connections that a benchmark keeps busy.
 const benchConnections = 4
 
-// BenchmarkClaim measures granted claims, one call per claim against batches;
-// ns/op is per claim. The jobs are there already and have full histories, as in
-// a service that runs for a while.
+// BenchmarkClaim measures granted claims, singly and in batches; ns/op is per claim. The jobs
+// already exist and have full histories, as in a long-running service.
 func BenchmarkClaim(b *testing.B) {
 	for _, size := range []int{1, 16, 64, 256} {
 		b.Run(fmt.Sprint("batch=", size), func(b *testing.B) {
@@ -54,8 +53,7 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 }
 
-// load is a service with short histories: as many batches of jobs as there are
-// connections.
+// load simulates a service with short histories and one batch of jobs per connection.
 type load struct {
 	*Backend
 	jobs  [benchConnections][]string
@@ -71,14 +69,13 @@ func newLoad(t testing.TB, set settings, size int) *load {
 			l.jobs[c] = append(l.jobs[c], fmt.Sprintf("reports/customer-%d-%d", c, i))
 		}
 	}
-	rounds := 4 * benchConnections // histories of three runs are full then
+	rounds := 4 * benchConnections // enough to fill histories of three runs
 	var n atomic.Int64
 	l.run(t, func() bool { return n.Add(1) <= int64(rounds) })
 	return l
 }
 
-// run claims on all connections, each its own batch of jobs again and again, as
-// long as more says so.
+// run claims one batch of jobs per connection repeatedly, while more returns true.
 func (l *load) run(t testing.TB, more func() bool) {
 	var wait sync.WaitGroup
 	for c := range l.jobs {
@@ -91,8 +88,8 @@ func (l *load) run(t testing.TB, more func() bool) {
 	wait.Wait()
 }
 
-// claim has the next runs of a batch granted: the run before is closed, since
-// its lease is over, and the history trimmed, in every claim.
+// claim claims the next slot of each job in a batch. Every claim also closes the previous run,
+// whose lease has expired, and trims the history.
 func (l *load) claim(t testing.TB, c int) {
 	l.slots[c]++
 	qs := make([]store.ClaimRequest, len(l.jobs[c]))
@@ -120,7 +117,7 @@ func (l *load) rate(t testing.TB, during time.Duration) float64 {
 	return float64((n.Load()-benchConnections)*int64(len(l.jobs[0]))) / time.Since(begin).Seconds()
 }
 
-// at is the settings' server at another address.
+// at returns the settings with another server address.
 func (s settings) at(t testing.TB, host string) settings {
 	return s.withURL(t, func(u *url.URL) { u.Host = host })
 }

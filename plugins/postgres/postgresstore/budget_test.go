@@ -12,20 +12,19 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// TestBudget: claims in batches reach 0.8 of what pgbench gets out of the server
-// with the same function, batch size and number of connections, and three times
-// what single claims reach. The three are measured in turn, in the same run, on
-// the same server, and compared turn by turn.
+// Batched claims must reach 80% of the throughput of pgbench with the same function, batch size and
+// connections, and three times that of single claims. The three are measured alternately on one
+// server and compared per round.
 func TestBudget(t *testing.T) {
 	budget.Only(t)
 	const size, turns = 64, 11
-	const during = time.Second // pgbench knows whole seconds
+	const during = time.Second // pgbench accepts only whole seconds
 	c := privateServer(t, "postgres-18")
 	ip, err := c.IP(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	direct := func() settings { return settingsOn(t, serverURL(c)).at(t, ip+":5432") } // not through the engine's proxy
+	direct := func() settings { return settingsOn(t, serverURL(c)).at(t, ip+":5432") } // bypasses the container engine's proxy
 	batched, single := newLoad(t, direct(), size), newLoad(t, direct(), 1)
 	other := direct()
 	open(t, other)
@@ -42,8 +41,8 @@ func TestBudget(t *testing.T) {
 	budget.RateRow(t, "postgres", batches+", against one by one", ours, alone, 3)
 }
 
-// pgbench runs the claim function in pgbench, in the server's container, which spares
-// it the way through the engine's network.
+// pgbench runs the claim function with pgbench inside the server's container, which bypasses the
+// container network.
 type pgbench struct {
 	t      testing.TB
 	c      *containers.Container
@@ -85,7 +84,7 @@ var tps = regexp.MustCompile(`tps = ([0-9.]+)`)
 func (p *pgbench) rate(during time.Duration) float64 {
 	p.t.Helper()
 	p.rounds++
-	// Each run goes on with later slots than the one before.
+	// Each run uses later slots than the previous one.
 	command := fmt.Sprintf("PGPASSWORD='%s' pgbench -h 127.0.0.1 -U postgres -n -M prepared -c %d -j 2 -T %.0f -D n=%d -f %s postgres 2>&1",
 		testPassword, benchConnections, during.Seconds(), p.rounds*10_000_000, pgbenchScript)
 	out := p.exec("sh", "-c", command)

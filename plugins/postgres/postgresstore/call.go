@@ -14,33 +14,31 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// caller makes calls on the connections of one pool. It is safe for concurrent
-// use.
+// caller runs statements on the connections of one pool. It is safe for concurrent use.
 type caller struct {
 	pool    *pgxpool.Pool
 	timeout time.Duration
-	// explicit is set when the server's default isolation was found to be another
-	// than read committed. It is shared by all callers of a backend.
+	// explicit means that statements need an explicit transaction, because the server's default
+	// isolation is not read committed. All callers of a backend share it.
 	explicit *atomic.Bool
 }
 
-// query runs one statement in a transaction of its own, in one round trip, and
-// calls row for each of its rows. What row was given counts only if the error is
-// nil: the rows arrive before the commit. The error is classed; it is never
-// asked twice what may have been done.
+// query runs one statement in its own transaction, in one round trip, and calls row for each row.
+// The rows are valid only if the error is nil, because they arrive before the commit. The error has
+// a class of package store. A statement that may have taken effect is never resent.
 func (c *caller) query(ctx context.Context, text string, args []any, row func(pgx.Rows) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	explicit := c.explicit.Load()
-	err := c.once(ctx, explicit, text, args, row)
+	err := c.queryOnce(ctx, explicit, text, args, row)
 	if !explicit && sqlState(err) == wrongIsolation {
 		c.explicit.Store(true)
-		err = c.once(ctx, true, text, args, row)
+		err = c.queryOnce(ctx, true, text, args, row)
 	}
 	return err
 }
 
-func (c *caller) once(ctx context.Context, explicit bool, text string, args []any, row func(pgx.Rows) error) error {
+func (c *caller) queryOnce(ctx context.Context, explicit bool, text string, args []any, row func(pgx.Rows) error) error {
 	conn, err := c.pool.Acquire(ctx)
 	if err != nil {
 		return errs.NotApplied("connect", err)
@@ -52,7 +50,7 @@ func (c *caller) once(ctx context.Context, explicit bool, text string, args []an
 	}
 	var rowErr error
 	err = send(ctx, conn.Conn(), text, args, func(rows pgx.Rows) error {
-		for rows.Next() { // to the end of the answer, commit included, whatever row says
+		for rows.Next() { // read through the commit even if row fails
 			if rowErr == nil {
 				rowErr = row(rows)
 			}
@@ -62,20 +60,20 @@ func (c *caller) once(ctx context.Context, explicit bool, text string, args []an
 	warning := takeWarning(conn.Conn())
 	switch {
 	case err != nil:
-		if sqlState(err) == readOnly { // a failover: look for the new primary
+		if sqlState(err) == readOnly { // probably a failover; reconnect to find the new primary
 			c.pool.Reset()
 		}
 		return errs.Call("call", err)
 	case warning != "":
 		return fmt.Errorf("%w: postgres: committed, but maybe not on the standbys: %s", store.ErrUnknown, warning)
 	case rowErr != nil:
-		return fmt.Errorf("%w: postgres: answer: %w", store.ErrUnknown, rowErr)
+		return fmt.Errorf("%w: postgres: reading the response: %w", store.ErrUnknown, rowErr)
 	}
 	return nil
 }
 
-// release gives a connection back, or ends it if a statement could not be prepared on it:
-// PgBouncer remembers the name all the same, and cuts off who prepares it once more.
+// release returns a connection to the pool, or closes it if preparing a statement failed. PgBouncer
+// keeps the statement's name anyway, and disconnects a client that prepares it again.
 func release(ctx context.Context, conn *pgxpool.Conn, err error) {
 	if errors.As(err, new(*pgconn.PrepareError)) {
 		_ = conn.Conn().Close(ctx)
@@ -83,22 +81,21 @@ func release(ctx context.Context, conn *pgxpool.Conn, err error) {
 	conn.Release()
 }
 
-// autocommit sends the statement alone. Its transaction is as isolated as the
-// server's default says.
+// autocommit sends the statement alone, so it runs at the server's default isolation level.
 func autocommit(ctx context.Context, conn *pgx.Conn, text string, args []any, read func(pgx.Rows) error) error {
-	rows, _ := conn.Query(ctx, text, args...) // the rows tell the error
+	rows, _ := conn.Query(ctx, text, args...) // rows.Err returns the error
 	return read(rows)
 }
 
-// inTransaction sends the statement between BEGIN and COMMIT, all at once. If it
-// fails, the connection is left in the transaction, and the pool drops it.
+// inTransaction sends BEGIN, the statement and COMMIT in one round trip. After a failure the
+// connection is still in the transaction, so the pool discards it.
 func inTransaction(ctx context.Context, conn *pgx.Conn, text string, args []any, read func(pgx.Rows) error) error {
 	batch := &pgx.Batch{}
 	batch.Queue("BEGIN ISOLATION LEVEL READ COMMITTED")
 	batch.Queue(text, args...).Query(read)
 	batch.Queue("COMMIT").Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {
-			return errors.New("COMMIT was answered " + tag.String())
+			return errors.New("COMMIT returned the command tag " + tag.String())
 		}
 		return nil
 	})

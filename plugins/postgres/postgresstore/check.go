@@ -9,23 +9,23 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// oldestVersion is the oldest version that will do, as server_version_num tells it.
+// oldestVersion is the oldest supported PostgreSQL version, in the format of server_version_num.
 const oldestVersion = 140000
 
-// checkServer refuses a server that can't keep the promises.
+// checkServer returns an error if the server is too old or does not accept writes.
 func (f *facts) checkServer() error {
 	switch {
 	case f.versionNumber < oldestVersion:
-		return backend.Invalid("postgres: the server is PostgreSQL %s; it must be 14 or newer: upgrade it, or name another", f.version)
+		return backend.Invalid("postgres: the server is PostgreSQL %s; it must be 14 or newer: upgrade it, or use another server", f.version)
 	case f.inRecovery:
-		return backend.Invalid("postgres: the server %s is a standby, which can't write; name the primary in the url, or all servers", f.address)
+		return backend.Invalid("postgres: the server %s is a standby, which is read-only; name the primary in the url, or list all servers", f.address)
 	case f.readOnly == "on":
-		return backend.Invalid("postgres: transactions of role %q are read-only; it must be able to write: look at default_transaction_read_only of the role, the database and the server", f.role)
+		return backend.Invalid("postgres: transactions of role %q are read-only; the plugin must write: check default_transaction_read_only for the role, the database and the server", f.role)
 	}
 	return nil
 }
 
-// checkTables refuses tables that a crash of the server empties.
+// checkTables rejects unlogged tables, because a server crash empties them.
 func (f *facts) checkTables(schema string) error {
 	if len(f.unlogged) == 0 {
 		return nil
@@ -38,7 +38,7 @@ func (f *facts) checkTables(schema string) error {
 		store.ErrInvalid, strings.Join(f.unlogged, ", "), strings.Join(remedies, "; "))
 }
 
-// warnings says what the operator should know.
+// warnings returns the warnings about the server's settings and the schema's revision.
 func (f *facts) warnings(schema string) []string {
 	var all []string
 	add := func(on bool, text string) {
@@ -46,23 +46,23 @@ func (f *facts) warnings(schema string) []string {
 			all = append(all, text)
 		}
 	}
-	add(f.fsync == "off", "fsync is off: a crash of the machine loses what was granted, or the whole database; set fsync = on")
+	add(f.fsync == "off", "fsync is off: a crash of the machine can lose granted claims or corrupt the database; set fsync = on")
 	add(f.fullPageWrites == "off", "full_page_writes is off: a crash of the machine may damage the tables unless the file system prevents torn pages; set full_page_writes = on")
-	add(f.standbys > 0 && f.standbyNames == "", "replication is asynchronous: a failover forgets the last claims, and their slots may run again; set synchronous_standby_names, best with two standbys: commits wait while the only one is away")
-	add(f.standbysUnknown && f.standbyNames == "", "the role may not read pg_stat_replication or pg_replication_slots, so the plugin cannot check for asynchronous standbys, whose failover forgets the last claims; grant SELECT on both views, or set synchronous_standby_names if there are standbys")
-	add(f.standbyNames != "" && f.synchronousCommit == "local", "synchronous_commit is local: a failover forgets the last claims although there are synchronous standbys; set synchronous_commit = on")
-	add(f.behind != "", behind(schema, f.revision)+"; "+f.behind)
+	add(f.standbys > 0 && f.standbyNames == "", "replication is asynchronous: a failover loses the latest claims, and their slots may run again; set synchronous_standby_names, preferably with two standbys, because commits block while the only one is unavailable")
+	add(f.standbysUnknown && f.standbyNames == "", "the role may not read pg_stat_replication or pg_replication_slots, so the plugin cannot check for asynchronous standbys, whose promotion loses the latest claims; grant SELECT on both views, or set synchronous_standby_names if there are standbys")
+	add(f.standbyNames != "" && f.synchronousCommit == "local", "synchronous_commit is local: a failover loses the latest claims although there are synchronous standbys; set synchronous_commit = on")
+	add(f.outdatedReason != "", outdatedMessage(schema, f.revision)+"; "+f.outdatedReason)
 	return all
 }
 
-// behind says what a schema of an earlier version lacks, and how to get it.
-func behind(schema string, revision int) string {
-	lacks := "keeps no pauses, no schedules and not who was begun by hand, and where a clock that was ahead silences jobs"
+// outdatedMessage explains what a schema of an earlier revision lacks, and how to upgrade it.
+func outdatedMessage(schema string, revision int) string {
+	lacks := "does not store pauses, schedules or the manual flag of runs, and blocks jobs after the clock was ahead"
 	switch revision {
 	case 2:
-		lacks = "keeps only two gaps: after a clock was ahead, jobs that rest at times lose slots"
+		lacks = "keeps only two gaps, so jobs with irregular schedules can lose slots after the clock was ahead"
 	case 3, 4:
-		lacks = "has the claims of a batch judged one by one, which takes longer"
+		lacks = "evaluates the claims of a batch one by one and is therefore slower"
 	}
 	return fmt.Sprintf("schema %q is of an earlier version, which %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, schema)
 }
@@ -103,8 +103,8 @@ func (f *facts) describe(set settings) store.Description {
 	}
 }
 
-// connection says how the server is reached. A pooler tells a process number of
-// its own.
+// connection describes how the server is reached. A pooler is recognized by reporting a process id
+// that differs from the server's.
 func (f *facts) connection() string {
 	how := "direct"
 	if f.pid != f.backend {

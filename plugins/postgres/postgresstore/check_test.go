@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// good are the facts of a server without fault.
-func good(change func(*facts)) facts {
+// goodFacts returns the facts of a correctly configured server.
+func goodFacts(change func(*facts)) facts {
 	f := facts{
 		versionNumber: 180006, version: "18.6", readOnly: "off", isolation: "read committed",
 		synchronousCommit: "on", fsync: "on", fullPageWrites: "on", statementTimeout: "0", lockTimeout: "0",
@@ -22,7 +22,7 @@ func good(change func(*facts)) facts {
 func TestCheckServer(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*facts)
-		want   string // of the error, empty if it will do
+		want   string // a substring of the error; empty if the server is acceptable
 	}{
 		"good":         {func(*facts) {}, ""},
 		"14":           {func(f *facts) { f.versionNumber, f.version = 140000, "14.0" }, ""},
@@ -31,7 +31,7 @@ func TestCheckServer(t *testing.T) {
 		"read-only":    {func(f *facts) { f.readOnly = "on" }, `role "app" are read-only`},
 		"serializable": {func(f *facts) { f.isolation = "serializable" }, ""},
 	} {
-		f := good(test.change)
+		f := goodFacts(test.change)
 		err := f.checkServer()
 		if test.want == "" && err != nil || test.want != "" && (!errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), test.want)) {
 			t.Errorf("%s: %v; want %q", name, err, test.want)
@@ -42,7 +42,7 @@ func TestCheckServer(t *testing.T) {
 func TestWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*facts)
-		want   []string // a piece of each warning
+		want   []string // a substring of each warning
 	}{
 		"good":                  {func(*facts) {}, nil},
 		"fsync":                 {func(f *facts) { f.fsync = "off" }, []string{"set fsync = on"}},
@@ -54,7 +54,7 @@ func TestWarnings(t *testing.T) {
 		"asynchronous commit":   {func(f *facts) { f.synchronousCommit = "off" }, nil}, // the functions set it
 		"local without standby": {func(f *facts) { f.synchronousCommit = "local" }, nil},
 	} {
-		f := good(test.change)
+		f := goodFacts(test.change)
 		got := f.warnings("anarchon")
 		if len(got) != len(test.want) {
 			t.Errorf("%s: warnings %q; want %q", name, got, test.want)
@@ -69,7 +69,7 @@ func TestWarnings(t *testing.T) {
 }
 
 func TestDescribeSettings(t *testing.T) {
-	f := good(func(f *facts) { f.synchronousCommit, f.pid, f.tls = "off", 8, true })
+	f := goodFacts(func(f *facts) { f.synchronousCommit, f.pid, f.tls = "off", 8, true })
 	d := f.describe(settings{schema: "s"})
 	if got := setting(d, "synchronous_commit"); got != "off (on for the plugin's own transactions)" {
 		t.Errorf("synchronous_commit: %q", got)

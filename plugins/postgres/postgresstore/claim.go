@@ -11,23 +11,24 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// claimBatch are claims on their way. Its askers take which of them to send.
+// claimBatch is a batch of claims. Its send methods take the indexes of the claims to send.
 type claimBatch struct {
 	b  *Backend
 	qs []store.ClaimRequest
 }
 
-// plain returns those that claim_v5 takes; none if an id comes twice: then their order matters.
+// plain returns the indexes of the claims for claim_v5. It returns nil if a claim id occurs twice,
+// because then the order matters.
 func (c claimBatch) plain() []int {
-	which := plainOnes(c.b, c.qs, func(q *store.ClaimRequest) string { return q.Job }, func(q *store.ClaimRequest) bool { return q.After == 0 && !q.ByHand })
-	if which == nil || !apart(c.qs, func(q *store.ClaimRequest) store.ClaimID { return q.ID }) {
+	which := selectPlain(c.b, c.qs, func(q *store.ClaimRequest) string { return q.Job }, func(q *store.ClaimRequest) bool { return q.After == 0 && !q.ByHand })
+	if which == nil || !distinct(c.qs, func(q *store.ClaimRequest) store.ClaimID { return q.ID }) {
 		return nil
 	}
 	return which
 }
 
-// together sends the terms of a claim only if no claim before it has the same.
-func (c claimBatch) together(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
+// sendPlain calls claim_v5. Claims with equal terms share one element of the term arrays.
+func (c claimBatch) sendPlain(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
 	own, terms := newClaimOwn(len(which)), claimTerms{}
 	known, termsOf := map[store.ClaimRequest]int32{}, make([]int32, len(which))
 	for k, i := range which {
@@ -46,10 +47,10 @@ func (c claimBatch) together(ctx context.Context, which []int) ([]store.Result[s
 			terms.slots, terms.instances, terms.reasons, terms.leases, terms.early, terms.late, terms.overlaps, terms.attempts, terms.sizes,
 		}
 	}
-	return askSome(ctx, c.b, c.b.claims, len(which), call, c.scanner(which))
+	return querySome(ctx, c.b, c.b.claims, len(which), call, c.scanner(which))
 }
 
-func (c claimBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
+func (c claimBatch) sendGeneral(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
 	own, terms := newClaimOwn(len(which)), claimTerms{}
 	after, byHand := make([]int32, len(which)), make([]bool, len(which))
 	for k, i := range which {
@@ -63,18 +64,18 @@ func (c claimBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[s
 			c.b.namespace(), own.jobs, terms.slots, own.ids, after, terms.instances, terms.reasons,
 			terms.leases, terms.early, terms.late, terms.overlaps, terms.attempts, terms.sizes, own.fingerprints,
 		}
-		if !s.first { // claim_v1 does not know these
+		if !s.isFirstRevision { // claim_v1 lacks these parameters
 			args = append(args, own.schedules, byHand)
 		}
-		if c.b.many(len(which)) {
+		if c.b.useBulk(len(which)) {
 			return s.sql.claims, args
 		}
 		return s.sql.claim, args
 	}
-	return askAll(ctx, c.b, c.b.claims, len(which), call, c.scanner(which))
+	return queryAll(ctx, c.b, c.b.claims, len(which), call, c.scanner(which))
 }
 
-// claimOwn is what claims do not share, as the functions want it: an array per field.
+// claimOwn holds the fields that differ between claims, with one array per SQL parameter.
 type claimOwn struct{ jobs, ids, fingerprints, schedules [][]byte }
 
 func newClaimOwn(n int) claimOwn {
@@ -86,7 +87,7 @@ func (o *claimOwn) add(q *store.ClaimRequest) {
 	o.fingerprints, o.schedules = append(o.fingerprints, []byte(q.Fingerprint)), append(o.schedules, []byte(q.Schedule))
 }
 
-// claimTerms is what many claims have in common, likewise.
+// claimTerms holds the fields that claims often share, with one array per SQL parameter.
 type claimTerms struct {
 	slots, leases, early, late []int64
 	attempts, sizes            []int32
@@ -102,7 +103,7 @@ func (t *claimTerms) add(q *store.ClaimRequest) {
 	t.reasons, t.overlaps = append(t.reasons, q.Reason.String()), append(t.overlaps, q.Overlap.String())
 }
 
-// scanner reads the rows of one call, all into the same variables.
+// scanner returns a scanner for the rows of one call. It reuses its variables for every row.
 func (c claimBatch) scanner(which []int) scanner[store.ClaimAnswer] {
 	var verdict, status, misuse, holder, fingerprint pgtype.DriverBytes
 	var token, left, slot, by, now int64
@@ -124,12 +125,13 @@ func (c claimBatch) scanner(which []int) scanner[store.ClaimAnswer] {
 		if err = a.Verdict.UnmarshalText(verdict); err == nil && len(status) > 0 {
 			err = a.Status.UnmarshalText(status)
 		}
-		a.Paused = a.Verdict == store.VerdictOverlap && a.Slot == q.Slot // no run is in its own way
+		a.Paused = a.Verdict == store.VerdictOverlap && a.Slot == q.Slot // an overlap with the claim's own slot encodes a pause
 		return item, r, err
 	}
 }
 
-// misusedID refuses an id that an unfinished run holds for another wish.
+// misusedID returns the error for a claim id that an unfinished run holds for a different job, slot
+// or instance.
 func misusedID(id store.ClaimID, misuse, name string, slot int64) error {
 	var used string
 	switch misuse {

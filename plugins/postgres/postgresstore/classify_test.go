@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// safe is an error of the driver from before anything was sent.
+// safe is a driver error that occurred before anything was sent.
 type safe struct{}
 
 func (safe) Error() string     { return "not sent" }
@@ -53,7 +53,7 @@ func TestClassify(t *testing.T) {
 		"pooler's error":              {server("ERROR", "08P01"), store.ErrUnknown},
 		"completion unknown":          {server("ERROR", "40003"), store.ErrUnknown},
 		"panic":                       {server("PANIC", "XX000"), store.ErrUnknown},
-		"severity that nobody knows":  {server("", "57014"), store.ErrUnknown},
+		"unknown severity":            {server("", "57014"), store.ErrUnknown},
 		"COMMIT answered by ROLLBACK": {errors.New("COMMIT was answered ROLLBACK"), store.ErrUnknown},
 	} {
 		err := errs.Call("call", test.err)
@@ -79,18 +79,17 @@ func TestConcernsItem(t *testing.T) {
 		}
 	}
 	if concernsItem(errs.Call("call", io.EOF)) || concernsItem(errs.Call("call", &pgconn.PgError{SeverityUnlocalized: "FATAL", Code: "XX000"})) {
-		t.Error("what may have been applied is asked again")
+		t.Error("a request that may have been applied was resent")
 	}
 }
 
-// TestJudgeHalves: who is refused is found by asking for halves, in order, and
-// nothing is asked twice once it was answered.
-func TestJudgeHalves(t *testing.T) {
+// Bisection finds the rejected item, keeps the order, and never resends an item that has a result.
+func TestBisectFindsBadItem(t *testing.T) {
 	bad := map[int]bool{3: true, 4: true, 9: true}
 	answered := map[int]int{}
 	var order []int
 	calls := 0
-	ask := func(_ context.Context, qs []int) ([]store.Result[int], error) {
+	send := func(_ context.Context, qs []int) ([]store.Result[int], error) {
 		calls++
 		for _, q := range qs {
 			if bad[q] {
@@ -109,13 +108,13 @@ func TestJudgeHalves(t *testing.T) {
 	for i := range 12 {
 		qs = append(qs, i)
 	}
-	results := judge(t.Context(), qs, ask)
+	results := sendOrBisect(t.Context(), qs, send)
 	if len(results) != len(qs) {
 		t.Fatalf("%d results", len(results))
 	}
 	for i, r := range results {
 		if bad[i] != errors.Is(r.Err, store.ErrNotApplied) || !bad[i] && (r.Answer != 10*i || answered[i] != 1) {
-			t.Errorf("item %d: %+v, asked %d times", i, r, answered[i])
+			t.Errorf("item %d: %+v, sent %d times", i, r, answered[i])
 		}
 	}
 	for i := 1; i < len(order); i++ {

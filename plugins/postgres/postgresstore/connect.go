@@ -11,15 +11,15 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// pingTimeout is how long an idle connection may take to show that it lives
-// before another is made.
+// pingTimeout is how long the pool waits for an idle connection's ping before replacing the
+// connection.
 const pingTimeout = 2 * time.Second
 
-// fewStatements are more than the plugin has.
-const fewStatements = 32
+// statementCacheSize is larger than the number of statements that the plugin uses.
+const statementCacheSize = 32
 
-// newPool makes a pool that connects when it is first asked. idle connections
-// are kept ready.
+// newPool returns a pool of at most size connections that keeps at least idle open. It does not
+// wait for a connection.
 func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
 	cfg, err := set.parse()
 	if err != nil {
@@ -33,7 +33,7 @@ func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		fresh, err := set.parse()
 		if err != nil {
-			return errors.New(err.Error()) // of no class: it is not the call that is invalid
+			return errors.New(err.Error()) // drop ErrInvalid, because the request itself is valid
 		}
 		*c = *fresh.ConnConfig
 		return nil
@@ -41,9 +41,10 @@ func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(context.Background(), cfg)
 }
 
-// complete adds what a connection needs beside what the url says.
+// complete adds the connection settings that do not come from the url.
 func (s settings) complete(c *pgx.ConnConfig) {
-	// For each address, as libpq has it: of several hosts the first may be dead.
+	// The timeout applies to each address, as in libpq, so that a dead first host does not use it
+	// up.
 	if c.ConnectTimeout == 0 {
 		c.ConnectTimeout = s.connectTimeout
 	}
@@ -53,47 +54,47 @@ func (s settings) complete(c *pgx.ConnConfig) {
 		defer cancel()
 		return lookUp(ctx, host)
 	}
-	// Only the primary will do; which one it is changes with a failover.
-	if several(c) {
+	// Accept only the primary, which changes with a failover.
+	if hasSeveralHosts(c) {
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 		if s.guard != nil {
 			c.ValidateConnect = s.guard.validate
 		}
 	}
-	// The driver makes room for 512 of each on every connection.
-	c.StatementCacheCapacity = min(c.StatementCacheCapacity, fewStatements)
-	c.DescriptionCacheCapacity = min(c.DescriptionCacheCapacity, fewStatements)
+	// By default the driver allocates 512 entries for each cache on every connection.
+	c.StatementCacheCapacity = min(c.StatementCacheCapacity, statementCacheSize)
+	c.DescriptionCacheCapacity = min(c.DescriptionCacheCapacity, statementCacheSize)
 	// The driver quotes arguments itself in this mode, and refuses a session with other settings.
 	if c.DefaultQueryExecMode == pgx.QueryExecModeSimpleProtocol {
 		c.RuntimeParams["client_encoding"], c.RuntimeParams["standard_conforming_strings"] = "UTF8", "on"
 	}
-	c.OnNotice = noteWarning
+	c.OnNotice = recordWarning
 	if c.RuntimeParams["application_name"] == "" {
 		c.RuntimeParams["application_name"] = "anarchon"
 	}
 }
 
-// several reports whether more than one host is named. One host may be tried with
-// and without TLS.
-func several(c *pgx.ConnConfig) bool {
+// hasSeveralHosts reports whether c names more than one host. Fallbacks alone do not show that,
+// because one host may be tried with and without TLS.
+func hasSeveralHosts(c *pgx.ConnConfig) bool {
 	return slices.ContainsFunc(c.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != c.Host || f.Port != c.Port })
 }
 
-// notReplicated marks a connection whose last commit did not wait for the
+// notReplicated is the CustomData key of a connection whose last commit did not wait for the
 // standbys.
 const notReplicated = "anarchon: not replicated"
 
-// noteWarning looks for the warning that a commit stopped waiting for the
-// synchronous standbys (it was cancelled, or the server is being stopped): it is
-// there, and a failover may undo it. The name of the server's function tells it
-// in any language.
-func noteWarning(c *pgconn.PgConn, n *pgconn.Notice) {
+// recordWarning records the server's warning that a commit stopped waiting for the synchronous
+// standbys, after a cancellation or during shutdown. Such a transaction is committed locally, but a
+// failover may undo it. The warning is recognized by the server's routine name, which is not
+// translated.
+func recordWarning(c *pgconn.PgConn, n *pgconn.Notice) {
 	if n.Routine == "SyncRepWaitForLSN" {
 		c.CustomData()[notReplicated] = n.Message
 	}
 }
 
-// takeWarning returns and forgets what noteWarning noted.
+// takeWarning returns and clears the warning that recordWarning stored.
 func takeWarning(c *pgx.Conn) string {
 	data := c.PgConn().CustomData()
 	text, _ := data[notReplicated].(string)

@@ -12,9 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// parse makes the driver's configuration of the options and, where they are
-// silent, of libpq's environment, as all of them are at this moment: a changed
-// password, passfile or certificate is read again. Its errors hold no password.
+// parse builds the driver's configuration from the current options, with libpq's environment
+// variables as defaults. Each call reads the password, passfile and certificates again. Errors
+// contain no password.
 func (s settings) parse() (*pgxpool.Config, error) {
 	if s.current != nil {
 		s.url, s.password = s.current("url"), s.current("password")
@@ -27,14 +27,14 @@ func (s settings) parse() (*pgxpool.Config, error) {
 	if err != nil {
 		return nil, s.parseError(err)
 	}
-	if err := takeParameters(cfg.ConnConfig); err != nil {
+	if err := applyParameters(cfg.ConnConfig); err != nil {
 		return nil, s.invalidURL(err.Error())
 	}
 	s.complete(cfg.ConnConfig)
 	return cfg, nil
 }
 
-// connString is the url with the options that replace parts of it.
+// connString returns the url with the password and TLS options applied.
 func (s *settings) connString() (string, error) {
 	type part struct{ name, value string }
 	var parts []part
@@ -54,7 +54,7 @@ func (s *settings) connString() (string, error) {
 		}
 		return strings.TrimSpace(text), nil
 	}
-	// What follows a # is no part of a URL for the driver.
+	// The driver ignores everything after a #.
 	if strings.Contains(s.url, "#") {
 		return "", s.invalidURL(`without "#"; write it as %23, or give the password by the option password`)
 	}
@@ -74,10 +74,10 @@ func isURL(s string) bool {
 	return strings.HasPrefix(s, "postgres://") || strings.HasPrefix(s, "postgresql://")
 }
 
-// parseError says what is wrong without quoting what was parsed: the driver masks
-// passwords only where it recognizes them.
+// parseError describes a parse error without quoting the input, because the driver masks only the
+// passwords that it recognizes.
 func (s *settings) parseError(err error) error {
-	rule := "as libpq reads it"
+	rule := "a valid libpq connection string"
 	if isURL(s.url) {
 		rule += "; in user and password write special characters as %XX, or give the password by the option password"
 	}
@@ -87,14 +87,14 @@ func (s *settings) parseError(err error) error {
 	case errors.As(err, &file):
 		rule += ": " + file.Error()
 	case errors.As(err, &parse):
-		rule += ": " + message(parse)
+		rule += ": " + parseMessage(parse)
 	}
 	return s.invalidURL(rule)
 }
 
-// message is the part of the driver's error between the connection string, which
-// comes before it, and the cause, which may quote from it.
-func message(e *pgconn.ParseConfigError) string {
+// parseMessage returns the driver's error text without the leading connection string and without
+// the trailing cause, which may quote that string.
+func parseMessage(e *pgconn.ParseConfigError) string {
 	text := e.Error()
 	if cause := e.Unwrap(); cause != nil {
 		text = strings.TrimSuffix(text, " ("+cause.Error()+")")

@@ -65,8 +65,7 @@ func TestParseTLS(t *testing.T) {
 	}
 }
 
-// TestBrokenURLs: whatever is wrong with a url, its error does not quote the
-// password.
+// The error for a malformed url never contains the password.
 func TestBrokenURLs(t *testing.T) {
 	const secret = "s3cretw0rd"
 	for _, url := range []string{
@@ -79,7 +78,7 @@ func TestBrokenURLs(t *testing.T) {
 		s := settings{url: fmt.Sprintf(url, secret)}
 		_, err := s.parse()
 		if err == nil {
-			continue // it can be read, if not as it was meant: connecting fails
+			continue // the url parses, although not as intended, so connecting would fail
 		}
 		if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "url") {
 			t.Errorf("%s: %v; want it invalid, and the url named", url, err)
@@ -90,7 +89,7 @@ func TestBrokenURLs(t *testing.T) {
 	}
 }
 
-// FuzzPassword: every password arrives as it is, through either form.
+// FuzzPassword checks that every password is passed unchanged in both forms of connection string.
 func FuzzPassword(f *testing.F) {
 	for _, p := range []string{"simple", `'\"`, "a b&c=d#e%41+f/g?h@i:j", "é😀", "\\", "x\\'", "%", "`: "} {
 		f.Add(p)

@@ -9,9 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestCost measures what each verb writes to the write-ahead log, which is what
-// replication and archiving carry, and what a kept attempt takes on the disk. The
-// bounds are about twice of what was measured; docs/postgres.md has the figures.
+// TestCost measures the write-ahead log volume of each operation, which replication and archiving
+// must carry, and the disk space per stored attempt. The limits are about twice the measured values
+// in docs/postgres.md.
 func TestCost(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -22,7 +22,7 @@ func TestCost(t *testing.T) {
 	}
 	for _, size := range []int{64, 1} {
 		slot := time.Now().UnixMilli()
-		var wal [4][]int // of claims, refused claims, heartbeats, finishes: bytes per item, in each round
+		var wal [4][]int // bytes per item in each round, for claims, refused claims, heartbeats and finishes
 		for round := range 2 * history {
 			slot++
 			verb := 0
@@ -40,8 +40,8 @@ func TestCost(t *testing.T) {
 				t.Logf("an attempt takes %d bytes with its indexes while the table grows", per("attempt"))
 			}
 		}
-		// The least of the rounds: the server's own writes (first changes of a page
-		// after a checkpoint, cleaning) come on top in some of them.
+		// Use the minimum, because some rounds include the server's own writes, such as full-page
+		// images after a checkpoint and page pruning.
 		for verb, c := range []struct {
 			name string
 			most int
@@ -60,8 +60,8 @@ func TestCost(t *testing.T) {
 	}
 }
 
-// runOfAll claims, claims in vain, renews and finishes a run of each of so many
-// jobs, as four batches.
+// runOfAll sends four batches for the given number of jobs: granted claims, refused claims,
+// heartbeats and finishes.
 func runOfAll(t *testing.T, b *Backend, jobs int, slot int64, history int, step func(do func())) {
 	t.Helper()
 	qs := claims(jobs, slot)

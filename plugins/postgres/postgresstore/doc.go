@@ -1,36 +1,42 @@
 // Package postgresstore is a lease backend on a PostgreSQL database, typically
 // the one that a service already has.
 //
-// Each call is one PL/pgSQL function, an autocommit statement: one round trip, whatever
-// the size of its batch. The function locks the rows of the batch's jobs, all batches in
-// the same order, and then reads the server's clock and judges each item; see
-// docs/protocol.md for the rules.
+// Each call runs one PL/pgSQL function as an autocommit statement, so a batch of any size
+// takes one round trip. The function locks the rows of the batch's jobs, always in the same
+// order, then reads the server's clock and evaluates each item by the rules in
+// docs/protocol.md.
 //
-// Most claims and finishes are plain: a new slot, a slot that another has just won, the
-// end of a job's only run. Functions of their own judge many such in one statement.
-// What they leave of a batch is a second call.
+// Most claims and finishes are "plain": a claim of a new slot, a claim of a slot that another
+// instance has just won, or the end of a job's only run. Fast-path functions evaluate many
+// plain items in one SQL statement. The remaining items of a batch take a second call.
 //
-// The files: sql/ has the tables and functions, a folder for each revision
-// of the schema; the functions' names carry a version, so that plugins of different
-// versions can share a database. claim.go, renew.go and recall.go carry the verbs to
-// the functions and back; batch.go divides a batch; call.go makes the call and errors.go
-// classes what went wrong; connect.go, connstring.go and parameters.go connect; setup.go
-// makes what is missing, and revision.go does without it; facts.go, check.go and rights.go
-// are the checks at the start.
+// If the server's default isolation is not read committed, BEGIN, the call and COMMIT are
+// sent together, still in one round trip. Batches use no savepoints: if one item's data
+// causes a rollback, the batch is halved and resent until that item is alone. A request that
+// may have taken effect is never resent.
 //
-// Where the server's default isolation is another than read committed, BEGIN, the
-// call and COMMIT go together, still in one round trip. A batch has no savepoints: if
-// the data of one item makes the server refuse the transaction, each half is asked
-// again until that item is alone. Nothing that may have been done is sent twice.
+// # Source files
 //
-// A change of the schema is a new file in a new folder of sql/ and a new revision in
-// setup.go. Instances of an earlier version call the functions that they know: those stay,
-// called as they were, and follow today's rules. testdata/first has what the first release
-// made in their place: its stores must open.
+//   - sql/ has the tables and functions, with one directory per schema revision. Function
+//     names have a version suffix, so that different plugin versions can share a database.
+//   - operations.go, claim.go, renew.go and recall.go map requests to the SQL functions.
+//   - batch.go splits batches, call.go runs a statement, and errors.go classifies errors.
+//   - connect.go, connstring.go, parameters.go and primary.go set up connections.
+//   - setup.go creates and upgrades the schema, and revision.go handles an outdated schema.
+//   - facts.go, check.go and privileges.go have the startup checks.
 //
-// The tests start servers in containers (make images makes the images) and break
-// them. Most share one server, which ANARCHON_TEST_POSTGRES_URL replaces by one that
-// runs, as a superuser's url. With -every-fault the comparison with the model proves,
-// for minutes, that it finds each of the model's faults; TestBudget with -budget
-// measures, on an idle machine.
+// # Changing the schema
+//
+// Add files in a new directory of sql/ and append a revision in setup.go. Instances of earlier
+// versions keep calling the functions that they know, so those functions must keep their
+// signatures and follow the current rules. testdata/first has the first release's versions of
+// the functions that were replaced since, to test that its stores still open.
+//
+// # Tests
+//
+// The tests start servers in containers ("make images" builds the images) and inject failures.
+// Most tests share one server; set ANARCHON_TEST_POSTGRES_URL to a superuser's url to use a
+// running server instead. The flag -every-fault checks that the comparison with the model
+// detects each fault of the model, which takes minutes. The flag -budget enables TestBudget,
+// which needs an idle machine.
 package postgresstore

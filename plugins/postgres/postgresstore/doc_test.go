@@ -15,7 +15,7 @@ import (
 
 const page = "../../../docs/postgres.md"
 
-// TestPageListsOptions: the page's table of options is made of their schema.
+// The options table in docs/postgres.md matches Info.
 func TestPageListsOptions(t *testing.T) {
 	b, err := os.ReadFile(page)
 	if err != nil {
@@ -26,8 +26,7 @@ func TestPageListsOptions(t *testing.T) {
 	}
 }
 
-// TestPageListsChecks: the page names every setting that the start looks at and
-// reports.
+// docs/postgres.md mentions every server setting that the plugin reports.
 func TestPageListsChecks(t *testing.T) {
 	b, err := os.ReadFile(page)
 	if err != nil {
@@ -40,8 +39,8 @@ func TestPageListsChecks(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the page's SQL: with its grants alone a role can work, a job is
-// forgotten, and the history can be read.
+// TestPageSQL runs the SQL in docs/postgres.md: the grants suffice for a role, a job can be
+// deleted, and the history can be read.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile(page)
 	if err != nil {
@@ -62,7 +61,7 @@ func TestPageSQL(t *testing.T) {
 		a.exec(names.Replace(blocks[i][1]), pgx.QueryExecModeSimpleProtocol)
 	}
 	run(0)
-	daily(t, open(t, set.as(t, role)), owner)
+	exerciseAll(t, open(t, set.as(t, role)), owner)
 	for _, job := range []string{"reports/old", "reports/new"} {
 		mustClaim(t, owner, claimOf(job, time.Now().UnixMilli()), store.VerdictWon)
 	}

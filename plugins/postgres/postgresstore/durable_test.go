@@ -8,9 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestBatchesWaitForTheDisk: refusals turn the wait for the disk off. A batch that grants or
-// records something is waited for all the same, also where its other items are refused, and
-// whatever the session's setting.
+// Refusals turn synchronous_commit off. A batch that grants or records anything must still commit
+// synchronously, even if its other items are refused and whatever the session's setting is.
 func TestBatchesWaitForTheDisk(t *testing.T) {
 	for _, session := range []string{"on", "off"} {
 		t.Run(session, func(t *testing.T) {
@@ -25,7 +24,7 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 			now := time.Now().UnixMilli()
 			for round, kind := range []string{"all plain", "one refused beside them", "one refused by a second call", "none plain"} {
 				slot := now + int64(round)
-				qs, outcome := claims(fewest, slot), store.OutcomeSuccess
+				qs, outcome := claims(minBulkItems, slot), store.OutcomeSuccess
 				switch kind {
 				case "one refused beside them":
 					mustClaim(t, b, claimOf("held", slot), store.VerdictWon)
@@ -38,29 +37,29 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 					}
 				}
 				a.exec("DELETE FROM commits")
-				var ends []store.FinishRequest // that of a refused claim is lost
+				var ends []store.FinishRequest // the finish of a refused claim is not recorded
 				for i, r := range b.ClaimBatch(t.Context(), qs) {
 					ends = append(ends, store.FinishRequest{Job: qs[i].Job, Slot: qs[i].Slot, Token: max(r.Answer.Token, 1), Outcome: outcome})
 				}
 				b.FinishBatch(t.Context(), ends)
-				if n := get[int](a, "SELECT count(*) FROM commits WHERE waits = 'on'"); n != 2*fewest {
-					t.Errorf("%s: %d of %d grants and ends were waited for", kind, n, 2*fewest)
+				if n := get[int](a, "SELECT count(*) FROM commits WHERE waits = 'on'"); n != 2*minBulkItems {
+					t.Errorf("%s: %d of %d grants and ends were waited for", kind, n, 2*minBulkItems)
 				}
 			}
 		})
 	}
 }
 
-// TestRefusalsDontWaitForTheDisk: the losers of a burst hold their jobs no longer than they must.
+// Refusals commit asynchronously, so that the losers of a race release the job's lock quickly.
 func TestRefusalsDontWaitForTheDisk(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	now := time.Now().UnixMilli()
-	b.ClaimBatch(t.Context(), claims(fewest, now))
+	b.ClaimBatch(t.Context(), claims(minBulkItems, now))
 	sql := &b.schema.Load().sql
-	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // the empty column has it read after the function
+	sql.plainClaims += " WHERE current_setting('synchronous_commit' || r.o_misuse) = 'off'" // referring to the empty column makes the setting be read after the function has run
 	sql.claim, sql.claims = "", ""
-	for i, r := range b.ClaimBatch(t.Context(), claims(fewest, now)) {
+	for i, r := range b.ClaimBatch(t.Context(), claims(minBulkItems, now)) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
 			t.Errorf("claim %d: %+v, %v; want it refused, in a transaction that does not wait", i, r.Answer, r.Err)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// with adds parameters of the session to the settings' url.
+// with adds session parameters to the url.
 func (s settings) with(t testing.TB, parameters map[string]string) settings {
 	t.Helper()
 	return s.withURL(t, func(u *url.URL) {
@@ -28,8 +28,7 @@ func (s settings) with(t testing.TB, parameters map[string]string) settings {
 	})
 }
 
-// TestEnvironments: whatever the session's defaults are, every verb answers the
-// same.
+// Every operation gives the same results under all session defaults.
 func TestEnvironments(t *testing.T) {
 	for name, parameters := range map[string]map[string]string{
 		"time zone with daylight saving": {"timezone": "America/New_York"},
@@ -53,14 +52,14 @@ func TestEnvironments(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := testSettings(t)
-			daily(t, open(t, set.with(t, parameters)), open(t, set))
+			exerciseAll(t, open(t, set.with(t, parameters)), open(t, set))
 			checkTables(newAdmin(t, set))
 		})
 	}
 }
 
-// daily is a job's day through two instances: every verb, most verdicts.
-func daily(t *testing.T, b, other *Backend) {
+// exerciseAll runs every operation through two instances, and covers most verdicts.
+func exerciseAll(t *testing.T, b, other *Backend) {
 	t.Helper()
 	job, text := "é😀\x00j", "bad 😀\x00"
 	now := time.Now().UnixMilli()
@@ -71,7 +70,7 @@ func daily(t *testing.T, b, other *Backend) {
 		t.Errorf("the store's clock is %v ahead of this machine's", d)
 	}
 	if again := mustClaim(t, b, q, store.VerdictWon); again.Token != won.Token {
-		t.Errorf("asked again: %+v; want token %d", again, won.Token)
+		t.Errorf("repeated claim: %+v; want token %d", again, won.Token)
 	}
 	if r := mustClaim(t, other, claimOf(job, now), store.VerdictRunning); r.Holder != q.Instance || r.Fingerprint != "f" {
 		t.Errorf("running: %+v", r)
@@ -102,8 +101,8 @@ func daily(t *testing.T, b, other *Backend) {
 	}
 }
 
-// TestIsolation: also where transactions are serializable by default, claims of
-// one run at once get their verdicts and no error.
+// Concurrent claims of one run get verdicts, not errors, even if the default isolation is
+// serializable.
 func TestIsolation(t *testing.T) {
 	for _, level := range []string{"serializable", "repeatable read"} {
 		t.Run(level, func(t *testing.T) {
@@ -114,8 +113,8 @@ func TestIsolation(t *testing.T) {
 	}
 }
 
-// TestFunctionsRefuseIsolation: who calls them otherwise is refused, not
-// answered wrongly.
+// The SQL functions raise an error under any isolation other than read committed, instead of
+// returning wrong results.
 func TestFunctionsRefuseIsolation(t *testing.T) {
 	set := testSettings(t)
 	open(t, set)
@@ -126,8 +125,7 @@ func TestFunctionsRefuseIsolation(t *testing.T) {
 	}
 }
 
-// TestTimeouts: a statement that the server cuts short surely did nothing, and
-// the error says which setting it was.
+// A statement that the server times out is not applied, and the error names the setting.
 func TestTimeouts(t *testing.T) {
 	for _, setting := range []string{"statement_timeout", "lock_timeout"} {
 		t.Run(setting, func(t *testing.T) {
@@ -140,7 +138,7 @@ func TestTimeouts(t *testing.T) {
 			defer tx.Rollback(context.Background())
 			q.Overlap = store.OverlapAllow
 			if _, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), setting) {
-				t.Errorf("got %v; want it surely not applied, and %s named", err, setting)
+				t.Errorf("got %v; want ErrNotApplied, and %s named", err, setting)
 			}
 			if err := tx.Rollback(t.Context()); err != nil {
 				t.Fatal(err)
@@ -153,8 +151,7 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// TestShortLivedConnections: connections that are replaced all the time cut no
-// call.
+// Frequent replacement of connections interrupts no call.
 func TestShortLivedConnections(t *testing.T) {
 	set := testSettings(t)
 	set.maxConnLifetime = 2 * time.Second
@@ -177,8 +174,7 @@ func TestShortLivedConnections(t *testing.T) {
 	}
 }
 
-// TestLongTransactionElsewhere: while somebody's transaction keeps the server
-// from cleaning up, calls don't get slower and slower by what is left behind.
+// Calls do not slow down from dead rows while a long transaction prevents vacuuming.
 func TestLongTransactionElsewhere(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -208,7 +204,7 @@ func TestLongTransactionElsewhere(t *testing.T) {
 			WHERE schemaname = current_schema() AND relname = 'attempt'`)
 	}
 	const n = 150
-	runs(n) // what these leave behind
+	runs(n) // creates dead rows
 	flushStats(t, a, b)
 	before := read()
 	runs(n)
@@ -220,8 +216,7 @@ func TestLongTransactionElsewhere(t *testing.T) {
 	}
 }
 
-// flushStats makes the server processes of all tell their statistics: they do at
-// their end.
+// flushStats ends the backends' server processes, which makes them report their statistics.
 func flushStats(t testing.TB, a *admin, b *Backend) {
 	t.Helper()
 	pools := []*pgxpool.Pool{b.claims.pool, b.renewals.pool, a.pool}

@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// SQLSTATEs that this package looks at; those of class Z are its own.
+// SQLSTATE codes that this package handles. Class Z is raised by its own SQL functions.
 const (
 	wrongIsolation = "ZA001"
 	readOnly       = "25006"
@@ -24,7 +24,7 @@ const (
 	noColumn       = "42703"
 )
 
-// sqlState returns the SQLSTATE of a server's error, empty if it is none.
+// sqlState returns the SQLSTATE of a server error, or "" for any other error.
 func sqlState(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
@@ -32,9 +32,9 @@ func sqlState(err error) string {
 	return ""
 }
 
-// errs makes the errors of calls: an error that the server tells and survives means that the
-// transaction was rolled back, and so does one from before anything was sent. All else is
-// open: the commit may have happened, and its answer was lost.
+// errs classifies errors. A call is not applied if the server reported an error and kept the
+// connection, which means a rollback, or if nothing was sent. In all other cases the outcome is
+// unknown, because the commit may have succeeded and only its response was lost.
 var errs = backend.Errors{Backend: "postgres", Hint: remedy, Sure: func(err error) bool {
 	var e *pgconn.PgError
 	return errors.As(err, &e) && rolledBack(e) || pgconn.SafeToRetry(err)
@@ -45,27 +45,27 @@ var errs = backend.Errors{Backend: "postgres", Hint: remedy, Sure: func(err erro
 func connectError(err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err):
-		err = fmt.Errorf("%w; nothing answered in time: check host, port and firewalls, or raise connectTimeout", err)
+		err = fmt.Errorf("%w; no host responded in time: check host, port and firewalls, or raise connectTimeout", err)
 	case sqlState(err) == "" && backend.ConnectionClosed(err):
 		return fmt.Errorf("%w: postgres: connect: %w: the connection was closed before the login; the server may still be starting behind a proxy", store.ErrAway, err)
 	}
 	return errs.NotApplied("connect", err)
 }
 
-// rolledBack reports whether an error proves that its transaction was rolled
-// back. One that ends the connection does not: it may come right after the
-// commit, and a pooler makes one of its own when it lost the server.
+// rolledBack reports whether e proves that its transaction was rolled back. An error that closes
+// the connection does not, because it may follow the commit, and a pooler generates such an error
+// when it loses the server.
 func rolledBack(e *pgconn.PgError) bool {
 	const connectionException, completionUnknown = "08", "40003"
 	return e.SeverityUnlocalized == "ERROR" && !strings.HasPrefix(e.Code, connectionException) && e.Code != completionUnknown
 }
 
-// concernsItem reports whether an error that rolled a batch back is likely to be
-// of one item's data, so that the others may do better without it.
+// concernsItem reports whether a rollback was probably caused by one item's data, so that the other
+// items may succeed without it.
 func concernsItem(err error) bool {
 	classes := []string{
 		"22", // data exception
-		"23", // integrity constraint: a check that somebody added
+		"23", // integrity constraint, such as a check that a user added
 		"54", // limit exceeded
 		"P0", // raised by PL/pgSQL: a trigger
 		"XX", // internal: a damaged page or index
@@ -74,48 +74,48 @@ func concernsItem(err error) bool {
 	return errors.Is(err, store.ErrNotApplied) && len(code) >= 2 && slices.Contains(classes, code[:2])
 }
 
-// remedies say what an SQLSTATE means for the operator, and what to do.
+// remedies maps an SQLSTATE to an explanation and a remedy for the operator.
 var remedies = map[string]string{
-	"0A000": "the tables were changed while a statement was prepared; the next call prepares it anew",
-	"25006": "the server is read-only, a standby perhaps; name the primary in the url, or all servers",
+	"0A000": "the tables were changed while a statement was prepared; the next call prepares it again",
+	"25006": "the server is read-only, perhaps a standby; name the primary in the url, or list all servers",
 	"26000": "a pooler mixes up prepared statements; set max_prepared_statements in PgBouncer (1.21 or newer), or default_query_exec_mode=exec in the url",
 	"42P05": "a pooler mixes up prepared statements; set max_prepared_statements in PgBouncer (1.21 or newer), or default_query_exec_mode=exec in the url",
-	"28000": "the server does not admit this role from here; look at its pg_hba.conf and at sslMode",
+	"28000": "the server rejects this role from this host; check pg_hba.conf and sslMode",
 	"28P01": "check user and password",
 	"3D000": "create the database, or name another in the url",
-	"3F000": "the schema is gone; restart the plugin to set it up, or restore it",
-	"42501": "grant the role what is missing; anarchon store setup postgres prints all that it needs",
-	"42883": "a function is gone; was the schema restored half? restart the plugin to find out",
-	"42704": "leave it out of the url, or spell it as the server does: what is no parameter of a connection is a setting of the server",
-	"42P01": "a table is gone; was the schema restored half? restart the plugin to find out",
+	"3F000": "the schema is missing; restart the plugin to set it up, or restore it",
+	"42501": "grant the missing privilege to the role; anarchon store setup postgres prints the GRANT statements",
+	"42883": "a function is missing, perhaps after a partial restore; restart the plugin to check the schema",
+	"42704": "remove the parameter from the url or correct its name; unknown connection parameters are sent to the server as settings",
+	"42P01": "a table is missing, perhaps after a partial restore; restart the plugin to check the schema",
 	"53100": "the server's disk is full; free space",
-	"53300": "the server has no connection left; raise its max_connections, lower poolSize and heartbeatPoolSize, or put PgBouncer between",
-	"55P03": "somebody held a job's row all the while; look for long transactions, or raise lock_timeout",
-	"57014": "the server's statement_timeout cut it, or somebody cancelled it; look for long transactions, or raise statement_timeout",
+	"53300": "the server has no connection left; raise its max_connections, lower poolSize and heartbeatPoolSize, or use PgBouncer",
+	"55P03": "another transaction holds the lock on a job's row; check for long transactions, or raise lock_timeout",
+	"57014": "the statement exceeded statement_timeout or was cancelled; check for long transactions, or raise statement_timeout",
 	"57P03": "the server is starting or stopping; try again",
 	"XX001": "a page is damaged; see the server's log, and restore a backup",
 	"XX002": "an index is damaged; see the server's log, and REINDEX",
 	"08P01": "the pooler lost the server, or does not know a parameter; see its log",
-	"40001": "another transaction was faster; try again",
-	"40P01": "transactions waited for each other in a circle; do others write the plugin's tables? try again",
+	"40001": "the transaction conflicted with a concurrent one; try again",
+	"40P01": "deadlock; check whether another program writes to the plugin's tables, and try again",
 }
 
 func remedy(err error) string {
 	var e *pgconn.PgError
 	switch {
-	// PgBouncer has one code for all that it does not like.
+	// PgBouncer uses one code for all of its errors, so match the message.
 	case errors.As(err, &e) && strings.Contains(e.Message, "no more connections allowed"):
-		return "the pooler has as many clients as it takes: raise its max_client_conn, or lower poolSize and heartbeatPoolSize"
+		return "the pooler has reached its client limit: raise its max_client_conn, or lower poolSize and heartbeatPoolSize"
 	case e != nil && e.Code == "42704" && strings.HasPrefix(e.Message, "role "):
-		return "create it first" // the same code as a parameter that is not known
+		return "create the role first" // the code is the same as for an unknown parameter
 	case e != nil:
 		return remedies[e.Code]
-	case strings.Contains(err.Error(), "read only connection"): // the driver's words
-		return "of the url's hosts none that answered can write; name the primary too"
+	case strings.Contains(err.Error(), "read only connection"): // the driver's message
+		return "no reachable host in the url accepts writes; name the primary too"
 	case errors.Is(err, syscall.ENOENT):
-		return "no server has its socket there: give url, such as postgres://user@host/database, or hand on PGHOST"
+		return "the server's socket does not exist: set url, such as postgres://user@host/database, or pass PGHOST to the plugin"
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "the server's certificate is signed by nobody known here; name the signer's certificate by sslRootCert"
+		return "the server's certificate is signed by an unknown authority; set sslRootCert to the CA certificate"
 	}
 	return ""
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 )
 
-// A database whose owner runs all DDL himself: print the script, have it run by
-// psql, and give the service a role without any right to change the schema.
+// If the database's owner runs all DDL, print the script for the owner to run with psql, and give
+// the service a role that cannot alter the schema.
 func ExampleSetupSQL() {
 	script, err := postgresstore.SetupSQL("anarchon", "billing")
 	if err != nil {

@@ -13,48 +13,48 @@ import (
 	"github.com/anarchon-go/anarchon/internal/emptystore"
 )
 
-// facts is what is seen of the server at the start.
+// facts holds what an inspection observes about the server, the schema and the connection.
 type facts struct {
 	versionNumber int // e.g. 180006
 	version       string
 	inRecovery    bool
-	readOnly      string // of transactions: on, off
-	isolation     string // of transactions, by default
+	readOnly      string // transaction_read_only: "on" or "off"
+	isolation     string // default_transaction_isolation
 
 	synchronousCommit string
-	standbyNames      string // those that a commit waits for
-	standbys          int    // connected, without backups and subscribers
+	standbyNames      string // synchronous_standby_names
+	standbys          int    // connected standbys, not counting backups and subscribers
 	standbysUnknown   bool   // the role may not read the replication views
 	fsync             string
 	fullPageWrites    string
 	statementTimeout  string
 	lockTimeout       string
 
-	backend        int // the server process
-	role, database string
-	mayMakeSchema  bool // may create schemas in the database
-	mayMakeTables  bool // may create tables in the schema
-	hasSchema      bool
-	mayUpgrade     bool     // may change what is there: the role is the tables' owner, or one of its roles
-	tables         []string // of ours that are there
-	unlogged       []string // of those, not crash-safe
+	backend         int // process id of the server's backend
+	role, database  string
+	mayCreateSchema bool // may create schemas in the database
+	mayCreateTables bool // may create tables in the schema
+	hasSchema       bool
+	mayUpgrade      bool     // the role owns the tables, directly or through membership
+	tables          []string // those of tableNames that exist
+	unlogged        []string // those of tables that a crash would empty
 
-	revision int    // of the schema; 0: it is not set up
-	behind   string // why that is an earlier one; empty if it is not
+	revision       int    // the schema's revision; 0 if it is not set up
+	outdatedReason string // why the schema was not upgraded; empty if it is current
 
-	// Of the connection.
+	// Properties of the connection.
 	address string
-	pid     int // of the server process, as told when connecting
+	pid     int // process id that was reported at connection time
 	tls     bool
 }
 
 // tableNames are the tables of the newest revision.
 var tableNames = []string{"attempt", "job", "meta"}
 
-// inspection looks at a schema through one connection, and may set it up.
+// inspection checks a schema through one connection, and may set it up.
 type inspection struct {
 	conn *pgx.Conn
-	texts
+	sqlTemplates
 	facts
 }
 
@@ -65,7 +65,7 @@ func (f *inspection) readFacts(ctx context.Context) error {
 	return f.conn.QueryRow(ctx, f.file("facts"), f.schema, tableNames).Scan(
 		&f.versionNumber, &f.version, &f.inRecovery, &f.readOnly, &f.isolation,
 		&f.synchronousCommit, &f.standbyNames, &f.fsync, &f.fullPageWrites, &f.statementTimeout, &f.lockTimeout,
-		&f.backend, &f.role, &f.database, &f.mayMakeSchema, &f.mayMakeTables, &f.hasSchema, &f.mayUpgrade, &f.tables, &f.unlogged)
+		&f.backend, &f.role, &f.database, &f.mayCreateSchema, &f.mayCreateTables, &f.hasSchema, &f.mayUpgrade, &f.tables, &f.unlogged)
 }
 
 // readStandbys counts the standbys if the role may. It must run outside a transaction, which a
@@ -78,21 +78,22 @@ func (f *inspection) readStandbys(ctx context.Context) error {
 	return err
 }
 
-// lacking returns what the query of a file finds wanting of the schema and these functions.
-func (f *inspection) lacking(ctx context.Context, file string, functions []string) ([]string, error) {
-	rows, _ := f.conn.Query(ctx, f.file(file), f.schema, functions) // the rows tell the error
+// queryMissing runs the named SQL file, which lists what is missing for the schema and the
+// functions.
+func (f *inspection) queryMissing(ctx context.Context, file string, functions []string) ([]string, error) {
+	rows, _ := f.conn.Query(ctx, f.file(file), f.schema, functions) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }
 
-// inspect connects, sets the schema up if need be and create allows it, and says what
-// the store is, or why it can't be used.
+// inspect connects, sets the schema up if that is needed and create is true, and returns the state
+// of the schema. It returns an error if the store is unusable.
 func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) (*schema, error) {
 	conn, err := pool.Acquire(ctx)
 	if err != nil {
 		return nil, b.set.explainWithheld(connectError(err))
 	}
 	defer func() { release(ctx, conn, err) }()
-	f := inspection{conn: conn.Conn(), texts: texts{b.set.schema, b.now}}
+	f := inspection{conn: conn.Conn(), sqlTemplates: sqlTemplates{b.set.schema, b.now}}
 	if err = f.prepare(ctx, create); err == nil {
 		err = f.checkTables(f.schema)
 	}
@@ -105,15 +106,15 @@ func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) 
 		return nil, refusal
 	}
 	return &schema{
-		sql: f.statements(f.revision), about: f.describe(b.set), at: time.Now(),
-		behind: f.behind != "", why: f.behind, first: f.revision == 1,
+		sql: f.statements(f.revision), description: f.describe(b.set), inspectedAt: time.Now(),
+		outdated: f.outdatedReason != "", outdatedReason: f.outdatedReason, isFirstRevision: f.revision == 1,
 	}, nil
 }
 
-// describeEmpty adds to the refusal of a missing schema what a service would find on the server.
+// describeEmpty wraps the error for a missing schema with a description of the server.
 func (f *inspection) describeEmpty(ctx context.Context, set settings, refusal error) error {
 	empty := &emptystore.Error{Err: refusal, Description: f.describe(set)}
-	if f.hasSchema && !f.mayMakeTables || !f.hasSchema && !f.mayMakeSchema {
+	if f.hasSchema && !f.mayCreateTables || !f.hasSchema && !f.mayCreateSchema {
 		empty.Description.Warnings = append(empty.Description.Warnings, emptystore.CannotStart+f.needsToSetUp(f.schema))
 	}
 	empty.ReadClock(func() (now int64, err error) {

@@ -21,8 +21,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// TestTerminated: a claim whose server process is ended while it waits is never
-// said to be won or lost, and was not applied.
+// A claim whose server process is terminated while it waits for a lock returns an error, and is not
+// applied.
 func TestTerminated(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -56,8 +56,8 @@ func TestTerminated(t *testing.T) {
 	}
 }
 
-// TestTerminatedAtRandom: while somebody ends server processes all the time,
-// every run is won once, by who asks until it is answered.
+// While server processes are terminated at random, every run is won exactly once by callers that
+// retry until they get a verdict.
 func TestTerminatedAtRandom(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
@@ -76,7 +76,8 @@ func TestTerminatedAtRandom(t *testing.T) {
 				t.Error(err)
 			}
 			killed += n
-			// On a busy machine no new connection would live to its first answer.
+			// Otherwise, on a busy machine, no new connection would survive until its first
+			// response.
 			if pause += 20; answered.Swap(false) {
 				pause = 20
 			}
@@ -110,21 +111,21 @@ func TestTerminatedAtRandom(t *testing.T) {
 	checkTables(a)
 }
 
-// TestBrokenServer breaks a server of its own.
+// TestBrokenServer injects failures into a private server.
 func TestBrokenServer(t *testing.T) {
-	// Commits are not waited for, and what is not waited for is lost for sure: the
-	// plugin's own must be.
+	// The server commits asynchronously and is configured to lose such commits in a crash. The
+	// plugin's commits must survive anyway.
 	c := privateServer(t, "postgres-18", "-c", "synchronous_commit=off", "-c", "wal_writer_delay=10s", "-c", "wal_writer_flush_after=1GB")
 	set := settingsOn(t, serverURL(c))
 	set.callTimeout = 2 * time.Second
 	b := open(t, set)
-	if got := setting(b.schema.Load().about, "synchronous_commit"); !strings.HasPrefix(got, "off (on") {
+	if got := setting(b.schema.Load().description, "synchronous_commit"); !strings.HasPrefix(got, "off (on") {
 		t.Errorf("synchronous_commit is %q", got)
 	}
 	slot := time.Now().UnixMilli()
 	signal := func(name string) func(context.Context) error {
 		return func(ctx context.Context) error {
-			_, _ = c.Exec(ctx, "sh", "-c", "kill -"+name+" 1") // ends the command with the container
+			_, _ = c.Exec(ctx, "sh", "-c", "kill -"+name+" 1") // the command ends with the container, so it may fail
 			return nil
 		}
 	}
@@ -132,19 +133,19 @@ func TestBrokenServer(t *testing.T) {
 		name string
 		end  func(context.Context) error
 	}{
-		{"stopped at once", signal("QUIT")}, // as pg_ctl stop -m immediate
+		{"immediate shutdown", signal("QUIT")}, // as pg_ctl stop -m immediate
 		{"killed", c.Kill},
 	} {
 		t.Run(fault.name, func(t *testing.T) {
 			slot += 1000
 			won := map[int]store.ClaimAnswer{}
-			ask := func(i int) store.ClaimRequest {
+			send := func(i int) store.ClaimRequest {
 				q := raceClaim(fmt.Sprint("j", i), slot)
 				q.ID = store.ClaimID{byte(i), byte(slot), byte(slot >> 8), 1}
 				return q
 			}
 			for i := range 20 {
-				if won[i] = await.Answer(t, b.Claim, ask(i)); won[i].Verdict != store.VerdictWon {
+				if won[i] = await.Answer(t, b.Claim, send(i)); won[i].Verdict != store.VerdictWon {
 					t.Fatalf("job %d: %+v; want it won", i, won[i])
 				}
 			}
@@ -153,18 +154,18 @@ func TestBrokenServer(t *testing.T) {
 				t.Fatalf("finish: %+v; want it recorded", r)
 			}
 			restart(t, c, fault.end)
-			if r := await.Answer(t, b.Claim, ask(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
+			if r := await.Answer(t, b.Claim, send(0)); r.Verdict != store.VerdictFinished || r.Status != store.StatusSuccess {
 				t.Errorf("a finished run: %+v", r)
 			}
 			for i := 1; i < 20; i++ {
-				if r := await.Answer(t, b.Claim, ask(i)); r.Verdict != store.VerdictWon || r.Token != won[i].Token {
+				if r := await.Answer(t, b.Claim, send(i)); r.Verdict != store.VerdictWon || r.Token != won[i].Token {
 					t.Errorf("job %d: %+v after the restart; it was won with token %d", i, r, won[i].Token)
 				}
 			}
 		})
 	}
-	t.Run("paused", func(t *testing.T) { paused(t, c, b) })
-	t.Run("commit without its standby", func(t *testing.T) { unreplicated(t, set) })
+	t.Run("paused", func(t *testing.T) { testHungServer(t, c, b) })
+	t.Run("commit without its standby", func(t *testing.T) { testUnreplicatedCommit(t, set) })
 	t.Run("standby", func(t *testing.T) {
 		if _, err := c.Exec(t.Context(), "sh", "-c", "touch $PGDATA/standby.signal && chown postgres $PGDATA/standby.signal"); err != nil {
 			t.Fatal(err)
@@ -177,7 +178,7 @@ func TestBrokenServer(t *testing.T) {
 		if took := time.Since(begin); took > 5*time.Second {
 			inconclusive.Errorf(t, "took %v", took)
 		}
-		// And one that became a standby under the plugin's feet.
+		// The server also becomes a standby while the plugin is connected.
 		await.Until(t, "an answer of the standby", func() bool {
 			_, err := b.Claim(t.Context(), raceClaim("late", time.Now().UnixMilli()))
 			if err == nil {
@@ -188,7 +189,7 @@ func TestBrokenServer(t *testing.T) {
 	})
 }
 
-// restart ends the server, starts it again and waits until it serves.
+// restart stops the server, starts it again and waits until it accepts connections.
 func restart(t *testing.T, c *containers.Container, end func(context.Context) error) {
 	t.Helper()
 	if err := end(t.Context()); err != nil {
@@ -208,23 +209,23 @@ func restart(t *testing.T, c *containers.Container, end func(context.Context) er
 	}
 }
 
-// paused: a server that hangs makes calls unknown in time; when it goes on, they
-// are settled by their claim ids.
-func paused(t *testing.T, c *containers.Container, b *Backend) {
+// testHungServer checks that calls to a hung server time out with an unknown outcome, and that
+// repeating them with the same claim ids resolves them once the server continues.
+func testHungServer(t *testing.T, c *containers.Container, b *Backend) {
 	slot := time.Now().UnixMilli()
 	for i := range 2 {
-		await.Answer(t, b.Claim, raceClaim(fmt.Sprint("p", i), slot-1)) // connections that live
+		await.Answer(t, b.Claim, raceClaim(fmt.Sprint("p", i), slot-1)) // opens the connections
 	}
 	if err := c.Pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var wait sync.WaitGroup
-	asks := make([]store.ClaimRequest, 3)
-	for i := range asks {
-		asks[i] = raceClaim(fmt.Sprint("p", i), slot)
+	requests := make([]store.ClaimRequest, 3)
+	for i := range requests {
+		requests[i] = raceClaim(fmt.Sprint("p", i), slot)
 		wait.Go(func() {
 			begin := time.Now()
-			_, err := b.Claim(t.Context(), asks[i])
+			_, err := b.Claim(t.Context(), requests[i])
 			if !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied) {
 				t.Errorf("claim of a paused server: %v; want unknown, or not applied", err)
 			}
@@ -237,7 +238,7 @@ func paused(t *testing.T, c *containers.Container, b *Backend) {
 	if err := c.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for _, q := range asks {
+	for _, q := range requests {
 		if r := await.Answer(t, b.Claim, q); r.Verdict != store.VerdictWon || r.Attempt != 1 {
 			t.Errorf("%s: %+v; want attempt 1, won", q.Job, r)
 		}
@@ -247,10 +248,10 @@ func paused(t *testing.T, c *containers.Container, b *Backend) {
 	}
 }
 
-// unreplicated: a commit that stops waiting for its synchronous standby is
-// there, and may be undone by a failover: unknown. Asked again, it waits again. The
-// server tells of it by a warning, also to a role that asked for errors only.
-func unreplicated(t *testing.T, set settings) {
+// testUnreplicatedCommit checks that a commit that stops waiting for its synchronous standby has an
+// unknown outcome, because a failover may undo it, and that a repeated request waits again. The
+// server's warning must arrive even if the role has client_min_messages = error.
+func testUnreplicatedCommit(t *testing.T, set settings) {
 	set.callTimeout = time.Minute
 	b := open(t, set.with(t, map[string]string{"client_min_messages": "error"}))
 	a := newAdmin(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=local" }))
@@ -261,7 +262,7 @@ func unreplicated(t *testing.T, set settings) {
 		a.exec("SELECT pg_reload_conf()")
 		await.Until(t, "the new setting", func() bool { return get[string](a, "SHOW synchronous_standby_names") == s })
 	}
-	ask := func() chan store.Result[store.ClaimAnswer] {
+	send := func() chan store.Result[store.ClaimAnswer] {
 		answer := make(chan store.Result[store.ClaimAnswer], 1)
 		go func() {
 			r, err := b.Claim(t.Context(), q)
@@ -273,7 +274,7 @@ func unreplicated(t *testing.T, set settings) {
 	defer names("")
 	awaitSynchronous(t, set, a)
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
-		answer := ask()
+		answer := send()
 		await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
 		if !get[bool](a, "SELECT "+function+"($1)", unreplicatedCommits(a)[0]) {
 			t.Fatal("not sent")
@@ -286,12 +287,11 @@ func unreplicated(t *testing.T, set settings) {
 			t.Errorf("%v does not say what happened", r.Err)
 		}
 	}
-	// A refusal promises nothing, and does not wait; the repeat of what is there
-	// already does.
+	// A refusal does not wait for the standby, but a repeated successful request does.
 	if r := mustClaim(t, b, claimOf("replicated", q.Slot), store.VerdictRunning); r.Attempt != 1 {
 		t.Errorf("another claim: %+v", r)
 	}
-	answer := ask()
+	answer := send()
 	await.Until(t, "a commit that waits for its standby", func() bool { return len(unreplicatedCommits(a)) == 1 })
 	names("")
 	if r := <-answer; r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 1 {
@@ -299,16 +299,15 @@ func unreplicated(t *testing.T, set settings) {
 	}
 }
 
-// unreplicatedCommits are the server processes that wait for a synchronous
-// standby.
+// unreplicatedCommits returns the server processes that are waiting for a synchronous standby.
 func unreplicatedCommits(a *admin) []int {
 	a.t.Helper()
 	return get[[]int](a, "SELECT coalesce(array_agg(pid), '{}') FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
 }
 
-// awaitSynchronous waits until commits wait for their standbys: not when a session
-// shows the new setting, but when the checkpointer has told it to all. It commits
-// again and again until a commit waits, and lets that one go.
+// awaitSynchronous waits until commits wait for standbys. That starts when the checkpointer has
+// published the setting, which is later than when a session shows it. The function commits
+// repeatedly until a commit waits, and then releases that commit.
 func awaitSynchronous(t *testing.T, set settings, a *admin) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=on" }).url)

@@ -7,15 +7,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestGapsTogether: the function that judges many claims keeps the gaps between granted
-// slots as the one that judges them one by one.
-func TestGapsTogether(t *testing.T) {
+// The fast path records the same gaps between granted slots as the general path.
+func TestFastPathKeepsGaps(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	var both [2]*Backend
 	for i := range both {
 		set.namespace = []string{"together", "one by one"}[i]
-		both[i] = open(t, set, func(b *Backend) { b.fewest = 1 + 99*i })
+		both[i] = open(t, set, func(b *Backend) { b.bulkThreshold = 1 + 99*i })
 	}
 	repeat := func(n int, gaps ...time.Duration) (all []time.Duration) {
 		for range n {

@@ -18,13 +18,14 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// testSettings are those of a fresh schema on the shared server.
+// testSettings returns the settings for a new schema on the shared server.
 func testSettings(t testing.TB) settings {
 	t.Helper()
 	return settingsOn(t, shared.URL(t))
 }
 
-// settingsOn are those of a fresh schema on a server, dropped with the test.
+// settingsOn returns the settings for a new schema on server. The schema is dropped when the test
+// ends.
 func settingsOn(t testing.TB, server string) settings {
 	set := settings{
 		url: server, schema: "t-" + strings.ToLower(rand.Text()[:12]), namespace: defaultNamespace, poolSize: 4, heartbeatPoolSize: 2,
@@ -35,7 +36,7 @@ func settingsOn(t testing.TB, server string) settings {
 		defer cancel()
 		conn, err := pgx.Connect(ctx, server)
 		if err != nil {
-			return // the test took the server away
+			return // the test stopped the server
 		}
 		defer conn.Close(ctx)
 		if _, err := conn.Exec(ctx, "DROP SCHEMA IF EXISTS "+quoteName(set.schema)+" CASCADE"); err != nil && sqlState(err) != readOnly {
@@ -57,7 +58,8 @@ func (s settings) withURL(t testing.TB, change func(*url.URL)) settings {
 	return s
 }
 
-// open opens a backend that is closed with the test; change bends it before.
+// open opens a backend that is closed when the test ends. The change functions modify it before it
+// connects.
 func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	t.Helper()
 	b := newBackend(testEnv(t))
@@ -77,7 +79,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	return b
 }
 
-// tryOpen opens and, if that works, closes.
+// tryOpen opens a backend, closes it again, and returns the error of opening.
 func tryOpen(t testing.TB, set settings) error {
 	t.Helper()
 	b := newBackend(testEnv(t))
@@ -92,7 +94,7 @@ func testEnv(t testing.TB) storekit.Env {
 	return storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
 }
 
-// config checks options as the SDK does.
+// config validates options as storekit does.
 func config(t testing.TB, options map[string]any) storekit.Config {
 	t.Helper()
 	cfg, err := storekit.ParseConfig(Info().Options, jsonOf(t, options))
@@ -111,8 +113,7 @@ func jsonOf(t testing.TB, v any) []byte {
 	return b
 }
 
-// admin is another program on the server, with all rights, that finds the
-// settings' schema first.
+// admin is a superuser's connection with the test's schema first in its search path.
 type admin struct {
 	t    testing.TB
 	pool *pgxpool.Pool
@@ -165,8 +166,8 @@ func get[T any](a *admin, query string, args ...any) T {
 	return v
 }
 
-// clock is a store's clock that a test sets. It lies in a table of the schema,
-// and is used by functions that were made with it: in no other schema.
+// clock is a store clock that a test controls. It is a table in the schema, and only functions that
+// were created with it use it.
 type clock struct {
 	*admin
 	schema string
@@ -194,7 +195,7 @@ func (c *clock) use(b *Backend) {
 
 const noon = 1_790_000_000_000 // some noon, Unix milliseconds
 
-// claimOf is a claim that wins on a fresh store whose clock shows the slot.
+// claimOf returns a claim that wins on an empty store whose clock is at the slot.
 func claimOf(job string, slot int64) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
@@ -241,7 +242,7 @@ func history(t testing.TB, b *Backend, job string) []store.Attempt {
 	return a.Attempts
 }
 
-// checkTables compares what is stored twice.
+// checkTables verifies that redundant columns agree with the rows that they summarize.
 func checkTables(a *admin) {
 	a.t.Helper()
 	const runIsUnfinished = "EXISTS (SELECT FROM attempt u WHERE u.job = a.job AND u.slot = a.slot AND u.unfinished)"

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// silentHost accepts connections and says nothing.
+// silentHost returns an address that accepts connections but never responds.
 func silentHost(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -21,8 +21,7 @@ func silentHost(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// TestDeadHostFirst: of several hosts each has the connect timeout for itself, so that
-// a start gets past one that died.
+// Each host has its own connect timeout, so startup gets past a dead host.
 func TestDeadHostFirst(t *testing.T) {
 	set := testSettings(t)
 	dead := silentHost(t)
@@ -32,13 +31,12 @@ func TestDeadHostFirst(t *testing.T) {
 	}
 	set.connectTimeout = 100 * time.Millisecond
 	err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Host = dead + "," + silentHost(t) }))
-	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "nothing answered in time") {
+	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "no host responded in time") {
 		t.Errorf("with dead hosts only: %v", err)
 	}
 }
 
-// TestStandbyFirst: of several hosts the one that can write is taken, whatever their
-// order, and without a word about it in the url.
+// The plugin chooses the writable host in any position, without target_session_attrs in the url.
 func TestStandbyFirst(t *testing.T) {
 	set := testSettings(t)
 	standby := privateServer(t, "postgres-18", "-c", "default_transaction_read_only=on").Addr()

@@ -40,7 +40,7 @@ func TestUpgradeAgainstModel(t *testing.T) {
 			w := newSchemaWalk(t, testSettings(t), modelwalk.Params{Seed: seed})
 			b := &Backend{}
 			w.clock.use(b)
-			w.clock.exec(firstSchema(t, texts{w.set.schema, b.now}), pgx.QueryExecModeSimpleProtocol)
+			w.clock.exec(firstSchema(t, sqlTemplates{w.set.schema, b.now}), pgx.QueryExecModeSimpleProtocol)
 			current := *w.Walk
 
 			w.set.noCreate = true
@@ -73,7 +73,7 @@ type schemaWalk struct {
 	t      testing.TB
 	set    settings
 	clock  *clock
-	fewest int // the value of Backend.fewest
+	fewest int // the value of Backend.bulkThreshold
 }
 
 func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
@@ -115,7 +115,7 @@ func (w *schemaWalk) openInstances() {
 }
 
 func (w *schemaWalk) openInstance(ns *modelwalk.Namespace) {
-	ns.Instances = []modelwalk.Backend{open(w.t, w.settings(ns), w.clock.use, func(b *Backend) { b.fewest = w.fewest })}
+	ns.Instances = []modelwalk.Backend{open(w.t, w.settings(ns), w.clock.use, func(b *Backend) { b.bulkThreshold = w.fewest })}
 }
 
 // disruptions returns the steps that restart an instance and that set the clock wrong by hours.

@@ -13,8 +13,8 @@ import (
 // Version is the plugin's version.
 const Version = "0.2.0"
 
-// Format is the newest store format that this version reads and writes. Within
-// a major version a format only grows.
+// Format is the newest store format that this version reads and writes. Within a major version,
+// format changes only add data.
 const Format = 1
 
 const (
@@ -22,7 +22,7 @@ const (
 	defaultNamespace = "default"
 )
 
-// Info says what the plugin is. It does no I/O.
+// Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
 	return storekit.Info{
 		Name:    "postgres",
@@ -30,59 +30,59 @@ func Info() storekit.Info {
 		Options: []storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true,
-				Help: "The connection, as libpq reads it: postgres://user:password@host:5432/database?sslmode=verify-full, or host=… user=…; what it leaves out comes from the libpq environment (PGHOST, …), as far as the service hands it on.",
+				Help: "The libpq connection string: postgres://user:password@host:5432/database?sslmode=verify-full, or host=… user=…; omitted parameters come from the libpq environment variables (PGHOST, …) that the service passes to the plugin.",
 			},
 			{
 				Name: "password", Type: storekit.TypeString, Secret: true,
-				Help: "The password, if it is not in the url; best as @file, which is read again for each connection.",
+				Help: "The password, if it is not in the url; preferably given as @file, which is read again for each connection.",
 			},
 			{
 				Name: "sslMode", Type: storekit.TypeString, Enum: []string{"disable", "allow", "prefer", "require", "verify-ca", "verify-full"},
-				Help: "TLS as libpq's sslmode, over the url's; only verify-full proves who the server is. Without either it is prefer.",
+				Help: "The libpq sslmode, overriding the url's; only verify-full authenticates the server. If neither sets it, the mode is prefer.",
 			},
 			{
 				Name: "sslRootCert", Type: storekit.TypeString,
-				Help: "File of the certificates that sign the server's, as libpq's sslrootcert.",
+				Help: "File with the CA certificates for verifying the server, as libpq's sslrootcert.",
 			},
 			{
 				Name: "sslCert", Type: storekit.TypeString,
-				Help: "File of the client's certificate, as libpq's sslcert; it and the others are read again for each connection.",
+				Help: "File with the client certificate, as libpq's sslcert; all TLS files are read again for each connection.",
 			},
 			{
 				Name: "sslKey", Type: storekit.TypeString,
-				Help: "File of the client certificate's key, as libpq's sslkey.",
+				Help: "File with the client certificate's private key, as libpq's sslkey.",
 			},
 			{
 				Name: "schema", Type: storekit.TypeString, Default: defaultSchema,
-				Help: "The schema that holds the tables and functions, made if missing and the role may.",
+				Help: "The schema that holds the tables and functions, created if it is missing and the role has the privilege.",
 			},
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: defaultNamespace,
-				Help: "Services that share a schema don't see the jobs of another namespace; the default is good for one service per schema.",
+				Help: "Separates the jobs of services that share a schema; keep the default if only one service uses the schema.",
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "4", Min: bound(1), Max: bound(1000),
-				Help: "The most connections for claims and recalls; claims go in batches, so that few are enough.",
+				Help: "The maximum number of connections for claims and recalls; a few are enough because claims are batched.",
 			},
 			{
 				Name: "heartbeatPoolSize", Type: storekit.TypeInt, Default: "2", Min: bound(1), Max: bound(1000),
-				Help: "The most connections for heartbeats and finishes, which never wait for claims.",
+				Help: "The maximum number of connections for heartbeats and finishes, which never wait for claims.",
 			},
 			{
 				Name: "connectTimeout", Type: storekit.TypeDuration, Default: "4s", Min: bound(100), Max: bound(60_000),
-				Help: "How long each host of the url may take to let the plugin in; connect_timeout in the url goes before it.",
+				Help: "The connection timeout for each host in the url; connect_timeout in the url overrides it.",
 			},
 			{
 				Name: "callTimeout", Type: storekit.TypeDuration, Default: "10s", Min: bound(100), Max: bound(600_000),
-				Help: "How long a call waits for the server, at most the call's own deadline; the default outlasts a short stall.",
+				Help: "How long a call waits for the server, unless the call's own deadline is earlier; the default outlasts a short stall.",
 			},
 			{
 				Name: "maxConnLifetime", Type: storekit.TypeDuration, Default: "1h", Min: bound(1000), Max: bound(7 * 24 * 3600 * 1000),
-				Help: "The age at which a connection is replaced, so that a changed address or certificate is noticed; calls are never cut.",
+				Help: "The age at which a connection is replaced, so that a changed address or certificate is noticed; calls in flight are not interrupted.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Make the schema and what is in it if they are not there; false refuses to, for programs that only look.",
+				Help: "Create the schema, tables and functions if they are missing; set to false for programs that only read.",
 			},
 		},
 	}
@@ -90,8 +90,8 @@ func Info() storekit.Info {
 
 func bound(n int64) *int64 { return &n }
 
-// settings are the options, checked. The first of them replace parts of the url
-// (connString); what the url leaves out is added to each connection (complete).
+// settings are the validated options. The password and TLS options override parts of the url (see
+// connString), and complete adds defaults to each connection.
 type settings struct {
 	url, password                         string
 	sslMode, sslRootCert, sslCert, sslKey string
@@ -103,7 +103,7 @@ type settings struct {
 	noCreate                    bool
 
 	guard   *primaryGuard              // nil unless the url names several hosts
-	current func(option string) string // its value at this moment; nil: as above
+	current func(option string) string // returns an option's current value; if nil, the fields above are used
 }
 
 func readSettings(cfg storekit.Config) (settings, error) {
@@ -136,8 +136,8 @@ func readSettings(cfg storekit.Config) (settings, error) {
 
 var schemaName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]{0,62}$`)
 
-// checkSchema refuses names that PostgreSQL refuses, cuts short, or that would
-// have to be escaped in function bodies.
+// checkSchema rejects names that PostgreSQL would reject or truncate, or that would need escaping
+// in function bodies.
 func checkSchema(name string) error {
 	if !schemaName.MatchString(name) || strings.HasPrefix(name, "pg_") {
 		return &store.InvalidError{

@@ -12,19 +12,20 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The driver takes what it does not know for a setting of the server. These are
-// libpq's own.
+// The driver sends parameters that it does not know to the server as settings. These libpq
+// parameters must therefore be handled here.
 var (
-	// withoutEffect change nothing here: there is no encryption by GSSAPI and no
-	// compression, each call has its own timeout, and only one host can write.
-	withoutEffect = []string{"gssdelegation", "gssencmode", "gsslib", "load_balance_hosts", "sslcompression", "tcp_user_timeout"}
+	// ignoredParameters have no effect, because the plugin uses neither GSSAPI encryption nor
+	// compression, each call has its own timeout, and only one host accepts writes.
+	ignoredParameters = []string{"gssdelegation", "gssencmode", "gsslib", "load_balance_hosts", "sslcompression", "tcp_user_timeout"}
 
-	// notTaken would promise something that does not happen.
-	notTaken = map[string]string{
+	// rejectedParameters request behaviour that the plugin does not provide. The values are
+	// remedies.
+	rejectedParameters = map[string]string{
 		"hostaddr":            "write the address in place of the host's name",
-		"requirepeer":         "sslMode=verify-full proves who the server is",
-		"sslcrl":              "revoked certificates are not looked for",
-		"sslcrldir":           "revoked certificates are not looked for",
+		"requirepeer":         "sslMode=verify-full authenticates the server",
+		"sslcrl":              "certificate revocation is not checked",
+		"sslcrldir":           "certificate revocation is not checked",
 		"sslkeylogfile":       "",
 		"replication":         "",
 		"scram_client_key":    "give the password",
@@ -40,27 +41,27 @@ var (
 	tlsVersions = map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
 )
 
-// takeParameters carries out libpq's parameters that the driver does not know, and
-// takes them out of what is sent to the server. The error is a rule for the url.
-func takeParameters(cfg *pgx.ConnConfig) error {
+// applyParameters applies the libpq parameters that the driver does not know, and removes them from
+// the settings for the server. The error text completes the sentence "the url must be".
+func applyParameters(cfg *pgx.ConnConfig) error {
 	given := cfg.RuntimeParams
 	if slices.Contains([]string{"false", "off", "no", "0"}, strings.ToLower(given["replication"])) {
-		delete(given, "replication") // asks for an ordinary connection
+		delete(given, "replication") // these values request an ordinary connection
 	}
-	for name, remedy := range notTaken {
+	for name, remedy := range rejectedParameters {
 		if _, ok := given[name]; ok {
-			return fmt.Errorf("without libpq's parameter %s, which this plugin does not know: leave it out%s", name, strings.TrimSuffix("; "+remedy, "; "))
+			return fmt.Errorf("without libpq's parameter %s, which this plugin does not support: leave it out%s", name, strings.TrimSuffix("; "+remedy, "; "))
 		}
 	}
 	if given["gssencmode"] == "require" {
-		return fmt.Errorf("without gssencmode=require: this plugin knows no encryption by GSSAPI; use sslMode")
+		return fmt.Errorf("without gssencmode=require: this plugin does not support GSSAPI encryption; use sslMode")
 	}
 	if slices.ContainsFunc(keepAlives, func(name string) bool { _, ok := given[name]; return ok }) {
 		keep, err := keepAlive(given)
 		if err != nil {
 			return err
 		}
-		dialer := net.Dialer{KeepAliveConfig: keep, KeepAlive: -1} // the second counts if the first is off
+		dialer := net.Dialer{KeepAliveConfig: keep, KeepAlive: -1} // KeepAlive applies only if keep is disabled
 		cfg.DialFunc = dialer.DialContext
 	}
 	if err := limitTLS(cfg); err != nil {
@@ -69,13 +70,13 @@ func takeParameters(cfg *pgx.ConnConfig) error {
 	if name, ok := given["fallback_application_name"]; ok && given["application_name"] == "" {
 		given["application_name"] = name
 	}
-	for _, name := range slices.Concat(withoutEffect, keepAlives, []string{"ssl_min_protocol_version", "ssl_max_protocol_version", "fallback_application_name"}) {
+	for _, name := range slices.Concat(ignoredParameters, keepAlives, []string{"ssl_min_protocol_version", "ssl_max_protocol_version", "fallback_application_name"}) {
 		delete(given, name)
 	}
 	return nil
 }
 
-// keepAlive reads libpq's parameters. What they leave out is the system's choice.
+// keepAlive parses libpq's keepalive parameters. Omitted parameters keep the system's defaults.
 func keepAlive(given map[string]string) (net.KeepAliveConfig, error) {
 	var n [4]int
 	for i, name := range keepAlives {
@@ -86,7 +87,7 @@ func keepAlive(given map[string]string) (net.KeepAliveConfig, error) {
 		}
 		var err error
 		if n[i], err = strconv.Atoi(value); err != nil || n[i] < 0 {
-			return net.KeepAliveConfig{}, fmt.Errorf("with a whole number from 0 for %s", name)
+			return net.KeepAliveConfig{}, fmt.Errorf("with a non-negative integer for %s", name)
 		}
 		if n[i] == 0 && i > 0 {
 			n[i] = -1

@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// libpqParameters are all of PostgreSQL 18, each with a value that people use, and
-// whether the plugin takes it.
+// libpqParameters lists all parameters of libpq 18, each with a typical value and whether the
+// plugin accepts it.
 var libpqParameters = map[string]struct {
 	value string
 	taken bool
@@ -32,8 +32,8 @@ var libpqParameters = map[string]struct {
 	"oauth_issuer": {"https://i", false}, "oauth_client_id": {"i", false}, "oauth_client_secret": {"s", false}, "oauth_scope": {"s", false},
 }
 
-// TestLibpqParameters: a connection string that works with libpq works here, or the
-// error names the parameter: none is sent to the server as a setting of its own.
+// Each libpq parameter either works or is named in an error. None is sent to the server as a
+// setting.
 func TestLibpqParameters(t *testing.T) {
 	settingsOfServer := []string{"application_name", "client_encoding", "options"}
 	for name, p := range libpqParameters {
@@ -58,14 +58,13 @@ func TestLibpqParameters(t *testing.T) {
 	}
 }
 
-// TestParameterValues: what is taken has its effect, and a value that would need
-// what is not there is refused.
+// Accepted parameters take effect, and values that need an unsupported feature are rejected.
 func TestParameterValues(t *testing.T) {
 	for text, want := range map[string]string{
 		"gssencmode=require":                "gssencmode",
 		"keepalives_idle=soon":              "keepalives_idle",
 		"ssl_min_protocol_version=TLSv2":    "ssl_min_protocol_version",
-		"sslcrl=/etc/crl.pem sslmode=allow": "revoked",
+		"sslcrl=/etc/crl.pem sslmode=allow": "revocation",
 	} {
 		if _, err := (&settings{url: "host=h " + text}).parse(); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want it refused with %q", text, err, want)

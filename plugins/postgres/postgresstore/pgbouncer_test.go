@@ -57,10 +57,10 @@ func TestPgBouncer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			direct, pooled := through(t, where.database, where.query)
 			b := open(t, pooled)
-			if got := setting(b.schema.Load().about, "connection"); got != "through a pooler, no TLS" {
+			if got := setting(b.schema.Load().description, "connection"); got != "through a pooler, no TLS" {
 				t.Errorf("connection: %q", got)
 			}
-			daily(t, b, open(t, direct))
+			exerciseAll(t, b, open(t, direct))
 			checkTables(newAdmin(t, direct))
 			oneWinner(t, newAdmin(t, direct), func() *Backend { return open(t, pooled) }, 20)
 		})
@@ -90,7 +90,7 @@ func TestPgBouncer(t *testing.T) {
 			}
 		}
 	})
-	t.Run("set-up at once", func(t *testing.T) {
+	t.Run("concurrent set-up", func(t *testing.T) {
 		_, pooled := through(t, "/postgres", "")
 		var wait sync.WaitGroup
 		for i := range 10 {
@@ -102,8 +102,7 @@ func TestPgBouncer(t *testing.T) {
 	})
 }
 
-// TestServersClock: where the server's clock and this machine's differ, the
-// server's decides.
+// If the server's clock differs from the local one, the server's clock decides.
 func TestServersClock(t *testing.T) {
 	b := open(t, settingsOn(t, serverURL(privateServer(t, "postgres-18-clock"))))
 	host := time.Now().UnixMilli()

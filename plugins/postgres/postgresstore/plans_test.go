@@ -10,16 +10,14 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// TestPlansOfAnIdleMoment: a claim looks up the unfinished runs that concern it, and
-// does not walk all of them, also if the server planned when autovacuum had just seen
-// that there are none. Counted by the server: entries read from the two indexes of
-// unfinished runs.
-func TestPlansOfAnIdleMoment(t *testing.T) {
+// A claim reads only the relevant unfinished runs, even if its plan was made when the statistics
+// showed none. The test uses the server's count of entries read from the two partial indexes.
+func TestPlansWithEmptyStatistics(t *testing.T) {
 	const jobs, size = 600, 100
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	slot := time.Now().UnixMilli()
-	connected(t, set, a, func(b *Backend) {
+	withBackend(t, set, a, func(b *Backend) {
 		for from := 0; from < jobs; from += size {
 			runOfAll(t, b, size, slot+int64(from), 10, func(do func()) { do() })
 		}
@@ -31,7 +29,7 @@ func TestPlansOfAnIdleMoment(t *testing.T) {
 	}
 	before := read()
 
-	connected(t, set, a, func(b *Backend) {
+	withBackend(t, set, a, func(b *Backend) {
 		for _, want := range []store.Verdict{store.VerdictWon, store.VerdictRunning} {
 			for from := 0; from < jobs; from += size {
 				qs := claims(size, slot+jobs)
@@ -46,7 +44,7 @@ func TestPlansOfAnIdleMoment(t *testing.T) {
 			}
 		}
 	})
-	// Walking them would read 180 000 entries for the first claims alone.
+	// Full scans would read 180,000 entries for the first claims alone.
 	if n := read() - before; n > 10*jobs {
 		t.Errorf("%d claims read %d entries of the indexes of unfinished runs; want at most %d", 2*jobs, n, 10*jobs)
 	} else {
@@ -54,9 +52,9 @@ func TestPlansOfAnIdleMoment(t *testing.T) {
 	}
 }
 
-// connected lends a backend, and waits until its connections have ended: then the
-// server knows all that they counted.
-func connected(t *testing.T, set settings, a *admin, use func(*Backend)) {
+// withBackend runs a function with a backend and waits until its connections have ended, so that
+// the server's statistics are complete.
+func withBackend(t *testing.T, set settings, a *admin, use func(*Backend)) {
 	t.Helper()
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {

@@ -94,7 +94,7 @@ func newPrimaryGuard(log *slog.Logger) *primaryGuard {
 // guardHosts checks the hosts of the url and returns their guard, or nil if there is only one host.
 func guardHosts(ctx context.Context, set settings, log *slog.Logger) (*primaryGuard, error) {
 	cfg, err := set.parse()
-	if err != nil || !several(cfg.ConnConfig) {
+	if err != nil || !hasSeveralHosts(cfg.ConnConfig) {
 		return nil, errs.NotApplied("start", err)
 	}
 	g := newPrimaryGuard(log)

@@ -156,7 +156,7 @@ func TestRestrictedCatalog(t *testing.T) {
 
 	b := open(t, set.as(t, role))
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
-	warnings := strings.Join(b.schema.Load().about.Warnings, "\n")
+	warnings := strings.Join(b.schema.Load().description.Warnings, "\n")
 	for _, want := range []string{"pg_stat_replication", "pg_control_system"} {
 		if !strings.Contains(warnings, want) {
 			t.Errorf("warnings are %q; want one about %s", warnings, want)

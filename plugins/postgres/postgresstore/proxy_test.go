@@ -10,25 +10,24 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
-// fault is what a proxy does to the next answer of the server, or to the next
-// request.
+// fault is what the proxy does to the next request or response.
 type fault int32
 
 const (
 	none           fault = iota
-	swallowAnswer        // the request arrives; its answer does not, and the connection is cut
-	swallowCommit        // all of the answer arrives but its last message, which tells the commit
-	swallowRequest       // the request does not arrive, and the connection is cut
-	swallowForGood       // the answer does not arrive, and the connection stays silent
+	swallowAnswer        // the request arrives, the response is lost, and the connection is closed
+	swallowCommit        // the response arrives except for its last message, which confirms the commit
+	swallowRequest       // the request is lost, and the connection is closed
+	swallowAndHang       // the response is lost, and the connection stays open
 )
 
-// proxy stands between the plugin and the server and loses what it is told to.
+// proxy forwards traffic between the plugin and the server, and drops messages on demand.
 type proxy struct {
-	next   atomic.Int32  // a fault; only the first connection that sees it has it
-	struck chan struct{} // gets a value when it happened
+	next   atomic.Int32  // the pending fault, which hits only the first connection that sees it
+	struck chan struct{} // receives a value when the fault has occurred
 
-	asking atomic.Bool  // the client had the last word
-	trips  atomic.Int32 // how often the client began to speak after the server
+	asking atomic.Bool  // the last data came from the client
+	trips  atomic.Int32 // the number of round trips
 }
 
 // newProxy returns settings that go through a proxy.
@@ -38,14 +37,14 @@ func newProxy(t testing.TB, set settings) (settings, *proxy) {
 	through := set.withURL(t, func(u *url.URL) {
 		u.Host = testproxy.Start(t, u.Host, func() (requests, responses testproxy.Filter) { return p.request, p.answer }).Addr()
 		q := u.Query()
-		q.Set("sslmode", "disable") // the proxy looks into the messages
+		q.Set("sslmode", "disable") // the proxy must read the messages
 		u.RawQuery = strings.ReplaceAll(q.Encode(), "+", "%20")
 	})
 	return through, p
 }
 
-// strike makes the next fault; what struck before is forgotten.
-func (p *proxy) strike(f fault) {
+// inject sets the next fault and clears the signal of an earlier one.
+func (p *proxy) inject(f fault) {
 	select {
 	case <-p.struck:
 	default:
@@ -53,8 +52,8 @@ func (p *proxy) strike(f fault) {
 	p.next.Store(int32(f))
 }
 
-// request looks at what the client sends. Requests that are cut in two packets
-// would escape it; those of the tests are small.
+// request inspects data from the client. It would miss a request that is split across packets, but
+// the tests' requests are small.
 func (p *proxy) request(b []byte) ([]byte, bool) {
 	if p.take(swallowRequest) {
 		return nil, true
@@ -75,7 +74,7 @@ func (p *proxy) answer(b []byte) ([]byte, bool) {
 		return nil, true
 	case bytes.HasSuffix(b, readyForQuery) && p.take(swallowCommit):
 		return b[:len(b)-len(readyForQuery)], true
-	case p.next.Load() == int32(swallowForGood): // until another is struck
+	case p.next.Load() == int32(swallowAndHang): // until another fault is injected
 		p.signal()
 		return nil, false
 	}

@@ -13,15 +13,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// raceClaim is one that only loses because another won.
+// raceClaim returns a claim that can lose only to another claim.
 func raceClaim(job string, slot int64) store.ClaimRequest {
 	q := claimOf(job, slot)
 	q.Overlap, q.MaxLate, q.MaxEarly = store.OverlapAllow, store.MaxBound, store.MaxBound
 	return q
 }
 
-// TestOneWinner: of the claims of many instances for one run exactly one is
-// granted, one by one and in batches; tokens rise.
+// Of many instances' claims for one run, single or batched, exactly one is granted, and tokens
+// increase.
 func TestOneWinner(t *testing.T) {
 	set := testSettings(t)
 	oneWinner(t, newAdmin(t, set), func() *Backend { return open(t, set) }, 60)
@@ -94,11 +94,9 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 	checkTables(a)
 }
 
-// TestNoCircle: batches over the same jobs in any order, of all verbs at once,
-// with jobs that are known and jobs that are made on the way, never block each
-// other in a circle: PostgreSQL would end one of them after a second, with an
-// error.
-func TestNoCircle(t *testing.T) {
+// Concurrent batches of all operations, over existing and new jobs in any order, never deadlock.
+// PostgreSQL would report a deadlock as an error after a second.
+func TestBatchesDoNotDeadlock(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	const jobs = 12
@@ -131,7 +129,7 @@ func TestNoCircle(t *testing.T) {
 	checkTables(a)
 }
 
-// renewAndFinish renews what is known, and finishes a half of it, in no order.
+// renewAndFinish renews the known runs and finishes half of them, in arbitrary order.
 func renewAndFinish(t *testing.T, b *Backend, known *sync.Map) {
 	var beats []store.HeartbeatRequest
 	var ends []store.FinishRequest
@@ -157,8 +155,7 @@ func renewAndFinish(t *testing.T, b *Backend, known *sync.Map) {
 	}
 }
 
-// TestHeartbeatsDontWaitForClaims: while every connection for claims waits for
-// a lock, heartbeats and finishes of other jobs go on.
+// Heartbeats and finishes of other jobs proceed while every claim connection waits for a lock.
 func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)

@@ -16,19 +16,19 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// Unfinished recalls the unfinished runs of the jobs, or, without names, of all
-// jobs of the namespace.
+// Unfinished returns the unfinished runs of the named jobs, or of all jobs in the namespace if q
+// names none.
 func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	var answer store.UnfinishedAnswer
-	if s := b.schema.Load(); s.behind && time.Since(s.at) > lookEvery {
-		b.look(ctx, s, false)
+	if s := b.schema.Load(); s.outdated && time.Since(s.inspectedAt) > reinspectInterval {
+		b.reinspect(ctx, s, false)
 	}
-	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), names(q.Jobs)} }
+	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), jobNames(q.Jobs)} }
 	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
 		var run store.UnfinishedRun
 		var left int64
 		err := scan(rows, (*bytea)(&run.Job), &run.Slot, &run.Attempt, &run.Open, (*bytea)(&run.Holder), &run.Token, &left, &run.Counted, &run.Newest, &answer.Now, &run.End, &run.ByHand)
-		if run.Job != "" { // else the row has the store's now only
+		if run.Job != "" { // otherwise the row has only the store's time
 			run.Left = rules.Span(left)
 			answer.Runs = append(answer.Runs, run)
 		}
@@ -43,8 +43,8 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	return answer, nil
 }
 
-// History recalls a page of a job's attempts. A page begins after a place, not
-// after a count, so that runs which come and go don't shift it.
+// History returns a page of a job's attempts. The page token is a slot and an attempt, not an
+// offset, so that pages do not shift when runs are added or trimmed.
 func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {
@@ -56,7 +56,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	err = b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
 		var a store.Attempt
 		err := scan(rows, append([]any{&answer.Now}, attemptColumns(&a)...)...)
-		if a.Status != 0 { // else the row has the store's now only
+		if a.Status != 0 { // otherwise the row has only the store's time
 			answer.Attempts = append(answer.Attempts, a)
 		}
 		return err
@@ -68,16 +68,16 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	return answer, nil
 }
 
-// Jobs recalls what is known of jobs: one read, without locks.
+// Jobs returns the state of jobs. It runs one query and takes no locks.
 func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
 	call := func(s *schema) (string, []any) {
 		switch len(q.Jobs) {
 		case 0:
 			return s.sql.page, []any{b.namespace(), []byte(q.Page), int64(q.Limit) + 1}
-		case 1: // by far the cheapest, and the server plans it once
+		case 1: // much cheaper than ANY, and the server plans it only once
 			return s.sql.job, []any{b.namespace(), []byte(q.Jobs[0])}
 		}
-		return s.sql.jobs, []any{b.namespace(), names(q.Jobs)}
+		return s.sql.jobs, []any{b.namespace(), jobNames(q.Jobs)}
 	}
 	var answer store.JobsAnswer
 	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
@@ -88,11 +88,11 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 		err := scan(rows, slices.Concat(
 			[]any{&answer.Now, (*bytea)(&name), &j.Newest, &unfinished, &j.HistorySize, (*bytea)(&j.Fingerprint)},
 			pauseColumns(&j.Pause), attemptColumns(&last.Entry),
-			[]any{&last.Lease, &last.LeaseEnd, spelled{&last.Overlap}, &last.Max, (*bytea)(&last.Schedule)})...)
-		if err != nil || name == "" { // the row has the store's now only
+			[]any{&last.Lease, &last.LeaseEnd, enumName{&last.Overlap}, &last.Max, (*bytea)(&last.Schedule)})...)
+		if err != nil || name == "" { // the row has only the store's time
 			return err
 		}
-		const newest = 2 // the column; 0 is a slot too
+		const newest = 2 // column index; check for NULL because 0 is a valid slot
 		if j.Granted = rows.RawValues()[newest] != nil; !j.Granted {
 			j = rules.Job{Pause: j.Pause}
 		}
@@ -116,10 +116,10 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	return answer, nil
 }
 
-// Pause pauses a job, or ends its pause.
+// Pause pauses or resumes a job.
 func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	if s := b.schema.Load(); s.behind { // somebody waits: maybe it was brought up to date
-		b.look(ctx, s, false)
+	if s := b.schema.Load(); s.outdated { // an operator is waiting, and may have just upgraded the schema
+		b.reinspect(ctx, s, false)
 	}
 	var a store.PauseAnswer
 	call := func(s *schema) (string, []any) {
@@ -134,15 +134,16 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 	return a, nil
 }
 
-// names are jobs as the tables have them. None are null, which stands for all.
-func names(jobs []string) (all [][]byte) {
+// jobNames converts names to bytea values. For no names it returns nil, which is NULL and means all
+// jobs.
+func jobNames(jobs []string) (all [][]byte) {
 	for _, job := range jobs {
 		all = append(all, []byte(job))
 	}
 	return all
 }
 
-// scan reads a row of an outer join: where it has null, the variable stays as it is.
+// scan reads a row of an outer join. A NULL leaves its destination unchanged.
 func scan(rows pgx.Rows, into ...any) error {
 	for i, value := range rows.RawValues() {
 		if value == nil && i < len(into) {
@@ -154,7 +155,7 @@ func scan(rows pgx.Rows, into ...any) error {
 
 func attemptColumns(a *store.Attempt) []any {
 	return []any{
-		&a.Slot, &a.Attempt, &a.Token, (*bytea)(&a.Instance), spelled{&a.Reason}, spelled{&a.Status},
+		&a.Slot, &a.Attempt, &a.Token, (*bytea)(&a.Instance), enumName{&a.Reason}, enumName{&a.Status},
 		&a.HandedOver, &a.StartedAt, &a.EndedAt, (*bytea)(&a.Error), &a.ByHand,
 	}
 }
@@ -163,7 +164,7 @@ func pauseColumns(p *store.Pause) []any {
 	return []any{&p.From, &p.Until, (*bytea)(&p.By), (*bytea)(&p.Why)}
 }
 
-// bytea is a text that is stored as bytes, since it may hold NUL.
+// bytea scans a string that is stored as bytes because it may contain NUL.
 type bytea string
 
 func (s *bytea) ScanBytes(b []byte) error {
@@ -171,7 +172,7 @@ func (s *bytea) ScanBytes(b []byte) error {
 	return nil
 }
 
-// spelled is a value of an enumeration, which is stored by its name.
-type spelled struct{ encoding.TextUnmarshaler }
+// enumName scans an enumeration value that is stored by name.
+type enumName struct{ encoding.TextUnmarshaler }
 
-func (s spelled) ScanBytes(b []byte) error { return s.UnmarshalText(b) }
+func (s enumName) ScanBytes(b []byte) error { return s.UnmarshalText(b) }

@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestPages: a page says where the next one begins, and a page of the first release,
-// which wrote that in another way, can be gone on from.
+// A history page has a token for the next page, and the first release's token format is accepted
+// too.
 func TestPages(t *testing.T) {
 	b := open(t, testSettings(t))
 	slot := time.Now().UnixMilli()

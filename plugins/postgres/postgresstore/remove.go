@@ -9,8 +9,8 @@ import (
 
 var _ storekit.Remover = (*Backend)(nil)
 
-// Remove deletes the jobs of the namespace and their attempts; the schema stays. It is
-// for [storekit.Remover].
+// Remove implements [storekit.Remover]. It deletes the namespace's jobs and attempts, and keeps the
+// schema.
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
@@ -21,7 +21,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 		"DELETE FROM " + schema + ".job WHERE namespace = $1",
 	} {
 		if _, err := b.claims.pool.Exec(ctx, statement, b.namespace()); err != nil {
-			return fmt.Errorf("postgres: left is the namespace %q in schema %s; remove its jobs as the schema's owner, by \"DELETE FROM %s.job WHERE namespace = '%s'\" (after those of %s.attempt): %w",
+			return fmt.Errorf("postgres: could not remove namespace %q from schema %s; as the schema's owner, run \"DELETE FROM %s.job WHERE namespace = '%s'\" (after deleting those jobs' rows from %s.attempt): %w",
 				b.set.namespace, schema, schema, b.set.namespace, schema, err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func (b *Backend) askHeartbeats(ctx context.Context, qs []store.HeartbeatRequest) ([]store.Result[store.HeartbeatAnswer], error) {
+func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatRequest) ([]store.Result[store.HeartbeatAnswer], error) {
 	n := len(qs)
 	jobs, slots, tokens, leases := make([][]byte, n), make([]int64, n), make([]int64, n), make([]int64, n)
 	for i := range qs {
@@ -19,44 +19,44 @@ func (b *Backend) askHeartbeats(ctx context.Context, qs []store.HeartbeatRequest
 	call := func(s *schema) (string, []any) {
 		return s.sql.heartbeat, []any{b.namespace(), jobs, slots, tokens, leases}
 	}
-	return askAll(ctx, b, b.renewals, n, call, func(rows pgx.Rows) (item int, r store.Result[store.HeartbeatAnswer], err error) {
+	return queryAll(ctx, b, b.renewals, n, call, func(rows pgx.Rows) (item int, r store.Result[store.HeartbeatAnswer], err error) {
 		err = rows.Scan(&r.Answer.Renewed, &r.Answer.Now, &item)
 		return item, r, err
 	})
 }
 
-// finishBatch are finishes on their way. Its askers take which of them to send.
+// finishBatch is a batch of finishes. Its send methods take the indexes of the finishes to send.
 type finishBatch struct {
 	b  *Backend
 	qs []store.FinishRequest
 }
 
-// plain returns those that finish_v5 takes.
+// plain returns the indexes of the finishes for finish_v5.
 func (f finishBatch) plain() []int {
-	return plainOnes(f.b, f.qs, func(q *store.FinishRequest) string { return q.Job }, func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased })
+	return selectPlain(f.b, f.qs, func(q *store.FinishRequest) string { return q.Job }, func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased })
 }
 
-func (f finishBatch) together(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
+func (f finishBatch) sendPlain(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
 	a := f.arrays(which)
 	call := func(s *schema) (string, []any) {
 		return s.sql.plainFinishes, []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.texts}
 	}
-	return askSome(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
+	return querySome(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
 }
 
-func (f finishBatch) oneByOne(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
+func (f finishBatch) sendGeneral(ctx context.Context, which []int) ([]store.Result[store.FinishAnswer], error) {
 	a := f.arrays(which)
 	call := func(s *schema) (string, []any) {
 		args := []any{f.b.namespace(), a.jobs, a.slots, a.tokens, a.statuses, a.released, a.texts}
-		if f.b.many(len(which)) {
+		if f.b.useBulk(len(which)) {
 			return s.sql.finishes, args
 		}
 		return s.sql.finish, args
 	}
-	return askAll(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
+	return queryAll(ctx, f.b, f.b.renewals, len(which), call, finishScanner())
 }
 
-// finishArrays are finishes as the functions want them: an array per field.
+// finishArrays holds finishes with one array per SQL parameter.
 type finishArrays struct {
 	jobs, texts   [][]byte
 	slots, tokens []int64

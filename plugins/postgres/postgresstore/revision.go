@@ -10,29 +10,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// schema is what was found when the schema was last looked at.
+// schema is the result of inspecting the database schema.
 type schema struct {
-	sql    statements
-	about  store.Description
-	behind bool   // it is of an earlier revision: what that lacks is left out
-	why    string // it was not brought up to date
-	first  bool   // of the first one, whose functions know less
-	at     time.Time
+	sql             statements
+	description     store.Description
+	outdated        bool   // the schema has an earlier revision, so some features are unavailable
+	outdatedReason  string // why the schema was not upgraded
+	isFirstRevision bool   // the schema has revision 1, whose functions take fewer parameters
+	inspectedAt     time.Time
 }
 
-// lookEvery is how often an instance asks whether its schema was brought up to date.
-const lookEvery = time.Minute
+// reinspectInterval is how often an instance checks whether an outdated schema has been upgraded.
+const reinspectInterval = time.Minute
 
-// query makes the call that fits the schema. If a function or a column is gone, a backup
-// of an earlier version was restored: the call, which did nothing, is made once more as
-// it fits now.
+// query runs the statement that call chooses for the current schema. A missing function or column
+// means that a backup of an earlier revision was restored. The failed call had no effect, so query
+// inspects the schema again and retries once.
 func (b *Backend) query(ctx context.Context, c *caller, call func(*schema) (string, []any), row func(pgx.Rows) error) error {
 	s := b.schema.Load()
 	err := b.queryOn(ctx, s, c, call, row)
 	if state := sqlState(err); state != noFunction && state != noColumn {
 		return err
 	}
-	now := b.look(ctx, s, !b.set.noCreate)
+	now := b.reinspect(ctx, s, !b.set.noCreate)
 	if now == s {
 		return err
 	}
@@ -42,16 +42,16 @@ func (b *Backend) query(ctx context.Context, c *caller, call func(*schema) (stri
 func (b *Backend) queryOn(ctx context.Context, s *schema, c *caller, call func(*schema) (string, []any), row func(pgx.Rows) error) error {
 	text, args := call(s)
 	if text == "" {
-		return fmt.Errorf("%w: postgres: %s", store.ErrUnsupported, behind(b.set.schema, 1))
+		return fmt.Errorf("%w: postgres: %s", store.ErrUnsupported, outdatedMessage(b.set.schema, 1))
 	}
 	return c.query(ctx, text, args, row)
 }
 
-// look returns the schema as it is, if somebody else did not look since it was as given.
-// If that fails, it is taken to be as it was.
-func (b *Backend) look(ctx context.Context, was *schema, create bool) *schema {
-	b.looking.Lock()
-	defer b.looking.Unlock()
+// reinspect inspects the schema again, unless another goroutine has already replaced was. If the
+// inspection fails, it returns was.
+func (b *Backend) reinspect(ctx context.Context, was *schema, create bool) *schema {
+	b.inspectMu.Lock()
+	defer b.inspectMu.Unlock()
 	if now := b.schema.Load(); now != was {
 		return now
 	}

@@ -17,15 +17,14 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestRotatedPassword changes the password several times while jobs run and
-// connections are renewed all the time: in the file of the option password, and in
-// that of the url. Each slot is granted and finished, by asking again where the file
-// and the server differ for a moment.
+// TestRotatedPassword changes the password several times, in the files of the options password and
+// url, while jobs run and connections are replaced. Every slot is granted and finished, with
+// retries while the file and the server briefly disagree.
 func TestRotatedPassword(t *testing.T) {
 	set := testSettings(t)
 	onlyWithPasswords(t, set)
 	a := newAdmin(t, set)
-	open(t, set) // makes the schema
+	open(t, set) // creates the schema
 	for option, write := range map[string]func(role, password string) string{
 		"password": func(_, password string) string { return password + "\n" },
 		"url": func(role, password string) string {
@@ -34,7 +33,7 @@ func TestRotatedPassword(t *testing.T) {
 	} {
 		t.Run(option, func(t *testing.T) {
 			role := a.role()
-			a.exec(texts{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 			file := filepath.Join(t.TempDir(), "secret")
 			save := func(password string) {
 				if err := errors.Join(os.WriteFile(file+".new", []byte(write(role, password)), 0o600), os.Rename(file+".new", file)); err != nil {

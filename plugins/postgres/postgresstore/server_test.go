@@ -26,11 +26,11 @@ const testPassword = "tOp-s3cret/?#"
 
 func TestMain(m *testing.M) { os.Exit(shared.Run(m)) }
 
-// shared is the server of most tests; each has a schema of its own in it.
+// shared is the server that most tests use, each with its own schema.
 var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
 	containertest.Need(t, "postgres-18")
-	// Tests that look at space and statistics vacuum themselves: autovacuum would
-	// come when it likes, and keep old rows alive meanwhile.
+	// Autovacuum is off because it runs unpredictably and keeps dead rows visible while it runs.
+	// Tests of space and statistics run VACUUM themselves.
 	c, err := startServer(context.Background(), "postgres-18", nil, "-c", "max_connections=300", "-c", "autovacuum=off")
 	if c == nil {
 		return "", nil, err
@@ -53,7 +53,7 @@ func startServer(ctx context.Context, image string, env map[string]string, args 
 	return c, awaitServer(ctx, serverURL(c))
 }
 
-// privateServer is a server that the test may break.
+// privateServer starts a server that the test may break.
 func privateServer(t testing.TB, image string, args ...string) *containers.Container {
 	t.Helper()
 	containertest.Need(t, image)
@@ -74,7 +74,7 @@ func serverURL(c *containers.Container) string {
 	return u.String()
 }
 
-// awaitServer waits until the server lets somebody in: the port is open before.
+// awaitServer waits until the server accepts logins, which is later than when its port opens.
 func awaitServer(ctx context.Context, server string) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -17,11 +17,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// revisions are the steps that made the schema what it is, by file. A later
-// version appends one; it never removes what an earlier version uses, nor changes how
-// that is called, or it raises the format. A function that a later step makes anew is made
-// there only. Steps after the first replace what they find: to restore a backup removes no
-// function that the backup does not know.
+// revisions lists the SQL files of each schema revision. A new version appends a revision. Unless
+// it raises Format, it must not remove anything that an earlier version uses or change how that is
+// called. A function that a later revision replaces is defined only in that revision. Revisions
+// after the first use CREATE OR REPLACE, because restoring a backup leaves newer functions in
+// place.
 var revisions = [][]string{
 	{"1/tables", "1/trim", "1/heartbeat"},
 	{"lock", "2/tables", "2/trim", "2/finish", "2/pause"},
@@ -30,8 +30,8 @@ var revisions = [][]string{
 	{"4/batches", "5/begin", "5/claim", "5/finish", "3/rights"},
 }
 
-// functionNames are the functions that this version calls. Those of the first revision, and
-// of the second and third, are enough.
+// functionNames are the SQL functions that this version calls. Revision 1 needs only the first
+// firstFunctions of them, and revisions 2 to 4 the first secondFunctions.
 var functionNames = []string{
 	"begin_v1", "trim_v1", "claim_v1", "heartbeat_v1", "finish_v1", "unfinished_v1",
 	"claim_v2", "trim_by_token_v2", "unfinished_v2", "pause_v2",
@@ -44,15 +44,14 @@ const (
 )
 
 const (
-	// setUpLock is the advisory lock under which a database is set up: "anarchon"
-	// in ASCII.
+	// setUpLock is the key of the advisory lock that serializes set-up. It is "anarchon" in ASCII.
 	setUpLock = 0x616e617263686f6e
-	// setUpTimeout bounds a set-up, the wait for others who do it included.
+	// setUpTimeout limits a set-up, including the wait for setUpLock.
 	setUpTimeout = 20 * time.Second
 )
 
-// beginSetUp begins the transaction of a set-up, whatever the defaults are: it
-// waits for others who set up, and its commit outlasts a crash.
+// beginSetUp starts the set-up transaction. It overrides the server's defaults, so that it can wait
+// for a concurrent set-up and its commit is durable.
 var beginSetUp = fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED;
 SET LOCAL idle_in_transaction_session_timeout = 0;
 SET LOCAL statement_timeout = 0;
@@ -62,11 +61,11 @@ SELECT pg_advisory_xact_lock(%d);
 `, int64(setUpLock))
 
 // errNoSchema completes a sentence whose subject is the schema.
-var errNoSchema = errors.New("is not set up for this version, and create=false forbids to do it; look for a slip in url and schema, or start the service that makes it")
+var errNoSchema = errors.New("is not set up for this version, and create=false prevents the set-up; check url and schema for typos, or start the service that creates the schema")
 
-// prepare checks the server and the schema, and makes what is missing of it if create allows
-// that. Who may not add to an earlier revision, or can't while somebody reads the tables all
-// the time, works with what is there.
+// prepare checks the server and the schema. If create is true, it creates or upgrades the schema.
+// If the role may not upgrade it, or a long transaction blocks the upgrade, the plugin works with
+// the earlier revision.
 func (f *inspection) prepare(ctx context.Context, create bool) error {
 	if err := f.readFacts(ctx); err != nil {
 		return err
@@ -83,38 +82,37 @@ func (f *inspection) prepare(ctx context.Context, create bool) error {
 	default:
 		return fmt.Errorf("schema %q %w", f.schema, errNoSchema)
 	}
-	if err := f.checkRights(ctx); err != nil {
+	if err := f.checkPrivileges(ctx); err != nil {
 		return err
 	}
 	switch err := f.readRevision(ctx); {
 	case err != nil:
 		return err
 	case f.revision >= len(revisions):
-		return f.checkWhole(ctx, functionNames)
+		return f.checkComplete(ctx, functionNames)
 	case !create:
-		f.behind = "create=false forbids to bring it up to date"
+		f.outdatedReason = "create=false prevents the upgrade"
 	case !f.mayUpgrade:
-		f.behind = fmt.Sprintf("role %q, which does not own it, can't bring it up to date", f.role)
+		f.outdatedReason = fmt.Sprintf("role %q cannot upgrade the schema because it is not the owner", f.role)
 	default:
 		if err = f.build(ctx); sqlState(err) == "" {
-			return err // done, or the connection broke
+			return err // success, or a connection error
 		}
-		f.behind = fmt.Sprintf("bringing it up to date failed (%v)", err)
+		f.outdatedReason = fmt.Sprintf("the upgrade failed (%v)", err)
 	}
 	if f.revision > 1 {
-		return f.checkWhole(ctx, functionNames[:secondFunctions])
+		return f.checkComplete(ctx, functionNames[:secondFunctions])
 	}
-	return f.checkWhole(ctx, functionNames[:firstFunctions])
+	return f.checkComplete(ctx, functionNames[:firstFunctions])
 }
 
-// build makes the schema, or brings it to the newest revision, in one
-// transaction, and reads the facts anew. Of those who come at once one does it, the others
-// wait.
+// build creates or upgrades the schema in one transaction, and then reads the facts again. If
+// several instances start together, one does the work and the others wait.
 func (f *inspection) build(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
 	err := pgx.BeginTxFunc(ctx, f.conn, pgx.TxOptions{BeginQuery: beginSetUp}, func(pgx.Tx) error {
-		err := f.readFacts(ctx) // another may have done it meanwhile
+		err := f.readFacts(ctx) // another instance may have finished the set-up meanwhile
 		if err == nil && slices.Contains(f.tables, "meta") {
 			err = f.readRevision(ctx)
 		}
@@ -127,7 +125,7 @@ func (f *inspection) build(ctx context.Context) error {
 	case noPrivilege:
 		return fmt.Errorf("%w: set-up: %w; %s", store.ErrNotApplied, err, f.needsToSetUp(f.schema))
 	case "42P07", "42723", "42710":
-		return fmt.Errorf("%w: set-up: schema %q records no format, but %w: tables or functions of another program, or the remains of a damaged set-up, are in the way; name another schema, or restore it from a backup", store.ErrNotApplied, f.schema, err)
+		return fmt.Errorf("%w: set-up: schema %q records no format, but %w: the schema contains objects of another program or of a damaged set-up; name another schema, or restore it from a backup", store.ErrNotApplied, f.schema, err)
 	}
 	if err != nil {
 		return err
@@ -136,58 +134,58 @@ func (f *inspection) build(ctx context.Context) error {
 	if err := f.readFacts(ctx); err != nil {
 		return err
 	}
-	return f.checkRights(ctx) // another plugin's role may have made it
+	return f.checkPrivileges(ctx) // an instance with another role may have created the schema
 }
 
-// needsToSetUp says which right a role lacks that can't make the schema.
+// needsToSetUp explains which privilege the role needs in order to create the schema.
 func (f *facts) needsToSetUp(schema string) string {
 	remedy := fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s", quoteName(f.database), quoteName(f.role))
 	if f.hasSchema {
 		remedy = fmt.Sprintf("GRANT CREATE, USAGE ON SCHEMA %s TO %s", quoteName(schema), quoteName(f.role))
 	}
-	return fmt.Sprintf("role %q may not set schema %q up: have it set up by its owner (anarchon store setup postgres), or %s", f.role, schema, remedy)
+	return fmt.Sprintf("role %q lacks the CREATE privilege to set up schema %q: have the owner set it up (anarchon store setup postgres), or %s", f.role, schema, remedy)
 }
 
-// checkWhole names the tables and functions that are missing although the
-// schema says that they were made.
-func (f *inspection) checkWhole(ctx context.Context, names []string) error {
+// checkComplete returns an error that names the tables and functions that are missing although the
+// schema's revision includes them.
+func (f *inspection) checkComplete(ctx context.Context, names []string) error {
 	missing := slices.DeleteFunc(slices.Clone(tableNames), func(name string) bool { return slices.Contains(f.tables, name) })
-	functions, err := f.lacking(ctx, "missing_functions", names)
+	functions, err := f.queryMissing(ctx, "missing_functions", names)
 	if missing = append(missing, functions...); err != nil || len(missing) == 0 {
 		return err
 	}
-	return fmt.Errorf("schema %q lacks %s: someone removed them, or a backup was restored half; restore the schema from a backup", f.schema, strings.Join(missing, ", "))
+	return fmt.Errorf("schema %q lacks %s: they were dropped, or a restore was incomplete; restore the schema from a backup", f.schema, strings.Join(missing, ", "))
 }
 
-// readRevision reads what the meta table says. A newer format than this
-// version's, and what is none, are errors.
+// readRevision reads the format and revision from the meta table. It returns an error if either is
+// invalid, or if the format is newer than Format.
 func (f *inspection) readRevision(ctx context.Context) error {
 	values := map[string]string{}
 	var key, value string
 	rows, _ := f.conn.Query(ctx, "SELECT key, value FROM "+quoteName(f.schema)+".meta WHERE key IN ('format', 'revision')")
 	_, err := pgx.ForEachRow(rows, []any{&key, &value}, func() error { values[key] = value; return nil })
 	if sqlState(err) == noColumn {
-		err = fmt.Errorf("table %s.meta is another program's: %w; name another schema", quoteName(f.schema), err)
+		err = fmt.Errorf("table %s.meta belongs to another program: %w; name another schema", quoteName(f.schema), err)
 	}
 	if err != nil {
 		return err
 	}
 	numbers := map[string]int{}
-	for _, key := range []string{"format", "revision"} { // in this order: of two faults always the same is named
+	for _, key := range []string{"format", "revision"} { // a fixed order, so that the error is deterministic
 		if numbers[key], err = strconv.Atoi(values[key]); err != nil || numbers[key] < 1 {
-			return fmt.Errorf("table %s.meta records %s %.40q; it must be a number from 1: restore the schema from a backup", quoteName(f.schema), key, values[key])
+			return fmt.Errorf("table %s.meta records %s %.40q; it must be a positive integer: restore the schema from a backup", quoteName(f.schema), key, values[key])
 		}
 	}
 	if numbers["format"] > Format {
-		return fmt.Errorf("%w: schema %q has format %d, plugin postgres %s knows 1 to %d; upgrade this instance", store.ErrStoreFormat, f.schema, numbers["format"], Version, Format)
+		return fmt.Errorf("%w: schema %q has format %d, plugin postgres %s supports 1 to %d; upgrade this instance", store.ErrStoreFormat, f.schema, numbers["format"], Version, Format)
 	}
 	f.revision = numbers["revision"]
 	return nil
 }
 
-// setUp is the SQL that makes a schema, or brings one of any revision up to date. To one
-// that is, it does nothing.
-func (t texts) setUp() string {
+// setUp returns the SQL that creates the schema or upgrades it from any revision. The SQL does
+// nothing to a current schema.
+func (t sqlTemplates) setUp() string {
 	var b strings.Builder
 	b.WriteString(t.file("setup"))
 	for i, files := range revisions {
@@ -202,26 +200,26 @@ func (t texts) setUp() string {
 	return b.String()
 }
 
-// SetupSQL returns a script for psql that makes a schema, or brings one of an earlier
-// version up to date, in one transaction, and, if role is not empty, lets that role use it; else the grants
-// are a comment. Who runs it owns the schema. An error is a [store.InvalidError].
+// SetupSQL returns a psql script that creates or upgrades a schema in one transaction. If role is
+// not empty, the script grants that role the use of the schema; otherwise the grants are commented
+// out. The role that runs the script owns the schema. An error is a [store.InvalidError].
 func SetupSQL(schema, role string) (string, error) {
 	grants, err := GrantsSQL(schema, cmp.Or(role, "NAME"))
 	if err != nil {
 		return "", err
 	}
-	t := texts{schema, storeNow}
+	t := sqlTemplates{schema, storeNow}
 	script := fmt.Sprintf("-- Schema %s of anarchon's plugin postgres %s, format %d.\n\n", quoteName(schema), Version, Format) + beginSetUp + "\n" + t.setUp()
 	if role == "" {
-		grants = "-- What a role that does not own the schema needs:\n-- " +
+		grants = "-- Privileges for a role that does not own the schema:\n-- " +
 			strings.ReplaceAll(strings.TrimSpace(grants), "\n", "\n-- ") + "\n"
 	}
 	return script + "\n" + grants + "\nCOMMIT;\n", nil
 }
 
-// Setup connects as the options say and makes the schema, or brings it to this
-// version's revision; if role is not empty, it lets that role use it. What is
-// there already is kept; a newer format is [store.ErrStoreFormat].
+// Setup connects with the given options and creates the schema or upgrades it to this version's
+// revision, keeping existing data. If role is not empty, Setup grants that role the use of the
+// schema. It returns [store.ErrStoreFormat] for a newer format.
 func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 	set, err := readSettings(cfg)
 	if err == nil && role != "" {
@@ -239,11 +237,11 @@ func Setup(ctx context.Context, cfg storekit.Config, role string) error {
 	}
 	defer pool.Close()
 	found, err := (&Backend{set: set, now: storeNow}).inspect(ctx, pool, true)
-	if err == nil && found.behind {
-		err = fmt.Errorf("schema %q is of an earlier version, and %s", set.schema, found.why)
+	if err == nil && found.outdated {
+		err = fmt.Errorf("schema %q is of an earlier version, and %s", set.schema, found.outdatedReason)
 	}
 	if err == nil && role != "" {
-		_, err = pool.Exec(ctx, texts{schema: set.schema}.grants(role)) // without arguments it takes several statements
+		_, err = pool.Exec(ctx, sqlTemplates{schema: set.schema}.grants(role)) // Exec accepts several statements if there are no arguments
 	}
 	return errs.NotApplied("set-up", err)
 }

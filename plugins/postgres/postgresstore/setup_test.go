@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// role is a role of the server without any rights, gone with the test.
+// role creates a role without privileges, which is dropped when the test ends.
 func (a *admin) role() string {
 	a.t.Helper()
 	name := "r-" + strings.ToLower(store.NewClaimID().String()[:10])
@@ -37,14 +37,13 @@ func (a *admin) role() string {
 	return name
 }
 
-// as is the settings with another role's login.
+// as returns the settings with the login of another role.
 func (s settings) as(t testing.TB, role string) settings {
 	t.Helper()
 	return s.withURL(t, func(u *url.URL) { u.User = url.UserPassword(role, testPassword) })
 }
 
-// TestConcurrentSetUp: ten plugins may start at once on an empty database, and
-// each can work at once.
+// Ten plugins can start concurrently on an empty database, and each works immediately.
 func TestConcurrentSetUp(t *testing.T) {
 	for range 3 {
 		set := testSettings(t)
@@ -66,7 +65,7 @@ func TestConcurrentSetUp(t *testing.T) {
 	}
 }
 
-// fingerprint is all that is in the schema, as far as a plugin could change it.
+// fingerprint summarizes everything in the schema that a plugin could change.
 func (a *admin) fingerprint() string {
 	a.t.Helper()
 	return get[string](a, `
@@ -78,7 +77,7 @@ func (a *admin) fingerprint() string {
 		FROM pg_namespace n WHERE n.nspname = current_schema()`)
 }
 
-// TestNoCreate: with create=false nothing is made, and what is there is opened.
+// With create=false, nothing is created, and an existing schema is opened.
 func TestNoCreate(t *testing.T) {
 	set := testSettings(t)
 	look := set
@@ -95,8 +94,8 @@ func TestNoCreate(t *testing.T) {
 	}
 }
 
-// TestNewerFormat: a newer format is refused by name, and nothing is touched,
-// however little of it looks like ours.
+// A newer format is rejected with an error that names it, and the schema is left unchanged, however
+// different its tables are.
 func TestNewerFormat(t *testing.T) {
 	refused := func(t *testing.T, set settings, a *admin) {
 		t.Helper()
@@ -126,14 +125,14 @@ func TestNewerFormat(t *testing.T) {
 	})
 }
 
-// TestDamagedSchema: what no version leaves is refused, with a remedy.
+// A schema in a state that no version produces is rejected with a remedy.
 func TestDamagedSchema(t *testing.T) {
 	for name, test := range map[string]struct{ sql, want string }{
 		"no row":           {"DELETE FROM meta", `records format ""`},
 		"no number":        {"UPDATE meta SET value = 'one' WHERE key = 'format'", `format "one"`},
 		"zero":             {"UPDATE meta SET value = '0' WHERE key = 'revision'", `revision "0"`},
-		"no meta table":    {"DROP TABLE meta", "in the way"},
-		"another's meta":   {"DROP TABLE meta; CREATE TABLE meta (id int)", "another program's"},
+		"no meta table":    {"DROP TABLE meta", "objects of another program"},
+		"another's meta":   {"DROP TABLE meta; CREATE TABLE meta (id int)", "belongs to another program"},
 		"no job table":     {"DROP TABLE job", "lacks job"},
 		"no claim":         {"DO $$ BEGIN EXECUTE (SELECT 'DROP FUNCTION ' || oid::regprocedure FROM pg_proc WHERE proname = 'claim_v1' AND pronamespace = current_schema()::regnamespace); END $$", "lacks claim_v1"},
 		"unlogged attempt": {"ALTER TABLE attempt SET UNLOGGED", "attempt SET LOGGED"},
@@ -152,8 +151,7 @@ func TestDamagedSchema(t *testing.T) {
 	}
 }
 
-// TestDamagedRecords: the tables take nothing that no version writes, whoever writes it,
-// so that no verb can take such a record for another.
+// Constraints reject rows that no version writes, so that no operation can misinterpret one.
 func TestDamagedRecords(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -186,9 +184,8 @@ func TestDamagedRecords(t *testing.T) {
 	}
 }
 
-// TestTablesInTheWay: in a schema with a table of the same name, nothing is
-// made.
-func TestTablesInTheWay(t *testing.T) {
+// Nothing is created in a schema that already has a table with one of the plugin's names.
+func TestConflictingTableIsRejected(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	a.exec("CREATE SCHEMA " + quoteName(set.schema))
@@ -201,8 +198,8 @@ func TestTablesInTheWay(t *testing.T) {
 	}
 }
 
-// TestUnknownFieldsAreKept: a later version may add columns, tables, functions
-// and rows of meta; every verb of this one leaves them as they are.
+// A later version may add columns, tables, functions and meta rows. Every operation of this version
+// preserves them.
 func TestUnknownFieldsAreKept(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -248,13 +245,13 @@ func TestUnknownFieldsAreKept(t *testing.T) {
 		mustFinish(t, b, store.FinishRequest{Job: "j", Slot: now, Token: won.Token, Outcome: store.OutcomeReleased}, true)
 		check("recalls")
 	}
-	// The version that was running may meet one statement that was prepared for
-	// the tables as they were: surely not applied.
+	// The running instance may fail once, with ErrNotApplied, on a statement that was prepared for
+	// the old tables.
 	if _, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "j", Slot: now, Token: first.Token, Lease: time.Minute}); err != nil && !errors.Is(err, store.ErrNotApplied) {
 		t.Fatal(err)
 	}
 	verbs(b, first.Token, 1)
-	second := open(t, set) // one that starts with them
+	second := open(t, set) // starts after the additions
 	q := claimOf("j", now)
 	q.After = 2
 	won := mustClaim(t, second, q, store.VerdictWon)
@@ -265,14 +262,14 @@ func TestUnknownFieldsAreKept(t *testing.T) {
 	check("finish")
 }
 
-// TestSetupScript: the printed script makes, in one go, a schema that a role
-// without any other right can use; running it again changes nothing.
+// The printed script creates a schema that a role without other privileges can use. Running it
+// again changes nothing.
 func TestSetupScript(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	role := a.role()
 	if err := tryOpen(t, set.as(t, role)); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") || !strings.Contains(err.Error(), "anarchon store setup") {
-		t.Errorf("before the set-up, without rights: %v; want the right and the remedy named", err)
+		t.Errorf("before the set-up, without privileges: %v; want the privilege and the remedy named", err)
 	}
 	script, err := SetupSQL(set.schema, role)
 	if err != nil {
@@ -290,13 +287,13 @@ func TestSetupScript(t *testing.T) {
 	if err := run(script); err != nil {
 		t.Fatal(err)
 	}
-	daily(t, open(t, set.as(t, role)), open(t, set))
+	exerciseAll(t, open(t, set.as(t, role)), open(t, set))
 	before := a.fingerprint()
 	silent, err := SetupSQL(set.schema, "")
 	if err != nil || !strings.Contains(silent, "\n-- GRANT USAGE") || strings.Contains(silent, "\nGRANT") {
 		t.Errorf("without a role the grants must be a comment: %v\n%s", err, silent)
 	}
-	if err := run(silent); err != nil { // a grant is written again, though it is there
+	if err := run(silent); err != nil { // a repeated GRANT rewrites the catalog row
 		t.Errorf("the second time: %v", err)
 	}
 	if after := a.fingerprint(); after != before {
@@ -311,7 +308,7 @@ func TestSetupScript(t *testing.T) {
 	}
 }
 
-// TestSetup: the same through the function, any number of times.
+// Setup has the same effect as the script, and can be repeated.
 func TestSetup(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
@@ -322,15 +319,15 @@ func TestSetup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	daily(t, open(t, set.as(t, role)), open(t, set))
+	exerciseAll(t, open(t, set.as(t, role)), open(t, set))
 	a.exec("UPDATE meta SET value = '2' WHERE key = 'format'")
 	if err := Setup(t.Context(), cfg, role); !errors.Is(err, store.ErrStoreFormat) {
 		t.Errorf("got %v; want ErrStoreFormat", err)
 	}
 }
 
-// TestMissingRights: each right that a role needs is named if it lacks it.
-func TestMissingRights(t *testing.T) {
+// The error names each required privilege that the role lacks.
+func TestMissingPrivileges(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	role := a.role()
@@ -354,9 +351,9 @@ func TestMissingRights(t *testing.T) {
 		}
 		a.exec("GRANT " + right + " TO " + r)
 	}
-	// Where functions are not everybody's, the role has a grant of its own.
+	// If PUBLIC may not execute the functions, the role needs its own grant.
 	a.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA " + s + " FROM public")
-	daily(t, open(t, mine), open(t, set))
+	exerciseAll(t, open(t, mine), open(t, set))
 	a.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA " + s + " FROM " + r)
 	if err := tryOpen(t, mine); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "GRANT EXECUTE ON FUNCTION") || !strings.Contains(err.Error(), "claim_v1") {
 		t.Errorf("without EXECUTE: %v", err)

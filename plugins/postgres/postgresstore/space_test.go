@@ -9,8 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestHeartbeatsStayInTheirPage: an update of a lease touches no index (HOT),
-// and the table does not grow by it.
+// Renewing a lease is a HOT update: it touches no index and does not grow the table.
 func TestHeartbeatsStayInTheirPage(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -30,7 +29,7 @@ func TestHeartbeatsStayInTheirPage(t *testing.T) {
 		for i := range beats {
 			beats[i].Lease += time.Second
 		}
-		// As an instance does: now all in one call, now in small ones.
+		// Alternate between one large batch and several small ones, as an instance does.
 		for chunk := range slices.Chunk(beats, []int{jobs, 25}[round%2]) {
 			for _, r := range b.HeartbeatBatch(t.Context(), chunk) {
 				if r.Err != nil || !r.Answer.Renewed {
@@ -55,8 +54,7 @@ func TestHeartbeatsStayInTheirPage(t *testing.T) {
 	}
 }
 
-// TestRetention: a job's history takes as many rows as were asked for, and with
-// the server's usual cleaning the tables stop growing.
+// A job's history has HistorySize runs, and with regular vacuuming the tables stop growing.
 func TestRetention(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -104,8 +102,7 @@ func TestRetention(t *testing.T) {
 	checkTables(a)
 }
 
-// TestTrimIsBounded: what a much smaller history leaves is dropped by several
-// calls, so that none takes long.
+// A much smaller HistorySize takes effect over several calls, so that no call takes long.
 func TestTrimIsBounded(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -121,7 +118,7 @@ func TestTrimIsBounded(t *testing.T) {
 	a.exec("UPDATE job SET ended = ended + $1, oldest = oldest - $1, gaps = '{}'", more)
 	checkTables(a)
 	for _, want := range []int{more + 1 - 1000, more + 1 - 2000, 2, 2} {
-		q := claimOf("j", slot) // refused, and judged
+		q := claimOf("j", slot) // refused, but still trims
 		q.HistorySize = 2
 		mustClaim(t, b, q, store.VerdictFinished)
 		if n := len(history(t, b, "j")); n != want {
@@ -131,20 +128,19 @@ func TestTrimIsBounded(t *testing.T) {
 	}
 }
 
-// TestNoTableIsWalked: with many jobs and long histories, and without any
-// statistics of the tables, no call reads more than what it is about.
-func TestNoTableIsWalked(t *testing.T) {
+// With many jobs, long histories and no table statistics, no call reads rows of unrelated jobs.
+func TestNoTableIsScanned(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	a := newAdmin(t, set)
 	for _, table := range []string{"job", "attempt"} {
 		a.exec("ALTER TABLE " + table + " SET (autovacuum_enabled = off)")
 	}
-	daily(t, b, b) // plans are made for tables that are almost empty
-	for range 8 {  // and kept
-		daily2(t, b)
+	exerciseAll(t, b, b) // plans are made for tables that are almost empty
+	for range 8 {        // and cached
+		exerciseTwoRuns(t, b)
 	}
-	// Many others, of which no call is.
+	// Add many jobs that the measured calls do not use.
 	a.exec(`INSERT INTO job (namespace, name, newest, last_token, history, ended, oldest)
 		SELECT 'default', convert_to('job ' || g, 'UTF8'), 40, 40, 100, 40, 1 FROM generate_series(1, 1000) g`)
 	a.exec(`INSERT INTO attempt SELECT j.id, s, s, 1000, 1000, 1, 2, 1, 3, 1, false, false, 'scheduled', 'skip', 'success', decode(repeat('00', 16), 'hex'), 'i', ''
@@ -159,7 +155,7 @@ func TestNoTableIsWalked(t *testing.T) {
 	scans, entries := read("seq_tup_read"), index()
 	const n = 20
 	for range n {
-		daily2(t, b)
+		exerciseTwoRuns(t, b)
 	}
 	flushStats(t, a, b)
 	if got := read("seq_tup_read") - scans; got != 0 {
@@ -170,8 +166,8 @@ func TestNoTableIsWalked(t *testing.T) {
 	}
 }
 
-// daily2 is a short day of a job of its own: two runs, each verb twice.
-func daily2(t *testing.T, b *Backend) {
+// exerciseTwoRuns performs two runs of one job, with each operation twice.
+func exerciseTwoRuns(t *testing.T, b *Backend) {
 	t.Helper()
 	job := "day " + store.NewClaimID().String()
 	now := time.Now().UnixMilli()

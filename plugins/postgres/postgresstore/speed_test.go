@@ -12,8 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// meter tells the processor's time that a backend's only connection for claims and its
-// only one for renewals took of the server.
+// meter measures the server CPU time of a backend's single claim connection and single renewal
+// connection.
 type meter struct {
 	*Backend
 	a    *admin
@@ -53,15 +53,15 @@ func (m *meter) of(do func()) time.Duration {
 	return m.spent() - before
 }
 
-// TestBudgetOfVerbs compares what the verbs take of the server's processor with those of
-// the first release, in turn on one server: its functions on its schema, and its instances
-// on today's schema.
+// TestBudgetOfVerbs compares the server CPU time of each operation with that of the first release,
+// alternating on one server. It measures the first release both on its own schema and on the
+// current one.
 func TestBudgetOfVerbs(t *testing.T) {
 	budget.Only(t)
 	const turns, jobs = 11, 64
 	slot := time.Now().UnixMilli()
 	for _, size := range []int{1, 64} {
-		// A schema each: what is left behind is not cleaned up meanwhile.
+		// Use a schema for each, because dead rows are not vacuumed during the test.
 		old := testSettings(t)
 		old.noCreate = true
 		makeFirst(t, old)
@@ -79,7 +79,7 @@ func TestBudgetOfVerbs(t *testing.T) {
 				}
 			}
 		}
-		for _, verb := range []string{"claim", "claim in vain", "heartbeat", "finish"} {
+		for _, verb := range []string{"claim", "refused claim", "heartbeat", "finish"} {
 			was, is, mixed := budget.Median(taken[0][verb]), budget.Median(taken[1][verb]), budget.Median(taken[2][verb])
 			budget.Row(t, "postgres", fmt.Sprintf("server's processor for a %s in a batch of %d, against the first release", verb, size), is/was, "×", budget.AtMost(1.05),
 				fmt.Sprintf("%.1f µs; the first release %.1f µs, and on today's schema %.1f µs", is, was, mixed))
@@ -87,7 +87,7 @@ func TestBudgetOfVerbs(t *testing.T) {
 	}
 }
 
-// day is a run of each of so many jobs, verb by verb, in batches.
+// day performs one run of each of the given number of jobs, with one batch per operation.
 func (m *meter) day(jobs, size int, slot int64) map[string]time.Duration {
 	t := m.a.t
 	qs := claims(jobs, slot)
@@ -115,7 +115,7 @@ func (m *meter) day(jobs, size int, slot int64) map[string]time.Duration {
 	for i := range qs {
 		qs[i].ID = store.NewClaimID()
 	}
-	taken["claim in vain"] = m.of(claim(store.VerdictRunning))
+	taken["refused claim"] = m.of(claim(store.VerdictRunning))
 	taken["heartbeat"] = m.of(func() {
 		for some := range slices.Chunk(beats, size) {
 			m.HeartbeatBatch(t.Context(), some)
@@ -129,8 +129,8 @@ func (m *meter) day(jobs, size int, slot int64) map[string]time.Duration {
 	return taken
 }
 
-// TestBudgetOfJobs: what is known of many jobs is cheap to ask for, and of one job far
-// cheaper than a claim in vain.
+// Reading the state of many jobs is cheap, and reading one job is much cheaper than a refused
+// claim.
 func TestBudgetOfJobs(t *testing.T) {
 	budget.Only(t)
 	set := testSettings(t)
@@ -172,16 +172,16 @@ func TestBudgetOfJobs(t *testing.T) {
 			}
 		}
 	}
-	const asks = 300
+	const requests = 300
 	one := func() {
-		for i := range asks {
+		for i := range requests {
 			if a, err := m.Jobs(t.Context(), store.JobsRequest{Jobs: names[i : i+1]}); err != nil || len(a.Jobs) != 1 {
 				t.Fatalf("%+v, %v", a, err)
 			}
 		}
 	}
 	lost := func() {
-		for i := range asks {
+		for i := range requests {
 			q := raceClaim(names[i], slot+2)
 			mustClaim(t, m.Backend, q, store.VerdictFinished)
 		}
@@ -194,8 +194,9 @@ func TestBudgetOfJobs(t *testing.T) {
 	}
 	budget.Row(t, "postgres", "server's processor for a page of 10 000 jobs", budget.Median(taken[0]), "ms", budget.AtMost(50), "")
 	budget.Row(t, "postgres", "server's processor for 10 000 jobs by name", budget.Median(taken[1]), "ms", budget.AtMost(50), "a thousand a call")
-	// Asked one by one, the call itself costs most: even SELECT 1 takes a third of a claim.
-	each, alone, claim := budget.Median(taken[1])/jobs*1000, budget.Median(taken[2])/asks*1000, budget.Median(taken[3])/asks*1000
-	budget.Row(t, "postgres", "server's processor for a job in a question for a thousand, against a claim in vain", each/claim, "×", budget.AtMost(0.1),
-		fmt.Sprintf("%.1f µs; asked alone %.1f µs; the claim %.1f µs", each, alone, claim))
+	// For single requests the overhead of the call dominates: even SELECT 1 costs a third of a
+	// claim.
+	each, alone, claim := budget.Median(taken[1])/jobs*1000, budget.Median(taken[2])/requests*1000, budget.Median(taken[3])/requests*1000
+	budget.Row(t, "postgres", "server CPU time per job in a request for 1000 jobs, against a refused claim", each/claim, "×", budget.AtMost(0.1),
+		fmt.Sprintf("%.1f µs; single job %.1f µs; the claim %.1f µs", each, alone, claim))
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 )
 
-// TestStandbys: what follows the write-ahead log is told apart. A backup and a
-// subscriber are no standbys: who made commits wait for them would make them hang.
+// Backups and logical subscribers do not count as standbys. Advising the operator to make commits
+// wait for them would make commits hang.
 func TestStandbys(t *testing.T) {
 	c := privateServer(t, "postgres-18", "-c", "wal_level=logical")
 	set := settingsOn(t, serverURL(c))
@@ -29,7 +29,7 @@ func TestStandbys(t *testing.T) {
 	}
 	check := func(who string, set settings, want int) {
 		t.Helper()
-		d := open(t, set).schema.Load().about
+		d := open(t, set).schema.Load().description
 		warned := slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "synchronous_standby_names") })
 		if got := setting(d, "standbys"); got != fmt.Sprint(want) || warned != (want > 0) {
 			t.Errorf("%s sees %s standbys, warnings %q; want %d", who, got, d.Warnings, want)

@@ -18,8 +18,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestConfigure goes the way that the SDK goes, with every option at its default
-// but the schema.
+// TestConfigure configures a backend as storekit does, with defaults for all options but the
+// schema.
 func TestConfigure(t *testing.T) {
 	set := testSettings(t)
 	b := New(testEnv(t))
@@ -63,7 +63,7 @@ func setting(d store.Description, name string) string {
 	return d.Settings[i].Value
 }
 
-// TestBadOptions: what can't do is refused before anything is asked of a server.
+// Invalid options are rejected before the server is contacted.
 func TestBadOptions(t *testing.T) {
 	for name, test := range map[string]struct {
 		options map[string]any
@@ -79,10 +79,10 @@ func TestBadOptions(t *testing.T) {
 		"schema too long":        {map[string]any{"schema": strings.Repeat("s", 64)}, "schema"},
 		"namespace":              {map[string]any{"namespace": ""}, "namespace"},
 		"namespace too long":     {map[string]any{"namespace": strings.Repeat("n", 201)}, "namespace"},
-		"another scheme":         {map[string]any{"url": "mysql://u:" + testPassword + "@h/d"}, "as libpq reads it"},
+		"another scheme":         {map[string]any{"url": "mysql://u:" + testPassword + "@h/d"}, "a valid libpq connection string"},
 		"password not encoded":   {map[string]any{"url": "postgres://u:" + testPassword + "@h/d"}, "option password"},
 		"port":                   {map[string]any{"url": "postgres://u:tOp-s3cret@h:port/d"}, "port"},
-		"broken pairs":           {map[string]any{"url": "host=h password='" + testPassword}, "as libpq reads it"},
+		"broken pairs":           {map[string]any{"url": "host=h password='" + testPassword}, "a valid libpq connection string"},
 		"service":                {map[string]any{"url": "service=none-such servicefile=/nowhere"}, "failed to read service"},
 		"root certificate":       {map[string]any{"url": "postgres://h/d", "sslMode": "verify-full", "sslRootCert": "/nowhere/ca.pem"}, "/nowhere/ca.pem"},
 		"client certificate":     {map[string]any{"url": "postgres://h/d", "sslMode": "require", "sslCert": "/nowhere/c.pem", "sslKey": "/nowhere/k.pem"}, "/nowhere/k.pem"},
@@ -105,13 +105,12 @@ func TestBadOptions(t *testing.T) {
 	}
 }
 
-// TestBadServer: what does not work is told within seconds, with its remedy and
-// without the password.
+// A failure to connect is reported within seconds, with a remedy and without the password.
 func TestBadServer(t *testing.T) {
 	set := testSettings(t)
 	a := newAdmin(t, set)
 	role := a.role()
-	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts, and says nothing
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but never responds
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,16 +128,16 @@ func TestBadServer(t *testing.T) {
 	}{
 		"wrong password": {func(u *url.URL) { u.User = url.UserPassword("postgres", "wrong-s3cret") }, store.ErrNotApplied, "check user and password"},
 		"no such role":   {func(u *url.URL) { u.User = url.UserPassword("nobody", "wrong-s3cret") }, store.ErrNotApplied, "check user and password"},
-		"no such host": {host("no-such..host:5432"), // no resolver needs to be asked for it
+		"no such host": {host("no-such..host:5432"), // invalid, so no resolver is queried
 			store.ErrNotApplied, "no such host"},
 		"closed port":   {host(closed.Addr().String()), store.ErrNotApplied, "nothing listens"},
-		"silent server": {host(silent.Addr().String()), store.ErrNotApplied, "nothing answered in time"},
+		"silent server": {host(silent.Addr().String()), store.ErrNotApplied, "no host responded in time"},
 		"silent server, one attempt": {func(u *url.URL) { u.Host, u.RawQuery = silent.Addr().String(), "sslmode=disable" }, store.ErrNotApplied,
-			"nothing answered in time"},
+			"no host responded in time"},
 		"no such database": {func(u *url.URL) { u.Path = "/no_such_db" }, store.ErrNotApplied, "create the database"},
-		"no schema, and no right to make it": {func(u *url.URL) { u.User = url.UserPassword(role, testPassword) }, store.ErrNotApplied,
+		"no schema, and no privilege to create it": {func(u *url.URL) { u.User = url.UserPassword(role, testPassword) }, store.ErrNotApplied,
 			`GRANT CREATE ON DATABASE "postgres" TO "` + role},
-		"TLS is asked for, and not there": {func(u *url.URL) { u.RawQuery = "sslmode=require" }, store.ErrNotApplied, "refused TLS"},
+		"TLS is required but unavailable": {func(u *url.URL) { u.RawQuery = "sslmode=require" }, store.ErrNotApplied, "refused TLS"},
 		"read-only transactions":          {func(u *url.URL) { u.RawQuery = "default_transaction_read_only=on" }, store.ErrInvalid, "default_transaction_read_only"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -147,7 +146,7 @@ func TestBadServer(t *testing.T) {
 			}
 			options := map[string]any{"url": set.withURL(t, test.change).url, "schema": set.schema}
 			if strings.HasPrefix(name, "silent") {
-				options["connectTimeout"] = "1s" // TestConnectTimeoutIsShort looks at the default
+				options["connectTimeout"] = "1s" // TestConnectTimeoutIsShort checks the default
 			}
 			begin := time.Now()
 			err := New(testEnv(t)).Configure(t.Context(), config(t, options))
@@ -164,8 +163,8 @@ func TestBadServer(t *testing.T) {
 	}
 }
 
-// TestConnectTimeoutIsShort: by default, too, a start against a server that never
-// answers ends within five seconds, with one to spare.
+// With the default timeout, startup against an unresponsive server fails within five seconds, with
+// one second to spare.
 func TestConnectTimeoutIsShort(t *testing.T) {
 	set, err := readSettings(config(t, nil))
 	if err != nil || set.connectTimeout > 4*time.Second {
@@ -173,15 +172,14 @@ func TestConnectTimeoutIsShort(t *testing.T) {
 	}
 }
 
-// onlyWithPasswords skips where the server lets anybody in.
+// onlyWithPasswords skips the test if the server does not check passwords.
 func onlyWithPasswords(t *testing.T, set settings) {
 	if u, err := url.Parse(set.url); err != nil || u.User == nil {
 		t.Skipf("the server of %s is reached without a password", serverEnv)
 	}
 }
 
-// TestPasswordOption: the password may come by its option, over a wrong one in
-// the url, in either form of it.
+// The option password overrides a wrong password in both forms of connection string.
 func TestPasswordOption(t *testing.T) {
 	set := testSettings(t)
 	u, err := url.Parse(set.url)
@@ -202,8 +200,7 @@ func TestPasswordOption(t *testing.T) {
 	}
 }
 
-// TestEnvironmentVariables: what the url leaves out comes from libpq's
-// environment.
+// Parameters that the url omits come from libpq's environment variables.
 func TestEnvironmentVariables(t *testing.T) {
 	set := testSettings(t)
 	u, err := url.Parse(set.url)
@@ -222,8 +219,7 @@ func TestEnvironmentVariables(t *testing.T) {
 	}
 }
 
-// TestNoLeak: a backend that was used and closed leaves nothing running, one
-// that did not open neither.
+// A backend leaves nothing running after Close, or after a failed open.
 func TestNoLeak(t *testing.T) {
 	set := testSettings(t)
 	before := goleak.IgnoreCurrent()
@@ -244,7 +240,7 @@ func TestNoLeak(t *testing.T) {
 	goleak.VerifyNone(t, before)
 }
 
-// TestCloseIsBounded: Close waits for calls under way, and no longer than it may.
+// Close waits for calls in flight, but only until its context is done.
 func TestCloseIsBounded(t *testing.T) {
 	set := testSettings(t)
 	b := newBackend(testEnv(t))
@@ -261,7 +257,7 @@ func TestCloseIsBounded(t *testing.T) {
 		t.Errorf("got %v; want the deadline", err)
 	}
 	conn.Release()
-	if err := b.Close(t.Context()); err != nil { // waits for the first to be done
+	if err := b.Close(t.Context()); err != nil { // waits for the first Close
 		t.Error(err)
 	}
 }

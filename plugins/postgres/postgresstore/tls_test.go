@@ -13,8 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/certtest"
 )
 
-// TestTLS: with the options alone the connection is encrypted, and the server
-// proves who it is, or is refused.
+// The TLS options alone encrypt the connection and verify the server, and a server that fails
+// verification is rejected.
 func TestTLS(t *testing.T) {
 	c := privateServer(t, "postgres-18")
 	cert, key := certtest.SelfSigned(t, "a test")
@@ -52,7 +52,7 @@ func TestTLS(t *testing.T) {
 		{"verify-full", right, "direct, TLS", ""},
 		{"disable", "", "direct, no TLS", ""},
 		{"verify-full", wrong, "", "certificate"},
-		{"verify-full", "", "", "certificate"}, // signed by nobody that the system knows
+		{"verify-full", "", "", "certificate"}, // signed by an unknown authority
 	} {
 		set := set
 		set.sslMode, set.sslRootCert = test.mode, test.root
@@ -65,8 +65,8 @@ func TestTLS(t *testing.T) {
 			}
 		case err != nil:
 			t.Errorf("%+v: %v", test, err)
-		case setting(b.schema.Load().about, "connection") != test.connection:
-			t.Errorf("%+v: %q", test, setting(b.schema.Load().about, "connection"))
+		case setting(b.schema.Load().description, "connection") != test.connection:
+			t.Errorf("%+v: %q", test, setting(b.schema.Load().description, "connection"))
 		}
 		if err := b.Close(t.Context()); err != nil {
 			t.Error(err)

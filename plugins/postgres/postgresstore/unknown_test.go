@@ -10,11 +10,11 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// TestLostAnswer: a claim whose answer is lost on the way, in whatever part, is
-// unknown; asked again with its id it is won, once.
+// If any part of a claim's response is lost, the outcome is unknown. Repeating the claim with the
+// same id wins exactly once.
 func TestLostAnswer(t *testing.T) {
 	for name, f := range map[string]fault{
-		"answer": swallowAnswer, "commit": swallowCommit, "request": swallowRequest, "for good": swallowForGood,
+		"answer": swallowAnswer, "commit": swallowCommit, "request": swallowRequest, "hang": swallowAndHang,
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := testSettings(t)
@@ -25,7 +25,7 @@ func TestLostAnswer(t *testing.T) {
 			q := claimOf("j", time.Now().UnixMilli())
 			warm := func() {
 				t.Helper()
-				// All is prepared before, so that the fault hits the call.
+				// Prepare the statements first, so that the fault hits the call itself.
 				if _, err := b.Claim(t.Context(), claimOf("warm", q.Slot)); err != nil {
 					t.Fatal(err)
 				}
@@ -34,18 +34,18 @@ func TestLostAnswer(t *testing.T) {
 				}
 				mustFinish(t, b, store.FinishRequest{Job: "warm", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
 			}
-			lost := func(what string, ask func() error, again func() error) {
+			lost := func(what string, send func() error, again func() error) {
 				t.Helper()
 				for end := time.Now().Add(time.Minute); ; {
 					begin := time.Now()
 					warm()
 					idle := time.Since(begin)
-					p.strike(f)
-					err := ask()
-					// The pool pings connections that were idle for a second. On a machine
-					// that stood still so long the fault may hit the ping: once more.
+					p.inject(f)
+					err := send()
+					// The pool pings connections that were idle for a second. After a stall of the
+					// machine the fault may hit that ping, so try again.
 					if !errors.Is(err, store.ErrUnknown) && idle > time.Second/2 && time.Now().Before(end) {
-						p.strike(none)
+						p.inject(none)
 						continue
 					}
 					if !errors.Is(err, store.ErrUnknown) {
@@ -54,7 +54,7 @@ func TestLostAnswer(t *testing.T) {
 					break
 				}
 				<-p.struck
-				p.strike(none)
+				p.inject(none)
 				if err := again(); err != nil {
 					t.Fatalf("%s again: %v", what, err)
 				}
@@ -92,9 +92,9 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestCallOver: a call that is over before it begins, or while it waits for a
-// connection, surely did nothing; one that waits for a lock is unknown.
-func TestCallOver(t *testing.T) {
+// A call whose context ends before it starts, or while it waits for a connection, is not applied.
+// If the context ends while the call waits for a lock, the outcome is unknown.
+func TestCancelledCall(t *testing.T) {
 	set := testSettings(t)
 	set.poolSize = 1
 	b := open(t, set)
@@ -107,7 +107,7 @@ func TestCallOver(t *testing.T) {
 	_, err3 := b.History(over, store.HistoryRequest{Job: "j", Limit: 1})
 	for _, err := range []error{err1, err2, err3} {
 		if !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v; want surely not applied, cancelled", err)
+			t.Errorf("got %v; want ErrNotApplied, cancelled", err)
 		}
 	}
 
@@ -126,13 +126,13 @@ func TestCallOver(t *testing.T) {
 	short, cancelShort := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancelShort()
 	if _, err := b.Claim(short, q); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("given up in the queue for a connection: %v; want surely not applied", err)
+		t.Errorf("cancelled while waiting for a connection: %v; want ErrNotApplied", err)
 	}
 	cancel()
 	if err := <-answers; !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("given up at the lock: %v; want unknown", err)
 	}
-	// The driver has the server's part cancelled too: nothing comes late.
+	// The driver also cancels the statement on the server, so it cannot take effect later.
 	awaitBlocked(a, 0)
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)
@@ -145,8 +145,7 @@ func TestCallOver(t *testing.T) {
 	}
 }
 
-// TestDeadline: a call whose server is silent ends with the call timeout,
-// although its caller would wait.
+// A call to an unresponsive server ends after callTimeout, even if the caller has no deadline.
 func TestDeadline(t *testing.T) {
 	set := testSettings(t)
 	through, p := newProxy(t, set)
@@ -154,7 +153,7 @@ func TestDeadline(t *testing.T) {
 	b := open(t, through)
 	q := claimOf("j", time.Now().UnixMilli())
 	mustClaim(t, b, q, store.VerdictWon)
-	p.strike(swallowForGood)
+	p.inject(swallowAndHang)
 	begin := time.Now()
 	_, err := b.Claim(t.Context(), q)
 	if !errors.Is(err, store.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
@@ -165,6 +164,6 @@ func TestDeadline(t *testing.T) {
 	} else if took > through.callTimeout+10*time.Second {
 		inconclusive.Errorf(t, "took %v; want about %v", took, through.callTimeout)
 	}
-	p.strike(none)
+	p.inject(none)
 	mustClaim(t, b, q, store.VerdictWon)
 }

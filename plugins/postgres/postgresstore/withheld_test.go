@@ -30,11 +30,11 @@ func TestWithheldVariablesAreReported(t *testing.T) {
 	set := testSettings(t)
 	onlyWithPasswords(t, set)
 	t.Setenv(withheldenv.Var, "PGDATABASE,PGPASSWORD")
-	if warnings := open(t, set).schema.Load().about.Warnings; strings.Contains(strings.Join(warnings, "\n"), "Plugin.Env") {
+	if warnings := open(t, set).schema.Load().description.Warnings; strings.Contains(strings.Join(warnings, "\n"), "Plugin.Env") {
 		t.Errorf("with a complete url the warnings are %q", warnings)
 	}
 	noDatabase := set.withURL(t, func(u *url.URL) { u.Path = "" })
-	warnings := strings.Join(open(t, noDatabase).schema.Load().about.Warnings, "\n")
+	warnings := strings.Join(open(t, noDatabase).schema.Load().description.Warnings, "\n")
 	if !strings.Contains(warnings, "sets PGDATABASE, which") || !strings.Contains(warnings, "Plugin.Env") {
 		t.Errorf("without a database the warnings are %q; want PGDATABASE and Plugin.Env", warnings)
 	}

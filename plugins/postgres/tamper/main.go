@@ -1,5 +1,5 @@
-// Command tamper changes a store of plugin postgres past the plugin, for the
-// conformance suite: see tamper in package conformance/subject.
+// Command tamper modifies the store of plugin postgres directly, for the conformance suite. See
+// tamper in package conformance/subject.
 package main
 
 import (
@@ -27,7 +27,7 @@ func open(ctx context.Context, o options) (tamper.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // as PgBouncer wants it
+	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // works through PgBouncer
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	conn, err := pgx.ConnectConfig(ctx, config)
 	return schema{conn, cmp.Or(o.Schema, "anarchon"), cmp.Or(o.Namespace, "default")}, err
@@ -55,7 +55,8 @@ func (s schema) Newer(ctx context.Context) error {
 	return err
 }
 
-// Unknown puts another value into each row: none may be lost.
+// Unknown adds a column with a distinct value in each row, so that the suite can check that none is
+// lost.
 func (s schema) Unknown(ctx context.Context) ([]string, error) {
 	if _, err := s.each(ctx, "ALTER TABLE %s ADD COLUMN later uuid"); err != nil {
 		return nil, err
@@ -63,8 +64,7 @@ func (s schema) Unknown(ctx context.Context) ([]string, error) {
 	return s.each(ctx, "UPDATE %s SET later = gen_random_uuid() RETURNING later::text")
 }
 
-// Dump writes a line for the schema, whoever made it, and one for each row of each
-// table.
+// Dump returns one line for the schema, if it exists, and one for each row of each table.
 func (s schema) Dump(ctx context.Context) ([]string, error) {
 	lines, err := s.column(ctx, "SELECT 'schema ' || nspname FROM pg_namespace WHERE nspname = $1", s.name)
 	if err != nil {
@@ -74,7 +74,7 @@ func (s schema) Dump(ctx context.Context) ([]string, error) {
 	return append(lines, rows...), err
 }
 
-// each returns the rows of a statement on each table, whose name takes the place of %s.
+// each runs statement for each table, with the table's name in place of %s, and returns all rows.
 func (s schema) each(ctx context.Context, statement string) (lines []string, err error) {
 	tables, err := s.tables(ctx)
 	for _, table := range tables {
@@ -95,6 +95,6 @@ func (s schema) tables(ctx context.Context) ([]string, error) {
 
 // column returns the only column of a query.
 func (s schema) column(ctx context.Context, query string, args ...any) ([]string, error) {
-	rows, _ := s.conn.Query(ctx, query, args...) // the rows tell the error
+	rows, _ := s.conn.Query(ctx, query, args...) // CollectRows returns the error
 	return pgx.CollectRows(rows, pgx.RowTo[string])
 }

@@ -232,7 +232,7 @@ func TestStoreSetup(t *testing.T) {
 		// detected.
 		for name, c := range map[string]struct{ url, schema, role, want string }{
 			"no right":     {d.url("app"), "new_a", "app", "GRANT CREATE ON DATABASE"},
-			"no such role": {d.url("owner"), "new_b", "nobody", "create it first"},
+			"no such role": {d.url("owner"), "new_b", "nobody", "create the role first"},
 			"no password":  {strings.Replace(d.url("owner"), url.QueryEscape(testSecret), "s3cret-wrong", 1), "new_c", "app", "check user and password"},
 		} {
 			begin := time.Now()

@@ -1,5 +1,5 @@
--- What the start looks at. Always one row. It reads the catalog itself: the
--- functions that look a name up fail for a role that may not use the schema.
+-- Returns one row with the facts for the startup checks. It queries the catalog directly, because
+-- the name lookup functions fail for a role without USAGE on the schema.
 SELECT current_setting('server_version_num')::integer,
        current_setting('server_version'),
        pg_is_in_recovery(),

@@ -1,6 +1,6 @@
--- The store's now, and what is known of jobs, with the last attempt of the newest slot
--- as people see it: without those that were granted while the clock was ahead. One row
--- without a job if there is none. A job without a grant is known if it was ever paused.
+-- Returns the store's time and the state of jobs, each with the last attempt of its latest slot.
+-- Slots that were granted while the clock was ahead do not count as latest. A job without a grant
+-- is included if it was ever paused. If there are no jobs, it returns one row with only the time.
 SELECT n.now_ms, j.name, j.latest, j.unfinished_from IS NOT NULL, j.history, j.fingerprint,
        j.paused_from, j.paused_until, j.paused_by, j.paused_why,
        a.slot, a.attempt, a.token, a.instance, a.reason, a.status, a.handed_over, a.started_at, a.ended_at, a.error, a.by_hand,

@@ -1,7 +1,7 @@
--- All calls wait while this waits for its locks. A recall takes the two tables in the
--- other order, so a try that meets one gives the first lock back. A transaction that reads
--- the tables for long, as a dump does, is not waited for: better no upgrade now than a
--- service that stands still. Autovacuum gives way after a second.
+-- Locks both tables for an upgrade. All calls queue behind these lock requests, so the waits are
+-- short. A recall locks the tables in the opposite order, so a try that fails on the second lock
+-- releases the first. If a long reader such as a dump holds the tables, the upgrade is abandoned
+-- instead of blocking the service. Autovacuum yields after one second.
 DECLARE
     enough timestamptz := clock_timestamp() + interval '2 seconds';
 BEGIN

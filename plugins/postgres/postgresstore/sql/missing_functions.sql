@@ -1,4 +1,4 @@
--- Of the functions $2, those that schema $1 does not have.
+-- Returns the functions in $2 that schema $1 lacks.
 SELECT n.name
 FROM unnest($2::text[]) AS n (name)
 WHERE NOT EXISTS (

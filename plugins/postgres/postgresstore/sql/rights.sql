@@ -1,5 +1,4 @@
--- The rights on the schema's objects that the role lacks, as it would be granted
--- them. None if it has all.
+-- Returns a GRANT statement, without its TO clause, for each privilege that the role lacks.
 SELECT format('GRANT USAGE ON SCHEMA %I', s.nspname)
 FROM pg_namespace AS s
 WHERE s.nspname = $1 AND NOT has_schema_privilege(s.oid, 'USAGE')

@@ -1,4 +1,4 @@
--- Renews leases in their order. One row per heartbeat.
+-- Renews leases in the given order. Returns one row per heartbeat.
 CREATE FUNCTION $SCHEMA.heartbeat_v1(
     p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_lease bigint[]
 ) RETURNS TABLE (o_renewed boolean, o_now bigint)
@@ -20,13 +20,13 @@ BEGIN
             WHERE a.job = ids[i] AND a.unfinished AND a.job > 0 AND a.status = 'running'
               AND a.slot >= (SELECT j.unfinished_from FROM $SCHEMA.job AS j WHERE j.id = ids[i])
         LOOP
-            -- A lease with more left than its length is cut: the clock went back.
+            -- If more than the lease's length remains, the clock went back; clamp the lease.
             v_lease := r.lease;
             v_end := least(r.lease_end, now_ms + r.lease);
             IF r.slot = p_slot[i] AND r.token = p_token[i] THEN
-                -- Also after it ran out: nobody took the run over. What is left of a
-                -- longer lease counts as asked for, or the next call would cut it: a
-                -- heartbeat never shortens.
+                -- Renew even an expired lease, because the run was not taken over. A heartbeat
+                -- never shortens a lease, so if more time remains than was requested, store that as
+                -- the length; otherwise the next call would clamp it.
                 o_renewed := true;
                 promised := true;
                 v_end := greatest(v_end, now_ms + p_lease[i]);
@@ -41,7 +41,7 @@ BEGIN
         RETURN NEXT;
     END LOOP;
 
-    IF NOT promised THEN -- see claim_v1
+    IF NOT promised THEN -- see the end of claim_v2
         PERFORM set_config('synchronous_commit', 'off', true);
     END IF;
 END

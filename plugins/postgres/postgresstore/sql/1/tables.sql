@@ -1,45 +1,44 @@
--- Format 1. Names, instances and texts are bytea: every UTF-8 text, NUL
--- included, compared byte by byte, whatever the database's encoding and
--- collation. Times are Unix milliseconds of the store's clock, lengths
--- milliseconds. Later versions may add columns, tables and functions; a version
--- keeps what it does not know.
+-- Format 1. Names, instances and other texts are bytea, so that they can hold any UTF-8 text,
+-- including NUL, and compare byte by byte under every encoding and collation. Times are Unix
+-- milliseconds on the store's clock, and durations are milliseconds. Later versions may add
+-- columns, tables and functions, and every version preserves those that it does not know.
 
 CREATE TABLE $SCHEMA.meta (
     key   text PRIMARY KEY,
     value text NOT NULL
 );
 
--- One row per job that was ever asked for, kept for ever: newest is the whole
--- claim memory, and the row's lock makes a step atomic. No column that changes
--- is indexed, so that updates stay in their page.
+-- One row per job, kept permanently. The column newest prevents old slots from being granted again,
+-- and the row's lock makes each operation atomic. No column that changes is indexed, which allows
+-- HOT updates.
 CREATE TABLE $SCHEMA.job (
     id              bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
     namespace       bytea   NOT NULL,
     name            bytea   NOT NULL,
     newest          bigint,                      -- the highest slot ever granted; null: none
     last_token      bigint  NOT NULL DEFAULT 0,  -- the last fencing token handed out
-    history         integer NOT NULL DEFAULT 1,  -- runs to keep, as the last claim asked
+    history         integer NOT NULL DEFAULT 1, -- number of runs to keep, from the last claim
     ended           integer NOT NULL DEFAULT 0,  -- ended runs that are kept
     oldest          bigint,                      -- no ended run that is kept has an older slot
     unfinished_from bigint,                      -- no unfinished run has an older slot; null: there is none
-    fingerprint     bytea   NOT NULL DEFAULT '', -- of the schedule, as the last claim said
+    fingerprint     bytea   NOT NULL DEFAULT '', -- the schedule's fingerprint, from the last claim
     UNIQUE (namespace, name)
 ) WITH (fillfactor = 50, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_threshold = 500);
 
--- One row per granted attempt. A run is its last attempt's row: unfinished there
--- means that the run goes on, open (status running) or handed over. A heartbeat
--- changes lease and lease_end only, which no index knows.
+-- One row per granted attempt. The row of a run's last attempt represents the run: if unfinished is
+-- set, the run is either open (status running) or handed over. A heartbeat changes only lease and
+-- lease_end, which are not indexed.
 CREATE TABLE $SCHEMA.attempt (
     job          bigint  NOT NULL,  -- no foreign key: its check would cost as much as the insert
     slot         bigint  NOT NULL,
     token        bigint  NOT NULL,
-    lease        bigint  NOT NULL,  -- length, as the holder asked
+    lease        bigint  NOT NULL, -- the length that the holder requested
     lease_end    bigint  NOT NULL,
     started_at   bigint  NOT NULL,
     ended_at     bigint  NOT NULL,  -- 0 while running
     attempt      integer NOT NULL,
-    max_attempts integer NOT NULL,  -- as the run's first claim asked
-    counted      integer NOT NULL,  -- attempts of the run that count, with this one
+    max_attempts integer NOT NULL, -- from the run's first claim
+    counted      integer NOT NULL, -- attempts that count towards max_attempts, including this one
     unfinished   boolean NOT NULL,
     handed_over  boolean NOT NULL,
     reason       text    NOT NULL,
@@ -49,7 +48,7 @@ CREATE TABLE $SCHEMA.attempt (
     instance     bytea   NOT NULL,
     error        bytea   NOT NULL,
     PRIMARY KEY (job, slot, attempt),
-    -- What no version writes, the functions need not judge.
+    -- Reject rows that no version writes, so that the functions need not handle them.
     CONSTRAINT attempt_whole CHECK (
         attempt > 0 AND max_attempts > 0 AND counted >= 0 AND lease > 0
         AND status IN ('running', 'success', 'failed', 'interrupted')
@@ -59,12 +58,11 @@ CREATE TABLE $SCHEMA.attempt (
     )
 ) WITH (fillfactor = 70, autovacuum_vacuum_scale_factor = 0.05, autovacuum_vacuum_threshold = 500);
 
--- Each of the two partial indexes has a condition of its own, always true, which only
--- its queries repeat. Without it the planner may take either for any unfinished run.
--- When autovacuum has looked at a moment without unfinished runs both seem empty and
--- equally cheap, the wrong one is walked from end to end, and a claim costs the more
--- the more runs are unfinished.
+-- Each partial index has its own always-true condition, which only the queries meant for it repeat.
+-- Otherwise the planner may use either index for any unfinished run. If autovacuum analyzes the
+-- table while no run is unfinished, both look empty and equally cheap, the wrong one is scanned in
+-- full, and claims get slower with every unfinished run.
 CREATE INDEX attempt_unfinished ON $SCHEMA.attempt (job, slot) WHERE unfinished AND job > 0;
 
--- A claim id is remembered with the last attempt of an unfinished run.
+-- Finds the unfinished run whose last attempt holds a claim id.
 CREATE INDEX attempt_claim ON $SCHEMA.attempt (claim) WHERE unfinished AND octet_length(claim) > 0;

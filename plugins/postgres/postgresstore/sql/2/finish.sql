@@ -1,5 +1,5 @@
--- Ends attempts, or hands them over, in their order. p_status is what the record
--- shall read. One row per finish.
+-- Ends or hands over attempts in the given order. p_status is the status to store. Returns one row
+-- per finish.
 CREATE OR REPLACE FUNCTION $SCHEMA.finish_v1(
     p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_status text[], p_released boolean[], p_error bytea[]
 ) RETURNS TABLE (o_recorded boolean, o_now bigint)
@@ -23,7 +23,7 @@ BEGIN
               AND a.slot >= (SELECT j.unfinished_from FROM $SCHEMA.job AS j WHERE j.id = ids[i])
             ORDER BY a.slot
         LOOP
-            -- A lease with more left than its length is cut: the clock went back.
+            -- If more than the lease's length remains, the clock went back; clamp the lease.
             IF r.status = 'running' AND r.lease_end > now_ms + r.lease THEN
                 UPDATE $SCHEMA.attempt AS a SET lease_end = now_ms + a.lease
                 WHERE a.job = ids[i] AND a.slot = r.slot AND a.attempt = r.attempt;
@@ -34,14 +34,14 @@ BEGIN
             END IF;
         END LOOP;
 
-        -- The record of the attempt alone judges, whatever came after.
+        -- Only the attempt's own row decides the result; later attempts do not matter.
         SELECT a.attempt, a.status, a.handed_over INTO r
         FROM $SCHEMA.attempt AS a
         WHERE a.job = ids[i] AND a.slot = p_slot[i] AND a.token = p_token[i];
         IF NOT FOUND THEN
             NULL;
         ELSIF r.status <> 'running' THEN
-            -- A repeat, its first answer lost, if the record reads the same.
+            -- If the stored outcome is the same, this repeats a finish whose response was lost.
             o_recorded := r.status = p_status[i] AND r.handed_over = p_released[i];
         ELSE
             o_recorded := true;

@@ -1,5 +1,5 @@
--- Pauses a job until a time, or ends its pause if that is over. One row: the pause as it
--- stands, or as the last one was.
+-- Pauses a job until p_until, or resumes it if that time has passed. Returns one row with the
+-- active pause, or else the last one.
 CREATE OR REPLACE FUNCTION $SCHEMA.pause_v2(p_namespace bytea, p_job bytea, p_until bigint, p_by bytea, p_why bytea)
 RETURNS TABLE (o_from bigint, o_until bigint, o_by bytea, o_why bytea, o_now bigint)
 LANGUAGE plpgsql AS $anarchon$
@@ -15,14 +15,14 @@ BEGIN
         o_from := 0; o_until := 0; o_by := ''; o_why := '';
     END IF;
     stands := o_by <> '' AND o_now < o_until;
-    IF stands THEN -- what was skipped since it began stays skipped
+    IF stands THEN -- keep the start, so that slots skipped since then stay skipped
         o_from := least(o_from, o_now);
     ELSIF p_until > o_now THEN
         o_from := o_now;
     END IF;
     IF p_until > o_now THEN
         o_until := p_until; o_by := p_by; o_why := p_why;
-    ELSIF stands THEN -- without a name it never stands again, whatever the clock does
+    ELSIF stands THEN -- an empty paused_by keeps the pause ended even if the clock goes back
         o_why := 'paused by '::bytea || o_by || CASE o_why WHEN '' THEN '' ELSE ': '::bytea || o_why END || '; ended by '::bytea || p_by;
         o_until := o_now; o_by := '';
     END IF;

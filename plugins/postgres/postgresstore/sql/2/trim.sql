@@ -1,5 +1,6 @@
--- trim_v1 while the clock stands before the last grant: then the oldest slots may be those
--- of the last runs, so the lowest tokens go first. It returns how many ended runs are left.
+-- Replaces trim_v1 while the clock is behind the last grant. The oldest slots may then belong to
+-- the most recent runs, so the lowest tokens are deleted first. Returns the number of ended runs
+-- that remain.
 CREATE OR REPLACE FUNCTION $SCHEMA.trim_by_token_v2(p_job bigint, p_history integer, p_unfinished bigint[], p_ended integer) RETURNS integer
 LANGUAGE plpgsql AS $anarchon$
 DECLARE
@@ -14,6 +15,6 @@ BEGIN
         ORDER BY max(a.token)
         LIMIT surplus);
     DELETE FROM $SCHEMA.attempt AS a WHERE a.job = p_job AND a.slot = ANY (victims);
-    RETURN CASE cardinality(victims) WHEN surplus THEN p_ended - surplus ELSE p_history END; -- rows were deleted by hand
+    RETURN CASE cardinality(victims) WHEN surplus THEN p_ended - surplus ELSE p_history END; -- fewer rows than counted: some were deleted manually
 END
 $anarchon$;

@@ -1,10 +1,9 @@
--- Judges claims in their order by the rules of docs/protocol.md, whose numbers
--- the comments have. One row per claim.
+-- Evaluates claims in the given order and returns one row per claim. The numbers in the
+-- comments refer to the rules in docs/protocol.md.
 --
--- o_misuse says that the claim id is remembered with another job, slot or
--- instance; o_holder has that job or instance, o_slot that slot. Such a claim is
--- invalid, and nothing of it was written. A pause in the way is an overlap whose slot
--- is the claim's own.
+-- o_misuse is set if the claim id is in use for another job, slot or instance. o_holder is
+-- then that job or instance, and o_slot that slot. Such a claim is invalid and writes
+-- nothing. A pause is reported as an overlap with the claim's own slot.
 CREATE OR REPLACE FUNCTION $SCHEMA.claim_v2(
     p_namespace    bytea,
     p_job          bytea[],
@@ -28,25 +27,25 @@ CREATE OR REPLACE FUNCTION $SCHEMA.claim_v2(
 ) LANGUAGE plpgsql AS $anarchon$
 DECLARE
     late_tolerance CONSTANT bigint := 10000;
-    -- So far the clock stands before the last grant if it went back. In less time a slot
-    -- may well be claimed after a newer one.
+    -- The clock counts as having gone back if it is this far behind the last grant. Within a
+    -- shorter time, it is normal for a slot to be claimed after a newer one.
     back           CONSTANT bigint := 60000;
-    before_first   CONSTANT bigint := 86400001; -- a gap of a day, and a little: it begins at no slot
-    most_gaps      CONSTANT integer := 32;      -- and half as many gaps, where a clock goes back again and again
+    before_first   CONSTANT bigint := 86400001; -- the gap before the first grant: a day and 1 ms, so that it starts at no slot
+    most_gaps      CONSTANT integer := 32; -- array elements, two per gap; reached only if the clock goes back repeatedly
     longest_lease  CONSTANT bigint := 2592000000;
 
     ids      bigint[] := $SCHEMA.begin_v1(p_namespace, p_job, true);
-    promised boolean := false; -- an answer rests on what this call wrote, or must be as safe
+    promised boolean := false; -- a response depends on a write, so the commit must be durable
     now_ms   bigint;
-    was      record;           -- the job before
-    is_new   boolean;          -- something is to be granted
+    was      record; -- the job's row before the claim
+    is_new   boolean; -- the claim is granted a new attempt
     r        record;
 
-    -- The job after.
+    -- The job's new values.
     v_newest bigint; v_token bigint; v_ended integer; v_oldest bigint; v_from bigint; v_gaps bigint[];
 
-    -- The newest granted slot, as far as this claim is concerned: where a gap judges it,
-    -- the one that the gap begins at. gap is the place of that gap's end, or 0.
+    -- newest is the newest granted slot that applies to this claim: if the claim's slot is in a
+    -- gap, the slot at which the gap starts. gap is the index of that gap's end, or 0.
     newest bigint; gap integer; gap_from bigint; width bigint;
 
     -- The last attempt of this run, if it is unfinished; 0 if there is none.
@@ -54,7 +53,8 @@ DECLARE
     my_instance bytea; my_end bigint; my_max integer; my_counted integer; my_hand boolean;
     closing boolean;
 
-    -- The other unfinished runs: in the way, with a lease, without one.
+    -- The job's other unfinished runs: the one that blocks the claim, those with a lease, and those
+    -- without.
     way_slot bigint; way_instance bytea; way_end bigint;
     kept bigint[]; dead bigint[];
 BEGIN
@@ -63,12 +63,12 @@ BEGIN
                coalesce(j.gaps, ARRAY[j.gap_from, j.gap_to, j.gap2_from, j.gap2_to]) AS gaps, j.paused_until, j.paused_by INTO STRICT was
         FROM $SCHEMA.job AS j
         WHERE j.id = ids[i];
-        now_ms := $NOW; -- after the wait for the lock, and each claim its own
+        now_ms := $NOW; -- read after the locks were acquired, and again for each claim
         o_verdict := ''; o_attempt := 0; o_token := 0; o_left := 0; o_holder := ''; o_slot := 0;
         o_status := ''; o_by := 0; o_fingerprint := was.fingerprint; o_now := now_ms; o_misuse := '';
 
-        -- The id is remembered for another wish? The subquery keeps the planner from
-        -- beginning with the jobs of the namespace.
+        -- Check whether the id is in use for a different claim. The subquery keeps the planner from
+        -- starting with all jobs of the namespace.
         SELECT a.job, a.slot, a.instance INTO r
         FROM $SCHEMA.attempt AS a
         WHERE a.claim = p_id[i] AND a.unfinished AND octet_length(a.claim) > 0
@@ -89,9 +89,8 @@ BEGIN
             END IF;
         END IF;
 
-        -- The unfinished runs. A lease with more left than its length is cut: the
-        -- clock went back, and a dead runner must not stay protected until it
-        -- caught up.
+        -- Read the unfinished runs. If more than a lease's length remains, the clock went back.
+        -- Clamp the lease, or a dead holder would stay protected until the clock catches up.
         my_attempt := 0; my_live := false; my_hand := false; closing := false; way_slot := NULL; kept := '{}'; dead := '{}';
         IF was.unfinished_from IS NOT NULL THEN
             FOR r IN
@@ -122,8 +121,8 @@ BEGIN
             END LOOP;
         END IF;
 
-        -- 1. The answer was lost. The lease is told as it is, maybe 0: a full one
-        -- would promise protection that the store does not give.
+        -- 1. The claim repeats one whose response was lost. Return the remaining lease, even if it
+        -- is 0, because a full lease would promise protection that the store does not give.
         IF my_attempt > 0 AND my_open AND my_claim = p_id[i] THEN
             o_verdict := 'won'; o_attempt := my_attempt; o_token := my_token; o_left := greatest(0, my_end - now_ms);
             promised := true;
@@ -135,8 +134,8 @@ BEGIN
         v_gaps := was.gaps;
         is_new := false;
 
-        -- The clock was ahead and is right again: the slots that were granted meanwhile
-        -- must not bar those of today.
+        -- If the clock was ahead and has been corrected, the slots granted in the meantime must not
+        -- block the current ones.
         newest := was.newest; gap := 0;
         IF was.last_token > now_ms + back THEN
             FOR g IN 2 .. cardinality(was.gaps) BY 2 LOOP
@@ -147,8 +146,8 @@ BEGIN
             END LOOP;
         END IF;
 
-        -- 2. It ended. The newest granted slot is known for ever, so if no
-        -- unfinished run of it is held, it ended and its record is gone.
+        -- 2. The run has ended. The newest granted slot is stored permanently, so if this slot is not
+        -- newer and has no unfinished run, its run has ended even if its rows were deleted.
         IF my_attempt = 0 AND p_slot[i] <= was.newest THEN
             SELECT a.status INTO o_status
             FROM $SCHEMA.attempt AS a
@@ -164,7 +163,7 @@ BEGIN
         IF o_verdict <> '' THEN
             NULL;
 
-        -- 3. It is held. A newer slot does not stop a live runner.
+        -- 3. The run is held. A newer slot does not stop a holder with a valid lease.
         ELSIF my_live THEN
             o_verdict := 'running'; o_attempt := my_attempt; o_holder := my_instance; o_left := my_end - now_ms;
 
@@ -179,13 +178,12 @@ BEGIN
         ELSIF my_attempt = 0 AND p_slot[i] - now_ms > p_max_early[i] THEN
             o_verdict := 'early'; o_by := p_slot[i] - now_ms;
 
-        -- 6. Another run of the job is held, of any slot, and one of the two
-        -- bears no company.
+        -- 6. Another run of the job is held, of any slot, and one of the two forbids overlap.
         ELSIF way_slot IS NOT NULL THEN
             o_verdict := 'overlap'; o_slot := way_slot; o_holder := way_instance; o_left := way_end - now_ms;
 
-        -- 7. A claim is for the attempt after the one that it names, so a late
-        -- copy is not granted again; and a run has so many attempts.
+        -- 7. A claim names the attempt that it follows, so that a delayed duplicate is not granted
+        -- again. A run also has a maximum number of attempts.
         ELSIF p_after[i] <> my_attempt THEN
             o_verdict := 'running'; o_attempt := my_attempt;
             IF my_attempt > 0 THEN
@@ -195,8 +193,8 @@ BEGIN
             o_verdict := 'exhausted'; o_attempt := my_counted;
             closing := true;
 
-        -- The job is paused: only what a person asked for is granted. The slot is the
-        -- claim's own, by which it is told from a run in the way.
+        -- The job is paused, so only manual runs are granted. Returning the claim's own slot
+        -- distinguishes a pause from a blocking run.
         ELSIF now_ms < was.paused_until AND was.paused_by <> ''
             AND NOT my_hand AND p_by_hand[i] IS NOT TRUE
         THEN
@@ -222,7 +220,7 @@ BEGIN
         END IF;
 
         IF is_new THEN
-            IF dead <> '{}' THEN -- rule 4 bars them for ever; a newer one there is only if the clock went back
+            IF dead <> '{}' THEN -- rule 4 blocks these runs permanently; a newer one exists only if the clock went back
                 UPDATE $SCHEMA.attempt AS a
                 SET unfinished = false, status = 'interrupted',
                     ended_at = CASE a.status WHEN 'running' THEN now_ms ELSE a.ended_at END
@@ -232,11 +230,11 @@ BEGIN
                 dead := '{}';
             END IF;
             v_token := greatest(v_token + 1, now_ms);
-            newest := coalesce(newest, p_slot[i] - before_first); -- a new machine may begin with a wrong clock
+            newest := coalesce(newest, p_slot[i] - before_first); -- a new machine may start with a wrong clock
             IF newest < p_slot[i] THEN
-                -- The gap between this slot and the granted one below it. An older one is
-                -- forgotten when it ended as long ago as it is wide if the new one is as wide,
-                -- and else four times as long ago.
+                -- Record the gap between this slot and the granted slot below it. An older gap is
+                -- dropped once the time since its end reaches its width if the new gap is as wide,
+                -- and four times its width otherwise.
                 v_gaps := '{}';
                 FOR g IN 2 .. cardinality(was.gaps) BY 2 LOOP
                     gap_from := was.gaps[g - 1];
@@ -289,16 +287,16 @@ BEGIN
         RETURN NEXT;
     END LOOP;
 
-    -- Refusals promise nothing: no need to keep the jobs locked until the disk
-    -- has the end of a transaction that changed nothing.
+    -- A refusal need not be durable, so do not keep the jobs locked while the commit is flushed to
+    -- disk.
     IF NOT promised THEN
         PERFORM set_config('synchronous_commit', 'off', true);
     END IF;
 END
 $anarchon$;
 
--- Instances of the first release claim by this one. So they obey a pause, and keep what
--- they don't know.
+-- Instances of the first release call this function. It makes them respect pauses and preserve the
+-- columns that they do not know.
 CREATE OR REPLACE FUNCTION $SCHEMA.claim_v1(
     p_namespace    bytea,
     p_job          bytea[],

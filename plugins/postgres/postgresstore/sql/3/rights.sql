@@ -1,4 +1,5 @@
--- Who may call a function of the first release may call those that it calls.
+-- Every role that may execute the first release's functions also needs the functions that those
+-- call.
 DO $rights$
 DECLARE
     r record;

@@ -1,3 +1,3 @@
--- Between two slots of each pair, from and to, nothing was granted; the oldest comes first.
--- Null is what the second step's columns say: so no row is rewritten here.
+-- Pairs of slots (from, to) between which nothing was granted, oldest first. Null means that the
+-- gap columns of revision 2 apply, so that no row is rewritten here.
 ALTER TABLE $SCHEMA.job ADD COLUMN gaps bigint[];

@@ -1,9 +1,9 @@
--- The unfinished runs of the jobs, or of all of a namespace if p_job is null, in
--- no order, and at the end a row without a job that has the store's now.
+-- Returns the unfinished runs of the jobs in p_job, or of the whole namespace if p_job is
+-- null, in no particular order. A last row without a job has the store's time.
 --
--- The unfinished runs of all namespaces are few, so their index is walked, and
--- each one's job looked up; OFFSET 0 keeps the planner from turning that round.
--- The names are a subquery, which is hashed: ANY may walk thousands for each run.
+-- Even across all namespaces there are few unfinished runs, so the query scans their index
+-- and looks up each run's job; OFFSET 0 keeps the planner from reversing that. The names are
+-- a subquery because that is hashed, whereas ANY could scan thousands of names per run.
 CREATE OR REPLACE FUNCTION $SCHEMA.unfinished_v2(p_namespace bytea, p_job bytea[])
 RETURNS TABLE (
     o_job bytea, o_slot bigint, o_attempt integer, o_open boolean, o_holder bytea, o_token bigint,
@@ -13,7 +13,7 @@ RETURNS TABLE (
 DECLARE
     now_ms   bigint;
     r        record;
-    too_long bytea[] := '{}'; -- jobs with a lease that has more left than its length
+    too_long bytea[] := '{}'; -- jobs with a lease of which more than its length remains
     ids      bigint[];
 BEGIN
     FOR r IN
@@ -23,12 +23,11 @@ BEGIN
         CROSS JOIN LATERAL (SELECT * FROM $SCHEMA.job WHERE id = a.job OFFSET 0) AS j
         WHERE a.unfinished AND a.job > 0 AND j.namespace = p_namespace AND (p_job IS NULL OR j.name IN (SELECT unnest(p_job)))
     LOOP
-        -- Not before the rows were read: a lease that was granted since would seem
-        -- too long.
+        -- Read the clock after the rows, or a lease granted in between would seem too long.
         now_ms := coalesce(now_ms, $NOW);
         o_job := r.name; o_slot := r.slot; o_attempt := r.attempt; o_open := r.status = 'running';
         o_holder := r.instance; o_token := r.token; o_counted := r.counted; o_newest := r.newest; o_now := now_ms; o_by_hand := r.by_hand;
-        IF r.last_token > now_ms + 60000 THEN -- the clock was ahead: without the slots that were granted meanwhile
+        IF r.last_token > now_ms + 60000 THEN -- the clock was ahead; ignore the slots granted during that time
             o_newest := coalesce((
                 SELECT r.gaps[g]
                 FROM generate_series(1, cardinality(r.gaps) - 1, 2) AS g
@@ -45,7 +44,7 @@ BEGIN
     END LOOP;
     now_ms := coalesce(now_ms, $NOW);
 
-    IF too_long <> '{}' THEN -- the clock went back: like every call, this one cuts the leases
+    IF too_long <> '{}' THEN -- the clock went back; clamp the leases, as every call does
         ids := $SCHEMA.begin_v1(p_namespace, too_long, false);
         now_ms := $NOW;
         UPDATE $SCHEMA.attempt AS a SET lease_end = now_ms + a.lease

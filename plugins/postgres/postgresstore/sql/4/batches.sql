@@ -1,6 +1,6 @@
--- claim_v2 and finish_v1 for many items. Their statements are planned once, not for each item,
--- and by index: on tables that are small the planner would take other ways, and keep to them
--- while they grow.
+-- Variants of claim_v2 and finish_v1 for large batches. Their statements are planned once instead
+-- of per item. They are forced to use indexes, because the planner would choose other plans for
+-- small tables and keep them as the tables grow.
 CREATE OR REPLACE FUNCTION $SCHEMA.claim_v4(
     p_namespace bytea, p_job bytea[], p_slot bigint[], p_id bytea[], p_after integer[], p_instance bytea[], p_reason text[], p_lease bigint[],
     p_max_early bigint[], p_max_late bigint[], p_overlap text[], p_max_attempts integer[], p_history integer[], p_fingerprint bytea[],

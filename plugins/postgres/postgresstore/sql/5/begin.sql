@@ -1,32 +1,30 @@
--- Begins a step on the jobs of a batch: locks their rows, all in the same order
--- in every batch of every verb, so that batches can't block each other in a
--- circle, and returns their ids in the order of the names. With p_make a job
--- that is not known is made; without it, its id is null.
+-- Locks the rows of a batch's jobs and returns their ids in the order of p_names. Every
+-- operation locks rows in the same order, so batches cannot deadlock. An unknown job is
+-- created if p_make is true; otherwise its id is null.
 --
--- Rows are made before any is locked: who waits for another's new row holds no
--- lock yet.
+-- Rows are created before any is locked, so that a transaction that waits for another's
+-- new row holds no row lock yet.
 --
--- Here and in the other functions subqueries stand where joins would do: without
--- statistics, on new tables or just when they grow, the planner joins in an order
--- that walks all jobs or all of a job's attempts.
+-- All functions use subqueries instead of joins. Without statistics, on new or growing
+-- tables, the planner picks a join order that scans all jobs or all attempts of a job.
 CREATE OR REPLACE FUNCTION $SCHEMA.begin_v1(p_namespace bytea, p_names bytea[], p_make boolean) RETURNS bigint[]
 LANGUAGE plpgsql AS $anarchon$
 DECLARE
     ids bigint[];
 BEGIN
-    -- After the wait for a lock each statement must see what was committed
-    -- meanwhile. Under any other isolation it would see the past, or fail.
+    -- After waiting for a lock, each statement must see what was committed meanwhile. At any other
+    -- isolation level it would read an old snapshot or fail.
     IF current_setting('transaction_isolation') <> 'read committed' THEN
         RAISE EXCEPTION 'anarchon: the transaction is %; it must be read committed', current_setting('transaction_isolation')
             USING ERRCODE = 'ZA001';
     END IF;
-    -- What is answered must outlast a crash of the server.
+    -- A response must survive a server crash.
     IF current_setting('synchronous_commit') = 'off' THEN
         PERFORM set_config('synchronous_commit', 'on', true);
     END IF;
 
-    -- Names that come in order are found in one walk of the index. A server before 17 might
-    -- walk all jobs of the namespace for that.
+    -- Sorted names are found in one index scan. A server older than 17 might scan all jobs of the
+    -- namespace instead.
     IF cardinality(p_names) > 2 AND current_setting('server_version_num')::integer >= 170000 THEN
         IF p_names = ARRAY(SELECT DISTINCT unnest(p_names) ORDER BY 1) THEN
             ids := ARRAY(SELECT j.id FROM $SCHEMA.job AS j WHERE j.namespace = p_namespace AND j.name = ANY (p_names) ORDER BY j.name);
@@ -48,9 +46,9 @@ BEGIN
                 FROM unnest(p_names) WITH ORDINALITY AS q (name, n));
     END IF;
 
-    -- Where another batch with the same jobs is under way, the wait is for its end. The
-    -- statement that locks the rest begins after it and finds the rows as they are; else it
-    -- would look for the newest version of each.
+    -- Lock one row first, to wait for a concurrent batch with the same jobs. The statement that
+    -- locks the rest then starts with a fresh snapshot, and need not follow each row to its newest
+    -- version.
     IF cardinality(ids) > 1 THEN
         PERFORM FROM $SCHEMA.job AS j WHERE j.id = (SELECT min(q.id) FROM unnest(ids) AS q (id)) FOR UPDATE;
     END IF;

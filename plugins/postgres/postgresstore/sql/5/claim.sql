@@ -1,12 +1,12 @@
--- Judges in one statement what most claims are: the first of a slot newer than all, or one
--- that comes after it. Each has a row, whose o_item is its number; the others have none and
--- changed nothing: they are for claim_v2.
+-- The fast path: evaluates the most common claims in one statement. These are the first claim
+-- of a new newest slot, and later claims of that slot. Each evaluated claim gets a row whose
+-- o_item is its number. The others get no row, change nothing, and must go to claim_v2.
 --
--- All are planned first attempts, and no two have a job or an id in common. The arrays after
--- p_terms hold what many claims share: p_terms says which element is a claim's.
+-- All claims must be scheduled first attempts with distinct jobs and ids. The arrays after
+-- p_terms hold values that claims share, and p_terms has each claim's index into them.
 --
--- Of the ways to find rows the planner has only those by index: on tables that are small
--- it would take others, and keep to them while they grow.
+-- The planner is forced to use indexes, because it would choose other plans for small tables
+-- and keep them as the tables grow.
 CREATE OR REPLACE FUNCTION $SCHEMA.claim_v5(
     p_namespace    bytea,
     p_job          bytea[],
@@ -30,7 +30,7 @@ CREATE OR REPLACE FUNCTION $SCHEMA.claim_v5(
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_hashjoin = off SET enable_mergejoin = off AS $anarchon$
 DECLARE
     ids    bigint[] := $SCHEMA.begin_v1(p_namespace, p_job, true);
-    now_ms bigint   := $NOW; -- after the wait for the locks
+    now_ms bigint   := $NOW; -- read after the locks were acquired
     used   bytea[]  := ARRAY(SELECT a.claim FROM $SCHEMA.attempt AS a WHERE a.claim = ANY (p_id) AND a.unfinished AND octet_length(a.claim) > 0);
 BEGIN
     RETURN QUERY
@@ -68,7 +68,7 @@ BEGIN
     ), moved AS (
         UPDATE $SCHEMA.job AS j
         SET newest = q.slot, last_token = q.token, history = p_history[t], unfinished_from = q.slot, fingerprint = p_fingerprint[n],
-            gaps = CASE -- as claim_v2 has it. Slots that repeat themselves come first, since they are cheap
+            gaps = CASE -- as in claim_v2; evenly spaced slots are tested first because that case is cheap
                 WHEN cardinality(j.gaps) = 2 AND j.gaps[2] - j.gaps[1] = q.slot - j.newest THEN ARRAY[j.newest, q.slot]
                 WHEN cardinality(j.gaps) = 4 AND j.gaps[4] - j.gaps[3] = q.slot - j.newest
                     AND j.gaps[2] - j.gaps[1] > q.slot - j.newest AND q.slot - j.gaps[2] < 4 * (j.gaps[2] - j.gaps[1])

@@ -1,6 +1,6 @@
--- Records in one statement the ends of runs that are the only unfinished ones of their jobs, as
--- claim_v5 judges claims. None is a hand-over, and no two have a job in common. Those that have
--- no row changed nothing: they are for finish_v1.
+-- The fast path: records in one statement the ends of runs that are their job's only unfinished
+-- run. The finishes must have distinct jobs and include no hand-over. A finish that gets no row
+-- changed nothing and must go to finish_v1.
 CREATE OR REPLACE FUNCTION $SCHEMA.finish_v5(p_namespace bytea, p_job bytea[], p_slot bigint[], p_token bigint[], p_status text[], p_error bytea[])
 RETURNS TABLE (o_recorded boolean, o_now bigint, o_item integer)
 LANGUAGE plpgsql SET jit = off SET plan_cache_mode = force_generic_plan
@@ -11,7 +11,7 @@ DECLARE
 BEGIN
     RETURN QUERY
     WITH q AS MATERIALIZED (
-        SELECT n, j.id AS job, j.ctid AS place, a.ctid AS attempt, CASE WHEN j.ended = j.history THEN ( -- as trim_v1 has it
+        SELECT n, j.id AS job, j.ctid AS place, a.ctid AS attempt, CASE WHEN j.ended = j.history THEN ( -- as in trim_v1
                    SELECT o.slot FROM $SCHEMA.attempt AS o WHERE o.job = j.id AND o.slot >= j.oldest ORDER BY o.slot LIMIT 1) END AS victim
         FROM generate_series(1, cardinality(p_job)) AS n
         CROSS JOIN LATERAL (

@@ -11,21 +11,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// checkRights names the rights that the role lacks, as statements that grant
-// them.
-func (f *inspection) checkRights(ctx context.Context) error {
-	grants, err := f.lacking(ctx, "rights", functionNames)
+// checkPrivileges returns an error with the GRANT statements for all privileges that the role
+// lacks.
+func (f *inspection) checkPrivileges(ctx context.Context) error {
+	grants, err := f.queryMissing(ctx, "rights", functionNames)
 	if err != nil || len(grants) == 0 {
 		return err
 	}
 	for i := range grants {
 		grants[i] += " TO " + quoteName(f.role)
 	}
-	return fmt.Errorf("%w: postgres: role %q lacks rights on schema %q: %s", store.ErrInvalid, f.role, f.schema, strings.Join(grants, "; "))
+	return fmt.Errorf("%w: postgres: role %q lacks privileges on schema %q: %s", store.ErrInvalid, f.role, f.schema, strings.Join(grants, "; "))
 }
 
-// grants is the SQL that lets a role use the schema, and not change it.
-func (t texts) grants(role string) string {
+// grants returns the SQL that lets a role use the schema but not alter it.
+func (t sqlTemplates) grants(role string) string {
 	s, r := quoteName(t.schema), quoteName(role)
 	return fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT ON %s.meta TO %s;\n", s, r) +
@@ -34,18 +34,18 @@ func (t texts) grants(role string) string {
 		fmt.Sprintf("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %s TO %s;\n", s, r)
 }
 
-// GrantsSQL returns the statements that let a role use a schema that is set up:
-// all rights that a plugin's role needs, and none to change the schema. An error
-// is a [store.InvalidError].
+// GrantsSQL returns the statements that let a role use an existing schema. They grant every
+// privilege that the plugin needs, and none to alter the schema. An error is a
+// [store.InvalidError].
 func GrantsSQL(schema, role string) (string, error) {
 	if err := errors.Join(checkSchema(schema), checkRole(role)); err != nil {
 		return "", err
 	}
-	return texts{schema, storeNow}.grants(role), nil
+	return sqlTemplates{schema, storeNow}.grants(role), nil
 }
 
-// checkRole refuses what can't be a role's name, so that a name which the server
-// would cut short grants nothing to another.
+// checkRole rejects invalid role names. The server would truncate a long name and could then grant
+// privileges to a different role.
 func checkRole(role string) error {
 	const longest = 63 // bytes
 	if role == "" || len(role) > longest || strings.ContainsFunc(role, unicode.IsControl) || !utf8.ValidString(role) {

@@ -6,7 +6,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Claim judges one claim.
+// Claim evaluates one claim.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
@@ -21,22 +21,22 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 	return single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
 
-// ClaimBatch judges claims as if in order. One transaction takes all of them, with one round
-// trip and one wait for the disk; or two, if only some are plain: see the package's comment.
+// ClaimBatch evaluates claims as if in order. It uses one transaction, with one round trip and one
+// disk flush, or two if only some claims are plain; see the package documentation.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	c := claimBatch{b, qs}
-	return sift(ctx, len(qs), c.plain(), c.together, c.oneByOne)
+	return sendBatch(ctx, len(qs), c.plain(), c.sendPlain, c.sendGeneral)
 }
 
 // HeartbeatBatch renews leases in order in one transaction.
 func (b *Backend) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return judge(ctx, qs, b.askHeartbeats)
+	return sendOrBisect(ctx, qs, b.sendHeartbeats)
 }
 
 // FinishBatch ends attempts as if in order, in one transaction or two.
 func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
 	f := finishBatch{b, qs}
-	return sift(ctx, len(qs), f.plain(), f.together, f.oneByOne)
+	return sendBatch(ctx, len(qs), f.plain(), f.sendPlain, f.sendGeneral)
 }
 
 func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }

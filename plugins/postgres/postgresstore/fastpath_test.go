@@ -13,10 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestBatchesAtOnce: instances claim some of the same jobs in one batch each, in any order,
-// and finish them likewise. A slot has one winner, a job one run at a time, and no batch is
-// in the way of another for ever.
-func TestBatchesAtOnce(t *testing.T) {
+// Instances concurrently claim and finish overlapping sets of jobs, in batches in any order. Each
+// slot has one winner, each job has one run at a time, and no batch blocks another indefinitely.
+func TestConcurrentBatches(t *testing.T) {
 	set := testSettings(t)
 	const jobs, rounds = 20, 30
 	type run struct {
@@ -82,8 +81,8 @@ func TestBatchesAtOnce(t *testing.T) {
 	checkTables(newAdmin(t, set))
 }
 
-// TestJobsOfABatch: how the jobs of many claims are found and locked, which servers before 17
-// do in a way of their own.
+// TestJobsOfABatch checks how the jobs of a batch are found and locked. Servers older than 17 take
+// a different code path.
 func TestJobsOfABatch(t *testing.T) {
 	on := func(t *testing.T, server string) {
 		for name, test := range map[string]func(*testing.T, settings){
@@ -99,7 +98,8 @@ func TestJobsOfABatch(t *testing.T) {
 	t.Run("15", func(t *testing.T) { on(t, serverURL(privateServer(t, "postgres-15"))) })
 }
 
-// newAmongKnown: each claim is answered for its own job, wherever the new one stands.
+// newAmongKnown checks that each claim gets its own job's result, wherever a new job is in the
+// batch.
 func newAmongKnown(t *testing.T, set settings) {
 	b := open(t, set)
 	now := time.Now().UnixMilli()
@@ -123,11 +123,11 @@ func newAmongKnown(t *testing.T, set settings) {
 	checkTables(newAdmin(t, set))
 }
 
-// termsDiffer: claims that are judged together are each granted as they asked.
+// termsDiffer checks that each claim on the fast path is granted with its own terms.
 func termsDiffer(t *testing.T, set settings) {
 	b := open(t, set)
 	sql := &b.schema.Load().sql
-	sql.claim, sql.claims = "", "" // none is left to be judged one by one
+	sql.claim, sql.claims = "", "" // all claims must take the fast path
 	now := time.Now().UnixMilli()
 	qs := claims(8, now)
 	for i := range qs {
@@ -136,13 +136,13 @@ func termsDiffer(t *testing.T, set settings) {
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
 		h := history(t, b, qs[i].Job)
 		if r.Err != nil || r.Answer.Left != qs[i].Lease || len(h) != 1 || h[0].Slot != qs[i].Slot || h[0].Instance != qs[i].Instance {
-			t.Errorf("asked %+v: %+v, %v; history %+v", qs[i], r.Answer, r.Err, h)
+			t.Errorf("claim %+v: %+v, %v; history %+v", qs[i], r.Answer, r.Err, h)
 		}
 	}
 }
 
-// locksInOneOrder: whichever function waits for a job holds those before it by id and none after
-// it, whatever their names. The first release locks so too, and its calls go on through an upgrade.
+// locksInOneOrder checks that every function locks jobs in the order of their ids, not their names.
+// The first release does the same, so its calls cannot deadlock with these during an upgrade.
 func locksInOneOrder(t *testing.T, set settings) {
 	a := newAdmin(t, set)
 	now := time.Now().UnixMilli()
@@ -153,7 +153,7 @@ func locksInOneOrder(t *testing.T, set settings) {
 		mustClaim(t, first, claimOf(q.Job, now), store.VerdictWon)
 	}
 	for way, fewest := range map[string]int{"together": 1, "one by one": len(qs) + 1} {
-		b := open(t, set, func(b *Backend) { b.fewest = fewest })
+		b := open(t, set, func(b *Backend) { b.bulkThreshold = fewest })
 		tx := a.hold("SELECT FROM job WHERE name = 'j2' FOR UPDATE")
 		defer tx.Rollback(t.Context())
 		var claiming sync.WaitGroup
@@ -175,7 +175,7 @@ func locksInOneOrder(t *testing.T, set settings) {
 	}
 }
 
-// noWalkOfAllJobs: also where the server last looked when there were three.
+// noWalkOfAllJobs checks that no call scans all jobs, even if the statistics show only three.
 func noWalkOfAllJobs(t *testing.T, set settings) {
 	const jobs, size = 2000, 10
 	a := newAdmin(t, set)
@@ -183,14 +183,14 @@ func noWalkOfAllJobs(t *testing.T, set settings) {
 	read := func() int {
 		return get[int](a, "SELECT idx_tup_fetch + seq_tup_read FROM pg_stat_user_tables WHERE relid = 'job'::regclass")
 	}
-	connected(t, set, a, func(b *Backend) { b.ClaimBatch(t.Context(), claims(fewest, slot)) })
+	withBackend(t, set, a, func(b *Backend) { b.ClaimBatch(t.Context(), claims(minBulkItems, slot)) })
 	a.exec("ALTER TABLE job SET (autovacuum_enabled = off)")
 	a.exec("ANALYZE job")
 	before := read()
-	set.poolSize = 1 // which keeps its plans
-	connected(t, set, a, func(b *Backend) {
-		b.ClaimBatch(t.Context(), claims(fewest, slot))
-		a.exec("INSERT INTO job (namespace, name) SELECT $1, convert_to('j' || i, 'UTF8') FROM generate_series($2::int, $3::int) AS i", b.namespace(), fewest, jobs)
+	set.poolSize = 1 // one connection, which keeps its cached plans
+	withBackend(t, set, a, func(b *Backend) {
+		b.ClaimBatch(t.Context(), claims(minBulkItems, slot))
+		a.exec("INSERT INTO job (namespace, name) SELECT $1, convert_to('j' || i, 'UTF8') FROM generate_series($2::int, $3::int) AS i", b.namespace(), minBulkItems, jobs)
 		b.ClaimBatch(t.Context(), claims(size, slot))
 	})
 	if n := read() - before; n < size || n > jobs/2 {
@@ -198,26 +198,26 @@ func noWalkOfAllJobs(t *testing.T, set settings) {
 	}
 }
 
-// TestSecondCall: what a batch leaves to a second call has that call's fate, and the others keep
-// theirs. After a first call that failed there is none.
+// A failure of a batch's second call affects only the items in that call. If the first call fails,
+// the second is not sent.
 func TestSecondCall(t *testing.T) {
 	type result = store.Result[string]
-	answers := func(text string, left int) asker[int, string] {
+	answers := func(text string, left int) sender[int, string] {
 		return func(_ context.Context, which []int) (results []result, _ error) {
 			for _, i := range which {
 				if results = append(results, result{Answer: fmt.Sprint(text, i)}); i == left {
-					results[len(results)-1] = result{Err: errLeft}
+					results[len(results)-1] = result{Err: errUnhandled}
 				}
 			}
 			return results, nil
 		}
 	}
-	fails := func(err error) asker[int, string] {
+	fails := func(err error) sender[int, string] {
 		return func(context.Context, []int) ([]result, error) { return nil, err }
 	}
 	unknown, notApplied := result{Err: store.ErrUnknown}, result{Err: store.ErrNotApplied}
 	for name, test := range map[string]struct {
-		first, second asker[int, string]
+		first, second sender[int, string]
 		want          []result
 	}{
 		"both answer":      {answers("first ", 3), answers("second ", -1), []result{{Answer: "first 0"}, {Answer: "second 1"}, {Answer: "first 2"}, {Answer: "second 3"}}},
@@ -225,7 +225,7 @@ func TestSecondCall(t *testing.T) {
 		"the first fails":  {fails(store.ErrUnknown), answers("second ", -1), []result{unknown, notApplied, unknown, unknown}},
 		"no such function": {fails(store.ErrUnsupported), answers("second ", -1), []result{{Answer: "second 0"}, {Answer: "second 1"}, {Answer: "second 2"}, {Answer: "second 3"}}},
 	} {
-		got := sift(t.Context(), 4, []int{3, 0, 2}, test.first, test.second)
+		got := sendBatch(t.Context(), 4, []int{3, 0, 2}, test.first, test.second)
 		if !slices.EqualFunc(got, test.want, func(got, want result) bool {
 			return got.Answer == want.Answer && errors.Is(got.Err, want.Err) && errors.Is(got.Err, store.ErrUnknown) == (want == unknown)
 		}) {

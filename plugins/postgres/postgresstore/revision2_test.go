@@ -11,29 +11,28 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// makeSecond makes a schema of the second revision, which has two gaps per job, and returns
-// who owns it. testdata/second has the functions that were replaced since.
+// makeSecond creates a schema of revision 2, which has two gaps per job, and returns its owner.
+// testdata/second has the functions that were replaced since.
 func makeSecond(t testing.TB, set settings) *admin {
 	t.Helper()
 	a := makeFirst(t, set)
-	text := texts{set.schema, storeNow}
-	a.exec("DO $setup$ BEGIN "+earlier(t, text, "testdata/second/", "sql/2/", "tables", "trim", "claim", "finish", "unfinished", "pause")+" END $setup$", pgx.QueryExecModeSimpleProtocol)
+	text := sqlTemplates{set.schema, storeNow}
+	a.exec("DO $setup$ BEGIN "+earlierSQL(t, text, "testdata/second/", "sql/2/", "tables", "trim", "claim", "finish", "unfinished", "pause")+" END $setup$", pgx.QueryExecModeSimpleProtocol)
 	a.exec("UPDATE meta SET value = '2' WHERE key = 'revision'")
 	return a
 }
 
-// TestTwoGaps: a schema of the second revision is used as it is by a role that may not
-// change it, and brought up to date by its owner, beside instances that have known it
-// before. No gap is lost on the way.
+// A role that may not alter a schema of revision 2 uses it as it is. The owner can upgrade it while
+// such instances run, and no gap is lost.
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	set := testSettings(t)
 	a := makeSecond(t, set)
 	role := a.role()
-	a.exec(texts{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+	a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 	b := open(t, set.as(t, role))
-	if w := behindWarning(b); !strings.Contains(w, "two gaps") || !strings.Contains(w, "does not own it") {
-		t.Errorf("the warning is %q; want it to say what is lacking, and who can't", w)
+	if w := behindWarning(b); !strings.Contains(w, "two gaps") || !strings.Contains(w, "is not the owner") {
+		t.Errorf("the warning is %q; want it to name the missing feature and the role", w)
 	}
 	if _, err := b.Pause(t.Context(), store.PauseRequest{Job: "paused", Until: store.Forever, By: "me"}); err != nil {
 		t.Errorf("pause: %v", err)
@@ -54,7 +53,7 @@ func TestTwoGaps(t *testing.T) {
 		}
 	}
 	run(b, now-10)
-	// The clock was ahead by eight hours, and is right again.
+	// The clock was eight hours ahead and has been corrected.
 	a.exec("UPDATE job SET newest = $1, last_token = $1, gap_from = $2, gap_to = $3, gap2_from = $3, gap2_to = $1 WHERE name = 'j'", then, now-hour, now-10)
 	newest(b, now-10)
 	run(b, now-9)
@@ -75,8 +74,8 @@ func TestTwoGaps(t *testing.T) {
 	checkTables(a)
 }
 
-// TestRevisionsWithoutBatches: who may not upgrade one works as before, and is warned of what
-// it lacks. Who may, upgrades it.
+// On a revision without the bulk functions, a role that may not upgrade works as before and gets a
+// warning. A role that may upgrade does so.
 func TestRevisionsWithoutBatches(t *testing.T) {
 	for revision, lacks := range map[int]string{
 		3: "claim_v4, finish_v4, claim_v5, finish_v5",
@@ -88,18 +87,18 @@ func TestRevisionsWithoutBatches(t *testing.T) {
 			a := newAdmin(t, set)
 			a.exec(fmt.Sprintf("DROP FUNCTION %s; UPDATE meta SET value = '%d' WHERE key = 'revision'", lacks, revision), pgx.QueryExecModeSimpleProtocol)
 			role := a.role()
-			a.exec(texts{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 			b := open(t, set.as(t, role))
 			if w := behindWarning(b); !strings.Contains(w, "one by one") || strings.Contains(w, "gaps") {
 				t.Errorf("the warning is %q", w)
 			}
 			now := time.Now().UnixMilli()
-			runOfAll(t, b, 2*fewest, now, 3, func(do func()) { do() })
+			runOfAll(t, b, 2*minBulkItems, now, 3, func(do func()) { do() })
 			owner := open(t, set)
 			if w := behindWarning(owner); w != "" {
 				t.Errorf("the owner did not bring it up to date: %s", w)
 			}
-			runOfAll(t, owner, 2*fewest, now+1, 3, func(do func()) { do() })
+			runOfAll(t, owner, 2*minBulkItems, now+1, 3, func(do func()) { do() })
 			checkTables(a)
 		})
 	}

@@ -16,17 +16,17 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// firstSchema is the SQL by which the first release makes what is in a schema.
+// firstSchema returns the SQL with which the first release creates its tables and functions.
 // testdata/first has the functions that were replaced since.
-func firstSchema(t testing.TB, text texts) string {
+func firstSchema(t testing.TB, text sqlTemplates) string {
 	t.Helper()
-	return earlier(t, text, "testdata/first/", "sql/1/", "tables", "begin", "trim", "claim", "heartbeat", "finish", "unfinished") +
+	return earlierSQL(t, text, "testdata/first/", "sql/1/", "tables", "begin", "trim", "claim", "heartbeat", "finish", "unfinished") +
 		fmt.Sprintf("INSERT INTO %s.meta VALUES ('format', '1'), ('revision', '1');\n", quoteName(text.schema))
 }
 
-// earlier is the SQL of files that lie in one of two directories: what was replaced since
-// is in the first.
-func earlier(t testing.TB, text texts, replaced, kept string, names ...string) string {
+// earlierSQL concatenates the named files, each from the directory replaced if it exists there, and
+// otherwise from kept.
+func earlierSQL(t testing.TB, text sqlTemplates, replaced, kept string, names ...string) string {
 	t.Helper()
 	var b strings.Builder
 	for _, name := range names {
@@ -42,25 +42,25 @@ func earlier(t testing.TB, text texts, replaced, kept string, names ...string) s
 	return b.String()
 }
 
-// makeFirst makes a schema as the first release does, and returns who owns it.
+// makeFirst creates a schema as the first release does, and returns its owner.
 func makeFirst(t testing.TB, set settings) *admin {
 	t.Helper()
 	a := newAdmin(t, set)
 	a.exec("CREATE SCHEMA "+quoteName(set.schema), pgx.QueryExecModeSimpleProtocol)
-	a.exec(firstSchema(t, texts{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
+	a.exec(firstSchema(t, sqlTemplates{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
 	return a
 }
 
-// openFirst opens a backend that calls what an instance of the first release calls,
-// whatever the schema has by now.
+// openFirst opens a backend that calls the first release's functions, whatever the schema's
+// revision is.
 func openFirst(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	t.Helper()
 	b := open(t, set, change...)
-	b.schema.Store(&schema{sql: texts{set.schema, b.now}.statements(1), behind: true, first: true, at: time.Now().Add(24 * time.Hour)})
+	b.schema.Store(&schema{sql: sqlTemplates{set.schema, b.now}.statements(1), outdated: true, isFirstRevision: true, inspectedAt: time.Now().Add(24 * time.Hour)})
 	return b
 }
 
-// firstGrants are those that the first release's page has.
+// firstGrants are the grants that the first release documents.
 const firstGrants = `
 	REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA %[1]s FROM PUBLIC;
 	GRANT USAGE ON SCHEMA %[1]s TO %[2]s;
@@ -71,7 +71,7 @@ const firstGrants = `
 	ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;`
 
 func behindWarning(b *Backend) string {
-	w := b.schema.Load().about.Warnings
+	w := b.schema.Load().description.Warnings
 	i := slices.IndexFunc(w, func(w string) bool { return strings.Contains(w, "anarchon store setup postgres") })
 	if i < 0 {
 		return ""
@@ -79,10 +79,10 @@ func behindWarning(b *Backend) string {
 	return w[i]
 }
 
-// TestFirstReleasesRights: with the rights that the first release asks for, all works as it
-// did, and a warning says how to get the rest. When the owner has run that, it is there,
-// without a restart and without another grant; instances of the first release go on.
-func TestFirstReleasesRights(t *testing.T) {
+// With the first release's privileges, everything works as before and a warning explains how to
+// upgrade. After the owner's upgrade, the new features work without a restart or further grants,
+// and instances of the first release keep working.
+func TestFirstReleasePrivileges(t *testing.T) {
 	set := testSettings(t)
 	a := makeFirst(t, set)
 	role := a.role()
@@ -90,10 +90,10 @@ func TestFirstReleasesRights(t *testing.T) {
 	defer a.exec("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
 	mine := set.as(t, role)
 	b, old := open(t, mine), openFirst(t, mine)
-	if w := behindWarning(b); !strings.Contains(w, "does not own it") {
-		t.Errorf("the warning is %q; want it to say who can't, and the command", w)
+	if w := behindWarning(b); !strings.Contains(w, "is not the owner") {
+		t.Errorf("the warning is %q; want it to name the role and the command", w)
 	}
-	daily(t, b, old)
+	exerciseAll(t, b, old)
 	jobs, err := b.Jobs(t.Context(), store.JobsRequest{Limit: 10})
 	if err != nil || len(jobs.Jobs) != 1 || jobs.Jobs[0].Last.Status != store.StatusFailed || jobs.Jobs[0].Unfinished {
 		t.Errorf("jobs: %+v, %v; want the one that ran", jobs, err)
@@ -117,18 +117,18 @@ func TestFirstReleasesRights(t *testing.T) {
 	now := time.Now().UnixMilli()
 	for who, b := range map[string]*Backend{"today's": b, "the first release's": old} {
 		if a := mustClaim(t, b, claimOf("j", now), store.VerdictOverlap); a.Holder != "paused by me" {
-			t.Errorf("%s instance is told %+v; want the pause", who, a)
+			t.Errorf("%s instance got %+v; want the pause", who, a)
 		}
 	}
 	a.exec("TRUNCATE job, attempt")
-	daily(t, b, old)
+	exerciseAll(t, b, old)
 	a.exec("TRUNCATE job, attempt")
-	daily(t, old, b)
+	exerciseAll(t, old, b)
 	checkTables(a)
 }
 
-// TestUpgradeUnderLoad: ten instances of today start at once on a schema of the first
-// release while others work on it; no call fails, and one of the ten upgrades it.
+// Ten current instances start concurrently on a schema of the first release that is in use. No call
+// fails, and one of the ten upgrades the schema.
 func TestUpgradeUnderLoad(t *testing.T) {
 	for range 3 {
 		set := testSettings(t)
@@ -168,9 +168,9 @@ func TestUpgradeUnderLoad(t *testing.T) {
 	}
 }
 
-// TestUpgradeWaitsForNobody: while somebody reads the tables for long, as a dump does, an
-// instance starts on the schema as it is, and the calls of others go on.
-func TestUpgradeWaitsForNobody(t *testing.T) {
+// While a long reader such as a dump holds the tables, an instance starts without upgrading, and
+// the calls of other instances continue.
+func TestUpgradeYieldsToLongReader(t *testing.T) {
 	set := testSettings(t)
 	a := makeFirst(t, set)
 	dump, err := a.pool.Begin(t.Context())
@@ -185,7 +185,7 @@ func TestUpgradeWaitsForNobody(t *testing.T) {
 	if w := behindWarning(b); !strings.Contains(w, "lock") {
 		t.Errorf("the warning is %q; want it to say what was in the way", w)
 	}
-	daily(t, b, b)
+	exerciseAll(t, b, b)
 	if err := dump.Rollback(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -194,29 +194,29 @@ func TestUpgradeWaitsForNobody(t *testing.T) {
 	}
 }
 
-// TestRestoredOverLaterFunctions: pg_restore --clean replaces what the backup has, and leaves
-// the functions that came later. The schema is brought up to date all the same.
+// pg_restore --clean replaces the objects in the backup but leaves newer functions in place. The
+// upgrade must still succeed.
 func TestRestoredOverLaterFunctions(t *testing.T) {
 	set := testSettings(t)
 	running := open(t, set)
 	a := newAdmin(t, set)
 	a.exec("DROP TABLE meta, job, attempt; DROP FUNCTION "+strings.Join(functionNames[:firstFunctions], ", "), pgx.QueryExecModeSimpleProtocol)
-	a.exec(firstSchema(t, texts{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
-	runOfAll(t, running, 2*fewest, time.Now().UnixMilli(), 3, func(do func()) { do() })
+	a.exec(firstSchema(t, sqlTemplates{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
+	runOfAll(t, running, 2*minBulkItems, time.Now().UnixMilli(), 3, func(do func()) { do() })
 	if w := behindWarning(open(t, set)); w != "" {
 		t.Errorf("it was not upgraded: %s", w)
 	}
 }
 
-// TestRestoredBackup: a backup from before the upgrade is restored while instances run.
-// They go on with what it has, and bring it up to date where they may.
+// A backup from before the upgrade is restored while instances run. They continue on the old
+// revision, and upgrade it if their role may.
 func TestRestoredBackup(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
 	a := newAdmin(t, set)
 	role := a.role()
 	grant := func() {
-		a.exec(texts{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
+		a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 	}
 	grant()
 	may, mayNot := b, open(t, set.as(t, role))
@@ -226,12 +226,12 @@ func TestRestoredBackup(t *testing.T) {
 		behind bool
 	}{{"whose role may not", mayNot, true}, {"whose role may", may, false}} {
 		a.exec("TRUNCATE job, attempt")
-		daily(t, test.b, test.b)
+		exerciseAll(t, test.b, test.b)
 		a.exec("DROP SCHEMA "+quoteName(set.schema)+" CASCADE", pgx.QueryExecModeSimpleProtocol)
 		makeFirst(t, set)
 		grant()
-		daily(t, test.b, test.b)
-		if got := test.b.schema.Load().behind; got != test.behind {
+		exerciseAll(t, test.b, test.b)
+		if got := test.b.schema.Load().outdated; got != test.behind {
 			t.Errorf("an instance %s has it behind: %v", test.name, got)
 		}
 	}
