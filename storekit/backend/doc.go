@@ -1,11 +1,9 @@
-// Package backend has what stands around a store in every backend: how its server is
-// named, logged in to and spoken to over TLS, the classes of errors and what they mean for
-// an operator, pages of recalls, and versions of servers.
+// Package backend provides helpers that most backends need: parsing server URLs,
+// credentials and TLS options; classifying errors and adding hints for operators;
+// paginating recalls; and comparing server versions.
 //
-// Options have the same names and meanings in all backends: [TLSOptions]. What a user
-// gave as "@FILE", and the files of certificates, may change while a service runs. So read
-// all of it where a connection is opened, and not once: [Form.ParseURL] of
-// [storekit.Config].Current, [Login] and [TLS].
-//
-// All functions are safe for concurrent use.
+// [TLSOptions] gives the TLS options the same names and meanings in every backend.
+// Options given as "@FILE" and certificate files can change while a service runs, so
+// read them each time a connection is opened: pass the result of
+// [storekit.Config].Current to [Form.ParseURL], and call [Login] and [TLS] again.
 package backend

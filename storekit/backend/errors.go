@@ -7,46 +7,47 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Errors makes the errors of one backend. Each has a class of package store, and says what
-// was being done and, where that is known, what to do about it.
+// Errors builds the errors of one backend. Each error has a class from package store, names the
+// operation that failed and, if one is known, suggests a remedy.
 //
-//	var errs = backend.Errors{Backend: "mysql", Sure: undone, Hint: remedy}
+//	var errs = backend.Errors{Backend: "mysql", Sure: rolledBack, Hint: remedy}
 //	…
 //	return errs.Call("claim", err)
 type Errors struct {
-	Backend string // its name, which the texts begin with
-	// Sure reports whether an error of the driver proves that the call left no trace: it was
-	// not sent, or the server refused it or undid it. Nil: only [NotSent] tells.
+	Backend string // the backend's name, which is included in every message
+	// Sure reports whether a driver error proves that the call had no effect, because it was not
+	// sent or the server rejected or rolled it back. If Sure is nil, only [NotSent] is used.
 	Sure func(error) bool
-	// Hint says what an error means for whoever runs the service, and what to do. For
-	// those that it returns "" for, [Hint] is asked. May be nil.
+	// Hint returns an explanation and remedy for the operator. If Hint is nil or returns "", the
+	// package-level [Hint] is used.
 	Hint func(error) string
 }
 
-// NotApplied is for what surely left no trace: [store.ErrNotApplied]. An error that has a
-// class stays as it is.
+// NotApplied wraps err in [store.ErrNotApplied], for an operation that definitely had no effect. A
+// nil error, or one that already has a class, is returned unchanged.
 func (e Errors) NotApplied(doing string, err error) error {
-	return e.as(store.ErrNotApplied, doing, err)
+	return e.wrap(store.ErrNotApplied, doing, err)
 }
 
-// Unknown is for what was sent and may have been done: [store.ErrUnknown]. An error that
-// has a class stays as it is.
+// Unknown wraps err in [store.ErrUnknown], for an operation that was sent and may have taken
+// effect. A nil error, or one that already has a class, is returned unchanged.
 func (e Errors) Unknown(doing string, err error) error {
-	return e.as(store.ErrUnknown, doing, err)
+	return e.wrap(store.ErrUnknown, doing, err)
 }
 
-// Connect is [Errors.NotApplied] for a first connection, with [ConnectHint]. If the peer
-// closed the connection ([ConnectionClosed]), the error also matches [store.ErrAway].
+// Connect is like [Errors.NotApplied] for the first connection, and takes its hint from
+// [ConnectHint]. If the peer closed the connection ([ConnectionClosed]), the error also matches
+// [store.ErrAway].
 func (e Errors) Connect(doing string, err error, secure bool) error {
 	class := store.ErrNotApplied
 	if ConnectionClosed(err) {
 		class = store.ErrAway
 	}
-	return e.with(class, doing, err, func(err error) string { return ConnectHint(err, secure) })
+	return e.wrapWithHint(class, doing, err, func(err error) string { return ConnectHint(err, secure) })
 }
 
-// Call is for a call that changes something: [Errors.NotApplied] if it is sure, else
-// [Errors.Unknown].
+// Call classifies the error of a write. It returns [Errors.NotApplied] if [NotSent] or Sure reports
+// true, and [Errors.Unknown] otherwise.
 func (e Errors) Call(doing string, err error) error {
 	if NotSent(err) || e.Sure != nil && e.Sure(err) {
 		return e.NotApplied(doing, err)
@@ -54,11 +55,11 @@ func (e Errors) Call(doing string, err error) error {
 	return e.Unknown(doing, err)
 }
 
-func (e Errors) as(class error, doing string, err error) error {
-	return e.with(class, doing, err, Hint)
+func (e Errors) wrap(class error, doing string, err error) error {
+	return e.wrapWithHint(class, doing, err, Hint)
 }
 
-func (e Errors) with(class error, doing string, err error, hintOf func(error) string) error {
+func (e Errors) wrapWithHint(class error, doing string, err error, hintOf func(error) string) error {
 	if err == nil || Classed(err) {
 		return err
 	}
@@ -75,13 +76,13 @@ func (e Errors) with(class error, doing string, err error, hintOf func(error) st
 	return fmt.Errorf("%w: %s: %s: %w%s", class, e.Backend, doing, err, hint)
 }
 
-// Classed reports whether an error has a class of package store.
+// Classed reports whether err matches store.ErrInvalid, store.ErrNotApplied or store.ErrUnknown.
 func Classed(err error) bool {
 	return errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrUnknown)
 }
 
-// Invalid is for a configuration that can't do: it says which option has which value, and
-// what it must be. The class is [store.ErrInvalid].
+// Invalid returns a [store.ErrInvalid] for a bad configuration. The message should name the option,
+// its value and the rule that it violates.
 func Invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", store.ErrInvalid, fmt.Sprintf(format, args...))
 }

@@ -43,7 +43,7 @@ func TestClasses(t *testing.T) {
 		{dial, store.ErrNotApplied, "surely not applied: mydb: claim: dial: connect: connection refused: nothing listens there"},
 		{&net.DNSError{Name: "h", Err: "no such host"}, store.ErrNotApplied, "can't be resolved"},
 		{tls.RecordHeaderError{Msg: "no TLS", Conn: &net.TCPConn{}}, store.ErrNotApplied, "does not speak TLS"},
-		{tls.RecordHeaderError{Msg: "oversized record"}, store.ErrUnknown, "outcome unknown: mydb: claim: tls: oversized record"}, // in the place of an answer
+		{tls.RecordHeaderError{Msg: "oversized record"}, store.ErrUnknown, "outcome unknown: mydb: claim: tls: oversized record"}, // received instead of a response
 		{&tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}, store.ErrNotApplied, "caFile"},
 		{&tls.CertificateVerificationError{Err: x509.HostnameError{Certificate: &x509.Certificate{}}}, store.ErrNotApplied, "another name"},
 		{&tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}}, store.ErrNotApplied, "not valid"},
@@ -65,14 +65,14 @@ func TestClasses(t *testing.T) {
 		}
 	}
 	if errs.Call("claim", nil) != nil || errs.NotApplied("read", nil) != nil {
-		t.Error("no error became one")
+		t.Error("a nil error became non-nil")
 	}
 	if err := errs.NotApplied("read", io.EOF); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("a read that failed is %v", err)
 	}
 }
 
-// TestConnect: a first connection that fails may be a wrong setting.
+// The hint for a failed first connection suggests a wrong setting.
 func TestConnect(t *testing.T) {
 	for _, c := range []struct {
 		err    error
@@ -93,7 +93,7 @@ func TestConnect(t *testing.T) {
 	}
 }
 
-// TestNotSent: what package tls really says of servers that it does not get to speak with.
+// NotSent recognizes the real errors of package tls for failed handshakes.
 func TestNotSent(t *testing.T) {
 	server := httptest.NewUnstartedServer(nil)
 	server.Config.ErrorLog = log.New(t.Output(), "", 0)

@@ -11,24 +11,23 @@ import (
 	"syscall"
 )
 
-// NotSent reports whether an error is of a connection that did not come up, so that nothing
-// can have been sent.
+// NotSent reports whether err is a failure to establish a connection, in which case no request can
+// have been sent.
 func NotSent(err error) bool {
 	var dns *net.DNSError
 	var network *net.OpError
 	var header tls.RecordHeaderError
 	var certificate *tls.CertificateVerificationError
 	return errors.As(err, &dns) || errors.As(err, &network) && network.Op == "dial" || errors.As(err, &certificate) ||
-		errors.As(err, &header) && header.Conn != nil // of the first record; a later one may be the answer
+		errors.As(err, &header) && header.Conn != nil // Conn is set only for the first TLS record; a later one may be a response
 }
 
 const (
-	closed = "the server closed the connection; it may have been stopped, or have as many connections as it takes"
-	late   = "no answer in time; the server is busy, stopped or out of reach"
+	hintClosed  = "the server closed the connection; it may have been stopped or have reached its connection limit"
+	hintTimeout = "no answer in time; the server is busy, stopped or unreachable"
 )
 
-// Hint says what an error of the network or of TLS means for whoever runs the service, and
-// what to do; it is "" for others.
+// Hint returns an explanation and remedy for a network or TLS error, or "" for any other error.
 func Hint(err error) string {
 	var dns *net.DNSError
 	var header tls.RecordHeaderError
@@ -38,38 +37,38 @@ func Hint(err error) string {
 	var network net.Error
 	switch {
 	case errors.As(err, &dns):
-		return "the host's name can't be resolved here; check it, and the resolver"
+		return "the host name can't be resolved; check the name and the DNS resolver"
 	case errors.As(err, &header) && header.Conn != nil:
-		return "the server does not speak TLS on this port; name its TLS port, or leave TLS out"
+		return "the server does not speak TLS on this port; use its TLS port, or disable TLS"
 	case errors.As(err, &authority):
-		return "the server's certificate is signed by nobody known here; name the signer's certificate by caFile"
+		return "the server's certificate is signed by an unknown authority; set caFile to the CA's certificate"
 	case errors.As(err, &host):
-		return "the server's certificate is for another name; name the server as the certificate does"
+		return "the server's certificate is for another name; use a host name that the certificate lists"
 	case errors.As(err, &certificate):
 		return "the server's certificate is not valid"
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "nothing listens there; check host and port, and that the server runs"
+		return "nothing listens there; check host and port, and that the server is running"
 	case ConnectionClosed(err):
-		return closed
+		return hintClosed
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
-		return late
+		return hintTimeout
 	}
 	return ""
 }
 
-// ConnectHint is [Hint] for a first connection, where a wrong setting is likelier than a
-// fault. secure says that TLS was spoken.
+// ConnectHint is like [Hint] for the first connection, where a wrong setting is more likely than an
+// outage. secure reports whether the client used TLS.
 func ConnectHint(err error, secure bool) string {
 	var network *net.OpError
 	switch hint := Hint(err); {
-	case hint == closed && secure, errors.As(err, &network) && network.Op == "remote error":
-		return "the server ended the TLS handshake: does it want a client's certificate, or another one (certFile and keyFile), or has it as many connections as it takes?"
-	case hint == closed:
-		return "the server closed the connection at the first word; it may speak TLS (then set tls), have as many connections as it takes, or stand in a container and listen on that one's 127.0.0.1 only"
-	case hint == late && secure:
-		return late + ", or it does not speak TLS on this port"
-	case hint == late:
-		return late + ", or it speaks TLS (then set tls)"
+	case hint == hintClosed && secure, errors.As(err, &network) && network.Op == "remote error":
+		return "the server ended the TLS handshake: it may require a client certificate or a different one (certFile and keyFile), or have reached its connection limit"
+	case hint == hintClosed:
+		return "the server closed the connection immediately; it may require TLS (then set tls), have reached its connection limit, or run in a container and listen only on the container's 127.0.0.1"
+	case hint == hintTimeout && secure:
+		return hintTimeout + ", or it does not speak TLS on this port"
+	case hint == hintTimeout:
+		return hintTimeout + ", or it speaks TLS (then set tls)"
 	default:
 		return hint
 	}

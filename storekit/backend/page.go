@@ -7,9 +7,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// CutHistory cuts a page of a job's history to the limit that was asked for, and says where
-// the next one begins. Read one attempt more than the limit, newest first, of those that come
-// after [rules.ParsePlace] of the request's Page.
+// CutHistory truncates a page of history to limit attempts and, if there were more, sets a.Next. To
+// fill a, read limit+1 attempts, newest first, starting after the position that [rules.ParsePlace]
+// returns for the request's Page.
 func CutHistory(a *store.HistoryAnswer, limit int) {
 	if len(a.Attempts) > limit {
 		a.Attempts = a.Attempts[:limit]
@@ -17,8 +17,8 @@ func CutHistory(a *store.HistoryAnswer, limit int) {
 	}
 }
 
-// CutJobs cuts a page of jobs, in the order of their names, to the limit that was asked for,
-// and says where the next one begins. Read one job more than the limit.
+// CutJobs truncates a page of jobs, sorted by name, to limit jobs and, if there were more, sets
+// a.Next. To fill a, read limit+1 jobs.
 func CutJobs(a *store.JobsAnswer, limit int) {
 	if len(a.Jobs) > limit {
 		a.Jobs = a.Jobs[:limit]
@@ -26,8 +26,8 @@ func CutJobs(a *store.JobsAnswer, limit int) {
 	}
 }
 
-// NamesAfter returns a page of names: those that come after one, at most limit. all are in
-// order; next is what a [store.JobsAnswer] says in Next.
+// NamesAfter returns up to limit names that sort after name in the sorted slice all. next is the
+// value for Next in a [store.JobsAnswer], and is empty on the last page.
 func NamesAfter(all []string, name string, limit int) (names []string, next string) {
 	from, found := slices.BinarySearch(all, name)
 	if found {

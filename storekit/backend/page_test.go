@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// TestPages: pages that follow each other hold everything once, whatever their size.
+// Consecutive pages contain every item exactly once, for any page size.
 func TestPages(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e"}
 	for limit := 1; limit <= 6; limit++ {

@@ -8,27 +8,28 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TLSOptions are the options that [TLS] reads. scheme is that of urls which ask for TLS.
+// TLSOptions returns the options that [TLS] reads. scheme is the URL scheme that implies TLS, such
+// as "rediss".
 func TLSOptions(scheme string) []storekit.Option {
 	return []storekit.Option{
-		{Name: "tls", Type: storekit.TypeBool, Help: "Speak TLS; " + scheme + ":// in url says the same."},
-		{Name: "caFile", Type: storekit.TypeString, Help: "Certificates (PEM) that the server's is checked against; empty: those of the system. Implies tls."},
-		{Name: "certFile", Type: storekit.TypeString, Help: "The client's certificate (PEM), if the server wants one; read again for each connection. Implies tls."},
-		{Name: "keyFile", Type: storekit.TypeString, Help: "The key (PEM) of certFile."},
-		{Name: "insecureSkipVerify", Type: storekit.TypeBool, Help: "Believe every certificate: whoever is in between reads and changes everything. For tests."},
+		{Name: "tls", Type: storekit.TypeBool, Help: "Use TLS; " + scheme + ":// in url has the same effect."},
+		{Name: "caFile", Type: storekit.TypeString, Help: "CA certificates (PEM) for verifying the server; by default the system's. Implies tls."},
+		{Name: "certFile", Type: storekit.TypeString, Help: "The client certificate (PEM), if the server requires one; read again for each connection. Implies tls."},
+		{Name: "keyFile", Type: storekit.TypeString, Help: "The private key (PEM) for certFile."},
+		{Name: "insecureSkipVerify", Type: storekit.TypeBool, Help: "Accept any server certificate, which allows man-in-the-middle attacks. For tests only."},
 	}
 }
 
-// TLS returns how to speak TLS, or nil if neither [TLSOptions] nor on, which is for urls that
-// do, ask for it. It reads the files; that of the client's certificate is read again for each
-// connection. An error is a [store.ErrInvalid]. The caller sets the ServerName if the driver
-// does not.
+// TLS returns the TLS configuration for the options in [TLSOptions], or nil if TLS is not enabled.
+// Set on if the URL's scheme implies TLS. TLS reads the certificate files, and the client
+// certificate is read again for each connection. Errors match [store.ErrInvalid]. The caller must
+// set ServerName if the driver does not.
 func TLS(cfg storekit.Config, on bool) (*tls.Config, error) {
 	ca, cert, key := cfg.String("caFile"), cfg.String("certFile"), cfg.String("keyFile")
 	c := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: cfg.Bool("insecureSkipVerify")}
 	switch on = on || cfg.Bool("tls") || ca != "" || cert != ""; {
 	case (cert == "") != (key == ""):
-		return nil, Invalid("one of certFile and keyFile is given; a client's certificate needs both")
+		return nil, Invalid("only one of certFile and keyFile is set; a client certificate needs both")
 	case !on && c.InsecureSkipVerify:
 		return nil, Invalid("insecureSkipVerify is set without TLS; set tls, too")
 	case !on:

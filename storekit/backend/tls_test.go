@@ -18,7 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// writePair writes a certificate of that number, and its key, to files.
+// writePair writes a certificate with the given serial number, and its key, to files.
 func writePair(t *testing.T, cert, key string, number int64) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -50,8 +50,8 @@ func TestTLS(t *testing.T) {
 	}
 	for _, c := range []struct {
 		options map[string]any
-		url     bool   // asks for it
-		want    string // "tls", "" for none, or words of the error
+		url     bool   // the URL's scheme implies TLS
+		want    string // "tls", "" for no TLS, or a substring of the error
 	}{
 		{nil, false, ""},
 		{nil, true, "tls"},

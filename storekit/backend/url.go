@@ -14,24 +14,25 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Form is how the url of a product's server is written.
+// Form describes the syntax of a store's server URL.
 type Form struct {
-	// Text shows it in errors, e.g. "redis://[user[:password]@]host[:port][/database]".
+	// Text is the syntax as shown in errors, such as
+	// "redis://[user[:password]@]host[:port][/database]".
 	Text string
-	// Ports are the schemes that it may begin with, each with the port where the url names
-	// none. A url without a scheme has the first in Text.
+	// Ports maps each allowed scheme to its default port. A URL without a scheme gets the scheme
+	// that Text begins with.
 	Ports map[string]string
-	// Path says that something may follow the host, as a database.
+	// Path allows a path after the host, such as a database name.
 	Path bool
 }
 
-// nextURL begins another URL in a list.
+// nextURL matches the start of another URL in a comma-separated list.
 var nextURL = regexp.MustCompile(`,\s*([A-Za-z][A-Za-z0-9+.-]*://)`)
 
-// ParseURL reads the url of a server, or of several: hosts with commas, which share what
-// stands before and after them, or whole URLs with commas. Each URL that it returns has one
-// host and a port; there is at least one. The error is a [store.ErrInvalid] and quotes nothing
-// of the text, which may hold a password.
+// ParseURL parses the URL of one or more servers. Several servers are written either as
+// comma-separated hosts in one URL, which share its other parts, or as comma-separated URLs.
+// ParseURL returns at least one URL, each with exactly one host and a port. Errors match
+// [store.ErrInvalid] and never quote text, because it may contain a password.
 func (f Form) ParseURL(text string) ([]*url.URL, error) {
 	var texts []string
 	for one := range strings.SplitSeq(nextURL.ReplaceAllString(text, "\n$1"), "\n") {
@@ -56,8 +57,8 @@ func (f Form) ParseURL(text string) ([]*url.URL, error) {
 	return urls, nil
 }
 
-// splitHosts makes a URL of each host in a URL with several, which package url does not
-// know. What follows the last comma may be empty.
+// splitHosts returns one URL for each comma-separated host in text, because package url does not
+// support host lists. A trailing comma is ignored.
 func splitHosts(text string) []string {
 	begin := strings.Index(text, "://") + len("://")
 	end := len(text)
@@ -75,7 +76,7 @@ func splitHosts(text string) []string {
 func (f Form) parse(where, text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil {
-		return nil, Invalid("%s can't be read; it must be %s. In a password, write / # ? @ : %% as %%2F %%23 %%3F %%40 %%3A %%25, or give it by an option of its own", where, f.Text)
+		return nil, Invalid("%s can't be read; it must be %s. In a password, write / # ? @ : %% as %%2F %%23 %%3F %%40 %%3A %%25, or pass the password as a separate option", where, f.Text)
 	}
 	port, known := f.Ports[u.Scheme]
 	switch {
@@ -84,7 +85,7 @@ func (f Form) parse(where, text string) (*url.URL, error) {
 	case u.Hostname() == "":
 		return nil, Invalid("%s names no host; it must be %s", where, f.Text)
 	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
-		return nil, Invalid("%s has a part after ? or #; settings are options of their own here. In a password, write ? as %%3F and # as %%23", where)
+		return nil, Invalid("%s has a part after ? or #; pass settings as separate options. In a password, write ? as %%3F and # as %%23", where)
 	case !f.Path && strings.Trim(u.Path, "/") != "":
 		return nil, Invalid("%s has a part after the host; nothing may follow it: %s", where, f.Text)
 	}
@@ -92,20 +93,19 @@ func (f Form) parse(where, text string) (*url.URL, error) {
 		port = u.Port()
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return nil, Invalid("%s names a port that is no number from 1 to 65535", where)
+		return nil, Invalid("%s names a port that is not a number from 1 to 65535", where)
 	}
 	u.Host = net.JoinHostPort(u.Hostname(), port)
 	return u, nil
 }
 
-// Login returns the user and the password as they are at this moment, each from the url or
-// from its option, which is given by its name. To give one of them in both is a
-// [store.ErrInvalid].
+// Login returns the current user and password. Each comes either from u or from the option named by
+// userOption or passwordOption. Setting one of them in both places is a [store.ErrInvalid].
 func Login(cfg storekit.Config, u *url.URL, userOption, passwordOption string) (user, password string, err error) {
 	user, password = cfg.Current(userOption), cfg.Current(passwordOption)
 	inURL, _ := u.User.Password()
 	if u.User.Username() != "" && user != "" || inURL != "" && password != "" {
-		return "", "", Invalid("the user or password is given in url and by an option; give it once")
+		return "", "", Invalid("the user or password is set both in url and as an option; give it once")
 	}
 	return cmp.Or(u.User.Username(), user), cmp.Or(inURL, password), nil
 }

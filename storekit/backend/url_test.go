@@ -46,7 +46,7 @@ func TestParseURL(t *testing.T) {
 	}
 }
 
-// TestBadURL: an error says what is wrong, and shows no secret.
+// The error for a bad URL says what is wrong without revealing a secret.
 func TestBadURL(t *testing.T) {
 	bare := form
 	bare.Path = false
@@ -98,8 +98,8 @@ func TestLogin(t *testing.T) {
 		{"db://u@h", nil, `"u" "" <nil>`},
 		{"db://u@h", map[string]any{"password": "p"}, `"u" "p" <nil>`},
 		{"db://:p@h", map[string]any{"user": "u"}, `"u" "p" <nil>`},
-		{"db://u@h", map[string]any{"user": "u"}, `"" "" invalid request: the user or password is given in url and by an option; give it once`},
-		{"db://u:p@h", map[string]any{"password": "hunter2"}, `"" "" invalid request: the user or password is given in url and by an option; give it once`},
+		{"db://u@h", map[string]any{"user": "u"}, `"" "" invalid request: the user or password is set both in url and as an option; give it once`},
+		{"db://u:p@h", map[string]any{"password": "hunter2"}, `"" "" invalid request: the user or password is set both in url and as an option; give it once`},
 	} {
 		urls, err := form.ParseURL(c.url)
 		if err != nil {

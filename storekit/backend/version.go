@@ -6,13 +6,13 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-var numbers = regexp.MustCompile(`^v?(\d+(\.\d+){0,2})`)
+var versionPrefix = regexp.MustCompile(`^v?(\d+(\.\d+){0,2})`)
 
-// Older reports whether a server's version comes before another. Only the numbers that it
-// begins with count, three at most: "8.0.36-0ubuntu0.22.04.1" is 8.0.36, and "8.0-rc1" is 8.0.
-// known is false if it begins with none, and then it is not older.
+// Older reports whether version is older than than. It compares only the first three numbers:
+// "8.0.36-0ubuntu0.22.04.1" is 8.0.36, and "8.0-rc1" is 8.0. If either version does not begin with
+// a number, both results are false.
 func Older(version, than string) (older, known bool) {
-	v, w := numbers.FindStringSubmatch(version), numbers.FindStringSubmatch(than)
+	v, w := versionPrefix.FindStringSubmatch(version), versionPrefix.FindStringSubmatch(than)
 	if v == nil || w == nil || !semver.IsValid("v"+v[1]) {
 		return false, false
 	}

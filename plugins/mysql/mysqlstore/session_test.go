@@ -192,5 +192,5 @@ func checkVerifyCA(t *testing.T, c *containers.Container, caFile string) {
 	works(t, mustStart(t, o))
 	refused(t, with(o, "url", url+"VERIFY_IDENTITY"), store.ErrNotApplied, "another name")
 	otherCA, _ := certtest.SelfSignedFiles(t, t.TempDir(), "other")
-	refused(t, with(o, "caFile", otherCA), store.ErrNotApplied, "signed by nobody known")
+	refused(t, with(o, "caFile", otherCA), store.ErrNotApplied, "unknown authority")
 }
