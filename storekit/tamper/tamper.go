@@ -1,6 +1,7 @@
-// Package tamper is the frame of the programs that change a store past its plugin,
-// for the conformance suite: see tamper in package conformance/subject.
-// A backend on package record needs none: its plugin is that program.
+// Package tamper is a framework for the helper programs with which the conformance
+// suite modifies a store directly, bypassing its plugin; see tamper in package
+// conformance/subject. A backend built on package record needs no such program,
+// because its plugin provides the same commands.
 package tamper
 
 import (
@@ -13,52 +14,50 @@ import (
 	"time"
 )
 
-// Store is what such a program changes. Each method returns the lines that the
-// suite reads.
+// Store is the store that a tamper program modifies. Lines that a method returns are printed for
+// the suite to read.
 type Store interface {
-	// Dump lists all that the store holds, and for a [Dropper] the store itself too: it
-	// lists nothing only if there is nothing that Drop would remove.
+	// Dump lists everything in the store. A [Dropper] must also list the store itself, so that an
+	// empty result means that Drop would remove nothing.
 	Dump(ctx context.Context) ([]string, error)
-	// Unknown puts fields that no version knows into everything that the store holds,
-	// and returns parts of the lines of Dump that say so.
+	// Unknown adds fields that no version knows to every record. It returns substrings by which the
+	// suite can find those fields in the output of Dump.
 	Unknown(ctx context.Context) ([]string, error)
-	// Newer makes the store say that it has the format after the plugin's.
+	// Newer sets the store's format version to one above the plugin's.
 	Newer(ctx context.Context) error
 	Close() error
 }
 
 // Damager is a [Store] whose records can be made unreadable.
 type Damager interface {
-	// Damage puts what a stranger might write in the place of everything that is known
-	// of jobs and runs, and says what it changed.
+	// Damage overwrites every job and run record with invalid data, and lists what it changed.
 	Damage(ctx context.Context) ([]string, error)
 }
 
 // Clearer is a [Store] from which a namespace can be removed.
 type Clearer interface {
-	// Clear removes what the store holds of the namespace that the options name. There
-	// may be nothing.
+	// Clear deletes the namespace that the options name. The namespace may not exist.
 	Clear(ctx context.Context) error
 }
 
-// Dropper is a [Clearer] that holds several namespaces, and can be removed whole.
+// Dropper is a [Clearer] that holds several namespaces and can be deleted as a whole.
 type Dropper interface {
-	// Drop removes the store, and with it whatever others may have put into it. It is
-	// asked for only if Dump listed nothing before the suite came.
+	// Drop deletes the store, including any data that others put there. The suite calls Drop only
+	// if Dump was empty before the suite started.
 	Drop(ctx context.Context) error
 }
 
-// limit bounds what a program does.
-const limit = 30 * time.Second
+// timeout bounds a run of the program.
+const timeout = 30 * time.Second
 
-// workDir is the variable that names the directory in which the plugin runs, to which
-// paths among its options refer.
-const workDir = "ANARCHON_PLUGIN_WORKDIR"
+// envWorkDir names the plugin's working directory, against which relative paths in its options are
+// resolved.
+const envWorkDir = "ANARCHON_PLUGIN_WORKDIR"
 
-// Main is the main function of a program: it opens the store that the options on
-// standard input name, and does what the last argument says.
+// Main is the main function of a tamper program. It reads the plugin's options as JSON from
+// standard input, opens the store, and runs the command in the last argument.
 func Main[Options any](open func(context.Context, Options) (Store, error)) {
-	if dir := os.Getenv(workDir); dir != "" {
+	if dir := os.Getenv(envWorkDir); dir != "" {
 		if err := os.Chdir(dir); err != nil {
 			fmt.Fprintln(os.Stderr, "tamper:", err)
 			os.Exit(1)
@@ -70,42 +69,42 @@ func Main[Options any](open func(context.Context, Options) (Store, error)) {
 	}
 }
 
-func run[Options any](what string, in io.Reader, out io.Writer, open func(context.Context, Options) (Store, error)) (err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
+func run[Options any](command string, in io.Reader, out io.Writer, open func(context.Context, Options) (Store, error)) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	var options Options
 	if err := json.NewDecoder(in).Decode(&options); err != nil {
-		return fmt.Errorf("the plugin's options, as JSON on standard input: %w", err)
+		return fmt.Errorf("reading the plugin's options as JSON from standard input: %w", err)
 	}
 	s, err := open(ctx, options)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
-	lines, err := do(ctx, s, what)
+	lines, err := runCommand(ctx, s, command)
 	for _, l := range lines {
 		fmt.Fprintln(out, l)
 	}
 	return err
 }
 
-func do(ctx context.Context, s Store, what string) ([]string, error) {
+func runCommand(ctx context.Context, s Store, command string) ([]string, error) {
 	d, damages := s.(Damager)
 	c, clears := s.(Clearer)
 	whole, drops := s.(Dropper)
 	switch {
-	case what == "dump":
+	case command == "dump":
 		return s.Dump(ctx)
-	case what == "unknown":
+	case command == "unknown":
 		return s.Unknown(ctx)
-	case what == "newer":
+	case command == "newer":
 		return nil, s.Newer(ctx)
-	case what == "damage" && damages:
+	case command == "damage" && damages:
 		return d.Damage(ctx)
-	case what == "clear" && clears:
+	case command == "clear" && clears:
 		return nil, c.Clear(ctx)
-	case what == "drop" && drops:
+	case command == "drop" && drops:
 		return nil, whole.Drop(ctx)
 	}
-	return nil, fmt.Errorf("%q is none of dump, unknown, newer, and damage, clear and drop where the store has them", what)
+	return nil, fmt.Errorf("unsupported command %q; use dump, unknown or newer, or damage, clear or drop if the store supports them", command)
 }

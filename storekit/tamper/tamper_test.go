@@ -19,8 +19,8 @@ func TestRun(t *testing.T) {
 		{"dump", `{"path": "x"}`, "a\nb\n", ""},
 		{"unknown", `{"path": "x"}`, "later\n", ""},
 		{"newer", `{"path": "x"}`, "", "read only"},
-		{"damage", `{"path": "x"}`, "", `"damage" is none of dump`},
-		{"dump", `{"path": 3}`, "", "as JSON on standard input"},
+		{"damage", `{"path": "x"}`, "", `unsupported command "damage"`},
+		{"dump", `{"path": 3}`, "", "as JSON from standard input"},
 		{"dump", `{}`, "", "no path"},
 	} {
 		closed := false
