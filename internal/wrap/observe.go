@@ -7,21 +7,22 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Observer is told of each request, nil of Describe, once it has its answer or error.
+// Observer is called after each request with its answer or error. request is nil for Describe.
 type Observer func(ctx context.Context, sent time.Time, request, answer any, err error)
 
-// Observe returns s with an observer. That changes no call, so the store keeps its batches.
-func Observe(s store.Store, see Observer) store.Store {
-	return &observed{see, Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+// Observe returns a store that reports each call of s to observe. An observer cannot alter calls,
+// so the returned store keeps the batch support of s.
+func Observe(s store.Store, observe Observer) store.Store {
+	return &observed{observe, Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		sent := time.Now()
 		answer, err := call(ctx)
-		see(ctx, sent, request, answer, err)
+		observe(ctx, sent, request, answer, err)
 		return answer, err
 	}}}
 }
 
 type observed struct {
-	see Observer
+	observe Observer
 	Store
 }
 
@@ -29,14 +30,14 @@ type observed struct {
 func (o *observed) Batches() store.Batches {
 	if batcher, ok := o.To.(store.Batcher); ok {
 		if b := batcher.Batches(); b.Of == o.To {
-			return store.Batches{Of: o, Claim: each(o.see, b.Claim), Heartbeat: each(o.see, b.Heartbeat), Finish: each(o.see, b.Finish)}
+			return store.Batches{Of: o, Claim: observeBatch(o.observe, b.Claim), Heartbeat: observeBatch(o.observe, b.Heartbeat), Finish: observeBatch(o.observe, b.Finish)}
 		}
 	}
 	return store.Batches{}
 }
 
-// each tells of each request of a batch.
-func each[Q, A any](see Observer, many func(context.Context, []Q) []store.Result[A]) func(context.Context, []Q) []store.Result[A] {
+// observeBatch wraps many so that observe is called for each request of a batch.
+func observeBatch[Q, A any](observe Observer, many func(context.Context, []Q) []store.Result[A]) func(context.Context, []Q) []store.Result[A] {
 	if many == nil {
 		return nil
 	}
@@ -44,7 +45,7 @@ func each[Q, A any](see Observer, many func(context.Context, []Q) []store.Result
 		sent := time.Now()
 		results := many(ctx, qs)
 		for i := range min(len(qs), len(results)) {
-			see(ctx, sent, qs[i], results[i].Answer, results[i].Err)
+			observe(ctx, sent, qs[i], results[i].Answer, results[i].Err)
 		}
 		return results
 	}

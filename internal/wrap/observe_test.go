@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// batching takes claims in batches, and nothing else.
+// batching is a store that supports batches for claims only.
 type batching struct{ store.Store }
 
 func (b *batching) Batches() store.Batches {
@@ -35,6 +35,6 @@ func TestObserveKeepsBatches(t *testing.T) {
 	}
 	embeds := &struct{ *batching }{&batching{}}
 	if b := Observe(embeds, see).(store.Batcher).Batches(); b.Claim != nil {
-		t.Error("batches that a store only inherits would pass its own Claim by")
+		t.Error("inherited batches were kept, which would bypass the store's own Claim")
 	}
 }

@@ -1,5 +1,5 @@
-// Package wrap puts a function before all calls of a store. Whoever embeds its [Store] has
-// every verb, also those that a store need not have.
+// Package wrap intercepts all calls to a store. A type that embeds [Store] implements
+// every verb, including the optional ones.
 package wrap
 
 import (
@@ -8,53 +8,53 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Func is given a call: its request, nil of Describe, and what makes it. It returns the
-// answer, which is not looked at beside an error.
+// Func intercepts one call. request is nil for Describe, and call invokes the wrapped store. Func
+// returns the answer, which callers ignore if the error is not nil.
 type Func func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error)
 
-// Store is the store To with By before its calls. It is used by its pointer, since stores may
-// be compared.
+// Store passes every call to the store To through the interceptor By. Use a *Store, because stores
+// may be compared with ==.
 type Store struct {
 	To store.Store
 	By Func
 }
 
-func pass[A any](ctx context.Context, by Func, request any, verb func(context.Context) (A, error)) (A, error) {
+func intercept[A any](ctx context.Context, by Func, request any, verb func(context.Context) (A, error)) (A, error) {
 	a, err := by(ctx, request, func(ctx context.Context) (any, error) { return verb(ctx) })
 	answer, _ := a.(A)
 	return answer, err
 }
 
 func (s *Store) Describe(ctx context.Context) (store.Description, error) {
-	return pass(ctx, s.By, nil, s.To.Describe)
+	return intercept(ctx, s.By, nil, s.To.Describe)
 }
 
 func (s *Store) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.ClaimAnswer, error) { return s.To.Claim(ctx, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.ClaimAnswer, error) { return s.To.Claim(ctx, q) })
 }
 
 func (s *Store) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.HeartbeatAnswer, error) { return s.To.Heartbeat(ctx, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.HeartbeatAnswer, error) { return s.To.Heartbeat(ctx, q) })
 }
 
 func (s *Store) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.FinishAnswer, error) { return s.To.Finish(ctx, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.FinishAnswer, error) { return s.To.Finish(ctx, q) })
 }
 
 func (s *Store) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.UnfinishedAnswer, error) { return s.To.Unfinished(ctx, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.UnfinishedAnswer, error) { return s.To.Unfinished(ctx, q) })
 }
 
 func (s *Store) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.HistoryAnswer, error) { return s.To.History(ctx, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.HistoryAnswer, error) { return s.To.History(ctx, q) })
 }
 
 // Jobs implements [store.JobsRecaller].
 func (s *Store) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.JobsAnswer, error) { return store.Jobs(ctx, s.To, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.JobsAnswer, error) { return store.Jobs(ctx, s.To, q) })
 }
 
 // Pause implements [store.Pauser].
 func (s *Store) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	return pass(ctx, s.By, q, func(ctx context.Context) (store.PauseAnswer, error) { return store.SetPause(ctx, s.To, q) })
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.PauseAnswer, error) { return store.SetPause(ctx, s.To, q) })
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Each verb goes through the function, with its request, and its answer and error come back;
-// so do those that the store does not have.
+// Every verb passes its request through the interceptor and returns its answer and error, including
+// the optional verbs that the wrapped store lacks.
 func TestStore(t *testing.T) {
 	type bare struct{ store.Store }
 	all := model.New(model.Options{}).Namespace("")
