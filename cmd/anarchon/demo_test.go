@@ -17,7 +17,7 @@ func TestDemo(t *testing.T) {
 		t.Skip("takes 10 s: without -short only")
 	}
 	shown := []string{
-		"kill -9", "TAKES OVER", "takeover", "RUNS", "waits as backup", "skips", "after the kill; the lease is",
+		"kill -9", "TAKES OVER", "takeover", "RUNS", "is standby", "skips", "after the kill; the lease is",
 	}
 	out := playDemo(t, func(seen string) bool {
 		return !slices.ContainsFunc(shown, func(want string) bool { return !strings.Contains(seen, want) })
@@ -61,7 +61,7 @@ func TestDemoStopsOnInterrupt(t *testing.T) {
 		t.Skip("builds the command and a plugin")
 	}
 	out := playDemo(t, func(seen string) bool {
-		return strings.Contains(seen, "RUNS") && strings.Count(seen, "is up and waits") == 3
+		return strings.Contains(seen, "RUNS") && strings.Count(seen, "is ready") == 3
 	})
 	if got := strings.Count(out, "has stopped"); got != 3 {
 		t.Errorf("%d instances said that they stopped, want 3:\n%s", got, out)

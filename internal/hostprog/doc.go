@@ -1,7 +1,7 @@
-// Package hostprog is a small service that embeds core: it runs jobs that only
-// take time, and says on its standard output, one JSON object a line, what it
-// asks the store, what the store answers, and what happens to its runs.
+// Package hostprog is a small service built on core whose jobs only sleep. It
+// prints its store calls, their answers and the events of its runs to standard
+// output, one JSON object per line.
 //
-// The demo, the failure scenarios and tests start it as processes of their own,
-// to be killed, frozen and stopped like a real service.
+// The demo, the failure scenarios and tests run it in separate processes, so that
+// it can be killed, frozen and stopped like a real service.
 package hostprog

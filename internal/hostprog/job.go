@@ -13,26 +13,26 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Job is a job that only takes time.
+// Job is a job whose handler only sleeps.
 type Job struct {
 	Name    string
 	Every   time.Duration
 	Takes   time.Duration // how long a run lasts
 	Overlap string        // "skip" or "allow"
 	Ignores bool          // the handler ignores its context
-	Cancels bool          // it is cancelled when its lease can't be renewed in time; else it goes on
-	First   int64         // the first slot, Unix milliseconds; 0: aligned to the epoch, and without an end
-	Count   int           // how many slots there are from First on; 0: without an end
+	Cancels bool          // cancel the handler if the lease cannot be renewed in time
+	First   int64         // the first slot in Unix milliseconds; 0 means endless slots aligned to the epoch
+	Count   int           // number of slots starting at First; 0 means unlimited
 
-	Attempts int // how often a crashed run may be started; 0: core's default
+	Attempts int // core's MaxAttempts; 0 selects the default
 }
 
 // jobKeys are the settings that ParseJob knows.
 var jobKeys = []string{"every", "takes", "overlap", "ignores", "first"}
 
-// ParseJob reads a job as a person writes it on a command line:
-// "name,every=3s,takes=7s,overlap=allow,ignores=true,first=2026-01-02T15:04:05Z".
-// Without first the slots are aligned to the epoch.
+// ParseJob parses a job from a command-line argument such as
+// "name,every=3s,takes=7s,overlap=allow,ignores=true,first=2026-01-02T15:04:05Z". Without first,
+// the slots are aligned to the epoch.
 func ParseJob(text string) (Job, error) {
 	name, rest, _ := strings.Cut(text, ",")
 	j := Job{Name: name, Every: 10 * time.Second, Takes: time.Second, Overlap: "skip"}
@@ -45,7 +45,7 @@ func ParseJob(text string) (Job, error) {
 		}
 		key, value, ok := strings.Cut(setting, "=")
 		if !ok || !slices.Contains(jobKeys, key) {
-			return j, fmt.Errorf("job %q: %q is no setting; known are %s", name, setting, strings.Join(jobKeys, "=, ")+"=")
+			return j, fmt.Errorf("job %q: %q is not a setting; valid settings are %s", name, setting, strings.Join(jobKeys, "=, ")+"=")
 		}
 		var err error
 		switch key {
@@ -73,8 +73,8 @@ func ParseJob(text string) (Job, error) {
 	return j, nil
 }
 
-// String writes the job as ParseJob reads it. Cancels, Count and Attempts are not among
-// the settings that a person gives.
+// String formats the job for ParseJob. It omits Cancels, Count and Attempts, which have no
+// command-line form.
 func (j Job) String() string {
 	text := fmt.Sprintf("%s,every=%v,takes=%v,overlap=%s", j.Name, j.Every, j.Takes, j.Overlap)
 	if j.Ignores {
@@ -86,8 +86,8 @@ func (j Job) String() string {
 	return text
 }
 
-// core returns the job as core runs it.
-func (j Job) core(w *writer) core.Job {
+// coreJob converts j to a core.Job.
+func (j Job) coreJob(w *writer) core.Job {
 	c := core.Job{
 		Name:     j.Name,
 		Schedule: core.Every(j.Every),
@@ -106,16 +106,16 @@ func (j Job) core(w *writer) core.Job {
 	return c
 }
 
-// run takes its time, and tells when its context is cancelled and when it returns.
+// run sleeps for j.Takes. It writes a Line when its context is canceled and when it returns.
 func (j Job) run(ctx context.Context, run core.Run, w *writer) error {
-	tell := func(what string, cause error) {
+	report := func(what string, cause error) {
 		l := Line{What: what}
-		l.of(run)
-		l.failed(cause)
+		l.setRun(run)
+		l.setError(cause)
 		w.write(l)
 	}
-	defer tell("returned", nil)
-	defer context.AfterFunc(ctx, func() { tell("cancelled", context.Cause(ctx)) })()
+	defer report("returned", nil)
+	defer context.AfterFunc(ctx, func() { report("cancelled", context.Cause(ctx)) })()
 	if j.Ignores {
 		time.Sleep(j.Takes)
 		return nil

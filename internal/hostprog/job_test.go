@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A job that is written is read as the same job: an instance gets its jobs so.
+// ParseJob inverts Job.String, which is how jobs are passed to an instance.
 func TestJobRoundTrip(t *testing.T) {
 	for _, j := range []Job{
 		{Name: "tick", Every: 2 * time.Second, Takes: 300 * time.Millisecond, Overlap: "skip"},
@@ -23,10 +23,10 @@ func TestParseJobRefuses(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                    "has no name",
 		",every=3s":           "has no name",
-		"a,evry=3s":           `"evry=3s" is no setting; known are every=`,
-		"a,every":             `"every" is no setting`,
+		"a,evry=3s":           `"evry=3s" is not a setting; valid settings are every=`,
+		"a,every":             `"every" is not a setting`,
 		"a,every=soon":        `every is "soon"`,
-		"a,every=0s":          "at least 1s", // a series divides by it
+		"a,every=0s":          "at least 1s", // Series divides by the interval
 		"a,every=-3s":         "at least 1s",
 		"a,overlap=maybe":     "it must be skip or allow",
 		"a,ignores=often":     `ignores is "often"`,

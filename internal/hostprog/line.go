@@ -13,28 +13,28 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Line is one thing that an instance says. What says which fields are set.
+// Line is one line of an instance's output. What determines which other fields are set.
 type Line struct {
 	At       time.Time     `json:"at"`
 	Instance string        `json:"instance"`
 	What     string        `json:"what"` // a core event such as "started", or "claim", "heartbeat", "finish", "cancelled", "returned", "asked", "plugin", "ready", "stopped"
 	Job      string        `json:"job,omitempty"`
 	Slot     int64         `json:"slot,omitempty"`
-	Last     int64         `json:"last,omitempty"` // of the slots skipped together, from Slot on
+	Last     int64         `json:"last,omitempty"` // the last slot of a skipped or missed range that begins at Slot
 	Attempt  int           `json:"attempt,omitempty"`
 	Token    int64         `json:"token,omitempty"`
 	Reason   string        `json:"reason,omitempty"` // of a run, or of a skip
-	Answer   string        `json:"answer,omitempty"` // of the store
+	Answer   string        `json:"answer,omitempty"` // the store's answer
 	Holder   string        `json:"holder,omitempty"`
-	Left     time.Duration `json:"left,omitempty"` // of a lease
-	Took     time.Duration `json:"took,omitempty"` // a call to the store: it was sent at At − Took
-	PID      int           `json:"pid,omitempty"`  // of a plugin that is ready; 0: it is down
+	Left     time.Duration `json:"left,omitempty"` // remaining lease, or the length of a clock jump, skew or stall
+	Took     time.Duration `json:"took,omitempty"` // duration of a store call, which was sent at At − Took
+	PID      int           `json:"pid,omitempty"`  // the plugin's process ID; 0 means that the plugin is down
 	Handed   bool          `json:"handed_over,omitempty"`
 	Unproven bool          `json:"unproven,omitempty"` // of an outcome; see core.Succeeded
 	Error    string        `json:"error,omitempty"`
 }
 
-// ParseLine reads what an instance wrote.
+// ParseLine parses one line of an instance's output.
 func ParseLine(b []byte) (Line, error) {
 	var l Line
 	if err := json.Unmarshal(b, &l); err != nil {
@@ -56,51 +56,51 @@ func (w *writer) write(l Line) {
 	if l.Instance = w.instance; l.At.IsZero() {
 		l.At = time.Now()
 	}
-	// Whoever reads may be gone; the instance goes on all the same.
+	// Ignore errors: the instance keeps running even if the reader has exited.
 	_ = json.NewEncoder(w.out).Encode(l)
 }
 
-// event tells a core event.
-func (w *writer) event(e core.Event) {
+// writeEvent writes a Line for a core event.
+func (w *writer) writeEvent(e core.Event) {
 	l := Line{What: strings.ToLower(reflect.TypeOf(e).Name())}
 	switch e := e.(type) {
 	case core.Started:
-		l.of(e.Run)
+		l.setRun(e.Run)
 	case core.Succeeded:
-		l.of(e.Run)
+		l.setRun(e.Run)
 		l.Unproven = e.Unproven
 	case core.Failed:
-		l.of(e.Run)
-		l.failed(e.Err)
+		l.setRun(e.Run)
+		l.setError(e.Err)
 		l.Unproven = e.Unproven
 	case core.Interrupted:
-		l.of(e.Run)
-		l.failed(e.Err)
+		l.setRun(e.Run)
+		l.setError(e.Err)
 		l.Handed, l.Unproven = e.HandedOver, e.Unproven
 	case core.Lost:
-		l.of(e.Run)
+		l.setRun(e.Run)
 		l.Answer = e.During
 	case core.Unconfirmed:
-		l.of(e.Run)
-		l.failed(e.Err)
+		l.setRun(e.Run)
+		l.setError(e.Err)
 	case core.Confirmed:
-		l.of(e.Run)
+		l.setRun(e.Run)
 	case core.Unrecorded:
-		l.of(e.Run)
-		l.failed(e.Err)
+		l.setRun(e.Run)
+		l.setError(e.Err)
 	case core.Stuck:
-		l.of(e.Run)
+		l.setRun(e.Run)
 	case core.Standby:
 		l.What = "backup"
 		l.Job, l.Slot, l.Holder, l.Left = e.Job, e.Slot, e.Holder, e.Left
 	case core.Skipped:
 		l.Job, l.Slot, l.Last, l.Reason, l.Holder = e.Job, e.Slot, e.Last, string(e.Reason), e.Holder
-		l.failed(e.Err)
+		l.setError(e.Err)
 	case core.Missed:
 		l.Job, l.Slot, l.Last = e.Job, e.First, e.Last
 	case core.StoreFailed:
 		l.What = "storeerror"
-		l.failed(e.Err)
+		l.setError(e.Err)
 	case core.ScheduleBroken:
 		l.Job, l.Error = e.Job, e.Panic
 	case core.Warning:
@@ -118,24 +118,24 @@ func (w *writer) event(e core.Event) {
 	w.write(l)
 }
 
-func (l *Line) of(r core.Run) {
+func (l *Line) setRun(r core.Run) {
 	l.Job, l.Slot, l.Attempt, l.Token, l.Reason = r.Job, r.Slot, r.Attempt, int64(r.Token), r.Reason.String()
 }
 
-func (l *Line) failed(err error) {
+func (l *Line) setError(err error) {
 	if err != nil {
 		l.Error = err.Error()
 	}
 }
 
-// plugin tells that the plugin came or went.
-func (w *writer) plugin(e storekit.Event) {
+// writePluginEvent writes a Line when the plugin becomes ready or goes down.
+func (w *writer) writePluginEvent(e storekit.Event) {
 	switch e := e.(type) {
 	case storekit.Ready:
 		w.write(Line{What: "plugin", PID: e.PID})
 	case storekit.Down:
 		l := Line{What: "plugin"}
-		l.failed(e.Err)
+		l.setError(e.Err)
 		w.write(l)
 	}
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// TestWordsOfEvents: the demo and the scenarios know events by these words, whatever their
-// types are called.
-func TestWordsOfEvents(t *testing.T) {
+// The demo and the scenarios match on these values of Line.What, so the values must not change when
+// an event type is renamed.
+func TestEventNamesAreStable(t *testing.T) {
 	for want, e := range map[string]core.Event{
 		"started": core.Started{}, "succeeded": core.Succeeded{}, "failed": core.Failed{}, "interrupted": core.Interrupted{},
 		"lost": core.Lost{}, "unconfirmed": core.Unconfirmed{}, "confirmed": core.Confirmed{}, "unrecorded": core.Unrecorded{},
@@ -17,9 +17,9 @@ func TestWordsOfEvents(t *testing.T) {
 		"storeerror": core.StoreFailed{}, "storeback": core.StoreBack{}, "clockskew": core.ClockSkew{}, "paused": core.ProcessStalled{},
 	} {
 		var out bytes.Buffer
-		(&writer{out: &out}).event(e)
+		(&writer{out: &out}).writeEvent(e)
 		if l, err := ParseLine(out.Bytes()); err != nil || l.What != want {
-			t.Errorf("%T is told as %q, %v; want %q", e, l.What, err, want)
+			t.Errorf("%T is written as %q, %v; want %q", e, l.What, err, want)
 		}
 	}
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/tail"
 )
 
-// Process is an instance as its starter sees it.
+// Process is a handle to an instance that runs as a child process.
 type Process struct {
 	*os.Process
-	Input io.WriteCloser // its end makes the instance stop, so that none outlives its starter
-	Log   *tail.Buffer   // its last words on standard error
-	Gone  chan struct{}  // closed when it has ended, and all of it was told
+	Input io.WriteCloser // closing it stops the instance, so the instance cannot outlive its parent
+	Log   *tail.Buffer   // the end of the instance's standard error
+	Gone  chan struct{}  // closed after the process has exited and all callbacks have returned
 }
 
-// Self is the command that starts this program once more.
+// Self returns a command that runs this program again.
 func Self(args ...string) *exec.Cmd {
 	self, err := os.Executable()
 	if err != nil {
@@ -28,8 +28,8 @@ func Self(args ...string) *exec.Cmd {
 	return exec.Command(self, args...)
 }
 
-// Start starts an instance. said is called for each of its lines, in order, and then ended.
-func Start(cmd *exec.Cmd, said func(Line), ended func(error)) (p *Process, err error) {
+// Start starts an instance. It calls onLine for each line of output, in order, and then onExit.
+func Start(cmd *exec.Cmd, onLine func(Line), onExit func(error)) (p *Process, err error) {
 	p = &Process{Log: &tail.Buffer{Keep: 4 << 10}, Gone: make(chan struct{})}
 	cmd.SysProcAttr, cmd.Stderr = ownGroup, p.Log
 	if p.Input, err = cmd.StdinPipe(); err != nil {
@@ -49,15 +49,15 @@ func Start(cmd *exec.Cmd, said func(Line), ended func(error)) (p *Process, err e
 		lines.Buffer(nil, 1<<20)
 		for lines.Scan() {
 			if l, err := ParseLine(lines.Bytes()); err == nil {
-				said(l)
+				onLine(l)
 			}
 		}
-		ended(cmd.Wait())
+		onExit(cmd.Wait())
 	}()
 	return p, nil
 }
 
-// IsGone reports whether the process has ended, and waits for it so long.
+// IsGone waits up to within for the process to exit, and reports whether it has.
 func (p *Process) IsGone(within time.Duration) bool {
 	select {
 	case <-p.Gone:
@@ -71,8 +71,8 @@ func (p *Process) IsGone(within time.Duration) bool {
 	}
 }
 
-// UntilEOF returns a context that is done when r ends: whoever started this
-// process is gone.
+// UntilEOF returns a context that is canceled when r ends. On standard input, that means that the
+// parent process has exited or wants this one to stop.
 func UntilEOF(ctx context.Context, r io.Reader) context.Context {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() {

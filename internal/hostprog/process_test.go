@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// TestGoneComesLast: who sees that an instance is gone has heard all of it, its end too, and
-// may judge the record or start the next one.
-func TestGoneComesLast(t *testing.T) {
+// Gone is closed only after all callbacks have returned, so a caller that sees it can verify the
+// recorded history or start the next instance.
+func TestGoneIsClosedAfterCallbacks(t *testing.T) {
 	heard := make(chan string)
 	p, err := Start(exec.Command("cat"), func(l Line) { heard <- l.What }, func(error) { heard <- "ended" })
 	if err != nil {
@@ -21,13 +21,13 @@ func TestGoneComesLast(t *testing.T) {
 	p.Input.Close()
 	for _, want := range []string{"ready", "ended"} {
 		if p.IsGone(20 * time.Millisecond) {
-			t.Errorf("it is gone before %q was heard", want)
+			t.Errorf("Gone was closed before the callback for %q", want)
 		}
 		if got := <-heard; got != want {
 			t.Errorf("heard %q, want %q", got, want)
 		}
 	}
 	if !p.IsGone(time.Minute) || !p.IsGone(0) {
-		t.Error("it is not gone")
+		t.Error("Gone was not closed")
 	}
 }

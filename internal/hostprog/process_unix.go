@@ -4,5 +4,6 @@ package hostprog
 
 import "syscall"
 
-// ownGroup keeps Ctrl-C from an instance: it is for its starter, who stops all in order.
+// ownGroup puts an instance in its own process group, so that Ctrl-C reaches only the parent, which
+// then stops the instances gracefully.
 var ownGroup = &syscall.SysProcAttr{Setpgid: true}

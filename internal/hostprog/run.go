@@ -11,19 +11,19 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Config says what an instance is.
+// Config configures an instance.
 type Config struct {
 	Name      string          // of the instance
 	Plugin    storekit.Plugin `json:"-"`
 	Jobs      []Job
-	Asks      []Ask         // of people, while it runs
-	Lease     time.Duration // 0: core's default, as of the next three
+	Asks      []Ask         // operator requests to perform while running
+	Lease     time.Duration // 0 selects core's default, here and in the next three fields
 	Heartbeat time.Duration
 	Jitter    time.Duration
 	Stop      time.Duration // stop timeout
 	Grace     time.Duration
-	History   int           // runs that the store keeps of each job; 0: core's default
-	Ahead     time.Duration // how far this instance's clock is ahead, or behind if negative
+	History   int           // core's HistorySize; 0 selects the default
+	Ahead     time.Duration // offset of this instance's clock; negative means behind
 	Log       io.Writer     `json:"-"` // where the logs of host and plugin go
 }
 
@@ -33,27 +33,26 @@ func Run(ctx context.Context, out io.Writer, c Config) error {
 	w := &writer{out: out, instance: c.Name}
 	log := slog.New(slog.NewTextHandler(c.Log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	c.Plugin.Logger = log
-	c.Plugin.OnEvent = w.plugin
+	c.Plugin.OnEvent = w.writePluginEvent
 	plugin, err := storekit.Open(ctx, c.Plugin)
 	if err != nil {
 		return err
 	}
 	defer plugin.Close()
 	s, err := core.New(traced(plugin, w), core.Options{
-		// The name must be another for each process start, so that two starts of
-		// "A" are told apart.
+		// Add the start time, because instance names must be unique per process start.
 		Instance: fmt.Sprintf("%s-%d", c.Name, time.Now().UnixMilli()),
 		Timing:   core.Timing{Lease: c.Lease, Heartbeat: c.Heartbeat, Jitter: c.Jitter, StopTimeout: c.Stop, HistorySize: c.History},
 		Grace:    c.Grace,
 		Logger:   log,
-		OnEvent:  w.event,
+		OnEvent:  w.writeEvent,
 		Now:      func() time.Time { return time.Now().Add(c.Ahead) },
 	})
 	if err != nil {
 		return err
 	}
 	for _, j := range c.Jobs {
-		if err := s.Add(j.core(w)); err != nil {
+		if err := s.Add(j.coreJob(w)); err != nil {
 			return err
 		}
 	}

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// Series is a schedule with a beginning, so that its slots are known before the processes
-// start that have it.
+// Series is a fixed-interval schedule with an explicit first slot, so that a test knows the slots
+// before it starts the instances.
 type Series struct {
 	First int64         // Unix milliseconds
 	Every time.Duration // at least a millisecond
-	Count int           // how many slots there are; 0: without an end
+	Count int           // number of slots; 0 means unlimited
 }
 
 func (s Series) slot(n int64) time.Time {
@@ -20,8 +20,8 @@ func (s Series) slot(n int64) time.Time {
 	return time.UnixMilli(s.First + n*s.Every.Milliseconds()).UTC()
 }
 
-// begun is how many slots there are up to and including a time.
-func (s Series) begun(at time.Time) int64 {
+// slotsThrough returns the number of slots at or before at.
+func (s Series) slotsThrough(at time.Time) int64 {
 	if at.UnixMilli() < s.First {
 		return 0
 	}
@@ -32,8 +32,8 @@ func (s Series) begun(at time.Time) int64 {
 	return n
 }
 
-func (s Series) Next(after time.Time) time.Time { return s.slot(s.begun(after)) }
-func (s Series) Prev(at time.Time) time.Time    { return s.slot(s.begun(at) - 1) }
+func (s Series) Next(after time.Time) time.Time { return s.slot(s.slotsThrough(after)) }
+func (s Series) Prev(at time.Time) time.Time    { return s.slot(s.slotsThrough(at) - 1) }
 func (s Series) MinGap() time.Duration          { return s.Every }
 
 func (s Series) String() string {

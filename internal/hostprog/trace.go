@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// traced tells each claim, heartbeat and finish with its answer.
+// traced returns a store that writes a Line for each claim, heartbeat and finish.
 func traced(s store.Store, w *writer) store.Store {
 	return wrap.Observe(s, func(_ context.Context, sent time.Time, request, a any, err error) {
 		var l Line
@@ -26,8 +26,9 @@ func traced(s store.Store, w *writer) store.Store {
 		if err != nil {
 			l.Answer = ""
 		}
-		l.failed(err)
-		// From one reading of the clock: the process may be frozen at any moment.
+		l.setError(err)
+		// Read the clock only once for At and Took, because the process may be frozen at any
+		// moment.
 		l.At = time.Now()
 		l.Took = l.At.Sub(sent)
 		w.write(l)

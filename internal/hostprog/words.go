@@ -8,13 +8,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Words says an event for people, with its slot written so. It is "" for calls to the store,
-// and for what is not worth a line.
+// Words describes the event for a human reader, using slot as the name of its slot. It returns ""
+// for store calls and minor events.
 func (l Line) Words(slot string) string {
 	left := store.FormatDuration(l.Left.Round(100 * time.Millisecond))
 	switch l.What {
 	case "ready":
-		return "is up and waits"
+		return "is ready"
 	case "stopped":
 		return "has stopped"
 	case "started":
@@ -32,15 +32,15 @@ func (l Line) Words(slot string) string {
 	case "skipped":
 		return "skips " + slot + ": " + l.Reason + pick(l.Reason == "overlap" && l.Holder != "", ", "+NameOf(l.Holder)+" still runs", "")
 	case "backup":
-		return fmt.Sprintf("waits as backup of %s for %s, lease left %s", NameOf(l.Holder), slot, left)
+		return fmt.Sprintf("is standby of %s for %s, lease left %s", NameOf(l.Holder), slot, left)
 	case "asked":
-		return fmt.Sprintf("a person has asked it: %s of %s%s", l.Reason, l.Job, pick(l.Error == "", "", ", and hears "+l.Error))
+		return fmt.Sprintf("operator request: %s of %s%s", l.Reason, l.Job, pick(l.Error == "", "", ", which failed: "+l.Error))
 	case "plugin":
 		return pick(l.PID == 0, "its plugin is down", "")
 	case "storeerror":
-		return "the store fails: " + l.Error
+		return "store error: " + l.Error
 	case "storeback":
-		return "the store answers again"
+		return "the store is available again"
 	case "clockskew":
 		return fmt.Sprintf("the store's clock differs by %+.1f s", l.Left.Seconds())
 	case "clockjump", "paused":
@@ -49,7 +49,7 @@ func (l Line) Words(slot string) string {
 	return ""
 }
 
-// NameOf is the instance in a holder's name, without what tells its starts apart.
+// NameOf returns the instance name in holder without its start-time suffix.
 func NameOf(holder string) string {
 	if i := strings.LastIndexByte(holder, '-'); i > 0 {
 		return holder[:i]

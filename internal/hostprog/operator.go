@@ -9,16 +9,16 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Ask is what a person asks of an instance at a time.
+// Ask is an operator's request that an instance performs at a given time.
 type Ask struct {
 	At   int64  // Unix milliseconds
 	What string // "run-now", "pause" or "resume"
 	Job  string
-	Slot int64         // of run-now: the click; 0: now
-	For  time.Duration // of pause; 0: until resume
+	Slot int64         // for run-now: the time of the trigger request; 0 means now
+	For  time.Duration // for pause: its length; 0 means until resumed
 }
 
-// perform waits for its time, asks, and tells what came of it.
+// perform waits until a.At, makes the request, and writes a Line with the result.
 func (a Ask) perform(ctx context.Context, s *core.Scheduler, w *writer) {
 	if wait.For(ctx, time.Until(time.UnixMilli(a.At))) != nil {
 		return
@@ -33,9 +33,9 @@ func (a Ask) perform(ctx context.Context, s *core.Scheduler, w *writer) {
 	case "resume":
 		err = s.Resume(ctx, a.Job, by)
 	default:
-		err = fmt.Errorf("nobody can ask for %q", a.What)
+		err = fmt.Errorf("unknown request %q; use run-now, pause or resume", a.What)
 	}
 	l := Line{What: "asked", Job: a.Job, Slot: a.Slot, Reason: a.What}
-	l.failed(err)
+	l.setError(err)
 	w.write(l)
 }
