@@ -19,14 +19,14 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestStoreIsDown: each backend tells a server that is down from one that refuses, so that a
-// service can start without it.
+// Each backend distinguishes a server that is down from one that rejects it, so that
+// StartWithoutStore works.
 func TestStoreIsDown(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	down := listener.Addr().String() // nobody listens there from here on
+	down := listener.Addr().String() // nothing listens on the port from now on
 	listener.Close()
 	for name, test := range map[string]struct {
 		factory storekit.Factory
@@ -45,8 +45,7 @@ func TestStoreIsDown(t *testing.T) {
 	}
 }
 
-// TestStoreStarts: a server that answers, but only that it is starting, is a store that is
-// down.
+// A server that replies that it is still starting counts as unavailable.
 func TestStoreStarts(t *testing.T) {
 	for name, test := range map[string]struct {
 		factory     storekit.Factory
@@ -90,15 +89,15 @@ func TestStoreStarts(t *testing.T) {
 func wantAway(t *testing.T, p storekit.Plugin) {
 	t.Helper()
 	if c, err := storekit.Open(t.Context(), p); !errors.Is(err, store.ErrAway) {
-		t.Errorf("it can't be told from a store that refuses: %v", err)
+		t.Errorf("want store.ErrAway, got: %v", err)
 		if err == nil {
 			c.Close()
 		}
 	}
 }
 
-// TestFileIsLocked: a service starts while another program locks the file, and has its store
-// when that lets go.
+// A service starts while another program holds a lock on the file, and opens the store when the
+// lock is released.
 func TestFileIsLocked(t *testing.T) {
 	path := newFile(t)
 	driver := "sqlite3" // the backend's driver depends on the build

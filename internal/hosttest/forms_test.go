@@ -28,10 +28,9 @@ var forms = map[string]func(file string) storekit.Plugin{
 	},
 }
 
-// BenchmarkForms compares a backend in a process of its own with one in the service's: a
-// claim alone, claims of many callers, and what an instance with an open store occupies. The
-// file is in memory where the system has a place for that, so that the disk does not hide
-// the difference.
+// BenchmarkForms compares a plugin process with an in-process backend on single claims, concurrent
+// claims, and the memory of an instance with an open store. The database is on a RAM disk if there
+// is one, so that disk latency does not hide the difference.
 func BenchmarkForms(b *testing.B) {
 	dir, err := os.MkdirTemp("/dev/shm", "anarchon-bench")
 	if err != nil {
@@ -80,7 +79,7 @@ func BenchmarkForms(b *testing.B) {
 	}
 }
 
-// memoryMain is a service that has opened its store; it prints what it and its plugin occupy.
+// memoryMain is a service that opens its store and prints the memory used by itself and its plugin.
 func memoryMain(args []string) int {
 	ctx := context.Background()
 	c, err := storekit.Open(ctx, forms[args[0]](args[1]))
@@ -93,9 +92,9 @@ func memoryMain(args []string) int {
 		fmt.Println(err)
 		return 1
 	}
-	kB := occupied(os.Getpid())
+	kB := memoryKB(os.Getpid())
 	if pid := c.PID(); pid != os.Getpid() {
-		kB += occupied(pid)
+		kB += memoryKB(pid)
 	}
 	fmt.Print(kB)
 	return 0
@@ -103,8 +102,9 @@ func memoryMain(args []string) int {
 
 var pss = regexp.MustCompile(`(?m)^Pss: +(\d+) kB`)
 
-// occupied is a process's memory in kB, its part of what it shares with others included.
-func occupied(pid int) int {
+// memoryKB returns a process's proportional set size in kB, which includes its share of shared
+// memory.
+func memoryKB(pid int) int {
 	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
 	if m := pss.FindSubmatch(b); m != nil {
 		kB, _ := strconv.Atoi(string(m[1]))

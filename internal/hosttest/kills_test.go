@@ -16,14 +16,14 @@ import (
 
 const (
 	killHosts   = 3 // services, each with a plugin of its own
-	killWorkers = 8 // of each
+	killWorkers = 8 // per host
 	killJobs    = 6
-	killEpisode = 2 * time.Second        // then the jobs have other names: short histories are judged fast
+	killEpisode = 2 * time.Second        // switch to new job names this often, because short histories are fast to verify
 	killEvery   = 250 * time.Millisecond // at most
-	killRow     = 3                      // kills of a plugin until its host is opened anew, or pauses get long
+	killRow     = 3                      // reopen a host after this many kills, before its restart delays grow long
 )
 
-// host is a service's end of its plugin.
+// host is one service's client of its plugin.
 type host struct {
 	plugin storekit.Plugin
 	record *history.Recorder
@@ -38,7 +38,7 @@ func (h *host) open(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// As a scheduler does: then the host judges the grants, too.
+	// Call Describe as a scheduler does, which makes the host check grants too.
 	if _, err := c.Describe(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -53,8 +53,8 @@ func (h *host) current() *storekit.Client {
 	return h.client
 }
 
-// kill kills the plugin, and opens the host anew when that has been often. It
-// reports whether there was a process.
+// kill kills the plugin, and reopens the host after several kills. It reports whether there was a
+// process to kill.
 func (h *host) kill(t *testing.T) bool {
 	c := h.current()
 	pid := c.PID()
@@ -73,9 +73,8 @@ func (h *host) kill(t *testing.T) bool {
 	return true
 }
 
-// Plugins are killed at random moments under load, and no answer is ever wrong:
-// what callers saw is judged by the model of the protocol. By default there are 50
-// kills, with -full 1 000.
+// Plugins are killed at random moments under load, and the answers that callers received are
+// verified against the protocol's model. There are 50 kills by default and 1000 with -full.
 func TestRandomKills(t *testing.T) {
 	t.Parallel()
 	for _, backend := range []struct {
@@ -135,7 +134,7 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	for _, o := range r.History().Ops {
 		jobs[o.Jobs()[0]] = true
 	}
-	// What the calls without an answer did can be told from what they left behind.
+	// Read the store's final state, which shows what the unanswered calls did.
 	last := r.Store("probe", probe)
 	for job := range jobs {
 		if _, err := last.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
@@ -156,5 +155,5 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 			t.Logf("what is left, without %q:\n%s", steps, history.Ladder(least))
 		}
 	}
-	t.Logf("judged in %v", time.Since(begin).Round(time.Millisecond))
+	t.Logf("verified in %v", time.Since(begin).Round(time.Millisecond))
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// worker claims runs, holds and ends them, as a service would, with much shorter
-// times; it does everything that a store must be able to judge: it dies with a
-// run, hands one over, takes one over, and asks again whatever was not answered.
+// worker claims, renews and finishes runs like a service, but with much shorter times. It covers
+// every case that a store must handle: crashing during a run, handing a run over, taking one over,
+// and resending unanswered requests.
 type worker struct {
 	name  string
 	rng   *rand.Rand
-	store func() store.Store // the one that is there now
+	store func() store.Store // returns the current client
 	job   func() string
 	lease time.Duration
 	wish  int
@@ -25,22 +25,22 @@ type worker struct {
 const (
 	workLease = 400 * time.Millisecond
 	workSlots = 250 * time.Millisecond // between slots
-	settleFor = 2 * time.Minute        // a call that is not answered is asked again so long
+	settleFor = 2 * time.Minute        // how long an unanswered call is retried
 )
 
-// run works until ctx is done; what has begun then is settled. It returns an error
-// if a call could not be settled.
+// run works until ctx is done and then completes the calls that it has started. It returns an error
+// if a call never got an answer.
 func (w *worker) run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		if err := w.turn(); err != nil {
+		if err := w.tryRun(); err != nil {
 			return fmt.Errorf("worker %s: %w", w.name, err)
 		}
 	}
 	return nil
 }
 
-// turn is one wish for a run and what comes of it.
-func (w *worker) turn() error {
+// tryRun claims one slot and acts on the verdict.
+func (w *worker) tryRun() error {
 	now := time.Now()
 	req := store.ClaimRequest{
 		Job: w.job(), Slot: now.Truncate(workSlots).UnixMilli(), Reason: store.ReasonScheduled,
@@ -51,7 +51,7 @@ func (w *worker) turn() error {
 		req.Overlap = store.OverlapAllow
 	}
 	if w.rng.IntN(8) == 0 {
-		req.Slot -= workSlots.Milliseconds() * int64(1+w.rng.IntN(4)) // an older one
+		req.Slot -= workSlots.Milliseconds() * int64(1+w.rng.IntN(4)) // an older slot
 	}
 	for {
 		w.wish++
@@ -67,14 +67,14 @@ func (w *worker) turn() error {
 			w.sleep(20 * time.Millisecond)
 			return nil
 		}
-		time.Sleep(min(a.Left, w.lease)) // a backup
+		time.Sleep(min(a.Left, w.lease)) // act as a standby
 		req.After, req.Reason = a.Attempt, store.ReasonTakeover
 	}
 }
 
-// claim asks until there is an answer, always with the same id.
+// claim resends a claim with the same id until it gets an answer.
 func (w *worker) claim(req store.ClaimRequest) (store.ClaimAnswer, error) {
-	return settle(w, func(ctx context.Context, s store.Store) (store.ClaimAnswer, error) { return s.Claim(ctx, req) })
+	return retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.ClaimAnswer, error) { return s.Claim(ctx, req) })
 }
 
 // hold runs a granted attempt.
@@ -82,12 +82,12 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 	beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Lease: req.Lease}
 	for range w.rng.IntN(8) {
 		w.sleep(w.lease / 8)
-		r, err := settle(w, func(ctx context.Context, s store.Store) (store.HeartbeatAnswer, error) { return s.Heartbeat(ctx, beat) })
+		r, err := retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.HeartbeatAnswer, error) { return s.Heartbeat(ctx, beat) })
 		if err != nil {
 			return err
 		}
 		if !r.Renewed {
-			break // and it finishes all the same, as a frozen runner would
+			break // finish anyway, as an instance that was frozen would
 		}
 	}
 	w.sleep(w.lease / 8)
@@ -98,16 +98,16 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 	case 1:
 		finish.Outcome = store.OutcomeReleased
 	case 2:
-		return nil // it dies
+		return nil // simulate a crash
 	}
-	_, err := settle(w, func(ctx context.Context, s store.Store) (store.FinishAnswer, error) { return s.Finish(ctx, finish) })
+	_, err := retryUntilAnswered(w, func(ctx context.Context, s store.Store) (store.FinishAnswer, error) { return s.Finish(ctx, finish) })
 	return err
 }
 
 func (w *worker) sleep(most time.Duration) { time.Sleep(time.Duration(w.rng.Int64N(int64(most) + 1))) }
 
-// settle makes a call until it is answered.
-func settle[A any](w *worker, call func(context.Context, store.Store) (A, error)) (A, error) {
+// retryUntilAnswered repeats a call until it gets an answer.
+func retryUntilAnswered[A any](w *worker, call func(context.Context, store.Store) (A, error)) (A, error) {
 	for deadline := time.Now().Add(settleFor); ; {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		a, err := call(ctx, w.store())

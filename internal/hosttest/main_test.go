@@ -24,15 +24,15 @@ import (
 
 var full = flag.Bool("full", false, "static builds of all plugins; a thousand kills instead of fifty")
 
-// envRole makes this test binary something else.
+// envRole selects an entry of roles for this test binary to run instead of the tests.
 const envRole = "HOSTTEST_ROLE"
 
-// roles are what this test binary can be besides; each returns its exit code.
+// roles are the other programs that this test binary can act as. Each returns its exit code.
 var roles = map[string]func(args []string) int{}
 
 func TestMain(m *testing.M) {
-	// The plugins are this binary too: nothing needs to be built, and everything is
-	// built alike, with the race detector or without.
+	// Embed the plugins, so that nothing needs to be built and the plugins use the race detector
+	// whenever the tests do.
 	storekit.Embed(sqlitestore.New)
 	storekit.Embed(redisstore.New)
 	if role := os.Getenv(envRole); role != "" {
@@ -41,9 +41,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// patience is how long tests wait for what happens within a second on a quiet
-// machine.
-const patience = 30 * time.Second
+// waitTimeout bounds waits for events that take under a second on an idle machine.
+const waitTimeout = 30 * time.Second
 
 // sqlite is the SQLite plugin with a file.
 func sqlite(file string) storekit.Plugin {
@@ -53,7 +52,7 @@ func sqlite(file string) storekit.Plugin {
 	}
 }
 
-// newFile is a file for a database of the test's own.
+// newFile returns a path for a database that is private to the test.
 func newFile(t testing.TB) string { return filepath.Join(t.TempDir(), "jobs.db") }
 
 func open(t testing.TB, p storekit.Plugin) *storekit.Client {
@@ -69,7 +68,7 @@ func open(t testing.TB, p storekit.Plugin) *storekit.Client {
 	return c
 }
 
-// quietLogger is for plugins whose deaths are no news.
+// quietLogger is for plugins that the test kills on purpose.
 func quietLogger() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // testLogger shows a test's log if the test fails.
@@ -100,8 +99,8 @@ func (b *syncBuffer) String() string {
 	return b.b.String()
 }
 
-// instance is the role of a service: an instance with one long job on a SQLite
-// plugin. It stops gracefully on the three signals that ask for it.
+// instance is the role of a service with one long job and a SQLite plugin. It stops gracefully on
+// SIGINT, SIGTERM and SIGHUP.
 func init() {
 	roles["instance"] = func(args []string) int {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

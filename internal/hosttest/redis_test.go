@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// redis is the Redis plugin with a namespace of the test's own: on the server that
-// the variable names, or on one that is started.
+// redis returns the Redis plugin with a namespace that is private to the test. It uses the server
+// named in the environment, or starts one.
 func redis(t *testing.T) storekit.Plugin {
 	t.Helper()
 	url := os.Getenv("ANARCHON_TEST_REDIS_URL")

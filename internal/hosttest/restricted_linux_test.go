@@ -20,12 +20,12 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// world is the surroundings in which a service opens its plugin.
-type world struct {
-	Mounts []mount  // made in a mount namespace of its own
-	Env    []string // all of its environment
+// sandbox describes the restricted environment in which a service opens its plugin.
+type sandbox struct {
+	Mounts []mount  // mounted in a private mount namespace
+	Env    []string // the service's complete environment
 	UID    int
-	Path   string // of the plugin; empty: the one that it carries
+	Path   string // the plugin's file; empty means the embedded plugin
 }
 
 type mount struct {
@@ -34,7 +34,7 @@ type mount struct {
 	Data     string
 }
 
-const volume = "/mnt" // where the database lies
+const volume = "/mnt" // holds the database
 
 var (
 	private      = mount{At: "/", Flags: unix.MS_REC | unix.MS_PRIVATE}
@@ -43,14 +43,14 @@ var (
 	noTmp        = mount{"/tmp", "tmpfs", unix.MS_RDONLY, ""}
 	noShm        = mount{"/dev/shm", "tmpfs", unix.MS_RDONLY, ""}
 	noexecTmp    = mount{"/tmp", "tmpfs", unix.MS_NOEXEC, "mode=1777"}
-	fullTmp      = mount{"/tmp", "tmpfs", 0, "mode=1777,nr_inodes=1"} // its own directory is the one
+	fullTmp      = mount{"/tmp", "tmpfs", 0, "mode=1777,nr_inodes=1"} // use the service's own directory
 	almostFull   = mount{"/tmp", "tmpfs", 0, "mode=1777,nr_inodes=2"}
 )
 
 func init() {
-	// The outer process makes the world, and the inner one lives in it.
+	// The outer process sets up the sandbox, and the inner process runs in it.
 	roles["make a world"] = func(args []string) int {
-		var w world
+		var w sandbox
 		if err := json.Unmarshal([]byte(args[0]), &w); err != nil {
 			return fail(err)
 		}
@@ -66,11 +66,11 @@ func init() {
 		return fail(inner.Run())
 	}
 	roles["live in a world"] = func(args []string) int {
-		var w world
+		var w sandbox
 		if err := json.Unmarshal([]byte(args[0]), &w); err != nil {
 			return fail(err)
 		}
-		return fail(w.live())
+		return fail(w.runService())
 	}
 }
 
@@ -82,9 +82,9 @@ func fail(err error) int {
 	return 0
 }
 
-// live does what a service does: it opens its plugin, runs something, closes it.
-func (w world) live() error {
-	if w.Path != "" { // a copy of this program, where its file must be
+// runService opens the plugin, runs a job and closes the plugin, as a service does.
+func (w sandbox) runService() error {
+	if w.Path != "" { // copy this program to the plugin's path
 		if err := copyFile("/proc/self/exe", w.Path); err != nil {
 			return err
 		}
@@ -125,8 +125,8 @@ func copyFile(from, to string) error {
 	return errors.Join(err, out.Close())
 }
 
-// A service opens its plugin wherever there is one directory to write to, or says
-// what is missing.
+// A service can open its plugin as long as one directory is writable. Otherwise the error says what
+// is missing.
 func TestRestrictedSurroundings(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("mounts and other users need root")
@@ -137,50 +137,50 @@ func TestRestrictedSurroundings(t *testing.T) {
 	long := filepath.Join(volume, strings.Repeat("d", 100))
 	for _, test := range []struct {
 		name string
-		world
-		want []string // in the error; none: it works
+		sandbox
+		want []string // expected in the error; empty if Open must succeed
 	}{
-		{"no environment at all", world{}, nil},
-		{"no HOME", world{Env: []string{"PATH=/usr/bin:/bin"}}, nil},
-		{"read-only root, systemd's directory", world{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"RUNTIME_DIRECTORY=" + volume + ":/run/other"}}, nil},
-		{"read-only root, the user's directory", world{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"XDG_RUNTIME_DIR=" + volume}}, nil},
-		{"read-only root, TMPDIR", world{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"TMPDIR=" + volume}}, nil},
-		{"read-only root, as in a container", world{Mounts: []mount{readOnlyRoot, noTmp}}, nil},
-		{"read-only root, and nothing else", world{Mounts: []mount{readOnlyRoot, noTmp, noShm}},
+		{"no environment at all", sandbox{}, nil},
+		{"no HOME", sandbox{Env: []string{"PATH=/usr/bin:/bin"}}, nil},
+		{"read-only root, systemd's directory", sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"RUNTIME_DIRECTORY=" + volume + ":/run/other"}}, nil},
+		{"read-only root, the user's directory", sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"XDG_RUNTIME_DIR=" + volume}}, nil},
+		{"read-only root, TMPDIR", sandbox{Mounts: []mount{readOnlyRoot, noTmp}, Env: []string{"TMPDIR=" + volume}}, nil},
+		{"read-only root, as in a container", sandbox{Mounts: []mount{readOnlyRoot, noTmp}}, nil},
+		{"read-only root, and nothing else", sandbox{Mounts: []mount{readOnlyRoot, noTmp, noShm}},
 			[]string{"no directory for the plugin's socket", "set TMPDIR", "/tmp/", "read-only file system"}},
-		{"noexec /tmp", world{Mounts: []mount{noexecTmp}}, nil},
-		{"the plugin's file on noexec", world{Path: volume + "/anarchon-plugin-sqlite"}, []string{"permission denied", "noexec"}},
-		{"full /tmp, another directory", world{Mounts: []mount{fullTmp}, Env: []string{"XDG_RUNTIME_DIR=" + volume}}, nil},
-		{"full /tmp", world{Mounts: []mount{fullTmp, noShm}}, []string{"no space left on device", "set TMPDIR"}},
-		{"a /tmp that fills up in between", world{Mounts: []mount{almostFull}}, []string{"no space left on device"}},
-		{"a directory that is not there", world{Env: []string{"RUNTIME_DIRECTORY=/run/not/there", "TMPDIR=/not/there/either"}}, nil},
-		{"long TMPDIR", world{Env: []string{"TMPDIR=" + long}}, nil},
-		{"long TMPDIR, and nothing else", world{Mounts: []mount{noTmp, noShm}, Env: []string{"TMPDIR=" + long}}, []string{"103 is the most", "set TMPDIR to a short one"}},
-		{"another user", world{UID: 65534}, nil},
-		{"another user, root's directory", world{UID: 65534, Env: []string{"XDG_RUNTIME_DIR=/root"}}, nil},
-		{"all at once", world{UID: 65534, Mounts: []mount{readOnlyRoot, noexecTmp}}, nil},
+		{"noexec /tmp", sandbox{Mounts: []mount{noexecTmp}}, nil},
+		{"the plugin's file on noexec", sandbox{Path: volume + "/anarchon-plugin-sqlite"}, []string{"permission denied", "noexec"}},
+		{"full /tmp, another directory", sandbox{Mounts: []mount{fullTmp}, Env: []string{"XDG_RUNTIME_DIR=" + volume}}, nil},
+		{"full /tmp", sandbox{Mounts: []mount{fullTmp, noShm}}, []string{"no space left on device", "set TMPDIR"}},
+		{"a /tmp that fills up in between", sandbox{Mounts: []mount{almostFull}}, []string{"no space left on device"}},
+		{"a directory that is not there", sandbox{Env: []string{"RUNTIME_DIRECTORY=/run/not/there", "TMPDIR=/not/there/either"}}, nil},
+		{"long TMPDIR", sandbox{Env: []string{"TMPDIR=" + long}}, nil},
+		{"long TMPDIR, and nothing else", sandbox{Mounts: []mount{noTmp, noShm}, Env: []string{"TMPDIR=" + long}}, []string{"the maximum is 103", "set TMPDIR to a writable directory"}},
+		{"another user", sandbox{UID: 65534}, nil},
+		{"another user, root's directory", sandbox{UID: 65534, Env: []string{"XDG_RUNTIME_DIR=/root"}}, nil},
+		{"all at once", sandbox{UID: 65534, Mounts: []mount{readOnlyRoot, noexecTmp}}, nil},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			w := test.world
+			w := test.sandbox
 			w.Mounts = append([]mount{data}, w.Mounts...)
 			said, err := w.run(t)
 			switch {
 			case len(test.want) == 0 && err != nil:
 				t.Errorf("%v: %s", err, said)
 			case len(test.want) > 0 && err == nil:
-				t.Errorf("it worked; want an error with %q", test.want)
+				t.Errorf("the service succeeded; want an error with %q", test.want)
 			}
 			for _, want := range test.want {
 				if !strings.Contains(said, want) {
-					t.Errorf("it said %q; want %q in it", said, want)
+					t.Errorf("the service printed %q; want %q in it", said, want)
 				}
 			}
 		})
 	}
 }
 
-func (w world) run(t *testing.T) (string, error) {
+func (w sandbox) run(t *testing.T) (string, error) {
 	t.Helper()
 	text, err := json.Marshal(w)
 	if err != nil {

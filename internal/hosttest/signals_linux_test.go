@@ -28,8 +28,7 @@ type service struct {
 	seen  []hostprog.Line
 }
 
-// startService starts an instance whose job runs for ever; attr says how its
-// process is set up.
+// startService starts an instance whose job runs forever. attr configures its process.
 func startService(t *testing.T, file string, stdin *os.File, attr *syscall.SysProcAttr) *service {
 	t.Helper()
 	self, err := os.Executable()
@@ -67,7 +66,7 @@ func startService(t *testing.T, file string, stdin *os.File, attr *syscall.SysPr
 // await waits for a line.
 func (s *service) await(t *testing.T, what string) hostprog.Line {
 	t.Helper()
-	late := time.After(patience)
+	late := time.After(waitTimeout)
 	for {
 		select {
 		case l, ok := <-s.lines:
@@ -84,10 +83,10 @@ func (s *service) await(t *testing.T, what string) hostprog.Line {
 	}
 }
 
-// end waits for the end of the process.
-func (s *service) end(t *testing.T) {
+// wait waits for the process to exit.
+func (s *service) wait(t *testing.T) {
 	t.Helper()
-	late := time.After(patience)
+	late := time.After(waitTimeout)
 	for {
 		select {
 		case l, ok := <-s.lines:
@@ -101,8 +100,8 @@ func (s *service) end(t *testing.T) {
 	}
 }
 
-// tree lists a process and all that descend from it.
-func tree(pid int) []int {
+// processTree returns a process and all its descendants.
+func processTree(pid int) []int {
 	pids := []int{pid}
 	for i := 0; i < len(pids); i++ {
 		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pids[i]))
@@ -118,15 +117,15 @@ func tree(pid int) []int {
 	return pids
 }
 
-// Whoever stops a service, and however: its running jobs are handed over while the
-// plugin is still there, and then nothing is left.
+// However a service is stopped, it hands over its running jobs while the plugin is still alive, and
+// no process is left afterwards.
 func TestStopSignals(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		stop func(t *testing.T, s *service, terminal *os.File)
 	}{
 		{"Ctrl-C in a terminal", func(t *testing.T, _ *service, terminal *os.File) {
-			if _, err := terminal.Write([]byte{3}); err != nil { // the line discipline makes a SIGINT of it
+			if _, err := terminal.Write([]byte{3}); err != nil { // the terminal converts Ctrl-C to SIGINT
 				t.Fatal(err)
 			}
 		}},
@@ -134,13 +133,13 @@ func TestStopSignals(t *testing.T) {
 			terminal.Close() // SIGHUP
 		}},
 		{"SIGTERM to every process, as systemd does by default", func(t *testing.T, s *service, _ *os.File) {
-			// The plugin first, or it might get its signal when it has left already.
-			for _, pid := range slices.Backward(tree(s.cmd.Process.Pid)) {
+			// Signal the plugin first, or it might already have exited.
+			for _, pid := range slices.Backward(processTree(s.cmd.Process.Pid)) {
 				syscall.Kill(pid, syscall.SIGTERM)
 			}
 		}},
 		{"all three to every process, twice", func(t *testing.T, s *service, _ *os.File) {
-			pids := tree(s.cmd.Process.Pid)
+			pids := processTree(s.cmd.Process.Pid)
 			for range 2 {
 				for _, sig := range []syscall.Signal{syscall.SIGHUP, syscall.SIGINT, syscall.SIGTERM} {
 					for _, pid := range slices.Backward(pids) {
@@ -157,11 +156,11 @@ func TestStopSignals(t *testing.T) {
 			t.Parallel()
 			terminal, line := openTerminal(t)
 			file := newFile(t)
-			// A session of its own, with the terminal, as a shell is.
+			// Start a new session with a controlling terminal, like a login shell.
 			s := startService(t, file, line, &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 0})
 			line.Close()
 			started := s.await(t, "started")
-			pids := tree(s.cmd.Process.Pid)
+			pids := processTree(s.cmd.Process.Pid)
 			if len(pids) != 2 {
 				t.Fatalf("processes %d; want the service and its plugin", pids)
 			}
@@ -170,13 +169,13 @@ func TestStopSignals(t *testing.T) {
 			if !l.Handed || l.Token != started.Token {
 				t.Errorf("the run ended as %+v; want it handed over", l)
 			}
-			s.end(t)
+			s.wait(t)
 			if s.cmd.ProcessState.ExitCode() != 0 {
 				t.Errorf("the service ended with %v\n%s", s.cmd.ProcessState, &s.log)
 			}
 			await.ProcessExit(t, pids[1])
-			// A plugin that dies of the signal is started again in time, but not every
-			// machine is that fast.
+			// Check this explicitly: on a fast machine, a plugin that died of the signal would be
+			// restarted in time for the handover.
 			if strings.Contains(s.log.String(), "the plugin is down") {
 				t.Errorf("the signal reached the plugin:\n%s", &s.log)
 			}

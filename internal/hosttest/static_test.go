@@ -12,12 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Every plugin builds without cgo, into a file that needs no other: it runs in an empty
-// container and on every libc.
+// Every plugin builds without cgo into a static executable, so it runs in an empty container and
+// with any libc.
 //
-// What can break that is a dependency that is written in C: it has no Go files left
-// without cgo. The builds themselves take minutes of CPU time when nothing is
-// cached, so they are made with -full only.
+// A dependency written in C would break this, and is detected by having no Go files without cgo.
+// The builds themselves run only with -full, because they take minutes of CPU time with a cold
+// cache.
 func TestStaticBuilds(t *testing.T) {
 	mains, err := filepath.Glob("../../plugins/*/main.go")
 	if err != nil || len(mains) < 2 {

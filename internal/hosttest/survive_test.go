@@ -14,8 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// A running job survives the deaths of its plugin: renewals find the next process
-// before the lease is over.
+// A running job survives repeated crashes of its plugin, because heartbeats reach the restarted
+// process before the lease expires.
 func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	const deaths = 4
 	c := open(t, sqlite(newFile(t)))
@@ -42,7 +42,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	err = s.Add(core.Job{
 		Name:     "long",
 		Schedule: core.Every(time.Hour),
-		Timing:   core.Timing{CatchUp: 2 * time.Hour}, // so that it begins at once
+		Timing:   core.Timing{CatchUp: 2 * time.Hour}, // so that the run starts immediately
 		Handler: func(ctx context.Context, run core.Run) error {
 			running <- run
 			select {
@@ -64,10 +64,10 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 	var run core.Run
 	select {
 	case run = <-running:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		inconclusive.Fatalf(t, "the job does not begin")
 	}
-	left := func() time.Duration { // of its lease
+	left := func() time.Duration { // time left on the run's lease
 		a, err := c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"long"}})
 		if err != nil || len(a.Runs) != 1 || a.Runs[0].Token != run.Token {
 			t.Fatalf("unfinished: %+v, %v", a, err)
@@ -79,8 +79,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 		before := left()
 		syscall.Kill(pid, syscall.SIGKILL)
 		await.ProcessExit(t, pid)
-		// Renewed, by another process: the lease is longer than before although time
-		// went by.
+		// The new process has renewed the lease if more of it is left than before.
 		await.Until(t, fmt.Sprint("a renewal of the lease after death ", death), func() bool {
 			return left() > before-50*time.Millisecond && c.PID() != pid
 		})
@@ -91,7 +90,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 		if done, ok := e.(core.Succeeded); !ok || done.Run.Token != run.Token {
 			t.Errorf("the run ended as %T %+v", e, e)
 		}
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Error("the run does not end")
 	}
 	stop()

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openTerminal makes a pseudo terminal: what is written to the screen's end is
-// typed at the other.
+// openTerminal creates a pseudo-terminal. Bytes written to the master side arrive as keyboard input
+// on the other side.
 func openTerminal(t *testing.T) (screen, line *os.File) {
 	t.Helper()
 	screen, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -17,7 +17,7 @@ func openTerminal(t *testing.T) (screen, line *os.File) {
 		t.Skipf("no pseudo terminals here: %v", err)
 	}
 	t.Cleanup(func() { screen.Close() })
-	// Not by Fd(), which would make reads block for ever.
+	// Avoid Fd, which switches the file to blocking mode so that reads cannot be interrupted.
 	raw, err := screen.SyscallConn()
 	if err != nil {
 		t.Fatal(err)
