@@ -14,13 +14,13 @@ import (
 	"google.golang.org/grpc"
 )
 
-// actAs makes this process a plugin, or what pretends to be one.
+// actAs turns this process into a plugin, or into a program that misbehaves as one.
 func actAs(as string) {
 	switch as {
 	case "plugin":
 		Serve(newFake)
 	case "forgetful":
-		Serve(func(env Env) Backend { return forgetful{newFake(env).(*fake)} })
+		Serve(func(env Env) Backend { return removingBackend{newFake(env).(*fake)} })
 	case "model":
 		Serve(newModel)
 	case "noise first":
@@ -48,7 +48,7 @@ func actAs(as string) {
 		service := newServer(newFake(Env{Logger: slog.Default()}), slog.Default())
 		plugin.Serve(&plugin.ServeConfig{
 			HandshakeConfig:  handshake,
-			VersionedPlugins: versions(service),
+			VersionedPlugins: versionedPlugins(service),
 			GRPCServer: func(opts []grpc.ServerOption) *grpc.Server {
 				s := grpc.NewServer(opts...)
 				stopServing = func() { go s.Stop() }
@@ -59,7 +59,7 @@ func actAs(as string) {
 	case "version 2":
 		plugin.Serve(&plugin.ServeConfig{
 			HandshakeConfig:  handshake,
-			VersionedPlugins: map[int]plugin.PluginSet{2: {dispensed: glue{server: newServer(newFake(Env{}), slog.Default())}}},
+			VersionedPlugins: map[int]plugin.PluginSet{2: {serviceName: grpcAdapter{server: newServer(newFake(Env{}), slog.Default())}}},
 			GRPCServer:       plugin.DefaultGRPCServer,
 		})
 	case "other cookie":
@@ -91,7 +91,7 @@ func actAs(as string) {
 	}
 }
 
-// stopServing ends the server of a plugin whose process lives on.
+// stopServing stops a plugin's gRPC server but leaves its process running.
 var stopServing func()
 
 // oddLines are lines on stderr that a host must survive.
@@ -108,8 +108,8 @@ var oddLines = []string{
 	`{"@message":"` + strings.Repeat("x", 100_000) + `"}`,
 }
 
-// actAsHost opens a plugin, tells its pid and the socket's directory, and ends in
-// its way when its stdin does.
+// actAsHost opens a plugin, prints its pid and socket directory, and exits in the requested way
+// when stdin ends.
 func actAsHost(ends string) {
 	self, err := os.Executable()
 	if err != nil {
@@ -119,7 +119,7 @@ func actAsHost(ends string) {
 	if err != nil {
 		panic(err)
 	}
-	go func() { // calls are in flight when it ends
+	go func() { // keep calls in flight when the host exits
 		for {
 			c.Claim(context.Background(), claim("slow"))
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// BenchmarkHeartbeat is the price of the hop: through a process, alone and from
-// many callers at once, against the same store in this process.
+// BenchmarkHeartbeat measures the overhead of a plugin process, with one caller and with many,
+// compared with the same store in this process.
 func BenchmarkHeartbeat(b *testing.B) {
 	req := store.HeartbeatRequest{Job: "job", Slot: 1, Token: 1, Lease: time.Second}
 	b.Run("in process", func(b *testing.B) {
@@ -54,7 +54,7 @@ func (granting) ClaimBatch(_ context.Context, reqs []store.ClaimRequest) []store
 	return slices.Repeat([]store.Result[store.ClaimAnswer]{{Answer: won}}, len(reqs))
 }
 
-// BenchmarkClaims is what host and SDK together add to a batch of claims.
+// BenchmarkClaims measures the overhead that the host and the SDK add to a batch of claims.
 func BenchmarkClaims(b *testing.B) {
 	factory := func(env Env) Backend { return granting{newFake(env).(*fake)} }
 	run := func(form string, c *Client) {
@@ -70,6 +70,6 @@ func BenchmarkClaims(b *testing.B) {
 			})
 		}
 	}
-	run("in process", open(b, insideOf(b, factory, nil)))
+	run("in process", open(b, inProcessPlugin(b, factory, nil)))
 	run("gRPC", serving(b, factory(Env{Logger: testLogger(b)})))
 }

@@ -16,22 +16,21 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
-// Config holds the values of all options of a plugin, checked and with defaults.
-// The getters panic on a name that is not in the schema or has another type:
-// that is a fault of the plugin, found by its first start.
+// Config holds the validated values of a plugin's options, including defaults. The getters panic if
+// the schema has no option of that name and type, because that is a bug in the plugin that shows on
+// its first start.
 type Config struct {
 	values map[string]any
-	files  map[string]string // of options whose value is from a file
+	files  map[string]string // option name to file, for options given as "@FILE"
 }
 
 // String returns the value of a string option.
 func (c Config) String(name string) string { return get[string](c, name) }
 
-// Current returns the value of a string option as it is at this moment: one that the
-// user gave as "@FILE" is read again. Use it for passwords, tokens and urls wherever a
-// connection is opened, so that a changed one is taken without a restart. If the file
-// can't be read, it is the value that the plugin was started with. It is safe for
-// concurrent use.
+// Current returns the current value of a string option: if the user gave the option as "@FILE",
+// Current reads the file again. Call it for passwords, tokens and URLs each time a connection is
+// opened, so that they can be rotated without a restart. If the file cannot be read, Current
+// returns the value that the plugin was started with. It is safe for concurrent use.
 func (c Config) Current(name string) string {
 	if file, ok := c.files[name]; ok {
 		if v, err := readValue(file); err == nil {
@@ -61,9 +60,9 @@ func get[T any](c Config, name string) T {
 	return v
 }
 
-// ReadConfig checks options as a user wrote them, [Plugin].Config, as a plugin with
-// this schema would: values "@FILE" are read from their files. It is for programs
-// that work on a plugin's store without the plugin.
+// ReadConfig validates options in the form of [Plugin].Config against schema, and reads "@FILE"
+// values from their files. It is for programs that access a plugin's store without starting the
+// plugin.
 func ReadConfig(schema []Option, config map[string]any) (Config, error) {
 	read, err := readSettings(config)
 	if err != nil {
@@ -72,64 +71,64 @@ func ReadConfig(schema []Option, config map[string]any) (Config, error) {
 	return parseConfig(schema, read)
 }
 
-// ParseConfig checks a JSON object against a schema and fills in the defaults.
-// The error lists every fault, each with the option, the value (unless secret)
-// and the rule. Use it in a backend's own tests; [Serve] calls it for a plugin.
+// ParseConfig validates a JSON object against schema and fills in the defaults. The error lists
+// every problem, each with the option, the value (unless it is secret) and the rule. Use
+// ParseConfig in a backend's tests; in a plugin, [Serve] calls it.
 func ParseConfig(schema []Option, raw json.RawMessage) (Config, error) {
 	return parseConfig(schema, settings{values: raw})
 }
 
-// parseConfig is [ParseConfig], with the files that values are from.
+// parseConfig is like [ParseConfig], but also records the files that values were read from.
 func parseConfig(schema []Option, s settings) (Config, error) {
 	var given map[string]json.RawMessage
 	if len(bytes.TrimSpace(s.values)) > 0 && json.Unmarshal(s.values, &given) != nil {
 		// The decoder's error is not passed on: it may quote a secret.
 		return Config{}, errors.New("the configuration is not a JSON object of option names and values")
 	}
-	var faults []error
+	var errs []error
 	known := wire.Each(schema, func(o *Option) string { return o.Name })
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		if !slices.Contains(known, name) { // first: a slip in a name is why another option seems to lack
-			faults = append(faults, unknownOption(name, known))
+		if !slices.Contains(known, name) { // reported first, because a typo explains why a required option is missing
+			errs = append(errs, unknownOption(name, known))
 		}
 	}
 	values := make(map[string]any, len(schema))
 	for _, o := range schema {
-		v, err := o.value(given[o.Name])
+		v, err := o.parseValue(given[o.Name])
 		if err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 			continue
 		}
 		values[o.Name] = v
 	}
-	if len(faults) > 0 {
-		return Config{}, errors.Join(faults...)
+	if len(errs) > 0 {
+		return Config{}, errors.Join(errs...)
 	}
 	return Config{values: values, files: s.files}, nil
 }
 
-// checkSchema finds faults of a plugin's author: names that are there twice,
-// types that do not exist, defaults that break their own rules.
+// checkSchema reports mistakes in an option schema: duplicate names, unknown types, and defaults
+// that violate their option's rules.
 func checkSchema(schema []Option) error {
-	var faults []error
+	var errs []error
 	seen := map[string]bool{}
 	for _, o := range schema {
 		switch {
 		case o.Name == "":
-			faults = append(faults, errors.New("an option has no name"))
+			errs = append(errs, errors.New("an option has no name"))
 		case seen[o.Name]:
-			faults = append(faults, fmt.Errorf("option %q is there twice", o.Name))
+			errs = append(errs, fmt.Errorf("option %q is declared twice", o.Name))
 		case o.Required && o.Default != "":
-			faults = append(faults, fmt.Errorf("option %q is required and has a default; it can be one of both", o.Name))
+			errs = append(errs, fmt.Errorf("option %q is required and has a default; remove one of the two", o.Name))
 		}
 		seen[o.Name] = true
 		if !o.Required {
-			if _, err := o.value(nil); err != nil {
-				faults = append(faults, fmt.Errorf("default of %w", err))
+			if _, err := o.parseValue(nil); err != nil {
+				errs = append(errs, fmt.Errorf("default of %w", err))
 			}
 		}
 	}
-	return errors.Join(faults...)
+	return errors.Join(errs...)
 }
 
 func unknownOption(name string, known []string) error {
@@ -139,11 +138,11 @@ func unknownOption(name string, known []string) error {
 	case len(known) == 0:
 		return fmt.Errorf("unknown option %q; this plugin has no options", name)
 	}
-	return fmt.Errorf("unknown option %q; known are %s", name, strings.Join(slices.Sorted(slices.Values(known)), ", "))
+	return fmt.Errorf("unknown option %q; valid options are %s", name, strings.Join(slices.Sorted(slices.Values(known)), ", "))
 }
 
-// value reads one option's value; raw is nil if it was not given.
-func (o Option) value(raw json.RawMessage) (any, error) {
+// parseValue parses and validates the option's value. raw is nil if the option was not set.
+func (o Option) parseValue(raw json.RawMessage) (any, error) {
 	var v any
 	var err error
 	switch {
@@ -176,12 +175,12 @@ func (o Option) value(raw json.RawMessage) (any, error) {
 	return v, nil
 }
 
-// optionType is how the values of a type are written.
+// optionType describes how values of one OptionType are parsed.
 type optionType struct {
 	rule  string // what a value must be
 	zero  any
-	read  func(string) (any, error) // as a user would write it on a command line
-	plain bool                      // JSON's own form is written alike
+	read  func(string) (any, error) // parses the text form, as written on a command line
+	plain bool                      // the JSON literal is the same as the text form
 }
 
 var optionTypes = map[OptionType]optionType{
@@ -197,14 +196,14 @@ var optionTypes = map[OptionType]optionType{
 	TypeStrings:  {"a list of strings, or one string with commas", []string(nil), func(s string) (any, error) { return splitList(s), nil }, false},
 }
 
-// fromJSON reads a value as JSON. A string is read as text, whatever the type. Errors say
-// what the value must be.
+// fromJSON parses a JSON value. A JSON string is parsed as text, whatever the option's type. An
+// error completes the sentence "it must be ...".
 func (o Option) fromJSON(raw json.RawMessage) (any, error) {
 	var s string
 	if raw[0] == '"' && json.Unmarshal(raw, &s) == nil {
 		return o.fromText(s)
 	}
-	var list []*string // a pointer tells null from ""
+	var list []*string // pointers distinguish null from ""
 	switch {
 	case optionTypes[o.Type].plain:
 		return o.fromText(string(raw))
@@ -214,7 +213,7 @@ func (o Option) fromJSON(raw json.RawMessage) (any, error) {
 	return nil, o.typeRule()
 }
 
-// fromText reads a value as a user would write it.
+// fromText parses a value as written on a command line.
 func (o Option) fromText(s string) (any, error) {
 	if t, known := optionTypes[o.Type]; known {
 		if v, err := t.read(s); err == nil {
@@ -241,7 +240,7 @@ func (o Option) typeRule() error {
 	return fmt.Errorf("of the type %q, which this version does not know", o.Type)
 }
 
-// check holds a value against the option's rules. The error says what it must be.
+// check validates v against the option's rules. An error completes the sentence "it must be ...".
 func (o Option) check(v any) error {
 	switch v := v.(type) {
 	case string:

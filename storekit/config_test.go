@@ -33,7 +33,7 @@ func TestParseConfig(t *testing.T) {
 		{`{"path":"x"}`, nil},
 		{`{"path":"x","mode":"safe","pool":64,"sync":true,"timeout":"1.5m","hosts":["c"]}`,
 			map[string]any{"mode": "safe", "pool": int64(64), "sync": true, "timeout": 90 * time.Second, "hosts": []string{"c"}}},
-		// As from a command line: everything a string.
+		// Every value is a string, as on a command line.
 		{`{"path":"x","pool":"7","sync":"true","timeout":"200ms","hosts":"c,, d "}`,
 			map[string]any{"pool": int64(7), "sync": true, "timeout": 200 * time.Millisecond, "hosts": []string{"c", "d"}}},
 		{`{"path":"x","hosts":[],"sync":false,"most":-3}`, map[string]any{"hosts": []string{}, "most": int64(-3)}},
@@ -83,13 +83,13 @@ func TestParseConfigRefuses(t *testing.T) {
 		{`{"path":"x","hosts":{}}`, []string{`it must be a list of strings`}},
 		{`{"path":"x","tiemout":"5s"}`, []string{`unknown option "tiemout"; did you mean "timeout"?`}},
 		{`{"path":"x","Pool":2}`, []string{`unknown option "Pool"; did you mean "pool"?`}},
-		{`{"path":"x","nothing like it":2}`, []string{`unknown option "nothing like it"; known are hosts, mode`}},
-		// All faults at once.
+		{`{"path":"x","nothing like it":2}`, []string{`unknown option "nothing like it"; valid options are hosts, mode`}},
+		// One error lists all problems.
 		{`{"pool":0,"sync":1,"zzz":1}`, []string{`"path" is required`, `"pool" is 0`, `"sync" is 1`, `unknown option "zzz"`}},
 	} {
 		_, err := ParseConfig(testSchema, json.RawMessage(c.raw))
 		if err == nil {
-			t.Errorf("%s was taken", c.raw)
+			t.Errorf("%s was accepted", c.raw)
 			continue
 		}
 		for _, w := range c.want {
@@ -119,7 +119,7 @@ func TestCheckSchema(t *testing.T) {
 		{Option{Name: "a", Type: "float"}, `unknown type "float"`},
 		{Option{Name: "a", Type: TypeInt, Default: "x"}, "whole number"},
 		{Option{Name: "a", Type: TypeInt, Default: "5", Max: ptr(4)}, "at most 4"},
-		{Option{Name: "a", Type: TypeInt, Default: "5", Required: true}, "one of both"},
+		{Option{Name: "a", Type: TypeInt, Default: "5", Required: true}, "remove one of the two"},
 	} {
 		err := checkSchema([]Option{c.option})
 		if err == nil || !strings.Contains(err.Error(), c.want) {
@@ -127,7 +127,7 @@ func TestCheckSchema(t *testing.T) {
 		}
 	}
 	if err := checkSchema([]Option{{Name: "a", Type: TypeBool}, {Name: "a", Type: TypeBool}}); err == nil {
-		t.Error("an option that is there twice was taken")
+		t.Error("a duplicate option was accepted")
 	}
 }
 

@@ -1,66 +1,68 @@
-// Package storekit runs backends as plugins: programs of their own, started by
-// the service and spoken to by gRPC. A driver's bug, its memory and its
-// dependencies stay out of the service, and a backend may be written in any
-// language (docs/protocol.md is all it needs).
+// Package storekit runs store backends as plugins: separate programs that the
+// service starts and calls over gRPC. A driver's bugs, memory and dependencies
+// stay out of the service, and a backend can be written in any language that
+// implements docs/protocol.md.
 //
-// A service author calls [Open] and gets a [Client], which is a store.Store. A
-// backend author implements [Backend] and calls [Serve] in main.
+// The package has two halves. The host half is for service authors: [Open] starts a
+// plugin and returns a [Client], which is a store.Store. The SDK half is for backend
+// authors: implement [Backend] and call [Serve] in main. The host is in the files
+// host_*.go and the SDK in sdk_*.go; files without a prefix are shared by both.
 //
-// A backend may also run inside the service: [Plugin.InProcess]. That saves memory and a
-// little time per call, and works on Windows and without any file or process; a process
-// of its own, the default, keeps the driver's crashes and memory out of the service.
+// A backend can also run inside the service; see [Plugin.InProcess]. That saves memory
+// and a little time per call, works on Windows, and needs no plugin file. The default,
+// a separate process, isolates the service from the driver's crashes and memory use.
 //
-// # A plugin under a debugger
+// # Debugging a plugin
 //
-// Set [Plugin.Debug], so that a plugin that stands still is not killed, take its pid
-// from [Client.PID], the event [Ready] or the log (level debug), and attach:
+// Set [Plugin.Debug] so that the host does not kill a plugin that is stopped at a
+// breakpoint. Get the process ID from [Client.PID], the [Ready] event or the debug
+// log, and attach:
 //
 //	dlv attach PID
 //
-// Build it with go build -gcflags='all=-N -l'. To stop in Configure, let it sleep
-// there first: the start has an hour. The scheduler's own bounds go on, so give the
-// job at hand a long lease.
+// Build the plugin with go build -gcflags='all=-N -l'. To break in Configure, add a
+// sleep there first; with Debug, StartTimeout defaults to an hour. The scheduler's own
+// timeouts still apply, so give the job that you are debugging a long lease.
 //
 // # Duties of a service
 //
-//   - Close the client after the scheduler has stopped. A plugin whose service dies
-//     without it ends by itself, within seconds.
-//   - Take store.ErrUnknown as unknown. The host tells what was surely not sent from
-//     what may have arrived, and never sends a claim, heartbeat or finish a second
-//     time if it may have arrived; asking again is the caller's decision.
-//   - Keep secrets in [Plugin.Config], best as "@file". They are not in the plugin's
-//     arguments or environment, and are taken out of errors and log lines.
-//     docs/security.md says what trust a plugin gets.
-//   - With systemd, KillMode=mixed spares plugins that are not written with this
-//     package a SIGTERM before their service has handed its runs over.
+//   - Close the client after the scheduler has stopped. If the service dies without
+//     closing it, the plugin exits by itself within seconds.
+//   - Treat store.ErrUnknown as "may have taken effect". The host distinguishes requests
+//     that were definitely not sent from those that may have arrived, and never resends
+//     a claim, heartbeat or finish that may have arrived. The caller decides whether
+//     to retry.
+//   - Put secrets in [Plugin.Config], preferably as "@file". They are then not in the
+//     plugin's arguments or environment, and are redacted from errors and log lines.
+//     docs/security.md describes how far a plugin is trusted.
+//   - Under systemd, set KillMode=mixed. Otherwise a plugin that is not written with
+//     this package is ended by SIGTERM before the service has handed over its runs.
 //
 // # Duties of a plugin
 //
-//   - Decide each claim, heartbeat and finish in one atomic step in the store, on
-//     the store's clock, and return store.ErrNotApplied only if nothing can have
-//     happened. The rules are numbered in docs/protocol.md; package conformance
-//     proves them.
-//   - Never resend a request to the store that may have arrived. Many drivers do it
-//     unasked.
-//   - Print nothing to stdout before [Serve].
-//   - Answer within the context's deadline. Configure may not take longer than the
-//     service's [Plugin.StartTimeout] (30 s by default).
-//   - Be ready to be killed at any moment: it happens when the plugin hangs, and when
-//     it does not close in time.
+//   - Decide each claim, heartbeat and finish in one atomic step in the store, using
+//     the store's clock. Return store.ErrNotApplied only if the request definitely had
+//     no effect. docs/protocol.md numbers the rules, and package conformance checks them.
+//   - Never resend a request that may have reached the store. Many drivers retry by
+//     default.
+//   - Print nothing to stdout before calling [Serve].
+//   - Return before the context's deadline. Configure must finish within the service's
+//     [Plugin.StartTimeout] (30 s by default).
+//   - Tolerate being killed at any moment. The host kills a plugin that hangs or does
+//     not close in time.
 //
 // # What is not promised
 //
-//   - A plugin is not a sandbox. It runs as the service's user and can do what that
-//     user can; only the environment is kept from it. A plugin that searches memory
-//     or files is not stopped.
-//   - Secrets are found in text by their value. A plugin that prints one encoded or in
-//     pieces is not caught; neither is a secret of fewer than four characters.
-//   - An answer may come after the caller's deadline, and its request then still take
-//     effect: that is what unknown means.
-//   - Requests of different verbs, and concurrent requests of one, keep no order.
-//   - Processes of plugins run on Unix systems only. Grandchildren that leave the plugin's process
-//     group are not killed with it, and those in it only while the service lives to
-//     do so.
-//   - A process that SIGKILL does not end (it hangs in the kernel) is left behind, with
-//     a line in the log.
+//   - A plugin is not sandboxed. It runs as the service's user, with all of that user's
+//     permissions; only the environment is withheld. Nothing stops a plugin from
+//     reading memory or files.
+//   - Redaction searches text for a secret's value. It misses a secret that is printed
+//     encoded or in pieces, and a secret shorter than four characters.
+//   - A request can still take effect after the caller's deadline has passed. That is
+//     what store.ErrUnknown means.
+//   - Concurrent requests are not ordered, whether they use one verb or several.
+//   - Plugin processes run on Unix systems only. A plugin's child processes are killed
+//     with it only if they stay in its process group and the service is still alive.
+//   - A process that survives SIGKILL, because it is stuck in the kernel, is logged and
+//     left behind.
 package storekit

@@ -12,39 +12,39 @@ import (
 	"sync"
 )
 
-// Embed makes this program carry a plugin: a service and its plugin can then be
-// deployed as one file. [Open] starts the program itself once more, which becomes
-// the plugin; so it is still a process of its own, with all that this is good for.
+// Embed links a plugin into this program, so that a service and its plugin can be deployed as one
+// file. [Open] then starts a second copy of the program, which becomes the plugin, so the plugin is
+// still isolated in its own process.
 //
 //	func main() {
 //		storekit.Embed(sqlitestore.New)
 //		…
 //		plugin, err := storekit.Open(ctx, storekit.Plugin{Name: "sqlite", …})
 //
-// Call it first thing in main, before files are opened or anything is printed: all
-// that comes before it, package initialization included, happens in the plugin's
-// process too. In that process it serves the plugin and does not return. Until then
-// that process has the service's arguments and environment, so that main may choose by
-// them what it embeds; the backend has neither, as in every plugin.
+// Call Embed first thing in main, before opening files or printing anything, because everything
+// before it, including package initialization, also runs in the plugin's process. In that process
+// Embed serves the plugin and does not return. Until the call, that process has the service's
+// arguments and environment, so main can use them to choose what to embed. Embed removes them
+// before it serves the backend.
 //
-// The name is that of the factory's Info; [Open] needs none if this is the only
-// embedded plugin. An embedded plugin is found before all
-// others of its name; a [Plugin.Path] with a slash overrides it. A program may embed several
-// plugins; Embed panics if two have the same name.
+// The plugin's name comes from the backend's Info. [Plugin.Name] may be empty if only one plugin is
+// embedded. An embedded plugin takes precedence over plugin files of the same name, unless
+// [Plugin.Path] contains a slash. A program may embed several plugins; Embed panics if two have the
+// same name.
 //
-// Who names the program's file as a plugin, as `anarchon runs -plugin ./service` does,
-// gets the plugin in it, of several the one that is embedded first. The service in it
-// does not start; a variable by which it chooses is given with -env.
+// If the program's file is itself used as a plugin, as in `anarchon runs -plugin ./service`, it
+// serves the first embedded plugin and the service does not start. Use -env to pass any variable
+// that main needs to choose the plugin.
 //
-// What it costs: the driver and its dependencies are linked into the service.
+// The cost of embedding is that the driver and its dependencies are linked into the service.
 func Embed(factory Factory) {
 	if factory == nil {
-		panic("storekit: Embed got no factory: give it one, such as sqlitestore.New")
+		panic("storekit: Embed called with a nil factory; pass one such as sqlitestore.New")
 	}
 	name := factory(Env{Logger: slog.New(slog.DiscardHandler)}).Info().Name
-	if asked := isEmbedded(); asked == name || asked == anyEmbedded {
+	if requested := requestedEmbeddedPlugin(); requested == name || requested == anyEmbedded {
 		os.Setenv(envEmbedded, name)
-		forgetMain()
+		dropServiceEnv()
 		Serve(factory)
 		os.Exit(0)
 	}
@@ -56,49 +56,48 @@ func Embed(factory Factory) {
 	embedded.names = append(embedded.names, name)
 }
 
-// embeddedWords says which plugins this program carries, for whoever looks for one that
-// it does not.
-func embeddedWords() string {
-	return "this program carries " + cmp.Or(strings.Join(embeddedNames(), ", "), "no plugin itself")
+// describeEmbedded lists the embedded plugins for a "not found" error.
+func describeEmbedded() string {
+	return "this program embeds " + cmp.Or(strings.Join(embeddedNames(), ", "), "no plugin")
 }
 
-// embeddedNames are those of the plugins that this program carries, in order.
+// embeddedNames returns the sorted names of the embedded plugins.
 func embeddedNames() []string {
 	embedded.Lock()
 	defer embedded.Unlock()
 	return slices.Sorted(slices.Values(embedded.names))
 }
 
-// embedded are the plugins that this program carries.
+// embedded holds the names registered by Embed.
 var embedded struct {
 	sync.Mutex
 	names []string
 }
 
-// isEmbedded returns the name of the plugin that this process was started to be,
-// "" if it is none that is embedded.
-func isEmbedded() string {
+// requestedEmbeddedPlugin returns the name of the embedded plugin that a host started this process
+// to serve, or "" if there is none.
+func requestedEmbeddedPlugin() string {
 	if os.Getenv(cookieKey) != cookieValue {
 		return ""
 	}
 	return os.Getenv(envEmbedded)
 }
 
-// findEmbedded returns the file of the program if it carries the plugin.
+// findEmbedded returns the path of this program if it embeds the plugin p.
 func findEmbedded(p Plugin) (path string, found bool, err error) {
-	switch name := isEmbedded(); name {
+	switch name := requestedEmbeddedPlugin(); name {
 	case "":
 	case anyEmbedded:
-		return "", false, errors.New("this program was started as a plugin, and it is a service that opens one: name the plugin's own file, or carry the plugin (call storekit.Embed first thing in main)")
+		return "", false, errors.New("this program was started as a plugin, but it is a service that opens a plugin: use the plugin's own file, or embed the plugin (call storekit.Embed first thing in main)")
 	default:
-		// Starting plugins from here would go on and on.
-		return "", false, fmt.Errorf("this process was started as the embedded plugin %q and must not open one: call storekit.Embed first thing in main, and for the same plugins each time (%s this time)", name, embeddedWords())
+		// Starting a plugin from here would recurse without end.
+		return "", false, fmt.Errorf("this process was started as the embedded plugin %q and must not open one: call storekit.Embed first thing in main, and for the same plugins each time (%s this time)", name, describeEmbedded())
 	}
 	if !slices.Contains(embeddedNames(), p.target()) {
 		return "", false, nil
 	}
 	if runtime.GOOS == "linux" {
-		// The file that runs, also after another one was put in its place.
+		// This is the running executable even if the file has been replaced on disk.
 		return "/proc/self/exe", true, nil
 	}
 	path, err = os.Executable()

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// actAsEmbedder is a service that carries two plugins and opens one of them.
+// actAsEmbedder is a service that embeds two plugins and opens one of them.
 func actAsEmbedder(how string) {
 	plugin := os.Getenv(envEmbedded) != ""
 	if how == "prints" {
@@ -24,7 +24,7 @@ func actAsEmbedder(how string) {
 	name := "model"
 	switch how {
 	case "forgets":
-	case "chooses": // by an argument and by a variable
+	case "chooses": // chosen by an argument and an environment variable
 		choice := map[string]Factory{"model by argument": newModel, "fake by argument": newFake}
 		Embed(choice[os.Getenv("STOREKIT_TEST_CHOICE")+" by "+strings.TrimSuffix(os.Args[1], " removes")])
 		name = ""
@@ -63,8 +63,8 @@ func TestEmbed(t *testing.T) {
 	wantEmbedded(t, selfPath(t), "embeds")
 }
 
-// What main chooses by the service's arguments and environment, it chooses in the plugin's
-// process too; the backend has neither.
+// main sees the service's arguments and environment in the plugin's process too, so it embeds the
+// same plugin. The backend sees neither.
 func TestEmbeddedByChoice(t *testing.T) {
 	cmd := exec.Command(selfPath(t), "argument")
 	cmd.Env = append(os.Environ(), envActAs+"=embeds chooses", "STOREKIT_TEST_CHOICE=model")
@@ -80,19 +80,19 @@ func TestEmbeddedByChoice(t *testing.T) {
 	}
 
 	t.Setenv("STOREKIT_TEST_CHOICE", "a=b=c")
-	env := asMain([]string{"PATH=/bin"})
+	env := addServiceEnv([]string{"PATH=/bin"})
 	if !slices.Contains(env, "STOREKIT_TEST_CHOICE=a=b=c") || slices.ContainsFunc(env[1:], func(kv string) bool { return strings.HasPrefix(kv, "PATH=") }) {
 		t.Errorf("main would see %q", env)
 	}
 	args := os.Args
 	defer func() { os.Args = args }()
 	t.Setenv(envOfMain, "STOREKIT_TEST_CHOICE=")
-	if forgetMain(); os.Getenv("STOREKIT_TEST_CHOICE") != "" || os.Getenv(envOfMain) != "" || len(os.Args) != 1 {
+	if dropServiceEnv(); os.Getenv("STOREKIT_TEST_CHOICE") != "" || os.Getenv(envOfMain) != "" || len(os.Args) != 1 {
 		t.Errorf("the backend sees %q, %q", os.Args, os.Environ())
 	}
 }
 
-// wantEmbedded runs a service and wants it to have won a run through its plugin.
+// wantEmbedded runs a service and checks that it won a run through its embedded plugin.
 func wantEmbedded(t *testing.T, service, as string) {
 	t.Helper()
 	cmd := exec.Command(service)
@@ -100,15 +100,15 @@ func wantEmbedded(t *testing.T, service, as string) {
 	out, err := cmd.CombinedOutput()
 	want := "model won <nil> true "
 	if _, statErr := os.Stat("/proc/self/cmdline"); statErr == nil {
-		want += "anarchon-plugin-model" // what it is listed as
+		want += "anarchon-plugin-model" // the process name that ps shows
 	}
 	if err != nil || string(out) != want {
-		t.Errorf("it said %q, %v; want %q", out, err, want)
+		t.Errorf("the service printed %q, %v; want %q", out, err, want)
 	}
 }
 
-// Who names the file of a service as a plugin gets the plugin that it carries, and never
-// starts the service: its jobs would run.
+// Using a service's executable as a plugin serves its embedded plugin. The service itself must not
+// start, because its jobs would run.
 func TestServiceNamedAsPlugin(t *testing.T) {
 	p := Plugin{Path: selfPath(t), Env: []string{envActAs + "=embeds"}}
 	found, err := Inspect(t.Context(), p)
@@ -116,13 +116,13 @@ func TestServiceNamedAsPlugin(t *testing.T) {
 		t.Errorf("found %q, %v; want the first that it embeds", found.Name, err)
 	}
 	p.Env[0] = envActAs + "=embeds forgets"
-	if _, err = Inspect(t.Context(), p); err == nil || !strings.Contains(err.Error(), "it is a service that opens one: name the plugin's own file") {
+	if _, err = Inspect(t.Context(), p); err == nil || !strings.Contains(err.Error(), "it is a service that opens a plugin: name the plugin's own file") {
 		t.Errorf("a service without a plugin in it: %v", err)
 	}
 }
 
-// A program that does not reach Embed in the plugin's process would start itself
-// again and again.
+// A program that does not reach Embed in the plugin's process must fail instead of starting itself
+// recursively.
 func TestEmbedForgotten(t *testing.T) {
 	cmd := exec.Command(selfPath(t))
 	cmd.Env = append(os.Environ(), envActAs+"=embeds forgets", cookieKey+"="+cookieValue, envEmbedded+"=model")
@@ -132,9 +132,10 @@ func TestEmbedForgotten(t *testing.T) {
 	}
 }
 
-// Who does anything before Embed learns what the second process is.
+// If main prints or exits before Embed, the error explains that the program is started a second
+// time.
 func TestEmbedNotFirst(t *testing.T) {
-	for how, saw := range map[string]string{"prints": `it printed "hello"`, "ends": "exit status 3"} {
+	for how, saw := range map[string]string{"prints": `the process printed "hello"`, "ends": "exit status 3"} {
 		cmd := exec.Command(selfPath(t))
 		cmd.Env = append(os.Environ(), envActAs+"=embeds "+how)
 		out, err := cmd.CombinedOutput()
@@ -175,16 +176,16 @@ func TestEmbeddedAreFoundFirst(t *testing.T) {
 	embedded.Unlock()
 	defer func() {
 		if r := recover(); r == nil || !strings.Contains(r.(string), `"fake"`) {
-			t.Errorf("two of a name: %v; want a panic", r)
+			t.Errorf("two plugins with the same name: %v; want a panic", r)
 		}
 	}()
 	Embed(newFake)
 }
 
-// The program may be replaced while it runs; what it starts is still itself.
+// A program whose file is replaced while it runs still starts its own original executable.
 func TestEmbeddedOutlivesItsFile(t *testing.T) {
 	if _, err := os.Stat("/proc/self/exe"); err != nil {
-		t.Skip("only Linux has a name for the file that runs")
+		t.Skip("only Linux has /proc/self/exe")
 	}
 	copied := t.TempDir() + "/service"
 	b, err := os.ReadFile(selfPath(t))

@@ -22,7 +22,7 @@ func ExampleOpen() {
 		},
 	})
 	if err != nil {
-		log.Fatal(err) // says what was tried, what was seen and what to do
+		log.Fatal(err) // the error includes the cause and a remedy
 	}
 	defer plugin.Close()
 
@@ -33,8 +33,8 @@ func ExampleOpen() {
 	log.Printf("%s remembers slots %v", d.Product, d.Memory)
 }
 
-// backend is a plugin's store. Embedding Unimplemented answers the verbs that it
-// does not have.
+// backend is a plugin's store. The embedded Unimplemented provides the verbs that backend does not
+// implement.
 type backend struct {
 	storekit.Unimplemented
 	env  storekit.Env
@@ -67,9 +67,9 @@ func ExampleServe() {
 	storekit.Serve(func(env storekit.Env) storekit.Backend { return &backend{env: env} })
 }
 
-// A service and its plugin in one file. Still two processes.
+// A service and its plugin can be one executable. They still run as two processes.
 func ExampleEmbed() {
-	// First thing in main; in the plugin's process it does not return.
+	// Call Embed first thing in main. In the plugin's process it does not return.
 	storekit.Embed(func(env storekit.Env) storekit.Backend { return &backend{env: env} })
 
 	plugin, err := storekit.Open(context.Background(), storekit.Plugin{
@@ -78,7 +78,7 @@ func ExampleEmbed() {
 		MinVersion: "1.0.0",
 		OnEvent: func(e storekit.Event) {
 			if down, ok := e.(storekit.Down); ok && down.Broken {
-				log.Print("the store's plugin dies again and again: ", down.Err)
+				log.Print("the store's plugin keeps crashing: ", down.Err)
 			}
 		},
 	})
@@ -88,7 +88,7 @@ func ExampleEmbed() {
 	defer plugin.Close()
 }
 
-// A backend's own tests make its configuration as a host would.
+// A backend's tests can build a Config with the same validation that a host applies.
 func ExampleParseConfig() {
 	schema := (&backend{}).Info().Options
 	cfg, err := storekit.ParseConfig(schema, json.RawMessage(`{"password": "secret"}`))

@@ -1,6 +1,5 @@
 package storekit
 
-// The tools are in a module of their own, so that their dependencies stay out of
-// this one. It needs Go modules only: no protoc, no network beyond the module
-// cache.
+// The generator is in a separate module so that its dependencies stay out of this
+// one. It needs neither protoc nor, once the module cache is filled, the network.
 //go:generate go -C ../tools run ./protogen -proto ../storekit/proto -out .. -module github.com/anarchon-go/anarchon -python ../examples/python-backend anarchon/store/v1/store.proto

@@ -9,11 +9,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
-// Info says what a plugin is, before it is configured.
+// Info describes a plugin. It is available before the plugin is configured.
 type Info struct {
 	Name       string   `json:"name"`       // e.g. "sqlite"
 	Version    string   `json:"version"`    // semantic version of the plugin
-	Strategies []string `json:"strategies"` // variants a host can choose by option; empty if one only
+	Strategies []string `json:"strategies"` // variants that an option selects; empty if there is only one
 	Options    []Option `json:"options"`
 	// Protocols are the protocol versions that the plugin serves; the SDK fills
 	// it in.
@@ -31,21 +31,22 @@ const (
 	TypeStrings  OptionType = "strings"  // JSON: a list of strings, or one string with commas
 )
 
-// Option is one line of a plugin's option schema. Unknown options and values of
-// another type are refused, naming the nearest known.
+// Option describes one configuration option of a plugin. Validation rejects values of the wrong
+// type and unknown options, and suggests the closest known name.
 type Option struct {
 	Name     string     `json:"name"` // lowerCamelCase
 	Type     OptionType `json:"type"`
 	Required bool       `json:"required,omitempty"`
-	Default  string     `json:"default,omitempty"` // as a user would write it; empty: the type's zero value
+	Default  string     `json:"default,omitempty"` // in text form, such as "5m"; empty means the type's zero value
 	Secret   bool       `json:"secret,omitempty"`  // never shown in logs or errors
-	Enum     []string   `json:"enum,omitempty"`    // the values allowed; empty: any
-	Min      *int64     `json:"min,omitempty"`     // of an int, or of a duration in milliseconds
+	Enum     []string   `json:"enum,omitempty"`    // the allowed values; empty allows any
+	Min      *int64     `json:"min,omitempty"`     // inclusive bound of an int, or of a duration in milliseconds
 	Max      *int64     `json:"max,omitempty"`
-	Help     string     `json:"help"` // one sentence; says what the default is good for
+	Help     string     `json:"help"` // one sentence, which should say when the default is suitable
 }
 
-// String says how an option is written: name (type, default), or its values for the type.
+// String formats the option for help text as "name (type, default)". For an enumeration, the
+// allowed values replace the type.
 func (o Option) String() string {
 	kind, byDefault := string(o.Type), o.Default
 	switch {
@@ -92,12 +93,12 @@ func infoToProto(info Info) *pb.InfoResponse {
 	return p
 }
 
-// infoFromProto decodes a plugin's Info. An option of a type that this host does
-// not know is an error: its value could not be checked, nor kept secret.
+// infoFromProto decodes a plugin's Info. An option of an unknown type is an error because the host
+// could neither validate nor redact its value.
 func infoFromProto(p *pb.InfoResponse) (Info, error) {
 	info := Info{Name: p.GetName(), Version: p.GetVersion(), Strategies: p.GetStrategies()}
 	if info.Name == "" {
-		return Info{}, fmt.Errorf("its info has no name")
+		return Info{}, fmt.Errorf("the plugin's Info has no name")
 	}
 	for _, v := range p.GetProtocols() {
 		info.Protocols = append(info.Protocols, int(v))
@@ -119,12 +120,12 @@ func infoFromProto(p *pb.InfoResponse) (Info, error) {
 			}
 		}
 		if option.Type == "" {
-			return Info{}, fmt.Errorf("its option %q has the type %d, which this host does not know", clip(o.GetName()), o.GetType())
+			return Info{}, fmt.Errorf("the plugin's option %q has the type %d, which this host does not know", clip(o.GetName()), o.GetType())
 		}
 		info.Options = append(info.Options, option)
 	}
 	if err := checkSchema(info.Options); err != nil {
-		return Info{}, fmt.Errorf("its option schema is broken: %w", err)
+		return Info{}, fmt.Errorf("the plugin's option schema is invalid: %w", err)
 	}
 	return info, nil
 }

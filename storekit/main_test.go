@@ -17,8 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The plugin processes of these tests are this test binary itself, which becomes
-// what the variable says.
+// The tests use this test binary as their plugin. This environment variable selects its behavior.
 const envActAs = "STOREKIT_TEST_ACT_AS"
 
 func TestMain(m *testing.M) {
@@ -38,8 +37,8 @@ func testPlugin(t testing.TB, as string, config map[string]any) Plugin {
 		Config: config,
 		Env:    []string{envActAs + "=" + as},
 		Logger: testLogger(t),
-		// What is not about time has enough of it, on a busy machine too.
-		StartTimeout: patience, CallTimeout: patience,
+		// Timeouts are generous, so that tests that are not about timing pass on a busy machine.
+		StartTimeout: waitTimeout, CallTimeout: waitTimeout,
 	}
 }
 
@@ -66,7 +65,7 @@ func open(t testing.TB, p Plugin) *Client {
 // realStderr is the stderr that the process was started with.
 var realStderr = os.Stderr
 
-// fake is a backend in memory that does as its option "do" says.
+// fake is an in-memory backend whose option "do" selects its behavior.
 type fake struct {
 	Unimplemented
 	env Env
@@ -107,7 +106,7 @@ func (f *fake) Configure(ctx context.Context, cfg Config) error {
 	}
 	if file, ok := strings.CutPrefix(cfg.String("do"), "panic if there is "); ok {
 		if _, err := os.Stat(file); err == nil {
-			go panic("the disk is on fire") // where nobody recovers it
+			go panic("the disk is on fire") // on a new goroutine, where the SDK cannot recover it
 			select {}
 		}
 	}

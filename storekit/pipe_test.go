@@ -15,8 +15,8 @@ import (
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
-// overPipe is a client of a service in this process, over real gRPC: for what a
-// plugin may answer. There is no process to restart.
+// overPipe returns a client that is connected over real gRPC to a server in this process, for
+// testing arbitrary responses. There is no process to restart.
 func overPipe(t testing.TB, service pb.StoreServiceServer) *Client {
 	t.Helper()
 	listener := bufconn.Listen(1 << 20)
@@ -37,14 +37,14 @@ func overPipe(t testing.TB, service pb.StoreServiceServer) *Client {
 			t.Error(err)
 		}
 	})
-	c := newClient(launcher{name: "inprocess", spec: Plugin{Logger: testLogger(t), CallTimeout: patience}})
+	c := newClient(launcher{name: "inprocess", spec: Plugin{Logger: testLogger(t), CallTimeout: waitTimeout}})
 	log := &hostLog{queue: c.log}
-	c.gen = &generation{proc: newProcess("/nowhere", "nothing", nil, log), log: log, conn: conn, born: time.Now()}
+	c.gen = &generation{proc: newProcess("/nowhere", "nothing", nil, log), log: log, conn: conn, readyAt: time.Now()}
 	c.state = StateReady
 	return c
 }
 
-// serving is a client of a backend in this process, configured.
+// serving returns a client of a configured backend in this process.
 func serving(t testing.TB, backend Backend) *Client {
 	t.Helper()
 	s := newServer(backend, slog.New(slog.DiscardHandler))

@@ -9,52 +9,51 @@ import (
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
-// ProtocolVersion is the version of the plugin protocol that this package speaks
-// on both sides. A break of the protocol gets a new number and a new proto
-// package; everything else is added in place.
+// ProtocolVersion is the version of the plugin protocol that both the host and the SDK implement.
+// An incompatible change gets a new number and a new proto package. Compatible additions keep the
+// number.
 const ProtocolVersion = 1
 
-// BinaryPrefix is what the file name of a plugin begins with: the plugin "sqlite"
-// is looked for as "anarchon-plugin-sqlite".
+// BinaryPrefix is the prefix of a plugin's file name: the plugin "sqlite" is the file
+// "anarchon-plugin-sqlite".
 const BinaryPrefix = "anarchon-plugin-"
 
 // The environment of a plugin, besides go-plugin's own variables. docs/protocol.md
 // has the whole list for authors in other languages.
 const (
-	cookieKey   = "ANARCHON_PLUGIN"                // its value tells a plugin that a host started it
-	cookieValue = "b7b6fb0d-anarchon-store-plugin" // not a secret: it prevents accidents only
-	envLifeline = "ANARCHON_LIFELINE_FD"           // number of the descriptor whose EOF means that the host is gone
-	envLogLevel = "ANARCHON_LOG_LEVEL"             // debug, info, warn or error: what the host's logger takes
-	envEmbedded = "ANARCHON_EMBEDDED"              // tells a program which of its embedded plugins to be
-	envOfMain   = "ANARCHON_OF_MAIN"               // names of variables that an embedded plugin's process has until Embed, each before a "="
-	envRemove   = "ANARCHON_REMOVE"                // tells a plugin to remove the namespace that stdin names, and to end
-	envDirs     = "ANARCHON_PLUGIN_DIR"            // the host's: a list of directories with plugins
-	envSocket   = "PLUGIN_UNIX_SOCKET_DIR"         // go-plugin's: where the plugin makes its socket
-	dispensed   = "store"                          // go-plugin's name of our service
+	cookieKey   = "ANARCHON_PLUGIN"                // set to cookieValue when a host starts the plugin
+	cookieValue = "b7b6fb0d-anarchon-store-plugin" // not a secret; it only prevents accidents
+	envLifeline = "ANARCHON_LIFELINE_FD"           // file descriptor on which EOF means that the host has exited
+	envLogLevel = "ANARCHON_LOG_LEVEL"             // the host's log level: debug, info, warn or error
+	envEmbedded = "ANARCHON_EMBEDDED"              // which embedded plugin the program must serve
+	envOfMain   = "ANARCHON_OF_MAIN"               // variables that Embed must unset, each name followed by "="
+	envRemove   = "ANARCHON_REMOVE"                // makes the plugin remove the namespace configured on stdin and exit
+	envDirs     = "ANARCHON_PLUGIN_DIR"            // read by the host: directories to search for plugins
+	envSocket   = "PLUGIN_UNIX_SOCKET_DIR"         // defined by go-plugin: where the plugin creates its socket
+	serviceName = "store"                          // the name of the store service in go-plugin
 
-	// socketDirPrefix begins the name of the directory that a host makes for a socket;
-	// digits follow.
+	// socketDirPrefix, followed by digits, is the name of a socket directory that a host creates.
 	socketDirPrefix = "anarchon-s"
 )
 
-// anyEmbedded, in place of a name, is what a program is told that was started by its file:
-// if it is a service that carries a plugin, it must be that plugin and not the service.
+// anyEmbedded is the value of envEmbedded for a plugin that is started from a file. If the file is
+// a service with an embedded plugin, it must serve that plugin instead of running the service.
 const anyEmbedded = "*"
 
-// Bounds of the transport, the same on both sides.
+// Transport limits, which are the same in the host and the plugin.
 const (
 	maxMessage = 16 << 20 // bytes of one gRPC message
 	maxBatch   = 1024     // items of one request
-	maxAnswer  = 8 << 20  // bytes of one page of history; a bigger one is asked for again, shorter
+	maxAnswer  = 8 << 20  // bytes of one page of history; a larger page is read again with a lower limit
 
-	// window is the flow control's, in bytes. It is fixed: to find the best one gRPC
-	// would send pings with every call, which small calls feel.
-	window = 4 << 20
+	// flowControlWindow is the gRPC flow control window in bytes. It is fixed because gRPC's
+	// automatic tuning sends pings with every call, which slows small calls.
+	flowControlWindow = 4 << 20
 )
 
-// How long a plugin takes to close its store before it exits regardless: when its
-// host asks it to stop, and when it has lost its host. The second is shorter: two
-// seconds after a host is gone, none of its plugins may be there.
+// How long a plugin may spend closing its store before it exits anyway: stopGrace after a Stop
+// call, and lifelineGrace after the host has died. The latter is shorter because a plugin must not
+// outlive its host by more than two seconds.
 const (
 	stopGrace     = 5 * time.Second
 	lifelineGrace = 1500 * time.Millisecond
@@ -62,12 +61,12 @@ const (
 
 var handshake = plugin.HandshakeConfig{MagicCookieKey: cookieKey, MagicCookieValue: cookieValue}
 
-// rpc is a call of the protocol, with its request and its response.
+// rpc describes a method of the protocol with request type Q and response type A.
 type rpc[Q, A any] struct {
 	verb    string                                         // in errors
 	method  string                                         // for gRPC
 	serve   func(*server, context.Context, *Q) (*A, error) // for a backend in this process
-	changes bool                                           // it must not arrive twice
+	mutates bool                                           // the call has side effects, so it must not be resent
 }
 
 var (

@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// forgetful removes namespaces that begin with "own".
-type forgetful struct{ *fake }
+// removingBackend removes namespaces whose names begin with "own".
+type removingBackend struct{ *fake }
 
-func (f forgetful) Info() Info {
+func (f removingBackend) Info() Info {
 	info := f.fake.Info()
 	info.Options = append(info.Options, Option{Name: "namespace", Type: TypeString, Default: "default", Help: "A namespace."})
 	return info
 }
 
-func (forgetful) Remove(_ context.Context, cfg Config) error {
+func (removingBackend) Remove(_ context.Context, cfg Config) error {
 	if got := cfg.String("namespace"); got != "own" {
 		return errors.New("left is " + got + ", for " + cfg.String("password"))
 	}
 	return nil
 }
 
-func (forgetful) Close(context.Context) error { return nil }
+func (removingBackend) Close(context.Context) error { return nil }
 
 func TestRemove(t *testing.T) {
 	own, other := map[string]any{"namespace": "own"}, map[string]any{"namespace": "other", "password": "sesame-open"}
@@ -36,11 +36,11 @@ func TestRemove(t *testing.T) {
 	}{
 		{"forgetful", own, "", ""},
 		{"forgetful", other, "", "left is other, for [secret]"},
-		{"forgetful", nil, "", "names no namespace"}, // the default one is a service's
+		{"forgetful", nil, "", "names no namespace"}, // a service may be using the default namespace
 		{"forgetful", own, strings.Repeat("0", 64), "it was not started"},
-		{"plugin", own, "", "it can't remove a namespace"},
-		{"goes deaf", own, "", "it can't remove a namespace"}, // as one that was built before there was the question
-		{"embeds", own, "", "it can't remove a namespace"},
+		{"plugin", own, "", "the plugin can't remove a namespace"},
+		{"goes deaf", own, "", "the plugin can't remove a namespace"}, // like a plugin that was built before Remove existed
+		{"embeds", own, "", "the plugin can't remove a namespace"},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		err := Remove(ctx, Plugin{Path: selfPath(t), SHA256: c.sum, Config: c.config, Env: []string{envActAs + "=" + c.as}})
@@ -51,11 +51,11 @@ func TestRemove(t *testing.T) {
 	}
 }
 
-// TestRemoveInProcessIsBounded: also by a backend that hears of no deadline.
+// Remove returns at its deadline even if an in-process backend ignores the context.
 func TestRemoveInProcessIsBounded(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
-	hangs := func(env Env) Backend { return lasting{forgetful{newFake(env).(*fake)}, release} }
+	hangs := func(env Env) Backend { return lasting{removingBackend{newFake(env).(*fake)}, release} }
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := Remove(ctx, Plugin{InProcess: hangs, Config: map[string]any{"namespace": "own"}}); !errors.Is(err, context.DeadlineExceeded) {
@@ -64,7 +64,7 @@ func TestRemoveInProcessIsBounded(t *testing.T) {
 }
 
 type lasting struct {
-	forgetful
+	removingBackend
 	release chan struct{}
 }
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// A password that is changed in its file is known to the plugin that runs and to the
-// next one, and stays a secret.
-func TestPasswordIsChangedUnderThePlugin(t *testing.T) {
+// A password that is rotated in its file reaches both the running plugin and the next process, and
+// is still redacted.
+func TestPasswordRotation(t *testing.T) {
 	inBothForms(t, testPasswordIsChangedUnderThePlugin)
 }
 
@@ -17,7 +17,7 @@ func testPasswordIsChangedUnderThePlugin(t *testing.T, plugin func(config map[st
 	file := filepath.Join(t.TempDir(), "password")
 	write := func(password string) {
 		t.Helper()
-		// As those who rotate secrets do: a new file takes the old one's place.
+		// Replace the file with a new one, as secret managers do.
 		if err := os.WriteFile(file+".new", []byte(password+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -45,7 +45,7 @@ func testPasswordIsChangedUnderThePlugin(t *testing.T, plugin func(config map[st
 	write("second-secret")
 	check("second-secret")
 
-	if !c.current().proc.here { // there, no process follows another
+	if !c.current().proc.inProcess { // an in-process backend is never restarted
 		kill := func() {
 			dead := c.current()
 			dead.proc.kill()
@@ -58,7 +58,7 @@ func testPasswordIsChangedUnderThePlugin(t *testing.T, plugin func(config map[st
 		if err := os.Remove(file); err != nil {
 			t.Fatal(err)
 		}
-		check("third-secret") // of a file that is away the value stays
+		check("third-secret") // the value is kept if its file is missing
 		kill()
 		check("third-secret") // also for the next process
 	}

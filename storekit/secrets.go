@@ -12,17 +12,17 @@ import (
 	"sync"
 )
 
-// scrubber replaces secrets in text by a mark. The zero value knows none. It is safe for
+// scrubber replaces secrets in text with "[secret]". The zero value has no secrets. It is safe for
 // concurrent use.
 type scrubber struct {
 	mu       sync.Mutex
-	forms    []string               // of the secrets, as they may be written, the longest first
-	replacer *strings.Replacer      // of these; nil if there are none
-	files    map[string]os.FileInfo // with secrets, as they were when they were read; nil before
+	forms    []string               // the secrets in each of their encodings, longest first
+	replacer *strings.Replacer      // replaces forms; nil if there are none
+	files    map[string]os.FileInfo // secret files and their state when last read; nil if not read yet
 }
 
-// minSecret is the length under which a value is no secret worth the name:
-// replacing every "a" would only spoil the text.
+// minSecret is the length of the shortest value that is redacted. Replacing every "a" would only
+// garble the text.
 const minSecret = 4
 
 // urlPassword finds the password in a URL.
@@ -31,12 +31,11 @@ var urlPassword = regexp.MustCompile(`://[^/:@\s]*:([^@\s]+)@`)
 // dsnPassword finds the password in a connection string of key=value pairs.
 var dsnPassword = regexp.MustCompile(`(?i)\bpassword\s*=\s*('(?:[^'\\]|\\.)*'|[^\s;&]+)`)
 
-// learn takes the values of the secret options in a configuration, and the
-// passwords inside those that are a URL or a connection string: a driver's error
-// may quote them alone.
-func (s *scrubber) learn(schema []Option, config settings) {
+// addSecrets registers the values of the secret options in config. It also registers the passwords
+// inside URLs and connection strings, because a driver's error may quote a password alone.
+func (s *scrubber) addSecrets(schema []Option, config settings) {
 	var given map[string]json.RawMessage
-	_ = json.Unmarshal(config.values, &given) // what can't be read is given to no backend
+	_ = json.Unmarshal(config.values, &given) // a configuration that cannot be parsed never reaches a backend
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.files = map[string]os.FileInfo{}
@@ -45,9 +44,9 @@ func (s *scrubber) learn(schema []Option, config settings) {
 			continue
 		}
 		if path, ok := config.files[o.Name]; ok {
-			s.files[path] = nil // read once more at the first use: it may have changed by now
+			s.files[path] = nil // read again on first use, because the file may have changed
 		}
-		v, err := o.value(given[o.Name])
+		v, err := o.parseValue(given[o.Name])
 		if err != nil {
 			v = strings.Trim(string(given[o.Name]), `"`)
 		}
@@ -62,11 +61,11 @@ func (s *scrubber) learn(schema []Option, config settings) {
 	}
 }
 
-// reread takes the secrets which files hold by now: a plugin reads them again when it
-// connects anew, and its driver may quote them. s.mu is held.
-func (s *scrubber) reread() {
+// rereadFiles registers the current contents of secret files that have changed. The plugin rereads
+// them when it reconnects, and its driver may quote the new values. s.mu must be held.
+func (s *scrubber) rereadFiles() {
 	for path, was := range s.files {
-		now, err := os.Stat(path) // before it is read: a change in between is seen next time
+		now, err := os.Stat(path) // stat first, so that a change during the read is detected next time
 		if err != nil || was != nil && os.SameFile(was, now) && was.ModTime().Equal(now.ModTime()) && was.Size() == now.Size() {
 			continue
 		}
@@ -77,15 +76,15 @@ func (s *scrubber) reread() {
 	}
 }
 
-// add takes one more secret. s.mu is held.
+// add registers one secret. s.mu must be held.
 func (s *scrubber) add(secret string) {
 	for _, part := range partsOf(secret) {
 		if len(part) >= minSecret {
 			inJSON, _ := json.Marshal(part) // as in a log line; a string never fails
-			s.forms = append(s.forms, part, inner(string(inJSON)), inner(strconv.Quote(part)), url.QueryEscape(part))
+			s.forms = append(s.forms, part, stripQuotes(string(inJSON)), stripQuotes(strconv.Quote(part)), url.QueryEscape(part))
 		}
 	}
-	// The replacer takes the first that fits.
+	// Sort longest first, because the replacer uses the first match.
 	slices.SortFunc(s.forms, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
 	s.forms = slices.Compact(s.forms)
 	var pairs []string
@@ -95,8 +94,8 @@ func (s *scrubber) add(secret string) {
 	s.replacer = strings.NewReplacer(pairs...)
 }
 
-// inner is a quoted text without its quotes.
-func inner(quoted string) string { return quoted[1 : len(quoted)-1] }
+// stripQuotes removes the first and last byte of a quoted string.
+func stripQuotes(quoted string) string { return quoted[1 : len(quoted)-1] }
 
 // partsOf returns a secret and the secrets inside it.
 func partsOf(s string) []string {
@@ -115,11 +114,12 @@ func partsOf(s string) []string {
 
 func (s *scrubber) scrub(text string) string { return s.scrubLine(text, false) }
 
-// scrubLine scrubs a text whose end may have been cut off, in the middle of a secret.
+// scrubLine redacts text. If cut is set, text was truncated, so a prefix of a secret at its end is
+// redacted too.
 func (s *scrubber) scrubLine(text string, cut bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.reread(); s.replacer != nil {
+	if s.rereadFiles(); s.replacer != nil {
 		text = s.replacer.Replace(text)
 	}
 	for _, form := range s.forms {

@@ -10,9 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func TestSecretsStayInside(t *testing.T) { inBothForms(t, testSecretsStayInside) }
+func TestSecretsAreRedacted(t *testing.T) { inBothForms(t, testSecretsAreRedacted) }
 
-func testSecretsStayInside(t *testing.T, plugin func(config map[string]any) Plugin) {
+func testSecretsAreRedacted(t *testing.T, plugin func(config map[string]any) Plugin) {
 	const secret = `hunter2"<&>ü`
 	log := new(logBuffer)
 	p := plugin(map[string]any{"password": secret})
@@ -62,22 +62,21 @@ func TestScrubber(t *testing.T) {
 		{`{"keys":["alpha","beta"]}`, "alpha beta gamma", "[secret] [secret] gamma"},
 		{`{"keys":"alpha, beta"}`, "alpha beta gamma", "[secret] [secret] gamma"},
 		{`{"user":"visible"}`, "visible", "visible"},
-		{`{"dsn":"abc"}`, "abc", "abc"}, // too short to be told from other text
+		{`{"dsn":"abc"}`, "abc", "abc"}, // too short to redact
 		{`{"dsn":""}`, "nothing", "nothing"},
-		{`{"dsn":7777}`, "7777", "[secret]"}, // refused elsewhere, and still not shown
+		{`{"dsn":7777}`, "7777", "[secret]"}, // rejected by validation, but still redacted
 		{`not json`, "x", "x"},
 	} {
 		var s scrubber
-		s.learn(schema, settings{values: json.RawMessage(c.config)})
+		s.addSecrets(schema, settings{values: json.RawMessage(c.config)})
 		if got := s.scrub(c.text); got != c.want {
 			t.Errorf("config %s: %q became %q; want %q", c.config, c.text, got, c.want)
 		}
 	}
 }
 
-// A line that is too long is cut, perhaps in the middle of a secret: its beginning
-// is one too.
-func TestSecretAtTheCut(t *testing.T) {
+// If a long line is truncated in the middle of a secret, the remaining prefix is redacted too.
+func TestTruncatedSecretIsRedacted(t *testing.T) {
 	const secret = "correct-horse-battery-staple"
 	var s scrubber
 	s.add(secret)
@@ -92,11 +91,11 @@ func TestSecretAtTheCut(t *testing.T) {
 	h.add(secret)
 	for begin := range 30 {
 		line := strings.Repeat("x", maxLine-begin) + secret
-		readLines(strings.NewReader(line), h.stderr)
-		readLines(strings.NewReader(line), h.output("stdout"))
+		readLines(strings.NewReader(line), h.handleStderr)
+		readLines(strings.NewReader(line), h.plainHandler("stdout"))
 	}
 	h.queue.box.flush(time.Now().Add(time.Minute))
-	if strings.Contains(out.String(), secret[:minSecret+1]) || strings.Contains(h.lastWords(), secret[:minSecret+1]) {
-		t.Error("a part of the secret came through")
+	if strings.Contains(out.String(), secret[:minSecret+1]) || strings.Contains(h.lastOutput(), secret[:minSecret+1]) {
+		t.Error("a part of the secret was not redacted")
 	}
 }

@@ -13,16 +13,16 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// settings are options as a plugin gets them.
+// settings are option values in the form in which they are sent to a plugin.
 type settings struct {
-	values json.RawMessage   // option to value, with the contents of files in place of their names
-	files  map[string]string // option to the absolute path of the file that its value is from
+	values json.RawMessage   // JSON object of options, with each "@FILE" replaced by the file's contents
+	files  map[string]string // option name to absolute path, for options given as "@FILE"
 }
 
-// readSettings reads options as the user wrote them, [Plugin].Config.
+// readSettings converts [Plugin].Config to settings and reads the "@FILE" values.
 func readSettings(config map[string]any) (settings, error) {
 	values, files := make(map[string]any, len(config)), map[string]string{}
-	var faults []error
+	var errs []error
 	for name, v := range config {
 		switch v := v.(type) {
 		case time.Duration:
@@ -30,7 +30,7 @@ func readSettings(config map[string]any) (settings, error) {
 		case string:
 			s, file, err := resolveFile(v)
 			if err != nil {
-				faults = append(faults, fmt.Errorf("option %q: %w", name, err))
+				errs = append(errs, fmt.Errorf("option %q: %w", name, err))
 				continue
 			}
 			values[name] = s
@@ -41,20 +41,20 @@ func readSettings(config map[string]any) (settings, error) {
 			values[name] = v
 		}
 	}
-	if len(faults) > 0 {
-		return settings{}, openError(fmt.Errorf("%w: %w", store.ErrInvalid, errors.Join(faults...)))
+	if len(errs) > 0 {
+		return settings{}, openError(fmt.Errorf("%w: %w", store.ErrInvalid, errors.Join(errs...)))
 	}
 	raw, err := json.Marshal(values)
 	if err != nil {
 		// The encoder's error is not passed on: it may quote a value.
-		return settings{}, errors.New("the configuration has a value that JSON can't hold; use strings, numbers, booleans, durations and lists of strings")
+		return settings{}, errors.New("the configuration has a value that cannot be encoded as JSON; use strings, numbers, booleans, durations and lists of strings")
 	}
 	return settings{raw, files}, nil
 }
 
-// current are the settings with what their files hold by now. A file that can't be read
-// changes nothing: a service may give up the right to, or the file, once it has started.
-func (s settings) current() settings {
+// withCurrentFiles returns s with its files read again. An unreadable file keeps its old value,
+// because a service may drop privileges or delete the file after it has started.
+func (s settings) withCurrentFiles() settings {
 	var values map[string]json.RawMessage
 	if len(s.files) == 0 || json.Unmarshal(s.values, &values) != nil {
 		return s
@@ -94,15 +94,15 @@ func resolveFile(s string) (value, file string, err error) {
 func readValue(name string) (string, error) {
 	f, err := os.Open(name)
 	if err != nil {
-		return "", fmt.Errorf("the file of its value: %w", err)
+		return "", fmt.Errorf("cannot read the value from its file: %w", err)
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxFileValue+1))
 	if err != nil {
-		return "", fmt.Errorf("the file of its value: %w", err)
+		return "", fmt.Errorf("cannot read the value from its file: %w", err)
 	}
 	if len(b) > maxFileValue {
-		return "", fmt.Errorf("the file of its value, %s, is longer than %d bytes", name, maxFileValue)
+		return "", fmt.Errorf("the value in file %s is longer than %d bytes", name, maxFileValue)
 	}
 	return strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r"), nil
 }

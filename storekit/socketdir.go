@@ -12,41 +12,40 @@ import (
 	"time"
 )
 
-// socketDir is a directory for one plugin's socket, which only this user can
-// enter. It is locked while the host lives: what is not locked is left over from a
-// host that is dead, and systemd-tmpfiles spares what is.
+// socketDir is a directory for one plugin's socket, accessible only to this user. The host holds a
+// lock on it while it runs. An unlocked directory is therefore left over from a dead host, and
+// systemd-tmpfiles does not clean up a locked one.
 type socketDir struct {
 	path string
 	lock *os.File // nil where directories can't be locked
 }
 
-// maxSocketPath is what every Unix can hold as a socket's path: 104 bytes with
-// the NUL on macOS and the BSDs, 108 on Linux.
+// maxSocketPath is the longest socket path that every Unix supports. The limit including the NUL is
+// 104 bytes on macOS and the BSDs, and 108 on Linux.
 const maxSocketPath = 103
 
-// makeSocketDir makes a directory. The system's runtime directory comes first:
-// what lies in the temporary one may be cleaned away under a plugin that runs for
-// weeks.
+// makeSocketDir creates and locks a socket directory. It prefers the system's runtime directory,
+// because the temporary directory may be cleaned while a plugin runs for weeks.
 func makeSocketDir() (*socketDir, error) {
-	var faults []error
+	var errs []error
 	for _, base := range socketBases() {
 		if _, done := swept.LoadOrStore(base, true); !done {
-			sweep(base, time.Now())
+			removeStaleSocketDirs(base, time.Now())
 		}
 		dir, err := os.MkdirTemp(base, socketDirPrefix) // mode 0700
 		if err != nil {
-			faults = append(faults, err)
+			errs = append(errs, err)
 			continue
 		}
-		// The plugin makes "plugin" and up to ten digits in it.
+		// The plugin names its socket "plugin" followed by up to ten digits.
 		if n := len(filepath.Join(dir, "plugin0123456789")); n > maxSocketPath {
 			os.Remove(dir)
-			faults = append(faults, fmt.Errorf("%s: a socket in there would have a path of %d bytes; %d is the most", base, n, maxSocketPath))
+			errs = append(errs, fmt.Errorf("%s: the socket path would be %d bytes long; the maximum is %d", base, n, maxSocketPath))
 			continue
 		}
 		return &socketDir{dir, lockDir(dir)}, nil
 	}
-	return nil, fmt.Errorf("no directory for the plugin's socket; set TMPDIR to a short one that can be written:\n%w", errors.Join(faults...))
+	return nil, fmt.Errorf("no directory for the plugin's socket; set TMPDIR to a writable directory with a short path:\n%w", errors.Join(errs...))
 }
 
 func (d *socketDir) remove() {
@@ -68,25 +67,25 @@ func socketBases() []string {
 	if !slices.Contains(bases, "/tmp") {
 		bases = append(bases, "/tmp")
 	}
-	if runtime.GOOS == "linux" { // an image with nothing in it, and a root that is read-only, still have it
+	if runtime.GOOS == "linux" { // exists even in a scratch container with a read-only root
 		bases = append(bases, "/dev/shm")
 	}
 	return bases
 }
 
-// swept has the directories that this process has swept, at their first use.
+// swept holds the base directories that this process has already cleaned. Each is cleaned on first
+// use.
 var swept sync.Map
 
 var socketDirName = regexp.MustCompile(`^` + socketDirPrefix + `[0-9]+$`)
 
-// sweepAge is how old a directory must be at least: a younger one may not be
-// locked yet.
+// sweepAge is the minimum age of a stale directory. A newer one may not have been locked yet.
 const sweepAge = time.Minute
 
-// sweep removes directories for sockets whose hosts are dead. A host that ends in
-// order removes its own, and a plugin that lost its host does it; these are of
-// hosts that were killed together with their plugins.
-func sweep(base string, now time.Time) {
+// removeStaleSocketDirs removes the socket directories in base whose hosts are dead. Normally the
+// host or the surviving plugin removes the directory, so these are left only when both were killed
+// together.
+func removeStaleSocketDirs(base string, now time.Time) {
 	entries, err := os.ReadDir(base)
 	if err != nil {
 		return
@@ -107,8 +106,8 @@ func sweep(base string, now time.Time) {
 	}
 }
 
-// clearSocketDir removes a directory for a socket. It takes sockets and empty
-// directories only.
+// clearSocketDir removes a socket directory. For safety it deletes only sockets and empty
+// directories.
 func clearSocketDir(dir string) {
 	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {

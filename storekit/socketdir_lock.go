@@ -8,9 +8,8 @@ import (
 	"syscall"
 )
 
-// lockDir locks a directory until the file is closed, or this process ends. It
-// returns nil if somebody else holds the lock, or directories can't be locked
-// there.
+// lockDir locks a directory until the returned file is closed or this process exits. It returns nil
+// if the lock is already held or the file system does not support locking directories.
 func lockDir(path string) *os.File {
 	f, err := os.Open(path)
 	if err != nil {

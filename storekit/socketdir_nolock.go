@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// lockDir locks nothing on this system: nothing that is left over can be told
-// from what is in use, and nothing is swept.
+// lockDir always fails on this system. Stale directories cannot be distinguished from those in use,
+// so none are removed.
 func lockDir(string) *os.File { return nil }
 
 func ownedByUs(fs.FileInfo) bool { return false }

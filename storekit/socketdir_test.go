@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// shortDir is a directory for sockets, whose paths must be short, alone in the
-// list of where they may be.
+// shortDir creates a directory whose path is short enough for sockets, and makes it the base for
+// socket directories.
 func shortDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/tmp", "sk")
@@ -53,9 +53,9 @@ func TestSocketDirectory(t *testing.T) {
 	}
 }
 
-// Directories of dead hosts are removed; those of live ones, young ones and
-// strangers' stay.
-func TestSweep(t *testing.T) {
+// Directories of dead hosts are removed. Directories of live hosts, new directories and unrelated
+// ones are kept.
+func TestStaleSocketDirsAreRemoved(t *testing.T) {
 	base := shortDir(t)
 	mkdir := func(name, socket string) string {
 		dir := filepath.Join(base, name)
@@ -73,7 +73,7 @@ func TestSweep(t *testing.T) {
 		return dir
 	}
 	stale, empty, stranger, file := mkdir("anarchon-s1", "plugin.sock"), mkdir("anarchon-s22", ""), mkdir("anarchon-runs-3", ""), mkdir("anarchon-s4", "")
-	if err := os.Mkdir(filepath.Join(stale, "plugin-dir1"), 0o700); err != nil { // go-plugin makes one
+	if err := os.Mkdir(filepath.Join(stale, "plugin-dir1"), 0o700); err != nil { // go-plugin creates a subdirectory
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(file, "precious"), nil, 0o600); err != nil {
@@ -92,13 +92,13 @@ func TestSweep(t *testing.T) {
 		_, err := os.Stat(dir)
 		return !errors.Is(err, os.ErrNotExist)
 	}
-	sweep(base, time.Now())
+	removeStaleSocketDirs(base, time.Now())
 	for _, dir := range []string{stale, empty, stranger, file, live.path} {
 		if !exists(dir) {
 			t.Errorf("%s was removed when it was just made", dir)
 		}
 	}
-	sweep(base, time.Now().Add(2*sweepAge))
+	removeStaleSocketDirs(base, time.Now().Add(2*sweepAge))
 	for _, dir := range []string{stale, empty} {
 		if exists(dir) {
 			t.Errorf("%s is left", dir)

@@ -20,11 +20,11 @@ func Description(d store.Description) *pb.Description {
 		Product:  Text(d.Product),
 		Settings: Each(d.Settings, setting),
 		Warnings: Texts(d.Warnings),
-		Format:   small(d.Format),
+		Format:   clampInt32(d.Format),
 	}
 }
 
-// ToDescription decodes one. An error means that the peer breaks the protocol.
+// ToDescription decodes a description. An error means that the peer violated the protocol.
 func ToDescription(p *pb.Description) (store.Description, error) {
 	r, m := new(reader), p.GetMemory()
 	d := store.Description{

@@ -10,8 +10,8 @@ import (
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
-// Error encodes an error with its class. An error of no class, or of several that
-// contradict each other, is unknown: the safe reading.
+// Error encodes an error with its class. An error with no class, or with contradictory classes, is
+// encoded as unknown, which is always safe.
 func Error(err error) *pb.Error {
 	p := &pb.Error{Class: classOf(err), Message: Text(err.Error())}
 	if invalid, ok := errors.AsType[*store.InvalidError](err); ok && p.Class == pb.ErrorClass_ERROR_CLASS_INVALID {
@@ -36,17 +36,16 @@ func classOf(err error) pb.ErrorClass {
 	return pb.ErrorClass_ERROR_CLASS_UNKNOWN
 }
 
-// Saying returns an error with these words and no others, in which package errors finds the
-// causes.
-func Saying(words string, causes ...error) error { return &saying{words, causes} }
+// WithMessage returns an error whose text is exactly message and that wraps causes.
+func WithMessage(message string, causes ...error) error { return &messageError{message, causes} }
 
-type saying struct {
-	words  string
-	causes []error
+type messageError struct {
+	message string
+	causes  []error
 }
 
-func (e *saying) Error() string   { return e.words }
-func (e *saying) Unwrap() []error { return e.causes }
+func (e *messageError) Error() string   { return e.message }
+func (e *messageError) Unwrap() []error { return e.causes }
 
 var classes = map[pb.ErrorClass]error{
 	pb.ErrorClass_ERROR_CLASS_INVALID:      store.ErrInvalid,
@@ -55,27 +54,26 @@ var classes = map[pb.ErrorClass]error{
 	pb.ErrorClass_ERROR_CLASS_STORE_FORMAT: store.ErrStoreFormat,
 }
 
-// ToError decodes an error. errors.Is finds its class again, and errors.As the
-// [store.InvalidError] if a field was named. scrub is applied to all its text, and
-// what is too long for a message is cut.
-func ToError(p *pb.Error, scrubbed func(string) string) error {
-	scrub := func(s string) string { return CutMessage(scrubbed(s)) }
+// ToError decodes an error. The result matches its class with errors.Is and, if a field was named,
+// wraps a [store.InvalidError]. All text is passed through redact and truncated to maxMessage.
+func ToError(p *pb.Error, redact func(string) string) error {
+	scrub := func(s string) string { return CutMessage(redact(s)) }
 	if p.GetClass() == pb.ErrorClass_ERROR_CLASS_INVALID && p.GetField() != "" {
 		invalid := &store.InvalidError{Field: scrub(p.GetField()), Value: scrub(p.GetValue()), Rule: scrub(p.GetRule())}
 		if message := scrub(p.GetMessage()); message != invalid.Error() && message != "" {
-			return Saying(message, invalid) // the backend said more than the field
+			return WithMessage(message, invalid) // keep the context that the backend added
 		}
 		return invalid
 	}
 	class := cmp.Or(classes[p.GetClass()], store.ErrUnknown)
-	return Saying(cmp.Or(scrub(p.GetMessage()), class.Error()), class)
+	return WithMessage(cmp.Or(scrub(p.GetMessage()), class.Error()), class)
 }
 
-// maxMessage bounds the text of an error, in bytes: it goes into logs, events and
-// the memory of whoever keeps the error.
+// maxMessage limits the length of an error's text in bytes, because errors are logged, sent in
+// events and kept in memory.
 const maxMessage = 8 << 10
 
-// CutMessage shortens a peer's text for an error.
+// CutMessage truncates error text from a peer to maxMessage bytes.
 func CutMessage(s string) string {
 	if len(s) <= maxMessage {
 		return s
@@ -83,13 +81,14 @@ func CutMessage(s string) string {
 	return fmt.Sprintf("%s (%d bytes)", Clip(s, maxMessage), len(s))
 }
 
-// Clip shortens a text to so many bytes, at a character boundary.
-func Clip(s string, most int) string {
-	if len(s) <= most {
+// Clip truncates s to at most maxBytes bytes at a character boundary, and appends "…" if it removed
+// anything.
+func Clip(s string, maxBytes int) string {
+	if len(s) <= maxBytes {
 		return s
 	}
-	for most > 0 && !utf8.RuneStart(s[most]) {
-		most--
+	for maxBytes > 0 && !utf8.RuneStart(s[maxBytes]) {
+		maxBytes--
 	}
-	return s[:most] + "…"
+	return s[:maxBytes] + "…"
 }

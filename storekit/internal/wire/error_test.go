@@ -16,7 +16,7 @@ func TestErrorsCrossTheWire(t *testing.T) {
 	all := []error{store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown, store.ErrUnsupported, store.ErrStoreFormat}
 	for _, c := range []struct {
 		err  error
-		want []error // of all
+		want []error // every class that the decoded error must match
 	}{
 		{store.ErrInvalid, []error{store.ErrInvalid}},
 		{store.ErrNotApplied, []error{store.ErrNotApplied}},
@@ -28,7 +28,7 @@ func TestErrorsCrossTheWire(t *testing.T) {
 		{fmt.Errorf("in Redis: %w", &store.InvalidError{Field: "f", Value: "v", Rule: "r"}), []error{store.ErrInvalid}},
 		{errors.New("no class"), []error{store.ErrUnknown}},
 		{errors.Join(store.ErrNotApplied, store.ErrUnknown), []error{store.ErrUnknown}},
-		{errors.Join(store.ErrNotApplied, store.ErrInvalid), []error{store.ErrUnknown}}, // they contradict each other
+		{errors.Join(store.ErrNotApplied, store.ErrInvalid), []error{store.ErrUnknown}}, // contradictory classes
 	} {
 		got := ToError(Error(c.err), asIs)
 		if got.Error() != c.err.Error() {
@@ -63,6 +63,6 @@ func TestErrorsAreScrubbed(t *testing.T) {
 		}
 	}
 	if err := ToError(&pb.Error{Class: pb.ErrorClass_ERROR_CLASS_NOT_APPLIED}, asIs); err.Error() == "" {
-		t.Error("an error without words")
+		t.Error("the error has no text")
 	}
 }

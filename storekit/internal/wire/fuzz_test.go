@@ -9,8 +9,8 @@ import (
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
-// FuzzAnswers decodes whatever a plugin may send: never a panic, and what is taken
-// keeps the protocol's bounds.
+// FuzzAnswers checks that decoding arbitrary answers never panics, and that accepted values are
+// within the protocol's bounds.
 func FuzzAnswers(f *testing.F) {
 	for _, m := range []proto.Message{
 		claimAnswer(claimAns), claimAnswer(store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1}),
@@ -70,7 +70,7 @@ func FuzzAnswers(f *testing.F) {
 		var e pb.Error
 		if proto.Unmarshal(b, &e) == nil {
 			if err := ToError(&e, asIs); err.Error() == "" && e.Field == "" {
-				t.Errorf("an error without words: %v", &e)
+				t.Errorf("the error has no text: %v", &e)
 			}
 		}
 	})

@@ -8,33 +8,33 @@ import (
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
 
-// UnfinishedAnswer encodes what is unfinished.
+// UnfinishedAnswer encodes a list of unfinished runs.
 func UnfinishedAnswer(a store.UnfinishedAnswer) *pb.RecallResult {
-	p := &pb.UnfinishedAnswer{Runs: Each(a.Runs, run), NowMs: a.Now}
+	p := &pb.UnfinishedAnswer{Runs: Each(a.Runs, encodeRun), NowMs: a.Now}
 	return &pb.RecallResult{Result: &pb.RecallResult_Unfinished{Unfinished: p}}
 }
 
-func run(r *store.UnfinishedRun) *pb.UnfinishedRun {
+func encodeRun(r *store.UnfinishedRun) *pb.UnfinishedRun {
 	return &pb.UnfinishedRun{
 		Job:      Text(r.Job),
 		SlotMs:   r.Slot,
-		Attempt:  small(r.Attempt),
+		Attempt:  clampInt32(r.Attempt),
 		Open:     r.Open,
 		Holder:   Text(r.Holder),
 		Token:    int64(r.Token),
 		LeftMs:   r.Left.Milliseconds(),
-		Counted:  small(r.Counted),
+		Counted:  clampInt32(r.Counted),
 		NewestMs: r.Newest,
 		EndMs:    r.End,
 		ByHand:   r.ByHand,
 	}
 }
 
-// ToUnfinishedAnswer decodes one. An error means that the peer breaks the
+// ToUnfinishedAnswer decodes a list of unfinished runs. An error means that the peer violated the
 // protocol.
 func ToUnfinishedAnswer(p *pb.UnfinishedAnswer) (store.UnfinishedAnswer, error) {
 	r := new(reader)
-	return checked(r, "recalled unfinished runs", store.UnfinishedAnswer{Runs: list(r, p.GetRuns(), r.run), Now: r.time("now", p.GetNowMs())})
+	return checked(r, "recalled unfinished runs", store.UnfinishedAnswer{Runs: decodeList(r, p.GetRuns(), r.run), Now: r.time("now", p.GetNowMs())})
 }
 
 func (r *reader) run(p *pb.UnfinishedRun) store.UnfinishedRun {
@@ -56,21 +56,21 @@ func (r *reader) run(p *pb.UnfinishedRun) store.UnfinishedRun {
 
 // HistoryAnswer encodes a page of history.
 func HistoryAnswer(a store.HistoryAnswer) *pb.RecallResult {
-	p := &pb.HistoryAnswer{Attempts: Each(a.Attempts, attempt), Next: []byte(a.Next), NowMs: a.Now}
+	p := &pb.HistoryAnswer{Attempts: Each(a.Attempts, encodeAttempt), Next: []byte(a.Next), NowMs: a.Now}
 	return &pb.RecallResult{Result: &pb.RecallResult_History{History: p}}
 }
 
-// ToHistoryAnswer decodes one. An error means that the peer breaks the protocol.
+// ToHistoryAnswer decodes a page of history. An error means that the peer violated the protocol.
 func ToHistoryAnswer(p *pb.HistoryAnswer) (store.HistoryAnswer, error) {
 	r := new(reader)
-	a := store.HistoryAnswer{Attempts: list(r, p.GetAttempts(), r.attempt), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
+	a := store.HistoryAnswer{Attempts: decodeList(r, p.GetAttempts(), r.attempt), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
 	return checked(r, "recalled history", a)
 }
 
-func attempt(t *store.Attempt) *pb.Attempt {
+func encodeAttempt(t *store.Attempt) *pb.Attempt {
 	return &pb.Attempt{
 		SlotMs:     t.Slot,
-		Attempt:    small(t.Attempt),
+		Attempt:    clampInt32(t.Attempt),
 		Token:      int64(t.Token),
 		Instance:   Text(t.Instance),
 		Reason:     pb.Reason(t.Reason),
@@ -104,7 +104,7 @@ func Unfinished(r store.UnfinishedRequest) *pb.Recall {
 	return &pb.Recall{What: &pb.Recall_Unfinished{Unfinished: &pb.RecallUnfinished{Jobs: Texts(r.Jobs)}}}
 }
 
-// ToUnfinished decodes one. The error is a [store.InvalidError].
+// ToUnfinished decodes a recall of unfinished runs. The error is a [store.InvalidError].
 func ToUnfinished(p *pb.RecallUnfinished) (store.UnfinishedRequest, error) {
 	r := store.UnfinishedRequest{Jobs: p.GetJobs()}
 	return r, r.Validate()
@@ -113,11 +113,11 @@ func ToUnfinished(p *pb.RecallUnfinished) (store.UnfinishedRequest, error) {
 // History encodes a recall of a job's history.
 func History(r store.HistoryRequest) *pb.Recall {
 	return &pb.Recall{What: &pb.Recall_History{History: &pb.RecallHistory{
-		Job: Text(r.Job), Limit: small(r.Limit), Page: []byte(r.Page),
+		Job: Text(r.Job), Limit: clampInt32(r.Limit), Page: []byte(r.Page),
 	}}}
 }
 
-// ToHistory decodes one. The error is a [store.InvalidError].
+// ToHistory decodes a recall of a job's history. The error is a [store.InvalidError].
 func ToHistory(p *pb.RecallHistory) (store.HistoryRequest, error) {
 	r := store.HistoryRequest{Job: p.GetJob(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
 	return r, r.Validate()
@@ -125,22 +125,22 @@ func ToHistory(p *pb.RecallHistory) (store.HistoryRequest, error) {
 
 // Jobs encodes a recall of jobs.
 func Jobs(r store.JobsRequest) *pb.Recall {
-	return &pb.Recall{What: &pb.Recall_Jobs{Jobs: &pb.RecallJobs{Jobs: Texts(r.Jobs), Limit: small(r.Limit), Page: []byte(r.Page)}}}
+	return &pb.Recall{What: &pb.Recall_Jobs{Jobs: &pb.RecallJobs{Jobs: Texts(r.Jobs), Limit: clampInt32(r.Limit), Page: []byte(r.Page)}}}
 }
 
-// ToJobs decodes one. The error is a [store.InvalidError].
+// ToJobs decodes a recall of jobs. The error is a [store.InvalidError].
 func ToJobs(p *pb.RecallJobs) (store.JobsRequest, error) {
 	r := store.JobsRequest{Jobs: p.GetJobs(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
 	return r, r.Validate()
 }
 
-// JobsAnswer encodes what a store knows of jobs.
+// JobsAnswer encodes a page of job states.
 func JobsAnswer(a store.JobsAnswer) *pb.RecallResult {
-	p := &pb.JobsAnswer{Jobs: Each(a.Jobs, job), Next: []byte(a.Next), NowMs: a.Now}
+	p := &pb.JobsAnswer{Jobs: Each(a.Jobs, encodeJob), Next: []byte(a.Next), NowMs: a.Now}
 	return &pb.RecallResult{Result: &pb.RecallResult_Jobs{Jobs: p}}
 }
 
-func job(s *store.JobState) *pb.JobState {
+func encodeJob(s *store.JobState) *pb.JobState {
 	p := &pb.JobState{
 		Job:         Text(s.Job),
 		Granted:     s.Granted,
@@ -150,21 +150,21 @@ func job(s *store.JobState) *pb.JobState {
 		Schedule:    Text(s.Schedule),
 		LeaseMs:     s.Lease.Milliseconds(),
 		Overlap:     pb.Overlap(s.Overlap),
-		MaxAttempts: small(s.MaxAttempts),
+		MaxAttempts: clampInt32(s.MaxAttempts),
 		Fingerprint: Text(s.Fingerprint),
-		HistorySize: small(s.HistorySize),
-		Pause:       pause(s.Pause),
+		HistorySize: clampInt32(s.HistorySize),
+		Pause:       encodePause(s.Pause),
 	}
 	if s.Last != (store.Attempt{}) {
-		p.Last = attempt(&s.Last)
+		p.Last = encodeAttempt(&s.Last)
 	}
 	return p
 }
 
-// ToJobsAnswer decodes one. An error means that the peer breaks the protocol.
+// ToJobsAnswer decodes a page of job states. An error means that the peer violated the protocol.
 func ToJobsAnswer(p *pb.JobsAnswer) (store.JobsAnswer, error) {
 	r := new(reader)
-	a := store.JobsAnswer{Jobs: list(r, p.GetJobs(), r.job), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
+	a := store.JobsAnswer{Jobs: decodeList(r, p.GetJobs(), r.job), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
 	return checked(r, "recalled jobs", a)
 }
 
@@ -188,12 +188,12 @@ func (r *reader) job(p *pb.JobState) store.JobState {
 		s.Last = r.attempt(p.GetLast())
 	}
 	if !s.Granted && p.GetPause() == nil {
-		r.fail(errors.New("nothing granted and no pause; it must be left out"))
+		r.fail(errors.New("nothing granted and no pause; such a job must be omitted"))
 	}
 	return s
 }
 
-func pause(p store.Pause) *pb.JobPause {
+func encodePause(p store.Pause) *pb.JobPause {
 	if p == (store.Pause{}) {
 		return nil
 	}
@@ -205,11 +205,12 @@ func (r *reader) pause(p *pb.JobPause) store.Pause {
 	return store.Pause{From: from, Until: until, By: p.GetBy(), Why: p.GetWhy()}
 }
 
-// list takes the items of a recall, before its other values.
-func list[P, V any](r *reader, items []P, take func(P) V) (values []V) {
+// decodeList decodes the items of a recall answer. Call it before decoding other fields, because it
+// attributes any error in r to the current item.
+func decodeList[P, V any](r *reader, items []P, take func(P) V) (values []V) {
 	for i, p := range items {
-		if values = append(values, take(p)); r.fault != nil {
-			r.fault = fmt.Errorf("item %d, which has %w", i, r.fault)
+		if values = append(values, take(p)); r.err != nil {
+			r.err = fmt.Errorf("item %d, which has %w", i, r.err)
 			break
 		}
 	}

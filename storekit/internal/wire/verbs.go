@@ -17,15 +17,15 @@ func Claim(r *store.ClaimRequest) *pb.Claim {
 		Job:         Text(r.Job),
 		SlotMs:      r.Slot,
 		Id:          r.ID[:],
-		After:       small(r.After),
+		After:       clampInt32(r.After),
 		Instance:    Text(r.Instance),
 		Reason:      pb.Reason(r.Reason),
 		LeaseMs:     r.Lease.Milliseconds(),
 		MaxEarlyMs:  r.MaxEarly.Milliseconds(),
 		MaxLateMs:   r.MaxLate.Milliseconds(),
 		Overlap:     pb.Overlap(r.Overlap),
-		MaxAttempts: small(r.MaxAttempts),
-		HistorySize: small(r.HistorySize),
+		MaxAttempts: clampInt32(r.MaxAttempts),
+		HistorySize: clampInt32(r.HistorySize),
 		Fingerprint: Text(r.Fingerprint),
 		Schedule:    Text(r.Schedule),
 		ByHand:      r.ByHand,
@@ -39,11 +39,11 @@ func ToClaim(p *pb.Claim) (store.ClaimRequest, error) {
 		Slot:        p.GetSlotMs(),
 		After:       int(p.GetAfter()),
 		Instance:    p.GetInstance(),
-		Reason:      asked[store.Reason](p.GetReason()),
+		Reason:      requestEnum[store.Reason](p.GetReason()),
 		Lease:       duration(p.GetLeaseMs()),
 		MaxEarly:    duration(p.GetMaxEarlyMs()),
 		MaxLate:     duration(p.GetMaxLateMs()),
-		Overlap:     asked[store.Overlap](p.GetOverlap()),
+		Overlap:     requestEnum[store.Overlap](p.GetOverlap()),
 		MaxAttempts: int(p.GetMaxAttempts()),
 		HistorySize: int(p.GetHistorySize()),
 		Fingerprint: p.GetFingerprint(),
@@ -70,7 +70,7 @@ func ToHeartbeat(p *pb.Heartbeat) (store.HeartbeatRequest, error) {
 	return r, r.Validate()
 }
 
-// Finish encodes a finish; its error text is cut to what a store must hold.
+// Finish encodes a finish and truncates its error text to the length that stores must support.
 func Finish(r *store.FinishRequest) *pb.Finish {
 	p := &pb.Finish{
 		Job:     Text(r.Job),
@@ -85,14 +85,14 @@ func Finish(r *store.FinishRequest) *pb.Finish {
 	return p
 }
 
-// ToFinish decodes a finish and cuts its error text, whoever the peer is. The
+// ToFinish decodes a finish. It truncates the error text again, because the peer may not have. The
 // error is a [store.InvalidError].
 func ToFinish(p *pb.Finish) (store.FinishRequest, error) {
 	r := store.FinishRequest{
 		Job:     p.GetJob(),
 		Slot:    p.GetSlotMs(),
 		Token:   store.Token(p.GetToken()),
-		Outcome: asked[store.Outcome](p.GetOutcome()),
+		Outcome: requestEnum[store.Outcome](p.GetOutcome()),
 		Error:   store.CutError(p.GetError()),
 	}
 	copy(r.ID[:], p.GetId())
@@ -106,14 +106,14 @@ func checkID(id []byte, optional bool) error {
 	return &store.InvalidError{Field: "claim id", Value: fmt.Sprintf("%d bytes", len(id)), Rule: "16 random bytes"}
 }
 
-// ClaimResult encodes what became of a claim.
+// ClaimResult encodes the answer to a claim, or its error.
 func ClaimResult(a store.ClaimAnswer, err error) *pb.ClaimResult {
 	if err != nil {
 		return &pb.ClaimResult{Result: &pb.ClaimResult_Error{Error: Error(err)}}
 	}
 	return &pb.ClaimResult{Result: &pb.ClaimResult_Answer{Answer: &pb.ClaimAnswer{
 		Verdict:     pb.Verdict(a.Verdict),
-		Attempt:     small(a.Attempt),
+		Attempt:     clampInt32(a.Attempt),
 		Token:       int64(a.Token),
 		LeftMs:      a.Left.Milliseconds(),
 		Holder:      Text(a.Holder),
@@ -126,8 +126,8 @@ func ClaimResult(a store.ClaimAnswer, err error) *pb.ClaimResult {
 	}}}
 }
 
-// ToClaimAnswer decodes a verdict. An error means that the peer breaks the
-// protocol: what it did with the claim is then not known.
+// ToClaimAnswer decodes the answer to a claim. An error means that the peer violated the protocol,
+// so the outcome of the claim is unknown.
 func ToClaimAnswer(p *pb.ClaimAnswer) (store.ClaimAnswer, error) {
 	r := new(reader)
 	a := store.ClaimAnswer{
@@ -143,10 +143,10 @@ func ToClaimAnswer(p *pb.ClaimAnswer) (store.ClaimAnswer, error) {
 		Now:         r.time("now", p.GetNowMs()),
 		Paused:      p.GetPaused(),
 	}
-	switch a.Verdict { // what it must carry
+	switch a.Verdict { // check the fields that each verdict requires
 	case store.VerdictWon:
 		r.count("won, attempt", p.GetAttempt(), 1)
-	case store.VerdictRunning: // attempt 0: the claim follows one that the store does not know
+	case store.VerdictRunning: // attempt 0 means that the claim follows an attempt unknown to the store
 		r.count("running, attempt", p.GetAttempt(), 0)
 	case store.VerdictExhausted:
 		r.count("exhausted, attempts", p.GetAttempt(), 1)
@@ -158,7 +158,7 @@ func ToClaimAnswer(p *pb.ClaimAnswer) (store.ClaimAnswer, error) {
 	return checked(r, "answered a claim", a)
 }
 
-// HeartbeatResult encodes what became of a heartbeat.
+// HeartbeatResult encodes the answer to a heartbeat, or its error.
 func HeartbeatResult(a store.HeartbeatAnswer, err error) *pb.HeartbeatResult {
 	if err != nil {
 		return &pb.HeartbeatResult{Result: &pb.HeartbeatResult_Error{Error: Error(err)}}
@@ -166,13 +166,13 @@ func HeartbeatResult(a store.HeartbeatAnswer, err error) *pb.HeartbeatResult {
 	return &pb.HeartbeatResult{Result: &pb.HeartbeatResult_Answer{Answer: &pb.HeartbeatAnswer{Renewed: a.Renewed, NowMs: a.Now}}}
 }
 
-// ToHeartbeatAnswer decodes its answer; see [ToClaimAnswer].
+// ToHeartbeatAnswer decodes the answer to a heartbeat; see [ToClaimAnswer].
 func ToHeartbeatAnswer(p *pb.HeartbeatAnswer) (store.HeartbeatAnswer, error) {
 	r := new(reader)
 	return checked(r, "answered a heartbeat", store.HeartbeatAnswer{Renewed: p.GetRenewed(), Now: r.time("now", p.GetNowMs())})
 }
 
-// FinishResult encodes what became of a finish.
+// FinishResult encodes the answer to a finish, or its error.
 func FinishResult(a store.FinishAnswer, err error) *pb.FinishResult {
 	if err != nil {
 		return &pb.FinishResult{Result: &pb.FinishResult_Error{Error: Error(err)}}
@@ -180,44 +180,44 @@ func FinishResult(a store.FinishAnswer, err error) *pb.FinishResult {
 	return &pb.FinishResult{Result: &pb.FinishResult_Answer{Answer: &pb.FinishAnswer{Recorded: a.Recorded, NowMs: a.Now}}}
 }
 
-// ToFinishAnswer decodes its answer; see [ToClaimAnswer].
+// ToFinishAnswer decodes the answer to a finish; see [ToClaimAnswer].
 func ToFinishAnswer(p *pb.FinishAnswer) (store.FinishAnswer, error) {
 	r := new(reader)
 	return checked(r, "answered a finish", store.FinishAnswer{Recorded: p.GetRecorded(), Now: r.time("now", p.GetNowMs())})
 }
 
-// Pause encodes a pause that is asked for.
+// Pause encodes a pause request.
 func Pause(r *store.PauseRequest) *pb.Pause {
 	return &pb.Pause{Job: Text(r.Job), UntilMs: r.Until, By: Text(r.By), Why: Text(r.Why)}
 }
 
-// ToPause decodes one. The error is a [store.InvalidError].
+// ToPause decodes a pause request. The error is a [store.InvalidError].
 func ToPause(p *pb.Pause) (store.PauseRequest, error) {
 	r := store.PauseRequest{Job: p.GetJob(), Until: p.GetUntilMs(), By: p.GetBy(), Why: p.GetWhy()}
 	return r, r.Validate()
 }
 
-// PauseResult encodes what became of a pause.
+// PauseResult encodes the answer to a pause request, or its error.
 func PauseResult(a store.PauseAnswer, err error) *pb.PauseResult {
 	if err != nil {
 		return &pb.PauseResult{Result: &pb.PauseResult_Error{Error: Error(err)}}
 	}
-	return &pb.PauseResult{Result: &pb.PauseResult_Answer{Answer: &pb.PauseAnswer{Pause: pause(a.Pause), NowMs: a.Now}}}
+	return &pb.PauseResult{Result: &pb.PauseResult_Answer{Answer: &pb.PauseAnswer{Pause: encodePause(a.Pause), NowMs: a.Now}}}
 }
 
-// ToPauseAnswer decodes its answer; see [ToClaimAnswer].
+// ToPauseAnswer decodes the answer to a pause request; see [ToClaimAnswer].
 func ToPauseAnswer(p *pb.PauseAnswer) (store.PauseAnswer, error) {
 	r := new(reader)
 	return checked(r, "answered a pause", store.PauseAnswer{Pause: r.pause(p.GetPause()), Now: r.time("now", p.GetNowMs())})
 }
 
-// Text makes s fit for protobuf.
+// Text replaces invalid UTF-8 in s, which protobuf rejects.
 func Text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
 
-// Texts is [Text] of each.
+// Texts applies [Text] to each element.
 func Texts(all []string) []string { return Each(all, func(s *string) string { return Text(*s) }) }
 
-// Each encodes a list. What it returns may point into it.
+// Each encodes every element of a list. The results may point into the list.
 func Each[V, P any](values []V, encode func(*V) P) []P {
 	out := make([]P, len(values))
 	for i := range values {
@@ -228,22 +228,21 @@ func Each[V, P any](values []V, encode func(*V) P) []P {
 
 const maxMillis = math.MaxInt64 / int64(time.Millisecond)
 
-// duration makes a duration of milliseconds; what does not fit becomes the
-// nearest that does, for the bounds of the field to judge.
+// duration converts milliseconds to a Duration. It clamps on overflow, so that validation of the
+// field still rejects the value.
 func duration(ms int64) time.Duration {
 	return time.Duration(min(max(ms, -maxMillis), maxMillis)) * time.Millisecond
 }
 
-// small makes an int32 of a count; what does not fit becomes the nearest that
-// does.
-func small(n int) int32 { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }
+// clampInt32 converts n to the nearest int32.
+func clampInt32(n int) int32 { return int32(min(max(n, math.MinInt32), math.MaxInt32)) }
 
-// The enumerations have the same numbers in Go and in the proto (a test holds
-// them together), so that converting is a range check.
+// The enumerations have the same numbers in Go and in the proto file, which
+// TestEnumsHaveTheSameNumbers checks, so conversion needs only a range check.
 
-// asked decodes an enum value of a request: what is unknown becomes a value that
-// Validate refuses and names.
-func asked[T ~uint8, P ~int32](p P) T {
+// requestEnum decodes an enum value of a request. An unknown value becomes one that Validate
+// rejects.
+func requestEnum[T ~uint8, P ~int32](p P) T {
 	if p < 0 || p > 255 {
 		return T(255)
 	}
@@ -259,13 +258,12 @@ const (
 	lastVerdict = store.VerdictEarly
 )
 
-// reader takes the values of an answer, and keeps what is wrong with the first that is out of
-// its bounds.
-type reader struct{ fault error }
+// reader validates the fields of an answer and records the first error.
+type reader struct{ err error }
 
 func (r *reader) fail(err error) {
-	if r.fault == nil {
-		r.fault = err
+	if r.err == nil {
+		r.err = err
 	}
 }
 
@@ -296,7 +294,7 @@ func (r *reader) time(what string, ms int64) int64 {
 	return ms
 }
 
-// enum takes a value of an enumeration; first is 0 if it may be unset, else 1.
+// enum decodes an enum value of an answer. first is 0 if the value may be unset, and 1 otherwise.
 func enum[T ~uint8, P ~int32](r *reader, what string, p, first P, last T) T {
 	if p < first || p > P(last) {
 		r.fail(fmt.Errorf("%s %d, which this host does not know", what, p))
@@ -304,10 +302,11 @@ func enum[T ~uint8, P ~int32](r *reader, what string, p, first P, last T) T {
 	return T(p)
 }
 
-// checked returns the answer that was read, unless the peer broke the protocol in what it did.
+// checked returns answer, or the error that r recorded. did describes the peer's action for the
+// message.
 func checked[A any](r *reader, did string, answer A) (none A, _ error) {
-	if r.fault != nil {
-		return none, fmt.Errorf("it %s with %w", did, r.fault)
+	if r.err != nil {
+		return none, fmt.Errorf("it %s with %w", did, r.err)
 	}
 	return answer, nil
 }

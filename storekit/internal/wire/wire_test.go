@@ -48,27 +48,27 @@ var (
 )
 
 func TestRoundTrips(t *testing.T) {
-	trip(t, claimReq, byValue(Claim), ToClaim)
-	trip(t, heartbeatReq, byValue(Heartbeat), ToHeartbeat)
-	trip(t, finishReq, byValue(Finish), ToFinish)
-	trip(t, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess}, byValue(Finish), ToFinish) // without an id
-	trip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()) })
-	trip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()) })
-	trip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
-	trip(t, store.JobsRequest{Jobs: []string{"a"}}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
-	trip(t, pauseReq, byValue(Pause), ToPause)
-	trip(t, jobsAns, jobsAnswer, ToJobsAnswer)
-	trip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, pauseAnswer, ToPauseAnswer)
-	trip(t, store.PauseAnswer{Now: 5}, pauseAnswer, ToPauseAnswer)
-	trip(t, claimAns, claimAnswer, ToClaimAnswer)
-	trip(t, store.HeartbeatAnswer{Renewed: true, Now: 5}, heartbeatAnswer, ToHeartbeatAnswer)
-	trip(t, store.FinishAnswer{Recorded: true, Now: 5}, finishAnswer, ToFinishAnswer)
-	trip(t, unfinishedAns, unfinishedAnswer, ToUnfinishedAnswer)
-	trip(t, historyAns, historyAnswer, ToHistoryAnswer)
-	trip(t, description, Description, ToDescription)
+	roundTrip(t, claimReq, byValue(Claim), ToClaim)
+	roundTrip(t, heartbeatReq, byValue(Heartbeat), ToHeartbeat)
+	roundTrip(t, finishReq, byValue(Finish), ToFinish)
+	roundTrip(t, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess}, byValue(Finish), ToFinish) // without an id
+	roundTrip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()) })
+	roundTrip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()) })
+	roundTrip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
+	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
+	roundTrip(t, pauseReq, byValue(Pause), ToPause)
+	roundTrip(t, jobsAns, jobsAnswer, ToJobsAnswer)
+	roundTrip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, pauseAnswer, ToPauseAnswer)
+	roundTrip(t, store.PauseAnswer{Now: 5}, pauseAnswer, ToPauseAnswer)
+	roundTrip(t, claimAns, claimAnswer, ToClaimAnswer)
+	roundTrip(t, store.HeartbeatAnswer{Renewed: true, Now: 5}, heartbeatAnswer, ToHeartbeatAnswer)
+	roundTrip(t, store.FinishAnswer{Recorded: true, Now: 5}, finishAnswer, ToFinishAnswer)
+	roundTrip(t, unfinishedAns, unfinishedAnswer, ToUnfinishedAnswer)
+	roundTrip(t, historyAns, historyAnswer, ToHistoryAnswer)
+	roundTrip(t, description, Description, ToDescription)
 
-	// A field that is added and not converted is zero after the trip; so none may be
-	// zero before it.
+	// A new field that is not converted is zero after the round trip. To detect that, no field may
+	// be zero before it.
 	for _, v := range []any{claimReq, heartbeatReq, finishReq, claimAns, unfinishedAns, unfinishedAns.Runs[0], historyAns, historyAns.Attempts[0], jobsAns, jobsAns.Jobs[0], jobsAns.Jobs[0].Pause, pauseReq, description, description.Memory} {
 		r := reflect.ValueOf(v)
 		for i := range r.NumField() {
@@ -79,8 +79,8 @@ func TestRoundTrips(t *testing.T) {
 	}
 }
 
-// trip sends v over the wire and back.
-func trip[V any, P proto.Message](t *testing.T, v V, encode func(V) P, decode func(P) (V, error)) {
+// roundTrip encodes v and decodes it again.
+func roundTrip[V any, P proto.Message](t *testing.T, v V, encode func(V) P, decode func(P) (V, error)) {
 	t.Helper()
 	b, err := proto.Marshal(encode(v))
 	if err != nil {
@@ -171,14 +171,14 @@ func TestDurationsThatDoNotFit(t *testing.T) {
 		}
 	}
 	if _, err := ToHeartbeat(&pb.Heartbeat{Job: "j", LeaseMs: 1<<63 - 1}); err == nil {
-		t.Error("a lease of 292 million years was taken")
+		t.Error("a lease of 292 million years was accepted")
 	}
 	if p := Claim(&store.ClaimRequest{Lease: 1999 * time.Microsecond}); p.LeaseMs != 1 {
 		t.Errorf("1.999 ms became %d ms", p.LeaseMs)
 	}
 }
 
-// TestLeaseLeft: a lease that is longer than any can be asked for breaks the protocol.
+// A remaining lease above the maximum that can be requested is a protocol violation.
 func TestLeaseLeft(t *testing.T) {
 	most := store.MaxLease.Milliseconds()
 	for ms, ok := range map[int64]bool{0: true, most: true, -1: false, most + 1: false, 1<<63 - 1: false} {
@@ -200,7 +200,7 @@ func checkLeft(t *testing.T, ms int64, ok bool, err error) {
 
 func byValue[V, P any](encode func(*V) P) func(V) P { return func(v V) P { return encode(&v) } }
 
-// The answers, without the results around them.
+// These helpers encode an answer without its enclosing result.
 
 func claimAnswer(a store.ClaimAnswer) *pb.ClaimAnswer { return ClaimResult(a, nil).GetAnswer() }
 

@@ -1,0 +1,366 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// sender records a batcher's calls. Each call takes a second, or until its context ends.
+type sender struct {
+	mu      sync.Mutex
+	batches [][]int
+	ended   int // batches whose context ended first
+}
+
+func (s *sender) send(ctx context.Context, reqs []int) []store.Result[string] {
+	s.mu.Lock()
+	s.batches = append(s.batches, reqs)
+	s.mu.Unlock()
+	results := make([]store.Result[string], len(reqs))
+	select {
+	case <-time.After(time.Second):
+		for i, r := range reqs {
+			results[i].Answer = fmt.Sprint("answer ", r)
+		}
+	case <-ctx.Done():
+		s.mu.Lock()
+		s.ended++
+		s.mu.Unlock()
+		for i := range results {
+			results[i].Err = ctx.Err()
+		}
+	}
+	return results
+}
+
+func (l *batcher[R, A]) askOne(ctx context.Context, req R) store.Result[A] {
+	results, left := l.submit(ctx, []R{req})
+	if left != nil {
+		return store.Result[A]{Err: left}
+	}
+	return results[0]
+}
+
+func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s sender
+		l := newBatcher(t.Context(), s.send)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var wg sync.WaitGroup
+		begin := time.Now()
+		for i := range callsPerVerb + 2*maxCallSize {
+			wg.Go(func() {
+				r := l.askOne(ctx, i)
+				if r.Err != nil || r.Answer != fmt.Sprint("answer ", i) {
+					t.Errorf("request %d: %+v", i, r)
+				}
+			})
+			synctest.Wait()
+		}
+		wg.Wait()
+		sizes := make([]int, len(s.batches))
+		for i, b := range s.batches {
+			sizes[i] = len(b)
+		}
+		// The first requests are sent individually and immediately, and the rest in one batch.
+		slices.Sort(sizes)
+		if n := len(sizes); n > 5 || sizes[0] != 1 || sizes[1] != 1 || sizes[n-1] > maxCallSize {
+			t.Errorf("batches of %v; want 1, 1 and as few as may be, of at most %d", sizes, maxCallSize)
+		}
+		if took := time.Since(begin); took != 2*time.Second {
+			t.Errorf("took %v; want two rounds of a second", took)
+		}
+		for _, b := range s.batches {
+			if !slices.IsSorted(b) {
+				t.Errorf("a batch is not in the order of its requests: %v", b)
+			}
+		}
+	})
+}
+
+// An eager batcher allows a third call in flight, except during a burst.
+func TestEagerBatcherAllowsThirdCall(t *testing.T) {
+	for size, want := range map[int]int{1: callsPerVerb + 1, maxCallSize / 4: callsPerVerb + 1, maxCallSize / 2: callsPerVerb, maxCallSize: callsPerVerb} {
+		synctest.Test(t, func(t *testing.T) {
+			var s sender
+			l := newBatcher(t.Context(), s.send)
+			l.eager = true
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var wg sync.WaitGroup
+			for range 2 * callsPerVerb {
+				wg.Go(func() { l.submit(ctx, make([]int, size)) })
+				synctest.Wait()
+			}
+			s.mu.Lock()
+			if len(s.batches) != want {
+				t.Errorf("callers with %d requests each: %d concurrent calls; want %d", size, len(s.batches), want)
+			}
+			s.mu.Unlock()
+			wg.Wait()
+		})
+	}
+}
+
+// A lingering batcher waits once for more requests, unless the batch is already full.
+func TestBatcherLingers(t *testing.T) {
+	for name, test := range map[string]struct {
+		requests int
+		apart    time.Duration
+		calls    int
+		took     time.Duration
+	}{
+		"alone":                {1, 0, 1, time.Second + finishLinger},
+		"one after the other":  {5, finishLinger / 5, 1, time.Second + finishLinger},
+		"more than go at once": {2 * callsPerVerb * maxCallSize, 0, 2 * callsPerVerb, 2*time.Second + finishLinger},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var s sender
+				l := newBatcher(t.Context(), s.send)
+				l.linger = finishLinger
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				var wg sync.WaitGroup
+				begin := time.Now()
+				for i := range test.requests {
+					wg.Go(func() {
+						if r := l.askOne(ctx, i); r.Err != nil {
+							t.Error(r.Err)
+						}
+					})
+					synctest.Wait() // the batcher checks its queue before the next request arrives
+					time.Sleep(test.apart)
+				}
+				wg.Wait()
+				if took := time.Since(begin); len(s.batches) != test.calls || took > test.took {
+					t.Errorf("%d calls in %v; want %d in %v", len(s.batches), took, test.calls, test.took)
+				}
+			})
+		})
+	}
+}
+
+// A batcher lingers longer for a burst and sends it in one call. A few requests, or callers with
+// one request each, are not a burst.
+func TestBatcherLingersLongerForBurst(t *testing.T) {
+	for name, test := range map[string]struct {
+		callers, each int
+		waits         time.Duration
+	}{
+		"a few":    {1, burstSize - 1, finishLinger},
+		"one each": {2 * minSplitSize, 1, finishLinger},
+		"a burst":  {minSplitSize, 2, maxLingers * finishLinger},
+		"full":     {1, maxCallSize, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var s sender
+			l := newBatcher(t.Context(), s.send)
+			l.linger = finishLinger
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			var wg sync.WaitGroup
+			begin := time.Now()
+			for range test.callers {
+				wg.Go(func() { l.submit(ctx, make([]int, test.each)) })
+			}
+			wg.Wait()
+			if waited := time.Since(begin) - time.Second; len(s.batches) != 1 || waited != test.waits {
+				t.Errorf("%s: %d calls after %v; want one after %v", name, len(s.batches), waited, test.waits)
+			}
+		})
+	}
+}
+
+// Callers that submit in a loop are divided evenly between the two calls: no call carries a single
+// caller, and none carries all.
+func TestBatcherDividesCallersEvenly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s sender
+		l := newBatcher(t.Context(), s.send)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		const callers, rounds = 4 * minSplitSize, 50
+		var wg sync.WaitGroup
+		for range callers {
+			wg.Go(func() {
+				for i := range rounds {
+					if r := l.askOne(ctx, i); r.Err != nil {
+						t.Error(r.Err)
+					}
+				}
+			})
+		}
+		wg.Wait()
+		// Goroutines wake at different times, so a call may carry a few more or fewer.
+		if most := 2 * rounds * callsPerVerb; len(s.batches) > most {
+			t.Errorf("%d calls for %d rounds; want about %d, and at most %d", len(s.batches), rounds, rounds*callsPerVerb, most)
+		}
+		for _, b := range s.batches {
+			if len(b) > callers*3/4 {
+				t.Fatalf("%d of %d callers went in one call; want about half", len(b), callers)
+			}
+		}
+	})
+}
+
+func TestBatcherCallerTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s sender
+		l := newBatcher(t.Context(), s.send)
+		long, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		var wg sync.WaitGroup
+		for i := range callsPerVerb { // the batcher is busy for a second
+			wg.Go(func() {
+				if r := l.askOne(long, i); r.Err != nil {
+					t.Errorf("request %d: %v", i, r.Err)
+				}
+			})
+			synctest.Wait()
+		}
+		reason := errors.New("bored")
+		short, cancelShort := context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
+		defer cancelShort()
+		// A caller that gives up while queued gets ErrNotApplied.
+		r := l.askOne(short, 100)
+		if left, ok := r.Err.(*abandonedError); !ok || left.class != store.ErrNotApplied || left.why != reason {
+			t.Errorf("gave up while queued: %v; want not applied", r.Err)
+		}
+		wg.Wait()
+		for _, b := range s.batches {
+			for _, req := range b {
+				if req == 100 {
+					t.Error("a request was sent although its caller got ErrNotApplied")
+				}
+			}
+		}
+
+		// A caller that gives up in flight gets ErrUnknown. The call is canceled when no caller is
+		// waiting.
+		short, cancelShort = context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
+		defer cancelShort()
+		r = l.askOne(short, 101)
+		if left, ok := r.Err.(*abandonedError); !ok || left.class != store.ErrUnknown {
+			t.Errorf("gave up in flight: %v; want unknown", r.Err)
+		}
+		synctest.Wait()
+		if s.ended != 1 {
+			t.Errorf("%d calls were cancelled; want the one that nobody waits for", s.ended)
+		}
+	})
+}
+
+// When many queued callers give up together, the remaining callers are served, and the abandoned
+// requests are neither kept nor sent.
+func TestBatcherManyCallersTimeOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s sender
+		l := newBatcher(t.Context(), s.send)
+		long, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		short, cancelShort := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		defer cancelShort()
+		var wg sync.WaitGroup
+		stay := func(i int) {
+			wg.Go(func() {
+				if r := l.askOne(long, i); r.Err != nil {
+					t.Errorf("request %d, whose caller stays: %v", i, r.Err)
+				}
+			})
+		}
+		for i := range callsPerVerb { // the batcher is busy for a second
+			stay(i)
+			synctest.Wait()
+		}
+		const many = 1000
+		for i := range many {
+			wg.Go(func() {
+				if left, ok := l.askOne(short, -1).Err.(*abandonedError); !ok || left.class != store.ErrNotApplied {
+					t.Error("want not applied")
+				}
+			})
+			if i%100 == 0 {
+				stay(1000 + i)
+			}
+		}
+		time.Sleep(600 * time.Millisecond)
+		l.mu.Lock()
+		if kept := len(l.queue); kept > 2*many/100 {
+			t.Errorf("%d requests are kept of %d whose callers left and %d whose callers stay", kept, many, many/100)
+		}
+		l.mu.Unlock()
+		wg.Wait()
+		synctest.Wait()
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if len(l.queue) != 0 || l.abandoned != 0 || l.inFlight != 0 {
+			t.Errorf("%d in the queue, %d abandoned, %d in flight", len(l.queue), l.abandoned, l.inFlight)
+		}
+		for _, b := range s.batches {
+			if slices.Contains(b, -1) {
+				t.Error("a request was sent although its caller got ErrNotApplied")
+			}
+		}
+	})
+}
+
+func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s sender
+		l := newBatcher(t.Context(), s.send)
+		long, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		short, cancelShort := context.WithTimeout(t.Context(), 1500*time.Millisecond)
+		defer cancelShort()
+		var wg sync.WaitGroup
+		for i := range callsPerVerb {
+			wg.Go(func() { l.askOne(long, i) })
+			synctest.Wait()
+		}
+		wg.Go(func() { // sent after a second, in one batch with the next request
+			if left, ok := l.askOne(short, 100).Err.(*abandonedError); !ok || left.class != store.ErrUnknown {
+				t.Error("want unknown")
+			}
+		})
+		wg.Go(func() {
+			if r := l.askOne(long, 101); r.Err != nil {
+				t.Errorf("the remaining caller: %v", r.Err)
+			}
+		})
+		wg.Wait()
+		if len(s.batches) != callsPerVerb+1 || s.ended != 0 {
+			t.Errorf("batches %v, %d cancelled", s.batches, s.ended)
+		}
+	})
+}
+
+// A caller that gives up gets its own context's cause, however quickly the canceled call returns.
+func TestBatcherReturnsCallersOwnCause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBatcher(t.Context(), new(sender).send)
+		l.senders = callsPerVerb // the test makes the call
+		why := &timeoutError{time.Second}
+		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, why)
+		defer cancel()
+		told := make(chan error)
+		go func() { told <- l.askOne(ctx, 1).Err }()
+		synctest.Wait()
+		l.mu.Lock()
+		w := l.queue[0]
+		w.call = &batchCall{waiting: 1, cancel: func() { w.result <- allFailed[string](1, context.Canceled) }}
+		l.mu.Unlock()
+		if got, want := (<-told).Error(), "outcome unknown: no answer within 1s"; got != want {
+			t.Errorf("%s; want %s", got, want)
+		}
+	})
+}

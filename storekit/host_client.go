@@ -1,0 +1,172 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Client runs one plugin and implements store.Store by calling it. It is safe for concurrent use.
+//
+// Concurrent claims, heartbeats and finishes are sent to the plugin in batches. A single claim or
+// heartbeat is sent immediately. A finish is delayed by 5 ms, or by up to 25 ms during a burst, so
+// that more finishes can join its batch.
+//
+// Every call has a deadline. A plugin that exits or hangs is restarted with the same configuration,
+// immediately at first and with growing delays after repeated failures; see [State]. Calls that had
+// been sent when the plugin died return [store.ErrUnknown]. Calls made while the plugin is down
+// wait for the restart until their deadline and then return [store.ErrNotApplied], with the
+// plugin's last output in the error.
+type Client struct {
+	launcher
+
+	healthTimeout time.Duration // constant except in tests
+	slowAfter     time.Duration
+
+	closing    context.Context // canceled when Close begins
+	beginClose context.CancelFunc
+	life       context.Context // canceled when Close stops waiting for calls in flight
+	endLife    context.CancelCauseFunc
+	supervisor sync.WaitGroup // the goroutine that restarts the plugin
+	calls      sync.WaitGroup // calls in flight; Add only with mu held and before Close begins
+	closeOnce  func() error
+
+	claims         *batcher[store.ClaimRequest, store.ClaimAnswer]
+	heartbeats     *batcher[store.HeartbeatRequest, store.HeartbeatAnswer]
+	finishes       *batcher[store.FinishRequest, store.FinishAnswer]
+	grants         grantChecker
+	isLeaseBackend atomic.Bool // Describe reported a lease backend, so grants are checked
+	events         mailbox[Event]
+
+	mu              sync.Mutex
+	gen             *generation // the most recent process that became ready; nil before the first
+	state           State
+	changed         chan struct{} // closed, and replaced, when the state changes
+	breaker         breaker
+	lastErr         error     // why the plugin is down
+	lastOpenWarning time.Time // when the log last warned that the store could not be opened yet
+}
+
+var (
+	_ store.Store        = (*Client)(nil)
+	_ store.JobsRecaller = (*Client)(nil)
+	_ store.Batcher      = (*Client)(nil)
+	_ store.Pauser       = (*Client)(nil)
+)
+
+// finishLinger is how long a finish waits for others to join its batch. The delay is harmless
+// because no handler waits for a finish, and it lets short handlers that return one after another
+// share a call.
+const finishLinger = 5 * time.Millisecond
+
+func newClient(l launcher) *Client {
+	c := &Client{
+		launcher:      l,
+		healthTimeout: healthTimeout,
+		slowAfter:     slowAfter,
+		changed:       make(chan struct{}),
+		breaker:       breaker{restartPolicy: defaultPolicy},
+	}
+	c.closing, c.beginClose = context.WithCancel(context.Background())
+	c.life, c.endLife = context.WithCancelCause(context.Background())
+	c.closeOnce = sync.OnceValue(c.close)
+	c.claims = newBatcher(c.life, c.sendClaims)
+	c.heartbeats = newBatcher(c.life, c.sendHeartbeats)
+	c.finishes = newBatcher(c.life, c.sendFinishes)
+	c.claims.eager, c.finishes.linger = true, finishLinger
+	c.events = mailbox[Event]{maxSize: maxEvents, deliver: c.deliverEvent, reportDropped: func(n int) { c.deliverEvent(EventsDropped{time.Now(), n}) }}
+	logger := l.spec.Logger.With("plugin", l.name)
+	c.log = newLogQueue(logger, func(n int) { c.emit(LinesDropped{time.Now(), n}) })
+	return c
+}
+
+// maxEvents is the number of events that can be queued for Plugin.OnEvent.
+const maxEvents = 10_000
+
+// emit queues e for Plugin.OnEvent, if that is set. It never blocks.
+func (c *Client) emit(e Event) {
+	if c.spec.OnEvent != nil {
+		c.events.put(e, 1)
+	}
+}
+
+func (c *Client) deliverEvent(e Event) {
+	defer func() {
+		if v := recover(); v != nil {
+			c.log.logHost(slog.LevelError, "the event callback panicked", "panic", fmt.Sprint(v))
+		}
+	}()
+	c.spec.OnEvent(e)
+}
+
+// Info returns the plugin's [Info]. With [Plugin.StartWithoutStore], it returns the zero value
+// until the store has been opened.
+func (c *Client) Info() Info {
+	if g := c.current(); g != nil {
+		return g.info
+	}
+	return Info{}
+}
+
+// PID returns the plugin's process ID, or 0 while no process is running. The ID changes with every
+// restart. With [Plugin.InProcess] it is the service's own ID.
+func (c *Client) PID() int {
+	if g := c.current(); g != nil {
+		return g.proc.pid()
+	}
+	return 0
+}
+
+// State returns the plugin's current lifecycle state.
+func (c *Client) State() State {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state
+}
+
+// Close stops the plugin. It rejects new calls, waits for calls in flight, and lets the plugin
+// close its store and exit. If all this takes longer than [Plugin.CloseTimeout], the remaining
+// calls return [store.ErrUnknown] and the plugin's process group is killed. The error reports what
+// did not shut down cleanly; resources are released either way.
+//
+// A blocked [Plugin.Logger] or [Plugin.OnEvent] delays Close by at most one second. OnEvent must
+// not call Close. Later calls return the result of the first.
+func (c *Client) Close() error { return c.closeOnce() }
+
+func (c *Client) close() (err error) {
+	c.mu.Lock()
+	c.beginClose()
+	c.mu.Unlock()
+	deadline, forCalls := time.Now().Add(c.spec.CloseTimeout), c.spec.CloseTimeout*2/5
+	if !endsWithin(forCalls, c.calls.Wait) {
+		err = fmt.Errorf("calls in flight did not end within %v", forCalls)
+	}
+	c.endLife(errClosed)
+	c.supervisor.Wait() // a launch in progress was canceled and cleans up in bounded time
+	if c.gen != nil {
+		err = errors.Join(err, c.gen.close(deadline))
+	}
+	if err != nil {
+		err = c.annotate("close", err)
+	}
+	c.markClosed(err)
+	return err
+}
+
+// markClosed enters StateClosed, emits the Closed event, and waits up to flushGrace for queued log
+// lines and events to be delivered.
+func (c *Client) markClosed(err error) {
+	c.mu.Lock()
+	c.setState(StateClosed)
+	c.mu.Unlock()
+	c.emit(Closed{time.Now(), err})
+	grace := time.Now().Add(flushGrace)
+	c.log.box.flush(grace) // first, because it can emit LinesDropped
+	c.events.flush(grace)
+}

@@ -1,0 +1,84 @@
+package storekit
+
+import (
+	"errors"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/sigstop"
+)
+
+func TestCrashInACallIsUnknown(t *testing.T) {
+	c := open(t, testPlugin(t, "plugin", nil))
+	_, err := c.Claim(t.Context(), claim("exit:had enough"))
+	if !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
+		t.Fatalf("claim during the crash: %v; want unknown", err)
+	}
+	for _, want := range []string{"plugin fake", "claim", "exit status 3", "I am leaving: had enough"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("%q does not say %q", err, want)
+		}
+	}
+	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
+		t.Fatalf("claim after the crash: %+v, %v; want the next process to answer", a, err)
+	}
+}
+
+func TestKilledBeforeACallIsStartedAgain(t *testing.T) {
+	c := open(t, testPlugin(t, "plugin", map[string]any{"poolSize": 3}))
+	for range 3 {
+		before := c.PID()
+		syscall.Kill(before, syscall.SIGKILL)
+		// The connection may still appear alive right after the kill. A request that was sent is
+		// never resent, so ErrUnknown is the only other valid result.
+		_, err := c.Claim(t.Context(), claim("a"))
+		if err != nil && !errors.Is(err, store.ErrUnknown) {
+			t.Fatalf("claim: %v", err)
+		}
+		if _, err := c.Describe(t.Context()); err != nil {
+			t.Fatalf("describe: %v", err)
+		}
+		if after := c.PID(); after == before || after == 0 {
+			t.Fatalf("pid %d after %d", after, before)
+		}
+	}
+}
+
+func TestStoppedProcess(t *testing.T) {
+	p := testPlugin(t, "plugin", nil)
+	p.CallTimeout = 300 * time.Millisecond
+	p.CloseTimeout = time.Second
+	c := open(t, p)
+	pid := c.PID()
+	if err := sigstop.Freeze(pid); err != nil {
+		t.Fatal(err)
+	}
+	begin := time.Now()
+	_, err := c.Claim(t.Context(), claim("a"))
+	if !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "300ms") {
+		t.Errorf("claim: %v; want unknown after 300ms", err)
+	}
+	if took := time.Since(begin); took > 5*time.Second {
+		inconclusive.Errorf(t, "the call took %v; its deadline was 300ms", took)
+	}
+	begin = time.Now()
+	err = c.Close()
+	if took := time.Since(begin); took > 6*time.Second {
+		inconclusive.Errorf(t, "Close took %v; its bound is 1s", took)
+	}
+	if err == nil || !strings.Contains(err.Error(), "killed") {
+		t.Errorf("Close: %v; want it to say that the plugin was killed", err)
+	}
+	await.ProcessExit(t, pid)
+	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrNotApplied) {
+		t.Errorf("claim after Close: %v; want not applied", err)
+	}
+}
+
+// waitTimeout bounds waits for events that take milliseconds on an idle machine.
+const waitTimeout = time.Minute

@@ -1,0 +1,157 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	plugin "github.com/hashicorp/go-plugin"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
+)
+
+// generation is one process of a plugin. Every restart creates a new generation.
+type generation struct {
+	proc    *process
+	log     *hostLog
+	client  *plugin.Client
+	conn    *grpc.ClientConn
+	server  *server // replaces client and conn for an in-process backend
+	info    Info
+	dir     *socketDir
+	readyAt time.Time // when the plugin became ready
+
+	embedded bool // the process runs this program's own executable
+
+	probing atomic.Bool // a health check is in flight
+}
+
+// fetchInfo calls Info and checks the plugin's protocol version and Plugin.MinVersion.
+func (g *generation) fetchInfo(ctx context.Context, l *launcher) error {
+	resp, _, err := rpcInfo.call(ctx, g, &pb.InfoRequest{})
+	if err != nil {
+		return g.launchError(ctx, "info", err)
+	}
+	if g.info, err = infoFromProto(resp); err != nil {
+		return err
+	}
+	if p := g.info.Protocols; len(p) > 0 && !slices.Contains(p, ProtocolVersion) {
+		return fmt.Errorf("the plugin serves versions %v of the plugin protocol, but this program requires version %d", p, ProtocolVersion)
+	}
+	if l.spec.MinVersion != "" {
+		return checkVersion(g.info.Version, l.spec.MinVersion)
+	}
+	return nil
+}
+
+// configure sends the configuration to the plugin, which opens its store.
+func (g *generation) configure(ctx context.Context, l *launcher) error {
+	l.config = l.config.withCurrentFiles()
+	config := l.config
+	g.log.addSecrets(g.info.Options, config)
+	// The host validates too, because a plugin in another language may be less strict.
+	if _, err := parseConfig(g.info.Options, config); err != nil {
+		return openError(fmt.Errorf("%w: %w", store.ErrInvalid, err))
+	}
+	configured, _, err := rpcConfigure.call(ctx, g, &pb.ConfigureRequest{Config: config.values, Files: config.files})
+	if err != nil {
+		late := expired(ctx, err)
+		if err = g.launchError(ctx, "configure", err); late {
+			return unavailableError(err) // a timeout is how an unreachable store usually shows
+		}
+		return err
+	}
+	if configured.GetError() == nil {
+		return nil
+	}
+	refused := openError(wire.ToError(configured.GetError(), g.log.scrub))
+	if configured.GetAway() {
+		refused = unavailableError(refused)
+	}
+	overdue := context.DeadlineExceeded // the plugin's timer may fire before the host's
+	if strings.Contains(refused.Error(), overdue.Error()) && expired(ctx, status.FromContextError(overdue).Err()) {
+		return fmt.Errorf("%w (no answer in time: %w)", refused, context.Cause(ctx))
+	}
+	return refused
+}
+
+// launchError describes an Info or Configure call that got no response.
+func (g *generation) launchError(ctx context.Context, what string, err error) error {
+	if expired(ctx, err) {
+		return g.withLastOutput(fmt.Errorf("%s: no answer in time: %w", what, context.Cause(ctx)))
+	}
+	if g.waitEnded() {
+		return fmt.Errorf("%s: %s", what, g.proc.describeExit())
+	}
+	return fmt.Errorf("%s: %s", what, wire.CutMessage(g.log.scrub(err.Error())))
+}
+
+// exitNoticeGrace is how long after a plugin's connection closes the host may learn that the
+// process has exited. The usual lag is 3 ms; 94 ms was observed on a busy machine.
+const exitNoticeGrace = 300 * time.Millisecond
+
+// waitEnded reports whether the process has exited or exits within exitNoticeGrace.
+func (g *generation) waitEnded() bool { return closedWithin(exitNoticeGrace, g.proc.done) }
+
+// destroy kills the process and releases its resources in bounded time.
+func (g *generation) destroy() {
+	if g.proc.inProcess {
+		// If Configure is still running, the server closes the backend when it returns.
+		ctx, cancel := context.WithTimeout(context.Background(), exitGrace)
+		defer cancel()
+		_, _, _ = rpcStop.call(ctx, g, &pb.StopRequest{})
+		g.proc.kill()
+		return
+	}
+	g.proc.kill()
+	gone := endsWithin(2*time.Second, func() {
+		g.client.Kill() // closes the connection; returns soon because the process was killed
+		g.dir.remove()
+	})
+	if !gone {
+		// The process is stuck in the kernel and survived SIGKILL. Stop waiting; the goroutine
+		// cleans up if the process ever exits.
+		g.log.queue.logHost(slog.LevelError, "plugin process did not exit after SIGKILL", "pid", g.proc.pid())
+	}
+}
+
+// exitGrace is how long a plugin may take to exit once its store is closed.
+const exitGrace = time.Second
+
+// close shuts the plugin down gracefully: the plugin closes its store and then exits. A process
+// that is still running at deadline is killed.
+func (g *generation) close(deadline time.Time) error {
+	defer g.destroy()
+	if g.ended() {
+		return nil
+	}
+	budget := time.Until(deadline)
+	ctx, cancel := context.WithTimeout(context.Background(), budget*3/4)
+	defer cancel()
+	resp, sent, err := rpcStop.call(ctx, g, &pb.StopRequest{TimeoutMs: (budget * 2 / 3).Milliseconds()})
+	switch {
+	case err != nil && g.waitEnded():
+		if !sent {
+			return nil // the process had already exited
+		}
+		return errors.New(g.proc.describeExit())
+	case err != nil:
+		return fmt.Errorf("the plugin did not stop (%s) and was killed", g.log.scrub(err.Error()))
+	case resp.GetError() != nil:
+		err = fmt.Errorf("stop: %w", wire.ToError(resp.GetError(), g.log.scrub))
+	}
+	g.proc.closeLifeline()
+	if !closedWithin(min(exitGrace, time.Until(deadline)), g.proc.done) {
+		err = errors.Join(err, errors.New("the plugin did not exit and was killed"))
+	}
+	return err
+}

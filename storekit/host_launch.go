@@ -1,0 +1,152 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"slices"
+	"time"
+
+	hclog "github.com/hashicorp/go-hclog"
+	plugin "github.com/hashicorp/go-plugin"
+	"github.com/hashicorp/go-plugin/runner"
+	"google.golang.org/grpc"
+
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+)
+
+// launcher starts the processes of one plugin, all with the same configuration.
+type launcher struct {
+	spec        Plugin // with defaults filled in
+	name        string // the plugin's name in messages
+	path        string
+	displayPath string // how messages refer to path
+	embedded    bool   // path is this program's own file
+	args, env   []string
+	config      settings // as most recently read
+	log         *logQueue
+}
+
+// launch starts and configures a process. ctx bounds the launch. On failure it releases everything
+// that it created.
+func (l *launcher) launch(ctx context.Context) (*generation, error) {
+	g, err := l.startProcess(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.configure(ctx, l); err != nil {
+		g.destroy()
+		return nil, err
+	}
+	g.readyAt = time.Now()
+	return g, nil
+}
+
+// startProcess starts a process, performs the handshake and fetches the plugin's Info. On failure
+// it releases everything that it created.
+func (l *launcher) startProcess(ctx context.Context) (*generation, error) {
+	if l.spec.InProcess != nil {
+		return l.startInProcess(ctx)
+	}
+	if !processesSupported {
+		return nil, errors.New("plugin processes are supported on Unix systems only; run the backend in this process (Plugin.InProcess)")
+	}
+	if err := checkSum(l.path, l.spec.SHA256); err != nil {
+		return nil, err
+	}
+	dir, err := makeSocketDir()
+	if err != nil {
+		return nil, err
+	}
+	log := &hostLog{queue: l.log}
+	proc := newProcess(l.path, BinaryPrefix+l.name, l.args, log)
+	g := &generation{embedded: l.embedded, proc: proc, log: log, dir: dir, client: l.newPluginClient(ctx, proc, dir.path)}
+	err = g.connect(ctx)
+	if err == nil && l.spec.MutualTLS && !offersTLS(proc.firstLine()) {
+		err = errors.New("MutualTLS is set, but the plugin offers no TLS")
+	}
+	if err == nil {
+		err = g.fetchInfo(ctx, l)
+	}
+	if err != nil {
+		g.destroy()
+		return nil, err
+	}
+	return g, nil
+}
+
+func (l *launcher) newPluginClient(ctx context.Context, proc *process, dir string) *plugin.Client {
+	// ctx bounds the launch, so set go-plugin's own timeout to expire later.
+	timeout := time.Minute
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = max(0, time.Until(deadline)) + 10*time.Second
+	}
+	return plugin.NewClient(&plugin.ClientConfig{
+		HandshakeConfig:  handshake,
+		VersionedPlugins: versionedPlugins(nil),
+		AllowedProtocols: []plugin.Protocol{plugin.ProtocolGRPC},
+		SkipHostEnv:      true,
+		AutoMTLS:         l.spec.MutualTLS,
+		StartTimeout:     timeout,
+		UnixSocketConfig: &plugin.UnixSocketConfig{TempDir: dir},
+		// With logging off, go-plugin does not parse the plugin's output. Some JSON lines make its
+		// parser panic.
+		Logger:     hclog.New(&hclog.LoggerOptions{Level: hclog.Off}),
+		SyncStdout: &lineWriter{emit: proc.log.plainHandler("stdout")},
+		SyncStderr: &lineWriter{emit: proc.log.plainHandler("stderr")},
+		RunnerFunc: func(_ hclog.Logger, cmd *exec.Cmd, _ string) (runner.Runner, error) {
+			proc.cmd.Env = slices.Concat(l.env, cmd.Env, []string{envSocket + "=" + dir})
+			return proc, nil
+		},
+		GRPCDialOptions: dialOptions(),
+	})
+}
+
+func dialOptions() []grpc.DialOption {
+	return []grpc.DialOption{
+		grpc.WithStatsHandler(sentWatcher{}),
+		grpc.WithIdleTimeout(0), // never redial: the socket may be gone
+		grpc.WithDisableServiceConfig(),
+		grpc.WithInitialWindowSize(flowControlWindow), grpc.WithInitialConnWindowSize(flowControlWindow),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
+	}
+}
+
+// connect starts the process and waits for the handshake.
+func (g *generation) connect(ctx context.Context) error {
+	conn, err := callWithContext(ctx, func() (any, error) {
+		protocol, err := g.client.Client()
+		if err != nil {
+			return nil, err
+		}
+		return protocol.Dispense(serviceName)
+	})
+	if err != nil {
+		return g.handshakeError(ctx, err)
+	}
+	g.conn = conn.(*grpc.ClientConn)
+	return nil
+}
+
+// grpcAdapter connects the store service to go-plugin, in both the host and the plugin.
+type grpcAdapter struct {
+	plugin.NetRPCUnsupportedPlugin
+	server *server // nil on the host's side
+}
+
+var _ plugin.GRPCPlugin = grpcAdapter{}
+
+func (g grpcAdapter) GRPCServer(_ *plugin.GRPCBroker, s *grpc.Server) error {
+	pb.RegisterStoreServiceServer(s, g.server)
+	return nil
+}
+
+func (g grpcAdapter) GRPCClient(_ context.Context, _ *plugin.GRPCBroker, conn *grpc.ClientConn) (any, error) {
+	return conn, nil
+}
+
+// versionedPlugins returns the supported protocol versions in the form that go-plugin's client and
+// server take.
+func versionedPlugins(s *server) map[int]plugin.PluginSet {
+	return map[int]plugin.PluginSet{ProtocolVersion: {serviceName: grpcAdapter{server: s}}}
+}

@@ -1,0 +1,50 @@
+package storekit
+
+import (
+	"bytes"
+	"io"
+)
+
+// maxLine is the length in bytes at which a line of a plugin's output is truncated.
+const maxLine = 64 << 10
+
+// readLines calls emit for each line of r, without its line break, until r ends or fails. A line
+// longer than maxLine is truncated. The rest is read and discarded, so the writer never blocks and
+// memory stays bounded. emit must not retain the slice.
+func readLines(r io.Reader, emit func(line []byte, cut bool)) {
+	w := &lineWriter{emit: emit}
+	// Use a small buffer because it lives as long as the plugin. The struct hides os.File's WriteTo
+	// method, which would allocate 32 KiB.
+	io.CopyBuffer(w, struct{ io.Reader }{r}, make([]byte, 2<<10))
+	w.Write([]byte{'\n'}) // the last line may lack a line break
+}
+
+// lineWriter is an io.Writer that emits lines in the same way as readLines. It is not safe for
+// concurrent use.
+type lineWriter struct {
+	emit    func(line []byte, cut bool)
+	buf     []byte
+	dropped bool // the rest of the current line is being discarded
+}
+
+func (w *lineWriter) Write(p []byte) (int, error) {
+	n := len(p)
+	for len(p) > 0 {
+		part, rest, ended := bytes.Cut(p, []byte{'\n'})
+		p = rest
+		if !w.dropped {
+			room := maxLine - len(w.buf)
+			w.buf = append(w.buf, part[:min(len(part), room)]...)
+			if full := len(w.buf) == maxLine; full || ended {
+				if line := bytes.TrimRight(w.buf, "\r"); len(line) > 0 {
+					w.emit(line, full && !ended || len(part) > room)
+				}
+				w.buf, w.dropped = w.buf[:0], full
+			}
+		}
+		if ended {
+			w.dropped = false
+		}
+	}
+	return n, nil
+}

@@ -1,0 +1,216 @@
+package storekit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// Plugin specifies which plugin to run and how. The zero value of each field selects its default. A
+// program that embeds exactly one plugin (see [Embed]) can omit even the name.
+type Plugin struct {
+	// Name is the plugin's name, such as "sqlite". A plugin embedded with [Embed] is used if there
+	// is one. Otherwise Open searches for the file anarchon-plugin-sqlite (or sqlite) in Dirs, the
+	// directories in $ANARCHON_PLUGIN_DIR, the directory of the running program and, if SearchPATH
+	// is set, $PATH.
+	Name string
+	// Path is the plugin's executable, and overrides the search for Name. A relative path starts
+	// from the working directory and must contain a slash, as in "./sqlite". A Path without a slash
+	// is searched for like a Name.
+	Path string
+	// InProcess, if set, is a factory such as sqlitestore.New whose backend runs in the service's
+	// own process. Name and the other fields about files and processes are then not needed.
+	// Requests, batches, secrets and errors are handled as for a plugin process, but there is no
+	// isolation: the backend uses the service's memory, a backend that hangs is not restarted, and
+	// anything that the driver prints bypasses Logger. A panic during a call still becomes an
+	// error, but a panic on one of the driver's own goroutines crashes the service.
+	InProcess Factory
+	// Config holds the plugin's options by name; `anarchon-plugin-NAME describe` lists them. A
+	// string that begins with "@" names a file whose contents, without the final line break, are
+	// the value. Use this for secrets. Write "@@" for a literal leading "@". The file is read again
+	// whenever the plugin reconnects, so a password can be rotated while the service runs.
+	Config map[string]any
+
+	// Logger receives the plugin's log and the host's messages about the plugin. It is called on a
+	// separate goroutine, so a blocked logger delays no calls. Plugin output beyond 2000 lines or 2
+	// MiB per second is dropped and counted. The default is slog.Default().
+	Logger *slog.Logger
+	// OnEvent is called for each lifecycle event, one at a time and in order, on a separate
+	// goroutine. A callback that blocks delays only later events.
+	OnEvent func(Event)
+	// Dirs are searched first for Name.
+	Dirs []string
+	// SearchPATH adds $PATH to the search. Anyone with write access to one of those directories can
+	// then replace the plugin.
+	SearchPATH bool
+	// Env lists additional environment variables for the plugin, as "NAME=value", or as "NAME" to
+	// pass on the host's value. By default a plugin receives only PATH, HOME, and the variables for
+	// locale, time zone, TLS roots and the Go runtime. Put secrets in Config instead, because other
+	// processes can read the environment.
+	Env []string
+
+	// StartWithoutStore lets [Open] succeed when the store is unreachable, so that the service can
+	// start anyway. Until the store is available, the plugin is in [StateBackoff] and is retried
+	// every few seconds, and calls return store.ErrAway; a scheduler logs this and waits. A wrong
+	// option, or a password that a reachable store rejects, still fails Open. So does an
+	// unreachable store with a plugin from the first release, which cannot report that condition.
+	// By default Open fails if the store is unreachable.
+	StartWithoutStore bool
+
+	// SHA256 is the required checksum of the plugin's file, in hexadecimal. It is verified before
+	// each start. Empty accepts any file.
+	SHA256 string
+	// MinVersion is the lowest acceptable plugin version, such as "1.2.0". It is checked before the
+	// plugin receives its configuration. Empty accepts any version.
+	MinVersion string
+	// MutualTLS encrypts the connection with certificates that are generated for each start. This
+	// slows each start and adds little, because only this user can enter the socket's directory;
+	// see docs/security.md.
+	MutualTLS bool
+	// Debug prepares for running the plugin under a debugger: an unresponsive plugin is not killed,
+	// and the three timeouts below default to an hour. See the package documentation.
+	Debug bool
+
+	// StartTimeout bounds launch, handshake and configuration together. Default
+	// 30 s.
+	StartTimeout time.Duration
+	// CallTimeout bounds a call whose context has no earlier deadline. Default 10 s.
+	CallTimeout time.Duration
+	// CloseTimeout bounds the whole of [Client.Close]. Default 5 s.
+	CloseTimeout time.Duration
+}
+
+// Open finds, starts and configures a plugin. ctx bounds only the launch. The plugin then runs
+// until [Client.Close] is called or this process ends for any reason.
+//
+// Errors never contain the value of a secret option. If ctx was canceled, the error matches
+// context.Canceled, so that a service that is stopped during startup need not report a failure.
+func Open(ctx context.Context, p Plugin) (*Client, error) {
+	l, err := newLauncher(p)
+	if err != nil {
+		return nil, err
+	}
+	c := newClient(l)
+	if err := c.open(ctx); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Inspect finds and starts a plugin, fetches its [Info], and stops it. The plugin is not
+// configured, so it opens no store. Config and OnEvent are ignored. ctx and [Plugin.StartTimeout]
+// bound the call.
+func Inspect(ctx context.Context, p Plugin) (Inspection, error) {
+	p.Config, p.OnEvent = nil, nil
+	l, err := newLauncher(p)
+	if err != nil {
+		return Inspection{}, err
+	}
+	c := newClient(l)
+	defer c.markClosed(nil)
+	ctx, cancel := c.startContext(ctx)
+	defer cancel()
+	g, err := c.startProcess(ctx)
+	if err != nil {
+		return Inspection{}, fmt.Errorf("plugin %s (%s): %w", l.name, l.displayPath, err)
+	}
+	_ = g.close(time.Now().Add(l.spec.CloseTimeout)) // nothing was opened
+	path := l.path
+	if l.displayPath != path {
+		path, _ = os.Executable()
+	}
+	return Inspection{Info: g.info, Path: path}, nil
+}
+
+// Inspection is the result of [Inspect].
+type Inspection struct {
+	Info
+	Path string `json:"path"` // of the plugin's file
+}
+
+// newLauncher fills in the defaults of p and validates everything that can be validated without
+// starting the plugin.
+func newLauncher(p Plugin) (l launcher, err error) {
+	if names := embeddedNames(); len(names) == 1 && p.target() == "" && p.InProcess == nil {
+		p.Name = names[0]
+	}
+	p.Logger = cmp.Or(p.Logger, slog.Default())
+	p.StartTimeout = p.timeout(p.StartTimeout, 30*time.Second)
+	p.CallTimeout = p.timeout(p.CallTimeout, 10*time.Second)
+	p.CloseTimeout = p.timeout(p.CloseTimeout, 5*time.Second)
+	l = launcher{spec: p, name: p.displayName()}
+	err = p.checkPins()
+	switch {
+	case err != nil:
+	case p.InProcess != nil:
+		l.displayPath = "in this process"
+		l.name, err = p.checkInProcess()
+	default:
+		err = l.locate(p)
+	}
+	if err == nil {
+		l.config, err = readSettings(p.Config)
+	}
+	if err != nil {
+		err = fmt.Errorf("plugin %s: %w", l.name, err)
+	}
+	return l, err
+}
+
+func (p Plugin) timeout(given, byDefault time.Duration) time.Duration {
+	switch {
+	case given > 0:
+		return given
+	case p.Debug:
+		return time.Hour
+	}
+	return byDefault
+}
+
+// locate finds the plugin's executable and sets its arguments and environment.
+func (l *launcher) locate(p Plugin) error {
+	path, isEmbedded, err := findEmbedded(p)
+	if err == nil && !isEmbedded {
+		path, err = findPluginFile(p)
+	}
+	if err != nil {
+		return err
+	}
+	l.path, l.displayPath, l.env = path, path, pluginEnv(p.Env, levelOf(p.Logger))
+	which := anyEmbedded
+	if isEmbedded {
+		l.embedded, l.displayPath, which = true, "embedded", p.target()
+		l.args, l.env = os.Args[1:], addServiceEnv(l.env)
+	}
+	l.env = append(l.env, envEmbedded+"="+which)
+	return nil
+}
+
+// displayName returns the plugin's name for messages.
+func (p Plugin) displayName() string {
+	if p.Name != "" {
+		return p.Name
+	}
+	if p.Path == "" {
+		return "without a name"
+	}
+	return strings.TrimPrefix(filepath.Base(p.Path), BinaryPrefix)
+}
+
+// target returns what to search for: a path if it contains a slash, and otherwise a name.
+func (p Plugin) target() string { return cmp.Or(p.Path, p.Name) }
+
+// levelOf returns the lowest level that logger has enabled, as a value for envLogLevel.
+func levelOf(logger *slog.Logger) string {
+	for _, l := range []slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn} {
+		if logger.Enabled(context.Background(), l) {
+			return strings.ToLower(l.String())
+		}
+	}
+	return "error"
+}

@@ -1,0 +1,326 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/sigstop"
+)
+
+// eventLog collects a plugin's events.
+type eventLog struct {
+	mu     sync.Mutex
+	events []Event
+	news   chan struct{} // closed, and replaced, at each event
+}
+
+func newEventLog() *eventLog { return &eventLog{news: make(chan struct{})} }
+
+func (l *eventLog) add(e Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.events = append(l.events, e)
+	close(l.news)
+	l.news = make(chan struct{})
+}
+
+// await returns the events once the last of them satisfies the condition.
+func (l *eventLog) await(t *testing.T, what string, is func(Event) bool) []Event {
+	t.Helper()
+	late := time.After(waitTimeout)
+	for {
+		l.mu.Lock()
+		events, news := slices.Clone(l.events), l.news
+		l.mu.Unlock()
+		if slices.ContainsFunc(events, is) {
+			return events
+		}
+		select {
+		case <-news:
+		case <-late:
+			inconclusive.Fatalf(t, "no %s within %v; events: %+v", what, waitTimeout, events)
+		}
+	}
+}
+
+func names(events []Event) string {
+	var out []string
+	for _, e := range events {
+		out = append(out, strings.TrimPrefix(fmt.Sprintf("%T", e), "storekit."))
+	}
+	return strings.Join(out, " ")
+}
+
+func isReady(pid int) func(Event) bool {
+	return func(e Event) bool { r, ok := e.(Ready); return ok && r.PID != pid }
+}
+
+// A plugin that died is restarted even if there are no calls.
+func TestRestartWithoutACall(t *testing.T) {
+	log := newEventLog()
+	p := testPlugin(t, "plugin", nil)
+	p.OnEvent = log.add
+	c := open(t, p)
+	if c.State() != StateReady {
+		t.Errorf("state %v; want ready", c.State())
+	}
+	first := c.PID()
+	syscall.Kill(first, syscall.SIGKILL)
+	log.await(t, "second start", isReady(first))
+	if pid := c.PID(); pid == first || pid == 0 {
+		t.Errorf("pid %d after %d", pid, first)
+	}
+	c.Close()
+	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })
+	if got, want := names(events), "Starting Ready Down Starting Ready Closed"; got != want {
+		t.Fatalf("events %s; want %s", got, want)
+	}
+	down := events[2].(Down)
+	if down.PID != first || down.Failures != 1 || down.Broken || down.Pause != 0 || !strings.Contains(down.Err.Error(), "signal: killed") {
+		t.Errorf("%+v", down)
+	}
+	if r := events[1].(Ready); r.PID != first || r.Version != "1.2.3" || r.Took <= 0 {
+		t.Errorf("%+v", r)
+	}
+	if s := events[3].(Starting); s.Failures != 1 {
+		t.Errorf("%+v", s)
+	}
+	if e := events[5].(Closed); e.Err != nil || c.State() != StateClosed {
+		t.Errorf("%+v, state %v", e, c.State())
+	}
+}
+
+// Calls wait for a restart until their deadline, and then report why the plugin is down.
+func TestCallsWaitForARestart(t *testing.T) {
+	fire := filepath.Join(t.TempDir(), "fire")
+	c := open(t, testPlugin(t, "plugin", map[string]any{"do": "exit if there is " + fire}))
+	c.mu.Lock()
+	c.breaker.restartPolicy = restartPolicy{healthyAfter: time.Hour, minDelay: 50 * time.Millisecond, maxDelay: 50 * time.Millisecond, breakAfter: 1 << 30}
+	c.mu.Unlock()
+	if err := os.WriteFile(fire, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	gen := c.current()
+	syscall.Kill(c.PID(), syscall.SIGKILL)
+	<-gen.proc.done
+	awaitFailures(t, c, 2) // wait until the last output has been recorded
+
+	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+	defer cancel()
+	begin := time.Now()
+	_, err := c.Claim(ctx, claim("a"))
+	if !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.DeadlineExceeded) || store.IsUnknown(err) {
+		t.Errorf("claim: %v; want not applied", err)
+	}
+	for _, want := range []string{"the plugin is down", "exit status 5", "the disk is on fire"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("%q does not say %q", err, want)
+		}
+	}
+	if took := time.Since(begin); took < 500*time.Millisecond {
+		t.Errorf("the call gave up after %v; its deadline was 500ms", took)
+	}
+
+	// A call that waits gets through when the plugin comes up.
+	answered := make(chan error, 1)
+	go func() {
+		_, err := c.Claim(context.Background(), claim("a"))
+		answered <- err
+	}()
+	if err := os.Remove(fire); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-answered; err != nil {
+		t.Errorf("claim after the repair: %v", err)
+	}
+}
+
+// awaitFailures waits until the given number of consecutive failures is reached.
+func awaitFailures(t *testing.T, c *Client, n int) {
+	t.Helper()
+	await.Until(t, fmt.Sprint(n, " consecutive failures"), func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.breaker.failures >= n
+	})
+}
+
+// A plugin that panics on every start opens the breaker, and calls then fail immediately with the
+// cause. Once the plugin can start again, a trial start restores service.
+func TestCrashLoop(t *testing.T) {
+	fire := filepath.Join(t.TempDir(), "fire")
+	log := newEventLog()
+	p := testPlugin(t, "plugin", map[string]any{"do": "panic if there is " + fire})
+	p.OnEvent = log.add
+	c := open(t, p)
+	c.mu.Lock()
+	c.breaker.minDelay, c.breaker.maxDelay = 10*time.Millisecond, 2*time.Second
+	c.mu.Unlock()
+	if err := os.WriteFile(fire, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	waits := make(chan error, 1) // a call that is waiting when the breaker opens
+	syscall.Kill(c.PID(), syscall.SIGKILL)
+	awaitFailures(t, c, 1)
+	go func() {
+		_, err := c.Describe(context.Background())
+		waits <- err
+	}()
+	events := log.await(t, "broken row", func(e Event) bool { d, ok := e.(Down); return ok && d.Broken })
+	begin := time.Now()
+	_, err := c.Claim(t.Context(), claim("a"))
+	if took := time.Since(begin); took > c.spec.CallTimeout/2 {
+		inconclusive.Errorf(t, "the call was refused after %v; want at once", took)
+	}
+	for who, err := range map[string]error{"claim": err, "the call that waited": <-waits} {
+		if !errors.Is(err, ErrCrashLoop) || !errors.Is(err, store.ErrNotApplied) {
+			t.Errorf("%s: %v; want a crash loop, not applied", who, err)
+			continue
+		}
+		for _, want := range []string{"plugin fake: ", "keeps crashing", "exit status 2", "panic: the disk is on fire", "goroutine "} {
+			if !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %q does not say %q", who, err, want)
+			}
+		}
+	}
+	for i, e := range events {
+		if d, ok := e.(Down); ok && d.Broken != (d.Failures >= defaultPolicy.breakAfter) {
+			t.Errorf("event %d: %+v", i, d)
+		}
+	}
+
+	// Half-open: the next start is a trial.
+	if err := os.Remove(fire); err != nil {
+		t.Fatal(err)
+	}
+	for {
+		_, err := c.Claim(t.Context(), claim("a"))
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, ErrCrashLoop) {
+			t.Fatalf("claim until the trial: %v", err)
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	// The plugin dies soon after the trial, so the count continues and calls fail again.
+	if err := os.WriteFile(fire, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.mu.Lock()
+	before := c.breaker.failures
+	c.mu.Unlock()
+	syscall.Kill(c.PID(), syscall.SIGKILL)
+	awaitFailures(t, c, before+1)
+	if s := c.State(); s != StateBroken && s != StateStarting {
+		t.Errorf("state %v after a trial that failed", s)
+	}
+}
+
+// A plugin that hangs is noticed long before the deadline of the call.
+func TestHangIsNoticedBeforeTheDeadline(t *testing.T) {
+	log := newEventLog()
+	p := testPlugin(t, "plugin", nil)
+	p.OnEvent = log.add
+	p.CallTimeout = 10 * time.Minute
+	c := open(t, p)
+	c.slowAfter, c.healthTimeout = 50*time.Millisecond, time.Second
+	pid := c.PID()
+	if err := sigstop.Freeze(pid); err != nil {
+		t.Fatal(err)
+	}
+	_, err := c.Claim(t.Context(), claim("a"))
+	if !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "it hung, with no answer to a health check within 1s, and was killed") {
+		t.Errorf("claim: %v; want unknown, because the plugin hung", err)
+	}
+	events := log.await(t, "second start", isReady(pid))
+	if got, want := names(events), "Starting Ready Hung Down Starting Ready"; got != want {
+		t.Errorf("events %s; want %s", got, want)
+	}
+}
+
+// A plugin under a debugger may be unresponsive for a long time.
+func TestDebuggedPluginIsNotKilled(t *testing.T) {
+	p := testPlugin(t, "plugin", nil)
+	p.Debug, p.StartTimeout, p.CallTimeout = true, 0, 0
+	c := open(t, p)
+	c.slowAfter, c.healthTimeout = 10*time.Millisecond, 10*time.Millisecond
+	if c.spec.CallTimeout != time.Hour || c.spec.StartTimeout != time.Hour {
+		t.Error("Debug did not extend the call timeout")
+	}
+	pid := c.PID()
+	if err := sigstop.Freeze(pid); err != nil {
+		t.Fatal(err)
+	}
+	answered := make(chan error, 1)
+	go func() {
+		_, err := c.Claim(context.Background(), claim("a"))
+		answered <- err
+	}()
+	// The health check that the call triggers may end before the test can observe it.
+	gen := c.current()
+	c.checkHealth(gen)
+	for gen.probing.Load() {
+		time.Sleep(time.Millisecond)
+	}
+	syscall.Kill(pid, syscall.SIGCONT)
+	if err := <-answered; err != nil || c.PID() != pid {
+		t.Errorf("%v; pid %d after %d", err, c.PID(), pid)
+	}
+}
+
+// A callback that blocks or panics does not affect the plugin, and a slow callback still receives
+// every event in order.
+func TestBlockingAndPanickingCallbacks(t *testing.T) {
+	release := make(chan struct{})
+	var once sync.Once
+	log := newEventLog()
+	p := testPlugin(t, "plugin", nil)
+	p.OnEvent = func(e Event) {
+		<-release
+		log.add(e)
+		if _, ok := e.(Ready); ok {
+			panic("no, thanks")
+		}
+	}
+	c := open(t, p)
+	t.Cleanup(func() { once.Do(func() { close(release) }) })
+	for range 3 {
+		before := c.PID()
+		syscall.Kill(before, syscall.SIGKILL)
+		await.Until(t, "a restart of the plugin while the callback blocks", func() bool { return c.PID() != before && c.PID() != 0 })
+	}
+	begin := time.Now()
+	c.Close()
+	if took := time.Since(begin); took > c.spec.CloseTimeout+flushGrace+5*time.Second {
+		inconclusive.Errorf(t, "Close took %v", took)
+	}
+	once.Do(func() { close(release) })
+	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })
+	if got, want := names(events), "Starting Ready"+strings.Repeat(" Down Starting Ready", 3)+" Closed"; got != want {
+		t.Errorf("events %s; want %s", got, want)
+	}
+}
+
+func TestEventsOfAnOpenThatFails(t *testing.T) {
+	log := newEventLog()
+	p := testPlugin(t, "exit", nil)
+	p.OnEvent = log.add
+	_, err := Open(t.Context(), p)
+	events := log.await(t, "end", func(e Event) bool { _, ok := e.(Closed); return ok })
+	if got := names(events); err == nil || got != "Starting Closed" || events[1].(Closed).Err != err {
+		t.Errorf("%v; events %+v", err, events)
+	}
+}

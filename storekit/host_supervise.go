@@ -1,0 +1,174 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
+)
+
+// ErrCrashLoop is wrapped by the error of a call that is made while the plugin is in [StateBroken].
+var ErrCrashLoop = errors.New("the plugin keeps crashing")
+
+// open starts the plugin for the first time. A failure is not retried, unless the store is
+// unavailable and Plugin.StartWithoutStore is set.
+func (c *Client) open(parent context.Context) error {
+	ctx, cancel := c.startContext(parent)
+	defer cancel()
+	err := c.start(ctx)
+	if errors.Is(err, store.ErrAway) && c.spec.StartWithoutStore && parent.Err() == nil {
+		c.mu.Lock()
+		c.lastErr = err
+		c.mu.Unlock()
+	} else if err != nil {
+		if errors.Is(parent.Err(), context.Canceled) {
+			reason := context.Cause(parent)
+			err = wire.WithMessage("startup was canceled: "+reason.Error(), context.Canceled, reason)
+			c.log.logHost(slog.LevelInfo, err.Error())
+		}
+		err = fmt.Errorf("plugin %s (%s): %w", c.name, c.displayPath, err)
+		c.beginClose()
+		c.endLife(errClosed)
+		c.markClosed(err)
+		return err
+	}
+	c.supervisor.Go(func() { c.supervise(err) })
+	return nil
+}
+
+func (c *Client) startContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	timeout := c.spec.StartTimeout
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the start timeout is %s", store.FormatDuration(timeout)))
+}
+
+// start launches a process and makes it the current generation.
+func (c *Client) start(ctx context.Context) error {
+	c.mu.Lock()
+	failures := c.breaker.failures
+	c.setState(StateStarting)
+	c.mu.Unlock()
+	begin := time.Now()
+	c.emit(Starting{begin, failures})
+	g, err := c.launch(ctx)
+	if err != nil {
+		return err
+	}
+	c.mu.Lock()
+	if c.gen == nil { // the earlier failures were the store's, not the plugin's
+		c.breaker.failures = 0
+	}
+	c.gen = g
+	c.setState(StateReady)
+	c.mu.Unlock()
+	level := slog.LevelDebug
+	if failures > 0 {
+		level = slog.LevelInfo
+	}
+	pid, took := g.proc.pid(), g.readyAt.Sub(begin)
+	c.log.logHost(level, "plugin started", "pid", pid, "version", g.info.Version, "took", took)
+	c.emit(Ready{g.readyAt, pid, g.info.Version, took})
+	return nil
+}
+
+// Intervals that apply until the store has been opened for the first time.
+const (
+	maxUnavailableDelay     = 5 * time.Second // maximum delay between attempts to open the store
+	unavailableWarnInterval = 5 * time.Minute // minimum time between warnings
+)
+
+// setState changes the state and wakes the calls that wait for a change. c.mu must be held.
+func (c *Client) setState(s State) {
+	c.state = s
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
+// supervise restarts the plugin whenever it exits, until Close begins. It restarts eagerly instead
+// of on the next call, so that heartbeats of running jobs find a ready plugin. err is the result of
+// the first start.
+func (c *Client) supervise(err error) {
+	for c.closing.Err() == nil {
+		down := Down{Err: err}
+		if g := c.current(); err == nil {
+			select {
+			case <-g.proc.done:
+			case <-c.closing.Done():
+				return
+			}
+			down = Down{PID: g.proc.cmd.Process.Pid, Ran: g.proc.endedAt.Sub(g.readyAt), Err: errors.New(g.proc.describeExit())}
+			g.destroy()
+		}
+		if closedWithin(c.recordDown(down), c.closing.Done()) {
+			return
+		}
+		ctx, cancel := c.startContext(c.closing)
+		err = c.start(ctx)
+		cancel()
+	}
+}
+
+// recordDown records that the plugin exited or failed to start, and returns the delay before the
+// next start.
+func (c *Client) recordDown(d Down) time.Duration {
+	state, level := StateBackoff, slog.LevelWarn
+	c.mu.Lock()
+	d.At, d.Pause = time.Now(), c.breaker.recordFailure(d.Ran)
+	d.Failures = c.breaker.failures
+	switch {
+	case c.gen == nil: // the store has never been opened, so the plugin is not to blame
+		d.Pause = min(d.Pause, maxUnavailableDelay)
+		// Warn when the kind of failure changes, for example when the store comes up and rejects
+		// the password. Otherwise warn only every unavailableWarnInterval.
+		if errors.Is(d.Err, store.ErrAway) == errors.Is(c.lastErr, store.ErrAway) && d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval {
+			level = slog.LevelDebug
+		} else {
+			c.lastOpenWarning = d.At
+		}
+	case c.breaker.broken():
+		state, level, d.Broken = StateBroken, slog.LevelError, true
+	}
+	c.lastErr = d.Err
+	c.setState(state)
+	c.mu.Unlock()
+	c.log.logHost(level, "plugin is down; restarting", "after", d.Pause, "failures", d.Failures, "broken", d.Broken, "error", d.Err)
+	c.emit(d)
+	return d.Pause
+}
+
+const (
+	// slowAfter is how long a call may be in flight before the host sends a health check.
+	slowAfter = time.Second
+	// healthTimeout is how long a plugin has to respond to a health check. It is generous so that a
+	// plugin is not killed just because the machine is swapping.
+	healthTimeout = 5 * time.Second
+)
+
+// checkHealth sends a health check in the background and kills the plugin if it does not respond,
+// which triggers a restart. This detects a stopped or deadlocked process. A slow or unavailable
+// store does not fail the check.
+func (c *Client) checkHealth(g *generation) {
+	if g.proc.inProcess || !g.probing.CompareAndSwap(false, true) {
+		return
+	}
+	go func() {
+		defer g.probing.Store(false)
+		ctx, cancel := context.WithTimeout(c.life, c.healthTimeout)
+		defer cancel()
+		_, _, err := rpcHealth.call(ctx, g, &pb.HealthRequest{})
+		if status.Code(err) != codes.DeadlineExceeded || c.life.Err() != nil || c.spec.Debug {
+			return
+		}
+		pid := g.proc.pid()
+		g.log.queue.logHost(slog.LevelError, "killing unresponsive plugin", "silent", c.healthTimeout, "pid", pid)
+		c.emit(Hung{time.Now(), pid, c.healthTimeout})
+		g.proc.killFor(fmt.Sprintf("it hung, with no answer to a health check within %v, and was killed", c.healthTimeout))
+	}()
+}

@@ -1,0 +1,122 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+)
+
+// With StartWithoutStore, Open succeeds while the store is down, and the plugin becomes ready when
+// the store does.
+func TestStartWithoutStore(t *testing.T) { inBothForms(t, testStartWithoutStore) }
+
+func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plugin) {
+	socket := filepath.Join(shortDir(t), "store")
+	p := plugin(map[string]any{"do": "dial " + socket})
+	if c, err := Open(t.Context(), p); err == nil {
+		c.Close()
+		t.Fatal("Open succeeded without a store although StartWithoutStore is not set")
+	} else if !errors.Is(err, store.ErrAway) || !errors.Is(err, store.ErrNotApplied) || strings.Contains(err.Error(), "the store is away") {
+		t.Errorf("%v; want the error class, but not its text", err)
+	}
+	p.StartWithoutStore = true
+	c := open(t, p)
+	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrAway) || !strings.Contains(err.Error(), "no such file") {
+		t.Errorf("describe: %v; want the reason that the store is unavailable", err)
+	}
+	if c.PID() != 0 || c.Info().Name != "" || c.State() == StateReady {
+		t.Errorf("pid %d, %+v, %v", c.PID(), c.Info(), c.State())
+	}
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	await.Success(t, "an answer after the store became reachable", func() error {
+		_, err := c.Describe(t.Context())
+		if err != nil && !errors.Is(err, store.ErrAway) {
+			t.Fatalf("after the store came up: %v", err)
+		}
+		return err
+	})
+	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
+		t.Errorf("%+v, %v", a, err)
+	}
+	c.mu.Lock()
+	failures := c.breaker.failures
+	c.mu.Unlock()
+	if failures != 0 {
+		t.Errorf("the plugin counts as failed %d times; its next end would look like a crash loop", failures)
+	}
+
+	// An error from a reachable store still fails Open immediately.
+	for _, wrong := range []map[string]any{{"do": "dial " + socket, "password": "wrong"}, {"poolSize": 0}, {"do": "newer format"}} {
+		p := plugin(wrong)
+		p.StartWithoutStore = true
+		if c, err := Open(t.Context(), p); err == nil || errors.Is(err, store.ErrAway) {
+			t.Errorf("%v: %v; want a permanent failure", wrong, err)
+			if err == nil {
+				c.Close()
+			}
+		}
+	}
+}
+
+// Close works while the client is waiting for the store.
+func TestCloseWithoutStore(t *testing.T) {
+	inBothForms(t, func(t *testing.T, plugin func(map[string]any) Plugin) {
+		p := plugin(map[string]any{"do": "dial /nowhere/at/all"})
+		p.StartWithoutStore = true
+		c := open(t, p)
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
+		if _, err := c.Claim(context.Background(), claim("a")); !errors.Is(err, errClosed) {
+			t.Errorf("claim after Close: %v", err)
+		}
+	})
+}
+
+// lateStore is a store that is unavailable for a while and then rejects the password.
+type lateStore struct {
+	*fake
+	at time.Time
+}
+
+func (b lateStore) Configure(context.Context, Config) error {
+	if time.Now().Before(b.at) {
+		return store.ErrAway
+	}
+	return errors.New("wrong password")
+}
+
+// The store is retried every few seconds, but a warning is logged only at first, periodically, and
+// when the kind of error changes.
+func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		at, log, tries := time.Now().Add(12*time.Minute), new(logBuffer), 0
+		p := inProcessPlugin(t, func(env Env) Backend { return lateStore{newFake(env).(*fake), at} }, nil)
+		p.StartWithoutStore, p.Logger = true, slog.New(slog.NewTextHandler(log, nil))
+		p.OnEvent = func(e Event) {
+			if _, down := e.(Down); down {
+				tries++
+			}
+		}
+		c := open(t, p)
+		time.Sleep(13 * time.Minute)
+		c.Close()
+		all, news := strings.Count(log.String(), `WARN msg="plugin is down`), strings.Count(log.String(), "wrong password")
+		if all != 4 || news != 1 || tries < int(13*time.Minute/maxUnavailableDelay) {
+			t.Errorf("%d warnings, %d of the password, %d events; want 4, 1, and one for each try", all, news, tries)
+		}
+	})
+}

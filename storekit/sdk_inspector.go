@@ -1,0 +1,61 @@
+package storekit
+
+import (
+	"context"
+	"errors"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
+)
+
+// inspector is the read-only view of a backend that a plugin serves when [emptystore.Env]
+// is set. Unlike the backend, it opens a store that does not exist, and shows it as empty.
+type inspector struct {
+	Unimplemented // rejects the verbs that write
+	backend       Backend
+	empty         *emptystore.Error // nil if the backend opened its store
+}
+
+func (i *inspector) Info() Info { return i.backend.Info() }
+
+func (i *inspector) Configure(ctx context.Context, cfg Config) error {
+	if err := i.backend.Configure(ctx, cfg); !errors.As(err, &i.empty) {
+		return err
+	}
+	return nil
+}
+
+func (i *inspector) Describe(ctx context.Context) (store.Description, error) {
+	if i.empty != nil {
+		return i.empty.Describe(), nil
+	}
+	return i.backend.Describe(ctx)
+}
+
+func (i *inspector) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+	if i.empty != nil {
+		return store.UnfinishedAnswer{Now: i.empty.Now()}, nil
+	}
+	return i.backend.Unfinished(ctx, req)
+}
+
+func (i *inspector) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
+	if i.empty != nil {
+		return store.HistoryAnswer{Now: i.empty.Now()}, nil
+	}
+	return i.backend.History(ctx, req)
+}
+
+func (i *inspector) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
+	if i.empty != nil {
+		return store.JobsAnswer{Now: i.empty.Now()}, nil
+	}
+	return store.Jobs(ctx, i.backend, req)
+}
+
+func (i *inspector) Close(ctx context.Context) error {
+	if i.empty != nil {
+		return nil // a backend whose Configure failed holds nothing
+	}
+	return i.backend.Close(ctx)
+}

@@ -1,0 +1,40 @@
+//go:build unix
+
+package storekit
+
+import (
+	"log/slog"
+	"os"
+	"strconv"
+	"syscall"
+)
+
+var ignoredSignals = []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE}
+
+// watchLifeline makes this process exit when its host does, and reports whether there is a lifeline
+// to watch. The lifeline is a pipe whose write end the host holds but never writes to. The kernel
+// closes it when the host ends, even by SIGKILL.
+func watchLifeline(s *server, logger *slog.Logger) bool {
+	fd, err := strconv.Atoi(os.Getenv(envLifeline))
+	if err != nil || fd < 3 {
+		logger.Warn("the host passed no lifeline pipe: this plugin will not notice if the host dies", "variable", envLifeline)
+		return false
+	}
+	syscall.CloseOnExec(fd) // the plugin's children must not inherit it
+	pipe := os.NewFile(uintptr(fd), "lifeline")
+	if _, err := pipe.Stat(); err != nil {
+		logger.Warn("the lifeline is not an open file descriptor", "variable", envLifeline, "error", err)
+		return false
+	}
+	go func() {
+		for buf := make([]byte, 64); ; {
+			if _, err := pipe.Read(buf); err != nil {
+				break
+			}
+		}
+		s.stopBounded()
+		removeSocketDir()
+		os.Exit(0)
+	}()
+	return true
+}
