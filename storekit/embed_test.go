@@ -116,7 +116,7 @@ func TestServiceNamedAsPlugin(t *testing.T) {
 		t.Errorf("found %q, %v; want the first that it embeds", found.Name, err)
 	}
 	p.Env[0] = envActAs + "=embeds forgets"
-	if _, err = Inspect(t.Context(), p); err == nil || !strings.Contains(err.Error(), "it is a service that opens a plugin: name the plugin's own file") {
+	if _, err = Inspect(t.Context(), p); err == nil || !strings.Contains(err.Error(), "it is a service that opens a plugin: use the plugin's own") {
 		t.Errorf("a service without a plugin in it: %v", err)
 	}
 }

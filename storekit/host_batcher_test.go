@@ -352,14 +352,14 @@ func TestBatcherReturnsCallersOwnCause(t *testing.T) {
 		why := &timeoutError{time.Second}
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, why)
 		defer cancel()
-		told := make(chan error)
-		go func() { told <- l.askOne(ctx, 1).Err }()
+		errc := make(chan error)
+		go func() { errc <- l.askOne(ctx, 1).Err }()
 		synctest.Wait()
 		l.mu.Lock()
 		w := l.queue[0]
 		w.call = &batchCall{waiting: 1, cancel: func() { w.result <- allFailed[string](1, context.Canceled) }}
 		l.mu.Unlock()
-		if got, want := (<-told).Error(), "outcome unknown: no answer within 1s"; got != want {
+		if got, want := (<-errc).Error(), "outcome unknown: no answer within 1s"; got != want {
 			t.Errorf("%s; want %s", got, want)
 		}
 	})

@@ -23,22 +23,22 @@ func TestGrantsThatContradictEachOther(t *testing.T) {
 		broken bool
 	}{
 		{"the first", nil, won{10, 1, 100}, false},
-		{"told again", []won{{10, 1, 100}}, won{10, 1, 100}, false},
+		{"repeated", []won{{10, 1, 100}}, won{10, 1, 100}, false},
 		{"a later slot", []won{{10, 1, 100}}, won{20, 1, 101}, false},
 		{"a takeover", []won{{10, 1, 100}}, won{10, 2, 101}, false},
-		{"an older slot, told late", []won{{20, 1, 200}}, won{10, 1, 100}, false},
-		{"an older attempt, told late", []won{{10, 2, 200}}, won{10, 1, 100}, false},
+		{"an older slot, received late", []won{{20, 1, 200}}, won{10, 1, 100}, false},
+		{"an older attempt, received late", []won{{10, 2, 200}}, won{10, 1, 100}, false},
 		{"a store from a backup", []won{{20, 3, 200}}, won{10, 1, 900}, false},
 		{"and what follows there", []won{{20, 3, 200}, {10, 1, 900}}, won{10, 2, 901}, false},
 		{"below one that was ahead", []won{{99, 1, 990}}, won{20, 1, 991}, false},
-		{"the one ahead, told again", []won{{99, 1, 990}, {20, 1, 991}}, won{99, 1, 990}, false},
+		{"the one ahead, repeated", []won{{99, 1, 990}, {20, 1, 991}}, won{99, 1, 990}, false},
 		{"after the one ahead, less", []won{{99, 1, 990}, {20, 1, 991}}, won{109, 1, 989}, true},
 		{"a later slot, less", []won{{10, 1, 100}}, won{20, 1, 99}, true},
 		{"a later slot, the same", []won{{10, 1, 100}}, won{20, 1, 100}, true},
 		{"a takeover, less", []won{{10, 1, 100}}, won{10, 2, 99}, true},
 		{"a takeover, the same", []won{{10, 1, 100}}, won{10, 2, 100}, true},
 		{"the same attempt, less", []won{{10, 1, 100}}, won{10, 1, 99}, true},
-		{"after an older one was told late", []won{{20, 1, 200}, {10, 1, 100}}, won{30, 1, 150}, true},
+		{"after an older one was received late", []won{{20, 1, 200}, {10, 1, 100}}, won{30, 1, 150}, true},
 		{"no fencing", []won{{10, 1, 100}}, won{20, 1, 0}, false},
 	} {
 		var g grantChecker

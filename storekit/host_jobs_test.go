@@ -53,7 +53,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 	}
 	req.ID, req.ByHand = store.NewClaimID(), true
 	if a, err := c.Claim(t.Context(), req); err != nil || a.Verdict != store.VerdictWon {
-		t.Errorf("by hand: %+v, %v", a, err)
+		t.Errorf("manual claim: %+v, %v", a, err)
 	}
 	if a, err := c.History(t.Context(), store.HistoryRequest{Job: "b", Limit: 1}); err != nil || len(a.Attempts) != 1 || !a.Attempts[0].ByHand {
 		t.Errorf("%+v, %v", a, err)

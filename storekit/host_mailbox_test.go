@@ -63,8 +63,8 @@ func (b *blockedWriter) Write(p []byte) (int, error) {
 
 func TestLogBudget(t *testing.T) {
 	out := new(logBuffer)
-	var told int
-	q := newLogQueue(out.logger(), func(n int) { told += n })
+	var dropped int
+	q := newLogQueue(out.logger(), func(n int) { dropped += n })
 	now := time.Now()
 	admitted := func(n, bytes int, at time.Time) (in int) {
 		for range n {
@@ -87,7 +87,7 @@ func TestLogBudget(t *testing.T) {
 		t.Error("a clock that went back stops the log")
 	}
 	q.box.flush(time.Now().Add(time.Minute))
-	if want := 2*maxLinesPerSecond + 96; told != want || !strings.Contains(out.String(), "dropped plugin log lines") {
-		t.Errorf("%d lines were reported as dropped, want %d; the log: %s", told, want, out)
+	if want := 2*maxLinesPerSecond + 96; dropped != want || !strings.Contains(out.String(), "dropped plugin log lines") {
+		t.Errorf("%d lines were reported as dropped, want %d; the log: %s", dropped, want, out)
 	}
 }

@@ -184,7 +184,7 @@ func (f *fake) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnsw
 		time.Sleep(300 * time.Millisecond)
 	case "error":
 		return store.ClaimAnswer{}, errors.New("the store said " + arg + " and " + f.cfg.Current("password"))
-	case "tell the password":
+	case "reveal the password":
 		return store.ClaimAnswer{Verdict: store.VerdictRunning, Holder: f.cfg.Current("password"), Attempt: 1}, nil
 	case "not applied":
 		return store.ClaimAnswer{}, fmt.Errorf("%w: the store is away", store.ErrNotApplied)

@@ -32,7 +32,7 @@ func testPasswordIsChangedUnderThePlugin(t *testing.T, plugin func(config map[st
 	c := open(t, p)
 	check := func(want string) {
 		t.Helper()
-		answer, err := c.Claim(t.Context(), claim("tell the password"))
+		answer, err := c.Claim(t.Context(), claim("reveal the password"))
 		if err != nil || answer.Holder != want {
 			t.Errorf("the plugin knows %q, %v; want %q", answer.Holder, err, want)
 		}

@@ -176,7 +176,7 @@ func TestStopSignals(t *testing.T) {
 			await.ProcessExit(t, pids[1])
 			// Check this explicitly: on a fast machine, a plugin that died of the signal would be
 			// restarted in time for the handover.
-			if strings.Contains(s.log.String(), "the plugin is down") {
+			if strings.Contains(s.log.String(), "plugin is down") {
 				t.Errorf("the signal reached the plugin:\n%s", &s.log)
 			}
 
