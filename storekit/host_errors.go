@@ -112,19 +112,19 @@ func (c *Client) protocolError(verb string, err error) error {
 // caller of Open made none.
 func openError(err error) error {
 	text := err.Error()
-	for _, class := range []error{store.ErrAway, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
+	for _, class := range []error{store.ErrUnavailable, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
 		text = strings.TrimPrefix(text, class.Error()+": ")
 	}
 	return wire.WithMessage("configure: "+text, err)
 }
 
 // isStoreUnavailable reports whether Configure failed because the store is unreachable or still
-// starting: err is store.ErrAway or a network error.
+// starting: err is store.ErrUnavailable or a network error.
 func isStoreUnavailable(err error) bool {
 	var name *net.DNSError
 	var network *net.OpError
 	switch {
-	case errors.Is(err, store.ErrAway):
+	case errors.Is(err, store.ErrUnavailable):
 		return true
 	case errors.Is(err, store.ErrInvalid):
 		return false
@@ -146,5 +146,5 @@ func isStarting(err error) bool {
 		errors.As(err, &redis) && strings.HasPrefix(redis.Error(), "LOADING ")
 }
 
-// unavailableError returns an error with the text of err that also matches store.ErrAway.
-func unavailableError(err error) error { return wire.WithMessage(err.Error(), store.ErrAway, err) }
+// unavailableError returns an error with the text of err that also matches store.ErrUnavailable.
+func unavailableError(err error) error { return wire.WithMessage(err.Error(), store.ErrUnavailable, err) }

@@ -24,7 +24,7 @@ func (c *Client) open(parent context.Context) error {
 	ctx, cancel := c.startContext(parent)
 	defer cancel()
 	err := c.start(ctx)
-	if errors.Is(err, store.ErrAway) && c.spec.StartWithoutStore && parent.Err() == nil {
+	if errors.Is(err, store.ErrUnavailable) && c.spec.StartWithoutStore && parent.Err() == nil {
 		c.mu.Lock()
 		c.lastErr = err
 		c.mu.Unlock()
@@ -127,7 +127,7 @@ func (c *Client) recordDown(d Down) time.Duration {
 		d.Pause = min(d.Pause, maxUnavailableDelay)
 		// Warn when the kind of failure changes, for example when the store comes up and rejects
 		// the password. Otherwise warn only every unavailableWarnInterval.
-		if errors.Is(d.Err, store.ErrAway) == errors.Is(c.lastErr, store.ErrAway) && d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval {
+		if errors.Is(d.Err, store.ErrUnavailable) == errors.Is(c.lastErr, store.ErrUnavailable) && d.At.Sub(c.lastOpenWarning) < unavailableWarnInterval {
 			level = slog.LevelDebug
 		} else {
 			c.lastOpenWarning = d.At

@@ -25,12 +25,12 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	if c, err := Open(t.Context(), p); err == nil {
 		c.Close()
 		t.Fatal("Open succeeded without a store although StartWithoutStore is not set")
-	} else if !errors.Is(err, store.ErrAway) || !errors.Is(err, store.ErrNotApplied) || strings.Contains(err.Error(), "the store is away") {
+	} else if !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, store.ErrNotApplied) || strings.Contains(err.Error(), "the store is away") {
 		t.Errorf("%v; want the error class, but not its text", err)
 	}
 	p.StartWithoutStore = true
 	c := open(t, p)
-	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrAway) || !strings.Contains(err.Error(), "no such file") {
+	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "no such file") {
 		t.Errorf("describe: %v; want the reason that the store is unavailable", err)
 	}
 	if c.PID() != 0 || c.Info().Name != "" || c.State() == StateReady {
@@ -43,7 +43,7 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	defer listener.Close()
 	await.Success(t, "an answer after the store became reachable", func() error {
 		_, err := c.Describe(t.Context())
-		if err != nil && !errors.Is(err, store.ErrAway) {
+		if err != nil && !errors.Is(err, store.ErrUnavailable) {
 			t.Fatalf("after the store came up: %v", err)
 		}
 		return err
@@ -62,7 +62,7 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	for _, wrong := range []map[string]any{{"do": "dial " + socket, "password": "wrong"}, {"poolSize": 0}, {"do": "newer format"}} {
 		p := plugin(wrong)
 		p.StartWithoutStore = true
-		if c, err := Open(t.Context(), p); err == nil || errors.Is(err, store.ErrAway) {
+		if c, err := Open(t.Context(), p); err == nil || errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("%v: %v; want a permanent failure", wrong, err)
 			if err == nil {
 				c.Close()
@@ -94,7 +94,7 @@ type lateStore struct {
 
 func (b lateStore) Configure(context.Context, Config) error {
 	if time.Now().Before(b.at) {
-		return store.ErrAway
+		return store.ErrUnavailable
 	}
 	return errors.New("wrong password")
 }

@@ -153,7 +153,7 @@ func (c *Client) waitReady(ctx context.Context) error {
 		case c.closing.Err() != nil:
 			return errClosed
 		case g == nil && why != nil:
-			return wire.WithMessage("the store could not be opened yet (retrying): "+why.Error(), store.ErrAway)
+			return wire.WithMessage("the store could not be opened yet (retrying): "+why.Error(), store.ErrUnavailable)
 		case state == StateReady && !g.ended(): // if the process has exited, the state is about to change
 			return nil
 		case state == StateBroken:

@@ -88,8 +88,8 @@ func TestStoreStarts(t *testing.T) {
 
 func wantAway(t *testing.T, p storekit.Plugin) {
 	t.Helper()
-	if c, err := storekit.Open(t.Context(), p); !errors.Is(err, store.ErrAway) {
-		t.Errorf("want store.ErrAway, got: %v", err)
+	if c, err := storekit.Open(t.Context(), p); !errors.Is(err, store.ErrUnavailable) {
+		t.Errorf("want store.ErrUnavailable, got: %v", err)
 		if err == nil {
 			c.Close()
 		}
@@ -117,7 +117,7 @@ func TestFileIsLocked(t *testing.T) {
 	wantAway(t, p)
 	p.StartWithoutStore = true
 	c := open(t, p)
-	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrAway) {
+	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) {
 		t.Errorf("describe: %v", err)
 	}
 	if err := tx.Rollback(); err != nil {

@@ -37,11 +37,11 @@ func (e Errors) Unknown(doing string, err error) error {
 
 // Connect is like [Errors.NotApplied] for the first connection, and takes its hint from
 // [ConnectHint]. If the peer closed the connection ([ConnectionClosed]), the error also matches
-// [store.ErrAway].
+// [store.ErrUnavailable].
 func (e Errors) Connect(doing string, err error, secure bool) error {
 	class := store.ErrNotApplied
 	if ConnectionClosed(err) {
-		class = store.ErrAway
+		class = store.ErrUnavailable
 	}
 	return e.wrapWithHint(class, doing, err, func(err error) string { return ConnectHint(err, secure) })
 }

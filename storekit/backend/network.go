@@ -76,7 +76,7 @@ func ConnectHint(err error, secure bool) string {
 
 // ConnectionClosed reports whether err means that the peer closed or reset the connection
 // without giving a reason. A proxy does this while the server behind it is starting, so a
-// backend that gets such an error from its first connection returns store.ErrAway, as
+// backend that gets such an error from its first connection returns store.ErrUnavailable, as
 // [Errors.Connect] does.
 // A TLS alert or a rejected certificate is a reason, and ConnectionClosed reports false
 // even if the connection was closed afterwards.

@@ -29,7 +29,7 @@ func TestConnectReportsClosedConnectionAsAway(t *testing.T) {
 		{errors.Join(&tls.CertificateVerificationError{Err: errors.New("expired")}, io.EOF), false},
 	} {
 		err := Errors{Backend: "test"}.Connect("connect", test.err, true)
-		if errors.Is(err, store.ErrAway) != test.away || !errors.Is(err, store.ErrNotApplied) {
+		if errors.Is(err, store.ErrUnavailable) != test.away || !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("Connect(%q) = %q; want ErrNotApplied, and ErrAway: %v", test.err, err, test.away)
 		}
 	}
