@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/backoff"
 )
 
 const (
@@ -87,7 +88,7 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 		defer func() { <-turn }()
 	case <-ctx.Done():
 	}
-	for delay := time.Millisecond; errors.Is(err, ErrChanged); delay = min(2*delay, 20*time.Millisecond) {
+	for delay := time.Millisecond; errors.Is(err, ErrChanged); delay = backoff.Next(delay, 20*time.Millisecond) {
 		if ctx.Err() != nil {
 			return notApplied(fmt.Errorf("every try conflicted with another writer of the job: %w", ctx.Err()))
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/anarchon-go/anarchon/internal/backoff"
 )
 
 const (
@@ -58,7 +60,7 @@ func retrySetUp(ctx context.Context, try func(context.Context) error) error {
 			return err
 		}
 		if timedOut {
-			timeout = min(2*timeout, maxAttemptTimeout)
+			timeout = backoff.Next(timeout, maxAttemptTimeout)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/backoff"
 )
 
 // link maintains the connection to the log, starting a new session whenever one ends, and holds the
@@ -109,10 +110,10 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 				delay = minReconnectDelay
 			}
 		}
-		if !sleep(life, delay/2+rand.N(delay/2)) {
+		if !sleep(life, backoff.Jitter(delay)) {
 			return
 		}
-		delay = min(2*delay, maxReconnectDelay)
+		delay = backoff.Next(delay, maxReconnectDelay)
 		var err error
 		if s, err = l.connect(life); err != nil {
 			l.setSession(nil, err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/backoff"
 )
 
 const (
@@ -27,7 +29,7 @@ func whileBusy(ctx context.Context, wait time.Duration, try func() error) error 
 			deadline = d
 		}
 	}
-	for pause := firstPause; ; pause = min(2*pause, longPause) {
+	for pause := firstPause; ; pause = backoff.Next(pause, longPause) {
 		err := try()
 		left := time.Until(deadline)
 		if !isBusy(err) || left <= 0 {
