@@ -5,7 +5,7 @@ variants:
     kind: claim-only
     config:
       path: ${tmp}/store.db
-      keep: 200 # so few that the suite reaches the end of the memory
+      keep: 200 # small enough for the suite to reach the end of the memory window
     fresh:
       path: ${tmp}/${fresh}.db
     tamper: [./tamper.py]

@@ -1,7 +1,7 @@
 """The store: a claim-only backend on a SQLite file, for instances on one host.
 
-It knows nothing of messages. Every verb is judged inside a transaction that has the
-file's write lock, by the host's clock, read under that lock.
+This module does not depend on gRPC. Every operation runs in a transaction that holds
+the file's write lock, and reads the host's clock while it holds that lock.
 """
 
 import random
@@ -12,15 +12,15 @@ FORMAT = 1
 
 RUNNING, SUCCESS, FAILED, INTERRUPTED = 1, 2, 3, 4  # the protocol's Status
 LATE_TOLERANCE_MS = 10_000
-PAGE = 1000  # attempts: their longest error texts fit into half a message
+PAGE = 1000  # attempts per page; even with the longest error texts, a page fills at most half a gRPC message
 
 
 class StoreFormatError(Exception):
-    """The file is of a newer version; it was not touched."""
+    """The file has a newer format version and was left unchanged."""
 
 
 class NotApplied(Exception):
-    """The request surely left no trace."""
+    """The request definitely had no effect."""
 
 
 class Jobs:
@@ -28,9 +28,9 @@ class Jobs:
 
     def __init__(self, path, namespace, keep):
         self.namespace, self.keep = namespace.encode(), keep
-        # isolation_level None: transactions are begun here, not behind our back.
-        # timeout 0: SQLite's own waiting grows to 100 ms a time and is unfair to who
-        # waits longest; see _while_busy.
+        # isolation_level=None stops the sqlite3 module from starting transactions implicitly.
+        # timeout=0 disables SQLite's busy handler, whose delay grows to 100 ms and so starves
+        # the process that has waited longest. See _retry_while_busy.
         self.db = sqlite3.connect(path, timeout=0, isolation_level=None)
         try:
             self._prepare()
@@ -39,24 +39,24 @@ class Jobs:
             raise
 
     def _prepare(self):
-        until = time.monotonic() + 20  # any number of processes come here at once
-        # A grant must be on the disk, and stay there, before it is answered.
-        self._while_busy("PRAGMA synchronous = EXTRA", until)
-        [self.settings] = self.in_one_commit(lambda _: self._prepare_format() or self._observe(), [None], until)
+        until = time.monotonic() + 20  # many processes may open the file concurrently
+        # A grant must be durable before the response is sent.
+        self._retry_while_busy("PRAGMA synchronous = EXTRA", until)
+        [self.settings] = self.in_one_commit(lambda _: self._prepare_format() or self._read_settings(), [None], until)
 
-    def _observe(self):
-        """The settings that safety depends on."""
+    def _read_settings(self):
+        """Return the settings that safety depends on."""
         return [(name, str(self.db.execute(f"PRAGMA {name}").fetchone()[0])) for name in ("journal_mode", "synchronous")]
 
     def _prepare_format(self):
         if self.db.execute("SELECT 1 FROM sqlite_master WHERE name = 'meta'").fetchone():
             (found,) = self.db.execute("SELECT value FROM meta WHERE key = 'format'").fetchone()
             if found > FORMAT:
-                raise StoreFormatError(f"the file has format {found}, this version knows up to {FORMAT}: upgrade this instance")
+                raise StoreFormatError(f"the file has format {found}, but this version supports only formats up to {FORMAT}: upgrade this instance")
             return
         self.db.execute("CREATE TABLE meta (key TEXT PRIMARY KEY, value)")
         self.db.execute("INSERT INTO meta (key, value) VALUES ('format', ?)", (FORMAT,))
-        # Names are bytes: text would stop at a NUL in some of SQLite's functions.
+        # Names are stored as blobs, because some SQLite functions truncate text at a NUL.
         self.db.execute(
             """CREATE TABLE runs (
                  namespace BLOB, job BLOB, slot INTEGER, claim BLOB, token INTEGER, instance BLOB,
@@ -69,14 +69,14 @@ class Jobs:
         self.db.close()
 
     def in_one_commit(self, decide, items, until):
-        """Judge a batch: in order, each item by itself, with one sync of the disk.
+        """Call decide for each item, in order, in one transaction with one disk sync.
 
-        The lock is waited for until that time, of time.monotonic. Raises NotApplied if
-        nothing was written. Any other sqlite3.Error is from the COMMIT, and leaves open
-        if it was.
+        until is the deadline for acquiring the lock, as a time.monotonic value. Raises
+        NotApplied if nothing was written. Any other sqlite3.Error comes from COMMIT and
+        means that the outcome is unknown.
         """
         try:
-            self._while_busy("BEGIN IMMEDIATE", until)
+            self._retry_while_busy("BEGIN IMMEDIATE", until)
             answers = [decide(item) for item in items]
         except StoreFormatError:
             self._roll_back()
@@ -85,11 +85,11 @@ class Jobs:
             self._roll_back()
             raise NotApplied(f"{type(e).__name__}: {e}") from e
         try:
-            self._while_busy("COMMIT", until)
+            self._retry_while_busy("COMMIT", until)
         except sqlite3.OperationalError as e:
             if not is_busy(e):
                 raise
-            self._roll_back()  # somebody reads all the while; nothing was written yet
+            self._roll_back()  # a reader blocked the commit, so nothing was written
             raise NotApplied(str(e)) from e
         return answers
 
@@ -97,9 +97,9 @@ class Jobs:
         if self.db.in_transaction:
             self.db.execute("ROLLBACK")
 
-    def _while_busy(self, statement, until):
-        """Ask again in short random pauses, so that no process waits much longer than
-        the others: each has the lock for a few milliseconds only."""
+    def _retry_while_busy(self, statement, until):
+        """Execute statement, retrying on SQLITE_BUSY. The delays are short and random to be
+        fair to all processes, each of which holds the lock for only a few milliseconds."""
         while True:
             try:
                 return self.db.execute(statement)
@@ -118,9 +118,9 @@ class Jobs:
         if row:
             claim, instance, token, status = row
             if status == RUNNING and claim == c.id and instance == c.instance.encode():
-                return {"verdict": "WON", "attempt": 1, "token": token, "now_ms": now}  # its answer was lost
+                return {"verdict": "WON", "attempt": 1, "token": token, "now_ms": now}  # a resent claim: repeat the grant
             return {"verdict": "FINISHED", "status": status, "now_ms": now}
-        if c.after > 0:  # the claim says itself that the slot was granted, and it was forgotten
+        if c.after > 0:  # the claim refers to an earlier attempt, whose record has been pruned
             return {"verdict": "FINISHED", "now_ms": now}
         if now - c.slot_ms > c.max_late_ms + LATE_TOLERANCE_MS:
             return {"verdict": "LATE", "by_ms": now - c.slot_ms, "now_ms": now}
@@ -133,7 +133,7 @@ class Jobs:
             " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, 0, x'')",
             (*key, c.id, token, c.instance.encode(), c.reason, RUNNING, now),
         )
-        # What is declared is kept, for each job by itself: the latest grants.
+        # Keep only the job's latest grants, as many as the declared memory window.
         self.db.execute(
             "DELETE FROM runs WHERE namespace = ? AND job = ? AND token <= ("
             " SELECT token FROM runs WHERE namespace = ? AND job = ? ORDER BY token DESC LIMIT 1 OFFSET ?)",
@@ -151,11 +151,11 @@ class Jobs:
             text = f.error.replace("\x00", "\ufffd")[:2000].encode()
             self.db.execute("UPDATE runs SET status = ?, ended = ?, error = ?" + where, (status, now, text, *which))
             return {"recorded": True, "now_ms": now}
-        # The same outcome again: the first answer was lost. Anything else is.
+        # A resent finish with the same outcome counts as recorded. Any other finish does not.
         return {"recorded": bool(row) and row[0] == status, "now_ms": now}
 
     def history(self, job, limit, before):
-        """The attempts of slots below before, newest first, and whether more follow."""
+        """Return the attempts whose slot is less than before, newest first, and whether there are more."""
         limit = min(limit, PAGE)
         rows = self.db.execute(
             "SELECT slot, token, instance, reason, status, started, ended, error FROM runs"
@@ -177,5 +177,5 @@ def is_busy(e):
 
 
 def now_ms():
-    """The store's clock: SQLite's is that of the host."""
+    """Return the store's time. For SQLite, that is the host's clock."""
     return time.time_ns() // 1_000_000

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """A claim-only backend in Python, written from docs/protocol.md alone.
 
-This file is the process: how a plugin is started, found alive and ended (chapter 2
-of that page). service.py speaks the protocol's messages, jobs.py keeps the jobs.
+This file handles the process lifecycle: startup, liveness and shutdown (chapter 2 of
+that page). service.py implements the gRPC service, and jobs.py the storage.
 """
 
 import asyncio
@@ -17,28 +17,28 @@ MAX_MESSAGE = 16 << 20  # bytes, in either direction
 
 def main():
     if os.environ.get("ANARCHON_PLUGIN") != COOKIE:
-        return by_hand(sys.argv[1:])
+        return run_command(sys.argv[1:])
     if "1" not in os.environ.get("PLUGIN_PROTOCOL_VERSIONS", "").split(","):
-        return f"the host speaks the protocol versions {os.environ.get('PLUGIN_PROTOCOL_VERSIONS')!r}, this plugin version 1"
+        return f"the host supports protocol versions {os.environ.get('PLUGIN_PROTOCOL_VERSIONS')!r}, but this plugin supports only version 1"
     if os.environ.get("PLUGIN_CLIENT_CERT"):
-        return "this plugin can't do mutual TLS: the service must not ask for it"
+        return "this plugin does not support mutual TLS; disable it in the service"
     asyncio.run(serve())
 
 
-def by_hand(args):
-    """Say what this is: nobody shakes hands with a person."""
+def run_command(args):
+    """Handle a start from the command line, where there is no host to do the handshake with."""
     import service
 
     if args == ["--version"]:
         print(service.NAME, service.VERSION)
     elif args == ["describe"]:
-        print(json.dumps(service.described(), indent=2))
+        print(json.dumps(service.describe_plugin(), indent=2))
     else:
-        return f"{service.NAME} is a plugin of anarchon: a service starts it. Try: plugin.py describe"
+        return f"{service.NAME} is an anarchon plugin and is meant to be started by a service. Try: plugin.py describe"
 
 
 async def serve():
-    import grpc  # only now: it is slow to load
+    import grpc  # imported late because it is slow to load
 
     from service import Service
 
@@ -52,24 +52,25 @@ async def serve():
         sys.exit(f"can't listen on {socket}")
     await server.start()
 
-    # The handshake, once there is somebody to shake hands with. Nothing may have
-    # been printed to stdout before it.
+    # Print the handshake only once the server is listening. It must be the first output
+    # on stdout.
     fields = ["1", "1", "unix", socket, "grpc", ""]
     if os.environ.get("PLUGIN_MULTIPLEX_GRPC"):
         fields.append("false")
     print("|".join(fields), flush=True)
 
-    await host_is_gone()
+    await wait_for_host_exit()
     service.close()
-    # Not by returning: asyncio would wait for threads, and grpc for calls.
+    # Exit directly. On a normal return, asyncio would wait for threads and grpc for calls.
     os._exit(0)
 
 
-async def host_is_gone():
-    """Return when the lifeline ends: the host closed it, or was killed.
+async def wait_for_host_exit():
+    """Return when the lifeline pipe closes, because the host closed it or was killed.
 
-    A stop signal to the whole group is ignored, because the host still needs the
-    store to hand its runs over. Without a lifeline nothing else would end us.
+    Stop signals sent to the whole process group are ignored, because the host still
+    needs the store to hand over its runs. Without a lifeline, signals keep their default
+    behaviour, because nothing else would stop this process.
     """
     lifeline = os.environ.get("ANARCHON_LIFELINE_FD")
     if lifeline is None:

@@ -1,4 +1,4 @@
-"""The protocol's messages: docs/protocol.md, chapters 3 to 6."""
+"""The gRPC service of the plugin. See docs/protocol.md, chapters 3 to 6."""
 
 import asyncio
 import concurrent.futures
@@ -15,14 +15,14 @@ from jobs import FORMAT, FAILED, INTERRUPTED, SUCCESS, Jobs, NotApplied, StoreFo
 NAME, VERSION = "pythonsqlite", "0.1.0"
 
 OPTIONS = [
-    pb.Option(name="path", type=pb.OPTION_TYPE_STRING, required=True, help="The database file, made if missing; a relative path counts from the working directory of the service."),
-    pb.Option(name="namespace", type=pb.OPTION_TYPE_STRING, default="default", help="Services that share a file don't see the jobs of another namespace; the default is good for one service per file."),
-    pb.Option(name="keep", type=pb.OPTION_TYPE_INT, default="10000", min=10, max=1_000_000, help="Runs of a job that are remembered; the default covers a day of a job that runs every nine seconds."),
+    pb.Option(name="path", type=pb.OPTION_TYPE_STRING, required=True, help="The database file, created if missing; a relative path is resolved against the working directory of the service."),
+    pb.Option(name="namespace", type=pb.OPTION_TYPE_STRING, default="default", help="Separates the jobs of services that share a file; the default is fine for one service per file."),
+    pb.Option(name="keep", type=pb.OPTION_TYPE_INT, default="10000", min=10, max=1_000_000, help="Number of runs to keep per job; the default covers a day of a job that runs every nine seconds."),
 ]  # fmt: skip
 
 
-class Fault(Exception):
-    """An error of the protocol, for one item."""
+class ProtocolError(Exception):
+    """An error that is returned to the host as a protocol Error message."""
 
     def __init__(self, error_class, message, field="", value="", rule=""):
         super().__init__(message)
@@ -30,16 +30,16 @@ class Fault(Exception):
 
 
 def invalid(field, value, rule):
-    return Fault(pb.ERROR_CLASS_INVALID, f"{field} is {value}; it must be {rule}", field, str(value), rule)
+    return ProtocolError(pb.ERROR_CLASS_INVALID, f"{field} is {value}; it must be {rule}", field, str(value), rule)
 
 
 def unsupported(what):
-    return Fault(pb.ERROR_CLASS_UNSUPPORTED, f"{what}: a claim-only backend does not have that")
+    return ProtocolError(pb.ERROR_CLASS_UNSUPPORTED, f"{what} is not supported by a claim-only backend")
 
 
 class Service:
-    """StoreService. The event loop answers at once what needs no store, Health above
-    all; everything else happens on one thread, in the order of its arrival."""
+    """Implements StoreService. Calls that do not need the store, in particular Health, are
+    handled on the event loop. All other calls run on one thread, in order of arrival."""
 
     def __init__(self):
         self.thread = concurrent.futures.ThreadPoolExecutor(max_workers=1)
@@ -59,7 +59,7 @@ class Service:
             "anarchon.store.v1.StoreService", {name: method(name, do) for name, do in methods.items()}
         )
 
-    # The questions before the verbs.
+    # Lifecycle calls.
 
     async def info(self, _, context):
         return pb.InfoResponse(name=NAME, version=VERSION, options=OPTIONS, protocols=[1])
@@ -71,7 +71,7 @@ class Service:
         try:
             options = read_options(request.config)
             await self._on_thread(lambda: self._open(options))
-        except Fault as f:
+        except ProtocolError as f:
             return pb.ConfigureResponse(error=f.error)
         return pb.ConfigureResponse()
 
@@ -89,20 +89,20 @@ class Service:
                 format=FORMAT,
             )
         except StoreFormatError as e:
-            raise Fault(pb.ERROR_CLASS_STORE_FORMAT, str(e))
+            raise ProtocolError(pb.ERROR_CLASS_STORE_FORMAT, str(e))
         except (NotApplied, sqlite3.Error) as e:
-            raise Fault(pb.ERROR_CLASS_NOT_APPLIED, f"opening {options['path']!r}: {e}; it must be a file that this user can write, in a directory that is there")
+            raise ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, f"opening {options['path']!r}: {e}; the file must be writable by this user, and its directory must exist")
 
     async def describe(self, _, context):
         if self.description is None:
-            return pb.DescribeResponse(error=Fault(pb.ERROR_CLASS_NOT_APPLIED, "not configured").error)
+            return pb.DescribeResponse(error=ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, "not configured").error)
         return pb.DescribeResponse(description=self.description)
 
     async def stop(self, _, context):
-        await self._on_thread(self._close)  # behind all calls that came before
+        await self._on_thread(self._close)  # queued behind all earlier calls
         return pb.StopResponse()
 
-    # The verbs.
+    # Store operations.
 
     async def claim(self, request, context):
         def decide(c):
@@ -142,39 +142,39 @@ class Service:
             check_number("limit", h.limit, 1, 10_000)
             before = read_page(h.page)
             read = lambda _: self.jobs.history(h.job, h.limit, before)
-            [(attempts, more)] = await self._on_thread(lambda: self._opened().in_one_commit(read, [None], until(context)))
-        except Fault as f:
+            [(attempts, more)] = await self._on_thread(lambda: self._opened().in_one_commit(read, [None], call_deadline(context)))
+        except ProtocolError as f:
             return pb.RecallResult(error=f.error)
         except (NotApplied, sqlite3.Error) as e:
-            return pb.RecallResult(error=Fault(pb.ERROR_CLASS_NOT_APPLIED, str(e)).error)
+            return pb.RecallResult(error=ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, str(e)).error)
         following = str(attempts[-1]["slot_ms"]).encode() if more else b""
         return pb.RecallResult(
             history=pb.HistoryAnswer(attempts=[pb.Attempt(**a) for a in attempts], next=following, now_ms=now_ms())
         )
 
     async def _batch(self, context, items, decide, failed):
-        """One result per item, in order: a bad item does not fail its neighbours."""
-        deadline = until(context)
+        """Return one result per item, in order. An invalid item does not fail the other items."""
+        deadline = call_deadline(context)
 
         def one(item):
             try:
                 return decide(item)
-            except Fault as f:
+            except ProtocolError as f:
                 return failed(f.error)
 
-        def all_of_them():
+        def process_batch():
             if time.monotonic() > deadline:
-                raise NotApplied("the call's deadline passed before it was begun")
+                raise NotApplied("the call's deadline passed before processing started")
             return self._opened().in_one_commit(one, items, deadline)
 
         try:
-            return await self._on_thread(all_of_them)
-        except Fault as f:
+            return await self._on_thread(process_batch)
+        except ProtocolError as f:
             error = f.error
         except NotApplied as e:
-            error = Fault(pb.ERROR_CLASS_NOT_APPLIED, str(e)).error
-        except sqlite3.Error as e:  # from the commit: it may have reached the disk
-            error = Fault(pb.ERROR_CLASS_UNKNOWN, f"commit: {e}").error
+            error = ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, str(e)).error
+        except sqlite3.Error as e:  # COMMIT failed, but the data may have reached the disk
+            error = ProtocolError(pb.ERROR_CLASS_UNKNOWN, f"commit: {e}").error
         return [failed(error) for _ in items]
 
     # The thread that owns the store.
@@ -184,7 +184,7 @@ class Service:
 
     def _opened(self):
         if self.jobs is None:
-            raise Fault(pb.ERROR_CLASS_NOT_APPLIED, "the store is not open: not configured yet, or stopped")
+            raise ProtocolError(pb.ERROR_CLASS_NOT_APPLIED, "the store is not open: not configured yet, or stopped")
         return self.jobs
 
     def _close(self):
@@ -193,55 +193,55 @@ class Service:
             self.jobs = None
 
     def close(self):
-        """Close the store if Stop did not, within the time that is left."""
+        """Close the store if Stop did not, waiting at most 4 seconds."""
         concurrent.futures.wait([self.thread.submit(self._close)], timeout=4)
 
 
-def until(context):
-    """When to give up, of time.monotonic: a little before the host does, so that it
-    hears that nothing was written."""
+def call_deadline(context):
+    """Return a time.monotonic deadline slightly before the host's, so that the host still
+    receives the error that says that nothing was written."""
     remaining = context.time_remaining()
     return time.monotonic() + 0.9 * (60 if remaining is None else remaining)
 
 
-def described():
-    """What Info answers, for people."""
+def describe_plugin():
+    """Return the Info response in the form that the describe command prints."""
     types = {pb.OPTION_TYPE_STRING: "string", pb.OPTION_TYPE_INT: "int"}
     options = [{"name": o.name, "type": types[o.type], "required": o.required, "default": o.default, "help": o.help} for o in OPTIONS]
     return {"name": NAME, "version": VERSION, "strategies": [], "options": options, "protocols": [1]}
 
 
-# Requests, checked before anything is written. The names of the fields are those of
+# Requests are validated before anything is written. Errors use the field names of
 # docs/protocol.md.
 
 
 def read_options(text):
-    """The configuration, with defaults; or all its faults at once."""
+    """Return the configuration with defaults applied, or raise one error that lists all problems."""
     known = {o.name: o for o in OPTIONS}
-    given, faults = json.loads(text or b"{}"), []
+    given, problems = json.loads(text or b"{}"), []
     for name in given.keys() - known.keys():
         near = difflib.get_close_matches(name, known, 1)
-        faults.append(f"unknown option {name!r}" + (f"; did you mean {near[0]!r}?" if near else f"; known are {sorted(known)}"))
+        problems.append(f"unknown option {name!r}" + (f"; did you mean {near[0]!r}?" if near else f"; valid options are {sorted(known)}"))
     values = {}
     for name, o in known.items():
         value = given.get(name, o.default)
         if o.required and value == "":
-            faults.append(f"option {name} is required")
+            problems.append(f"option {name} is required")
         elif o.type == pb.OPTION_TYPE_INT:
             try:
                 values[name] = int(value)  # a string is read as a user would type it
                 if not o.min <= values[name] <= o.max:
                     raise ValueError
             except (TypeError, ValueError):
-                faults.append(f"option {name} is {value!r}; it must be an int from {o.min} to {o.max}")
+                problems.append(f"option {name} is {value!r}; it must be an int from {o.min} to {o.max}")
         elif not isinstance(value, str):
-            faults.append(f"option {name} is {value!r}; it must be a string")
+            problems.append(f"option {name} is {value!r}; it must be a string")
         else:
             values[name] = value
-    if not faults and not 1 <= len(values["namespace"].encode()) <= 200:
-        faults.append("option namespace must have 1 to 200 bytes")
-    if faults:
-        raise Fault(pb.ERROR_CLASS_INVALID, "\n".join(faults))
+    if not problems and not 1 <= len(values["namespace"].encode()) <= 200:
+        problems.append("option namespace must have 1 to 200 bytes")
+    if problems:
+        raise ProtocolError(pb.ERROR_CLASS_INVALID, "\n".join(problems))
     return values
 
 
@@ -293,7 +293,7 @@ def check_enum(field, n, enum):
 
 
 def read_page(page):
-    """The slot that a page begins below; all slots are below the first page's."""
+    """Return the exclusive upper bound on slots that a page token encodes."""
     if page == b"":
         return 1 << 62
     try:
@@ -302,4 +302,4 @@ def read_page(page):
             return slot
     except ValueError:
         pass
-    raise invalid("page", repr(page[:60]), "empty, or what the page before said in next")
+    raise invalid("page", repr(page[:60]), "empty, or the next token of the previous page")

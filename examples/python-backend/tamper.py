@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Changes a store past the plugin, as a later version of it might have: the
-conformance suite asks for that. Input: the plugin's options. Argument: what to do."""
+"""Modifies the database directly, as a future version of the plugin might. The conformance
+suite runs this script with the plugin's options on stdin and the action as the argument."""
 
 import json
 import sqlite3

@@ -1,5 +1,5 @@
-// Command quickstart runs a job every five seconds. Start it as often as you
-// like: however many copies run, each slot is run by one of them.
+// Command quickstart runs a job every five seconds. Start as many copies as you like: each slot is
+// run by only one of them.
 package main
 
 import (
@@ -18,7 +18,7 @@ import (
 )
 
 func main() {
-	storekit.Embed(sqlitestore.New) // first: the program starts itself again as the store's plugin
+	storekit.Embed(sqlitestore.New) // must come first: the program re-executes itself as the store plugin
 	if err := run(); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}

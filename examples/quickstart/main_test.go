@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// TestTwoCopiesShareTheSlots runs the program as a user would: two copies, a few
-// slots, Ctrl-C.
+// TestTwoCopiesShareTheSlots starts two copies of the program, checks that no slot runs twice, and
+// stops both with Ctrl-C.
 func TestTwoCopiesShareTheSlots(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes about 15 s: it waits for slots that are 5 s apart")
@@ -45,36 +45,36 @@ func TestTwoCopiesShareTheSlots(t *testing.T) {
 		select {
 		case <-c.ended:
 			if c.err != nil {
-				t.Errorf("copy %d ended with %v after Ctrl-C\n%s", i, c.err, c.log())
+				t.Errorf("copy %d exited with %v after Ctrl-C\n%s", i, c.err, c.log())
 			}
 		case <-time.After(20 * time.Second):
-			t.Fatalf("copy %d still runs 20 s after Ctrl-C", i)
+			t.Fatalf("copy %d is still running 20 s after Ctrl-C", i)
 		}
 	}
 }
 
 func build(t *testing.T, out, pkg string) {
 	t.Helper()
-	if said, err := exec.CommandContext(t.Context(), "go", "build", "-o", out, pkg).CombinedOutput(); err != nil {
-		t.Fatalf("go build %s: %v\n%s", pkg, err, said)
+	if output, err := exec.CommandContext(t.Context(), "go", "build", "-o", out, pkg).CombinedOutput(); err != nil {
+		t.Fatalf("go build %s: %v\n%s", pkg, err, output)
 	}
 }
 
-// instance is one running copy.
+// instance is a running copy of the program.
 type instance struct {
 	cmd    *exec.Cmd
 	stderr bytes.Buffer  // valid once ended is closed
 	err    error         // valid once ended is closed
-	ended  chan struct{} // closed when it has ended and was read
+	ended  chan struct{} // closed when the process has exited and its output has been read
 }
 
-// log is what an ended copy wrote to stderr; one that runs is not read.
+// log returns the stderr output of the process, which is safe to read only after it has exited.
 func (c *instance) log() string {
 	select {
 	case <-c.ended:
 		return c.stderr.String()
 	default:
-		return "(it still runs)"
+		return "(still running)"
 	}
 }
 

@@ -7,9 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 
-// nightly is a job whose run is made up for in the morning if the night was missed, but
-// not in the afternoon: by then tonight's run is near. It runs once, however many nights
-// were missed.
+// nightly returns a job that catches up a missed run until 10:30. After that, it waits for the next
+// night. It catches up only once, however many nights were missed.
 func nightly(send core.Handler) core.Job {
 	return core.Job{
 		Name:     "invoices/nightly",
@@ -19,8 +18,8 @@ func nightly(send core.Handler) core.Job {
 	}
 }
 
-// reminder is a job that must not run late: one that was missed is left out, also on
-// the first deploy.
+// reminder returns a job that must not run late. Missed slots are skipped, including the slot
+// before the first deploy.
 func reminder(send core.Handler) core.Job {
 	return core.Job{
 		Name:     "reminders",

@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// patient is a job that may take a quarter of an hour, and stops if it can't be sure
-// any more that it is the only one.
+// patient returns a job that times out after 15 minutes and is canceled if its lease cannot be
+// renewed. The handler uses context.Cause to find out why it was canceled.
 func patient(work func(ctx context.Context) error, undo func()) core.Job {
 	return core.Job{
 		Name:          "settle",
@@ -22,15 +22,16 @@ func patient(work func(ctx context.Context) error, undo func()) core.Job {
 			case err == nil:
 				return nil
 			case errors.Is(cause, core.ErrLost):
-				// Another instance has the run. What we write now may be over what it wrote.
+				// Another instance has taken over. Do not clean up, because that could overwrite
+				// its results.
 				return err
 			case errors.Is(cause, core.ErrUnconfirmed), errors.Is(cause, core.ErrTimeout):
-				undo() // still ours as far as anybody knows, but it goes no further
+				undo() // no takeover has been reported, so roll back the partial work
 				return cause
 			case errors.Is(cause, core.ErrStopped):
-				return cause // an error hands the run over; nil would call it done
+				return cause // returning an error hands the run over; nil would mark it as done
 			}
-			return err // the work's own error: the run is failed, and not tried again
+			return err // the work itself failed: the run is recorded as failed and not retried
 		},
 	}
 }

@@ -22,7 +22,7 @@ func insteadOfAsynq(s *core.Scheduler, sync core.Handler) error {
 
 func insteadOfRiver(s *core.Scheduler, report core.Handler) error {
 	return s.Add(core.Job{Name: "report", Schedule: core.Every(time.Hour), Handler: report,
-		Timing: core.Timing{CatchUp: time.Hour}}) // also at the first start: the last hour's
+		Timing: core.Timing{CatchUp: time.Hour}}) // on the first start, this runs the previous hour's slot
 }
 
 func insteadOfDBScheduler(s *core.Scheduler, rome *time.Location, tidy core.Handler) error {

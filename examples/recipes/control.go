@@ -7,8 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// incident keeps the mails back for two hours, and sends what waits at once all the same:
-// that passes the pause, which stands on.
+// incident pauses the job for two hours and then runs it once manually. RunNow ignores the pause,
+// which stays active.
 func incident(ctx context.Context, s *core.Scheduler, user string) error {
 	by := core.By{Who: user, Why: "the mail relay is down"}
 	if err := s.Pause(ctx, "mails", 2*time.Hour, by); err != nil {

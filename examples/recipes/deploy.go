@@ -6,11 +6,12 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// unhurried is for a service whose runs take up to 20 minutes: an instance that is told to
-// stop begins nothing more, and waits for them.
+// unhurried holds options for a service whose runs take up to 20 minutes. On shutdown, the instance
+// starts no new runs and waits for the active runs to finish.
 var unhurried = core.Options{Grace: 25 * time.Minute}
 
-// payOut is begun once at most: a crash or a stop on the way ends its run for good.
+// payOut returns a job that starts at most once per slot. A run that is interrupted by a crash or a
+// shutdown is not restarted.
 func payOut(pay core.Handler) core.Job {
 	return core.Job{Name: "pay-out", Schedule: core.Every(time.Hour), Handler: pay, Timing: core.Timing{MaxAttempts: 1}}
 }

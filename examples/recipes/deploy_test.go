@@ -11,26 +11,26 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestRollingDeploy: how often a run of 20 minutes begins while three instances are
-// restarted, one after the other, beginning with its runner.
+// TestRollingDeploy counts how often a 20-minute run starts during a rolling restart of three
+// instances. The instance that is running the job is always restarted next.
 func TestRollingDeploy(t *testing.T) {
 	hourly := func(h core.Handler) core.Job {
 		return core.Job{Name: "index", Schedule: core.Every(time.Hour), Handler: h}
 	}
 	for name, c := range map[string]struct {
-		options             core.Options
-		job                 func(core.Handler) core.Job
-		least, most, worked int // begun, and ended well
+		options                         core.Options
+		job                             func(core.Handler) core.Job
+		minStarts, maxStarts, succeeded int
 	}{
 		"defaults":        {core.Options{}, hourly, 3, 4, 1},
 		"unhurried":       {unhurried, hourly, 1, 1, 1},
-		"once at most":    {core.Options{}, payOut, 1, 1, 0},
+		"at most once":    {core.Options{}, payOut, 1, 1, 0},
 		"once, unhurried": {unhurried, payOut, 1, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := coretest.NewStore(store.KindLease)
-				began, worked := 0, 0
+				starts, succeeded := 0, 0
 				runner := make(chan int, 10)
 				start := func(i int) (stop func()) {
 					sched, err := core.New(s, c.options)
@@ -38,13 +38,13 @@ func TestRollingDeploy(t *testing.T) {
 						t.Fatal(err)
 					}
 					err = sched.Add(c.job(func(ctx context.Context, _ core.Run) error {
-						began++
+						starts++
 						runner <- i
 						select {
 						case <-ctx.Done():
 							return ctx.Err()
 						case <-time.After(20 * time.Minute):
-							worked++
+							succeeded++
 							return nil
 						}
 					}))
@@ -61,20 +61,20 @@ func TestRollingDeploy(t *testing.T) {
 						}
 					}
 				}
-				time.Sleep(10 * time.Minute) // it is midnight, and the slot too old to be caught up
+				time.Sleep(10 * time.Minute) // virtual time starts at midnight; make that slot too old for catch-up
 				stops := []func(){start(0), start(1), start(2)}
 				time.Sleep(51 * time.Minute)
 				old := map[int]bool{0: true, 1: true, 2: true}
 				on := <-runner
 				for len(old) > 0 {
-					for i := range old { // the run is on a new instance, and stays there
+					for i := range old { // if the run is already on a new instance, restart any old instance
 						if !old[on] {
 							on = i
 						}
 					}
 					delete(old, on)
 					stops[on]()
-					time.Sleep(20 * time.Second) // until the new one is up
+					time.Sleep(20 * time.Second) // startup time of the replacement
 					stops[on] = start(on + 3)
 					time.Sleep(time.Minute)
 					select {
@@ -86,8 +86,8 @@ func TestRollingDeploy(t *testing.T) {
 				for _, stop := range stops {
 					stop()
 				}
-				if began < c.least || began > c.most || worked != c.worked {
-					t.Errorf("begun %d times, and ended well %d times; want %d to %d, and %d", began, worked, c.least, c.most, c.worked)
+				if starts < c.minStarts || starts > c.maxStarts || succeeded != c.succeeded {
+					t.Errorf("started %d times and succeeded %d times; want %d to %d starts and %d successes", starts, succeeded, c.minStarts, c.maxStarts, c.succeeded)
 				}
 			})
 		})

@@ -1,3 +1,3 @@
-// Package recipes holds answers to what users of a scheduler ask most: small pieces to
-// copy, each tested. docs/embedding.md tells when to use which.
+// Package recipes contains short, tested solutions to common scheduling problems, meant to be
+// copied. docs/embedding.md explains when to use each one.
 package recipes

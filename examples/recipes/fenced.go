@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// reportsSchema has the token beside what it protects.
+// reportsSchema stores the fencing token in the row that it protects.
 const reportsSchema = `CREATE TABLE reports (
 	job   TEXT   NOT NULL,
 	slot  BIGINT NOT NULL,
@@ -17,11 +17,11 @@ const reportsSchema = `CREATE TABLE reports (
 	PRIMARY KEY (job, slot)
 )`
 
-// saveReport writes the report of a slot, unless a later attempt of it has: then the
-// runner that asks was replaced while it was frozen or cut off, and its write is
-// refused. Written again by the same attempt it is the same row, so it is idempotent as
-// well. It needs no transaction: the comparison and the write are one statement. (The
-// statement is PostgreSQL's and SQLite's.)
+// saveReport writes the report of a slot, unless a later attempt has already written it. This
+// rejects the write of an instance that stalled or was disconnected while its run was taken over.
+// Repeating the call in the same attempt updates the same row, so the call is idempotent. No
+// transaction is needed, because one statement compares the token and writes. The SQL works on
+// PostgreSQL and SQLite.
 func saveReport(ctx context.Context, db *sql.DB, run core.Run, body string) error {
 	res, err := db.ExecContext(ctx, `
 		INSERT INTO reports (job, slot, token, body) VALUES ($1, $2, $3, $4)
@@ -32,7 +32,7 @@ func saveReport(ctx context.Context, db *sql.DB, run core.Run, body string) erro
 	}
 	rows, err := res.RowsAffected()
 	if err == nil && rows == 0 {
-		err = fmt.Errorf("attempt %d was replaced: a later one has written the report", run.Attempt)
+		err = fmt.Errorf("attempt %d was taken over: a later attempt has already written the report", run.Attempt)
 	}
 	return err
 }

@@ -6,15 +6,15 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// oneAtATime is the default: while a run is held, slots of the job are skipped, with an
-// event each. They are not queued.
+// oneAtATime uses the default overlap policy: while a run is active, new slots of the job are
+// skipped, not queued. Each skipped slot emits an event.
 func oneAtATime(crawl core.Handler) core.Job {
 	return core.Job{Name: "crawl", Schedule: core.Every(time.Minute), Handler: crawl, Timing: core.Timing{
-		Lease: 20 * time.Second, // well below the interval: a crash is noticed before the next slot
+		Lease: 20 * time.Second, // well below the interval, so that a crash is detected before the next slot
 	}}
 }
 
-// sideBySide runs each slot although the one before still runs.
+// sideBySide starts every slot, even if the previous run is still active.
 func sideBySide(probe core.Handler) core.Job {
 	return core.Job{Name: "probe", Schedule: core.Every(time.Minute), Handler: probe, Timing: core.Timing{
 		Lease:   20 * time.Second,

@@ -20,7 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// serve runs a job on as many instances, in virtual time, until d has passed.
+// serve runs job on the given number of instances for the duration d of virtual time.
 func serve(t *testing.T, mem *coretest.Store, instances int, d time.Duration, job core.Job) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d)
@@ -43,22 +43,22 @@ func serve(t *testing.T, mem *coretest.Store, instances int, d time.Duration, jo
 	wg.Wait()
 }
 
-// noted is a handler that keeps what it was given; running the work takes so long.
-type noted struct {
-	mu   sync.Mutex
-	runs []core.Run
-	most int // handlers at once
-	now  int
+// recorder records the runs of its handlers and their peak concurrency.
+type recorder struct {
+	mu     sync.Mutex
+	runs   []core.Run
+	peak   int
+	active int
 }
 
-func (n *noted) handler(takes time.Duration) core.Handler {
+func (n *recorder) handler(takes time.Duration) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		n.mu.Lock()
 		n.runs = append(n.runs, run)
-		n.now++
-		n.most = max(n.most, n.now)
+		n.active++
+		n.peak = max(n.peak, n.active)
 		n.mu.Unlock()
-		defer func() { n.mu.Lock(); n.now--; n.mu.Unlock() }()
+		defer func() { n.mu.Lock(); n.active--; n.mu.Unlock() }()
 		select {
 		case <-time.After(takes):
 			return nil
@@ -68,7 +68,7 @@ func (n *noted) handler(takes time.Duration) core.Handler {
 	}
 }
 
-// TestOneNight: what the job does, for one slot.
+// TestOneNight runs the job for a single slot, without a scheduler or a store.
 func TestOneNight(t *testing.T) {
 	var sent []string
 	job := nightly(func(_ context.Context, run core.Run) error {
@@ -81,65 +81,65 @@ func TestOneNight(t *testing.T) {
 	}
 }
 
-// TestNightly: all instances were down at 02:30 for three nights. Who starts at 09:00
-// makes the last night up, once; who starts at 12:00 does not.
+// TestNightly starts the instances after three missed nights. Starting at 09:00 catches up the last
+// night once. Starting at 12:00 catches up nothing.
 func TestNightly(t *testing.T) {
 	for start, want := range map[time.Duration]int{9 * time.Hour: 1, 12 * time.Hour: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(3*24*time.Hour + start)
-			var n noted
+			var n recorder
 			serve(t, coretest.NewStore(store.KindLease), 3, time.Hour, nightly(n.handler(time.Second)))
 			if len(n.runs) != want {
 				t.Fatalf("started at %v: %d runs, want %d", start, len(n.runs), want)
 			}
 			if want == 1 && n.runs[0].Reason != store.ReasonCatchUp {
-				t.Errorf("the reason is %v", n.runs[0].Reason)
+				t.Errorf("Reason = %v, want catch-up", n.runs[0].Reason)
 			}
 		})
 	}
 }
 
-// TestFirstDeploy: a job that is added at 10:02 and was due at 10:00 runs at once, as
-// catch-up; without catch-up it waits for 11:00.
+// TestFirstDeploy checks that an hourly job added at 10:02 immediately catches up the 10:00 slot by
+// default, and waits for the next slot if catch-up is disabled.
 func TestFirstDeploy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(10*time.Hour + 2*time.Minute)
-		var caught, waits noted
+		var caught, waits recorder
 		job := reminder(caught.handler(time.Second))
 		job.Timing = core.Timing{} // the defaults
 		serve(t, coretest.NewStore(store.KindLease), 2, 30*time.Minute, job)
 		if len(caught.runs) != 1 || caught.runs[0].ScheduledAt.Hour() != 10 {
-			t.Errorf("with catch-up: %v", caught.runs)
+			t.Errorf("with catch-up: runs = %v, want only the 10:00 slot", caught.runs)
 		}
 		time.Sleep(29 * time.Minute) // 11:01
 		serve(t, coretest.NewStore(store.KindLease), 2, 30*time.Minute, reminder(waits.handler(time.Second)))
 		if len(waits.runs) != 0 {
-			t.Errorf("without: %v", waits.runs)
+			t.Errorf("without catch-up: runs = %v, want none", waits.runs)
 		}
 	})
 }
 
-// TestOverlap: a handler that takes 140 s, due each minute, from 00:00:30 to 00:09:30;
-// 00:00 is caught up.
+// TestOverlap runs a job that is due every minute and takes 140 s, from 00:00:30 to 00:09:30. The
+// 00:00 slot runs as a catch-up.
 func TestOverlap(t *testing.T) {
 	for name, c := range map[string]struct {
 		job  func(core.Handler) core.Job
-		most int
+		peak int
 		runs int
 	}{"one at a time": {oneAtATime, 1, 4}, "side by side": {sideBySide, 3, 10}} {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(30 * time.Second)
-			var n noted
+			var n recorder
 			serve(t, coretest.NewStore(store.KindLease), 3, 9*time.Minute, c.job(n.handler(140*time.Second)))
 			first := slices.DeleteFunc(n.runs, func(r core.Run) bool { return r.Attempt > 1 })
-			if n.most != c.most || len(first) != c.runs {
-				t.Errorf("%s: %d at once and %d runs, want %d and %d", name, n.most, len(first), c.most, c.runs)
+			if n.peak != c.peak || len(first) != c.runs {
+				t.Errorf("%s: peak concurrency %d and %d runs, want %d and %d", name, n.peak, len(first), c.peak, c.runs)
 			}
 		})
 	}
 }
 
-// memoryCheckpoints refuses smaller tokens, as a table would.
+// memoryCheckpoints is an in-memory checkpoint table that rejects stale tokens.
 type memoryCheckpoints struct {
 	mu    sync.Mutex
 	token int64
@@ -163,33 +163,33 @@ func (m *memoryCheckpoints) Save(_ context.Context, _ string, slot int64, token 
 	return nil
 }
 
-// TestCheckpoint: the instance that reindexes stops half way; the next goes on with the
-// page at which it stopped.
+// TestCheckpoint stops an instance halfway through a run and checks that the next instance resumes
+// at the first unprocessed page.
 func TestCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		kept := &memoryCheckpoints{done: map[int64]int{}}
+		progress := &memoryCheckpoints{done: map[int64]int{}}
 		attempt := 0
 		page := func(ctx context.Context, n int) error {
-			kept.mu.Lock()
-			kept.pages = append(kept.pages, fmt.Sprint(attempt, "/", n))
-			kept.mu.Unlock()
+			progress.mu.Lock()
+			progress.pages = append(progress.pages, fmt.Sprint(attempt, "/", n))
+			progress.mu.Unlock()
 			time.Sleep(time.Minute)
 			return nil
 		}
 		mem := coretest.NewStore(store.KindLease)
-		job := core.Job{Name: "reindex", Schedule: core.Every(time.Hour), Handler: reindex(4, page, kept), Timing: core.Timing{Jitter: core.Disabled, StopTimeout: 2 * time.Minute}}
+		job := core.Job{Name: "reindex", Schedule: core.Every(time.Hour), Handler: reindex(4, page, progress), Timing: core.Timing{Jitter: core.Disabled, StopTimeout: 2 * time.Minute}}
 		time.Sleep(30 * time.Minute)
 		attempt = 1
 		serve(t, mem, 1, 31*time.Minute+30*time.Second, job)
 		attempt = 2
 		serve(t, mem, 1, 10*time.Minute, job)
-		if want := []string{"1/0", "1/1", "2/2", "2/3"}; !slices.Equal(kept.pages, want) {
-			t.Errorf("pages %q, want %q", kept.pages, want)
+		if want := []string{"1/0", "1/1", "2/2", "2/3"}; !slices.Equal(progress.pages, want) {
+			t.Errorf("pages %q, want %q", progress.pages, want)
 		}
 	})
 }
 
-// TestFencedWrite: a stale token is really rejected, by a real database.
+// TestFencedWrite checks that a real database rejects a write with a stale token.
 func TestFencedWrite(t *testing.T) {
 	db, err := sql.Open("sqlite", filepath.Join(t.TempDir(), "reports.db"))
 	if err != nil {
@@ -199,18 +199,18 @@ func TestFencedWrite(t *testing.T) {
 	if _, err := db.Exec(reportsSchema); err != nil {
 		t.Fatal(err)
 	}
-	frozen := core.Run{Job: "report", Slot: 1000, Attempt: 1, Token: 7}
-	backup := core.Run{Job: "report", Slot: 1000, Attempt: 2, Token: 9}
+	stalled := core.Run{Job: "report", Slot: 1000, Attempt: 1, Token: 7}
+	takeover := core.Run{Job: "report", Slot: 1000, Attempt: 2, Token: 9}
 	for _, step := range []struct {
 		run     core.Run
 		body    string
 		refused bool
 	}{
-		{frozen, "draft", false},
-		{frozen, "draft again", false}, // the same attempt may write twice
-		{backup, "done", false},
-		{frozen, "stale", true}, // it wakes, and changes nothing
-		{backup, "done, corrected", false},
+		{stalled, "draft", false},
+		{stalled, "draft again", false}, // the same attempt may write twice
+		{takeover, "done", false},
+		{stalled, "stale", true}, // the stalled instance resumes, and its write is rejected
+		{takeover, "done, corrected", false},
 	} {
 		if err := saveReport(t.Context(), db, step.run, step.body); (err != nil) != step.refused {
 			t.Errorf("attempt %d writes %q: %v", step.run.Attempt, step.body, err)
@@ -222,7 +222,7 @@ func TestFencedWrite(t *testing.T) {
 	}
 }
 
-// TestCauses: what a cancelled handler returns decides what becomes of the run.
+// TestCauses checks the outcome of a run after a timeout and after a shutdown.
 func TestCauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		undone := 0
@@ -230,17 +230,17 @@ func TestCauses(t *testing.T) {
 		slot := time.Now().Truncate(time.Hour)
 		res, err := coretest.RunSlot(t.Context(), job, slot)
 		if err != nil || res.Outcome != store.OutcomeFailed || !errors.Is(res.Err, core.ErrTimeout) || res.Took != 15*time.Minute || undone != 1 {
-			t.Errorf("a timeout: %+v, %v, undone %d times", res, err, undone)
+			t.Errorf("after a timeout: %+v, %v, undone %d times", res, err, undone)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if res, err = coretest.RunSlot(ctx, job, slot); err != nil || res.Outcome != store.OutcomeReleased {
-			t.Errorf("a stop: %+v, %v", res, err)
+			t.Errorf("after a shutdown: %+v, %v", res, err)
 		}
 	})
 }
 
-// TestComingFrom: the jobs that replace those of other schedulers are accepted together.
+// TestComingFrom checks that a scheduler accepts all jobs of the migration examples.
 func TestComingFrom(t *testing.T) {
 	s, err := core.New(coretest.NewStore(store.KindLease), core.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -253,7 +253,7 @@ func TestComingFrom(t *testing.T) {
 	}
 }
 
-// TestUpload: a busy server is asked again, one that refuses is not.
+// TestUpload checks that a temporary error is retried and a permanent error is not.
 func TestUpload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		refused := errors.New("refused")
@@ -265,12 +265,12 @@ func TestUpload(t *testing.T) {
 			return errors.New("busy")
 		}, refused)(t.Context(), core.Run{})
 		if calls != 3 || !errors.Is(err, refused) {
-			t.Errorf("%d calls, then %v", calls, err)
+			t.Errorf("got %d calls and error %v, want 3 calls and the permanent error", calls, err)
 		}
 	})
 }
 
-// TestIncident: the mails are sent once, and are paused.
+// TestIncident checks that the job runs exactly once more and stays paused.
 func TestIncident(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := core.New(coretest.NewStore(store.KindLease), core.Options{Logger: slog.New(slog.DiscardHandler)})

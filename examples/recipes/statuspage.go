@@ -7,8 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/status"
 )
 
-// showJobs serves the status page: operators may change things, other users look, and nobody
-// else sees anything. Login is the service's own.
+// showJobs serves the status page. Operators have full access, other users have read-only access,
+// and anonymous visitors have none. login is the service's own authentication.
 func showJobs(mux *http.ServeMux, s *core.Scheduler, login func(*http.Request) (user string, operator bool)) {
 	mux.Handle("/admin/jobs/", status.New(s, status.Options{
 		Visitor: func(r *http.Request) status.Visitor {

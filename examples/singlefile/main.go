@@ -1,5 +1,5 @@
-// Command singlefile is a service in one file: it carries its plugin, and starts itself
-// a second time as the plugin's process. There is nothing else to deploy or to find.
+// Command singlefile is a service that deploys as a single binary. It embeds its store plugin and
+// re-executes itself to start the plugin process.
 package main
 
 import (
@@ -19,13 +19,13 @@ import (
 )
 
 func main() {
-	// First of all: in the plugin's process it does not return.
+	// Call Embed first, because it does not return in the plugin process.
 	storekit.Embed(redisstore.New)
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
-	// Canceled: it was told to stop while it started.
+	context.AfterFunc(ctx, stop) // let a second Ctrl-C exit immediately
+	// context.Canceled means that a signal arrived during startup.
 	if err := serve(ctx); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}
@@ -62,5 +62,5 @@ func serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.Run(ctx) // until Ctrl-C; a job that still runs then is handed over
+	return s.Run(ctx) // until Ctrl-C; active runs are then handed over to another instance
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// TestOneFileIsEnough: the built file alone, in an empty directory, serves jobs on a
-// real Redis, and ends well when it is stopped.
+// TestOneFileIsEnough checks that the binary, alone in an empty directory, connects to a real Redis
+// server and exits cleanly on SIGTERM.
 func TestOneFileIsEnough(t *testing.T) {
 	c := containertest.Start(t, containers.Spec{Image: "redis-8.6", Port: 6379, Command: []string{"redis-server", "--protected-mode", "no", "--appendonly", "yes"}, Ready: "Ready to accept connections"})
 	dir := t.TempDir()
@@ -23,7 +23,7 @@ func TestOneFileIsEnough(t *testing.T) {
 	if out, err := exec.Command("go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
-	var log bytes.Buffer // read after the end only
+	var log bytes.Buffer // read only after the process has exited
 	cmd := exec.Command(binary)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &log, &log
 	cmd.Env = append(os.Environ(), "REDIS_URL=redis://"+c.Addr())
@@ -32,18 +32,18 @@ func TestOneFileIsEnough(t *testing.T) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	// The plugin has come up when Redis has a client besides the one that asks.
+	// The plugin has connected once Redis lists a client other than redis-cli.
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		clients, err := c.Exec(t.Context(), "redis-cli", "client", "list")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Count(clients, " addr=") > 1 { // laddr= is there too
+		if strings.Count(clients, " addr=") > 1 { // the leading space excludes laddr=
 			break
 		}
 		if len(done) > 0 || time.Now().After(deadline) {
 			_ = cmd.Process.Kill()
-			t.Fatalf("no plugin came up: %v\n%s", <-done, log.String())
+			t.Fatalf("the plugin did not connect to Redis: %v\n%s", <-done, log.String())
 		}
 	}
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
@@ -56,6 +56,6 @@ func TestOneFileIsEnough(t *testing.T) {
 		}
 	case <-time.After(time.Minute):
 		_ = cmd.Process.Kill()
-		t.Fatalf("it does not stop: %v\n%s", <-done, log.String())
+		t.Fatalf("the service did not exit after SIGTERM: %v\n%s", <-done, log.String())
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A panel is what the tests read of one on dashboard.json.
+// A panel holds the fields of a dashboard.json panel that the tests check.
 type panel struct {
 	ID          int
 	Type, Title string
@@ -35,9 +35,10 @@ func readDashboard(t *testing.T) []panel {
 	return d.Panels
 }
 
-// TestDashboardShowsWhatIsThere: each panel selects what Prometheus would scrape, names its
-// lines by labels that are left, and has a place of its own; and no metric is without a panel.
-func TestDashboardShowsWhatIsThere(t *testing.T) {
+// TestDashboardMatchesExportedMetrics checks that panels select only exported metrics, that legends
+// use only labels that the query keeps, that panels do not overlap, and that every metric has a
+// panel.
+func TestDashboardMatchesExportedMetrics(t *testing.T) {
 	scraped := scrape(t)
 	var queries strings.Builder
 	places, ids := map[[2]int]string{}, map[int]string{}
@@ -49,27 +50,27 @@ func TestDashboardShowsWhatIsThere(t *testing.T) {
 		for x := p.GridPos.X; x < p.GridPos.X+p.GridPos.W; x++ {
 			for y := p.GridPos.Y; y < p.GridPos.Y+p.GridPos.H; y++ {
 				if other, taken := places[[2]int{x, y}]; taken {
-					t.Fatalf("panel %q lies on %q", p.Title, other)
+					t.Fatalf("panel %q overlaps %q", p.Title, other)
 				}
 				places[[2]int{x, y}] = p.Title
 			}
 		}
 		if p.Type != "row" && len(p.Targets) == 0 {
-			t.Errorf("panel %q shows nothing", p.Title)
+			t.Errorf("panel %q has no query", p.Title)
 		}
 		for _, q := range p.Targets {
 			checkSelected(t, p.Title, q.Expr, scraped)
 			queries.WriteString(q.Expr + "\n")
 			for _, label := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(q.LegendFormat, -1) {
 				if by := regexp.MustCompile(`by \(([^)]*)\)`).FindStringSubmatch(q.Expr); by == nil || !regexp.MustCompile(`\b`+label[1]+`\b`).MatchString(by[1]) {
-					t.Errorf("panel %q names its lines by %s, which its query drops", p.Title, label[1])
+					t.Errorf("panel %q has a legend with the label %s, which its query drops", p.Title, label[1])
 				}
 			}
 		}
 	}
 	metrics := regexp.MustCompile(`(?m)^# TYPE (anarchon_\w+)`).FindAllStringSubmatch(scraped, -1)
 	if len(metrics) < 15 {
-		t.Errorf("%d metrics were scraped", len(metrics))
+		t.Errorf("scraped %d metrics, want at least 15", len(metrics))
 	}
 	for _, m := range metrics {
 		if !strings.Contains(queries.String(), m[1]) {
@@ -78,8 +79,8 @@ func TestDashboardShowsWhatIsThere(t *testing.T) {
 	}
 }
 
-// TestDashboardQueriesParse has Prometheus's own promtool read each query, as the rule that
-// it would be.
+// TestDashboardQueriesParse checks the syntax of each query by passing it to promtool as a
+// recording rule.
 func TestDashboardQueriesParse(t *testing.T) {
 	promtool := findPromtool(t)
 	type rule struct{ Record, Expr string }

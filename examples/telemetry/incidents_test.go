@@ -27,32 +27,32 @@ import (
 	"github.com/anarchon-go/anarchon/telemetry"
 )
 
-// TestAlertsFire plays incidents with real schedulers on virtual time, scrapes what the
-// exporter says of them, and asks Prometheus's own promtool which alerts fire when.
+// TestAlertsFire simulates incidents with real schedulers in virtual time, scrapes their metrics,
+// and uses promtool to check which alerts fire at which times.
 func TestAlertsFire(t *testing.T) {
 	promtool := findPromtool(t)
 	for _, c := range []struct {
 		incident string
-		play     func(*stage)
-		firing   map[string]string // time since the beginning: the alerts, in order
+		play     func(*scenario)
+		firing   map[string]string // elapsed time -> names of the firing alerts, separated by spaces
 	}{
-		{"all is well, with a lease of 6 s", func(s *stage) {
+		{"no incident, with a lease of 6 s", func(s *scenario) {
 			s.start("a", job{every: time.Minute, takes: 30 * time.Second, lease: 6 * time.Second})
 			s.wait(2 * time.Hour)
 		}, map[string]string{"1h": "", "2h": ""}},
 
-		{"a runner is cut off for a minute, and its run is taken over", func(s *stage) {
+		{"an instance is disconnected for a minute, and its run is taken over", func(s *scenario) {
 			a := s.start("a", job{every: time.Hour, takes: 10 * time.Minute})
 			s.wait(time.Hour + time.Minute)
 			s.start("b", job{every: time.Hour, takes: 10 * time.Minute})
 			s.wait(time.Minute)
-			a.away.Store(true)
+			a.disconnected.Store(true)
 			s.wait(time.Minute)
-			a.away.Store(false)
+			a.disconnected.Store(false)
 			s.wait(20 * time.Minute)
 		}, map[string]string{"1h2m": "", "1h10m": "LeaseRanOut RunsLost StoreFailed"}},
 
-		{"nobody is there for a night", func(s *stage) {
+		{"no instance runs for a day", func(s *scenario) {
 			s.step = 4 * time.Minute
 			a := s.start("a", job{every: 24 * time.Hour})
 			s.wait(36 * time.Hour)
@@ -62,38 +62,38 @@ func TestAlertsFire(t *testing.T) {
 			s.wait(24 * time.Hour)
 		}, map[string]string{"36h": "", "37h": "NobodyRunsTheJob", "50h": "JobDidNotSucceed NobodyRunsTheJob", "61h": "JobDidNotSucceed", "73h": ""}},
 
-		{"the store is away for 40 s, and for 10 minutes", func(s *stage) {
+		{"the store is down for 40 s, and for 10 minutes", func(s *scenario) {
 			a := s.start("a", job{every: 24 * time.Hour})
 			s.wait(time.Hour)
-			a.away.Store(true)
+			a.disconnected.Store(true)
 			s.wait(40 * time.Second)
-			a.away.Store(false)
+			a.disconnected.Store(false)
 			s.wait(time.Hour - 40*time.Second)
-			a.away.Store(true)
+			a.disconnected.Store(true)
 			s.wait(10 * time.Minute)
-			a.away.Store(false)
+			a.disconnected.Store(false)
 			s.wait(time.Hour)
 		}, map[string]string{"59m": "", "1h5m": "StoreFailed", "1h30m": "", "2h8m": "StoreFailed StoreFails", "3h": ""}},
 
-		{"the store is away when a slot is due", func(s *stage) {
+		{"the store is down when a slot is due", func(s *scenario) {
 			a := s.start("a", job{every: time.Hour, catchUp: core.Disabled})
 			s.wait(time.Hour - time.Minute)
-			a.away.Store(true)
+			a.disconnected.Store(true)
 			s.wait(3 * time.Minute)
-			a.away.Store(false)
+			a.disconnected.Store(false)
 			s.wait(30 * time.Minute)
 		}, map[string]string{"1h5m": "SlotsNotRun StoreFailed"}},
 
-		{"a deploy, on a store that forgets, of a job that then fails", func(s *stage) {
+		{"a job fails after a deploy, on a store without history", func(s *scenario) {
 			s.step = 4 * time.Minute
-			a := s.start("a", job{every: 24 * time.Hour, forgets: true})
+			a := s.start("a", job{every: 24 * time.Hour, noHistory: true})
 			s.wait(30 * time.Hour)
 			a.stop()
-			s.start("a", job{every: 24 * time.Hour, forgets: true, fails: true})
+			s.start("a", job{every: 24 * time.Hour, noHistory: true, fails: true})
 			s.wait(48 * time.Hour)
 		}, map[string]string{"31h": "", "48h": "", "50h": "JobDidNotSucceed", "70h": "JobDidNotSucceed"}},
 
-		{"a new job fails from the first night on", func(s *stage) {
+		{"a new job never succeeds", func(s *scenario) {
 			s.step = 4 * time.Minute
 			s.start("a", job{every: 24 * time.Hour, fails: true})
 			s.wait(50 * time.Hour)
@@ -101,15 +101,15 @@ func TestAlertsFire(t *testing.T) {
 	} {
 		t.Run(c.incident, func(t *testing.T) {
 			t.Parallel()
-			var s *stage
+			var s *scenario
 			synctest.Test(t, func(t *testing.T) {
-				s = &stage{t: t, began: time.Now(), step: time.Minute, store: coretest.NewStore(store.KindLease), series: map[string][]string{}}
+				s = &scenario{t: t, began: time.Now(), step: time.Minute, store: coretest.NewStore(store.KindLease), series: map[string][]string{}}
 				c.play(s)
 				for _, i := range s.instances {
 					i.stop()
 				}
 			})
-			s.judge(t, promtool, c.firing)
+			s.checkAlerts(t, promtool, c.firing)
 		})
 	}
 }
@@ -128,49 +128,49 @@ func findPromtool(t *testing.T) string {
 	return path
 }
 
-// A job is what the instances of a play have, named hello, as the rules call it.
+// A job configures the job of a scenario. Its name is always hello, which alerts.yml selects.
 type job struct {
 	every, takes, lease, catchUp time.Duration
 	fails                        bool
-	forgets                      bool // the store has no history
+	noHistory                    bool // the store has no history
 }
 
-// A stage has the instances of one play, and what was scraped of them.
-type stage struct {
+// A scenario holds the instances of one simulated incident and their scraped metrics.
+type scenario struct {
 	t         *testing.T
 	began     time.Time
 	step      time.Duration // between scrapes
 	store     *coretest.Store
 	instances []*instance
-	series    map[string][]string // name and labels: a value for each scrape
+	series    map[string][]string // metric name with labels -> one value per scrape
 	scrapes   int
 }
 
-// An instance is a scheduler, with metrics and a way to the store of its own.
+// An instance is a scheduler with its own metrics and its own connection to the store.
 type instance struct {
-	name    string
-	metrics http.Handler
-	away    atomic.Bool // its store, for it alone
-	stop    func()
-	stopped bool
+	name         string
+	metrics      http.Handler
+	disconnected atomic.Bool // makes the store unreachable for this instance only
+	stop         func()
+	stopped      bool
 }
 
-func (s *stage) start(name string, j job) *instance {
+func (s *scenario) start(name string, j job) *instance {
 	s.t.Helper()
-	tel, metrics, err := observed()
+	tel, metrics, err := newTelemetry()
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	i := &instance{name: name, metrics: metrics}
-	way := connection{s.store, i, j.forgets}
-	scheduler, err := core.New(tel.Store(way), core.Options{OnEvent: tel.OnEvent, Timing: core.Timing{CatchUp: j.catchUp}})
+	conn := connection{s.store, i, j.noHistory}
+	scheduler, err := core.New(tel.Store(conn), core.Options{OnEvent: tel.OnEvent, Timing: core.Timing{CatchUp: j.catchUp}})
 	if err != nil {
 		s.t.Fatal(err)
 	}
 	if err := scheduler.Add(core.Job{Name: "hello", Schedule: core.Every(j.every), Timing: core.Timing{Lease: j.lease}, Handler: tel.Handler(j.work)}); err != nil {
 		s.t.Fatal(err)
 	}
-	seed(s.t, tel, way)
+	seed(s.t, tel, conn)
 	ctx, cancel := context.WithCancel(s.t.Context())
 	done := make(chan error, 1)
 	go func() { done <- scheduler.Run(ctx) }()
@@ -206,15 +206,15 @@ func (j job) work(ctx context.Context, _ core.Run) error {
 	return nil
 }
 
-// connection is an instance's way to the store.
+// connection wraps the shared store for one instance and fails while that instance is disconnected.
 type connection struct {
 	*coretest.Store
-	of      *instance
-	forgets bool
+	owner     *instance
+	noHistory bool
 }
 
 func (c connection) err() error {
-	if c.of.away.Load() {
+	if c.owner.disconnected.Load() {
 		return fmt.Errorf("%w: connection refused", store.ErrNotApplied)
 	}
 	return nil
@@ -222,7 +222,7 @@ func (c connection) err() error {
 
 func (c connection) Describe(ctx context.Context) (store.Description, error) {
 	d, err := c.Store.Describe(ctx)
-	d.History = d.History && !c.forgets
+	d.History = d.History && !c.noHistory
 	return d, err
 }
 
@@ -254,8 +254,8 @@ func (c connection) Unfinished(ctx context.Context, r store.UnfinishedRequest) (
 	return c.Store.Unfinished(ctx, r)
 }
 
-// wait lets time pass and scrapes meanwhile.
-func (s *stage) wait(d time.Duration) {
+// wait advances virtual time by d and scrapes at every step.
+func (s *scenario) wait(d time.Duration) {
 	for end := time.Now().Add(d); ; {
 		next := s.began.Add(time.Duration(s.scrapes) * s.step)
 		if next.After(end) {
@@ -267,7 +267,7 @@ func (s *stage) wait(d time.Duration) {
 	}
 }
 
-func (s *stage) scrape() {
+func (s *scenario) scrape() {
 	for _, i := range s.instances {
 		if i.stopped {
 			continue
@@ -280,17 +280,18 @@ func (s *stage) scrape() {
 				continue
 			}
 			if strings.HasPrefix(name, "anarchon_job_last_success_seconds") {
-				value = s.sinceBegan(value)
+				value = s.toElapsedSeconds(value)
 			}
 			name += fmt.Sprintf(`,instance="%s"}`, i.name)
-			s.series[name] = append(s.missed(name), value)
+			s.series[name] = append(s.paddedSeries(name), value)
 		}
 	}
 	s.scrapes++
 }
 
-// sinceBegan is a Unix time as promtool sees it, whose world begins with the play.
-func (s *stage) sinceBegan(unix string) string {
+// toElapsedSeconds converts a Unix time to promtool's clock, which is zero at the start of the
+// scenario.
+func (s *scenario) toElapsedSeconds(unix string) string {
 	at, err := strconv.ParseFloat(unix, 64)
 	if err != nil {
 		s.t.Fatal(err)
@@ -298,8 +299,9 @@ func (s *stage) sinceBegan(unix string) string {
 	return strconv.FormatFloat(at-float64(s.began.Unix()), 'f', 3, 64)
 }
 
-// missed is what is known of a series, with a mark for each scrape that lacked it.
-func (s *stage) missed(name string) []string {
+// paddedSeries returns the values of a series, padded with promtool's markers for the scrapes in
+// which the series was absent.
+func (s *scenario) paddedSeries(name string) []string {
 	values := s.series[name]
 	for len(values) < s.scrapes {
 		mark := "_"
@@ -311,8 +313,9 @@ func (s *stage) missed(name string) []string {
 	return values
 }
 
-// judge has promtool evaluate the rules on what was scraped.
-func (s *stage) judge(t *testing.T, promtool string, firing map[string]string) {
+// checkAlerts uses promtool to evaluate the rules on the scraped metrics, and compares the result
+// with firing.
+func (s *scenario) checkAlerts(t *testing.T, promtool string, firing map[string]string) {
 	type input struct {
 		Series string `yaml:"series"`
 		Values string `yaml:"values"`
@@ -326,14 +329,14 @@ func (s *stage) judge(t *testing.T, promtool string, firing map[string]string) {
 		At      string   `yaml:"eval_time"`
 		Samples []sample `yaml:"exp_samples"`
 	}
-	type play struct {
+	type testGroup struct {
 		Interval string       `yaml:"interval"`
 		Input    []input      `yaml:"input_series"`
 		Tests    []expression `yaml:"promql_expr_test"`
 	}
-	p := play{Interval: s.step.String()}
+	p := testGroup{Interval: s.step.String()}
 	for _, name := range slices.Sorted(maps.Keys(s.series)) {
-		p.Input = append(p.Input, input{name, strings.Join(s.missed(name), " ")})
+		p.Input = append(p.Input, input{name, strings.Join(s.paddedSeries(name), " ")})
 	}
 	for at, alerts := range firing {
 		e := expression{Expr: `count by (alertname) (ALERTS{alertstate="firing"})`, At: at}
@@ -346,7 +349,7 @@ func (s *stage) judge(t *testing.T, promtool string, firing map[string]string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := yaml.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": s.step.String(), "tests": []play{p}})
+	text, err := yaml.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": s.step.String(), "tests": []testGroup{p}})
 	if err != nil {
 		t.Fatal(err)
 	}

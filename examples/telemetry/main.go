@@ -1,6 +1,6 @@
-// Command telemetry runs a job every ten seconds and shows its metrics to Prometheus,
-// at http://localhost:9464/metrics. Beside it, alerts.yml has rules to start from,
-// and dashboard.json is for Grafana.
+// Command telemetry runs a job every ten seconds and serves Prometheus metrics at
+// http://localhost:9464/metrics. In the same directory, alerts.yml has example alerting rules and
+// dashboard.json has a Grafana dashboard.
 package main
 
 import (
@@ -26,19 +26,19 @@ import (
 )
 
 func main() {
-	storekit.Embed(sqlitestore.New) // this program is its own plugin, in a process of its own
+	storekit.Embed(sqlitestore.New) // the program re-executes itself as the store plugin
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
-	// Canceled: it was told to stop while it started.
+	context.AfterFunc(ctx, stop) // let a second Ctrl-C exit immediately
+	// context.Canceled means that a signal arrived during startup.
 	if err := serve(ctx); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}
 }
 
-// observed makes a Telemetry whose metrics the handler shows.
-func observed() (*telemetry.Telemetry, http.Handler, error) {
+// newTelemetry returns a Telemetry and an HTTP handler that serves its metrics to Prometheus.
+func newTelemetry() (*telemetry.Telemetry, http.Handler, error) {
 	registry := prometheus.NewRegistry()
 	exporter, err := otelprometheus.New(otelprometheus.WithRegisterer(registry))
 	if err != nil {
@@ -49,7 +49,7 @@ func observed() (*telemetry.Telemetry, http.Handler, error) {
 }
 
 func serve(ctx context.Context) error {
-	tel, metrics, err := observed()
+	tel, metrics, err := newTelemetry()
 	if err != nil {
 		return err
 	}
@@ -80,8 +80,8 @@ func serve(ctx context.Context) error {
 		return err
 	}
 
-	// What the store remembers of the jobs, so that the first scrape after a start is no
-	// gap: alerts look at it.
+	// Initialize the metrics from the job's history in the store. Otherwise the alerts would see no
+	// last success after a restart.
 	if err := tel.Seed(ctx, plugin, "hello"); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func serve(ctx context.Context) error {
 	go func() {
 		err := server.ListenAndServe()
 		if !errors.Is(err, http.ErrServerClosed) {
-			cancel(err) // nobody would see the metrics: stop, rather than run unseen
+			cancel(err) // stop the scheduler instead of running without monitoring
 		}
 		failed <- err
 	}()

@@ -18,10 +18,10 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// scrape returns what Prometheus would, of an instance in which all happened that rules and
-// panels ask for.
+// scrape triggers every event that the alerts and panels depend on and returns the resulting
+// metrics page.
 func scrape(t *testing.T) string {
-	tel, metrics, err := observed()
+	tel, metrics, err := newTelemetry()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,37 +53,37 @@ func scrape(t *testing.T) string {
 		t.Fatal(err)
 	}
 	if _, err := s.Claim(t.Context(), store.ClaimRequest{}); err == nil {
-		t.Fatal("no error")
+		t.Fatal("an empty claim request was accepted")
 	}
 	page := httptest.NewRecorder()
 	metrics.ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 	return page.Body.String()
 }
 
-// checkSelected fails for each metric, label and value that a query selects and that was not
-// scraped. Values with a variable of the dashboard are left out.
-func checkSelected(t *testing.T, who, query, scraped string) {
+// checkSelected reports an error for each metric or label value that query selects but scraped does
+// not contain. It ignores values that contain a dashboard variable.
+func checkSelected(t *testing.T, source, query, scraped string) {
 	names := regexp.MustCompile(`anarchon_\w+_(total|count|bucket|last_success_seconds|failing|active)\b`).FindAllString(query, -1)
 	if len(names) == 0 {
-		t.Errorf("%s selects no metric", who)
+		t.Errorf("%s selects no metric", source)
 	}
 	for _, n := range names {
 		if !strings.Contains(scraped, "\n"+n+"{") {
-			t.Errorf("%s selects %s, which is not scraped", who, n)
+			t.Errorf("%s selects %s, which is not scraped", source, n)
 		}
 	}
 	for _, m := range regexp.MustCompile(`(\w+)=~?"([^"$]+)"`).FindAllStringSubmatch(query, -1) {
 		for value := range strings.SplitSeq(m[2], "|") {
 			if !strings.Contains(scraped, m[1]+`="`+value+`"`) {
-				t.Errorf("%s selects %s=%q, which is not scraped", who, m[1], value)
+				t.Errorf("%s selects %s=%q, which is not scraped", source, m[1], value)
 			}
 		}
 	}
 }
 
-// TestAlertsNameWhatIsThere: each metric, label and value that a rule selects is one
-// that Prometheus would scrape.
-func TestAlertsNameWhatIsThere(t *testing.T) {
+// TestAlertsSelectExportedMetrics checks that the alerting rules use only metrics and label values
+// that are exported.
+func TestAlertsSelectExportedMetrics(t *testing.T) {
 	scraped := scrape(t)
 	b, err := os.ReadFile("alerts.yml")
 	if err != nil {
@@ -110,7 +110,7 @@ func TestAlertsNameWhatIsThere(t *testing.T) {
 		checkSelected(t, r.Alert, r.Expr, scraped)
 	}
 	if rules < 8 {
-		t.Errorf("%d rules were read", rules)
+		t.Errorf("found %d rules, want at least 8", rules)
 	}
 	if t.Failed() {
 		lines := slices.DeleteFunc(strings.Split(scraped, "\n"), func(l string) bool { return strings.HasPrefix(l, "#") })

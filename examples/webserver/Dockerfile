@@ -1,10 +1,10 @@
-# The service and its plugin are one static file, and nothing else is in the image:
+# The image contains only one static binary, which is both the service and its plugin:
 #
 #   CGO_ENABLED=0 GOOS=linux GOARCH=arm64 go build -trimpath -ldflags="-s -w" -o invoices .
 #   docker build --platform linux/arm64 -t invoices:1 .
 #
-# A store behind TLS needs certificates of authorities. Base the image on
-# gcr.io/distroless/static, which has them.
+# To connect to a store over TLS, the image needs CA certificates. In that case, use
+# gcr.io/distroless/static as the base image.
 FROM scratch
 COPY invoices /invoices
 USER 65532:65532

@@ -1,4 +1,4 @@
-# Three replicas hold the same jobs; each slot is run by one of them.
+# All three replicas register the same jobs. Each slot is run by one replica.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -11,13 +11,13 @@ spec:
     metadata:
       labels: {app: invoices}
     spec:
-      # More than Grace + StopTimeout (10 s + 10 s), and 5 s to close the plugin: who is
-      # killed before cannot hand its runs over, and they wait for their leases to end.
+      # Must exceed Grace + StopTimeout (10 s + 10 s) plus 5 s to close the plugin. A pod that
+      # is killed earlier cannot hand over its runs, which then wait for their leases to expire.
       terminationGracePeriodSeconds: 30
       containers:
         - name: invoices
-          # Made by the Dockerfile here. The program is process 1: a shell in its place would
-          # keep SIGTERM to itself.
+          # Built from the Dockerfile in this directory. The program must be PID 1, because a
+          # wrapper shell would not forward SIGTERM.
           image: invoices:1
           env:
             - name: DATABASE_URL
@@ -25,8 +25,8 @@ spec:
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}
           # No liveness probe on /healthz: a store that is away would restart everything.
-          # The service talks to its plugin over a socket, which it makes in /dev/shm: the
-          # image has no other place that can be written.
+          # The service connects to its plugin through a Unix socket. It creates the socket in
+          # /dev/shm, the only writable directory in this container.
           securityContext:
             readOnlyRootFilesystem: true
             runAsNonRoot: true

@@ -13,8 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// TestImage: the image of the Dockerfile serves jobs on PostgreSQL, with a root file system
-// that is read-only, no /tmp, and a user without rights.
+// TestImage checks that the image built from the Dockerfile works with PostgreSQL, given a
+// read-only root file system, no /tmp and an unprivileged user.
 func TestImage(t *testing.T) { serveFromImage(t, runtime.GOARCH) }
 
 func TestImageOnArm(t *testing.T) {
@@ -66,7 +66,7 @@ func serveFromImage(t *testing.T, arch string) {
 	}
 }
 
-// buildContext is a folder with what the Dockerfile wants, built as it says.
+// buildContext returns a directory with the Dockerfile and the static binary that it copies.
 func buildContext(t *testing.T, arch string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -78,7 +78,7 @@ func buildContext(t *testing.T, arch string) string {
 		t.Fatal(err)
 	}
 	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", filepath.Join(dir, "invoices"), ".")
-	// All is compiled anew without cgo, and for each architecture: GOGC spares the compiler time.
+	// Disabling cgo recompiles every package for each architecture. A higher GOGC speeds that up.
 	build.Env = append(os.Environ(), "GOGC=400", "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)

@@ -1,10 +1,10 @@
-// Command webserver serves HTTP and runs jobs in one process, and stops both in the
-// right order: first no new requests and no new runs, then what is under way gets its
-// time, then the store's plugin is closed. It works the same under systemd and
-// Kubernetes; deploy.yaml has the times that must fit together.
+// Command webserver serves HTTP and runs jobs in one process. It shuts down in three steps: it
+// stops accepting requests and starting runs, waits for active requests and runs, and closes the
+// store plugin. This works under both systemd and Kubernetes. deploy.yaml shows the matching
+// termination grace period.
 //
-// With DATABASE_URL it uses PostgreSQL, as replicas on several machines must; without,
-// a SQLite file in the working directory.
+// If DATABASE_URL is set, the store is PostgreSQL, which replicas on several machines can share.
+// Otherwise it is a SQLite file in the working directory.
 package main
 
 import (
@@ -26,37 +26,37 @@ import (
 )
 
 const (
-	grace       = 10 * time.Second // runs and requests may end by themselves
-	stopTimeout = 10 * time.Second // then they are cancelled, and have this long to return
+	grace       = 10 * time.Second // time for active runs to finish on shutdown
+	stopTimeout = 10 * time.Second // time for handlers to return once they are canceled
 )
 
 func main() {
-	storekit.Embed(sqlitestore.New) // this program is its own plugin, in a process of its own
+	storekit.Embed(sqlitestore.New) // the program re-executes itself as the store plugin
 	storekit.Embed(postgresstore.New)
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
+	context.AfterFunc(ctx, stop) // let a second Ctrl-C exit immediately
 	listener, err := net.Listen("tcp", ":8080")
 	if err != nil {
 		log.Fatal(err)
 	}
-	// Canceled: it was told to stop while it started.
+	// context.Canceled means that a signal arrived during startup.
 	if err := serve(ctx, listener); err != nil && !errors.Is(err, context.Canceled) {
 		log.Fatal(err)
 	}
 }
 
 func serve(ctx context.Context, listener net.Listener) error {
-	where := storekit.Plugin{Name: "sqlite", Config: map[string]any{"path": "webserver.db"}}
+	config := storekit.Plugin{Name: "sqlite", Config: map[string]any{"path": "webserver.db"}}
 	if url := os.Getenv("DATABASE_URL"); url != "" {
-		where = storekit.Plugin{Name: "postgres", Config: map[string]any{"url": url}}
+		config = storekit.Plugin{Name: "postgres", Config: map[string]any{"url": url}}
 	}
-	plugin, err := storekit.Open(ctx, where)
+	plugin, err := storekit.Open(ctx, config)
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	defer plugin.Close() // after the scheduler has handed its runs over
+	defer plugin.Close() // runs after the scheduler has handed over its runs
 
 	s, err := core.New(plugin, core.Options{
 		Grace:  grace,
@@ -88,13 +88,13 @@ func serve(ctx context.Context, listener net.Listener) error {
 	})
 	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
 
-	// Either one's end is the other's, too.
+	// If the scheduler or the HTTP server stops, stop the other too.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	jobs := make(chan error, 1)
 	go func() {
 		defer cancel()
-		jobs <- s.Run(ctx) // returns when its runs have ended or are handed over
+		jobs <- s.Run(ctx) // returns when all runs have finished or been handed over
 	}()
 	web := make(chan error, 1)
 	go func() {

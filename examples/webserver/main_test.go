@@ -14,17 +14,17 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestMain: the test's program carries the plugins, as the real one does.
+// TestMain embeds the plugin in the test binary, as main does in the real program.
 func TestMain(m *testing.M) {
 	storekit.Embed(sqlitestore.New)
 	os.Exit(m.Run())
 }
 
-// TestServeAndStop: it answers while it runs, and stops by itself when it is told to.
+// TestServeAndStop checks that serve responds to requests and returns when its context is canceled.
 func TestServeAndStop(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("DATABASE_URL", "")
-	t.Chdir(dir) // the database is made here
+	t.Chdir(dir) // the SQLite file is created in the working directory
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestServeAndStop(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- serve(ctx, listener) }()
-	client := &http.Client{Timeout: 30 * time.Second} // the listener is there: a request waits until it is served
+	client := &http.Client{Timeout: 30 * time.Second} // the listener is already open, so the request waits for the server
 	res, err := client.Get("http://" + listener.Addr().String() + "/healthz")
 	if err != nil {
 		t.Fatal(err)
@@ -48,11 +48,11 @@ func TestServeAndStop(t *testing.T) {
 			t.Error(err)
 		}
 	case <-time.After(time.Minute):
-		t.Fatal("it does not stop")
+		t.Fatal("serve did not return after its context was canceled")
 	}
 }
 
-// TestDeployment: Kubernetes waits longer than the program may take to stop.
+// TestDeployment checks that terminationGracePeriodSeconds exceeds the longest possible shutdown.
 func TestDeployment(t *testing.T) {
 	b, err := os.ReadFile("deploy.yaml")
 	if err != nil {
@@ -72,6 +72,6 @@ func TestDeployment(t *testing.T) {
 	}
 	const closing = 5 * time.Second // storekit.Plugin.CloseTimeout
 	if got := time.Duration(d.Spec.Template.Spec.TerminationGracePeriodSeconds) * time.Second; got <= grace+stopTimeout+closing {
-		t.Errorf("the grace period is %v; the program may take %v", got, grace+stopTimeout+closing)
+		t.Errorf("terminationGracePeriodSeconds is %v, but shutdown can take %v", got, grace+stopTimeout+closing)
 	}
 }
