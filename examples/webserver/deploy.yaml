@@ -22,9 +22,10 @@ spec:
           env:
             - name: DATABASE_URL
               valueFrom: {secretKeyRef: {name: invoices, key: database-url}}
+          # /healthz checks only the HTTP server. Do not probe /healthz/jobs, which fails during a
+          # store outage: Kubernetes would take every pod out of service, or restart them all.
           readinessProbe:
             httpGet: {path: /healthz, port: 8080}
-          # No liveness probe on /healthz: a store that is away would restart everything.
           # The service connects to its plugin through a Unix socket. It creates the socket in
           # /dev/shm, the only writable directory in this container.
           securityContext:

@@ -54,12 +54,12 @@ func serveFromImage(t *testing.T, arch string) {
 		Env: map[string]string{"DATABASE_URL": "postgres://postgres:secret@" + ip + "/postgres"},
 	})
 	client := &http.Client{Timeout: 30 * time.Second}
-	res, err := client.Get("http://" + service.Addr() + "/healthz")
+	res, err := client.Get("http://" + service.Addr() + "/healthz/jobs")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := res.Body.Close(); err != nil || res.StatusCode != http.StatusOK {
-		t.Errorf("/healthz: %s, %v", res.Status, err)
+		t.Errorf("/healthz/jobs: %s, %v", res.Status, err)
 	}
 	if err := service.Stop(t.Context()); err != nil {
 		t.Error(err)

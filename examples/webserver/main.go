@@ -78,15 +78,7 @@ func serve(ctx context.Context, listener net.Listener) error {
 		return errors.Join(err, listener.Close())
 	}
 
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		// Ready or not is for the load balancer. A store that is away is no reason to
-		// restart the process: its runs would only be handed over.
-		if err := s.Healthy(); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		}
-	})
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	server := &http.Server{Handler: newMux(s.Healthy), ReadHeaderTimeout: 5 * time.Second}
 
 	// If the scheduler or the HTTP server stops, stop the other too.
 	ctx, cancel := context.WithCancel(ctx)
@@ -110,4 +102,21 @@ func serve(ctx context.Context, listener net.Listener) error {
 		err = errors.Join(err, served)
 	}
 	return errors.Join(err, <-jobs)
+}
+
+// newMux returns the routes of the service. jobsHealthy is [core.Scheduler.Healthy].
+func newMux(jobsHealthy func() error) *http.ServeMux {
+	mux := http.NewServeMux()
+	// The readiness probe does not depend on the scheduler. All replicas share one store, so a
+	// store outage would remove all of them from the load balancer at the same time.
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusOK)
+	})
+	// Use this endpoint for monitoring and alerts, not for readiness or liveness probes.
+	mux.HandleFunc("GET /healthz/jobs", func(w http.ResponseWriter, _ *http.Request) {
+		if err := jobsHealthy(); err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	})
+	return mux
 }

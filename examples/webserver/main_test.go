@@ -2,9 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
+	"regexp"
 	"testing"
 	"time"
 
@@ -33,12 +36,12 @@ func TestServeAndStop(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- serve(ctx, listener) }()
 	client := &http.Client{Timeout: 30 * time.Second} // the listener is already open, so the request waits for the server
-	res, err := client.Get("http://" + listener.Addr().String() + "/healthz")
+	res, err := client.Get("http://" + listener.Addr().String() + "/healthz/jobs")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := res.Body.Close(); err != nil || res.StatusCode != http.StatusOK {
-		t.Errorf("/healthz: %s, %v", res.Status, err)
+		t.Errorf("/healthz/jobs: %s, %v", res.Status, err)
 	}
 	client.CloseIdleConnections()
 	stop()
@@ -49,6 +52,33 @@ func TestServeAndStop(t *testing.T) {
 		}
 	case <-time.After(time.Minute):
 		t.Fatal("serve did not return after its context was canceled")
+	}
+}
+
+// TestReadyDuringStoreOutage checks that the readiness probe of deploy.yaml keeps succeeding
+// while the store is down. Otherwise an outage would remove every pod from the load balancer.
+func TestReadyDuringStoreOutage(t *testing.T) {
+	b, err := os.ReadFile("deploy.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	probes := regexp.MustCompile(`httpGet: {path: (\S+),`).FindAllSubmatch(b, -1)
+	if len(probes) == 0 {
+		t.Fatal("deploy.yaml has no HTTP probe")
+	}
+	mux := newMux(func() error { return errors.New("store is down") })
+	get := func(path string) int {
+		w := httptest.NewRecorder()
+		mux.ServeHTTP(w, httptest.NewRequest("GET", path, nil))
+		return w.Code
+	}
+	for _, probe := range probes {
+		if code := get(string(probe[1])); code != http.StatusOK {
+			t.Errorf("probe %s returned %d during a store outage, want 200", probe[1], code)
+		}
+	}
+	if code := get("/healthz/jobs"); code != http.StatusServiceUnavailable {
+		t.Errorf("/healthz/jobs returned %d during a store outage, want 503", code)
 	}
 }
 
