@@ -157,7 +157,7 @@ func (m *memoryCheckpoints) Save(_ context.Context, _ string, slot int64, token 
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if token < m.token {
-		return errors.New("replaced")
+		return errStaleToken
 	}
 	m.token, m.done[slot] = token, done
 	return nil
@@ -185,6 +185,62 @@ func TestCheckpoint(t *testing.T) {
 		serve(t, mem, 1, 10*time.Minute, job)
 		if want := []string{"1/0", "1/1", "2/2", "2/3"}; !slices.Equal(progress.pages, want) {
 			t.Errorf("pages %q, want %q", progress.pages, want)
+		}
+	})
+}
+
+// restartingCheckpoints fails every call from downAt until 20 s later.
+type restartingCheckpoints struct {
+	memoryCheckpoints
+	downAt time.Time
+}
+
+func (r *restartingCheckpoints) err() error {
+	if since := time.Since(r.downAt); since >= 0 && since < 20*time.Second {
+		return errors.New("connection refused")
+	}
+	return nil
+}
+
+func (r *restartingCheckpoints) Load(ctx context.Context, job string, slot int64) (int, error) {
+	if err := r.err(); err != nil {
+		return 0, err
+	}
+	return r.memoryCheckpoints.Load(ctx, job, slot)
+}
+
+func (r *restartingCheckpoints) Save(ctx context.Context, job string, slot, token int64, done int) error {
+	if err := r.err(); err != nil {
+		return err
+	}
+	return r.memoryCheckpoints.Save(ctx, job, slot, token, done)
+}
+
+// TestCheckpointSurvivesDatabaseRestart checks that a run completes despite a 20 s outage of the
+// checkpoint database, and repeats only the page whose checkpoint was not saved.
+func TestCheckpointSurvivesDatabaseRestart(t *testing.T) {
+	for downAfter, want := range map[time.Duration][]int{0: {0, 1, 2}, 2 * time.Minute: {0, 1, 1, 2}} {
+		synctest.Test(t, func(t *testing.T) {
+			progress := &restartingCheckpoints{memoryCheckpoints{done: map[int64]int{}}, time.Now().Add(downAfter)}
+			var pages []int
+			handler := reindex(3, func(_ context.Context, n int) error {
+				pages = append(pages, n)
+				time.Sleep(time.Minute)
+				return nil
+			}, progress)
+			if err := handler(t.Context(), core.Run{}); err != nil || !slices.Equal(pages, want) {
+				t.Errorf("outage after %v: processed pages %v with error %v, want %v and no error", downAfter, pages, err, want)
+			}
+		})
+	}
+}
+
+func TestCheckpointDoesNotRetryStaleToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		calls := 0
+		handler := reindex(3, func(context.Context, int) error { calls++; return nil }, &memoryCheckpoints{token: 9})
+		if err := handler(t.Context(), core.Run{Token: 7}); !errors.Is(err, errStaleToken) || calls != 1 {
+			t.Errorf("processed %d pages with error %v, want 1 page and errStaleToken", calls, err)
 		}
 	})
 }
