@@ -1,9 +1,10 @@
-// Package window measures how long a store remembers that a slot was granted, by age
-// and by count: a slot is claimed and finished, the store is filled, and the slot is
-// claimed again. An answer other than won means that the store remembered.
+// Package window supports the conformance suite; backend authors need only conformance.Run. It
+// measures a store's memory window: how long, and across how many newer runs, the store remembers
+// that a slot was granted. A probe claims and finishes a slot, fills the store, and claims the slot
+// again. Any verdict other than "won" means that the store remembered.
 //
-// What it finds is held against what the plugin declares, and, by package jobsfile,
-// against the timing rules of the jobs that are to run there.
+// [Certify] compares the measurements with what the plugin declares, and uses package jobsfile to
+// validate the timings of the jobs that will run on the store.
 package window
 
 import (
@@ -21,15 +22,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Sample is one slot that was claimed twice.
+// Sample is the result of claiming one slot twice.
 type Sample struct {
-	Age        time.Duration // aimed at, between the claims; 0: at once
+	Age        time.Duration // intended time between the claims; 0 means no delay
 	Runs       int           // newer runs of the job between the claims
 	Remembered bool
 	Verdict    store.Verdict // of the second claim
-	// AtLeast and AtMost bound the time between the two steps in the store, by this
-	// machine's clock: a store that remembered did so for AtLeast, one that forgot did
-	// not for AtMost.
+	// AtLeast and AtMost bound the time between the two claims as the store saw them, measured with
+	// the local clock. If Remembered is true, the store remembered for at least AtLeast. Otherwise
+	// it forgot within AtMost.
 	AtLeast time.Duration
 	AtMost  time.Duration
 }
@@ -51,51 +52,50 @@ func (s Sample) MarshalJSON() ([]byte, error) {
 	}{s.Age.Seconds(), s.Runs, s.Remembered, s.Verdict, s.AtLeast.Seconds(), s.AtMost.Seconds(), s.Age, s.AtLeast, s.AtMost})
 }
 
-// Probe measures one store.
+// Probe measures the memory window of one store.
 type Probe struct {
 	Store  store.Store
-	Prefix string // of the names of all jobs that are made, so that they are nobody's
-	// Claimant names the instance that claims.
+	Prefix string // starts every job name that the probe uses, to avoid collisions with real jobs
+	// Claimant is the instance name in the probe's claims.
 	Claimant string
-	// Fresh, if not nil, opens the store once more, as an instance does that starts now.
-	// Each second claim goes through one of its own: who asked the first time may
-	// remember by itself what the store forgot.
+	// Fresh, if not nil, opens a new client of the store, as a newly started instance would. Each
+	// second claim uses a new client, because the client that sent the first claim may have cached
+	// a grant that the store has forgotten.
 	Fresh func(context.Context) (Fresh, error)
-	// Load is how many runs of each of some other jobs are claimed between two claims of a
-	// slot: a store that keeps a bounded number of all of them would forget. Default: one
-	// run of each of 50 jobs.
+	// Load lists, per filler job, how many runs are claimed between the two claims of a slot. The
+	// load exposes a store that limits the total number of runs across all jobs. The default is 50
+	// jobs with one run each.
 	Load []int
-	// Progress, if not nil, is told what is being done, and how long it takes.
+	// Progress, if not nil, receives a message at the start of each step.
 	Progress func(text string)
 	// Sleep waits until t, or until ctx is done. Default: real time.
 	Sleep func(ctx context.Context, t time.Time) error
 }
 
-// Fresh is a store that was opened for one claim.
+// Fresh is a store client that is opened for a single claim.
 type Fresh interface {
 	store.Store
 	Close() error
 }
 
-// StartError says that a store, which works for who opened it before, can't be opened
-// any more.
+// StartError reports that a new client cannot open the store, although existing clients still work.
 type StartError struct{ Err error }
 
 func (e *StartError) Error() string { return "no new instance can start: " + e.Err.Error() }
 func (e *StartError) Unwrap() error { return e.Err }
 
-// FullError says that a store took no more runs.
+// FullError reports that the store rejected further runs while the probe was filling it.
 type FullError struct {
-	Runs int // that it took of the load
+	Runs int // filler runs that the store accepted
 	Err  error
 }
 
 func (e *FullError) Error() string {
-	return fmt.Sprintf("after %d runs of other jobs it took no more: %v", e.Runs, e.Err)
+	return fmt.Sprintf("the store rejected further claims after %d runs of other jobs: %v", e.Runs, e.Err)
 }
 func (e *FullError) Unwrap() error { return e.Err }
 
-// fill claims the load.
+// fill claims and finishes the filler runs of p.Load.
 func (p Probe) fill(ctx context.Context) error {
 	load := p.Load
 	if load == nil {
@@ -105,10 +105,10 @@ func (p Probe) fill(ctx context.Context) error {
 	for _, n := range load {
 		total += n
 	}
-	p.say("claiming %d runs of other jobs, to fill the store", total)
+	p.reportProgress("claiming %d runs of other jobs, to fill the store", total)
 	done := 0
 	for i, n := range load {
-		if err := p.many(ctx, p.job("filler", i), time.Now().UnixMilli()-int64(n), n); err != nil {
+		if err := p.runNewerSlots(ctx, p.jobName("filler", i), time.Now().UnixMilli()-int64(n), n); err != nil {
 			if errors.Is(err, store.ErrNotApplied) && ctx.Err() == nil {
 				return &FullError{done, err}
 			}
@@ -119,18 +119,18 @@ func (p Probe) fill(ctx context.Context) error {
 	return nil
 }
 
-// launch is how long before its claim a store is opened anew.
-const launch = time.Second
+// freshOpenLead is how long before a second claim the probe opens a new client.
+const freshOpenLead = time.Second
 
-// ByAge claims one slot for each age, of a job of its own, fills the store, and claims
-// each slot again when it is that old. It takes as long as the greatest age.
+// ByAge claims one slot per age, each in a separate job, fills the store, and claims each slot
+// again when it reaches its age. The call takes as long as the greatest age.
 func (p Probe) ByAge(ctx context.Context, ages []time.Duration) ([]Sample, error) {
 	samples := make([]Sample, len(ages))
 	base := time.Now().UnixMilli()
-	first := make([]call, len(ages))
+	first := make([]claimCall, len(ages))
 	for i := range ages {
 		var err error
-		if first[i], err = p.run(ctx, p.job("age", i), base); err != nil {
+		if first[i], err = p.run(ctx, p.jobName("age", i), base); err != nil {
 			return nil, err
 		}
 	}
@@ -138,8 +138,8 @@ func (p Probe) ByAge(ctx context.Context, ages []time.Duration) ([]Sample, error
 		return nil, err
 	}
 	for i, age := range ages {
-		p.say("waiting to claim a slot of age %v again", age)
-		s, err := p.again(ctx, p.job("age", i), base, first[i], first[i].returned.Add(age))
+		p.reportProgress("waiting to claim a slot of age %v again", age)
+		s, err := p.reclaim(ctx, p.jobName("age", i), base, first[i], first[i].returned.Add(age))
 		if err != nil {
 			return nil, err
 		}
@@ -149,24 +149,24 @@ func (p Probe) ByAge(ctx context.Context, ages []time.Duration) ([]Sample, error
 	return samples, nil
 }
 
-// ByCount runs, for each count, a slot and so many newer ones of the same job, and
-// claims the first again.
+// ByCount returns one sample per count. For each, it runs a slot, then that many newer slots of the
+// same job, and claims the first slot again.
 func (p Probe) ByCount(ctx context.Context, counts []int) ([]Sample, error) {
 	samples := make([]Sample, 0, len(counts))
 	for i, n := range counts {
-		p.say("claiming a slot again after %d newer runs", n)
-		job := p.job("count", i)
-		// The newest slot is now: none is in the future, and a store that refuses what is
-		// too early refuses none.
+		p.reportProgress("claiming a slot again after %d newer runs", n)
+		job := p.jobName("count", i)
+		// End the slots at the current time, so that a store that rejects early claims accepts all
+		// of them.
 		base := time.Now().UnixMilli() - int64(n)
 		first, err := p.run(ctx, job, base)
 		if err != nil {
 			return nil, err
 		}
-		if err := p.many(ctx, job, base, n); err != nil {
+		if err := p.runNewerSlots(ctx, job, base, n); err != nil {
 			return nil, err
 		}
-		s, err := p.again(ctx, job, base, first, time.Now())
+		s, err := p.reclaim(ctx, job, base, first, time.Now())
 		if err != nil {
 			return nil, err
 		}
@@ -176,9 +176,9 @@ func (p Probe) ByCount(ctx context.Context, counts []int) ([]Sample, error) {
 	return samples, nil
 }
 
-// many runs n newer slots of a job, some at a time: in the order of their slots, as far
-// as a lease backend must have it, and fast enough for thousands.
-func (p Probe) many(ctx context.Context, job string, base int64, n int) error {
+// runNewerSlots runs the n slots after base in small concurrent batches. The batches keep the slots
+// roughly in order, as a lease backend requires, and are fast enough for thousands of runs.
+func (p Probe) runNewerSlots(ctx context.Context, job string, base int64, n int) error {
 	const atOnce = 16
 	for from := 1; from <= n; from += atOnce {
 		var some errgroup.Group
@@ -192,9 +192,9 @@ func (p Probe) many(ctx context.Context, job string, base int64, n int) error {
 	return nil
 }
 
-func (p Probe) job(kind string, i int) string { return fmt.Sprintf("%s/%s-%d", p.Prefix, kind, i) }
+func (p Probe) jobName(kind string, i int) string { return fmt.Sprintf("%s/%s-%d", p.Prefix, kind, i) }
 
-func (p Probe) say(format string, args ...any) {
+func (p Probe) reportProgress(format string, args ...any) {
 	if p.Progress != nil {
 		p.Progress(fmt.Sprintf(format, args...))
 	}
@@ -207,24 +207,24 @@ func (p Probe) sleep(ctx context.Context, until time.Time) error {
 	return wait.For(ctx, time.Until(until))
 }
 
-// call is when a claim was sent and answered, and how.
-type call struct {
+// claimCall records a claim's id, its answer, and when it was sent and returned.
+type claimCall struct {
 	id             store.ClaimID
 	sent, returned time.Time
 	store.ClaimAnswer
 }
 
-// run claims a slot, which must be granted, and finishes it.
-func (p Probe) run(ctx context.Context, job string, slot int64) (call, error) {
+// run claims and finishes a slot. It returns an error if the claim is not granted.
+func (p Probe) run(ctx context.Context, job string, slot int64) (claimCall, error) {
 	won, err := p.tryRun(ctx, job, slot)
 	if err == nil && won.Verdict != store.VerdictWon {
-		err = fmt.Errorf("the first claim of job %q, slot %d, is answered %v; want won: is the namespace in use?", job, slot, won.Verdict)
+		err = fmt.Errorf("the first claim of job %q, slot %d, returned %v; want won: is the namespace in use?", job, slot, won.Verdict)
 	}
 	return won, err
 }
 
 // tryRun claims a slot, and finishes it if it is granted.
-func (p Probe) tryRun(ctx context.Context, job string, slot int64) (call, error) {
+func (p Probe) tryRun(ctx context.Context, job string, slot int64) (claimCall, error) {
 	c, err := p.claim(ctx, job, slot)
 	if err != nil || c.Verdict != store.VerdictWon {
 		return c, err
@@ -236,10 +236,10 @@ func (p Probe) tryRun(ctx context.Context, job string, slot int64) (call, error)
 	return c, err
 }
 
-// again claims a slot for the second time, when it is due.
-func (p Probe) again(ctx context.Context, job string, slot int64, first call, due time.Time) (Sample, error) {
+// reclaim waits until due and then claims the slot for the second time.
+func (p Probe) reclaim(ctx context.Context, job string, slot int64, first claimCall, due time.Time) (Sample, error) {
 	if p.Fresh != nil {
-		if err := p.sleep(ctx, due.Add(-launch)); err != nil {
+		if err := p.sleep(ctx, due.Add(-freshOpenLead)); err != nil {
 			return Sample{}, err
 		}
 		fresh, err := p.Fresh(ctx)
@@ -264,16 +264,16 @@ func (p Probe) again(ctx context.Context, job string, slot int64, first call, du
 	}, err
 }
 
-// tries is how often a claim without an answer is sent, with the same claim id.
-const tries = 5
+// maxClaimTries is how many times a failing claim is sent. Every try uses the same claim id.
+const maxClaimTries = 5
 
-func (p Probe) claim(ctx context.Context, job string, slot int64) (c call, err error) {
+func (p Probe) claim(ctx context.Context, job string, slot int64) (c claimCall, err error) {
 	req := store.ClaimRequest{
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: p.Claimant, Reason: store.ReasonScheduled,
 		Lease: time.Minute, MaxEarly: time.Hour, MaxLate: 24 * time.Hour, Overlap: store.OverlapAllow, MaxAttempts: 1, HistorySize: 1,
 	}
 	c.id, c.sent = req.ID, time.Now()
-	for range tries {
+	for range maxClaimTries {
 		c.ClaimAnswer, err = p.Store.Claim(ctx, req)
 		c.returned = time.Now()
 		if err == nil || ctx.Err() != nil {
@@ -286,12 +286,11 @@ func (p Probe) claim(ctx context.Context, job string, slot int64) (c call, err e
 	return c, err
 }
 
-// Bounds are what samples say of a memory.
+// Bounds brackets the point at which a store forgets, as an age or a run count.
 type Bounds struct {
-	// Remembered is the greatest age, or count, at which every sample so far was
-	// remembered.
+	// Remembered is the greatest age or count below Forgot at which a sample was remembered.
 	Remembered float64
-	// Forgot is the smallest at which one was forgotten; +Inf if none was.
+	// Forgot is the smallest age or count at which a sample was forgotten, or +Inf if none was.
 	Forgot float64
 }
 
@@ -300,8 +299,8 @@ func AgeBounds(samples []Sample) Bounds {
 	return bounds(samples, func(s Sample) (float64, float64) { return s.AtLeast.Seconds(), s.AtMost.Seconds() })
 }
 
-// CountBounds returns the bounds in runs of a job: the one that is asked for, and the
-// newer ones.
+// CountBounds returns the bounds as numbers of runs, counting the sampled run and all newer runs of
+// its job.
 func CountBounds(samples []Sample) Bounds {
 	return bounds(samples, func(s Sample) (float64, float64) { return float64(s.Runs + 1), float64(s.Runs + 1) })
 }

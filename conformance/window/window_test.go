@@ -17,13 +17,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// boasting is a store that declares another memory than it has.
-type boasting struct {
+// misdeclaringStore declares a different memory window than it has.
+type misdeclaringStore struct {
 	store.Store
 	declares store.Memory
 }
 
-func (b boasting) describe(t *testing.T) store.Description {
+func (b misdeclaringStore) describe(t *testing.T) store.Description {
 	t.Helper()
 	d, err := b.Describe(t.Context())
 	if err != nil {
@@ -33,18 +33,18 @@ func (b boasting) describe(t *testing.T) store.Description {
 	return d
 }
 
-func claimOnly(has, declares store.Memory) boasting {
-	return boasting{model.New(model.Options{ClaimOnly: &model.ClaimOnly{Memory: has}}), declares}
+func claimOnly(has, declares store.Memory) misdeclaringStore {
+	return misdeclaringStore{model.New(model.Options{ClaimOnly: &model.ClaimOnly{Memory: has}}), declares}
 }
 
 func TestCertify(t *testing.T) {
 	window := func(d time.Duration) store.Memory { return store.Memory{Window: d} }
 	count := func(n int) store.Memory { return store.Memory{Runs: n} }
 	for name, c := range map[string]struct {
-		store boasting
-		lie   string // "" if it keeps what it declares
+		store misdeclaringStore
+		lie   string // expected violation; "" if the store remembers as declared
 	}{
-		"for ever":             {boasting{coretest.NewStore(store.KindLease), store.Memory{Forever: true}}, ""},
+		"for ever":             {misdeclaringStore{coretest.NewStore(store.KindLease), store.Memory{Forever: true}}, ""},
 		"a window":             {claimOnly(window(time.Minute), window(time.Minute)), ""},
 		"longer than declared": {claimOnly(window(2*time.Minute), window(time.Minute)), ""},
 		"a count":              {claimOnly(count(50), count(50)), ""},
@@ -75,7 +75,7 @@ func TestCertify(t *testing.T) {
 	}
 }
 
-// TestBounds: what was remembered longest and forgotten first.
+// TestBounds checks the greatest remembered and the smallest forgotten sample.
 func TestBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := claimOnly(store.Memory{Window: 100 * time.Second, Runs: 40}, store.Memory{Window: 100 * time.Second, Runs: 40})
@@ -93,9 +93,9 @@ func TestBounds(t *testing.T) {
 	})
 }
 
-// TestJobsAreJudgedByTheirStore: what is measured may be a smaller memory; the jobs are
-// held against their own.
-func TestJobsAreJudgedByTheirStore(t *testing.T) {
+// TestJobsAreValidatedAgainstDeclaredWindow checks that jobs are validated against the declared
+// memory window, even if a shorter one is measured.
+func TestJobsAreValidatedAgainstDeclaredWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		small, real := store.Memory{Window: 6 * time.Second, Runs: 50}, store.Memory{Window: 5 * time.Minute, Runs: 50}
 		short, s := claimOnly(small, small), claimOnly(real, real)
@@ -113,13 +113,13 @@ func TestJobsAreJudgedByTheirStore(t *testing.T) {
 	})
 }
 
-// fading is a plugin process: what it granted itself it remembers, whatever the store does.
-type fading struct {
+// cachingClient is a plugin process that remembers its own grants, even if the store forgets them.
+type cachingClient struct {
 	store.Store
 	own *sync.Map
 }
 
-func (f fading) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
+func (f cachingClient) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
 	if _, known := f.own.Load([2]any{r.Job, r.Slot}); known {
 		return store.ClaimAnswer{Verdict: store.VerdictFinished}, nil
 	}
@@ -129,17 +129,17 @@ func (f fading) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAns
 	}
 	return ans, err
 }
-func (fading) Close() error { return nil }
+func (cachingClient) Close() error { return nil }
 
-// TestFresh: who asked before is not believed; a store that nobody new can open, or that
-// is full, is no good one.
-func TestFresh(t *testing.T) {
+// TestCertifyUsesFreshClients checks that a client's cache cannot hide a forgetful store, and that
+// a store fails if it is full or a new client cannot open it.
+func TestCertifyUsesFreshClients(t *testing.T) {
 	window := store.Memory{Window: time.Minute}
-	forgets := func() boasting { return claimOnly(store.Memory{Window: 30 * time.Second}, window) }
-	certify := func(s boasting, fresh func(context.Context) (Fresh, error)) string {
+	forgets := func() misdeclaringStore { return claimOnly(store.Memory{Window: 30 * time.Second}, window) }
+	certify := func(s misdeclaringStore, fresh func(context.Context) (Fresh, error)) string {
 		var lies string
 		synctest.Test(t, func(t *testing.T) {
-			r, err := Certify(t.Context(), Probe{Store: fading{s, new(sync.Map)}, Prefix: "p", Claimant: "c", Fresh: fresh}, s.describe(t), nil, nil)
+			r, err := Certify(t.Context(), Probe{Store: cachingClient{s, new(sync.Map)}, Prefix: "p", Claimant: "c", Fresh: fresh}, s.describe(t), nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -151,7 +151,7 @@ func TestFresh(t *testing.T) {
 		t.Errorf("through the process that claimed: %s", lies)
 	}
 	s := forgets()
-	again := func(context.Context) (Fresh, error) { return fading{s, new(sync.Map)}, nil }
+	again := func(context.Context) (Fresh, error) { return cachingClient{s, new(sync.Map)}, nil }
 	if lies := certify(s, again); !strings.Contains(lies, "granted again") {
 		t.Errorf("through a new process: %q", lies)
 	}
@@ -159,37 +159,38 @@ func TestFresh(t *testing.T) {
 	if lies := certify(claimOnly(window, window), none); lies != "no new instance can start: the log is cut" {
 		t.Errorf("got %q", lies)
 	}
-	if lies := certify(boasting{&brimful{Store: forgets()}, window}, nil); !strings.Contains(lies, "it took no more: ") {
+	if lies := certify(misdeclaringStore{&fullStore{Store: forgets()}, window}, nil); !strings.Contains(lies, "it took no more: ") {
 		t.Errorf("got %q", lies)
 	}
 }
 
-// brimful takes no claim of a job that fills it.
-type brimful struct{ store.Store }
+// fullStore rejects the claims of filler jobs.
+type fullStore struct{ store.Store }
 
-func (b *brimful) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
+func (b *fullStore) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
 	if strings.Contains(r.Job, "filler") {
 		return store.ClaimAnswer{}, fmt.Errorf("%w: no space", store.ErrNotApplied)
 	}
 	return b.Store.Claim(ctx, r)
 }
 
-// TestLoad: the store is filled with what the jobs make in twice its window.
+// TestLoad checks that the store is filled with the runs that the jobs produce in twice its window.
 func TestLoad(t *testing.T) {
 	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: a, schedule: every 5s}\n- {name: b, schedule: every 1h}\n- {name: c, schedule: every 1s}\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	d := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: 5 * time.Minute}}
-	if got := loadOf(jobsfile.Judge(jobs, d), d.Memory.Window); !slices.Equal(got, []int{121, 1, 601}) {
+	if got := fillerLoad(jobsfile.Judge(jobs, d), d.Memory.Window); !slices.Equal(got, []int{121, 1, 601}) {
 		t.Errorf("got %v", got)
 	}
-	if got := loadOf(jobsfile.Judge(jobs, d), 24*time.Hour); got[0]+got[1]+got[2] > mostLoad {
+	if got := fillerLoad(jobsfile.Judge(jobs, d), 24*time.Hour); got[0]+got[1]+got[2] > maxFillerRuns {
 		t.Errorf("got %v", got)
 	}
 }
 
-// TestUndeclared: a store that declares nothing is refused, and one in use is noticed.
+// TestUndeclared checks that a store without a declared memory window is rejected, and that a
+// namespace in use is detected.
 func TestUndeclared(t *testing.T) {
 	s := claimOnly(store.Memory{}, store.Memory{})
 	if _, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), nil, nil); err == nil {
@@ -205,7 +206,7 @@ func TestUndeclared(t *testing.T) {
 	}
 }
 
-// TestCancelled: the wait for an age ends with the context.
+// TestCancelled checks that cancelling the context ends the wait for an age.
 func TestCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -218,13 +219,13 @@ func TestCancelled(t *testing.T) {
 	})
 }
 
-// A store without tokens knows by the claim id who finishes.
+// A store without tokens identifies the finishing attempt by its claim id.
 func TestRunsEndWithoutTokens(t *testing.T) {
 	p := Probe{Store: model.New(model.Options{ClaimOnly: &model.ClaimOnly{NoFence: true}}), Prefix: "p", Claimant: "c"}
 	if _, err := p.ByCount(t.Context(), []int{0}); err != nil {
 		t.Fatal(err)
 	}
-	h, err := p.Store.History(t.Context(), store.HistoryRequest{Job: p.job("count", 0), Limit: 1})
+	h, err := p.Store.History(t.Context(), store.HistoryRequest{Job: p.jobName("count", 0), Limit: 1})
 	if err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusSuccess {
 		t.Errorf("the history has %+v, error %v; want a run that ended", h.Attempts, err)
 	}
