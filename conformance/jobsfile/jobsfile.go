@@ -1,7 +1,7 @@
-// Package jobsfile reads a list of jobs from YAML and judges their timings against a
-// store, by core's own rules: what core.Scheduler.Add would refuse is refused here, in
-// the same words. It is how an operator learns if a store is safe for some jobs,
-// without the service that runs them.
+// Package jobsfile supports the conformance suite; backend authors need only
+// conformance.Run. It reads a list of jobs from YAML and validates their timings against a
+// store, with the same rules and error messages as core.Scheduler.Add. An operator can
+// thus check that a store is safe for a set of jobs without running the service.
 //
 //	defaults:                  # of all jobs; optional
 //	  lease: 1m
@@ -19,7 +19,7 @@
 //	    history-size: 100
 //	    stop-timeout: 30s
 //
-// All but name and schedule may be left out, or left empty; they are then core's defaults.
+// Only name and schedule are required. An omitted or empty key takes core's default.
 package jobsfile
 
 import (
@@ -41,16 +41,15 @@ import (
 // Job is one entry of the file.
 type Job struct {
 	Name     string
-	Line     int // where it begins
+	Line     int // line on which the entry starts
 	Schedule core.Schedule
-	Timing   core.Timing // as written, over the file's defaults; zero where neither says
+	Timing   core.Timing // the job's settings merged over the file's defaults; zero where neither sets a value
 }
 
-// maxSize bounds a file: what is larger is no list of jobs.
+// maxSize is the size limit of a jobs file in bytes. A larger file is probably the wrong file.
 const maxSize = 4 << 20
 
-// ReadFile reads the jobs of the file at path. The error names the file, and joins
-// the faults of all jobs.
+// ReadFile is like [Read] for the file at path. The error includes the path.
 func ReadFile(path string) ([]Job, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -64,19 +63,19 @@ func ReadFile(path string) ([]Job, error) {
 	return jobs, nil
 }
 
-// bareExpression finds a cron expression that YAML takes for something else.
+// bareExpression matches an unquoted cron expression that starts with a YAML indicator character.
 var bareExpression = regexp.MustCompile(`schedule:\s*([*@])`)
 
-// Read reads jobs. An unknown key, a missing name, a schedule or a value that can't be
-// read and a name that is there twice are faults, each with its line; the error joins
-// the first fault of each job. Timing rules are not looked at: see [Judge].
+// Read parses a jobs file. It rejects unknown keys, missing or duplicate names, and malformed
+// schedules or values. The error joins the first error of each job, with line numbers. Read does
+// not check timing rules; see [Judge].
 func Read(r io.Reader) ([]Job, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxSize+1))
 	if err != nil {
 		return nil, err
 	}
 	if len(b) > maxSize {
-		return nil, fmt.Errorf("the file is larger than %d MB: it is no list of jobs", maxSize>>20)
+		return nil, fmt.Errorf("the file is larger than %d MB, the limit for a jobs file", maxSize>>20)
 	}
 	doc, err := yamlkeys.Document(b)
 	if err != nil {
@@ -106,7 +105,7 @@ func Read(r io.Reader) ([]Job, error) {
 	case err != nil:
 		return nil, err
 	case list == nil || list.Kind != yaml.SequenceNode || len(list.Content) == 0:
-		return nil, errors.New("there is no job; the file must have a list \"jobs\", each with a name and a schedule")
+		return nil, errors.New("the file defines no jobs; it must have a list \"jobs\", each with a name and a schedule")
 	}
 	return readJobs(list.Content, defaults)
 }
@@ -123,7 +122,7 @@ func readJobs(nodes []*yaml.Node, defaults core.Timing) ([]Job, error) {
 		case err != nil:
 			faults = append(faults, err)
 		case twice:
-			faults = append(faults, fmt.Errorf("line %d: job %q is there already, in line %d", j.Line, j.Name, line))
+			faults = append(faults, fmt.Errorf("line %d: job %q is already defined on line %d", j.Line, j.Name, line))
 		default:
 			seen[j.Name] = j.Line
 			jobs = append(jobs, j)
@@ -169,7 +168,7 @@ func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 
 func readSchedule(j Job, schedule, zone *yaml.Node) (core.Schedule, error) {
 	if schedule == nil {
-		return nil, fmt.Errorf("line %d: it has no schedule; write a cron expression, or: every 5m", j.Line)
+		return nil, fmt.Errorf("line %d: the job has no schedule; write a cron expression, or: every 5m", j.Line)
 	}
 	loc := time.UTC
 	if zone != nil {
@@ -179,7 +178,7 @@ func readSchedule(j Job, schedule, zone *yaml.Node) (core.Schedule, error) {
 		}
 	}
 	if name := ZoneIn(schedule.Value); name != "" {
-		return nil, fmt.Errorf("line %d: the time zone is no part of the expression; write it below, as zone: %s", schedule.Line, name)
+		return nil, fmt.Errorf("line %d: the time zone must not be part of the expression; write it on its own line, as zone: %s", schedule.Line, name)
 	}
 	s, err := Schedule(schedule.Value, loc)
 	if err != nil {

@@ -51,7 +51,7 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestReadFaults(t *testing.T) {
+func TestReadRejectsInvalidFiles(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"", "the file is empty"},
 		{"jobs: []", "there is no job"},
@@ -92,15 +92,16 @@ func TestReadFaults(t *testing.T) {
 			t.Errorf("%.80q: got %v; want %q", c.text, err, c.want)
 		}
 	}
-	// Every job's fault is told, not only the first's.
+	// The error reports every invalid job, not only the first.
 	_, err := Read(strings.NewReader("jobs:\n- name: a\n- name: b\n"))
 	if err == nil || !strings.Contains(err.Error(), `job "a"`) || !strings.Contains(err.Error(), `job "b"`) {
 		t.Errorf("got %v; want the faults of both jobs", err)
 	}
 }
 
-// TestReadAsSaved: what keyboards and forms make of a file changes nothing of what it says.
-func TestReadAsSaved(t *testing.T) {
+// TestReadToleratesInputVariants checks that variations introduced by keyboards and editors do not
+// change a file's meaning.
+func TestReadToleratesInputVariants(t *testing.T) {
 	jobs, err := Read(strings.NewReader("\ufeffdefaults:\r\n  lease:\r\n  overlap: ALLOW\r\njobs:\r\n- name: a\r\n  schedule: Every\u00a05m\r\n  zone:\r\n  overlap:\r\n" +
 		"  jitter: Disabled\r\n  heartbeat: ３s\r\n- name: b\r\n  schedule: every 1h 30m\r\n  overlap: ｓｋｉｐ\r\n"))
 	if err != nil {
@@ -114,15 +115,15 @@ func TestReadAsSaved(t *testing.T) {
 	}
 }
 
-// TestZoneWithoutData: the name is not blamed where no zone can be found.
+// TestZoneWithoutData checks that the error blames missing time zone data, not the zone's name.
 func TestZoneWithoutData(t *testing.T) {
 	none := func(name string) (*time.Location, error) { return nil, errors.New("unknown time zone " + name) }
-	if _, err := zoneBy(none, "Europe/Berlin"); err == nil || !strings.Contains(err.Error(), "this machine has no time zone data") {
+	if _, err := loadZone(none, "Europe/Berlin"); err == nil || !strings.Contains(err.Error(), "this machine has no time zone data") {
 		t.Errorf("got %v", err)
 	}
 }
 
-// What is refused here is what Add refuses, in the same words.
+// Judge rejects the same jobs as Scheduler.Add, with the same messages.
 func TestJudgeAgreesWithAdd(t *testing.T) {
 	jobs, err := Read(strings.NewReader(`
 jobs:

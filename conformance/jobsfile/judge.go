@@ -8,23 +8,22 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Judgement says whether a job may run on a store.
+// Judgement is the result of validating one job's timing against a store.
 type Judgement struct {
 	Job    Job
 	Gap    time.Duration // the smallest gap between its slots
-	Timing core.Timing   // complete, with core's defaults
-	// Need is how long the store must remember a granted slot: jitter + max late + 20 s.
+	Timing core.Timing   // the job's timing with core's defaults applied
+	// Need is how long the store must remember a granted slot: Jitter + MaxLate + 20 s.
 	Need     time.Duration
 	Warnings []string
-	Faults   []*core.RuleError // the rules that it breaks; none if it may run
+	Faults   []*core.RuleError // the violated rules; empty if the job is safe to run
 }
 
-// OK reports whether no rule is broken.
+// OK reports whether the job violates no timing rule.
 func (j Judgement) OK() bool { return len(j.Faults) == 0 }
 
-// Judge holds the jobs against the store that d describes, by [core.CheckTiming].
-// Give it a description with another Memory to judge by what was measured instead of
-// by what the store declares.
+// Judge validates each job against the store that d describes, using [core.CheckTiming]. To
+// validate against a measured memory window instead of the declared one, replace d.Memory.
 func Judge(jobs []Job, d store.Description) []Judgement {
 	out := make([]Judgement, 0, len(jobs))
 	for _, j := range jobs {

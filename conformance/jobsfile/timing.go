@@ -11,10 +11,10 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// timingKeys are the keys that defaults may have, too.
+// timingKeys are the keys that are allowed both in a job and under "defaults".
 var timingKeys = []string{"jitter", "max-late", "lease", "heartbeat", "catch-up", "overlap", "max-attempts", "history-size", "stop-timeout"}
 
-// isEmpty tells a key without a value, which counts as left out.
+// isEmpty reports whether a key has no value. Such a key is treated as omitted.
 func isEmpty(value *yaml.Node) bool { return value.Kind == yaml.ScalarNode && value.Tag == "!!null" }
 
 func setTiming(t *core.Timing, key string, node *yaml.Node) error {
@@ -24,23 +24,23 @@ func setTiming(t *core.Timing, key string, node *yaml.Node) error {
 	var err error
 	switch key {
 	case "jitter":
-		t.Jitter, err = duration(node, true)
+		t.Jitter, err = parseDuration(node, true)
 	case "catch-up":
-		t.CatchUp, err = duration(node, true)
+		t.CatchUp, err = parseDuration(node, true)
 	case "max-late":
-		t.MaxLate, err = duration(node, false)
+		t.MaxLate, err = parseDuration(node, false)
 	case "lease":
-		t.Lease, err = duration(node, false)
+		t.Lease, err = parseDuration(node, false)
 	case "heartbeat":
-		t.Heartbeat, err = duration(node, false)
+		t.Heartbeat, err = parseDuration(node, false)
 	case "stop-timeout":
-		t.StopTimeout, err = duration(node, false)
+		t.StopTimeout, err = parseDuration(node, false)
 	case "overlap":
-		err = t.Overlap.UnmarshalText([]byte(word(node)))
+		err = t.Overlap.UnmarshalText([]byte(keyword(node)))
 	case "max-attempts":
-		t.MaxAttempts, err = count(node)
+		t.MaxAttempts, err = parseCount(node)
 	case "history-size":
-		t.HistorySize, err = count(node)
+		t.HistorySize, err = parseCount(node)
 	}
 	if err != nil {
 		return fmt.Errorf("line %d: %s: %w", node.Line, key, err)
@@ -48,36 +48,37 @@ func setTiming(t *core.Timing, key string, node *yaml.Node) error {
 	return nil
 }
 
-// duration reads a duration. A zero would mean the default to core and off to many
-// readers, so it is refused.
-func duration(node *yaml.Node, mayBeOff bool) (time.Duration, error) {
+// parseDuration parses a positive duration, or "disabled" if mayBeOff is true. It rejects zero,
+// because core treats zero as the default while many users would expect it to mean disabled.
+func parseDuration(node *yaml.Node, mayBeOff bool) (time.Duration, error) {
 	rule := "a duration such as 30s or 1m30s"
 	if mayBeOff {
 		rule += ", or disabled"
-		if word(node) == "disabled" {
+		if keyword(node) == "disabled" {
 			return core.Disabled, nil
 		}
 	}
-	d, err := time.ParseDuration(narrow(node.Value))
+	d, err := time.ParseDuration(foldFullWidth(node.Value))
 	if err != nil || d <= 0 {
 		return 0, fmt.Errorf("%q must be %s", node.Value, rule)
 	}
 	return d, nil
 }
 
-func count(node *yaml.Node) (int, error) {
-	n, err := strconv.Atoi(narrow(node.Value))
+func parseCount(node *yaml.Node) (int, error) {
+	n, err := strconv.Atoi(foldFullWidth(node.Value))
 	if err != nil || n < 1 {
-		return 0, fmt.Errorf("%q must be a whole number from 1", node.Value)
+		return 0, fmt.Errorf("%q must be a whole number of at least 1", node.Value)
 	}
 	return n, nil
 }
 
-// word is a value that is one of a few words, however it is written.
-func word(node *yaml.Node) string { return strings.ToLower(narrow(node.Value)) }
+// keyword returns the node's value in lower-case ASCII, for comparison with fixed keywords.
+func keyword(node *yaml.Node) string { return strings.ToLower(foldFullWidth(node.Value)) }
 
-// narrow writes the full-width letters, digits and signs of East Asian keyboards as ASCII.
-func narrow(s string) string {
+// foldFullWidth converts the full-width letters, digits and punctuation of East Asian keyboards to
+// ASCII.
+func foldFullWidth(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r > '\uff00' && r < '\uff5f' {
 			return r - 0xfee0

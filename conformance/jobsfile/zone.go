@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Zone returns the time zone of that name. "Local" and the empty name are refused:
-// they mean another zone on another machine.
-func Zone(name string) (*time.Location, error) { return zoneBy(time.LoadLocation, name) }
+// Zone returns the named time zone. It rejects "Local" and the empty name, so that every machine
+// uses the same explicitly named zone.
+func Zone(name string) (*time.Location, error) { return loadZone(time.LoadLocation, name) }
 
-func zoneBy(load func(string) (*time.Location, error), name string) (*time.Location, error) {
+func loadZone(load func(string) (*time.Location, error), name string) (*time.Location, error) {
 	const known = "Europe/Athens"
 	if name == "" || name == "Local" {
 		return nil, fmt.Errorf("zone is %q; it must be a name such as %s or UTC, the same on every machine", name, known)
@@ -22,12 +22,11 @@ func zoneBy(load func(string) (*time.Location, error), name string) (*time.Locat
 	if _, none := load(known); none != nil {
 		return nil, fmt.Errorf("zone %q can't be looked up: this machine has no time zone data; install it (the package tzdata), or import time/tzdata into the program: %w", name, err)
 	}
-	return nil, fmt.Errorf("zone %q is not known here; it must be a name of the tz database, such as %s or UTC: %w", name, known, err)
+	return nil, fmt.Errorf("zone %q is unknown; it must be a name from the tz database, such as %s or UTC: %w", name, known, err)
 }
 
-// ZoneIn returns the time zone that stands in the text of a schedule, where it does not
-// belong: before an expression, as CRON_TZ=Asia/Tokyo, or after it. It is "" if there
-// is none.
+// ZoneIn returns the name of a time zone that was mistakenly written into a schedule, either before
+// the expression (CRON_TZ=Asia/Tokyo) or after it. It returns "" if there is none.
 func ZoneIn(schedule string) string {
 	words := strings.Fields(schedule)
 	if len(words) < 2 {
