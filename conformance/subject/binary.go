@@ -14,7 +14,7 @@ import (
 	"strings"
 )
 
-// A ChoiceError says that what was asked for, a plugin or a variant of it, is not there.
+// A ChoiceError reports that the requested plugin or variant does not exist.
 type ChoiceError struct{ text string }
 
 func (e *ChoiceError) Error() string { return e.text }
@@ -23,10 +23,10 @@ func choiceError(format string, args ...any) error {
 	return &ChoiceError{fmt.Sprintf(format, args...)}
 }
 
-// Find returns the absolute path of a plugin's directory or binary. A relative
-// path is looked for where the command was typed and then in the directories
-// above the working directory, up to the module's root: go test runs a test in
-// its package's directory. The error is a [ChoiceError] that lists every path tried.
+// Find returns the absolute path of a plugin's directory or binary. Because go test runs in the
+// package's directory, Find resolves a relative path first against the directory in which the go
+// command was invoked, and then against the working directory and its parents up to the module
+// root. If the plugin is not found, the error is a [ChoiceError] that lists every path tried.
 func Find(path string) (string, error) {
 	if path == "" {
 		return "", errors.New("the plugin's path is empty; give a directory with a plugin's main package, or a built plugin")
@@ -47,7 +47,7 @@ func candidates(path string) []string {
 		return []string{filepath.Clean(path)}
 	}
 	var list []string
-	for _, base := range append(whereTyped(), upToModule()...) {
+	for _, base := range append(goCommandDir(), dirsUpToModuleRoot()...) {
 		if p := filepath.Join(base, path); !slices.Contains(list, p) {
 			list = append(list, p)
 		}
@@ -55,9 +55,9 @@ func candidates(path string) []string {
 	return list
 }
 
-// whereTyped is the directory in which the go command runs, if this is a test
-// that it started and the system tells.
-func whereTyped() []string {
+// goCommandDir returns the working directory of the parent process if that process is the go
+// command. It returns nil otherwise, and on systems without /proc.
+func goCommandDir() []string {
 	exe, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", os.Getppid()))
 	dir, err := os.Readlink(fmt.Sprintf("/proc/%d/cwd", os.Getppid()))
 	if err != nil || filepath.Base(exe) != "go" {
@@ -66,8 +66,9 @@ func whereTyped() []string {
 	return []string{dir}
 }
 
-// upToModule is the working directory, and within a module those above it up to its root.
-func upToModule() (dirs []string) {
+// dirsUpToModuleRoot returns the working directory and, inside a module, its parents up to the
+// module root.
+func dirsUpToModuleRoot() (dirs []string) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return nil
@@ -85,45 +86,47 @@ func isFile(path string) bool {
 	return err == nil && st.Mode().IsRegular()
 }
 
-// Out returns the absolute path of a file or directory that a run shall write:
-// a relative one counts from where the command was typed, or else from the
-// module's root.
+// Out returns the absolute path of an output file or directory. A relative path is resolved against
+// the directory in which the go command was invoked, or else the module root.
 func Out(path string) (string, error) {
-	bases := append(upToModule(), whereTyped()...)
+	bases := append(dirsUpToModuleRoot(), goCommandDir()...)
 	if filepath.IsAbs(path) || len(bases) == 0 {
 		return filepath.Abs(path)
 	}
 	return filepath.Join(bases[len(bases)-1], path), nil
 }
 
-// Build compiles the main package in dir and returns the binary's path, inside
-// into. It is the file that go build makes there. The error holds what the compiler said.
+// Build compiles the main package in dir into the directory into, and returns the binary's path.
+// The binary is identical to the one that go build produces in dir. The error includes the
+// compiler's output.
 func Build(ctx context.Context, dir, into string) (string, error) {
 	binary, err := filepath.Abs(filepath.Join(into, "anarchon-plugin-"+filepath.Base(dir)))
 	if err != nil {
 		return "", err
 	}
-	// go build links unless it finds a program that is current, so it is shown the last one.
-	last := lastBuilt(ctx, dir)
+	// go build skips linking if the output file is up to date, so start from a copy of the previous
+	// build.
+	last := cachedBinaryPath(ctx, dir)
 	copyProgram(last, binary)
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", binary, ".")
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
 	switch {
 	case ctx.Err() != nil:
-		return "", fmt.Errorf("go build in %s was cut off: %w\n%s", dir, context.Cause(ctx), out)
+		return "", fmt.Errorf("go build in %s was interrupted: %w\n%s", dir, context.Cause(ctx), out)
 	case err != nil:
 		return "", fmt.Errorf("go build in %s: %w\n%s", dir, err, bytes.TrimRight(out, "\n"))
 	}
 	if st, err := os.Stat(binary); err != nil || st.Mode()&0o111 == 0 {
-		return "", fmt.Errorf("go build in %s made no program; the directory must hold a package main", dir)
+		return "", fmt.Errorf("go build in %s produced no executable; the directory must contain a package main", dir)
 	}
 	copyProgram(binary, last)
 	return binary, nil
 }
 
-// lastBuilt is where the user's cache keeps one program of the package in dir; "" if nowhere.
-func lastBuilt(ctx context.Context, dir string) string {
+// cachedBinaryPath returns where the user's cache directory keeps the latest build of the package
+// in dir, or "" if that cannot be determined.
+func cachedBinaryPath(ctx context.Context, dir string) string {
 	cache, noCache := os.UserCacheDir()
 	pkg, err := exec.CommandContext(ctx, "go", "list", "-C", dir, "-find", ".").Output()
 	if noCache != nil || err != nil {
@@ -132,7 +135,8 @@ func lastBuilt(ctx context.Context, dir string) string {
 	return filepath.Join(cache, "anarchon", "judged", url.PathEscape(string(bytes.TrimSpace(pkg))))
 }
 
-// copyProgram copies all or nothing. Nothing only costs the time to link.
+// copyProgram copies an executable atomically. It ignores errors, because a missing copy only costs
+// link time.
 func copyProgram(from, to string) {
 	program, err := os.ReadFile(from)
 	if err != nil || to == "" || os.MkdirAll(filepath.Dir(to), 0o700) != nil {

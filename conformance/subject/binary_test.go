@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A plugin is linked when it has changed, and not for every run.
+// Build links a plugin only when its source has changed.
 func TestBuildLinksWhatChanged(t *testing.T) {
 	ownCache(t)
 	dir := t.TempDir()
@@ -35,7 +35,8 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 	}
 }
 
-// The hash in a certificate is that of the file that go build makes, which people hand out and pin.
+// The hash in a certificate must match the output of go build, because users distribute and pin
+// that file.
 func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
 	ownCache(t)
 	dir, into := filepath.Join(t.TempDir(), "my plugin"), t.TempDir()
@@ -46,7 +47,7 @@ func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	want, _ := os.ReadFile(theirs)
-	for range 2 { // linked, and kept
+	for range 2 { // first linked, then cached
 		ours, err := Build(t.Context(), dir, t.TempDir())
 		if got, _ := os.ReadFile(ours); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("it has %d bytes, error %v; want the %d of go build", len(got), err, len(want))
@@ -54,7 +55,7 @@ func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
 	}
 }
 
-// ownCache keeps the programs of a test apart from the user's, and leaves the go command its cache.
+// ownCache gives the test its own user cache directory, but keeps the go command's build cache.
 func ownCache(t *testing.T) {
 	cache, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
 	if err != nil {

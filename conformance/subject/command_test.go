@@ -8,12 +8,11 @@ import (
 	"time"
 )
 
-// A command that leaves a process behind, which keeps its output open, is not waited
-// for.
+// runWithOptions must not hang on a leftover child process that keeps the command's output open.
 func TestCommandLeavesAProcess(t *testing.T) {
 	for name, tc := range map[string]struct {
 		script  string
-		patient bool // as long as the command needs
+		patient bool // allow the command as much time as it needs
 	}{
 		"and ends":     {"cat; sleep 60 &", true},
 		"and is ended": {"sleep 60; echo", false},

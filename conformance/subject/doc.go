@@ -1,4 +1,4 @@
-// Package subject opens what a conformance run judges: plugin processes (found,
-// built if need be, configured and launched) and, for tests of the kit, a store
-// inside this process.
+// Package subject supports the conformance suite; backend authors need only conformance.Run. It
+// opens the backend under test. [Plugin] finds, builds, configures and launches plugin processes.
+// [Memory] wraps an in-process store, mainly for the suite's own tests.
 package subject

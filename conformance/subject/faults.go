@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	noServer   = "not applicable: the plugin's options name no server: there is none to stop, and no connection to cut"
-	notStarted = "not covered: the suite did not start the server that the plugin's options name, and leaves it alone; a container in the settings would be stopped, filled and started again"
+	noServer   = "not applicable: the plugin's options name no server, so there is no server to stop and no connection to cut"
+	notStarted = "not covered: the suite did not start the server that the plugin's options name, so it does not stop, fill or restart it; define a container in the settings to cover this"
 )
 
-// Lacks says why something can't be done to the plugin or its store.
+// Lacks returns the reason why need cannot be met for this plugin, or "" if it can.
 func (p *Plugin) Lacks(need kit.Needs) string {
 	switch need {
 	case kit.NeedLink, kit.NeedPause, kit.NeedCrash, kit.NeedSpace, kit.NeedConnections:
@@ -29,37 +29,37 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 	case kit.NeedClock:
 		switch {
 		case len(p.specs) == 0:
-			return "not covered: the store has this machine's clock, which is not the suite's to set"
+			return "not covered: the store uses this machine's clock, which the suite must not change"
 		case len(p.named) != 1:
 			return notStarted
 		case len(p.named[0].Spec().Clock) == 0:
 			return "not covered: the plugin's settings don't say how its server's clock is set"
 		}
 	case kit.NeedFresh:
-		if len(p.variant.Fresh) == 0 && !p.namespace {
-			return `not covered: the plugin's settings don't say by which options a store is one that nobody has used ("fresh")`
+		if len(p.variant.Fresh) == 0 && !p.hasNamespaces {
+			return `not covered: the plugin's settings don't say which options select a new, unused store ("fresh")`
 		}
 	case kit.NeedDamage:
 		switch {
 		case p.variant.Damage:
 		case len(p.variant.Tamper) > 0:
-			return `not covered: the plugin's settings don't say that the program of "tamper" makes what the store holds unreadable when its argument is damage; teach it that, and set "damage: true"`
+			return `not covered: the plugin's settings don't declare that the "tamper" program corrupts stored data when its argument is damage; implement that and set "damage: true"`
 		default:
-			return `not covered: the plugin's settings name no program that makes what its store holds unreadable ("tamper", with "damage: true")`
+			return `not covered: the plugin's settings name no program that corrupts stored data ("tamper", with "damage: true")`
 		}
 	case kit.NeedTamper:
 		if len(p.variant.Tamper) == 0 {
-			return `not covered: the plugin's settings name no program that changes its store past it ("tamper")`
+			return `not covered: the plugin's settings name no program that modifies the store directly ("tamper")`
 		}
 	}
 	return ""
 }
 
-// lacksServer says why something can't be done to the store's server, or to the connection to it.
+// lacksServer implements Lacks for faults of the server and of the connection to it.
 func (p *Plugin) lacksServer(need kit.Needs) string {
 	if need == kit.NeedSpace && len(p.variant.Small) > 0 {
 		if _, err := p.small(); err != nil {
-			return fmt.Sprintf("not covered: no small file system can be made here, which takes root on Linux: %v", err)
+			return fmt.Sprintf("not covered: cannot mount a small file system, which requires root on Linux: %v", err)
 		}
 		return ""
 	}
@@ -70,7 +70,7 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 		}
 		return ""
 	}
-	switch addr, none := serverOf(p.config, p.variant.Server); {
+	switch addr, none := serverAddress(p.config, p.variant.Server); {
 	case addr == "" && none == "" && len(p.specs) == 0:
 		return noServer
 	case need != kit.NeedLink:
@@ -84,8 +84,8 @@ func (p *Plugin) lacksServer(need kit.Needs) string {
 	return ""
 }
 
-// OpenLinked starts one more process, over a proxy of its own, which stays until
-// the plugin is closed.
+// OpenLinked starts a plugin process that connects through its own proxy. The proxy runs until p is
+// closed.
 func (p *Plugin) OpenLinked(ctx context.Context, namespace string) (kit.Process, kit.Link, error) {
 	addr, _ := p.reached()
 	if len(p.named) == 1 {
@@ -100,9 +100,9 @@ func (p *Plugin) OpenLinked(ctx context.Context, namespace string) (kit.Process,
 	return c, way, err
 }
 
-// Kill ends the plugin's process as kill -9 does. The client would start it
-// again at the next call; the caller makes none.
-func (p process) Kill() error { return p.running(kill) }
+// Kill sends SIGKILL to the plugin's process. The caller must make no further calls, because the
+// client would restart the plugin.
+func (p process) Kill() error { return p.withPID(kill) }
 
 func kill(pid int) error {
 	proc, err := os.FindProcess(pid)
@@ -113,29 +113,28 @@ func kill(pid int) error {
 }
 
 // Freeze stops the plugin's process as SIGSTOP does.
-func (p process) Freeze() error { return p.running(sigstop.Freeze) }
+func (p process) Freeze() error { return p.withPID(sigstop.Freeze) }
 
-// Thaw lets it go on. A process that was started in its place is not stopped, and
-// does not mind.
-func (p process) Thaw() error { return p.running(sigstop.Thaw) }
+// Thaw resumes a frozen plugin. It is harmless if the client has replaced the process in the
+// meantime.
+func (p process) Thaw() error { return p.withPID(sigstop.Thaw) }
 
-func (p process) running(do func(pid int) error) error {
+func (p process) withPID(do func(pid int) error) error {
 	pid := p.PID()
 	if pid <= 0 {
-		return errors.New("the plugin does not run")
+		return errors.New("the plugin is not running")
 	}
 	return do(pid)
 }
 
-// smallName stands, in the options of a store that is to be filled, for a directory
-// on a small file system.
+// smallName is the placeholder, in the "small" options, for a directory on a small file system.
 const smallName = "small"
 
-// smallSize is enough for a store with some hundred runs, in bytes.
+// smallSize is the size of the small file system in bytes, enough for a few hundred runs.
 const smallSize = 8 << 20
 
-// makeSmall makes the small file system. It is gone when the plugin is closed.
-func (p *Plugin) makeSmall() (string, error) {
+// mountSmallFS mounts the small file system. Close unmounts it.
+func (p *Plugin) mountSmallFS() (string, error) {
 	dir := filepath.Join(p.tmp, smallName)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
@@ -147,8 +146,8 @@ func (p *Plugin) makeSmall() (string, error) {
 	return dir, nil
 }
 
-// OpenSmall starts one more process, on the store that can be filled: the server's,
-// or one on a small file system.
+// OpenSmall starts a plugin process on the store that Exhaust can fill: a store on the small file
+// system if the variant has "small" options, otherwise the server's.
 func (p *Plugin) OpenSmall(ctx context.Context) (kit.Process, error) {
 	if len(p.variant.Small) == 0 {
 		return p.Open(ctx, "")
@@ -157,11 +156,11 @@ func (p *Plugin) OpenSmall(ctx context.Context) (kit.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.open(ctx, with(p.in(p.own), expand(p.variant.Small, map[string]string{smallName: dir, tmpName: p.data})), nil)
+	return p.open(ctx, withOptions(p.configIn(p.runNamespace), expand(p.variant.Small, map[string]string{smallName: dir, tmpName: p.data})), nil)
 }
 
-// Exhaust uses up the server's space or connections, or what is left of the small
-// file system.
+// Exhaust uses up the server's space or connections, or the free space of the small file system.
+// The returned function ends the shortage.
 func (p *Plugin) Exhaust(ctx context.Context, what kit.Needs) (func(context.Context) error, error) {
 	switch {
 	case what == kit.NeedConnections:

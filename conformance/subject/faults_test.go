@@ -10,9 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// While the program that changes the store is built, which takes long on a slow machine,
-// plugins can be opened, and are heard.
-func TestBuildingKeepsNobodyWaiting(t *testing.T) {
+// Building the tamper program can be slow, and must not block opening plugins or recording their
+// events.
+func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	write(t, dir, "bin/go", "#!/bin/sh\n[ $1 = build ] || exit 1\n: >"+dir+"/began\nuntil [ -e "+dir+"/go-on ]; do sleep 0.01; done\n: >$3\nchmod +x $3\n")
@@ -27,8 +27,8 @@ func TestBuildingKeepsNobodyWaiting(t *testing.T) {
 	}
 	go func() {
 		defer close(heard)
-		p.remember(map[string]any{})
-		p.note(storekit.Ready{PID: 1})
+		p.trackForCleanup(map[string]any{})
+		p.recordEvent(storekit.Ready{PID: 1})
 	}()
 	select {
 	case <-heard:

@@ -20,9 +20,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// hostVariable makes a program that has this package a host for one plugin: to be
-// killed, a host must be a process of its own, and the program that runs the suite
-// is the only one that is surely there.
+// hostVariable, when set to 1, turns any program that imports this package into a host for one
+// plugin. Checks that kill a host need it in a separate process, and the suite's own executable is
+// the only program that is sure to be available.
 const hostVariable = "ANARCHON_CONFORMANCE_HOST"
 
 func init() {
@@ -35,21 +35,22 @@ func init() {
 	}
 }
 
-// hostTask is what a host is told on its standard input.
+// hostTask is the request that a host process reads from standard input.
 type hostTask struct {
 	Path   string
 	Config map[string]any
 	Claim  store.ClaimRequest
 }
 
-// hostWord is what it says when it has claimed. It travels as gob: in JSON a status
-// or a verdict that is not set has no spelling.
-type hostWord struct {
+// hostReply is what a host process writes after its claim. It is encoded with gob, because an unset
+// status or verdict has no JSON encoding.
+type hostReply struct {
 	Answer store.ClaimAnswer
 	PID    int // of the plugin
 }
 
-// hostMain opens the plugin, claims, says so, and waits for its input to end.
+// hostMain opens the plugin, sends the claim, writes a hostReply, and waits for standard input to
+// close.
 func hostMain() error {
 	var task hostTask
 	if err := json.NewDecoder(os.Stdin).Decode(&task); err != nil {
@@ -67,10 +68,10 @@ func hostMain() error {
 		return err
 	}
 	defer io.Copy(io.Discard, os.Stdin)
-	return gob.NewEncoder(os.Stdout).Encode(hostWord{a, c.PID()})
+	return gob.NewEncoder(os.Stdout).Encode(hostReply{a, c.PID()})
 }
 
-// StartHost starts a process that opens the plugin and claims.
+// StartHost starts a host process that opens the plugin and sends req.
 func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (kit.Host, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -81,7 +82,7 @@ func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.Clai
 		return nil, err
 	}
 	h.cmd.Env = append(os.Environ(), hostVariable+"=1")
-	h.cmd.Stderr = &h.words
+	h.cmd.Stderr = &h.stderr
 	if h.input, err = h.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -94,24 +95,24 @@ func (p *Plugin) StartHost(ctx context.Context, namespace string, req store.Clai
 	}
 	err = json.NewEncoder(h.input).Encode(hostTask{p.binary, p.Launch(namespace, nil).Config, req})
 	if err == nil {
-		err = gob.NewDecoder(out).Decode(&h.word)
+		err = gob.NewDecoder(out).Decode(&h.reply)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("the host: %w", err), h.Close(), errors.New(strings.TrimSpace(h.words.String())))
+		return nil, errors.Join(fmt.Errorf("starting the host process: %w", err), h.Close(), errors.New(strings.TrimSpace(h.stderr.String())))
 	}
 	return h, nil
 }
 
 type hostProcess struct {
-	cmd   *exec.Cmd
-	input io.WriteCloser
-	words bytes.Buffer
-	word  hostWord
+	cmd    *exec.Cmd
+	input  io.WriteCloser
+	stderr bytes.Buffer
+	reply  hostReply
 
-	plugin string // its binary, with all links followed
+	plugin string // path of the plugin's binary, with symbolic links resolved
 }
 
-func (h *hostProcess) Claimed() store.ClaimAnswer { return h.word.Answer }
+func (h *hostProcess) Claimed() store.ClaimAnswer { return h.reply.Answer }
 
 // Kill ends the host as kill -9 does, and waits until it has ended.
 func (h *hostProcess) Kill() error {
@@ -122,11 +123,11 @@ func (h *hostProcess) Kill() error {
 	return nil
 }
 
-// PluginLives reports whether the plugin's process is there and no zombie.
-func (h *hostProcess) PluginLives() bool { return sigstop.Alive(h.word.PID) }
+// PluginLives reports whether the plugin's process exists and is not a zombie.
+func (h *hostProcess) PluginLives() bool { return sigstop.Alive(h.reply.PID) }
 
-// Close ends the host and waits. Its plugin ends with it, or is an orphan, and
-// killed: a suite leaves nothing behind.
+// Close stops the host and waits for it to exit. If the plugin outlives the host, Close kills the
+// plugin so that the suite leaks no process.
 func (h *hostProcess) Close() error {
 	defer h.killOrphan()
 	if h.cmd.ProcessState != nil {
@@ -138,11 +139,11 @@ func (h *hostProcess) Close() error {
 	return h.cmd.Wait()
 }
 
-// killOrphan kills the plugin if it still runs. Where the system does not tell what a
-// process runs, none is killed: its number may be another's by now.
+// killOrphan kills the plugin if it is still running. It does nothing unless /proc confirms the
+// executable, because the process id may have been reused.
 func (h *hostProcess) killOrphan() {
-	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", h.word.PID))
+	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", h.reply.PID))
 	if err == nil && exe == h.plugin {
-		_ = kill(h.word.PID)
+		_ = kill(h.reply.PID)
 	}
 }

@@ -8,12 +8,11 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
-// What is skipped says what is missing: the program, or only the word that it can do
-// that.
+// The skip reason distinguishes a missing tamper program from a missing "damage: true".
 func TestLacksDamage(t *testing.T) {
 	for _, tc := range []struct {
 		variant Variant
-		says    string // the reason holds it; empty: nothing is missing
+		says    string // substring of the reason; empty if nothing is missing
 	}{
 		{Variant{}, "name no program"},
 		{Variant{Tamper: []string{"./tamper"}}, `set "damage: true"`},
@@ -26,8 +25,8 @@ func TestLacksDamage(t *testing.T) {
 	}
 }
 
-// So does what is left in a server that the user named.
-func TestNothingClears(t *testing.T) {
+// The warning about leftover test data makes the same distinction for "clear: true".
+func TestCannotClearReason(t *testing.T) {
 	for _, tc := range []struct {
 		variant Variant
 		says    string
@@ -36,9 +35,9 @@ func TestNothingClears(t *testing.T) {
 		{Variant{Tamper: []string{"./tamper"}}, `set \"clear: true\"`},
 	} {
 		var log strings.Builder
-		p := &Plugin{variant: tc.variant, foreign: true, logger: slog.New(slog.NewTextHandler(&log, nil))}
-		p.remember(map[string]any{namespaceOption: "n"})
-		if complaints := p.clear(); len(complaints) != 0 || !strings.Contains(log.String(), tc.says) {
+		p := &Plugin{variant: tc.variant, userSupplied: true, logger: slog.New(slog.NewTextHandler(&log, nil))}
+		p.trackForCleanup(map[string]any{namespaceOption: "n"})
+		if complaints := p.clearOpened(); len(complaints) != 0 || !strings.Contains(log.String(), tc.says) {
 			t.Errorf("%+v: %q, and the log has %q; want it to say %q", tc.variant, complaints, log.String(), tc.says)
 		}
 	}

@@ -11,66 +11,69 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// Memory is a subject that runs inside this process: for the kit's own tests,
-// and for the author of a store who wants to look at a failing check with a
-// debugger. It proves less than processes do.
+// Memory is a subject that runs in the current process and simulates plugin processes, links and
+// the server. It serves the suite's own tests, and lets a store author step through a failing check
+// in a debugger. It proves less than a run with real processes.
 type Memory struct {
 	Name string
-	// Process opens the store as one more process does, in a namespace; an empty one
-	// is the default. A store that has the method End() is told when its process
-	// is closed or killed, and one that has Frozen(bool) when it is stopped and goes on;
-	// one that has Connections() int is asked how many it has.
+	// Process opens the store for one simulated process. An empty namespace selects the default.
+	// The returned store may implement these optional methods:
+	//  - End() is called when the process is closed or killed.
+	//  - Frozen(bool) is called when the process is frozen or thawed.
+	//  - Connections() int returns the number of open connections.
 	Process func(namespace string) store.Store
-	// Lag, if not nil, is how long each call takes before, and again after, the
-	// store's step. A call that is cut off before it is surely not applied; one
-	// that is cut off after it is unknown.
+	// Lag, if not nil, returns the delay that is added both before and after the store executes a
+	// call. A call cancelled during the first delay fails with [store.ErrNotApplied], and during
+	// the second with [store.ErrUnknown].
 	Lag func() time.Duration
-	// Front, if not nil, is what a process makes of the answers that reach it over its
-	// link, as a plugin's own code does.
+	// Front, if not nil, wraps the store on the client side of the link, where a plugin's own code
+	// would run.
 	Front func(behind store.Store) store.Store
-	// Orphans makes a host's plugin go on when the host was killed.
+	// Orphans makes a plugin keep running after its host is killed.
 	Orphans bool
-	// Crash, if not nil, makes the store lose what it loses when its server is killed.
+	// Crash, if not nil, is called when the server is killed, to discard the data that a crash
+	// would lose.
 	Crash func()
-	// Full, if not nil, is what the store does when its server is full, instead of
-	// refusing to write.
+	// Full, if not nil, is called when the server runs out of space. It replaces the default
+	// behaviour of rejecting writes.
 	Full func()
-	// Clock, if not nil, has the store's clock run that far ahead of this machine's.
+	// Clock, if not nil, sets the store's clock ahead of the local clock by the given offset.
 	Clock func(ahead time.Duration)
-	// Fresh are stores that can be tampered with; nil: there are none.
+	// Fresh provides new stores that checks can tamper with. If it is nil, those checks are not
+	// covered.
 	Fresh FreshStores
 
-	// The server, which is none: it can be paused and killed like one.
-	paused  gate
-	down    atomic.Bool
-	full    atomic.Bool                   // it writes nothing more
-	crowded atomic.Bool                   // it accepts no connection more
-	ahead   atomic.Pointer[time.Duration] // its clock when it is started again; nil: as it is
+	// State of the simulated server.
+	paused        gate
+	down          atomic.Bool
+	full          atomic.Bool                   // writes are rejected
+	noConnections atomic.Bool                   // new connections are rejected
+	ahead         atomic.Pointer[time.Duration] // clock offset to apply at the next restart; nil means unchanged
 }
 
-// FreshStores are stores by name, made when they are first opened.
+// FreshStores is a set of named stores, each created when it is first opened.
 type FreshStores interface {
 	Open(name string) (store.Store, error)
 	Tamper(name string, what kit.Tampering) ([]string, error)
 }
 
-// About names the store.
+// About identifies the store in reports.
 func (m *Memory) About() kit.About {
 	return kit.About{Plugin: m.Name, Version: "in process", Variant: "default"}
 }
 
-// Lacks says what can't be done to the store.
+// Lacks returns the reason why need cannot be met, or "" if it can.
 func (m *Memory) Lacks(need kit.Needs) string {
 	if (need == kit.NeedFresh || need == kit.NeedTamper || need == kit.NeedDamage) && m.Fresh == nil {
-		return "not covered: the store in memory has no format"
+		return "not covered: the in-process store has no storage format"
 	}
 	if need == kit.NeedClock && m.Clock == nil {
-		return "not covered: the store in memory has this machine's clock"
+		return "not covered: the in-process store uses this machine's clock"
 	}
 	return ""
 }
 
-// Open opens the store once more.
+// Open starts a simulated process in the namespace.
 func (m *Memory) Open(_ context.Context, namespace string) (kit.Process, error) {
 	if err := m.accept(); err != nil {
 		return nil, err
@@ -78,24 +81,24 @@ func (m *Memory) Open(_ context.Context, namespace string) (kit.Process, error) 
 	return m.open(m.Process(namespace)), nil
 }
 
-func (m *Memory) open(s store.Store) *local {
-	l := &local{server: m, store: s, mended: make(chan struct{})}
+func (m *Memory) open(s store.Store) *memoryProcess {
+	l := &memoryProcess{server: m, store: s, mended: make(chan struct{})}
 	l.life, l.end = context.WithCancelCause(context.Background())
-	var behind store.Store = &wrap.Store{To: s, By: l.over}
+	var behind store.Store = &wrap.Store{To: s, By: l.callOverLink}
 	if m.Front != nil {
 		behind = m.Front(behind)
 	}
-	l.Store = wrap.Store{To: behind, By: l.asked}
+	l.Store = wrap.Store{To: behind, By: l.callUnlessFrozen}
 	return l
 }
 
-// OpenLinked opens the store once more, over a link.
+// OpenLinked is like Open, and also returns the process's link for fault injection.
 func (m *Memory) OpenLinked(_ context.Context, namespace string) (kit.Process, kit.Link, error) {
 	l := m.open(m.Process(namespace))
 	return l, l, nil
 }
 
-// OpenFresh opens a store of its own.
+// OpenFresh starts a simulated process on the named store of m.Fresh.
 func (m *Memory) OpenFresh(_ context.Context, name string) (kit.Process, error) {
 	s, err := m.Fresh.Open(name)
 	if err != nil {
@@ -104,29 +107,29 @@ func (m *Memory) OpenFresh(_ context.Context, name string) (kit.Process, error) 
 	return m.open(s), nil
 }
 
-// Tamper changes a store of its own.
+// Tamper modifies the named store of m.Fresh.
 func (m *Memory) Tamper(_ context.Context, name string, what kit.Tampering) ([]string, error) {
 	return m.Fresh.Tamper(name, what)
 }
 
-// Server is the store, as a process.
+// Server returns the simulated server.
 func (m *Memory) Server() kit.Server { return memoryServer{m} }
 
 type memoryServer struct{ m *Memory }
 
-// Pause keeps all calls waiting.
+// Pause blocks all calls until Resume.
 func (s memoryServer) Pause(context.Context) error {
 	s.m.paused.shut()
 	return nil
 }
 
-// Resume lets them happen.
+// Resume unblocks the calls that Pause blocked.
 func (s memoryServer) Resume(context.Context) error {
 	s.m.paused.open()
 	return nil
 }
 
-// Crash refuses all calls.
+// Crash makes the server reject all calls until Again.
 func (s memoryServer) Crash(context.Context) error {
 	s.m.down.Store(true)
 	if s.m.Crash != nil {
@@ -135,7 +138,7 @@ func (s memoryServer) Crash(context.Context) error {
 	return nil
 }
 
-// Again serves again.
+// Again restarts the server and applies a pending clock change.
 func (s memoryServer) Again(context.Context) error {
 	if ahead := s.m.ahead.Swap(nil); ahead != nil {
 		s.m.Clock(*ahead)
@@ -144,16 +147,16 @@ func (s memoryServer) Again(context.Context) error {
 	return nil
 }
 
-// accept says whether a connection more is accepted.
+// accept returns an error if the server accepts no new connections.
 func (m *Memory) accept() error {
-	if m.crowded.Load() {
+	if m.noConnections.Load() {
 		return fmt.Errorf("%w: the server has no connection left", store.ErrNotApplied)
 	}
 	return nil
 }
 
-// serve lets a call happen in the server: when it goes on, if it is paused, also
-// if the caller has gone by then. One that is full serves nothing that writes.
+// serve executes a call on the simulated server. A paused server executes the call after Resume,
+// even if the caller has stopped waiting. A full server rejects writes.
 func (m *Memory) serve(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 	if m.down.Load() {
 		return nil, fmt.Errorf("%w: the server is down", store.ErrNotApplied)
@@ -185,18 +188,19 @@ func (m *Memory) lag() time.Duration {
 	return m.Lag()
 }
 
-// SetClock sets the clock that the store has when it serves again.
+// SetClock sets the clock offset that takes effect at the server's next restart.
 func (m *Memory) SetClock(_ context.Context, ahead time.Duration) error {
 	m.ahead.Store(&ahead)
 	return nil
 }
 
-// OpenSmall opens the store once more.
+// OpenSmall is Open in the default namespace, because any in-process store can be made full.
 func (m *Memory) OpenSmall(ctx context.Context) (kit.Process, error) { return m.Open(ctx, "") }
 
-// Exhaust makes the server refuse to write, or to accept connections.
+// Exhaust makes the server reject writes or new connections. The returned function ends the
+// shortage.
 func (m *Memory) Exhaust(_ context.Context, what kit.Needs) (func(context.Context) error, error) {
-	lacks := &m.crowded
+	lacks := &m.noConnections
 	if what == kit.NeedSpace {
 		lacks = &m.full
 	}
@@ -208,29 +212,30 @@ func (m *Memory) Exhaust(_ context.Context, what kit.Needs) (func(context.Contex
 	return func(context.Context) error { lacks.Store(false); return nil }, nil
 }
 
-// StartHost starts a host that is none: a process whose plugin can outlive it.
+// StartHost starts a simulated host and sends req. The host's plugin outlives the host if m.Orphans
+// is set.
 func (m *Memory) StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (kit.Host, error) {
 	l := m.open(m.Process(namespace))
 	a, err := l.Claim(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	return &memoryHost{local: l, claimed: a, orphans: m.Orphans}, nil
+	return &memoryHost{memoryProcess: l, claimed: a, orphans: m.Orphans}, nil
 }
 
 type memoryHost struct {
-	*local
+	*memoryProcess
 	claimed store.ClaimAnswer
 	orphans bool
 }
 
 func (h *memoryHost) Claimed() store.ClaimAnswer { return h.claimed }
 func (h *memoryHost) PluginLives() bool          { return h.life.Err() == nil }
-func (h *memoryHost) Close() error               { return h.local.Kill() }
+func (h *memoryHost) Close() error               { return h.memoryProcess.Kill() }
 
 func (h *memoryHost) Kill() error {
 	if h.orphans {
 		return nil
 	}
-	return h.local.Kill()
+	return h.memoryProcess.Kill()
 }

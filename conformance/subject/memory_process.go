@@ -15,10 +15,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// local is a process that is none: it can be closed, killed and frozen like one. It is also the
-// [kit.Link] to its store, which counts calls where a proxy counts bytes.
-type local struct {
-	wrap.Store             // what is asked of it
+// memoryProcess simulates a plugin process that can be closed, killed and frozen. It is also the
+// [kit.Link] to its store, and counts traffic in calls instead of bytes.
+type memoryProcess struct {
+	wrap.Store             // the client-side entry point
 	store      store.Store // the server's side
 	server     *Memory
 	life       context.Context
@@ -27,23 +27,23 @@ type local struct {
 
 	mu      sync.Mutex
 	fault   linkFault
-	lost    bool // there is no connection
+	lost    bool // the connection is down
 	traffic kit.Traffic
 	mended  chan struct{} // closed by the next Mend or Cut
 	held    []func()
 }
 
-// linkFault is what is wrong with a link; nothing, if it is zero.
+// linkFault is the fault that is injected into a link. The zero value is a healthy link.
 type linkFault struct {
 	swallows, holds, cut bool
-	spare                int // answers that go through before others are swallowed
+	spare                int // responses to let through before dropping starts
 	delay                time.Duration
 }
 
 var errEnded = errors.New("the process has ended")
 
-// Kill cuts all calls off and refuses later ones.
-func (l *local) Kill() error {
+// Kill cancels all calls in flight and rejects later ones.
+func (l *memoryProcess) Kill() error {
 	l.end(errEnded)
 	if e, ok := l.store.(interface{ End() }); ok {
 		e.End()
@@ -51,27 +51,28 @@ func (l *local) Kill() error {
 	return nil
 }
 
-// Close is Kill by a friendlier name: no call is in flight any more.
-func (l *local) Close(context.Context) error { return l.Kill() }
+// Close is the same as Kill, because callers close a process only when no call is in flight.
+func (l *memoryProcess) Close(context.Context) error { return l.Kill() }
 
-// Freeze stops the process; calls wait.
-func (l *local) Freeze() error {
+// Freeze blocks the process's calls until Thaw.
+func (l *memoryProcess) Freeze() error {
 	if f, tell := l.store.(interface{ Frozen(bool) }); l.frozen.shut() && tell {
 		f.Frozen(true)
 	}
 	return nil
 }
 
-// Thaw lets it go on.
-func (l *local) Thaw() error {
+// Thaw resumes a frozen process.
+func (l *memoryProcess) Thaw() error {
 	if f, tell := l.store.(interface{ Frozen(bool) }); l.frozen.open() && tell {
 		f.Frozen(false)
 	}
 	return nil
 }
 
-// Connections is asked of the store, if it tells; else there is one.
-func (l *local) Connections() int {
+// Connections returns the store's connection count if the store reports one. Otherwise a live
+// process has one connection.
+func (l *memoryProcess) Connections() int {
 	if c, ok := l.store.(interface{ Connections() int }); ok {
 		return c.Connections()
 	}
@@ -81,22 +82,25 @@ func (l *local) Connections() int {
 	return 1
 }
 
-func (l *local) Swallow()                 { l.SwallowAfter(0) }
-func (l *local) SwallowAfter(answers int) { l.turn(linkFault{swallows: true, spare: answers}) }
-func (l *local) Hold()                    { l.turn(linkFault{holds: true}) }
-func (l *local) Delay(d time.Duration)    { l.turn(linkFault{delay: d}) }
-func (l *local) Cut()                     { l.turn(linkFault{cut: true}) }
-func (l *local) Mend()                    { l.turn(linkFault{}) }
+func (l *memoryProcess) Swallow() { l.SwallowAfter(0) }
+func (l *memoryProcess) SwallowAfter(answers int) {
+	l.setFault(linkFault{swallows: true, spare: answers})
+}
+func (l *memoryProcess) Hold()                 { l.setFault(linkFault{holds: true}) }
+func (l *memoryProcess) Delay(d time.Duration) { l.setFault(linkFault{delay: d}) }
+func (l *memoryProcess) Cut()                  { l.setFault(linkFault{cut: true}) }
+func (l *memoryProcess) Mend()                 { l.setFault(linkFault{}) }
 
-// Strand leaves the next call to connect anew: the server here counts no places.
-func (l *local) Strand() {
+// Strand makes the next call reconnect. It leaves no half-open connection, because the simulated
+// server does not count connections.
+func (l *memoryProcess) Strand() {
 	l.Cut()
 	l.Mend()
 }
 
-// turn replaces the fault that holds. A cut, and none, deliver what was held, and end the calls
-// that wait for an answer that will not come.
-func (l *local) turn(f linkFault) {
+// setFault replaces the current fault. Cutting or healing the link delivers held requests and fails
+// the calls whose responses will never arrive.
+func (l *memoryProcess) setFault(f linkFault) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.fault, l.lost = f, l.lost || f.cut
@@ -110,14 +114,15 @@ func (l *local) turn(f linkFault) {
 	}
 }
 
-func (l *local) Traffic() kit.Traffic {
+func (l *memoryProcess) Traffic() kit.Traffic {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.traffic
 }
 
-// asked makes a call of the process.
-func (l *local) asked(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
+// callUnlessFrozen runs a client-side call, and blocks before and after it while the process is
+// frozen.
+func (l *memoryProcess) callUnlessFrozen(ctx context.Context, _ any, call func(context.Context) (any, error)) (any, error) {
 	if err := l.frozen.pass(ctx); err != nil {
 		return nil, err
 	}
@@ -128,16 +133,15 @@ func (l *local) asked(ctx context.Context, _ any, call func(context.Context) (an
 	return a, err
 }
 
-// over makes a call of the store: what lies behind a plugin's own code, the link and the
-// server.
-func (l *local) over(asked context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
+// callOverLink sends a call through the simulated link to the simulated server.
+func (l *memoryProcess) callOverLink(asked context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
 	ctx, cancel := context.WithCancelCause(asked)
 	defer cancel(nil)
 	defer context.AfterFunc(l.life, func() { cancel(errEnded) })()
-	// The server does not mind how long its caller waits.
+	// The server executes a delivered request even if the caller has stopped waiting.
 	delay, unanswered, err := l.send(func() { l.server.serve(context.WithoutCancel(asked), request, call) })
 	if unanswered != nil {
-		return nil, cmp.Or(until(ctx, unanswered), fmt.Errorf("%w: the connection ended", store.ErrUnknown))
+		return nil, cmp.Or(waitClosed(ctx, unanswered), fmt.Errorf("%w: the connection ended", store.ErrUnknown))
 	}
 	if err := cmp.Or(err, sleep(ctx, delay, store.ErrUnknown)); err != nil {
 		return nil, err
@@ -151,9 +155,10 @@ func (l *local) over(asked context.Context, request any, call func(context.Conte
 	return a, nil
 }
 
-// send decides what becomes of a call on the link: it is refused, or goes through with a delay,
-// or is served unheard, and its caller waits until unanswered is closed.
-func (l *local) send(unheard func()) (delay time.Duration, unanswered chan struct{}, err error) {
+// send applies the current fault to a call. It returns an error if the call is refused, or a delay
+// if the call goes through. If the request is held or its response dropped, send arranges for
+// serveUnanswered to run, and returns a channel that the caller must wait on.
+func (l *memoryProcess) send(serveUnanswered func()) (delay time.Duration, unanswered chan struct{}, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -168,7 +173,7 @@ func (l *local) send(unheard func()) (delay time.Duration, unanswered chan struc
 		return 0, nil, err
 	}
 	if l.fault.holds {
-		l.held = append(l.held, unheard)
+		l.held = append(l.held, serveUnanswered)
 		l.traffic.Held++
 		return 0, l.mended, nil
 	}
@@ -178,7 +183,7 @@ func (l *local) send(unheard func()) (delay time.Duration, unanswered chan struc
 		return l.fault.delay, nil, nil
 	}
 	go func() {
-		unheard()
+		serveUnanswered()
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.traffic.Swallowed++
@@ -186,7 +191,8 @@ func (l *local) send(unheard func()) (delay time.Duration, unanswered chan struc
 	return 0, l.mended, nil
 }
 
-// gate keeps calls waiting while it is shut. shut and open report whether it was otherwise.
+// gate blocks calls while it is shut. Its methods shut and open report whether they changed the
+// state.
 type gate struct{ opens atomic.Pointer[chan struct{}] }
 
 func (g *gate) shut() bool {
@@ -204,13 +210,13 @@ func (g *gate) open() bool {
 
 func (g *gate) pass(ctx context.Context) error {
 	if opens := g.opens.Load(); opens != nil {
-		return until(ctx, *opens)
+		return waitClosed(ctx, *opens)
 	}
 	return nil
 }
 
-// until keeps a call waiting. If its caller gives up, its outcome is unknown.
-func until(ctx context.Context, closed chan struct{}) error {
+// waitClosed blocks until the channel is closed. If ctx ends first, it returns store.ErrUnknown.
+func waitClosed(ctx context.Context, closed chan struct{}) error {
 	select {
 	case <-closed:
 		return nil
@@ -219,8 +225,8 @@ func until(ctx context.Context, closed chan struct{}) error {
 	}
 }
 
-// sleep lets a call take time, and fails with an error of that class if it is cut off. Where it
-// takes none, the context is the store's own affair.
+// sleep delays a call by d, and returns an error that wraps class if ctx ends first. If d is 0,
+// sleep does not check ctx and leaves that to the store.
 func sleep(ctx context.Context, d time.Duration, class error) error {
 	if d > 0 && wait.For(ctx, d) != nil {
 		return fmt.Errorf("%w: %w", class, context.Cause(ctx))

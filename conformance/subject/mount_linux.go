@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// mountMemory mounts a file system in memory of that many bytes.
+// mountMemory mounts a tmpfs of size bytes on dir.
 func mountMemory(dir string, size int) error {
 	return syscall.Mount("conformance", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=0700", size))
 }

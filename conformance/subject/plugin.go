@@ -22,48 +22,48 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Options say which plugin to open, and how.
+// Options selects and configures the plugin to load.
 type Options struct {
-	Path    string            // its directory, which is built, or its binary; see [Find]
-	Variant string            // of its conformance.yaml; empty: the only one, or "default"
-	Config  map[string]string // options as a user writes them; they replace those of the variant
-	Logger  *slog.Logger      // for the plugins' own words; nil drops them
+	Path    string            // the plugin's binary, or a source directory to build; see [Find]
+	Variant string            // variant in conformance.yaml; empty selects the only one, or "default"
+	Config  map[string]string // user-supplied plugin options, which override the variant's
+	Logger  *slog.Logger      // receives the plugin's log output; nil discards it
 }
 
-// Plugin is a subject of plugin processes: each one opened is a process of its
-// own, of the same binary with the same configuration.
+// Plugin is a subject that consists of real plugin processes. Each Open starts a new process with
+// the same binary and configuration.
 type Plugin struct {
-	dir       string // of the settings
-	binary    string
-	variant   Variant
-	config    map[string]any
-	about     kit.About
-	namespace bool // the plugin has that option
-	own       string
-	tmp, data string
-	specs     map[string]containers.Spec
-	running   map[string]*containers.Container
-	network   *containers.Network     // once there is a container
-	named     []*containers.Container // those that the options name
-	logger    *slog.Logger
-	foreign   bool // the store is one that the user named
+	dir           string // directory of the settings file
+	binary        string
+	variant       Variant
+	config        map[string]any
+	about         kit.About
+	hasNamespaces bool // the plugin has a "namespace" option
+	runNamespace  string
+	tmp, data     string
+	specs         map[string]containers.Spec
+	running       map[string]*containers.Container
+	network       *containers.Network     // created with the first container
+	named         []*containers.Container // the containers that the options refer to
+	logger        *slog.Logger
+	userSupplied  bool // the user supplied the store; the suite did not start it
 
-	mu      sync.Mutex
-	dropped int              // lines of the plugins' logs
-	pids    []int            // of all plugins that were started
-	undo    []func() error   // what Close does, last first
-	opened  []map[string]any // the configurations that were opened of a foreign store
-	made    map[string]bool  // stores that were not there before
+	mu            sync.Mutex
+	dropped       int              // log lines that the host dropped
+	pids          []int            // of all plugins that were started
+	cleanups      []func() error   // cleanup functions, which Close runs in reverse order
+	opened        []map[string]any // configurations opened on a user-supplied store, to clear afterwards
+	createdStores map[string]bool  // by storeKey: the store did not exist before this run
 
-	building sync.Mutex // held while the program that changes the store is built, which takes its time
+	building sync.Mutex // guards tamper; separate from mu because the build is slow
 	tamper   []string
 
-	small   func() (string, error)     // the small file system, which is made once
-	reached func() (addr, none string) // the server that the options name, asked once
+	small   func() (string, error)     // mounts the small file system once
+	reached func() (addr, none string) // caches the result of probeProxy
 }
 
-// Load finds a plugin, builds it if it is a directory, and starts it once to ask
-// what it is. Close removes what Load made.
+// Load finds a plugin, builds it if it is a directory, and starts it once to read its name and
+// options. The caller must call Close to remove the files and containers that Load creates.
 func Load(ctx context.Context, o Options) (_ *Plugin, err error) {
 	path, err := Find(o.Path)
 	if err != nil {
@@ -94,7 +94,7 @@ func Load(ctx context.Context, o Options) (_ *Plugin, err error) {
 		dir: dir, binary: path, variant: variant, tmp: tmp, logger: cmp.Or(o.Logger, slog.New(slog.DiscardHandler)),
 		specs: settings.Containers, running: map[string]*containers.Container{},
 	}
-	p.small, p.reached = sync.OnceValues(p.makeSmall), sync.OnceValues(p.reach)
+	p.small, p.reached = sync.OnceValues(p.mountSmallFS), sync.OnceValues(p.probeProxy)
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, p.Close())
@@ -113,10 +113,10 @@ func Load(ctx context.Context, o Options) (_ *Plugin, err error) {
 			return nil, err
 		}
 	}
-	config, values := with(variant.Config, o.Config), map[string]string{tmpName: p.data}
+	config, values := withOptions(variant.Config, o.Config), map[string]string{tmpName: p.data}
 	for _, server := range placeholders(config) {
 		if values[server] == "" {
-			c, err := p.start(ctx, server, nil)
+			c, err := p.startContainer(ctx, server, nil)
 			if err != nil {
 				return nil, err
 			}
@@ -124,30 +124,31 @@ func Load(ctx context.Context, o Options) (_ *Plugin, err error) {
 		}
 	}
 	p.config = expand(config, values)
-	if p.foreign = len(o.Config) > 0 && len(p.named) == 0; p.foreign {
-		p.lookBefore(ctx)
+	if p.userSupplied = len(o.Config) > 0 && len(p.named) == 0; p.userSupplied {
+		p.recordPreexistingStore(ctx)
 	}
-	err = p.ask(ctx, name)
+	err = p.identify(ctx, name)
 	if _, missing := os.Stat(file); missing != nil && errors.Is(err, store.ErrInvalid) {
-		err = fmt.Errorf("%w\nits options are those of %s, which is not there, and those that you give (-config)", err, file)
+		err = fmt.Errorf("%w\nthe plugin's options come from %s, which does not exist, and from -config", err, file)
 	}
 	return p, err
 }
 
-// ask starts the plugin and learns its name and options.
-func (p *Plugin) ask(ctx context.Context, variant string) error {
+// identify starts the plugin to read its name and options, and chooses the run's namespace.
+func (p *Plugin) identify(ctx context.Context, variant string) error {
 	if _, given := p.config[namespaceOption]; !given {
-		// A server may hold the jobs of others, or of an earlier run.
-		p.own = "conf_" + store.NewClaimID().String()[:12]
+		// Use a unique namespace, because the server may hold real jobs or those of an earlier run.
+		p.runNamespace = "conf_" + store.NewClaimID().String()[:12]
 	}
-	info, err := p.info(ctx, p.own)
-	if err != nil && p.own != "" {
-		// Perhaps it knows no namespaces; the suite will say so.
+	info, err := p.readInfo(ctx, p.runNamespace)
+	if err != nil && p.runNamespace != "" {
+		// Retry without a namespace, in case the plugin does not support them. The suite reports
+		// that later.
 		var errWithout error
-		if info, errWithout = p.info(ctx, ""); errWithout != nil || hasNamespace(info) {
+		if info, errWithout = p.readInfo(ctx, ""); errWithout != nil || hasNamespace(info) {
 			return err
 		}
-		p.own = ""
+		p.runNamespace = ""
 	} else if err != nil {
 		return err
 	}
@@ -156,13 +157,14 @@ func (p *Plugin) ask(ctx context.Context, variant string) error {
 		return err
 	}
 	p.about = kit.About{Plugin: info.Name, Version: info.Version, Variant: variant, Hash: fmt.Sprintf("sha256:%x", sha256.Sum256(file))}
-	p.namespace = hasNamespace(info)
+	p.hasNamespaces = hasNamespace(info)
 	return nil
 }
 
-// info starts the plugin in a namespace, or in none, and asks what it is.
-func (p *Plugin) info(ctx context.Context, namespace string) (storekit.Info, error) {
-	c, err := p.open(ctx, p.in(namespace), nil)
+// readInfo starts the plugin in the namespace, which may be empty, and returns the plugin's
+// description.
+func (p *Plugin) readInfo(ctx context.Context, namespace string) (storekit.Info, error) {
+	c, err := p.open(ctx, p.configIn(namespace), nil)
 	if err != nil {
 		return storekit.Info{}, err
 	}
@@ -173,16 +175,17 @@ func hasNamespace(info storekit.Info) bool {
 	return slices.ContainsFunc(info.Options, func(o storekit.Option) bool { return o.Name == namespaceOption })
 }
 
-// in is the configuration with another namespace; an empty one leaves it alone.
-func (p *Plugin) in(namespace string) map[string]any {
+// configIn returns the configuration with its namespace replaced. An empty namespace leaves it
+// unchanged.
+func (p *Plugin) configIn(namespace string) map[string]any {
 	if namespace == "" {
 		return p.config
 	}
-	return with(p.config, map[string]string{namespaceOption: namespace})
+	return withOptions(p.config, map[string]string{namespaceOption: namespace})
 }
 
-// with is a configuration with some options set.
-func with[V any](config map[string]any, options map[string]V) map[string]any {
+// withOptions returns a copy of config with the given options set.
+func withOptions[V any](config map[string]any, options map[string]V) map[string]any {
 	config = maps.Collect(maps.All(config))
 	for option, value := range options {
 		config[option] = value
@@ -192,30 +195,32 @@ func with[V any](config map[string]any, options map[string]V) map[string]any {
 
 const namespaceOption = "namespace"
 
-// Kind is what the plugin must declare to be, 0 if its settings leave it open.
+// Kind returns the kind that the settings file requires the plugin to declare, or 0 if any kind is
+// allowed.
 func (p *Plugin) Kind() store.Kind { return p.variant.Kind }
 
-// About names the plugin.
+// About identifies the plugin in reports.
 func (p *Plugin) About() kit.About { return p.about }
 
-// Open starts one more process.
+// Open starts a new plugin process. An empty namespace selects the run's default namespace.
 func (p *Plugin) Open(ctx context.Context, namespace string) (kit.Process, error) {
 	if namespace == "" {
-		namespace = p.own
-	} else if !p.namespace {
+		namespace = p.runNamespace
+	} else if !p.hasNamespaces {
 		return nil, kit.ErrNoNamespace
 	}
-	return p.open(ctx, p.in(namespace), nil)
+	return p.open(ctx, p.configIn(namespace), nil)
 }
 
-// open starts a process, with other addresses in the place of some, which are gone when what
-// was written is cleared.
+// open starts a plugin process with the address replacements in instead. It records config without
+// the replacements, because the proxies that they point to may be closed by the time the store is
+// cleared.
 func (p *Plugin) open(ctx context.Context, config map[string]any, instead map[string]string) (kit.Process, error) {
-	if p.foreign {
-		p.remember(config)
+	if p.userSupplied {
+		p.trackForCleanup(config)
 	}
 	launch := p.launch(config, instead)
-	launch.OnEvent = p.note
+	launch.OnEvent = p.recordEvent
 	c, err := storekit.Open(ctx, launch)
 	if err != nil {
 		return nil, err
@@ -223,8 +228,8 @@ func (p *Plugin) open(ctx context.Context, config map[string]any, instead map[st
 	return process{c}, nil
 }
 
-// note keeps what is wrong with a plugin although its answers are right.
-func (p *Plugin) note(e storekit.Event) {
+// recordEvent records the process ids and dropped log lines that Complaints checks.
+func (p *Plugin) recordEvent(e storekit.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch e := e.(type) {
@@ -235,21 +240,22 @@ func (p *Plugin) note(e storekit.Event) {
 	}
 }
 
-// Complaints are what is wrong with the plugin although its answers may be right,
-// once all its processes are closed.
+// Complaints returns problems that the plugin's responses do not reveal: dropped log lines,
+// processes that did not exit, and data that could not be cleared from a user-supplied store. Call
+// it after closing all processes.
 func (p *Plugin) Complaints() (all []string) {
-	if p.foreign {
-		all = p.clear()
+	if p.userSupplied {
+		all = p.clearOpened()
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.dropped > 0 {
-		all = append(all, fmt.Sprintf("%d lines of the plugin's log were dropped: it writes more than a host can take", p.dropped))
+		all = append(all, fmt.Sprintf("%d lines of the plugin's log were dropped: the plugin logs faster than the host can process", p.dropped))
 	}
 	for _, pid := range p.pids {
 		for end := time.Now().Add(5 * time.Second); sigstop.Alive(pid); time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(end) {
-				all = append(all, fmt.Sprintf("process %d of the plugin was closed, and still runs", pid))
+				all = append(all, fmt.Sprintf("process %d of the plugin is still running after Close", pid))
 				break
 			}
 		}
@@ -257,10 +263,10 @@ func (p *Plugin) Complaints() (all []string) {
 	return all
 }
 
-// Close removes the temporary directory, the proxies and the containers. Processes
-// must be closed before.
+// Close removes the temporary directory, the proxies and the containers. The caller must close all
+// plugin processes first.
 func (p *Plugin) Close() (err error) {
-	for _, undo := range slices.Backward(p.undo) {
+	for _, undo := range slices.Backward(p.cleanups) {
 		err = errors.Join(err, undo())
 	}
 	return errors.Join(err, os.RemoveAll(p.tmp))
@@ -269,7 +275,7 @@ func (p *Plugin) Close() (err error) {
 func (p *Plugin) atClose(undo func() error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.undo = append(p.undo, undo)
+	p.cleanups = append(p.cleanups, undo)
 }
 
 // process is one running plugin.
@@ -277,24 +283,24 @@ type process struct{ *storekit.Client }
 
 func (p process) Close(context.Context) error { return p.Client.Close() }
 
-// Launch says how a process of another program opens the plugin, in a namespace.
-// In the texts of the configuration, what instead names is replaced: [Plugin.Data]
-// by another directory, say, or a container's address by a proxy's.
+// Launch returns the settings with which another program can start the plugin in a namespace. In
+// every string of the configuration, each key of instead is replaced by its value: for example,
+// [Plugin.Data] by another directory, or a container's address by a proxy's.
 func (p *Plugin) Launch(namespace string, instead map[string]string) storekit.Plugin {
-	if namespace == "" || !p.namespace {
-		namespace = p.own
+	if namespace == "" || !p.hasNamespaces {
+		namespace = p.runNamespace
 	}
-	return p.launch(p.in(namespace), instead)
+	return p.launch(p.configIn(namespace), instead)
 }
 
-// closeTimeout is what a plugin has to end in: more than a host gives by default, so that
-// one on a busy machine is not taken for one that does not end.
+// closeTimeout is how long a plugin may take to exit. It exceeds the host's default, so that a
+// plugin on a busy machine is not mistaken for one that hangs.
 const closeTimeout = 12 * time.Second
 
-// launch replaces what instead names in the texts of a configuration. Until the plugin has said
-// its name, errors call it by its file's.
+// launch returns the launch settings for config, with the replacements in instead applied. Name is
+// empty until the plugin has reported it, and errors then use the file name.
 func (p *Plugin) launch(config map[string]any, instead map[string]string) storekit.Plugin {
-	config = mapTexts(config, func(text string) string {
+	config = mapStrings(config, func(text string) string {
 		for old, by := range instead {
 			text = strings.ReplaceAll(text, old, by)
 		}
@@ -303,14 +309,14 @@ func (p *Plugin) launch(config map[string]any, instead map[string]string) storek
 	return storekit.Plugin{Name: p.about.Plugin, Path: p.binary, Config: config, Logger: p.logger, CloseTimeout: closeTimeout}
 }
 
-// Data is the directory that ${tmp} stands for.
+// Data returns the directory that ${tmp} expands to.
 func (p *Plugin) Data() string { return p.data }
 
-// Containers are the servers that were started for the plugin, by name.
+// Containers returns the servers that were started for the plugin, by name.
 func (p *Plugin) Containers() map[string]*containers.Container { return maps.Clone(p.running) }
 
-// Again is the command that repeats one check of a run, with its random draws. Of
-// options it has the names only: a value may be a secret.
+// Again returns the command line that repeats one check with the same random seed. It omits the
+// values of options, because they may be secrets.
 func (o Options) Again(id string, seed uint64) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "anarchon conform %s -run '^%s$' -seed %d", o.Path, id, seed)

@@ -63,7 +63,7 @@ func TestOut(t *testing.T) {
 	t.Chdir(root)
 	got, err := Out("report")
 	want := filepath.Join(root, "report")
-	for _, typed := range whereTyped() {
+	for _, typed := range goCommandDir() {
 		want = filepath.Join(typed, "report")
 	}
 	if err != nil || got != want {
@@ -91,7 +91,7 @@ func TestBuildErrors(t *testing.T) {
 	}
 }
 
-func TestBuildIsCutOff(t *testing.T) {
+func TestBuildIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Nanosecond)
 	defer cancel()
 	dir := t.TempDir()
@@ -102,8 +102,9 @@ func TestBuildIsCutOff(t *testing.T) {
 	}
 }
 
-// What is no plugin is refused with its own words, and leaves nothing behind.
-func TestLoadWhatIsNoPlugin(t *testing.T) {
+// Loading a program that is not a plugin fails with the program's output and leaves no files
+// behind.
+func TestLoadRejectsNonPlugin(t *testing.T) {
 	tmp := t.TempDir()
 	t.Setenv("TMPDIR", tmp)
 	dir := t.TempDir()
@@ -119,7 +120,7 @@ func TestLoadWhatIsNoPlugin(t *testing.T) {
 	}
 }
 
-// A plugin that is not in Go is run as it is.
+// A plugin that is not written in Go is run without a build.
 func TestLoadRunsTheProgram(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, SettingsFile, "program: run.sh\nvariants: {default: {}}")

@@ -11,9 +11,10 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
-// start starts a container, in a network of the run's own, after those that its environment
-// names. above are the containers that wait for it.
-func (p *Plugin) start(ctx context.Context, name string, above []string) (*containers.Container, error) {
+// startContainer starts the named container in the run's private network, after any containers that
+// its environment refers to. above lists the containers that are waiting for this one, to detect
+// cycles.
+func (p *Plugin) startContainer(ctx context.Context, name string, above []string) (*containers.Container, error) {
 	if c := p.running[name]; c != nil {
 		return c, nil
 	}
@@ -28,7 +29,7 @@ func (p *Plugin) start(ctx context.Context, name string, above []string) (*conta
 	for key, value := range spec.Env {
 		ips := map[string]string{}
 		for _, ip := range placeholders(value) {
-			other, err := p.start(ctx, strings.TrimSuffix(ip, ipSuffix), append(above, name))
+			other, err := p.startContainer(ctx, strings.TrimSuffix(ip, ipSuffix), append(above, name))
 			if err != nil {
 				return nil, err
 			}
@@ -56,10 +57,10 @@ func (p *Plugin) start(ctx context.Context, name string, above []string) (*conta
 	return c, nil
 }
 
-// Server is the server that the plugin's options name.
+// Server returns the server that the plugin's options refer to.
 func (p *Plugin) Server() kit.Server { return server{p.named[0]} }
 
-// SetClock runs the command that the settings name.
+// SetClock runs the container's "clock" command from the settings file.
 func (p *Plugin) SetClock(ctx context.Context, ahead time.Duration) error {
 	c := p.named[0]
 	_, err := c.Exec(ctx, append(slices.Clone(c.Spec().Clock), fmt.Sprintf("%+d", int(ahead.Seconds())))...)

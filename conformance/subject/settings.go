@@ -18,63 +18,66 @@ import (
 	"github.com/anarchon-go/anarchon/internal/yamlkeys"
 )
 
-// SettingsFile, in a plugin's directory or beside its binary, says how the suite
-// runs the plugin:
+// SettingsFile is the name of the file that configures how the suite runs a plugin. The
+// file is in the plugin's directory, or next to its binary:
 //
-//	program: plugin.py       # a plugin that is not in Go: its executable; optional
+//	program: plugin.py       # executable of a plugin that is not written in Go; optional
 //	containers:              # the servers that variants may use; optional
 //	  cache:
-//	    image: redis-8.6     # of conformance/images, or any reference
+//	    image: redis-8.6     # a name from conformance/images, or any image reference
 //	    port: 6379
 //	    command: [redis-server, --appendonly, "yes"]
-//	    entrypoint: [sh]     # where the image's program is to be another; optional
+//	    entrypoint: [sh]     # overrides the image's entrypoint; optional
 //	    env: {NAME: value}
 //	    files: {/etc/cache.conf: "text"}
 //	    tmpfs: {/small: "size=16m"}
 //	    ready: Ready to accept connections
-//	    space:               # how the server is made full, and gets room again; optional
+//	    space:               # commands that exhaust and restore space; optional
 //	      take: [redis-cli, CONFIG, SET, maxmemory, "1"]
 //	      give: [redis-cli, CONFIG, SET, maxmemory, "0"]
-//	    connections: {idle: 1100} # how its connections are used up; optional
-//	    clock: [set-clock]   # how its clock is set; optional
+//	    connections: {idle: 1100} # how to exhaust connections; optional
+//	    clock: [set-clock]   # command that sets the server's clock; optional
 //	variants:
 //	  default:
 //	    kind: lease          # what the plugin must declare; optional
 //	    config:              # the plugin's options
 //	      path: ${tmp}/store.db
 //	      url: redis://${cache}/0
-//	    server: url          # the option that names the server, if several look so; optional
-//	    faults:              # what can't be done to the server, and why; optional
+//	    server: url          # the option with the server's address, if ambiguous; optional
+//	    faults:              # faults that cannot be injected, with reasons; optional
 //	      crash: it keeps its data in memory
-//	    fresh:               # options of a store that nobody has used; optional
+//	    fresh:               # options for a new, unused store; optional
 //	      path: ${tmp}/${fresh}.db
-//	    tamper: [./tamper]   # a program that changes the store past the plugin; optional
-//	    damage: true         # that program can make records unreadable, too; optional
-//	    clear: true          # and remove a namespace, or all; optional
-//	    small:               # options of a store that lies on a small file system; optional
+//	    tamper: [./tamper]   # a program that modifies the store directly; optional
+//	    damage: true         # the tamper program can corrupt records; optional
+//	    clear: true          # the tamper program can remove a namespace or store; optional
+//	    small:               # options for a store on a small file system; optional
 //	      path: ${small}/store.db
 //
-// ${tmp} is a fresh directory of each run, gone after it. ${cache} is host:port of
-// that container, which is started because the configuration names it; in another
-// container's env, ${cache.ip} is its address for containers. An option that the
-// user gives replaces the variant's: with -config url=… no container is started. The suite
-// then leaves the server alone, and stands a proxy of its own before it: what an option
-// names as host:port, in a URL or a DSN, is replaced by the proxy's address.
+// ${tmp} is a temporary directory that is removed after the run. ${cache} is the host:port
+// of the container named cache, which is started only if the configuration refers to it. In
+// another container's env, ${cache.ip} is its address on the container network.
 //
-// A server runs out of space or connections by two commands that are run in its
-// container, take and give, or by as many idle connections as leave no room for
-// others. The command of clock is run there with one argument more, how many seconds the
-// server's clock is to be ahead of this machine's when it is started the next time, as
-// +3600 or -3600. A store in a file runs out of space on ${small}, a file system of the
-// suite's in memory, which only root can make, on Linux.
+// User-supplied options override the variant's, so with -config url=… no container is
+// started. The suite never stops or reconfigures such a server. To inject connection faults,
+// it replaces the host:port in the URL or DSN by the address of a proxy. It clears its test
+// data from the server at the end.
 //
-// The faults are link, pause, crash, space and connections. ${fresh} is a new name; without fresh the
-// option namespace is one. The program of tamper, a directory with its source in
-// Go or a command, is run in the directory of the file; the plugin runs where the suite
-// does, and ANARCHON_PLUGIN_WORKDIR names that directory. It is given the plugin's
-// options as JSON on its standard input and one argument more: dump, unknown, newer or,
-// if the file says so, damage, or clear and drop; see [kit.Tampering]. What the suite wrote into
-// a server that it did not start is cleared when it is over.
+// To exhaust space or connections, the suite either runs the take command in the container
+// (and later the give command), or opens the given number of idle connections. A file-based
+// store runs out of space on ${small}, a tmpfs that requires root on Linux.
+//
+// The clock command runs in the container with one extra argument, such as +3600 or -3600:
+// the seconds by which the server's clock must be ahead of the local clock after its next start.
+//
+// The keys of faults are link, pause, crash, space and connections. ${fresh} is a new unique
+// name. Without a fresh section, that name is used as the namespace option.
+//
+// The tamper program is a command or a directory of Go source. It runs in the directory of the
+// settings file, and ANARCHON_PLUGIN_WORKDIR holds the plugin's working directory, which is the
+// suite's. The program receives the plugin's options as JSON on standard input, and one extra
+// argument: dump, unknown or newer; damage if damage is true; clear or drop if clear is true.
+// See [kit.Tampering].
 const SettingsFile = "conformance.yaml"
 
 // Settings are the contents of a [SettingsFile].
@@ -84,21 +87,21 @@ type Settings struct {
 	Variants   map[string]Variant
 }
 
-// Variant is one configuration that the plugin is judged in.
+// Variant is one configuration in which the plugin is tested.
 type Variant struct {
-	Kind   store.Kind     // what the plugin must declare; 0 if left open
-	Server string         // the option that names the server as host:port; empty: whichever does
-	Config map[string]any // may hold placeholders
-	// Faults are those that can't be injected, each with the reason.
+	Kind   store.Kind     // the kind that the plugin must declare; 0 allows any
+	Server string         // the option that holds the server's host:port; empty searches all options
+	Config map[string]any // the plugin's options, which may contain placeholders
+	// Faults maps each fault that cannot be injected to the reason.
 	Faults map[string]string
-	Fresh  map[string]any // options of a store that nobody has used
-	Tamper []string       // the command that changes the store past the plugin
-	Damage bool           // and can make what it holds unreadable
-	Clear  bool           // and can remove what the suite left in a server that it did not start
+	Fresh  map[string]any // options for a new, unused store
+	Tamper []string       // the command that modifies the store directly, bypassing the plugin
+	Damage bool           // Tamper can corrupt stored records
+	Clear  bool           // Tamper can remove the suite's data from a user-supplied server
 	Small  map[string]any // options of a store on a small file system
 }
 
-// defaultVariant is chosen if several are there and none is named.
+// defaultVariant is selected when there are several variants and the user names none.
 const defaultVariant = "default"
 
 // ReadSettings reads a settings file. A missing one means one variant without
@@ -134,7 +137,7 @@ func ParseSettings(b []byte) (Settings, error) {
 	return s, s.check()
 }
 
-// check says what is wrong with what the keys hold.
+// check validates the parsed settings.
 func (s Settings) check() error {
 	if s.Program != "" && !filepath.IsLocal(s.Program) {
 		return fmt.Errorf("program is %q; it must be the name of a file in this directory or below", s.Program)
@@ -165,11 +168,11 @@ func (s Settings) check() error {
 	return nil
 }
 
-// serverFaults are what can't be done to some servers.
+// serverFaults are the valid keys of Variant.Faults.
 var serverFaults = []string{kit.NeedLink.String(), kit.NeedPause.String(), kit.NeedCrash.String(), kit.NeedSpace.String(), kit.NeedConnections.String()}
 
-// Pick returns the variant of that name; without a name the only one, or the one
-// called default.
+// Pick returns the named variant. If name is empty, it returns the only variant, or else the one
+// named "default".
 func (s Settings) Pick(name string) (string, Variant, error) {
 	if name == "" {
 		name = defaultVariant
@@ -186,7 +189,7 @@ func (s Settings) Pick(name string) (string, Variant, error) {
 
 const ipSuffix = ".ip"
 
-// checkContainer says what is wrong with one of the servers of a settings file.
+// checkContainer validates one container of the settings file.
 func (s Settings) checkContainer(name string, spec containers.Spec) error {
 	if name == tmpName || strings.ContainsAny(name, ".${}") {
 		return fmt.Errorf("a container can't be called %q", name)
@@ -216,7 +219,7 @@ var placeholder = regexp.MustCompile(`\$\{([^}]*)\}?`)
 
 const tmpName = "tmp"
 
-// checkPlaceholders refuses what looks like a placeholder in options and is none.
+// checkPlaceholders rejects unknown placeholders in options. more lists additional valid names.
 func (s Settings) checkPlaceholders(options map[string]any, more ...string) error {
 	known := append(append(slices.Sorted(maps.Keys(s.Containers)), tmpName), more...)
 	for _, name := range placeholders(options) {
@@ -230,7 +233,7 @@ func (s Settings) checkPlaceholders(options map[string]any, more ...string) erro
 // placeholders returns the names of the placeholders in a value, in order.
 func placeholders(x any) []string {
 	var names []string
-	mapTexts(x, func(text string) string {
+	mapStrings(x, func(text string) string {
 		for _, m := range placeholder.FindAllStringSubmatch(text, -1) {
 			names = append(names, m[1])
 		}
@@ -239,9 +242,9 @@ func placeholders(x any) []string {
 	return names
 }
 
-// expand replaces the placeholders in a value by what they stand for.
+// expand returns a copy of x with each known placeholder replaced by its value.
 func expand[T any](x T, values map[string]string) T {
-	return mapTexts(x, func(text string) string {
+	return mapStrings(x, func(text string) string {
 		return placeholder.ReplaceAllStringFunc(text, func(m string) string {
 			if v, ok := values[placeholder.FindStringSubmatch(m)[1]]; ok {
 				return v
@@ -251,21 +254,22 @@ func expand[T any](x T, values map[string]string) T {
 	}).(T)
 }
 
-// mapTexts is a configuration, or the value of an option, with each text in it changed.
-func mapTexts(x any, change func(string) string) any {
+// mapStrings returns a copy of x, a configuration or an option value, with change applied to every
+// string in it.
+func mapStrings(x any, change func(string) string) any {
 	switch x := x.(type) {
 	case string:
 		return change(x)
 	case []any:
 		list := make([]any, len(x))
 		for i, e := range x {
-			list[i] = mapTexts(e, change)
+			list[i] = mapStrings(e, change)
 		}
 		return list
 	case map[string]any:
 		config := map[string]any{}
 		for _, option := range slices.Sorted(maps.Keys(x)) {
-			config[option] = mapTexts(x[option], change)
+			config[option] = mapStrings(x[option], change)
 		}
 		return config
 	}

@@ -98,13 +98,13 @@ containers:
 	}
 }
 
-// TestServersThatNeedEachOther end in an error, not in a hang.
+// TestServersThatNeedEachOther checks that a dependency cycle causes an error, not a hang.
 func TestServersThatNeedEachOther(t *testing.T) {
 	s := Plugin{running: map[string]*containers.Container{}, specs: map[string]containers.Spec{
 		"a": {Image: "x", Port: 1, Env: map[string]string{"H": "${b.ip}"}},
 		"b": {Image: "x", Port: 1, Env: map[string]string{"H": "${a.ip}"}},
 	}}
-	if _, err := s.start(t.Context(), "a", nil); err == nil || !strings.Contains(err.Error(), "need each other") {
+	if _, err := s.startContainer(t.Context(), "a", nil); err == nil || !strings.Contains(err.Error(), "need each other") {
 		t.Errorf("error %v", err)
 	}
 }

@@ -15,37 +15,36 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
-// freshName stands, in the options of a fresh store, for its name.
+// freshName is the placeholder for a fresh store's name in the "fresh" options.
 const freshName = "fresh"
 
-// fresh are the options of a store that is set up anew.
-func (p *Plugin) fresh(name string) map[string]any {
+// freshConfig returns the plugin options for a new, unused store with the given name.
+func (p *Plugin) freshConfig(name string) map[string]any {
 	if len(p.variant.Fresh) == 0 {
-		return p.in(name)
+		return p.configIn(name)
 	}
-	return with(p.config, expand(p.variant.Fresh, map[string]string{freshName: name, tmpName: p.data}))
+	return withOptions(p.config, expand(p.variant.Fresh, map[string]string{freshName: name, tmpName: p.data}))
 }
 
-// OpenFresh opens a store that is set up when it is first opened.
+// OpenFresh starts a plugin process on the named store, which is created on first use.
 func (p *Plugin) OpenFresh(ctx context.Context, name string) (kit.Process, error) {
-	config := p.fresh(name)
-	if p.foreign && len(p.variant.Fresh) > 0 {
+	config := p.freshConfig(name)
+	if p.userSupplied && len(p.variant.Fresh) > 0 {
 		p.mu.Lock()
-		p.made[storeOf(p.variant, config)] = true
+		p.createdStores[storeKey(p.variant, config)] = true
 		p.mu.Unlock()
 	}
 	return p.open(ctx, config, nil)
 }
 
-// workDirVariable tells the program the directory in which the plugin runs, to which
-// options that are relative paths refer.
+// workDirVariable passes the plugin's working directory to the tamper program, so that the program
+// can resolve options that are relative paths.
 const workDirVariable = "ANARCHON_PLUGIN_WORKDIR"
 
-// Tamper runs the program that the settings name, with what it is to do as its
-// last argument and the plugin's options as JSON on its standard input. Its output
-// is what it says, line by line.
+// Tamper runs the "tamper" program from the settings file and returns its output lines. The program
+// receives the operation as its last argument and the plugin's options as JSON on standard input.
 func (p *Plugin) Tamper(ctx context.Context, name string, what kit.Tampering) ([]string, error) {
-	return p.runTamper(ctx, p.fresh(name), what)
+	return p.runTamper(ctx, p.freshConfig(name), what)
 }
 
 func (p *Plugin) runTamper(ctx context.Context, config map[string]any, what kit.Tampering) ([]string, error) {
@@ -63,21 +62,22 @@ func (p *Plugin) runTamper(ctx context.Context, config map[string]any, what kit.
 	return runWithOptions(cmd, config)
 }
 
-// prepareLimit bounds how long a program may take to build, on a slow machine too.
-const prepareLimit = 5 * time.Minute
+// prepareTimeout limits the build of the tamper program. It allows for a slow machine.
+const prepareTimeout = 5 * time.Minute
 
-// Prepare builds the program that changes the store.
+// Prepare builds the tamper program in advance if needs requires it.
 func (p *Plugin) Prepare(ctx context.Context, needs kit.Needs) {
 	if needs&(kit.NeedTamper|kit.NeedDamage) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, prepareLimit)
+	ctx, cancel := context.WithTimeout(ctx, prepareTimeout)
 	defer cancel()
-	_, _ = p.tamperCommand(ctx) // whoever uses it is told the error
+	_, _ = p.tamperCommand(ctx) // the check that uses the program reports the error
 }
 
-// tamperCommand is the settings' command. Its first word, if it is a directory, is a Go program,
-// which is built, once; else it is a program in PATH, or says itself what is wrong.
+// tamperCommand returns the "tamper" command from the settings file. If the first word names a
+// directory, tamperCommand builds it once as a Go program. Otherwise the word is left for os/exec
+// to resolve or reject.
 func (p *Plugin) tamperCommand(ctx context.Context) ([]string, error) {
 	p.building.Lock()
 	defer p.building.Unlock()
@@ -90,35 +90,34 @@ func (p *Plugin) tamperCommand(ctx context.Context) ([]string, error) {
 		source = filepath.Join(p.dir, source)
 	}
 	if st, err := os.Stat(source); err == nil && st.IsDir() {
-		into, err := os.MkdirTemp(p.tmp, "tamper") // it may be called as the plugin is
+		into, err := os.MkdirTemp(p.tmp, "tamper") // separate directory: the binary may have the plugin's name
 		if err == nil {
 			words[0], err = Build(ctx, source, into)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the program that changes the store: %w", err)
+			return nil, fmt.Errorf("building the tamper program: %w", err)
 		}
 	}
 	p.tamper = words
 	return words, nil
 }
 
-// waitDelay is how long a command's output is still read when it has ended: a process
-// that it left behind may hold it open for ever.
+// waitDelay limits how long a command's output is read after the command exits, because a leftover
+// child process could keep the pipe open forever.
 const waitDelay = 5 * time.Second
 
-// runWithOptions runs a command with a plugin's options as JSON on its standard
-// input, where passwords are nobody else's to see, and returns the lines of its
-// output.
+// runWithOptions runs cmd and returns its output lines. It passes the plugin's options as JSON on
+// standard input, where other users cannot see passwords.
 func runWithOptions(cmd *exec.Cmd, options map[string]any) ([]string, error) {
 	input, err := json.Marshal(options)
 	if err != nil {
 		return nil, err
 	}
-	var out, words bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &out, &words
+	var out, stderr bytes.Buffer
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(input), &out, &stderr
 	cmd.WaitDelay = waitDelay
 	if err := cmd.Run(); err != nil {
-		return nil, fmt.Errorf("%q: %w: %s", cmd.Args, err, strings.TrimSpace(words.String()))
+		return nil, fmt.Errorf("%q: %w: %s", cmd.Args, err, strings.TrimSpace(stderr.String()))
 	}
 	text := strings.TrimRight(out.String(), "\n")
 	if text == "" {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestServerOf(t *testing.T) {
+func TestServerAddress(t *testing.T) {
 	for _, tc := range []struct{ text, want string }{
 		{"redis://127.0.0.1:6379/0", "127.0.0.1:6379"},
 		{"postgres://me:se%40cret@db.internal:5432/jobs?sslmode=disable", "db.internal:5432"},
@@ -17,18 +17,18 @@ func TestServerOf(t *testing.T) {
 		{"file:jobs.db?cache=shared", ""},
 		{"conf_12:30 o'clock", ""},
 	} {
-		if got, none := serverOf(map[string]any{"url": tc.text, "n": 3}, ""); got != tc.want || none != "" {
+		if got, none := serverAddress(map[string]any{"url": tc.text, "n": 3}, ""); got != tc.want || none != "" {
 			t.Errorf("%s: got %q, %q; want %q", tc.text, got, none, tc.want)
 		}
 	}
 	several := map[string]any{"url": "nats://a:1,b:2", "metrics": "c:3"}
-	if got, none := serverOf(several, ""); got != "" || !strings.Contains(none, "several") {
+	if got, none := serverAddress(several, ""); got != "" || !strings.Contains(none, "several") {
 		t.Errorf("of several servers: %q, %q", got, none)
 	}
-	if got, _ := serverOf(several, "metrics"); got != "c:3" {
+	if got, _ := serverAddress(several, "metrics"); got != "c:3" {
 		t.Errorf("of the option named: %q", got)
 	}
-	if got, none := serverOf(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(none, "port") {
+	if got, none := serverAddress(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(none, "port") {
 		t.Errorf("without a port: %q, %q", got, none)
 	}
 }

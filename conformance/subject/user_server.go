@@ -1,0 +1,148 @@
+package subject
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/link"
+)
+
+// The suite never stops or reconfigures a user-supplied server. It can still inject connection
+// faults, by routing the plugin's connections through a proxy.
+
+// addresses matches a list of host:port addresses in an option value: in a URL, in a DSN such as
+// user:secret@tcp(host:port)/name, or on its own.
+var addresses = regexp.MustCompile(`(?:://(?:[^/@\s]*@)?|tcp\(|^)((?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}(?:,(?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5})*)(?:[/?)]|$)`)
+
+// serverAddress returns the single server address in the named option, or in any string option if
+// option is empty. If there is no usable address, none gives the reason. Both results are empty if
+// option is empty and no option contains an address.
+func serverAddress(config map[string]any, option string) (addr, none string) {
+	var found []string
+	for name, value := range config {
+		if text, isText := value.(string); isText && (option == "" || name == option) {
+			for _, m := range addresses.FindAllStringSubmatch(text, -1) {
+				found = append(found, strings.Split(m[1], ",")...)
+			}
+		}
+	}
+	switch found = slices.Compact(found); {
+	case len(found) == 1:
+		return found[0], ""
+	case len(found) > 1:
+		return "", "the plugin's options name several servers, but the suite's proxy supports only one"
+	case option != "":
+		return "", fmt.Sprintf("the option %q must name the server but has no host:port: include the port", option)
+	}
+	return "", ""
+}
+
+// probeTimeout limits the trial connection through a proxy.
+const probeTimeout = 30 * time.Second
+
+// probeProxy verifies that the plugin's traffic goes through a proxy when it is given the proxy's
+// address. It returns the server's address, or the reason why a proxy cannot be used.
+func (p *Plugin) probeProxy() (addr, none string) {
+	addr, none = serverAddress(p.config, p.variant.Server)
+	if addr == "" {
+		return "", none
+	}
+	way, err := link.New(addr)
+	if err != nil {
+		return "", err.Error()
+	}
+	defer way.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
+	defer cancel()
+	c, err := p.open(ctx, p.Launch("", nil).Config, map[string]string{addr: way.Addr()})
+	if err != nil {
+		return "", fmt.Sprintf("the plugin cannot open its store through the suite's proxy at %s, which forwards to %s: %v", way.Addr(), addr, err)
+	}
+	if err := c.Close(ctx); err != nil {
+		return "", err.Error()
+	}
+	if way.Traffic().Delivered == 0 {
+		return "", fmt.Sprintf("the plugin was given the suite's proxy instead of %s, but bypasses the proxy", addr)
+	}
+	return addr, ""
+}
+
+// The suite restores a user-supplied server to its original state: after all processes are closed,
+// it clears every namespace and store that it opened.
+
+// recordPreexistingStore records whether the user-supplied store already exists. If it does not,
+// cleanup may drop the whole store.
+func (p *Plugin) recordPreexistingStore(ctx context.Context) {
+	p.createdStores = map[string]bool{}
+	if !p.variant.Clear || len(p.variant.Fresh) == 0 {
+		return // without "fresh" options, a store is only a namespace
+	}
+	lines, err := p.runTamper(ctx, p.config, kit.Dump)
+	p.createdStores[storeKey(p.variant, p.config)] = err == nil && len(lines) == 0
+}
+
+// storeKey identifies a store by the values of the options listed under "fresh".
+func storeKey(v Variant, config map[string]any) string {
+	var b strings.Builder
+	for _, option := range slices.Sorted(maps.Keys(v.Fresh)) {
+		fmt.Fprintf(&b, "%s=%v ", option, config[option])
+	}
+	return b.String()
+}
+
+// trackForCleanup records a configuration for clearOpened.
+func (p *Plugin) trackForCleanup(config map[string]any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !slices.ContainsFunc(p.opened, func(c map[string]any) bool { return reflect.DeepEqual(c, config) }) {
+		p.opened = append(p.opened, config)
+	}
+}
+
+// cannotClearReason explains why the suite cannot remove its data from the store.
+func (v Variant) cannotClearReason() string {
+	if len(v.Tamper) == 0 {
+		return `the plugin's settings name no program that removes the data ("tamper", with "clear: true")`
+	}
+	return `the plugin's settings don't declare that the "tamper" program supports the arguments clear and drop; implement them and set "clear: true"`
+}
+
+// clearTimeout limits the whole cleanup of a user-supplied store.
+const clearTimeout = 2 * time.Minute
+
+// clearOpened removes the suite's data from a user-supplied server and returns a message for each
+// failure. It does not clear a namespace that the user specified.
+func (p *Plugin) clearOpened() (complaints []string) {
+	p.mu.Lock()
+	opened := p.opened
+	p.opened = nil
+	p.mu.Unlock()
+	if len(opened) == 0 {
+		return nil
+	}
+	if !p.variant.Clear {
+		p.logger.Warn("the suite's test data remains in the store: " + p.variant.cannotClearReason())
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), clearTimeout)
+	defer cancel()
+	for _, config := range opened {
+		what := kit.Clear
+		if p.createdStores[storeKey(p.variant, config)] {
+			what = kit.Drop
+		} else if p.runNamespace == "" && config[namespaceOption] == p.config[namespaceOption] {
+			continue
+		}
+		if _, err := p.runTamper(ctx, config, what); err != nil {
+			complaints = append(complaints, fmt.Sprintf("the suite's test data in namespace %q remains in the store: %v", config[namespaceOption], err))
+		}
+	}
+	return complaints
+}
