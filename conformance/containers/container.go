@@ -19,8 +19,8 @@ import (
 	tcexec "github.com/testcontainers/testcontainers-go/exec"
 )
 
-// Container is a server that runs. Its methods are safe for concurrent use, as
-// far as what they do to the server makes sense at the same time.
+// Container is a running server. Its methods are safe for concurrent use, but the caller must order
+// operations that conflict, such as Kill and Again.
 type Container struct {
 	spec Spec
 	c    testcontainers.Container
@@ -46,7 +46,8 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 		}
 	}
 	sweepOnce(ctx)
-	// The engine would choose another port at each restart; clients keep theirs.
+	// Choose the host port here, because the engine would assign a new one on each restart and
+	// clients keep the old address.
 	host, err := freePort()
 	if err != nil {
 		return nil, err
@@ -57,7 +58,7 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 		Cmd:          spec.Command,
 		Entrypoint:   spec.Entrypoint,
 		Env:          spec.Env,
-		Files:        files(spec.Files),
+		Files:        containerFiles(spec.Files),
 		Tmpfs:        spec.Tmpfs,
 		ExposedPorts: []string{port},
 		Labels:       ownLabels(),
@@ -75,10 +76,10 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 	c, err := testcontainers.GenericContainer(ctx, testcontainers.GenericContainerRequest{
 		ContainerRequest: req,
 		Started:          true,
-		Logger:           log.New(io.Discard, "", 0), // its errors say enough
+		Logger:           log.New(io.Discard, "", 0), // the returned errors have enough detail
 	})
 	if err != nil {
-		err = fmt.Errorf("container of %s: %w%s", ref, err, lastWords(c))
+		err = fmt.Errorf("container of %s: %w%s", ref, err, logTail(c))
 		if c != nil {
 			err = errors.Join(err, remove(c))
 		}
@@ -91,8 +92,8 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 	return started, nil
 }
 
-// files are the contents as the engine wants them.
-func files(contents map[string]string) []testcontainers.ContainerFile {
+// containerFiles converts a map from path to content into testcontainers' format.
+func containerFiles(contents map[string]string) []testcontainers.ContainerFile {
 	var all []testcontainers.ContainerFile
 	for path, text := range contents {
 		all = append(all, testcontainers.ContainerFile{ContainerFilePath: path, Reader: strings.NewReader(text), FileMode: 0o644})
@@ -104,7 +105,7 @@ func files(contents map[string]string) []testcontainers.ContainerFile {
 // same through restarts.
 func (c *Container) Addr() string { return c.addr }
 
-// Spec is what the server was started from.
+// Spec returns the specification that the server was started from.
 func (c *Container) Spec() Spec { return c.spec }
 
 // IP returns the server's address as other containers see it.
@@ -121,7 +122,7 @@ func remove(c testcontainers.Container) error {
 
 // Exec runs a command in the container and returns what it printed.
 func (c *Container) Exec(ctx context.Context, command ...string) (string, error) {
-	code, out, err := c.c.Exec(ctx, command, tcexec.Multiplexed()) // without the engine's frames
+	code, out, err := c.c.Exec(ctx, command, tcexec.Multiplexed()) // strips the engine's stream headers
 	if err != nil {
 		return "", err
 	}
@@ -135,7 +136,7 @@ func (c *Container) Exec(ctx context.Context, command ...string) (string, error)
 	return string(b), nil
 }
 
-func lastWords(c testcontainers.Container) string {
+func logTail(c testcontainers.Container) string {
 	if c == nil {
 		return ""
 	}
@@ -150,7 +151,7 @@ func lastWords(c testcontainers.Container) string {
 	if err != nil || len(b) == 0 {
 		return ""
 	}
-	return "\nits last words:\n" + string(b[max(0, len(b)-2000):])
+	return "\nend of the container's log:\n" + string(b[max(0, len(b)-2000):])
 }
 
 func freePort() (int, error) {
@@ -162,9 +163,10 @@ func freePort() (int, error) {
 	return l.Addr().(*net.TCPAddr).Port, nil
 }
 
-// prepareEnvironment sets what testcontainers needs to be told, unless the user
-// has: its own reaper is not used (its image may not be had, and leftovers are
-// swept here), and in a container it would look for the servers at the gateway.
+// prepareEnvironment configures testcontainers through environment variables that the user has not
+// set. It disables the Ryuk reaper, because Ryuk's image may be unavailable and Sweep does the same
+// job. Inside a container it sets the host to 127.0.0.1, because testcontainers would otherwise
+// connect to the gateway.
 func prepareEnvironment() {
 	set := func(name, value string) {
 		if _, ok := os.LookupEnv(name); !ok {

@@ -17,7 +17,7 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 )
 
-// start starts a Redis, as the smallest of our servers.
+// start starts Redis, the smallest of the test servers.
 func start(t *testing.T) *Container { return startIn(t, nil) }
 
 func startIn(t *testing.T, n *Network) *Container {
@@ -44,8 +44,8 @@ func startIn(t *testing.T, n *Network) *Container {
 	return c
 }
 
-// say sends a command and returns the first line of the answer.
-func say(c *Container, command string, patience time.Duration) (string, error) {
+// sendCommand sends a command and returns the first line of the response.
+func sendCommand(c *Container, command string, patience time.Duration) (string, error) {
 	conn, err := net.DialTimeout("tcp", c.Addr(), patience)
 	if err != nil {
 		return "", err
@@ -63,14 +63,14 @@ func say(c *Container, command string, patience time.Duration) (string, error) {
 
 func TestServerKeepsItsAddressAndData(t *testing.T) {
 	c := start(t)
-	if got, err := say(c, "SET k v", 5*time.Second); err != nil || got != "+OK" {
+	if got, err := sendCommand(c, "SET k v", 5*time.Second); err != nil || got != "+OK" {
 		t.Fatalf("SET answered %q, %v", got, err)
 	}
 	addr := c.Addr()
 	if err := c.Kill(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := say(c, "PING", time.Second); err == nil {
+	if got, err := sendCommand(c, "PING", time.Second); err == nil {
 		t.Errorf("a killed server answered %q", got)
 	}
 	if err := c.Again(t.Context()); err != nil {
@@ -79,13 +79,13 @@ func TestServerKeepsItsAddressAndData(t *testing.T) {
 	if c.Addr() != addr {
 		t.Errorf("the address was %s and is %s", addr, c.Addr())
 	}
-	if got, err := say(c, "EXISTS k", 5*time.Second); err != nil || got != ":1" {
+	if got, err := sendCommand(c, "EXISTS k", 5*time.Second); err != nil || got != ":1" {
 		t.Errorf("after the restart EXISTS answered %q, %v", got, err)
 	}
 }
 
-// TestOwnNetwork: a server that is started again has its address there, though another one
-// was started meanwhile.
+// TestOwnNetwork checks that a restarted server keeps its address, even if another container
+// started in the meantime.
 func TestOwnNetwork(t *testing.T) {
 	Need(t)
 	n, err := NewNetwork(t.Context())
@@ -129,22 +129,23 @@ func TestPausedServerDoesNotAnswer(t *testing.T) {
 	if err := c.Pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := say(c, "PING", 300*time.Millisecond); err == nil {
+	if got, err := sendCommand(c, "PING", 300*time.Millisecond); err == nil {
 		t.Errorf("a paused server answered %q", got)
 	}
 	if err := c.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := say(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
+	if got, err := sendCommand(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
 		t.Errorf("a resumed server answered %q, %v", got, err)
 	}
 }
 
-// TestSweepRemovesWhatDeadOwnersLeft: nobody removes a container whose owner was
-// killed, but the next runs do, also several at once; those of the living stay.
+// TestSweepRemovesWhatDeadOwnersLeft checks that concurrent sweeps remove the container of a killed
+// process and keep those of live processes.
 func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	c := start(t)
-	// It lives until its container is made, or another run could sweep that half way.
+	// Keep the owner alive until its container exists, or a concurrent test run could sweep the
+	// container during its creation.
 	owner := exec.CommandContext(t.Context(), "sleep", "600")
 	if err := owner.Start(); err != nil {
 		t.Fatal(err)
@@ -177,7 +178,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 		})
 	}
 	runs.Wait()
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) { // a run beside this one may be at it
+	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) { // a concurrent test run may still be removing it
 		_, err := e.ContainerInspect(t.Context(), orphan.GetContainerID(), client.ContainerInspectOptions{})
 		if errdefs.IsNotFound(err) {
 			break
@@ -186,14 +187,14 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 			t.Fatalf("the container of a dead owner is still there: %v", err)
 		}
 	}
-	if got, err := say(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
+	if got, err := sendCommand(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
 		t.Errorf("the container of a living owner answered %q, %v", got, err)
 	}
 }
 
-// TestLeftOver: a container is removed when its owner is gone, and the process ids of
-// another machine, or of a container that shares the engine, say nothing about that.
-func TestLeftOver(t *testing.T) {
+// TestIsAbandoned checks that a container is abandoned when its owner has exited, and that process
+// ids from another machine or PID namespace are ignored.
+func TestIsAbandoned(t *testing.T) {
 	dead := exec.Command("true")
 	if err := dead.Run(); err != nil {
 		t.Fatal(err)
@@ -205,20 +206,19 @@ func TestLeftOver(t *testing.T) {
 		age          time.Duration
 		want         bool
 	}{
-		{"of this process", strconv.Itoa(os.Getpid()), place(), time.Hour, false},
-		{"of a dead one", gone, place(), time.Second, true},
-		{"of one in another pid namespace", gone, "boot pid:[1]", longestRun, false},
-		{"of nobody's run", gone, "boot pid:[1]", longestRun + 1, true},
+		{"of this process", strconv.Itoa(os.Getpid()), pidScope(), time.Hour, false},
+		{"of a dead one", gone, pidScope(), time.Second, true},
+		{"of one in another pid namespace", gone, "boot pid:[1]", maxForeignAge, false},
+		{"of nobody's run", gone, "boot pid:[1]", maxForeignAge + 1, true},
 		{"of a version that wrote no place", gone, "", time.Hour, false},
 	} {
-		if got := leftOver(map[string]string{ownerLabel: tt.owner, placeLabel: tt.place}, tt.age); got != tt.want {
+		if got := isAbandoned(map[string]string{ownerLabel: tt.owner, placeLabel: tt.place}, tt.age); got != tt.want {
 			t.Errorf("a container %s is left over: %t", tt.what, got)
 		}
 	}
 }
 
-// TestNoEngine: where no engine answers a test is skipped, with what to do for it; on CI
-// it fails.
+// TestNoEngine checks that without an engine a test is skipped with instructions, or fails on CI.
 func TestNoEngine(t *testing.T) {
 	if os.Getenv("NO_ENGINE") == "" {
 		for ci, want := range map[string]string{"": "--- SKIP: TestNoEngine", "true": "--- FAIL: TestNoEngine"} {

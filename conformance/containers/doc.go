@@ -1,15 +1,15 @@
-// Package containers starts the servers that plugins are tested against, in
-// containers on this machine, and breaks them on purpose: it pauses, restarts
-// and kills them.
+// Package containers supports the conformance suite; backend authors need only conformance.Run. It
+// runs the servers that plugins are tested against in local containers, and injects faults by
+// pausing, killing and restarting them.
 //
-// An image is one of conformance/images, made by `make images`, or any other
-// reference that the engine has or can pull. ANARCHON_IMAGE_… in the environment
-// replaces one of ours: ANARCHON_IMAGE_REDIS_8_6=myregistry/redis:8.6.1 tests
-// against the server that you run.
+// An image is either a name from conformance/images, built by `make images`, or any reference that
+// the engine has or can pull. An ANARCHON_IMAGE_… environment variable overrides an image. For
+// example, ANARCHON_IMAGE_REDIS_8_6=myregistry/redis:8.6.1 tests against the version that you run.
 //
-// The engine is Docker, rootless too, or Podman: what DOCKER_HOST or docker's context
-// names, or the first well-known socket that answers.
+// The engine is Docker (including rootless) or Podman. It is found through DOCKER_HOST, the Docker
+// context, or the first well-known socket that responds.
 //
-// Every container carries labels with its owner's process id and where that counts. Those
-// whose owner is gone, also by Ctrl-C or kill -9, are removed by the next Start there.
+// Every container is labelled with the id and PID namespace of the process that started it. If that
+// process exits without cleaning up, for example after Ctrl-C or kill -9, the next process that
+// calls [Start] in the same namespace removes the container.
 package containers

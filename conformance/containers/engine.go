@@ -14,18 +14,18 @@ import (
 	"github.com/anarchon-go/anarchon/internal/engine"
 )
 
-// ErrNoEngine is what [Start] and [Answers] fail with where no container engine answers.
+// ErrNoEngine is returned by [Start] and [Answers] when no container engine is reachable.
 var ErrNoEngine = errors.New("cannot run the server in a container")
 
-// T is what [Need] uses of a test.
+// T is the subset of testing.TB that [Need] uses.
 type T interface {
 	Helper()
 	Skip(...any)
 	Fatal(...any)
 }
 
-// Need skips a test that needs a container where no engine answers, and says what to do
-// for it. On CI (the variable CI is "true") the test fails.
+// Need skips the test, with setup instructions, if no container engine is reachable. If the
+// environment variable CI is "true", it fails the test instead.
 func Need(t T) {
 	t.Helper()
 	switch err := Answers(context.Background()); {
@@ -37,8 +37,8 @@ func Need(t T) {
 	}
 }
 
-// NeedImage is [Need] for a server whose image can't be made everywhere: where the engine
-// lacks it the test is skipped, too.
+// NeedImage is like [Need], and also skips or fails the test if the engine lacks the image. Use it
+// for images that cannot be built everywhere.
 func NeedImage(t T, image string) {
 	t.Helper()
 	Need(t)
@@ -75,12 +75,13 @@ func missingImageError(image, ref string) error {
 	return fmt.Errorf("the container engine has no image %s; create it with: make images", ref)
 }
 
-// Answers finds the engine and asks it. The error is an [ErrNoEngine], with what to do.
+// Answers checks that a container engine is reachable. The error wraps [ErrNoEngine] and includes
+// the remedy.
 func Answers(ctx context.Context) error {
 	prepareEnvironment()
-	err := found()
+	err := locateEngine()
 	if err == nil {
-		err = ask(ctx)
+		err = pingEngine(ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w; run make setup in the anarchon repository, %s; to use a running server instead, pass -config", ErrNoEngine, err, engine.Remedy)
@@ -88,8 +89,9 @@ func Answers(ctx context.Context) error {
 	return nil
 }
 
-// found looks for the engine, once, and names it to testcontainers, which knows fewer places.
-var found = sync.OnceValue(func() error {
+// locateEngine finds the engine once and sets DOCKER_HOST, because testcontainers searches fewer
+// locations.
+var locateEngine = sync.OnceValue(func() error {
 	host, err := engine.Host(context.Background())
 	if err != nil {
 		return err
@@ -97,7 +99,7 @@ var found = sync.OnceValue(func() error {
 	return os.Setenv("DOCKER_HOST", host)
 })
 
-func ask(ctx context.Context) error {
+func pingEngine(ctx context.Context) error {
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		_, err := e.Info(ctx, client.InfoOptions{})
 		return err

@@ -12,9 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Pause freezes the server: connections stay open and nothing answers. An engine on a
-// busy machine may fail to freeze a server that starts processes just then, and says
-// so; it is asked again.
+// Pause freezes the server: connections stay open but get no response. It retries if the engine
+// reports "unable to freeze", which happens on a busy machine while the server is forking.
 func (c *Container) Pause(ctx context.Context) error {
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		for tries := 1; ; tries++ {
@@ -29,7 +28,7 @@ func (c *Container) Pause(ctx context.Context) error {
 	})
 }
 
-// Resume lets a paused server go on.
+// Resume unfreezes a paused server.
 func (c *Container) Resume(ctx context.Context) error {
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		_, err := e.ContainerUnpause(ctx, c.c.GetContainerID(), client.ContainerUnpauseOptions{})
@@ -37,8 +36,7 @@ func (c *Container) Resume(ctx context.Context) error {
 	})
 }
 
-// Kill ends the server at once, as kill -9 does; its data stay. [Container.Again]
-// starts it again.
+// Kill sends SIGKILL to the server and keeps its data. [Container.Again] restarts it.
 func (c *Container) Kill(ctx context.Context) error {
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		_, err := e.ContainerKill(ctx, c.c.GetContainerID(), client.ContainerKillOptions{Signal: "KILL"})
@@ -46,18 +44,18 @@ func (c *Container) Kill(ctx context.Context) error {
 	})
 }
 
-// Stop ends the server as its operator would, and waits until it has ended.
+// Stop shuts the server down gracefully and waits until it has exited.
 func (c *Container) Stop(ctx context.Context) error {
 	within := 30 * time.Second
 	return c.c.Stop(ctx, &within)
 }
 
-// Again starts a server that was stopped or killed, with its data and at the same
-// address, and waits until it serves.
+// Again restarts a stopped or killed server with the same data and address, and waits until it is
+// ready.
 func (c *Container) Again(ctx context.Context) error {
 	since := time.Now()
 	if err := c.c.Start(ctx); err != nil {
-		return fmt.Errorf("container of %s does not start again: %w", c.spec.Image, err)
+		return fmt.Errorf("container of %s failed to restart: %w", c.spec.Image, err)
 	}
 	return c.awaitReady(ctx, since)
 }

@@ -10,13 +10,12 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 )
 
-// Network is one that only some containers join, see [Spec.Network]. A server that is
-// killed and started again has its address there again. In the engine's own network another
-// server may have taken it meanwhile: the nodes of a cluster, and its clients, would talk to
-// a stranger.
+// Network is a private container network; see [Spec.Network]. A server that restarts in it keeps
+// its IP address. In the engine's default network, an unrelated container could take the address in
+// the meantime, and cluster nodes and clients would connect to the wrong server.
 type Network struct{ name string }
 
-// NewNetwork makes a network. Remove it after its containers.
+// NewNetwork creates a network. The caller must remove it after removing its containers.
 func NewNetwork(ctx context.Context) (*Network, error) {
 	if err := Answers(ctx); err != nil {
 		return nil, err
@@ -28,7 +27,7 @@ func NewNetwork(ctx context.Context) (*Network, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("a network for the servers: %w", err)
+		return nil, fmt.Errorf("creating a container network: %w", err)
 	}
 	return n, nil
 }

@@ -17,31 +17,32 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// startTimeout bounds how long a server may need until it serves; one that ends is seen at once.
-// Three nodes of RabbitMQ compute for 20 s, and a crowded machine gives them a tenth of a processor.
+// startTimeout limits the wait for a server to become ready. A server that exits is detected
+// immediately. The limit is high because three RabbitMQ nodes need 20 s of CPU time, and a busy
+// machine may give them a tenth of a core.
 const startTimeout = 4 * time.Minute
 
-// awaitReady waits until the server serves: a connection to its port stays open,
-// and its log since the given time says Ready, if the spec names it.
+// awaitReady waits until a connection to the server's port stays open and, if Spec.Ready is set,
+// the server has logged that text since the given time.
 func (c *Container) awaitReady(ctx context.Context, since time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		err := c.serves(ctx, since)
+		err := c.checkReady(ctx, since)
 		if err == nil {
 			return nil
 		}
 		if state, stateErr := c.c.State(ctx); stateErr == nil && !state.Running {
-			return fmt.Errorf("container of %s ended: exit code %d%s", c.spec.Image, state.ExitCode, lastWords(c.c))
+			return fmt.Errorf("container of %s ended: exit code %d%s", c.spec.Image, state.ExitCode, logTail(c.c))
 		}
 		if wait.For(ctx, 50*time.Millisecond) != nil {
-			return fmt.Errorf("container of %s does not serve: %w%s", c.spec.Image, err, lastWords(c.c))
+			return fmt.Errorf("container of %s did not become ready: %w%s", c.spec.Image, err, logTail(c.c))
 		}
 	}
 }
 
-func (c *Container) serves(ctx context.Context, since time.Time) error {
-	if err := staysOpen(ctx, c.addr); err != nil || c.spec.Ready == "" {
+func (c *Container) checkReady(ctx context.Context, since time.Time) error {
+	if err := checkStaysOpen(ctx, c.addr); err != nil || c.spec.Ready == "" {
 		return err
 	}
 	options := client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true}
@@ -56,16 +57,16 @@ func (c *Container) serves(ctx context.Context, since time.Time) error {
 		defer logs.Close()
 		b, err := io.ReadAll(logs)
 		if err == nil && !bytes.Contains(b, []byte(c.spec.Ready)) {
-			err = fmt.Errorf("its log does not say %q", c.spec.Ready)
+			err = fmt.Errorf("its log does not contain %q", c.spec.Ready)
 		}
 		return err
 	})
 }
 
-// staysOpen connects and sees that the connection is kept: the engine itself
-// accepts connections to a published port before the server listens, and closes
-// them at once.
-func staysOpen(ctx context.Context, addr string) error {
+// checkStaysOpen verifies that a connection to addr is not closed immediately. A successful dial is
+// not enough, because the engine accepts and then closes connections to a published port until the
+// server listens.
+func checkStaysOpen(ctx context.Context, addr string) error {
 	const patience = 100 * time.Millisecond
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", addr)

@@ -7,40 +7,41 @@ import (
 	"strings"
 )
 
-// Spec says which server to start. A file of settings has its fields as keys.
+// Spec describes a server to start. Its fields are also the keys of a container in
+// conformance.yaml.
 type Spec struct {
 	// Image is a name of conformance/images, such as "redis-8.6", or a reference,
 	// such as "redis:8.6".
 	Image string
-	// Build is a folder with a Dockerfile, from which an image is built that lasts as long
-	// as the container. Image is then only what errors call it.
+	// Build is a directory with a Dockerfile. If it is set, an image is built from it and removed
+	// with the container, and Image is used only in error messages.
 	Build string `yaml:"-"`
-	// ReadOnly makes the root file system one that can't be written.
+	// ReadOnly mounts the root file system read-only.
 	ReadOnly bool `yaml:"-"`
-	// Command replaces the image's, e.g. to set options of the server.
+	// Command overrides the image's command, for example to set server options.
 	Command []string
-	// Entrypoint replaces the image's program, which is given the command; e.g. a
-	// shell that starts several servers.
+	// Entrypoint overrides the image's entrypoint, for example with a shell that starts several
+	// servers.
 	Entrypoint []string
 	// Env is the server's environment.
 	Env map[string]string
-	// Files are put into the container before it starts, by their absolute paths.
+	// Files maps absolute paths to contents that are copied into the container before it starts.
 	Files map[string]string
-	// Tmpfs are file systems in memory, by where they are mounted, each with its
-	// options, such as "size=16m". They are empty whenever the container starts.
+	// Tmpfs maps mount points to tmpfs options, such as "size=16m". These file systems are empty
+	// after every start.
 	Tmpfs map[string]string
-	// Network is the one that it joins; nil: the engine's own.
+	// Network is the network to join. Nil selects the engine's default network.
 	Network *Network `yaml:"-"`
 	// Port is the port that the server listens on, over TCP.
 	Port int
-	// Ready is a piece of the server's log that says that it serves, where an open
-	// port does not say it.
+	// Ready is text that the server logs when it is ready. Set it if an open port does not imply
+	// readiness.
 	Ready string
-	// Space and Connections say how the server is made to run out of them; zero: not
-	// at all.
+	// Space and Connections describe how to exhaust these resources. The zero value means that it
+	// is not possible.
 	Space, Connections Shortage
-	// Clock is a command that sets the clock that the server has when it is started the
-	// next time; its last argument is by how many seconds it is ahead, as "+3600".
+	// Clock is a command that sets the server's clock for its next start. The offset in seconds,
+	// such as "+3600", is appended as the last argument.
 	Clock []string
 }
 
@@ -51,7 +52,7 @@ func OverrideVariable(image string) string {
 
 var notWord = regexp.MustCompile(`[^A-Za-z0-9]`)
 
-// reference returns what the engine calls an image.
+// reference resolves an image name to the reference that the engine uses.
 func reference(image string) (string, error) {
 	if image == "" {
 		return "", fmt.Errorf("a container needs an image")

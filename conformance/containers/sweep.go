@@ -15,35 +15,36 @@ import (
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 )
 
-// Labels of our containers.
+// Labels on the containers and networks that this package creates.
 const (
 	label      = "com.github.anarchon-go.anarchon.conformance"
-	ownerLabel = label + ".owner" // the process id of who started it
-	placeLabel = label + ".place" // where that process id means that process
+	ownerLabel = label + ".owner" // id of the process that created the resource
+	placeLabel = label + ".place" // the PID namespace of that process id; see pidScope
 )
 
 func ownLabels() map[string]string {
-	return map[string]string{label: "true", ownerLabel: strconv.Itoa(os.Getpid()), placeLabel: place()}
+	return map[string]string{label: "true", ownerLabel: strconv.Itoa(os.Getpid()), placeLabel: pidScope()}
 }
 
-// place names the process ids that this process sees: others may share the engine from a
-// container or from another machine, and theirs say nothing here.
-var place = sync.OnceValue(func() string {
+// pidScope identifies this process's machine and PID namespace. Processes in other containers or on
+// other machines may share the engine, and their process ids cannot be checked from here.
+var pidScope = sync.OnceValue(func() string {
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	namespace, err := os.Readlink("/proc/self/ns/pid")
-	if err != nil { // no Linux: only the machine can differ
+	if err != nil { // not Linux: there are no PID namespaces, so identify the machine
 		namespace, _ = os.Hostname()
 	}
 	return strings.TrimSpace(string(boot)) + " " + namespace
 })
 
-// longestRun is after which time a container is left over, whoever started it.
-const longestRun = 7 * 24 * time.Hour
+// maxForeignAge is the age at which a resource from another PID namespace counts as abandoned.
+const maxForeignAge = 7 * 24 * time.Hour
 
-// leftOver tells from a container's labels if whoever started it is gone.
-func leftOver(labels map[string]string, age time.Duration) bool {
-	if labels[placeLabel] != place() {
-		return age > longestRun
+// isAbandoned reports, from a resource's labels and age, whether the process that created it has
+// exited.
+func isAbandoned(labels map[string]string, age time.Duration) bool {
+	if labels[placeLabel] != pidScope() {
+		return age > maxForeignAge
 	}
 	owner, err := strconv.Atoi(labels[ownerLabel])
 	return err != nil || !sigstop.Alive(owner)
@@ -51,22 +52,21 @@ func leftOver(labels map[string]string, age time.Duration) bool {
 
 var firstSweep sync.Once
 
-// sweepOnce removes what dead owners left behind. It does what it
-// can: what is left is found again by the next run.
+// sweepOnce runs Sweep on its first call. It ignores errors, because the next run sweeps again.
 func sweepOnce(ctx context.Context) {
 	firstSweep.Do(func() { _ = Sweep(ctx) })
 }
 
-// Sweep removes the containers and networks whose owners are gone. Several processes may do
-// that at once.
+// Sweep removes the containers and networks whose owner processes have exited. Several processes
+// may sweep concurrently.
 func Sweep(ctx context.Context) error {
 	prepareEnvironment()
 	ours := client.Filters{}.Add("label", label+"=true")
 	return withEngine(ctx, func(e *testcontainers.DockerClient) error {
 		found, err := e.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: ours})
 		for _, c := range found.Items {
-			if err == nil && leftOver(c.Labels, time.Since(time.Unix(c.Created, 0))) {
-				err = swept(e.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true}))
+			if err == nil && isAbandoned(c.Labels, time.Since(time.Unix(c.Created, 0))) {
+				err = ignoreAlreadyRemoved(e.ContainerRemove(ctx, c.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true}))
 			}
 		}
 		if err != nil {
@@ -74,16 +74,17 @@ func Sweep(ctx context.Context) error {
 		}
 		networks, err := e.NetworkList(ctx, client.NetworkListOptions{Filters: ours})
 		for _, n := range networks.Items {
-			if err == nil && leftOver(n.Labels, time.Since(n.Created)) {
-				err = swept(e.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{}))
+			if err == nil && isAbandoned(n.Labels, time.Since(n.Created)) {
+				err = ignoreAlreadyRemoved(e.NetworkRemove(ctx, n.ID, client.NetworkRemoveOptions{}))
 			}
 		}
 		return err
 	})
 }
 
-// swept is the error of a removal, unless another sweep was first, or is at it.
-func swept[R any](_ R, err error) error {
+// ignoreAlreadyRemoved returns the error of a removal, or nil if another sweep has removed the
+// resource or is removing it.
+func ignoreAlreadyRemoved[R any](_ R, err error) error {
 	if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
 		return nil
 	}
