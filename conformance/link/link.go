@@ -1,10 +1,11 @@
-// Package link is a TCP proxy that breaks the connection between a plugin and its store
-// on purpose, and counts what it did: a lost answer is one of which it is known
-// that the request went through and that the answer was thrown away.
+// Package link supports the conformance suite; backend authors need only conformance.Run. It
+// provides a TCP proxy that injects faults between a plugin and its store. The proxy counts
+// traffic, so that a check can confirm, for example, that a request was delivered and its response
+// dropped.
 //
-// It is our own and not a library's because the faults that matter here need what
-// general proxies lack: requests that are kept back and still arrive after whoever
-// sent them has given up, all connections at once, and counts to check a fault by.
+// General-purpose fault proxies lack what the suite needs: holding a request and delivering it
+// after the sender has timed out, applying a fault to all connections together, and counters that
+// prove that a fault took effect.
 package link
 
 import (
@@ -26,28 +27,28 @@ type Proxy struct {
 	mu       sync.Mutex
 	mode     mode
 	delay    time.Duration
-	passes   chan struct{} // closed, unless all is stalled
-	spare    int           // answers that go through before others are swallowed
+	passes   chan struct{} // open during Stall, closed otherwise
+	spare    int           // responses to let through before dropping starts
 	traffic  kit.Traffic
 	pairs    map[*pair]bool
-	stranded map[*pair]bool // of which only the store's side is left
+	stranded map[*pair]bool // connections of which only the store's side is still open
 	closed   bool
 }
 
 type mode uint8
 
 const (
-	whole mode = iota
-	swallow
-	hold
-	cut
+	modeHealthy mode = iota
+	modeSwallow
+	modeHold
+	modeCut
 )
 
 // New starts a proxy on a free port of the loopback interface.
 func New(target string) (*Proxy, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		return nil, fmt.Errorf("a proxy to %s: %w", target, err)
+		return nil, fmt.Errorf("starting a proxy to %s: %w", target, err)
 	}
 	p := &Proxy{target: target, l: l, pairs: map[*pair]bool{}, stranded: map[*pair]bool{}, passes: make(chan struct{})}
 	close(p.passes)
@@ -55,10 +56,10 @@ func New(target string) (*Proxy, error) {
 	return p, nil
 }
 
-// Addr is where the store is to be reached over the proxy.
+// Addr returns the address that clients use instead of the store's.
 func (p *Proxy) Addr() string { return p.l.Addr().String() }
 
-// Close ends all connections and waits until nothing of the proxy runs.
+// Close closes all connections and waits for the proxy's goroutines to exit.
 func (p *Proxy) Close() error {
 	p.mu.Lock()
 	var err error
@@ -72,25 +73,25 @@ func (p *Proxy) Close() error {
 	return err
 }
 
-// Stall lets nothing pass until Mend, as when a cable is pulled: connections stay open, new
-// ones wait, and what was sent meanwhile arrives then, as TCP would send it again.
+// Stall blocks all traffic until Mend, like an unplugged cable. Connections stay open and new ones
+// wait. Data sent in the meantime arrives after Mend, as it would with TCP retransmission.
 func (p *Proxy) Stall() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turn(whole, 0)
+	p.setFaultLocked(modeHealthy, 0)
 	p.passes = make(chan struct{})
 }
 
-// stalled waits until anything passes.
-func (p *Proxy) stalled() {
+// waitWhileStalled blocks while the proxy is stalled.
+func (p *Proxy) waitWhileStalled() {
 	p.mu.Lock()
 	passes := p.passes
 	p.mu.Unlock()
 	<-passes
 }
 
-// turn replaces the fault that holds by another. p.mu is held.
-func (p *Proxy) turn(m mode, delay time.Duration) {
+// setFaultLocked replaces the current fault and ends any stall. The caller must hold p.mu.
+func (p *Proxy) setFaultLocked(m mode, delay time.Duration) {
 	p.mode, p.delay = m, delay
 	select {
 	case <-p.passes:
@@ -99,85 +100,85 @@ func (p *Proxy) turn(m mode, delay time.Duration) {
 	}
 }
 
-// Swallow throws the store's answers away.
+// Swallow drops the store's responses.
 func (p *Proxy) Swallow() { p.SwallowAfter(0) }
 
-// SwallowAfter lets so many answers through, and throws all later ones away.
+// SwallowAfter forwards the given number of responses and drops all later ones.
 func (p *Proxy) SwallowAfter(answers int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turn(swallow, 0)
+	p.setFaultLocked(modeSwallow, 0)
 	p.spare = answers
 	for c := range p.pairs {
 		c.spared = false
 	}
 }
 
-// Hold keeps requests back until Mend.
-func (p *Proxy) Hold() { p.set(hold, 0) }
+// Hold buffers requests until Mend.
+func (p *Proxy) Hold() { p.setFault(modeHold, 0) }
 
-// Delay lets everything take that much longer, each way.
-func (p *Proxy) Delay(d time.Duration) { p.set(whole, d) }
+// Delay adds a latency of d in each direction.
+func (p *Proxy) Delay(d time.Duration) { p.setFault(modeHealthy, d) }
 
-func (p *Proxy) set(m mode, delay time.Duration) {
+func (p *Proxy) setFault(m mode, delay time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turn(m, delay)
+	p.setFaultLocked(m, delay)
 }
 
 // Cut ends all connections and refuses new ones.
 func (p *Proxy) Cut() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turn(cut, 0)
+	p.setFaultLocked(modeCut, 0)
 	for c := range p.pairs {
-		p.end(c)
+		p.closePair(c)
 	}
 	p.endStranded()
 }
 
-// Strand ends the client's side of all connections. What the store says on its side is
-// thrown away.
+// Strand closes the client's side of every connection and leaves the store's side open. Anything
+// that the store sends on those connections is dropped.
 func (p *Proxy) Strand() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turn(whole, 0)
+	p.setFaultLocked(modeHealthy, 0)
 	for c := range p.pairs {
 		delete(p.pairs, c)
-		p.stranded[c], c.holed = true, true
+		p.stranded[c], c.droppedResponse = true, true
 		c.client.Close()
 	}
 }
 
-// Mend makes the link whole, and delivers what was held.
+// Mend ends the current fault and delivers held requests.
 func (p *Proxy) Mend() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.turn(whole, 0)
+	p.setFaultLocked(modeHealthy, 0)
 	p.endStranded()
 	for c := range p.pairs {
 		switch {
 		case len(c.held) > 0:
 			p.traffic.Delivered += int64(len(c.held))
-			delete(p.pairs, c) // it is no connection of the client's any more
+			delete(p.pairs, c) // the client no longer owns this connection
 			c.client.Close()
 			held := c.held
 			c.held = nil
 			p.wg.Go(func() { c.deliver(held) })
-		case c.holed:
-			p.end(c)
+		case c.droppedResponse:
+			p.closePair(c)
 		}
 	}
 }
 
-// Traffic says what went over the proxy.
+// Traffic returns the proxy's traffic counters.
 func (p *Proxy) Traffic() kit.Traffic {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.traffic
 }
 
-// Connections is how many there are, without those that are stranded.
+// Connections returns the number of open connections, excluding stranded ones.
 func (p *Proxy) Connections() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -186,11 +187,11 @@ func (p *Proxy) Connections() int {
 
 func (p *Proxy) endStranded() {
 	for c := range p.stranded {
-		p.end(c)
+		p.closePair(c)
 	}
 }
 
-func (p *Proxy) end(c *pair) {
+func (p *Proxy) closePair(c *pair) {
 	delete(p.pairs, c)
 	delete(p.stranded, c)
 	c.client.Close()
@@ -212,7 +213,7 @@ func (p *Proxy) accept() {
 const dialTimeout = 5 * time.Second
 
 func (p *Proxy) connect(client net.Conn) {
-	p.stalled()
+	p.waitWhileStalled()
 	if p.refuses() {
 		client.Close()
 		return
@@ -225,61 +226,60 @@ func (p *Proxy) connect(client net.Conn) {
 	c := &pair{client: client, server: server}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.closed || p.mode == cut { // meanwhile
-		p.end(c)
+	if p.closed || p.mode == modeCut { // changed during the dial
+		p.closePair(c)
 		return
 	}
 	p.pairs[c] = true
-	p.wg.Go(func() { p.pump(c, c.client, c.server, p.request) })
-	p.wg.Go(func() { p.pump(c, c.server, c.client, p.answer) })
+	p.wg.Go(func() { p.pump(c, c.client, c.server, p.filterRequest) })
+	p.wg.Go(func() { p.pump(c, c.server, c.client, p.filterResponse) })
 }
 
 func (p *Proxy) refuses() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.closed || p.mode == cut
+	return p.closed || p.mode == modeCut
 }
 
-// request decides what becomes of a piece of a request: it is passed on after a
-// delay, or not.
-func (p *Proxy) request(c *pair, b []byte) (pass bool, delay time.Duration) {
+// filterRequest reports whether to forward a chunk from the client, and after what delay.
+func (p *Proxy) filterRequest(c *pair, b []byte) (pass bool, delay time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.mode == hold || len(c.held) > 0 { // what comes after what is held waits too
+	if p.mode == modeHold || len(c.held) > 0 { // keep the order: data after held data is held too
 		c.held = append(c.held, b...)
 		p.traffic.Held += int64(len(b))
 		return false, 0
 	}
 	p.traffic.Delivered += int64(len(b))
-	c.asked = true
+	c.awaitsResponse = true
 	return true, p.delay
 }
 
-// answer is request for the other way.
-func (p *Proxy) answer(c *pair, b []byte) (pass bool, delay time.Duration) {
+// filterResponse is like filterRequest for a chunk from the store.
+func (p *Proxy) filterResponse(c *pair, b []byte) (pass bool, delay time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.asked { // what the store says until it is asked again is one answer
-		c.asked = false
+	if c.awaitsResponse { // everything that the store sends until the next request counts as one response
+		c.awaitsResponse = false
 		p.traffic.Answers++
-		if c.spared = p.mode == swallow && p.spare > 0; c.spared {
+		if c.spared = p.mode == modeSwallow && p.spare > 0; c.spared {
 			p.spare--
 		}
 	}
-	if p.mode == swallow && !c.spared || c.holed {
-		c.holed = true
+	if p.mode == modeSwallow && !c.spared || c.droppedResponse {
+		c.droppedResponse = true
 		p.traffic.Swallowed += int64(len(b))
 		return false, 0
 	}
 	return true, p.delay
 }
 
-// ended says that one side of a connection is gone. What is held is still to be
-// delivered, and the client's side of one that is stranded is gone on purpose.
-func (p *Proxy) ended(c *pair, side net.Conn) {
+// onSideClosed closes a connection after one of its sides has closed. It keeps the connection if
+// held data must still be delivered, or if Strand closed the client's side deliberately.
+func (p *Proxy) onSideClosed(c *pair, side net.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(c.held) == 0 && p.pairs[c] || p.stranded[c] && side == c.server {
-		p.end(c)
+		p.closePair(c)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/link"
 )
 
-// server counts the lines that it gets and answers each.
+// server counts the lines that it receives and responds to each.
 type server struct {
 	l    net.Listener
 	mu   sync.Mutex
@@ -128,7 +128,7 @@ func gone(t *testing.T, r *bufio.Reader) {
 	}
 }
 
-func TestWholeAndDelayed(t *testing.T) {
+func TestForwardsWithAndWithoutDelay(t *testing.T) {
 	p, _ := newProxy(t)
 	c, r := dial(t, p)
 	say(t, c, "a")
@@ -150,7 +150,7 @@ func TestWholeAndDelayed(t *testing.T) {
 	await(t, "without connections", func() bool { return p.Connections() == 0 })
 }
 
-// The answer to lose may be a later one: that to a COMMIT comes last.
+// A check may need to drop a later response, such as the one to COMMIT.
 func TestSwallowAfter(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
@@ -179,14 +179,14 @@ func TestSwallow(t *testing.T) {
 	if !s.saw("b")() {
 		t.Error("the server did not see the request whose answer was swallowed")
 	}
-	p.Mend() // the stream has a hole
+	p.Mend() // part of the stream was dropped
 	gone(t, r)
 	c, r = dial(t, p)
 	say(t, c, "c")
 	hear(t, r, "re c")
 }
 
-// What is held arrives although its sender has gone.
+// A held request is delivered even after its sender has disconnected.
 func TestHold(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
@@ -196,7 +196,7 @@ func TestHold(t *testing.T) {
 	say(t, c, "b")
 	await(t, "held", func() bool { return p.Traffic().Held == 2 })
 	c.Close()
-	time.Sleep(10 * time.Millisecond) // if it arrived, it would now
+	time.Sleep(10 * time.Millisecond) // time for a wrongly forwarded request to arrive
 	if s.saw("b")() {
 		t.Fatal("the server saw what is held")
 	}
@@ -221,7 +221,7 @@ func TestCut(t *testing.T) {
 	hear(t, r, "re b")
 }
 
-// The server does not notice that its client has gone, until the link is mended.
+// The server does not see the client's disconnect until Mend.
 func TestStrand(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
@@ -241,15 +241,15 @@ func TestStrand(t *testing.T) {
 	hear(t, r, "re c")
 }
 
-// What is sent while nothing passes arrives when the link is mended, also if whoever sent it
-// has gone, or was not connected before.
+// Data sent during a stall arrives after Mend, even if the sender has since disconnected, or
+// connected only during the stall.
 func TestStall(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
 	say(t, c, "one")
 	hear(t, r, "re one")
 	p.Stall()
-	p.Stall() // twice does no harm
+	p.Stall() // Stall is idempotent
 	say(t, c, "two")
 	left, _ := dial(t, p)
 	say(t, left, "left")

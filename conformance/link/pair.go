@@ -6,33 +6,33 @@ import (
 	"time"
 )
 
-// pair is one connection of a plugin, and the one to the store that it goes on
-// in. The fields below the connections are the proxy's, under its lock.
+// pair is a plugin's connection and the corresponding connection to the store. Proxy.mu guards all
+// fields except client and server.
 type pair struct {
-	client, server net.Conn
-	held           []byte // of the request
-	holed          bool   // something of the answer was thrown away
-	asked          bool   // since the store said something last
-	spared         bool   // the answer that is under way goes through
+	client, server  net.Conn
+	held            []byte // request bytes buffered by Hold
+	droppedResponse bool   // part of a response was dropped
+	awaitsResponse  bool   // the client has sent data since the store last did
+	spared          bool   // the current response is forwarded despite SwallowAfter
 }
 
-// piece is what was read at once, and when it may be passed on.
-type piece struct {
+// chunk is the data of one Read and the time at which to forward it.
+type chunk struct {
 	b   []byte
 	due time.Time
 }
 
-// pump passes on what comes from one side, as judge says.
-func (p *Proxy) pump(c *pair, from, to net.Conn, judge func(*pair, []byte) (bool, time.Duration)) {
-	pieces := make(chan piece, 256)
+// pump copies data in one direction. filter decides whether and when each chunk is forwarded.
+func (p *Proxy) pump(c *pair, from, to net.Conn, filter func(*pair, []byte) (bool, time.Duration)) {
+	pieces := make(chan chunk, 256)
 	p.wg.Go(func() {
-		defer p.ended(c, from) // the end arrives after what was said before it
-		defer p.stalled()
+		defer p.onSideClosed(c, from) // propagate the close only after all earlier data
+		defer p.waitWhileStalled()
 		for x := range pieces {
 			time.Sleep(time.Until(x.due))
-			p.stalled()
+			p.waitWhileStalled()
 			if _, err := to.Write(x.b); err != nil {
-				p.ended(c, to)
+				p.onSideClosed(c, to)
 			}
 		}
 	})
@@ -42,8 +42,8 @@ func (p *Proxy) pump(c *pair, from, to net.Conn, judge func(*pair, []byte) (bool
 		n, err := from.Read(buf)
 		if n > 0 {
 			b := append([]byte(nil), buf[:n]...)
-			if pass, delay := judge(c, b); pass {
-				pieces <- piece{b, time.Now().Add(delay)}
+			if pass, delay := filter(c, b); pass {
+				pieces <- chunk{b, time.Now().Add(delay)}
 			}
 		}
 		if err != nil {
@@ -52,15 +52,14 @@ func (p *Proxy) pump(c *pair, from, to net.Conn, judge func(*pair, []byte) (bool
 	}
 }
 
-// deliverWithin bounds how long the store's answers to a late request are waited
-// for.
-const deliverWithin = 5 * time.Second
+// deliverTimeout limits the wait for the store's responses to a held request.
+const deliverTimeout = 5 * time.Second
 
-// deliver sends what was held to the store, reads the answers away, and ends the
-// connection when the store has ended it, or after a while.
+// deliver sends the held bytes to the store and discards the responses. It closes the connection
+// when the store does, or after deliverTimeout.
 func (c *pair) deliver(held []byte) {
 	defer c.server.Close()
-	_ = c.server.SetDeadline(time.Now().Add(deliverWithin))
+	_ = c.server.SetDeadline(time.Now().Add(deliverTimeout))
 	if _, err := c.server.Write(held); err != nil {
 		return
 	}
