@@ -7,8 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// TestBudgetTakeover kills ten runners at once, stops ten, and freezes ten; `anarchon
-// scenarios -takeovers 50` does so with more, on any lease backend.
+// TestBudgetTakeover measures ten concurrent kills, ten stops and ten stalls of runners. `anarchon
+// scenarios -takeovers 50` takes more samples, on any lease backend.
 func TestBudgetTakeover(t *testing.T) {
 	budget.Only(t)
 	const kills = 10

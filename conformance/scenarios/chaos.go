@@ -15,12 +15,12 @@ import (
 // chaosJobs is how many jobs the instances share.
 const chaosJobs = 50
 
-// Chaos breaks things at random for so long: instances are killed, frozen, stopped
-// and started again, their plugins killed, their links cut, the store killed and
-// started again. Then all stop, one starts, and what happened is judged by rules. The
-// seed decides what is done and when, as far as real processes can be told. The stage
-// must not be played on by others meanwhile. The error says that it could not be
-// played to its end.
+// Chaos injects random faults for the given length of time. It kills, freezes, stops and restarts
+// instances, kills their plugins, cuts their links, and restarts the store. Then it stops all
+// instances, starts one, and checks the record against invariants.
+//
+// The seed determines the faults and their timing, as far as real processes allow. Nothing else may
+// use the stage during the call. A non-nil error means that the play could not be completed.
 func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed uint64) (*ChaosResult, error) {
 	c := &chaos{rng: rand.New(rand.NewPCG(seed, 0)), length: length}
 	c.hosts = lanes[:3+c.rng.IntN(3)]
@@ -33,12 +33,12 @@ func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed
 		return nil, err
 	}
 	longestStall := watchStalls()
-	err = c.rage()
-	late, endErr := c.calm()
+	err = c.injectFaults()
+	late, endErr := c.recoverAndDrain()
 	r := &ChaosResult{Backend: st.Name, Seed: seed, Length: length, Hosts: len(c.hosts)}
 	r.Record, r.Err = c.Play.end()
 	r.stall = longestStall()
-	r.judge(c.dir, late)
+	r.evaluate(c.dir, late)
 	return r, errors.Join(err, endErr, c.Play.close())
 }
 
@@ -47,18 +47,18 @@ type chaos struct {
 	rng    *rand.Rand
 	length time.Duration
 	hosts  []string
-	undo   []undoing
-	store  time.Time // when it may be killed next
+	undo   []pendingRepair
+	store  time.Time // earliest time at which the store may be killed again
 }
 
-// undoing is something that was broken and is mended later.
-type undoing struct {
+// pendingRepair is the scheduled end of an injected fault.
+type pendingRepair struct {
 	at time.Time
 	do func() error
 }
 
-// jobs are due every 1 to 10 seconds, and end before a lease does, so that after two
-// leases without new slots nothing runs.
+// jobs returns jobs that are due every 1 to 10 seconds. Their handlers take less than a lease, so
+// nothing is running two leases after the last slot.
 func (c *chaos) jobs(Timing) []hostprog.Job {
 	var jobs []hostprog.Job
 	for i := range chaosJobs {
@@ -72,13 +72,13 @@ func (c *chaos) jobs(Timing) []hostprog.Job {
 	return jobs
 }
 
-// between is a random duration.
+// between returns a random duration in [least, most).
 func (c *chaos) between(least, most time.Duration) time.Duration {
 	return least + time.Duration(c.rng.Int64N(int64(most-least)))
 }
 
-// rage breaks things until the time is over.
-func (c *chaos) rage() error {
+// injectFaults starts the instances and injects random faults until c.length has elapsed.
+func (c *chaos) injectFaults() error {
 	for _, lane := range c.hosts {
 		if err := c.start(lane); err != nil {
 			return err
@@ -97,7 +97,7 @@ func (c *chaos) rage() error {
 			}
 		}
 		if now.After(next) {
-			if err := c.strike(c.hosts[c.rng.IntN(len(c.hosts))]); err != nil {
+			if err := c.injectFault(c.hosts[c.rng.IntN(len(c.hosts))]); err != nil {
 				return err
 			}
 			next = now.Add(c.between(200*time.Millisecond, 1500*time.Millisecond))
@@ -110,12 +110,13 @@ func (c *chaos) rage() error {
 }
 
 func (c *chaos) later(after time.Duration, do func() error) {
-	c.undo = append(c.undo, undoing{time.Now().Add(after), do})
-	slices.SortFunc(c.undo, func(a, b undoing) int { return a.at.Compare(b.at) })
+	c.undo = append(c.undo, pendingRepair{time.Now().Add(after), do})
+	slices.SortFunc(c.undo, func(a, b pendingRepair) int { return a.at.Compare(b.at) })
 }
 
-// strike does something to an instance, or to the store. One that is dead is started.
-func (c *chaos) strike(lane string) error {
+// injectFault applies one random fault to the lane's instance or to the store. If the instance has
+// exited, injectFault restarts it instead.
+func (c *chaos) injectFault(lane string) error {
 	h := c.Play.hosts[lane]
 	if h.IsGone(0) {
 		return c.start(lane)
@@ -134,7 +135,7 @@ func (c *chaos) strike(lane string) error {
 	case n < 72:
 		_ = killPlugin(lane).Do(c.Play) // it may just have died
 	case n < 87 && c.proxies[lane] != nil:
-		c.later(c.between(200*time.Millisecond, 2*c.rec.Timing.Lease), func() error { return mend(lane).Do(c.Play) })
+		c.later(c.between(200*time.Millisecond, 2*c.rec.Timing.Lease), func() error { return restoreLink(lane).Do(c.Play) })
 		return cut(lane).Do(c.Play)
 	case n < 92 && c.stage.server != nil && time.Now().After(c.store):
 		err := c.perform(script(storeDown(), after(c.between(0, c.rec.Timing.Lease)), storeUp()))
@@ -144,9 +145,9 @@ func (c *chaos) strike(lane string) error {
 	return nil
 }
 
-// calm mends everything, stops all, starts one, and waits two leases, and the margin
-// if need be. Late are the runs that are unfinished then.
-func (c *chaos) calm() (late []store.UnfinishedRun, err error) {
+// recoverAndDrain ends all faults, stops all instances and starts one. It waits for two leases,
+// plus Timing.Margin if necessary, and returns the runs that are still unfinished.
+func (c *chaos) recoverAndDrain() (late []store.UnfinishedRun, err error) {
 	var errs []error
 	for _, u := range c.undo {
 		errs = append(errs, u.do())

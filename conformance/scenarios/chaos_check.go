@@ -14,18 +14,18 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// ChaosResult is what a [Stage.Chaos] came to.
+// ChaosResult is the outcome of [Stage.Chaos].
 type ChaosResult struct {
 	Backend string
 	Seed    uint64
 	Length  time.Duration
 	Hosts   int
 	Record  *Record
-	Err     error // something was left behind
+	Err     error // the cleanup failed or found leftovers
 
-	Acts       map[string]int // what was done, how often
-	Slots      int            // that fell due
-	Fates      map[string]int // what became of them: "ran", or why not
+	Acts       map[string]int // number of actions, by type
+	Slots      int            // number of slots that were due
+	Fates      map[string]int // number of slots by outcome: "ran", or the reason for not running
 	Attempts   int
 	HandedOver int
 	TakenOver  int
@@ -38,13 +38,13 @@ type ChaosResult struct {
 // OK reports whether no rule was broken.
 func (r *ChaosResult) OK() bool { return r.Err == nil && len(r.Violations) == 0 }
 
-// runKey is a run.
+// runKey identifies a run.
 type runKey struct {
 	job  string
 	slot int64
 }
 
-// grantKey is an attempt.
+// grantKey identifies an attempt.
 type grantKey struct {
 	job     string
 	slot    int64
@@ -55,9 +55,10 @@ func (k grantKey) in(r *Record) string {
 	return fmt.Sprintf("%s, slot %s, attempt %d", k.job, r.slot(k.slot), k.attempt)
 }
 
-// judge holds the record against the rules. late are the runs that were unfinished
-// two leases after the only instance had started; dir is the play's own.
-func (r *ChaosResult) judge(dir string, late []store.UnfinishedRun) {
+// evaluate checks the record against all invariants. late lists the runs that were still unfinished
+// two leases after the final instance started. dir is the play's directory, which is checked for
+// leftover sockets.
+func (r *ChaosResult) evaluate(dir string, late []store.UnfinishedRun) {
 	r.Acts, r.Fates = map[string]int{}, map[string]int{}
 	for _, a := range r.Record.Acts {
 		r.Acts[a.What]++
@@ -91,7 +92,7 @@ func (r *ChaosResult) judge(dir string, late []store.UnfinishedRun) {
 // killedWithoutPlugin reports whether an instance was killed while its plugin was starting or
 // dead. No process then removes the plugin's socket, and a stall prolongs that state.
 func (r *Record) killedWithoutPlugin() bool {
-	plugins := r.of("plugin", "")
+	plugins := r.events("plugin", "")
 	previous := map[string]time.Time{} // by lane: the last start of the instance or kill of its plugin
 	for _, a := range r.Acts {
 		switch {
@@ -199,15 +200,15 @@ func (r *ChaosResult) historyNamesWinners(history map[grantKey]store.Attempt) {
 		}
 		k := grantKey{l.Job, l.Slot, l.Attempt}
 		if a, known := history[k]; !known {
-			r.violation("%s was won by %s; history does not know it", k.in(r.Record), l.Instance)
+			r.violation("%s was won by %s but is missing from the history", k.in(r.Record), l.Instance)
 		} else if hostprog.NameOf(a.Instance) != l.Instance {
 			r.violation("%s was won by %s; history says %s", k.in(r.Record), l.Instance, a.Instance)
 		}
 	}
 }
 
-// tokensRise: who asked after another had been answered got a greater token. A claim
-// whose answer was lost is asked again with the same id, and counts from the first time.
+// tokensRise verifies that a claim that was sent after another claim's grant had returned got a
+// greater token. A retried claim counts from its first send, because retries reuse the claim id.
 func (r *ChaosResult) tokensRise() {
 	if !r.Record.Store.Fenced {
 		return
@@ -216,14 +217,14 @@ func (r *ChaosResult) tokensRise() {
 		instance, job string
 		slot          int64
 	}
-	first := map[asking]time.Time{} // of claims that were not answered yet
+	first := map[asking]time.Time{} // first send time of each claim that has no response yet
 	type grant struct {
 		hostprog.Line
 		sent time.Time
 	}
 	var grants []grant
-	// An instance gives up a claim whose answer is long in coming and asks again with the
-	// same id; then both answers may come, and tell the same grant.
+	// An instance retries a slow claim with the same id. Both responses may then arrive and report
+	// the same grant.
 	type answer struct {
 		instance string
 		grantKey
@@ -262,23 +263,25 @@ func (r *ChaosResult) tokensRise() {
 	}
 }
 
-// outcomesStand: what an instance says was recorded is in the history.
+// outcomesStand verifies that every success that an instance reported as recorded is in the
+// history.
 func (r *ChaosResult) outcomesStand(history map[grantKey]store.Attempt) {
 	for _, l := range r.Record.Lines {
 		k := grantKey{l.Job, l.Slot, l.Attempt}
 		if l.What == "succeeded" && !l.Unproven && r.Record.recalled(l.Job) && history[k].Status != store.StatusSuccess {
-			r.violation("%s succeeded and was recorded, says %s; history says %v", k.in(r.Record), l.Instance, history[k].Status)
+			r.violation("%s was reported by %s as a recorded success, but the history shows %v", k.in(r.Record), l.Instance, history[k].Status)
 		}
 	}
 }
 
-// neverTwoLeases: no two runs of a skip job are protected at once.
+// neverTwoLeases verifies that no two runs of a job with overlap "skip" held leases at the same
+// time.
 func (r *ChaosResult) neverTwoLeases(jobs []hostprog.Job, holds []hold) {
 	skips := map[string]bool{}
 	for _, j := range jobs {
 		skips[j.Name] = j.Overlap == "skip"
 	}
-	last := map[string]hold{} // by job: the one that ends last
+	last := map[string]hold{} // by job: the hold that ends last
 	for _, h := range byToken(holds) {
 		if !skips[h.Job] {
 			continue
@@ -292,8 +295,8 @@ func (r *ChaosResult) neverTwoLeases(jobs []hostprog.Job, holds []hold) {
 	}
 }
 
-// everySlot: each slot that fell due was run, or an instance said why not, or no
-// instance was up long enough to say anything.
+// everySlot verifies that each due slot either ran or was reported as skipped, unless no instance
+// was up long enough to report it.
 func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostprog.Job, end time.Time) {
 	fate := map[runKey]string{}
 	for k := range history {
@@ -324,11 +327,12 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 			r.Slots++
 			f := fate[runKey{j.Name, slot}]
 			if f == "" {
-				// It is named by the time the next one is due, and the store has been asked.
+				// An instance reports a skipped slot by the time the next slot is due, plus the
+				// time for a store call.
 				f = "nobody was up"
 				until := due.Add(j.Every + 3*time.Second)
 				if i := slices.IndexFunc(up, func(u upTime) bool { return u.from.Before(due.Add(-100*time.Millisecond)) && u.to.After(until) }); i >= 0 {
-					r.violation("%s, slot %s did not run, and nobody said why, though %s was up from %s to %s", j.Name, r.Record.slot(slot), up[i].instance, r.Record.since(up[i].from), r.Record.since(up[i].to))
+					r.violation("%s, slot %s did not run, and no instance reported skipping it, although %s was up from %s to %s", j.Name, r.Record.slot(slot), up[i].instance, r.Record.since(up[i].from), r.Record.since(up[i].to))
 				}
 			}
 			r.Fates[f]++
@@ -336,7 +340,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 	}
 }
 
-// upTime is a time in which an instance was up and nothing was done to it.
+// upTime is an interval in which an instance was running and no fault was applied to it.
 type upTime struct {
 	instance string
 	from, to time.Time
@@ -344,13 +348,13 @@ type upTime struct {
 
 func (r *Record) upTimes() []upTime {
 	var all []upTime
-	for _, l := range r.of("ready", "") {
+	for _, l := range r.events("ready", "") {
 		last := Act{At: l.At}
 		for _, a := range r.Acts { // by time
 			if a.Lane != laneOf(l.Instance) || a.At.Before(last.At) {
 				continue
 			}
-			if last.What != "SIGSTOP" { // while it was frozen it was not up
+			if last.What != "SIGSTOP" { // frozen time does not count
 				all = append(all, upTime{l.Instance, last.At, a.At})
 			}
 			if last = a; a.What == "kill -9" || a.What == "SIGTERM" || a.What == "ended" {
@@ -361,7 +365,7 @@ func (r *Record) upTimes() []upTime {
 	return all
 }
 
-// endedByItself: an instance that was up ends only when it is killed or stopped.
+// endedByItself verifies that a ready instance exits only after it is killed or stopped.
 func (r *ChaosResult) endedByItself() {
 	asked := map[string]bool{}
 	started := map[string]int{}
@@ -376,13 +380,13 @@ func (r *ChaosResult) endedByItself() {
 			name := (&host{lane: a.Lane, starts: started[a.Lane]}).name()
 			wasUp := slices.ContainsFunc(r.Record.Lines, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == name })
 			if wasUp && !asked[a.Lane] {
-				r.violation("%s ended by itself at %s", name, r.Record.since(a.At))
+				r.violation("%s exited unexpectedly at %s", name, r.Record.since(a.At))
 			}
 		}
 	}
 }
 
-// Tell writes the figures, and each violation.
+// Tell writes the statistics and all violations as text.
 func (r *ChaosResult) Tell(w io.Writer) {
 	fmt.Fprintf(w, "%s: %v of chaos with seed %d, %d instances, %d jobs\n", r.Backend, store.FormatDuration(r.Length), r.Seed, r.Hosts, chaosJobs)
 	fmt.Fprintf(w, "  done: %s\n", counts(r.Acts))
@@ -397,7 +401,7 @@ func (r *ChaosResult) Tell(w io.Writer) {
 	fmt.Fprintf(w, "  %d violations\n", len(r.Violations))
 }
 
-// TellJobs writes all that was said of the jobs whose rules were broken.
+// TellJobs writes all events of the jobs that have violations.
 func (r *ChaosResult) TellJobs(w io.Writer) {
 	for job := range r.Record.History {
 		if !slices.ContainsFunc(r.Violations, func(v string) bool { return strings.HasPrefix(v, job) }) {
@@ -412,7 +416,7 @@ func (r *ChaosResult) TellJobs(w io.Writer) {
 	}
 }
 
-// counts writes a map of counts, the largest first.
+// counts formats a map of counts in descending order.
 func counts(m map[string]int) string {
 	keys := slices.SortedFunc(maps.Keys(m), func(a, b string) int { return cmp.Or(m[b]-m[a], strings.Compare(a, b)) })
 	var parts []string

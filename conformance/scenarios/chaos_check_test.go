@@ -16,7 +16,7 @@ var zero = time.UnixMilli(1_800_000_000_000)
 // ms is a time after time zero.
 func ms(n int64) time.Time { return zero.Add(time.Duration(n) * time.Millisecond) }
 
-// calmRecord is a record in which A runs a slot, is killed in the next one, which B
+// calmRecord returns a valid record in which A runs one slot and is killed during the next, which B
 // takes over.
 func calmRecord() *Record {
 	line := func(at int64, who, what string, slot int64, attempt int, token int64, more ...func(*hostprog.Line)) hostprog.Line {
@@ -67,8 +67,8 @@ func sortLines(r *Record) {
 	slices.SortStableFunc(r.Lines, func(a, b hostprog.Line) int { return a.At.Compare(b.At) })
 }
 
-// TestChaosIsJudged bends a record that breaks no rule, one fault at a time.
-func TestChaosIsJudged(t *testing.T) {
+// TestChaosDetectsViolations injects one violation at a time into a valid record.
+func TestChaosDetectsViolations(t *testing.T) {
 	line := func(r *Record, at int64, what string) *hostprog.Line {
 		for i := range r.Lines {
 			if r.Lines[i].At.Equal(ms(at)) && r.Lines[i].What == what {
@@ -82,7 +82,7 @@ func TestChaosIsJudged(t *testing.T) {
 		name   string
 		bend   func(*Record)
 		late   []store.UnfinishedRun
-		want   string // in a violation; "" for none
+		want   string // substring of the expected violation; "" for none
 		timing bool   // a stall can explain the violation
 	}{
 		{name: "nothing is wrong", bend: func(*Record) {}},
@@ -118,14 +118,14 @@ func TestChaosIsJudged(t *testing.T) {
 		}},
 		{name: "an answer that came late", bend: func(r *Record) {
 			l := line(r, 10_100, "claim")
-			l.At, l.Took, l.Left = ms(14_500), 4500*time.Millisecond, 4*time.Second // it was asked at +10s
+			l.At, l.Took, l.Left = ms(14_500), 4500*time.Millisecond, 4*time.Second // the claim was sent at +10s
 			sortLines(r)
 		}},
 		{name: "a grant asked for again after another one", bend: func(r *Record) {
 			lost := *line(r, 10_100, "claim")
 			lost.Answer, lost.Token, lost.Attempt, lost.Error = "", 0, 0, "outcome unknown"
 			l := line(r, 10_100, "claim")
-			l.At, l.Took, l.Left = ms(14_300), 200*time.Millisecond, 0 // answered before B was
+			l.At, l.Took, l.Left = ms(14_300), 200*time.Millisecond, 0 // returned before B's claim
 			r.Lines = append(r.Lines, lost)
 			sortLines(r)
 		}},
@@ -145,7 +145,7 @@ func TestChaosIsJudged(t *testing.T) {
 			r := &ChaosResult{Record: calmRecord(), Length: 21 * time.Second}
 			c.bend(r.Record)
 			r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second, First: zero.UnixMilli(), Count: 10, Overlap: "skip"}}
-			r.judge(t.TempDir(), c.late)
+			r.evaluate(t.TempDir(), c.late)
 			got := strings.Join(r.Violations, "\n")
 			if c.want == "" && got != "" || !strings.Contains(got, c.want) {
 				t.Errorf("violations %q; want one with %q", got, c.want)

@@ -16,7 +16,7 @@ var (
 	chaosSeed = flag.Uint64("seed", 0, "seed of chaos; 0: that of the test run")
 )
 
-// TestChaos breaks things at random on a backend without a server and on one with.
+// TestChaos injects random faults on one backend with a server and one without.
 func TestChaos(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many processes and waits for real leases")
@@ -46,7 +46,7 @@ func TestChaos(t *testing.T) {
 	}
 }
 
-// playChaos plays once, and reports whether that proves something.
+// playChaos runs one chaos play and reports whether it was conclusive.
 func playChaos(t *testing.T, st *Stage, length time.Duration, seed uint64) bool {
 	r, err := st.Chaos(t.Context(), Short, length, seed)
 	if r == nil {

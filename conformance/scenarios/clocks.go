@@ -8,17 +8,17 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// skewed is how far a clock is off.
-const skewed = 20 * time.Second
+// clockSkew is the clock offset in the clock scenarios.
+const clockSkew = 20 * time.Second
 
-// clockOff: instance A has another clock, by core's option of a clock, so its timers
-// and slots go by it; what instances say carries the true time. A is alone when the
-// slot is due, so that it is the runner.
+// clockOff gives instance A a skewed clock through core's clock option. A's timers and slots follow
+// that clock, but its events carry the true time. A is the only instance when the slot is due, so
+// that it becomes the runner.
 func clockOff(id int, name, title string, by time.Duration) *Scenario {
 	ahead := by > 0
 	return &Scenario{
 		ID: id, Name: name, Title: title,
-		Lead: pick(ahead, skewed+5*time.Second, 3*time.Second),
+		Lead: pick(ahead, clockSkew+5*time.Second, 3*time.Second),
 		Jobs: func(t Timing) []hostprog.Job { return once(2*t.Lease + 2*t.takeover()) },
 		Host: func(lane string, c *hostprog.Config, _ Timing) {
 			if lane == "A" {
@@ -29,45 +29,46 @@ func clockOff(id int, name, title string, by time.Duration) *Scenario {
 			return script(startEarly(max(by, 0), "A"), awaitRun(job, 1, "runner"), start("B", "C"),
 				after(t.takeover()), kill("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup")),
-				on(store.KindClaimOnly, after(t.over())))
+				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},
 		Lease: []Expectation{
-			{"the runner learns that its clock is off", toldOfSkew},
-			{pick(ahead, "it does not start before the slot: the store's clock decides", "it starts late, by its own clock"), startOf(by)},
-			{"while it renews, nobody takes over: a lease is judged by the store's clock", noneBeforeKill},
+			{"the runner reports its clock skew", checkSkewReported},
+			{pick(ahead, "the run does not start before the slot: the store's clock decides", "the run starts late, by the runner's clock"), checkStartTime(by)},
+			{"no instance takes over while the runner renews: a lease expires by the store's clock", noneBeforeKill},
 			takenOverAfter("kill -9"),
 			neverEarly(),
 			logMatches(job),
 		},
 		ClaimOnly: ranOnce("running",
-			Expectation{pick(ahead, "where the store has a clock it does not start before the slot; else it starts 20 s early", "it starts late, by its own clock"), startOf(by)}),
+			Expectation{pick(ahead, "the run starts 20 s early, unless the store has a clock that prevents it", "the run starts late, by the runner's clock"), checkStartTime(by)}),
 	}
 }
 
-func toldOfSkew(r *Record) (string, error) {
+func checkSkewReported(r *Record) (string, error) {
 	for _, l := range r.Lines {
 		if l.What == "clockskew" && l.Instance == r.Roles["runner"] {
 			return fmt.Sprintf("store − instance %+.1f s", l.Left.Seconds()), nil
 		}
 	}
-	return "", fmt.Errorf("the runner never said that its clock is off")
+	return "", fmt.Errorf("the runner never reported clock skew")
 }
 
-// startOf: when the run may begin, in true time.
-func startOf(by time.Duration) func(*Record) (string, error) {
+// checkStartTime returns a check that the run starts at the expected true time, given the runner's
+// clock offset.
+func checkStartTime(by time.Duration) func(*Record) (string, error) {
 	return func(r *Record) (string, error) {
-		began := r.of("started", job)
+		began := r.events("started", job)
 		if len(began) == 0 {
-			return "", fmt.Errorf("it never started")
+			return "", fmt.Errorf("the run never started")
 		}
 		at := began[0].At.Sub(r.Zero)
 		figure := fmt.Sprintf("at %+.1f s", at.Seconds())
-		from := -by // where only its own clock decides
+		from := -by // without a store clock, the runner's clock decides
 		if by > 0 && r.Store.Clock == store.ClockStore {
 			from = 0
 		}
 		if at < from-clockGrain || at > from+r.Timing.Jitter+r.Timing.Margin {
-			return figure, fmt.Errorf("it began at %+.2f s; want it from %+.0f s on, and soon", at.Seconds(), from.Seconds())
+			return figure, fmt.Errorf("the run started at %+.2f s; want at or shortly after %+.0f s", at.Seconds(), from.Seconds())
 		}
 		return figure, nil
 	}
@@ -75,7 +76,7 @@ func startOf(by time.Duration) func(*Record) (string, error) {
 
 func noneBeforeKill(r *Record) (string, error) {
 	killed := r.act("kill -9", 1).At
-	for _, l := range r.of("started", job) {
+	for _, l := range r.events("started", job) {
 		if l.Attempt > 1 && l.At.Before(killed) {
 			return "", fmt.Errorf("%s took over at %s", l.Instance, r.since(l.At))
 		}

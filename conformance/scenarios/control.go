@@ -14,20 +14,20 @@ import (
 
 func when(is bool, asked ...hostprog.Ask) []hostprog.Ask { return pick(is, asked, nil) }
 
-// threeSlots are +0s, +10s and +20s.
+// threeSlots returns a job with slots at +0s, +10s and +20s.
 func threeSlots(takes time.Duration) []hostprog.Job {
 	return []hostprog.Job{{Name: job, Every: 10 * time.Second, Count: 3, Takes: takes, Overlap: "skip"}}
 }
 
 func pausedDuringRun() *Scenario {
 	return &Scenario{
-		ID: 19, Name: "paused-during-run", Title: "A job is paused for a while during its run, and who paused it is gone",
+		ID: 19, Name: "paused-during-run", Title: "A job is paused for a while during its run, and the pausing instance dies",
 		Jobs: func(Timing) []hostprog.Job { return threeSlots(6 * time.Second) },
-		Host: asks(func(lane string, first int64) []hostprog.Ask {
+		Host: withRequests(func(lane string, first int64) []hostprog.Ask {
 			return when(lane == "D", hostprog.Ask{At: first + 3000, What: "pause", Job: job, For: 10 * time.Second})
 		}),
 		Script: func(Timing) []Step {
-			return script(startBefore("A", "B", "C", "D"), awaitRun(job, 1, "runner"), awaitAsked(1), kill("D"), awaitSlot("succeeded", job, lastSlot))
+			return script(startBefore("A", "B", "C", "D"), awaitRun(job, 1, "runner"), awaitRequests(1), kill("D"), awaitSlot("succeeded", job, lastSlot))
 		},
 		Lease: []Expectation{
 			skips(job, "+10s", "paused"),
@@ -37,11 +37,11 @@ func pausedDuringRun() *Scenario {
 	}
 }
 
-// setPause pauses the job until somebody resumes it, or does that.
+// setPause returns a step that pauses the job until the given time, or resumes it if until is 0.
 func setPause(says string, until int64) Step {
 	return Step{Says: says + " the job", Do: func(p *Play) error {
-		p.did("store", says)
-		return p.ask(func(ctx context.Context) error {
+		p.recordAct("store", says)
+		return p.retryCall(func(ctx context.Context) error {
 			_, err := store.SetPause(ctx, p.probe, store.PauseRequest{Job: job, Until: until, By: "operator", Why: "a play"})
 			return err
 		})
@@ -55,12 +55,12 @@ func twoPause() *Scenario {
 	return &Scenario{
 		ID: 20, Name: "two-pause", Title: "Two people pause a job at once, and all instances restart meanwhile",
 		Jobs: func(Timing) []hostprog.Job { return threeSlots(time.Second) },
-		Host: asks(func(lane string, first int64) []hostprog.Ask {
+		Host: withRequests(func(lane string, first int64) []hostprog.Ask {
 			return when(lane != "C", hostprog.Ask{At: first + 4000, What: "pause", Job: job})
 		}),
 		Script: func(Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRecorded(job), awaitAsked(2), stopAll(), start("A", "B", "C"),
-				at(13*time.Second), resume(), sooner(19*time.Second), awaitSlot("succeeded", job, lastSlot))
+			return script(startBefore("A", "B", "C"), awaitRecorded(job), awaitRequests(2), stopAll(), start("A", "B", "C"),
+				at(13*time.Second), resume(), requireBefore(19*time.Second), awaitSlot("succeeded", job, lastSlot))
 		},
 		Lease: []Expectation{
 			history(job, first+"success", lastSlot+" #1 scheduled success"),
@@ -71,11 +71,11 @@ func twoPause() *Scenario {
 
 func runNowPaused() *Scenario {
 	return &Scenario{
-		ID: 21, Name: "run-now-paused", Title: "A paused job is run by hand, and its runner dies",
+		ID: 21, Name: "run-now-paused", Title: "A paused job is run manually, and its runner dies",
 		Jobs: func(t Timing) []hostprog.Job {
 			return []hostprog.Job{{Name: job, Every: 5 * t.Lease, Count: 2, Takes: t.Lease + 2*t.Heartbeat, Overlap: "skip"}}
 		},
-		Host: asks(func(lane string, first int64) []hostprog.Ask {
+		Host: withRequests(func(lane string, first int64) []hostprog.Ask {
 			return when(lane == "A", hostprog.Ask{At: first - 1000, What: "run-now", Job: job, Slot: first - 1000})
 		}),
 		Script: func(t Timing) []Step {
@@ -94,15 +94,15 @@ func runNowPaused() *Scenario {
 
 func twoClicks() *Scenario {
 	expect := []Expectation{
-		{"both clicks have their run", func(r *Record) (string, error) {
-			asked := r.of("asked", job)
+		{"both trigger requests succeed", func(r *Record) (string, error) {
+			asked := r.events("asked", job)
 			for _, l := range asked {
 				if l.Error != "" {
-					return "", fmt.Errorf("%s said %s", l.Instance, l.Error)
+					return "", fmt.Errorf("the request on %s failed: %s", l.Instance, l.Error)
 				}
 			}
 			if len(asked) != 2 {
-				return "", fmt.Errorf("%d clicks were answered", len(asked))
+				return "", fmt.Errorf("%d trigger requests returned; want 2", len(asked))
 			}
 			return fmt.Sprintf("%.2f s apart", asked[1].At.Sub(asked[0].At).Seconds()), nil
 		}},
@@ -111,22 +111,23 @@ func twoClicks() *Scenario {
 		logMatches(job),
 	}
 	return &Scenario{
-		ID: 22, Name: "two-clicks", Title: "Two clicks, 300 ms apart and on two instances, run a short job by hand",
+		ID: 22, Name: "two-clicks", Title: "Two requests, 300 ms apart and on two instances, trigger a short job manually",
 		Jobs: func(Timing) []hostprog.Job {
 			return []hostprog.Job{{Name: job, Every: time.Hour, First: time.Hour.Milliseconds(), Count: 1, Takes: 50 * time.Millisecond, Overlap: "skip"}}
 		},
-		Host: asks(func(lane string, first int64) []hostprog.Ask {
+		Host: withRequests(func(lane string, first int64) []hostprog.Ask {
 			click := first - time.Hour.Milliseconds() + 1000
 			return []hostprog.Ask{{At: click + pick[int64](lane == "B", 300, 0), What: "run-now", Job: job, Slot: click}}
 		}),
-		Script: func(Timing) []Step { return script(startBefore("A", "B"), awaitAsked(2), awaitRecorded(job)) },
+		Script: func(Timing) []Step { return script(startBefore("A", "B"), awaitRequests(2), awaitRecorded(job)) },
 		Lease:  append(slices.Clone(expect), nothingOpen()), ClaimOnly: expect,
 	}
 }
 
-// asks lets people ask things of an instance, at times that count from the job's first slot.
-// Its second start has nobody who asks. D is only there for them, and has no jobs.
-func asks(what func(lane string, first int64) []hostprog.Ask) func(string, *hostprog.Config, Timing) {
+// withRequests returns a Scenario.Host function that schedules operator requests on each instance,
+// at times relative to the job's first slot. A restarted instance gets no requests. Instance D only
+// sends requests and has no jobs.
+func withRequests(what func(lane string, first int64) []hostprog.Ask) func(string, *hostprog.Config, Timing) {
 	return func(lane string, c *hostprog.Config, _ Timing) {
 		if !strings.Contains(c.Name, ".") {
 			c.Asks = what(lane, c.Jobs[0].First)
@@ -137,11 +138,11 @@ func asks(what func(lane string, first int64) []hostprog.Ask) func(string, *host
 	}
 }
 
-// awaitAsked waits until so many things that people asked for were answered.
-func awaitAsked(n int) Step {
-	return Step{Says: fmt.Sprintf("wait until %d people have their answer", n), Do: func(p *Play) error {
+// awaitRequests waits until n operator requests have returned. It fails if one returns an error.
+func awaitRequests(n int) Step {
+	return Step{Says: fmt.Sprintf("wait until %d operator requests have returned", n), Do: func(p *Play) error {
 		seen := 0
-		l, err := p.await(max(time.Until(p.rec.Zero), 0)+2*patience, nil, func(l hostprog.Line) bool {
+		l, err := p.await(max(time.Until(p.rec.Zero), 0)+2*stepTimeout, nil, func(l hostprog.Line) bool {
 			if l.What == "asked" {
 				seen++
 			}

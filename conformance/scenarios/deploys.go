@@ -8,13 +8,13 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// longer is how much longer the lease is in the new version of a rolling deploy.
-const longer = 3
+// newLeaseFactor is the ratio of the new version's lease to the old one's in the rolling deploy.
+const newLeaseFactor = 3
 
-// rollingDeploy: A is the old version, B the new one with a longer lease. A lease is
-// judged by the length that its holder asked for.
+// rollingDeploy runs the old version as A and the new version, with a longer lease, as B. A lease
+// must last as long as its holder requested, whatever the other instance's setting.
 func rollingDeploy() *Scenario {
-	newLease := func(t Timing) time.Duration { return longer * t.Lease }
+	newLease := func(t Timing) time.Duration { return newLeaseFactor * t.Lease }
 	return &Scenario{
 		ID: 17, Name: "rolling-deploy", Title: "A rolling deploy with another lease setting",
 		Jobs: func(t Timing) []hostprog.Job { return once(2*newLease(t) + 2*t.Lease) },
@@ -37,35 +37,36 @@ func rollingDeploy() *Scenario {
 	}
 }
 
-// hundred is how many jobs are due at once.
-const hundred = 100
+// manyJobs is the number of jobs that are due at the same time.
+const manyJobs = 100
 
 func hundredJobs() *Scenario {
 	const jitter = time.Second
 	name := func(i int) string { return fmt.Sprintf("job %02d", i) }
 	expect := []Expectation{
-		{"each runs once", func(r *Record) (string, error) {
-			for i := range hundred {
+		{"each job runs once", func(r *Record) (string, error) {
+			for i := range manyJobs {
 				if rows := r.rows(name(i)); len(rows) != 1 || rows[0] != first+"success" {
 					return "", fmt.Errorf("the history of %q is %q", name(i), rows)
 				}
 			}
 			return fmt.Sprintf("%d runs", len(r.runs(""))), nil
 		}},
-		{"they are spread over the instances: none has more than nine in ten", func(r *Record) (string, error) {
+		{"the runs are spread over the instances: none has more than 90%", func(r *Record) (string, error) {
 			per := map[string]int{}
 			var first, last time.Time
 			for _, s := range r.runs("") {
 				per[s.Instance]++
 				first, last = cmp.Or(first, s.At), s.At
 			}
-			// What is asked for at the jitter's end or after it goes to who wakes first.
+			// If the machine is so slow that the jitter has elapsed, the first instance to wake
+			// wins every claim.
 			if late := first.Sub(r.Zero); late > jitter/3 {
 				return "", fmt.Errorf("%w: the first run began %.2f s after the slot", errTooSlow, late.Seconds())
 			}
 			figure := fmt.Sprintf("A %d, B %d, C %d; the last began %.2f s after the slot", per["A"], per["B"], per["C"], last.Sub(r.Zero).Seconds())
-			if most := max(per["A"], per["B"], per["C"]); most > hundred*9/10 {
-				return figure, fmt.Errorf("one instance has %d", most)
+			if most := max(per["A"], per["B"], per["C"]); most > manyJobs*9/10 {
+				return figure, fmt.Errorf("one instance ran %d jobs", most)
 			}
 			return figure, nil
 		}},
@@ -74,16 +75,16 @@ func hundredJobs() *Scenario {
 		ID: 18, Name: "hundred-jobs", Title: "A hundred jobs are due in one second, on three instances",
 		Jobs: func(Timing) []hostprog.Job {
 			var jobs []hostprog.Job
-			for i := range hundred {
+			for i := range manyJobs {
 				jobs = append(jobs, hostprog.Job{Name: name(i), Every: time.Hour, Count: 1, Takes: time.Second, Overlap: "skip"})
 			}
 			return jobs
 		},
-		// The jitter spreads them. The lease is core's default: a store that is slow to
-		// take a hundred claims is no failure here.
+		// The jitter spreads the runs. Use core's default lease, because a store that is slow to
+		// process 100 claims should not fail this scenario.
 		Host: func(_ string, c *hostprog.Config, _ Timing) { c.Jitter, c.Lease, c.Heartbeat = jitter, 0, 0 },
 		Script: func(Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitTimes(hundred, "100 runs have succeeded", func(l hostprog.Line) bool { return l.What == "succeeded" }))
+			return script(startBefore("A", "B", "C"), awaitTimes(manyJobs, "100 runs have succeeded", func(l hostprog.Line) bool { return l.What == "succeeded" }))
 		},
 		Lease:     expect,
 		ClaimOnly: expect,

@@ -1,14 +1,14 @@
-// Package scenarios plays failures with real processes on real stores: instances
-// that embed core are killed, frozen, stopped, cut off and started again, and what
-// they and the store say is held against what each [Scenario] must show, on lease
-// and on claim-only backends.
+// Package scenarios supports the conformance suite; backend authors need only conformance.Run. It
+// runs failure scenarios with real processes and real stores. Instances that embed core are killed,
+// frozen, stopped, disconnected and restarted, and the results are checked against each
+// [Scenario]'s expectations for lease and claim-only backends.
 //
-// A scenario is data: its jobs, a script of steps, and expectations. A [Play] of it
-// leaves a [Record]: what the instances said, what was done to them, and the history
-// of the store. Expectations judge the record; pictures and timelines are drawn from
-// it. [Chaos] has no script: it breaks things at random and judges the record by
-// rules.
+// A scenario is data: jobs, a script of steps, and expectations. A [Play] is one execution of a
+// scenario. It produces a [Record] of the instances' events, the script's actions and the store's
+// history. Expectations are evaluated on the record, and diagrams and timelines are drawn from it.
+// [Stage.Chaos] has no script: it injects random faults and checks the record against invariants.
 //
-// The instances are processes that run [HostMain]: whoever plays says how to start
-// one, usually itself with another command line.
+// Each instance is a process that runs [HostMain]. The caller supplies the command, usually its own
+// executable with different arguments. An instance has a lane, such as "A", which it keeps across
+// restarts.
 package scenarios

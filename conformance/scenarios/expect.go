@@ -9,16 +9,17 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// of names the job of expectations, for a scenario that has several.
-func of(job string, all ...Expectation) []Expectation {
+// forJob prefixes the descriptions of expectations with the job's name, for scenarios that have
+// several jobs.
+func forJob(job string, all ...Expectation) []Expectation {
 	for i := range all {
 		all[i].Says = job + ": " + all[i].Says
 	}
 	return all
 }
 
-// history: the store remembers these attempts of a job, and no others. A row is written as
-// [Record.rows] does, or begins with lastSlot.
+// history expects the job's history to consist of exactly these rows. A row has the format of
+// [Record.rows], and may begin with lastSlot.
 func history(job string, rows ...string) Expectation {
 	says := "history: " + strings.Join(rows, "; ")
 	if len(rows) == 0 {
@@ -27,7 +28,7 @@ func history(job string, rows ...string) Expectation {
 	return Expectation{says, func(r *Record) (string, error) {
 		want := make([]string, len(rows))
 		for i, row := range rows {
-			want[i] = r.named(job, row)
+			want[i] = r.expandLastSlot(job, row)
 		}
 		if got := r.rows(job); !slices.Equal(got, want) {
 			return "", fmt.Errorf("the history of %q is\n\t%s\nwant\n\t%s", job, strings.Join(got, "\n\t"), strings.Join(want, "\n\t"))
@@ -36,7 +37,8 @@ func history(job string, rows ...string) Expectation {
 	}}
 }
 
-// logMatches: what instances and store say of who ran what is the same.
+// logMatches expects the instances' events and the store's history to agree on which instance ran
+// each attempt.
 func logMatches(job string) Expectation {
 	return Expectation{"each attempt in the history was run by the instance that it names, and by no other", func(r *Record) (string, error) {
 		ran := map[grantKey]string{}
@@ -51,19 +53,19 @@ func logMatches(job string) Expectation {
 			k := grantKey{job, a.Slot, a.Attempt}
 			name := hostprog.NameOf(a.Instance)
 			if ran[k] != name {
-				return "", fmt.Errorf("history says that %s had attempt %d of %s, the instances say %q", name, a.Attempt, r.slot(a.Slot), ran[k])
+				return "", fmt.Errorf("the history shows that %s ran attempt %d of %s, but the instances' events show %q", name, a.Attempt, r.slot(a.Slot), ran[k])
 			}
 			delete(ran, k)
 		}
 		for k, name := range ran {
-			return "", fmt.Errorf("%s ran attempt %d of %s, which history does not know", name, k.attempt, r.slot(k.slot))
+			return "", fmt.Errorf("%s ran attempt %d of %s, which is missing from the history", name, k.attempt, r.slot(k.slot))
 		}
 		return "", nil
 	}}
 }
 
-// startedWithin: attempt 2 begins no later than so long after the first act of a kind, attempt 3
-// after the second. The bound has a margin.
+// startedWithin expects an attempt to start within bound, plus Timing.Margin, of an action: attempt
+// 2 is measured from the first such action, and attempt 3 from the second.
 func startedWithin(job string, attempt int, act string, bound func(Timing) time.Duration, rule string) Expectation {
 	return Expectation{fmt.Sprintf("attempt %d begins within %s of the %s", attempt, rule, pick(attempt == 3, "second ", "")+act), func(r *Record) (string, error) {
 		took, err := r.untilStart(job, attempt, act)
@@ -72,16 +74,17 @@ func startedWithin(job string, attempt int, act string, bound func(Timing) time.
 		}
 		most := bound(r.Timing)
 		if took > most+r.Timing.Margin {
-			err = fmt.Errorf("it took %.2f s; the bound is %v, and the margin %v", took.Seconds(), most, r.Timing.Margin)
+			err = fmt.Errorf("the attempt started after %.2f s; the bound is %v, and the margin %v", took.Seconds(), most, r.Timing.Margin)
 		}
 		return fmt.Sprintf("%.2f s, bound %v", took.Seconds(), most), err
 	}}
 }
 
-// untilStart is how long it took from the act that ended the attempt before until this one began.
+// untilStart returns the time from the action that ended the previous attempt to the start of the
+// given attempt.
 func (r *Record) untilStart(job string, attempt int, act string) (time.Duration, error) {
 	a := r.act(act, attempt-1)
-	for _, s := range r.of("started", job) {
+	for _, s := range r.events("started", job) {
 		if s.Attempt == attempt && !a.At.IsZero() {
 			return s.At.Sub(a.At), nil
 		}
@@ -89,33 +92,37 @@ func (r *Record) untilStart(job string, attempt int, act string) (time.Duration,
 	return 0, fmt.Errorf("no attempt %d was started after a %s", attempt, act)
 }
 
-// takenOverAfter: a backup begins in time after an act that ends the runner's renewals.
+// takenOverAfter expects a standby to take over in time after an action that stops the runner's
+// heartbeats.
 func takenOverAfter(act string) Expectation {
 	return startedWithin(job, 2, act, Timing.takeover, "lease + 2 heartbeats")
 }
 
-// ranAgain: beside what is given, the run was interrupted, and a backup did it after the lease.
+// ranAgain adds the expectations that attempt 1 was interrupted, and that a standby completed the
+// run after the lease expired.
 func ranAgain(more ...Expectation) []Expectation {
 	return append(more, neverEarly(), history(job, first+"interrupted", takenBy+"success"), logMatches(job), nothingOpen())
 }
 
-// ranOnce: beside what is given, the run had one attempt, which history has with that status.
+// ranOnce adds the expectations that the run had exactly one attempt, with the given status in the
+// history.
 func ranOnce(status string, more ...Expectation) []Expectation {
 	return append(more, starts(job, 1), history(job, first+status), logMatches(job))
 }
 
-// neverEarly: a run is taken over only when the lease of the attempt before it is
-// over, counted from the last accepted renewal, or was given back.
+// neverEarly expects every takeover to happen only after the previous attempt's lease was released
+// or expired, measured from its last successful renewal.
 func neverEarly() Expectation {
 	return Expectation{"no attempt was granted while the lease of the one before it lasted", func(r *Record) (string, error) {
 		return "", r.checkNeverEarly(r.holds())
 	}}
 }
 
-// clockGrain is what rounding to whole milliseconds on both sides may hide.
+// clockGrain is the tolerance for comparing two times that were each rounded to whole milliseconds.
 const clockGrain = 2 * time.Millisecond
 
-// checkNeverEarly holds the attempts of each run against the one before.
+// checkNeverEarly compares the grant of each attempt with the lease of the previous attempt of its
+// run.
 func (r *Record) checkNeverEarly(holds []hold) error {
 	last := map[runKey]hold{}
 	for _, h := range byToken(holds) {
@@ -128,11 +135,12 @@ func (r *Record) checkNeverEarly(holds []hold) error {
 	return nil
 }
 
-// oneAtATime: no two live handlers of the job, unless one was told that it is lost.
+// oneAtATime expects that no two handlers of the job overlap. An overlap is a safety violation only
+// if both attempts succeeded.
 func oneAtATime(job string) Expectation {
 	return Expectation{"one run at a time", func(r *Record) (string, error) {
 		if n, a, b := r.overlapping(job); n > 1 {
-			err := fmt.Errorf("%s (%s) and %s (%s) ran at once", r.slot(a.Slot), a.Instance, r.slot(b.Slot), b.Instance)
+			err := fmt.Errorf("%s (%s) and %s (%s) ran concurrently", r.slot(a.Slot), a.Instance, r.slot(b.Slot), b.Instance)
 			if r.succeeded(a) && r.succeeded(b) { // otherwise one may have lost its lease in a stall
 				err = safetyError{err}
 			}
@@ -142,19 +150,20 @@ func oneAtATime(job string) Expectation {
 	}}
 }
 
-// atOnce: so many handlers of the job ran side by side.
-func atOnce(job string, least int) Expectation {
-	return Expectation{fmt.Sprintf("at least %d copies run at once", least), func(r *Record) (string, error) {
+// runsConcurrently expects at least the given number of the job's handlers to run at the same time.
+func runsConcurrently(job string, least int) Expectation {
+	return Expectation{fmt.Sprintf("at least %d copies run concurrently", least), func(r *Record) (string, error) {
 		n, _, _ := r.overlapping(job)
-		figure := fmt.Sprintf("%d at once", n)
+		figure := fmt.Sprintf("%d concurrently", n)
 		if n < least {
-			return figure, fmt.Errorf("at most %d ran at once", n)
+			return figure, fmt.Errorf("at most %d handlers ran concurrently", n)
 		}
 		return figure, nil
 	}}
 }
 
-// overlapping is the largest number of handlers that ran at once, and two of them.
+// overlapping returns the largest number of the job's handlers that ran concurrently, and two of
+// those handlers.
 func (r *Record) overlapping(job string) (most int, a, b run) {
 	runs := r.runs(job)
 	for i, s := range runs {
@@ -171,49 +180,51 @@ func (r *Record) overlapping(job string) (most int, a, b run) {
 	return most, a, b
 }
 
-// skips: a slot, in seconds from time zero, is skipped by name by an instance.
+// skips expects an instance to report that it skipped a slot, given as an offset from time zero,
+// for the given reason.
 func skips(job, slot, reason string) Expectation {
 	return Expectation{fmt.Sprintf("%s is skipped: %s", slot, reason), func(r *Record) (string, error) {
 		n := 0
-		for _, l := range r.of("skipped", job) {
-			if r.slot(l.Slot) == r.named(job, slot) && l.Reason == reason {
+		for _, l := range r.events("skipped", job) {
+			if r.slot(l.Slot) == r.expandLastSlot(job, slot) && l.Reason == reason {
 				n++
 			}
 		}
 		if n == 0 {
-			return "", fmt.Errorf("no instance said that it skips %s: %s", slot, reason)
+			return "", fmt.Errorf("no instance reported skipping %s with reason %s", slot, reason)
 		}
 		return fmt.Sprintf("by %d instances", n), nil
 	}}
 }
 
-// tells: an instance of the role says so about the job.
-func tells(role, what, job, says string, match func(hostprog.Line) bool) Expectation {
+// emits expects the instance with the role to emit the event what for the job. match, if not nil,
+// filters the events.
+func emits(role, what, job, says string, match func(hostprog.Line) bool) Expectation {
 	return Expectation{says, func(r *Record) (string, error) {
-		for _, l := range r.of(what, job) {
+		for _, l := range r.events(what, job) {
 			if (role == "" || l.Instance == r.Roles[role]) && (match == nil || match(l)) {
 				return "at " + r.since(l.At), nil
 			}
 		}
-		return "", fmt.Errorf("%s %s never said %q about %q", role, r.Roles[role], what, job)
+		return "", fmt.Errorf("%s %s never emitted %q for job %q", role, r.Roles[role], what, job)
 	}}
 }
 
-// silent: nobody says so about the job.
-func silent(what, job, says string) Expectation {
+// neverEmits expects that no instance emits the event what for the job.
+func neverEmits(what, job, says string) Expectation {
 	return Expectation{says, func(r *Record) (string, error) {
-		if said := r.of(what, job); len(said) > 0 {
-			return "", fmt.Errorf("%s said %q at %s", said[0].Instance, what, r.since(said[0].At))
+		if said := r.events(what, job); len(said) > 0 {
+			return "", fmt.Errorf("%s emitted %q at %s", said[0].Instance, what, r.since(said[0].At))
 		}
 		return "", nil
 	}}
 }
 
-// probed: what the script asked the store itself was answered so.
+// probed expects the script's direct store query with the given name to have returned want.
 func probed(name, want, says string) Expectation {
 	return Expectation{says, func(r *Record) (string, error) {
 		if got := r.Probes[name]; got != want {
-			return "", fmt.Errorf("the store said %q; want %q", got, want)
+			return "", fmt.Errorf("the store returned %q; want %q", got, want)
 		}
 		return "", nil
 	}}
@@ -230,31 +241,31 @@ func staleFinishRefused(probe, says string) Expectation {
 	}}
 }
 
-// nothingOpen: the store knows no unfinished run.
+// nothingOpen expects the store to have no unfinished runs at the end.
 func nothingOpen() Expectation {
 	return Expectation{"at the end nothing is running", func(r *Record) (string, error) {
 		if len(r.Open) > 0 {
-			return "", fmt.Errorf("the store says that these are unfinished: %+v", r.Open)
+			return "", fmt.Errorf("the store still has unfinished runs: %+v", r.Open)
 		}
 		return "", nil
 	}}
 }
 
-// starts: so many executions began, on so many instances.
+// starts expects the job's handler to start exactly n times.
 func starts(job string, n int) Expectation {
-	return Expectation{fmt.Sprintf("it is started %d times", n), func(r *Record) (string, error) {
-		if got := len(r.of("started", job)); got != n {
+	return Expectation{fmt.Sprintf("the handler is started %d times", n), func(r *Record) (string, error) {
+		if got := len(r.events("started", job)); got != n {
 			return "", fmt.Errorf("%q was started %d times", job, got)
 		}
 		return "", nil
 	}}
 }
 
-// watchedAfterRestart: an instance that was started after all were killed became a
-// backup, before the run was taken over.
+// watchedAfterRestart verifies that a restarted instance became a standby for the run after all
+// instances were killed.
 func watchedAfterRestart(r *Record) (string, error) {
 	killed := r.act("kill -9", 1).At
-	for _, l := range r.of("backup", job) {
+	for _, l := range r.events("backup", job) {
 		if l.At.After(killed) && strings.Contains(l.Instance, ".") {
 			return "at " + r.since(l.At), nil
 		}

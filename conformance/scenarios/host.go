@@ -17,7 +17,7 @@ import (
 type host struct {
 	*hostprog.Process
 	lane   string // "A"
-	starts int    // of its lane, with this one
+	starts int    // how many times the lane has been started, including this time
 	frozen bool
 }
 
@@ -26,22 +26,22 @@ func (h *host) name() string {
 	return pick(h.starts > 1, fmt.Sprintf("%s.%d", h.lane, h.starts), h.lane)
 }
 
-// lanes are the names that instances have.
+// lanes are the base names of instances. An instance keeps its lane across restarts.
 var lanes = []string{"A", "B", "C", "D", "E"}
 
-// laneOf is an instance's name without what tells its starts apart: ".2", and the
-// time that the store's holders end with.
+// laneOf returns the lane of an instance name. It strips the restart suffix, such as ".2", and the
+// timestamp that ends holder names in the store.
 func laneOf(instance string) string {
 	lane, _, _ := strings.Cut(hostprog.NameOf(instance), ".")
 	return lane
 }
 
-// start starts an instance, again if its lane had one.
+// start starts or restarts the instance in a lane.
 func (p *Play) start(lane string) error {
 	h := &host{lane: lane, starts: 1}
 	if before := p.hosts[lane]; before != nil {
 		if !before.IsGone(0) {
-			return fmt.Errorf("%s runs already", lane)
+			return fmt.Errorf("%s is already running", lane)
 		}
 		h.starts += before.starts
 	}
@@ -54,19 +54,19 @@ func (p *Play) start(lane string) error {
 	}
 	cmd := p.stage.host()
 	cmd.Env = append(cmd.Environ(), "RUNTIME_DIRECTORY="+p.dir)
-	p.did(lane, "start")
+	p.recordAct(lane, "start")
 	var err error
-	if h.Process, err = hostprog.Start(cmd, p.said, func(error) { p.did(lane, "ended") }); err != nil {
-		return fmt.Errorf("instance %s does not start: %w", c.Name, err)
+	if h.Process, err = hostprog.Start(cmd, p.recordLine, func(error) { p.recordAct(lane, "ended") }); err != nil {
+		return fmt.Errorf("instance %s failed to start: %w", c.Name, err)
 	}
 	p.hosts[lane] = h
 	if err := json.NewEncoder(h.Input).Encode(c); err != nil {
-		return errors.Join(p.kill(h), fmt.Errorf("instance %s ended at once: %w\n%s", c.Name, err, h.Log))
+		return errors.Join(p.kill(h), fmt.Errorf("instance %s exited immediately: %w\n%s", c.Name, err, h.Log))
 	}
 	return nil
 }
 
-// alive are the instances whose processes have not ended.
+// alive returns the instances whose processes are running.
 func (p *Play) alive() (hosts []*host) {
 	for _, lane := range lanes {
 		if h := p.hosts[lane]; h != nil && !h.IsGone(0) {
@@ -76,10 +76,11 @@ func (p *Play) alive() (hosts []*host) {
 	return hosts
 }
 
-// signal sends a signal, and notes the act. A process that has just ended needs none.
+// signal sends s to the hosts and records the action. It ignores processes that have already
+// exited.
 func (p *Play) signal(s syscall.Signal, act string, hosts ...*host) error {
 	for _, h := range hosts {
-		p.did(h.lane, act)
+		p.recordAct(h.lane, act)
 		if err := h.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 			return err
 		}
@@ -87,8 +88,8 @@ func (p *Play) signal(s syscall.Signal, act string, hosts ...*host) error {
 	return nil
 }
 
-// ended waits for the end of instances. One that takes longer is killed.
-func ended(within time.Duration, hosts ...*host) (err error) {
+// awaitExit waits for the hosts to exit, and kills any that take longer than within.
+func awaitExit(within time.Duration, hosts ...*host) (err error) {
 	for _, h := range hosts {
 		if !h.IsGone(within) {
 			err = errors.Join(err, fmt.Errorf("%s did not end within %v\n%s", h.name(), within, h.Log), h.Kill())
@@ -100,22 +101,22 @@ func ended(within time.Duration, hosts ...*host) (err error) {
 
 // kill ends an instance as kill -9 does.
 func (p *Play) kill(h *host) error {
-	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", h), ended(patience, h))
+	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", h), awaitExit(stepTimeout, h))
 }
 
 func (p *Play) killAll() error {
-	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", p.alive()...), ended(patience, p.alive()...))
+	return errors.Join(p.signal(syscall.SIGKILL, "kill -9", p.alive()...), awaitExit(stepTimeout, p.alive()...))
 }
 
-// stop asks an instance to stop gracefully.
+// stop sends SIGTERM to an instance.
 func (p *Play) stop(h *host) error { return p.signal(syscall.SIGTERM, "SIGTERM", h) }
 
-// stopAll asks all, and waits until they have stopped.
+// stopAll thaws and stops all instances gracefully, and waits for them to exit.
 func (p *Play) stopAll() (err error) {
 	for _, h := range p.alive() {
 		err = errors.Join(err, p.thaw(h), p.stop(h))
 	}
-	return errors.Join(err, ended(p.rec.Timing.Stop+patience, p.alive()...))
+	return errors.Join(err, awaitExit(p.rec.Timing.Stop+stepTimeout, p.alive()...))
 }
 
 // pluginOf returns the process id of an instance's plugin, 0 if none is known.
@@ -130,9 +131,9 @@ func (p *Play) pluginOf(h *host) (pid int) {
 	return pid
 }
 
-// freeze stops an instance and its plugin, as a machine that is suspended.
+// freeze sends SIGSTOP to an instance and its plugin, to simulate a suspended machine.
 func (p *Play) freeze(h *host) error {
-	p.did(h.lane, "SIGSTOP")
+	p.recordAct(h.lane, "SIGSTOP")
 	h.frozen = true
 	err := sigstop.Freeze(h.Pid)
 	if pid := p.pluginOf(h); pid != 0 {
@@ -141,12 +142,12 @@ func (p *Play) freeze(h *host) error {
 	return err
 }
 
-// thaw lets a frozen instance go on.
+// thaw resumes a frozen instance and its plugin.
 func (p *Play) thaw(h *host) error {
 	if !h.frozen || h.IsGone(0) {
 		return nil
 	}
-	p.did(h.lane, "SIGCONT")
+	p.recordAct(h.lane, "SIGCONT")
 	h.frozen = false
 	if pid := p.pluginOf(h); pid != 0 {
 		_ = sigstop.Thaw(pid)
@@ -158,8 +159,8 @@ func (p *Play) thaw(h *host) error {
 // polls instead of reading the clock, so that a stall extends the wait and cannot explain an orphan.
 func (p *Play) orphans() error {
 	const interval = 10 * time.Millisecond
-	polls := patience / interval
-	for _, l := range p.rec.of("plugin", "") {
+	polls := stepTimeout / interval
+	for _, l := range p.rec.events("plugin", "") {
 		for l.PID != 0 && sigstop.Alive(l.PID) && p.isPlugin(l.PID) {
 			if polls--; polls < 0 {
 				return safetyErrorf("the plugin of %s, process %d, outlived it", l.Instance, l.PID)
@@ -170,8 +171,8 @@ func (p *Play) orphans() error {
 	return nil
 }
 
-// isPlugin reports whether a process is one of the plugin's program, where the system
-// tells: process ids are used again.
+// isPlugin reports whether pid still runs the plugin's binary, because process ids are reused. It
+// returns true if /proc cannot be read.
 func (p *Play) isPlugin(pid int) bool {
 	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 	return err != nil || exe == p.plugin("").Path

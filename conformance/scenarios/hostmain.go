@@ -13,17 +13,17 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// hostConfig is what an instance's process is told, on its standard input: never
-// by arguments or environment, since it may hold passwords.
+// hostConfig is an instance's configuration. It is passed on standard input rather than in
+// arguments or the environment, because it may contain passwords.
 type hostConfig struct {
 	hostprog.Config
 	Path    string         // of the plugin
 	Options map[string]any // of the plugin
 }
 
-// HostMain is the program of an instance: it reads its configuration from the
-// first line of its standard input, runs until SIGTERM or the input's end, and says
-// on its standard output what happens. It returns the exit code.
+// HostMain is the main function of an instance process. It reads its configuration from the first
+// line of standard input, writes events to standard output, and runs until SIGTERM or the end of
+// the input. It returns the exit code.
 func HostMain() int {
 	if err := hostMain(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -36,11 +36,11 @@ func hostMain() error {
 	in := bufio.NewReader(os.Stdin)
 	line, err := in.ReadBytes('\n')
 	if err != nil {
-		return fmt.Errorf("an instance reads its configuration: %w", err)
+		return fmt.Errorf("reading the instance's configuration: %w", err)
 	}
 	var c hostConfig
 	if err := json.Unmarshal(line, &c); err != nil {
-		return fmt.Errorf("an instance's configuration: %w", err)
+		return fmt.Errorf("parsing the instance's configuration: %w", err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// envHost makes this test binary an instance.
+// envHost is the environment variable that makes this test binary run as an instance.
 const envHost = "ANARCHON_SCENARIOS_HOST"
 
 func TestMain(m *testing.M) {
@@ -16,7 +16,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// instance is the command of an instance: this test binary.
+// instance returns a command that runs this test binary as an instance.
 func instance() *exec.Cmd {
 	cmd := exec.Command("/proc/self/exe")
 	if self, err := os.Executable(); err == nil {

@@ -21,38 +21,38 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), cut("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup"), after(2*t.Heartbeat)),
 				on(store.KindClaimOnly, after(t.Lease+2*t.Heartbeat)),
-				mend("runner"),
+				restoreLink("runner"),
 				on(store.KindLease, awaitRefused("runner", job)),
 				awaitLine("", "succeeded", job))
 		},
 		Lease: ranAgain(
 			takenOverAfter("cut"),
-			tells("runner", "unconfirmed", job, "the runner says that its lease is over without an answer", nil)),
+			emits("runner", "unconfirmed", job, "the runner reports that its lease expired without a response from the store", nil)),
 	}
 	if cancels {
 		s.Lease = append(s.Lease,
-			tells("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrUnconfirmed", causeIs(core.ErrUnconfirmed)),
-			Expectation{"it is cancelled before the other one begins", cancelledFirst})
+			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrUnconfirmed", causeIs(core.ErrUnconfirmed)),
+			Expectation{"the old handler is cancelled before the new one starts", cancelledFirst})
 	} else {
 		s.Lease = append(s.Lease,
-			tells("runner", "cancelled", job, "it goes on, until it learns that the run is lost", causeIs(core.ErrLost)))
+			emits("runner", "cancelled", job, "the handler continues until the runner learns that the run is lost", causeIs(core.ErrLost)))
 		s.ClaimOnly = ranOnce("success")
 	}
 	return s
 }
 
-// cancelledFirst: with OnUnconfirmed Cancel, two handlers do not run at once as far as
-// clocks allow. Both times are read by other processes than the one that acts, so a
-// tenth of a second is allowed.
+// cancelledFirst verifies that with OnUnconfirmed set to Cancel, the old handler is cancelled
+// before the new one starts. It allows 100 ms, because the two times are recorded in different
+// processes.
 func cancelledFirst(r *Record) (string, error) {
-	cancelled, began := r.of("cancelled", job), r.of("started", job)
+	cancelled, began := r.events("cancelled", job), r.events("started", job)
 	if len(cancelled) == 0 || len(began) < 2 {
-		return "", fmt.Errorf("%d were cancelled and %d began", len(cancelled), len(began))
+		return "", fmt.Errorf("%d handlers were cancelled and %d started; want at least 1 and 2", len(cancelled), len(began))
 	}
 	by := began[1].At.Sub(cancelled[0].At)
 	figure := fmt.Sprintf("%.2f s before", by.Seconds())
 	if by < -100*time.Millisecond {
-		return figure, fmt.Errorf("it was cancelled %v after the other one began", -by)
+		return figure, fmt.Errorf("the old handler was cancelled %v after the new one started", -by)
 	}
 	return figure, nil
 }
@@ -61,15 +61,15 @@ func storeRestarts() *Scenario {
 	return &Scenario{
 		ID: 10, Name: "store-restarts", Title: "The store restarts during a run", Breaks: BreaksStore,
 		Jobs: func(t Timing) []hostprog.Job { return once(2 * t.Lease) },
-		// A server may need longer than the run: its end is told again until then.
+		// The restart may outlast the run, so give the instance time to keep retrying the finish.
 		Host: func(_ string, c *hostprog.Config, _ Timing) { c.Stop = 2 * time.Minute },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat),
 				storeDown(), after(t.Heartbeat), storeUp(), awaitRecorded(job))
 		},
-		// How long the server needs decides whether the runner's lease is over by then.
+		// Whether the runner's lease expires depends on how long the server takes to restart.
 		Lease: []Expectation{
-			{"the run goes on, or is taken over if the store was away for longer than the lease", survivesRestart},
+			{"the run continues, or is taken over if the store was down for longer than the lease", survivesRestart},
 			neverEarly(),
 			logMatches(job),
 			nothingOpen(),
@@ -80,7 +80,7 @@ func storeRestarts() *Scenario {
 
 func survivesRestart(r *Record) (string, error) {
 	away := r.act("up", 1).At.Sub(r.act("down", 1).At)
-	figure := fmt.Sprintf("away for %.1f s, %d attempts", away.Seconds(), len(r.History[job]))
+	figure := fmt.Sprintf("down for %.1f s, %d attempts", away.Seconds(), len(r.History[job]))
 	rows := r.rows(job)
 	switch {
 	case len(rows) == 1 && rows[0] == first+"success":
@@ -104,23 +104,24 @@ func storeDownOverSlot() *Scenario {
 	}
 }
 
-// ranAfterOutage: the slot is run once the store serves, and not before.
+// ranAfterOutage expects the slot to run exactly once, soon after the store is available again.
 func ranAfterOutage() Expectation {
-	return Expectation{"the slot runs soon after the store is back: claims are asked again within a heartbeat", func(r *Record) (string, error) {
+	return Expectation{"the slot runs soon after the store is back: claims are retried within a heartbeat", func(r *Record) (string, error) {
 		down, up := r.act("down", 1).At, r.act("up", 1).At
-		began := r.of("started", job)
+		began := r.events("started", job)
 		if len(began) != 1 {
-			return "", fmt.Errorf("it was started %d times", len(began))
+			return "", fmt.Errorf("the run was started %d times", len(began))
 		}
 		if !down.Before(r.Zero) {
 			return "", fmt.Errorf("%w: the store went down %v after the slot", errTooSlow, down.Sub(r.Zero))
 		}
-		// The server may have served for a moment before it said so. Beyond the
-		// scheduler's own pause, plugins connect anew: up to five seconds.
+		// took can be negative, because the server may accept calls before it logs that it is
+		// ready. The bound adds five seconds for the plugin to reconnect to the scheduler's retry
+		// delay.
 		took := began[0].At.Sub(up)
 		figure := fmt.Sprintf("at %s, %.2f s after it was back", r.since(began[0].At), took.Seconds())
 		if most := r.Timing.Heartbeat + 5*time.Second + r.Timing.Margin; took > most {
-			return figure, fmt.Errorf("it began %v after the store was back; at most %v", took, most)
+			return figure, fmt.Errorf("the run started %v after the store was back; want at most %v", took, most)
 		}
 		return figure, nil
 	}}

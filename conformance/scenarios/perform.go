@@ -11,18 +11,19 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Perform plays the scenarios on all stages, at most so many at once over all of
-// them: plays mostly wait. On each stage, those that kill the store come last and
-// one after the other. A play that missed an expectation while the machine stalled is played
-// again, alone, when all others are over: see [Result.Again]. A play with a safety violation,
-// such as two winners of a slot, is never played again. done is called for each result, one
-// at a time.
+// Perform runs every scenario on every stage, with at most most plays running concurrently. Plays
+// mostly wait, so most can be large. On each stage, scenarios that kill the store run last and
+// sequentially.
+//
+// A play that misses an expectation while the machine stalls is rerun alone after all others have
+// ended; see [Result.Again]. A play with a safety violation, such as two winners of a slot, is
+// never rerun. Perform calls done for each result, never concurrently.
 func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, most int, done func(*Result)) {
 	perform(ctx, stages, scenarios, most, func(st *Stage, s *Scenario) *Result { return st.Play(ctx, s, t) }, done)
 }
 
-// repeats is how often a play that a busy machine disturbed is played again.
-const repeats = 2
+// maxRetries is how many times a play is rerun because the machine was busy.
+const maxRetries = 2
 
 // perform implements Perform.
 func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, most int, play func(*Stage, *Scenario) *Result, done func(*Result)) {
@@ -41,8 +42,8 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, most i
 			return
 		}
 		again = append(again, func() {
-			for n := 0; n < repeats && mayRetry(r); n++ {
-				why := fmt.Sprintf("played again, alone: the machine was busy, and stood still for %d ms", r.stall.Milliseconds())
+			for n := 0; n < maxRetries && mayRetry(r); n++ {
+				why := fmt.Sprintf("played again, alone: the machine was busy, and stalled for %d ms", r.stall.Milliseconds())
 				r = r.retry(why, func() *Result { return play(st, s) })
 			}
 			done(r)
@@ -71,12 +72,12 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, most i
 	}
 }
 
-// muchStall is for how long a machine that is busy keeps a process waiting, and one that is
-// not does not. The plays' own margins are of that size.
-const muchStall = 150 * time.Millisecond
+// significantStall is the scheduling delay that distinguishes a busy machine from an idle one. The
+// tightest tolerances of the scenarios are of about this size.
+const significantStall = 150 * time.Millisecond
 
-// watchStalls begins to measure for how long this process is not let run when it is to.
-// The function returned ends that, and returns the longest time.
+// watchStalls starts measuring this process's scheduling delays. The returned function stops the
+// measurement and returns the longest delay.
 func watchStalls() (longest func() time.Duration) {
 	const tick = 20 * time.Millisecond
 	ctx, stop := context.WithCancel(context.Background())
@@ -91,8 +92,8 @@ func watchStalls() (longest func() time.Duration) {
 	return func() time.Duration { stop(); return <-most }
 }
 
-// OpenAll opens stages side by side, since servers take their time to start. Those
-// that were opened are closed if one can't be.
+// OpenAll opens the stages concurrently, because servers are slow to start. If one fails to open,
+// OpenAll closes the others.
 func OpenAll(ctx context.Context, all []Options) ([]*Stage, error) {
 	stages := make([]*Stage, len(all))
 	errs := make([]error, len(all))

@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The measures of a picture, in pixels.
+// Dimensions of a diagram, in pixels.
 const (
 	picWidth  = 960.0
 	picLeft   = 64.0
@@ -23,8 +23,8 @@ const (
 	laneMost  = 150.0
 )
 
-// picture draws a record: a lane for each instance and one for the store, time to the
-// right.
+// picture renders a record as a diagram with one lane per instance and one for the store. Time runs
+// from left to right.
 type picture struct {
 	*Record
 	b        strings.Builder
@@ -36,7 +36,7 @@ type picture struct {
 	held     []int // the row of each lease in the store's lane, if leases are drawn
 }
 
-// Picture draws a result as SVG; it is readable on light and on dark ground.
+// Picture draws a result as an SVG diagram that supports light and dark colour schemes.
 func Picture(r *Result) string {
 	p := &picture{Record: r.Record, y: map[string]float64{}, tall: map[string]float64{}, rows: map[string]int{}}
 	p.lanes = append(r.Record.lanes(), "store")
@@ -65,8 +65,8 @@ func Picture(r *Result) string {
 	return p.b.String()
 }
 
-// frame chooses the time shown: from just before the first thing that matters to the
-// end of the script.
+// frame chooses the time range: from a second before the first relevant event to the end of the
+// script.
 func (p *picture) frame() {
 	p.from, p.to = p.Zero.Add(-time.Second), p.Done.Add(500*time.Millisecond)
 	for _, l := range p.Lines {
@@ -92,8 +92,8 @@ type placed struct {
 	row int
 }
 
-// layout gives each run a row, so that those that overlap lie below each other, and
-// each lane its height.
+// layout assigns each run a row, so that overlapping runs are stacked, and computes the height of
+// each lane.
 func (p *picture) layout() []placed {
 	var all []placed
 	ends := map[string][]time.Time{}
@@ -104,7 +104,7 @@ func (p *picture) layout() []placed {
 		lane := s.lane()
 		all = append(all, placed{s, freeRow(ends, lane, s.At, s.end)})
 	}
-	if holds := p.holds(); p.Store.Kind == store.KindLease && len(holds) <= 12 { // more can't be told apart
+	if holds := p.holds(); p.Store.Kind == store.KindLease && len(holds) <= 12 { // more would be unreadable
 		for _, h := range holds {
 			p.held = append(p.held, freeRow(ends, "store", h.from, h.to))
 		}
@@ -118,7 +118,7 @@ func (p *picture) layout() []placed {
 	return all
 }
 
-// freeRow finds the first row of a lane that is free from a time on, and takes it.
+// freeRow reserves the lane's first row that is free at from, until to, and returns its index.
 func freeRow(ends map[string][]time.Time, lane string, from, to time.Time) int {
 	row := slices.IndexFunc(ends[lane], func(end time.Time) bool { return !end.After(from.Add(clockGrain)) })
 	if row < 0 {
@@ -141,7 +141,7 @@ func (p *picture) line(x1, y1, x2, y2 float64, class string) {
 	fmt.Fprintf(&p.b, `<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" class="%s"/>`, x1, y1, x2, y2, class)
 }
 
-// axis draws seconds and slots.
+// axis draws the time axis and a vertical line for each slot.
 func (p *picture) axis(height float64) {
 	step := 1.0
 	for p.to.Sub(p.from).Seconds()/step > 24 {
@@ -165,8 +165,8 @@ func (p *picture) axis(height float64) {
 	}
 }
 
-// spans draws what lasts from one act to another: the line on which an instance lives, and a
-// shade while it was frozen or cut off, or the store down.
+// spans draws the intervals between actions: a line for each instance's lifetime, and a shaded band
+// while an instance is frozen or disconnected or the store is down.
 func (p *picture) spans() {
 	until := map[string]string{"start": "ended", "SIGSTOP": "SIGCONT", "cut": "mended", "down": "up"}
 	shades := map[string]string{"SIGSTOP": "frozen", "cut": "cut off", "down": "down"}
@@ -184,8 +184,8 @@ func (p *picture) spans() {
 	}
 }
 
-// leases draws on the store's lane how long each attempt was protected; on a
-// claim-only backend, who got which slot.
+// leases draws each attempt's lease in the store's lane. For a claim-only backend, it marks which
+// instance won each slot.
 func (p *picture) leases() {
 	y, each := p.y["store"], p.tall["store"]/float64(p.rows["store"])
 	for i, h := range p.holds() {
@@ -253,7 +253,7 @@ func (p *picture) calls() {
 	}
 }
 
-// marks names what was done to instances, and what they say that matters.
+// marks labels the script's actions and the instances' notable events.
 func (p *picture) marks() {
 	for _, a := range p.Acts {
 		if !p.shown(a.At) || a.At.After(p.Done) {
@@ -269,22 +269,21 @@ func (p *picture) marks() {
 			p.text(x+3, y+p.tall[a.Lane]+20, "act", a.What)
 		}
 	}
-	for _, w := range p.words() {
+	for _, w := range p.eventLabels() {
 		p.text(w.x-2, p.y[w.lane]-3, "said", w.text)
 	}
 }
 
-// word is what an instance says, above its lane.
-type word struct {
+// eventLabel is the text of an event, drawn above its instance's lane.
+type eventLabel struct {
 	lane string
 	x    float64
 	text string
 }
 
-// words are what instances say that matters; what is said at one place is said
-// together.
-func (p *picture) words() []word {
-	var all []word
+// eventLabels returns labels for the notable events. It merges labels that would overlap.
+func (p *picture) eventLabels() []eventLabel {
+	var all []eventLabel
 	last := map[string]int{}
 	for _, l := range p.Lines {
 		if l.At.After(p.Done) {
@@ -301,7 +300,7 @@ func (p *picture) words() []word {
 		default:
 			continue
 		}
-		w := word{laneOf(l.Instance), p.x(l.At), text}
+		w := eventLabel{laneOf(l.Instance), p.x(l.At), text}
 		i, ok := last[w.lane]
 		switch {
 		case !ok || w.x > all[i].x+6*float64(len(all[i].text)):
@@ -334,7 +333,7 @@ func (p *picture) legend(y float64) {
 	item(`<circle cx="6" cy="5" r="2.5" class="no"/>`, "refused")
 }
 
-// picStyle holds the colours for both grounds.
+// picStyle holds the CSS for the light and dark colour schemes.
 const picStyle = `<style>
 .ground{fill:#fff}.head{font-size:14px;font-weight:600;fill:#1f2328}.name{font-weight:600;fill:#1f2328}.tick{fill:#656d76;text-anchor:middle}.legend,.act,.said{fill:#57606a}.act{font-size:10px}.said{font-size:10px;fill:#9a6700}.inside{fill:#1f2328}
 .grid{stroke:#eaeef2}.slot{stroke:#8c959f;stroke-dasharray:3 3}.life{stroke:#8c959f;stroke-width:1.5}.mark{stroke:#57606a}.grant{stroke:#8250df;stroke-dasharray:2 3}

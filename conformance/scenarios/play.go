@@ -19,28 +19,30 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Play is one performance on a store: the instances' processes and all that they
-// say. Steps are done one after the other; the instances speak meanwhile.
+// Play is one execution of a scenario on a store. It owns the instances' processes and collects
+// their events. Steps run sequentially, while events arrive concurrently.
 type Play struct {
-	ctx      context.Context
-	scenario *Scenario
-	stage    *Stage
-	probe    *storekit.Client
-	dir      string // where the instances' sockets lie
-	space    string // the namespace
+	ctx       context.Context
+	scenario  *Scenario
+	stage     *Stage
+	probe     *storekit.Client
+	dir       string // directory of the instances' sockets
+	namespace string // the namespace
 
-	hosts   map[string]*host       // by lane, the newest
+	hosts   map[string]*host       // the latest process of each lane
 	proxies map[string]*link.Proxy // by lane
 
-	mu   sync.Mutex // for the record's lines and acts, while instances run
+	mu   sync.Mutex // guards rec.Lines and rec.Acts while instances run
 	rec  Record
-	news chan struct{} // closed when something was said
+	news chan struct{} // closed and replaced when an event arrives
 }
 
-// errTooSlow: the machine was so busy that the play proves nothing; it is played again.
+// errTooSlow marks a play that is inconclusive because the machine was busy. Such a play is
+// retried.
 var errTooSlow = errors.New("the machine is too busy for this play")
 
-// open prepares a play: a namespace of its own, and time zero in lead from when that is made.
+// open prepares a play in a new namespace. Time zero is set to lead after the store has been
+// opened.
 func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Duration) (*Play, error) {
 	dir, err := os.MkdirTemp("", "play")
 	if err != nil {
@@ -50,7 +52,7 @@ func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 		return nil, err
 	}
 	p := &Play{
-		ctx: ctx, scenario: s, stage: st, dir: dir, space: "scene_" + store.NewClaimID().String()[:12],
+		ctx: ctx, scenario: s, stage: st, dir: dir, namespace: "scene_" + store.NewClaimID().String()[:12],
 		hosts: map[string]*host{}, proxies: map[string]*link.Proxy{}, news: make(chan struct{}),
 	}
 	if p.probe, err = storekit.Open(ctx, p.plugin("")); err != nil {
@@ -60,7 +62,7 @@ func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 	if err != nil {
 		return nil, errors.Join(err, p.close())
 	}
-	// A whole second, so that pictures and logs are easy to read together.
+	// Round up to a whole second, so that diagrams and logs are easy to compare.
 	zero := time.Now().Add(lead).Truncate(time.Second).Add(time.Second)
 	p.rec = Record{Store: desc, Timing: t, Zero: zero, Roles: map[string]string{}, Probes: map[string]string{}}
 	for _, j := range s.Jobs(t) {
@@ -77,15 +79,16 @@ func (st *Stage) open(ctx context.Context, s *Scenario, t Timing, lead time.Dura
 	return p, nil
 }
 
-const playData = "data" // below the play's directory
+const playData = "data" // subdirectory of Play.dir
 
-// plugin is how the instance of a lane opens the store: over its link, if it has one.
+// plugin returns the launch settings for the instance in a lane, routed through the lane's proxy if
+// it has one.
 func (p *Play) plugin(lane string) storekit.Plugin {
 	instead := map[string]string{p.stage.plugin.Data(): filepath.Join(p.dir, playData)}
 	if proxy := p.proxies[lane]; proxy != nil {
 		instead[p.stage.server.Addr()] = proxy.Addr()
 	}
-	return p.stage.plugin.Launch(p.space, instead)
+	return p.stage.plugin.Launch(p.namespace, instead)
 }
 
 func (p *Play) close() error {
@@ -96,8 +99,8 @@ func (p *Play) close() error {
 	return errors.Join(append(errs, p.probe.Close(), os.RemoveAll(p.dir))...)
 }
 
-// said takes an instance's line.
-func (p *Play) said(l hostprog.Line) {
+// recordLine appends an instance's event to the record and wakes waiters.
+func (p *Play) recordLine(l hostprog.Line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.rec.Lines = append(p.rec.Lines, l)
@@ -105,15 +108,15 @@ func (p *Play) said(l hostprog.Line) {
 	p.news = make(chan struct{})
 }
 
-// did notes an act.
-func (p *Play) did(lane, what string) {
+// recordAct appends an action of the script to the record.
+func (p *Play) recordAct(lane, what string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.rec.Acts = append(p.rec.Acts, Act{time.Now(), lane, what})
 }
 
-// await waits until an instance has said a line that matches; it may have done so
-// before. It gives up when gone, which may be nil, is closed.
+// await returns the first matching event, waiting for it if necessary. It fails after the timeout
+// within, or when gone is closed. gone may be nil.
 func (p *Play) await(within time.Duration, gone <-chan struct{}, match func(hostprog.Line) bool) (l hostprog.Line, err error) {
 	deadline := time.After(within)
 	for seen := 0; ; {
@@ -127,37 +130,36 @@ func (p *Play) await(within time.Duration, gone <-chan struct{}, match func(host
 		case <-news:
 			seen += len(lines)
 		case <-gone:
-			return l, errors.New("it ended")
+			return l, errors.New("the process exited")
 		case <-p.ctx.Done():
 			return l, context.Cause(p.ctx)
 		case <-deadline:
-			return l, fmt.Errorf("waited %v in vain", within)
+			return l, fmt.Errorf("timed out after %v", within)
 		}
 	}
 }
 
-// sleep waits until a time.
 func (p *Play) sleep(until time.Time) error {
 	return wait.For(p.ctx, time.Until(until))
 }
 
-// patience is how long things may take that take no time on a quiet machine.
-const patience = 20 * time.Second
+// stepTimeout limits operations that are nearly instant on an idle machine.
+const stepTimeout = 20 * time.Second
 
-// end stops all instances and returns the record. The error says what was left
-// behind.
+// end stops all instances, reads the store's final state and returns the record. The error reports
+// failures of this cleanup, such as a leftover plugin process.
 func (p *Play) end() (*Record, error) {
 	p.rec.Done = time.Now()
-	err := errors.Join(p.stopAll(), p.recall(), p.orphans())
+	err := errors.Join(p.stopAll(), p.readFinalState(), p.orphans())
 	slices.SortStableFunc(p.rec.Lines, func(a, b hostprog.Line) int { return a.At.Compare(b.At) })
 	slices.SortStableFunc(p.rec.Acts, func(a, b Act) int { return a.At.Compare(b.At) })
 	return &p.rec, err
 }
 
-// ask repeats a question to the store until it is answered: the probe's connection
-// may have to be made again. Asking twice must do no harm.
-func (p *Play) ask(question func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), patience)
+// retryCall retries a store call until it succeeds, is rejected as invalid or times out, because
+// the probe client may have to reconnect. The call must be idempotent.
+func (p *Play) retryCall(question func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), stepTimeout)
 	defer cancel()
 	for {
 		err := question(ctx)
@@ -167,12 +169,12 @@ func (p *Play) ask(question func(context.Context) error) error {
 	}
 }
 
-// recall asks the store what it remembers.
-func (p *Play) recall() (err error) {
+// readFinalState copies the store's history and unfinished runs into the record.
+func (p *Play) readFinalState() (err error) {
 	p.rec.History = map[string][]store.Attempt{}
 	for _, j := range p.rec.Jobs {
 		var attempts []store.Attempt
-		if err := p.ask(func(ctx context.Context) (err error) {
+		if err := p.retryCall(func(ctx context.Context) (err error) {
 			attempts, err = overview.History(ctx, p.probe, j.Name, math.MaxInt)
 			return err
 		}); err != nil {
@@ -187,9 +189,9 @@ func (p *Play) recall() (err error) {
 	return err
 }
 
-// unfinished asks the store for all unfinished runs.
+// unfinished returns all unfinished runs in the store.
 func (p *Play) unfinished() (runs []store.UnfinishedRun, err error) {
-	err = p.ask(func(ctx context.Context) (err error) {
+	err = p.retryCall(func(ctx context.Context) (err error) {
 		runs, err = overview.Unfinished(ctx, p.probe)
 		return err
 	})

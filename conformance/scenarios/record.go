@@ -12,45 +12,46 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// Record is what a play left: all that instances said and the store remembers.
+// Record holds everything that was observed during a play: the instances' events, the script's
+// actions and the store's final state.
 type Record struct {
 	Store  store.Description
 	Timing Timing
 	Zero   time.Time // time zero of the play
-	Done   time.Time // when the script was done; what follows is clearing up
+	Done   time.Time // end of the script; later events belong to the cleanup
 	Jobs   []hostprog.Job
 
-	Lines   []hostprog.Line // of all instances, by their time
-	Acts    []Act           // what was done to them, by time
+	Lines   []hostprog.Line // events of all instances, sorted by time
+	Acts    []Act           // actions of the script, sorted by time
 	Roles   map[string]string
-	History map[string][]store.Attempt // by job; by slot and attempt
-	Open    []store.UnfinishedRun      // at the end
-	Probes  map[string]string          // what the script asked the store itself
+	History map[string][]store.Attempt // by job name, sorted by slot and attempt
+	Open    []store.UnfinishedRun      // unfinished runs at the end of the play
+	Probes  map[string]string          // results of the script's direct store queries, by name
 }
 
-// Act is something that the script did.
+// Act is an action that the script performed.
 type Act struct {
 	At   time.Time
-	Lane string // of an instance, or "store"
+	Lane string // an instance's lane, or "store"
 	What string // "start", "kill -9", "SIGSTOP", "SIGCONT", "SIGTERM", "cut", "mended", "ended", "down", "up", "kill -9 plugin"
 }
 
-// since writes a time as seconds from time zero, e.g. "+3.0s".
+// since formats a time as seconds from time zero, such as "+3.0s".
 func (r *Record) since(at time.Time) string {
 	return fmt.Sprintf("%+.1fs", at.Sub(r.Zero).Seconds())
 }
 
-// slot writes a slot likewise, without a needless fraction: "+3s".
+// slot formats a slot like since, but omits a zero fraction: "+3s".
 func (r *Record) slot(slot int64) string {
 	s := fmt.Sprintf("%+.1f", float64(slot-r.Zero.UnixMilli())/1000)
 	return strings.TrimSuffix(s, ".0") + "s"
 }
 
-// lastSlot stands for the last slot of a job, where the play's timing decides when that is.
+// lastSlot is a placeholder for a job's last slot, whose time depends on the play's Timing.
 const lastSlot = "last slot"
 
-// named writes that slot as seconds from time zero, where a text names it.
-func (r *Record) named(job, text string) string {
+// expandLastSlot replaces lastSlot in text by the offset of the job's last slot.
+func (r *Record) expandLastSlot(job, text string) string {
 	for _, j := range r.Jobs {
 		if j.Name == job && j.Count > 0 {
 			return strings.Replace(text, lastSlot, r.slot(j.First+int64(j.Count-1)*j.Every.Milliseconds()), 1)
@@ -59,12 +60,12 @@ func (r *Record) named(job, text string) string {
 	return text
 }
 
-// of returns the lines of one kind about a job.
-func (r *Record) of(what, job string) []hostprog.Line {
+// events returns the job's events of type what.
+func (r *Record) events(what, job string) []hostprog.Line {
 	return slices.DeleteFunc(slices.Clone(r.Lines), func(l hostprog.Line) bool { return l.What != what || l.Job != job })
 }
 
-// act returns the first or nth act of a kind; the zero Act if there is none.
+// act returns the nth action of type what, counting from 1, or the zero Act if there is none.
 func (r *Record) act(what string, nth int) Act {
 	for _, a := range r.Acts {
 		if a.What == what {
@@ -76,11 +77,11 @@ func (r *Record) act(what string, nth int) Act {
 	return Act{}
 }
 
-// run is one execution of a handler, as its instance told it.
+// run is one execution of a handler, reconstructed from its instance's events.
 type run struct {
-	hostprog.Line           // its "started"
-	end           time.Time // when its handler returned, or its instance died; zero: it was never told
-	how           string    // the event that ended it: "succeeded", "lost", ...; or what was done: "kill -9"
+	hostprog.Line           // the "started" event
+	end           time.Time // when the handler returned or its instance died; zero if unknown
+	how           string    // the event or action that ended it, such as "succeeded" or "kill -9"
 	handed        bool
 }
 
@@ -89,10 +90,10 @@ func (r *run) same(l hostprog.Line) bool {
 	return r.Instance == l.Instance && r.Job == l.Job && r.Slot == l.Slot && r.Attempt == l.Attempt
 }
 
-// lane is where it ran.
+// lane returns the lane in which the handler ran.
 func (r run) lane() string { return laneOf(r.Instance) }
 
-// runs returns the executions of all jobs, or of one, by their beginning.
+// runs returns the job's executions, or those of all jobs if job is empty, sorted by start time.
 func (r *Record) runs(job string) []run {
 	var runs []run
 	for i, started := range r.Lines {
@@ -111,7 +112,7 @@ func (r *Record) runs(job string) []run {
 				s.end, s.how, s.handed = cmp.Or(s.end, l.At), l.What, l.Handed
 			}
 		}
-		for _, a := range r.Acts { // if nobody told its end, its instance died
+		for _, a := range r.Acts { // without an end event, the execution ended when its instance died
 			if s.how == "" && a.Lane == s.lane() && a.At.After(s.At) && (a.What == "kill -9" || a.What == "ended") {
 				s.end, s.how = cmp.Or(s.end, a.At), a.What
 			}
@@ -121,17 +122,17 @@ func (r *Record) runs(job string) []run {
 	return runs
 }
 
-// hold is a time in which the store surely protected an attempt: from the answer to
-// its claim until a finish was sent, or until its lease was over, counted from when
-// the last accepted renewal was sent.
+// hold is an interval in which an attempt definitely held its lease. It starts when the claim
+// returned. It ends when a finish was sent or the lease expired, measured from when the last
+// successful renewal was sent.
 type hold struct {
 	hostprog.Line // the grant
 	from, to      time.Time
-	released      bool // it may have ended before its lease did
+	released      bool // the attempt may have ended before its lease expired
 }
 
-// holds returns them by their beginning, from what the instances said. The lines must
-// be sorted by time, and the store's clock be that of this machine.
+// holds reconstructs the holds from the instances' events, sorted by start time. r.Lines must be
+// sorted by time, and the store must use this machine's clock.
 func (r *Record) holds() []hold {
 	type key struct {
 		job   string
@@ -153,13 +154,15 @@ func (r *Record) holds() []hold {
 				h.to = to
 			}
 		case l.What == "finish" && l.Answer != "lost":
-			// Without an answer it may have been recorded, too, then or later.
+			// A finish without a response may also have been recorded, at any time after it was
+			// sent.
 			if h, sent := holds[k], l.At.Add(-l.Took); !h.released && sent.Before(h.to) {
 				h.to, h.released = sent, true
 			}
 		}
 	}
-	// Who dies or freezes right after its finish can't say that it sent one.
+	// Also consult the history, because an instance that dies or freezes right after sending a
+	// finish emits no event for it.
 	for job, attempts := range r.History {
 		for _, a := range attempts {
 			h := holds[key{job, a.Slot, int64(a.Token)}]
@@ -179,15 +182,15 @@ func (r *Record) holds() []hold {
 	return list
 }
 
-// byToken sorts leases in the order in which the store granted them, job by job. An
-// answer may come late, so their beginnings do not tell it.
+// byToken sorts holds by job and then in the order in which the store granted them. Start times do
+// not give that order, because responses can be delayed.
 func byToken(holds []hold) []hold {
 	return slices.SortedFunc(slices.Values(holds), func(a, b hold) int {
 		return cmp.Or(strings.Compare(a.Job, b.Job), cmp.Compare(a.Token, b.Token))
 	})
 }
 
-// rows writes a job's history, a line per attempt: "+0s #1 scheduled interrupted".
+// rows formats a job's history with one line per attempt, such as "+0s #1 scheduled interrupted".
 func (r *Record) rows(job string) []string {
 	var rows []string
 	for _, a := range r.History[job] {

@@ -26,8 +26,8 @@ func TestRecordRows(t *testing.T) {
 	}
 }
 
-// TestExpectationsCanFail: each kind of expectation holds for the record that it is
-// about, and not for a bent one.
+// TestExpectationsCanFail checks that each kind of expectation passes on a matching record and
+// fails on a modified one.
 func TestExpectationsCanFail(t *testing.T) {
 	takeover := startedWithin("j", 2, "kill -9", Timing.takeover, "lease + 2 heartbeats")
 	for _, c := range []struct {
@@ -41,8 +41,8 @@ func TestExpectationsCanFail(t *testing.T) {
 		{"never early", neverEarly(), func(r *Record) { r.Lines[8].At = ms(13_000) }},
 		{"one at a time", oneAtATime("j"), func(r *Record) { r.Acts[2].At, r.Acts[3].At = ms(14_900), ms(14_900) }},
 		{"skips", skips("j", "+20s", "late"), func(r *Record) { r.Lines[12].Reason = "overlap" }},
-		{"tells", tells("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:5] }},
-		{"silent", silent("lost", "j", "nobody loses"), func(r *Record) { r.Lines[12].What = "lost" }},
+		{"tells", emits("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:5] }},
+		{"silent", neverEmits("lost", "j", "nobody loses"), func(r *Record) { r.Lines[12].What = "lost" }},
 		{"starts", starts("j", 3), func(r *Record) { r.Lines = r.Lines[:5] }},
 		{"nothing open", nothingOpen(), func(r *Record) { r.Open = []store.UnfinishedRun{{Job: "j"}} }},
 	} {
@@ -60,13 +60,13 @@ func TestExpectationsCanFail(t *testing.T) {
 	}
 }
 
-// TestSpreadIsJudgedOnTime: a hundred runs of one instance are no spread, unless the
-// machine was so late that the play proves nothing.
-func TestSpreadIsJudgedOnTime(t *testing.T) {
+// TestUnevenSpreadFailsUnlessMachineWasSlow checks that 100 runs on one instance fail the scenario,
+// unless the machine was so late that the play is inconclusive.
+func TestUnevenSpreadFailsUnlessMachineWasSlow(t *testing.T) {
 	spread := hundredJobs().Lease[1]
 	record := func(late time.Duration, most int) *Record {
 		r := &Record{Zero: ms(0)}
-		for i := range hundred {
+		for i := range manyJobs {
 			who := "A"
 			if i >= most {
 				who = "B"
@@ -81,7 +81,7 @@ func TestSpreadIsJudgedOnTime(t *testing.T) {
 		ok, tooSlow bool
 	}{{0, 90, true, false}, {0, 91, false, false}, {time.Second, 91, false, true}, {time.Second, 50, false, true}} {
 		res := &Result{Record: record(c.late, c.most)}
-		res.judge([]Expectation{spread})
+		res.evaluate([]Expectation{spread})
 		if err := res.Judged[0].Err; (err == nil) != c.ok || res.tooSlow() != c.tooSlow {
 			t.Errorf("%d runs of one instance, begun %v after the slot: %v", c.most, c.late, err)
 		}
@@ -119,7 +119,7 @@ func TestLaneOf(t *testing.T) {
 }
 
 func TestTakeoverBounds(t *testing.T) {
-	// The worked values of the documents.
+	// These values appear as examples in the documentation.
 	for _, c := range []struct{ lease, beat, want time.Duration }{
 		{30 * time.Second, 5 * time.Second, 40 * time.Second},
 		{6 * time.Second, time.Second, 8 * time.Second},

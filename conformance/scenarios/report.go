@@ -18,11 +18,11 @@ var page = template.Must(template.New("page").Funcs(template.FuncMap{
 	"verdict":  verdict,
 	"times":    func() string { return Times },
 	"timeline": (*Record).timeline,
-	"picture":  func(r *Result) template.HTML { return template.HTML(Picture(r)) }, // it escapes
+	"picture":  func(r *Result) template.HTML { return template.HTML(Picture(r)) }, // Picture escapes its text
 }).Parse(pageText))
 
-// Report writes a page with all results, side by side, and their pictures as files of
-// their own: index.html and ID-NAME-BACKEND.svg.
+// Report writes index.html, which shows all results side by side, and one ID-NAME-BACKEND.svg
+// diagram per result into dir.
 func Report(dir string, results []*Result) error {
 	if err := Pictures(dir, results); err != nil {
 		return err
@@ -34,7 +34,7 @@ func Report(dir string, results []*Result) error {
 	return os.WriteFile(filepath.Join(dir, "index.html"), b.Bytes(), 0o644)
 }
 
-// Pictures writes a picture of each result that was played.
+// Pictures writes an SVG diagram into dir for each result that has a record.
 func Pictures(dir string, results []*Result) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -9,10 +9,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// job is the job of most scenarios.
+// job is the job name that most scenarios use.
 const job = "report"
 
-// once is that job with one slot, at time zero.
+// once returns the default job with a single slot at time zero.
 func once(takes time.Duration) []hostprog.Job {
 	return []hostprog.Job{{Name: job, Every: time.Hour, Count: 1, Takes: takes, Overlap: "skip"}}
 }
@@ -40,16 +40,16 @@ func longerThanInterval() *Scenario {
 			return script(startBefore("A", "B", "C"), awaitSlot("succeeded", job, "+9s"), awaitSlot("succeeded", "copies", "+9s"))
 		},
 		Lease: append(
-			of(job,
+			forJob(job,
 				oneAtATime(job),
 				skips(job, "+3s", "overlap"),
 				skips(job, "+6s", "overlap"),
 				history(job, "+0s #1 scheduled success", "+9s #1 scheduled success"),
 				logMatches(job)),
-			of("copies",
-				atOnce("copies", 2),
+			forJob("copies",
+				runsConcurrently("copies", 2),
 				all("copies"))...),
-		ClaimOnly: of(job, atOnce(job, 2), all(job), logMatches(job), silent("skipped", job, "no slot is skipped")),
+		ClaimOnly: forJob(job, runsConcurrently(job, 2), all(job), logMatches(job), neverEmits("skipped", job, "no slot is skipped")),
 	}
 }
 
@@ -60,7 +60,7 @@ func runnerKilled() *Scenario {
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), kill("runner"),
 				on(store.KindLease, awaitLine("", "succeeded", job)),
-				on(store.KindClaimOnly, after(t.over())))
+				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},
 		Lease:     ranAgain(takenOverAfter("kill -9")),
 		ClaimOnly: ranOnce("running"),
@@ -84,11 +84,11 @@ func runnerFrozen() *Scenario {
 		},
 		Lease: ranAgain(
 			takenOverAfter("SIGSTOP"),
-			tells("runner", "heartbeat", job, "on waking, the old runner's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
-			tells("runner", "lost", job, "it says that the run is lost", nil),
-			tells("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrLost", causeIs(core.ErrLost)),
+			emits("runner", "heartbeat", job, "on waking, the old runner's heartbeat is refused", func(l hostprog.Line) bool { return l.Answer == "lost" }),
+			emits("runner", "lost", job, "the old runner reports that the run is lost", nil),
+			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrLost", causeIs(core.ErrLost)),
 			staleFinishRefused("finish", "its finish is refused")),
-		ClaimOnly: ranOnce("success", silent("lost", job, "nobody notices")),
+		ClaimOnly: ranOnce("success", neverEmits("lost", job, "no instance reports a lost run")),
 	}
 }
 
@@ -97,12 +97,12 @@ func anotherRestarts() *Scenario {
 		ID: 4, Name: "another-restarts", Title: "Another instance restarts",
 		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease + 6*time.Second) },
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), another("other", "runner"),
+			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), assignOther("other", "runner"),
 				after(t.Heartbeat), stop("other"), awaitGone("other"), restart("other"),
 				on(store.KindLease, awaitLine("other", "backup", job)),
 				awaitLine("runner", "succeeded", job))
 		},
-		Lease:     ranOnce("success", tells("other", "backup", job, "the restarted instance becomes a backup", nil), nothingOpen()),
+		Lease:     ranOnce("success", emits("other", "backup", job, "the restarted instance becomes a backup", nil), nothingOpen()),
 		ClaimOnly: ranOnce("success"),
 	}
 }
@@ -114,11 +114,11 @@ func runnerStops() *Scenario {
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), stop("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup"), countAttempts(job, "counted"), awaitLine("", "succeeded", job)),
-				on(store.KindClaimOnly, after(t.over())))
+				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},
 		Lease: []Expectation{
-			tells("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrStopped", causeIs(core.ErrStopped)),
-			tells("runner", "interrupted", job, "it hands the run over", func(l hostprog.Line) bool { return l.Handed }),
+			emits("runner", "cancelled", job, "its handler's context is cancelled with the cause core.ErrStopped", causeIs(core.ErrStopped)),
+			emits("runner", "interrupted", job, "the runner hands the run over", func(l hostprog.Line) bool { return l.Handed }),
 			startedWithin(job, 2, "SIGTERM", func(t Timing) time.Duration { return 2 * t.Heartbeat }, "2 heartbeats"),
 			probed("counted", "attempt 2, 1 counted", "the attempt that was handed over does not count"),
 			history(job, first+"interrupted, handed over", takenBy+"success"),
@@ -126,14 +126,15 @@ func runnerStops() *Scenario {
 			nothingOpen(),
 		},
 		ClaimOnly: ranOnce("interrupted",
-			tells("runner", "interrupted", job, "it is recorded as interrupted", func(l hostprog.Line) bool { return !l.Handed })),
+			emits("runner", "interrupted", job, "the run is recorded as interrupted", func(l hostprog.Line) bool { return !l.Handed })),
 	}
 }
 
-// allRestart: they restart twice during a run. The first time they are back before the
-// next slot, and go on with the run; the second time after it, and begin that one.
+// allRestart restarts all instances twice during a run. After the first restart they are back
+// before the next slot and take the run over. After the second they are back after the next slot,
+// and start that slot instead.
 func allRestart() *Scenario {
-	next := func(t Timing) time.Duration { return 2*t.Lease + 4*t.Heartbeat } // a takeover fits in before it
+	next := func(t Timing) time.Duration { return 2*t.Lease + 4*t.Heartbeat } // leaves time for a takeover before the next slot
 	return &Scenario{
 		ID: 6, Name: "all-restart", Title: "All instances restart during a run",
 		Jobs: func(t Timing) []hostprog.Job {
@@ -143,13 +144,13 @@ func allRestart() *Scenario {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(3*t.Heartbeat), killAll(), after(2*t.Heartbeat), start("A"),
 				on(store.KindLease, awaitLine("", "backup", job), start("B", "C"), awaitRun(job, 2, "backup"), after(2*t.Heartbeat)),
 				on(store.KindClaimOnly, start("B", "C"), after(t.Lease)),
-				stopAll(), sooner(next(t)), at(next(t)+time.Second), start("A", "B", "C"),
+				stopAll(), requireBefore(next(t)), at(next(t)+time.Second), start("A", "B", "C"),
 				on(store.KindLease, awaitSlot("succeeded", job, lastSlot)),
-				on(store.KindClaimOnly, after(t.over())))
+				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},
 		Lease: []Expectation{
 			takenOverAfter("kill -9"),
-			{"up before the lease is over, they watch it", watchedAfterRestart},
+			{"an instance that restarts before the lease expires becomes a backup", watchedAfterRestart},
 			neverEarly(),
 			history(job, first+"interrupted", takenBy+"interrupted, handed over", caughtUp+"success"),
 			logMatches(job),
@@ -159,11 +160,11 @@ func allRestart() *Scenario {
 	}
 }
 
-// allDown: they are killed, and back when a later slot of each job was due. One job had
-// ended its run, one was in the midst of it, and one in the midst of its last attempt.
+// allDown kills all instances and restarts them after a later slot of each job was due. At the
+// kill, one job has finished its run, one is mid-run, and one is in its last allowed attempt.
 func allDown() *Scenario {
 	const cut, cutLast = "cut short", "last attempt"
-	newest := func(t Timing) time.Duration { return 2 * t.Lease } // the leases are over by then
+	newest := func(t Timing) time.Duration { return 2 * t.Lease } // all leases have expired by then
 	jobs := []string{job, cut, cutLast}
 	scenario := &Scenario{
 		ID: 7, Name: "all-down", Title: "All instances are down when a run is due",
@@ -176,11 +177,11 @@ func allDown() *Scenario {
 		},
 		Script: func(t Timing) []Step {
 			steps := script(startBefore("A", "B", "C"), awaitLine("", "succeeded", job), awaitLine("", "started", cut), awaitLine("", "started", cutLast),
-				killAll(), sooner(t.Lease), at(newest(t)+time.Second), start("A", "B", "C"))
+				killAll(), requireBefore(t.Lease), at(newest(t)+time.Second), start("A", "B", "C"))
 			for _, j := range jobs {
 				steps = append(steps, on(store.KindLease, awaitSlot("succeeded", j, lastSlot))...)
 			}
-			return append(steps, on(store.KindClaimOnly, after(t.over()))...)
+			return append(steps, on(store.KindClaimOnly, after(t.takeoverWait()))...)
 		},
 	}
 	for _, j := range jobs {
@@ -188,8 +189,8 @@ func allDown() *Scenario {
 		if j == job {
 			ended, left = "success", "success"
 		}
-		scenario.Lease = append(scenario.Lease, of(j, history(j, first+ended, caughtUp+"success"), logMatches(j))...)
-		scenario.ClaimOnly = append(scenario.ClaimOnly, of(j, history(j, first+left), logMatches(j))...)
+		scenario.Lease = append(scenario.Lease, forJob(j, history(j, first+ended, caughtUp+"success"), logMatches(j))...)
+		scenario.ClaimOnly = append(scenario.ClaimOnly, forJob(j, history(j, first+left), logMatches(j))...)
 	}
 	scenario.Lease = append(scenario.Lease, nothingOpen())
 	return scenario
@@ -200,7 +201,7 @@ func dayMissed() *Scenario {
 	return &Scenario{
 		ID: 15, Name: "day-missed", Title: "A job of every minute was down for 24 hours",
 		Jobs: func(Timing) []hostprog.Job {
-			// The last slot is five seconds before time zero, when nobody is up yet.
+			// The last slot is five seconds before time zero, before any instance starts.
 			return []hostprog.Job{{Name: job, Every: time.Minute, First: -(day*time.Minute + 5*time.Second).Milliseconds(), Count: day + 1, Takes: time.Second, Overlap: "skip"}}
 		},
 		Script: func(t Timing) []Step {
@@ -215,10 +216,9 @@ func dayMissed() *Scenario {
 	}
 }
 
-// ranADayAgo makes the first slot a run that ended well, so that the slots after it
-// were missed.
+// ranADayAgo records a successful run for the first slot, so that all later slots count as missed.
 func ranADayAgo(day int) Step {
-	return Step{Says: "a day ago it ran", Kind: store.KindLease, Do: func(p *Play) error {
+	return Step{Says: "record a successful run a day ago", Kind: store.KindLease, Do: func(p *Play) error {
 		j := p.rec.Jobs[0]
 		ans, err := p.probe.Claim(p.ctx, store.ClaimRequest{
 			Job: j.Name, Slot: j.First, ID: store.NewClaimID(), Instance: "yesterday", Reason: store.ReasonScheduled,
@@ -228,7 +228,7 @@ func ranADayAgo(day int) Step {
 			return err
 		}
 		if ans.Verdict != store.VerdictWon {
-			return fmt.Errorf("the slot of a day ago was answered %v", ans.Verdict)
+			return fmt.Errorf("the claim of the day-old slot returned %v; want won", ans.Verdict)
 		}
 		_, err = p.probe.Finish(p.ctx, store.FinishRequest{Job: j.Name, Slot: j.First, Token: ans.Token, Outcome: store.OutcomeSuccess})
 		return err
@@ -246,11 +246,11 @@ func ignoresContext() *Scenario {
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(2*t.Heartbeat), stop("runner"), awaitGone("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup"), awaitLine("", "succeeded", job)),
-				on(store.KindClaimOnly, after(t.over())))
+				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},
 		Lease: ranAgain(
-			tells("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil),
+			emits("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil),
 			startedWithin(job, 2, "SIGTERM", func(t Timing) time.Duration { return t.Stop + t.takeover() }, "stop timeout + lease + 2 heartbeats")),
-		ClaimOnly: ranOnce("running", tells("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil)),
+		ClaimOnly: ranOnce("running", emits("runner", "stuck", job, "after the stop timeout the event Stuck names the run", nil)),
 	}
 }

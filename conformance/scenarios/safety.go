@@ -48,7 +48,7 @@ func (r *Record) succeeded(s run) bool {
 }
 
 // violated reports whether the play has a safety violation or a crash of the plugin.
-func (r *Result) violated() bool { return isFinal(r.faults()) }
+func (r *Result) violated() bool { return isFinal(r.joinedErrors()) }
 
 func isFinal(err error) bool { return errors.As(err, new(safetyError)) || transient.Crashed(err) }
 
@@ -67,5 +67,5 @@ func (r *ChaosResult) inconclusive(err error) bool {
 // explainedByMachine reports whether the machine stalled during a play, or the play ended
 // because a process did not start or the store stayed unavailable.
 func explainedByMachine(stall time.Duration, err error) bool {
-	return stall >= muchStall || errors.Is(err, errTooSlow) || transient.Is(err)
+	return stall >= significantStall || errors.Is(err, errTooSlow) || transient.Is(err)
 }

@@ -22,12 +22,12 @@ func plantDoubleGrant(r *Record) {
 func stalledPlay(change func(*Record), expect ...Expectation) *Result {
 	r := &Result{Record: calmRecord(), Err: errors.Join(context.DeadlineExceeded, errTooSlow), stall: time.Minute}
 	change(r.Record)
-	r.judge(expect)
+	r.evaluate(expect)
 	return r
 }
 
 func TestOnlyTimingFailuresAreRetried(t *testing.T) {
-	const mostPlays = (1 + repeats) * (1 + repeats) // with more lead, and then alone
+	const mostPlays = (1 + maxRetries) * (1 + maxRetries) // with more lead, and then alone
 	overlap := func(status store.Status) func(*Record) {
 		return func(r *Record) { // A's first handler is still running when B starts
 			r.Lines = r.Lines[:4:4]
@@ -64,7 +64,7 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 				})
 			}, func(r *Result) { last = r })
 			if plays != tc.plays || len(last.retries) != plays-1 || last.inconclusive() != (tc.plays > 1) {
-				t.Errorf("%d plays, %d retries listed, inconclusive %v; want %d plays\n%v", plays, len(last.retries), last.inconclusive(), tc.plays, last.faults())
+				t.Errorf("%d plays, %d retries listed, inconclusive %v; want %d plays\n%v", plays, len(last.retries), last.inconclusive(), tc.plays, last.joinedErrors())
 			}
 		})
 	}
@@ -72,20 +72,20 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 
 func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 	r := &Result{Record: calmRecord()}
-	if r.judge(nil); !r.OK() {
-		t.Fatalf("a correct record fails: %v", r.faults())
+	if r.evaluate(nil); !r.OK() {
+		t.Fatalf("a correct record fails: %v", r.joinedErrors())
 	}
 	plantDoubleGrant(r.Record)
-	if r.judge(nil); !r.violated() {
-		t.Errorf("got %v; want a safety violation", r.faults())
+	if r.evaluate(nil); !r.violated() {
+		t.Errorf("got %v; want a safety violation", r.joinedErrors())
 	}
 }
 
 func TestEverySafetyRuleAppliesToAScenarioThatMeetsItsExpectations(t *testing.T) {
 	r := &Result{Record: calmRecord()}
 	r.Record.Lines[6].Token = 10 // the token does not rise
-	if r.judge(nil); !r.violated() {
-		t.Errorf("got %v; want a safety violation", r.faults())
+	if r.evaluate(nil); !r.violated() {
+		t.Errorf("got %v; want a safety violation", r.joinedErrors())
 	}
 }
 
@@ -101,7 +101,7 @@ func TestLeftoverSocketIsRetriedOnlyAfterAKillDuringAPluginStart(t *testing.T) {
 			r.Record.Lines = append(r.Record.Lines, hostprog.Line{At: ms(-2050), Instance: "A", What: "plugin", PID: 1})
 			sortLines(r.Record)
 		}
-		if r.judge(dir, nil); r.OK() || r.inconclusive(nil) == pluginReady {
+		if r.evaluate(dir, nil); r.OK() || r.inconclusive(nil) == pluginReady {
 			t.Errorf("plugin ready %v: inconclusive %v, violations %q", pluginReady, r.inconclusive(nil), r.Violations)
 		}
 	}

@@ -7,61 +7,60 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// Timing is how the instances of a play are set, and what its bounds allow.
+// Timing holds the instances' timing settings for a play, and the tolerance of its checks.
 type Timing struct {
 	Lease, Heartbeat, Jitter, Stop time.Duration
-	// Margin is added to every upper bound that a play is judged by: for processes that
-	// wait for a processor on a busy machine, and for a store that is slow to write. What
-	// was measured is told beside the bound itself. Lower bounds have no margin.
+	// Margin is added to every upper bound that a play checks, to allow for a busy machine or a
+	// slow store. Reports show the measured value next to the bound without the margin. Lower
+	// bounds have no margin.
 	Margin time.Duration
 }
 
-// Short and Real are the two timings that scenarios are played with; pauses are measured
-// with Brisk and Real.
+// Predefined timings. Scenarios run with Short or Real. [Stage.Pauses] is used with Brisk or Real.
 var (
 	Short = Timing{Lease: 4 * time.Second, Heartbeat: 500 * time.Millisecond, Jitter: 200 * time.Millisecond, Stop: 2 * time.Second, Margin: 5 * time.Second}
 	Brisk = Timing{Lease: 6 * time.Second, Heartbeat: time.Second, Jitter: 200 * time.Millisecond, Stop: 2 * time.Second, Margin: 5 * time.Second}
 	Real  = Timing{Lease: 30 * time.Second, Heartbeat: 5 * time.Second, Jitter: 200 * time.Millisecond, Stop: 10 * time.Second, Margin: 5 * time.Second}
 )
 
-// takeover is the bound of a takeover, counted from a runner's end: the lease may
-// have been renewed just before.
+// takeover returns the maximum time from a runner's death to the takeover. It includes a full
+// lease, because the runner may have renewed just before it died.
 func (t Timing) takeover() time.Duration { return t.Lease + 2*t.Heartbeat }
 
-// over is when a backup that does not come has had its time.
-func (t Timing) over() time.Duration { return t.takeover() + 2*time.Second }
+// takeoverWait returns how long to wait before concluding that no takeover will happen.
+func (t Timing) takeoverWait() time.Duration { return t.takeover() + 2*time.Second }
 
-// A Scenario is a story with an expected end on each kind of backend.
+// A Scenario is a scripted failure with an expected result for each kind of backend.
 type Scenario struct {
 	ID    int
-	Name  string // for files: "runner-killed"
+	Name  string // used in file names, such as "runner-killed"
 	Title string // "The runner is killed"
 
-	// Jobs of all instances. A job's First counts from the play's time zero, which
-	// is a whole second soon after the instances are up.
+	// Jobs returns the jobs that every instance schedules. A job's First is relative to the play's
+	// time zero, a whole second shortly after the instances have started.
 	Jobs func(Timing) []hostprog.Job
-	// Host changes how the instance of a lane is set; it may be nil.
+	// Host, if not nil, adjusts the configuration of the instance in the given lane.
 	Host func(lane string, c *hostprog.Config, t Timing)
-	// Lead is how long before time zero the instances are started; 0: a few seconds.
+	// Lead is how long before time zero the instances are started. The minimum is 3 seconds.
 	Lead time.Duration
-	// Breaks is what the script does to the store or to the connection to it.
+	// Breaks declares whether the script disrupts the store or a connection to it.
 	Breaks Breaks
 
 	Script    func(Timing) []Step
-	Lease     []Expectation // what a lease backend must show; none: it does not apply
-	ClaimOnly []Expectation // the same of a claim-only one
+	Lease     []Expectation // expectations for lease backends; nil if the scenario does not apply
+	ClaimOnly []Expectation // likewise for claim-only backends
 }
 
-// Breaks says what a script breaks besides instances.
+// Breaks identifies what a script disrupts, apart from instances.
 type Breaks uint8
 
 const (
 	BreaksNothing Breaks = iota
 	BreaksLink           // the connection between one instance and the store
-	BreaksStore          // the store, for all that use it
+	BreaksStore          // the store itself, which affects all of its clients
 )
 
-// Expects returns what a backend of that kind must show.
+// Expects returns the expectations for a backend of kind k.
 func (s *Scenario) Expects(k store.Kind) []Expectation {
 	if k == store.KindClaimOnly {
 		return s.ClaimOnly
@@ -69,32 +68,32 @@ func (s *Scenario) Expects(k store.Kind) []Expectation {
 	return s.Lease
 }
 
-// A Step is a thing done, or waited for.
+// A Step is one action or wait in a script.
 type Step struct {
-	Says string // in the present tense: "kill -9 the runner"
+	Says string // description in the present tense, such as "kill -9 the runner"
 	Do   func(*Play) error
-	Kind store.Kind // 0: on both kinds of backend
+	Kind store.Kind // restricts the step to one kind of backend; 0 means both
 }
 
-// An Expectation is something that a record must show.
+// An Expectation is a condition that a record must satisfy. Says describes the condition.
 type Expectation struct {
 	Says string
-	// Check returns what was measured, if anything was.
+	// Check evaluates the condition. figure is an optional measurement for the report.
 	Check func(*Record) (figure string, err error)
 }
 
-// Scenarios returns all of them, by ID.
+// Scenarios returns all scenarios, ordered by ID.
 func Scenarios() []*Scenario {
 	return []*Scenario{
-		// What becomes of a run whose runner dies, freezes, stops or is not there.
+		// Failures of instances, connections, stores and clocks.
 		longerThanInterval(), runnerKilled(), runnerFrozen(), anotherRestarts(), runnerStops(), allRestart(), allDown(),
 		cutOff(8, "cut-off-continue", "The runner is cut off from the store, and continues", false),
 		cutOff(9, "cut-off-cancel", "The runner is cut off from the store, and is cancelled", true),
 		storeRestarts(), storeDownOverSlot(), pluginKilled(),
-		clockOff(13, "clock-ahead", "The runner's clock is 20 s ahead", skewed),
-		clockOff(14, "clock-behind", "The runner's clock is 20 s behind", -skewed),
+		clockOff(13, "clock-ahead", "The runner's clock is 20 s ahead", clockSkew),
+		clockOff(14, "clock-behind", "The runner's clock is 20 s behind", -clockSkew),
 		dayMissed(), ignoresContext(), rollingDeploy(), hundredJobs(),
-		// What people ask of jobs.
+		// Operator requests: pause, resume and manual runs.
 		pausedDuringRun(), twoPause(), runNowPaused(), twoClicks(),
 	}
 }

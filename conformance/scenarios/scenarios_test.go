@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// backends are the plugins that are played on, in their default variants unless one is named.
+// backends lists the plugins under test, as "plugin" or "plugin/variant".
 var backends = []string{"sqlite", "redis", "postgres", "mysql", "nats", "nats/lease", "rabbitmq"}
 
 // images maps a plugin to the image of the server that its scenarios use.
@@ -26,9 +26,8 @@ func hasServer(t *testing.T, plugin string) (available bool) {
 	return available
 }
 
-// atOncePlays is how many plays are performed at once. Each has three instances with
-// a plugin each, which mostly wait.
-const atOncePlays = 20
+// maxConcurrentPlays can be high because a play's three instances and their plugins mostly wait.
+const maxConcurrentPlays = 20
 
 // TestScenarios plays every scenario on every backend. Where no server can be started, it
 // plays on SQLite only.
@@ -50,8 +49,8 @@ func TestScenarios(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	Perform(t.Context(), stages, Scenarios(), Short, atOncePlays, func(r *Result) {
-		t.Run(r.Backend+"/"+r.Scenario.Name, func(t *testing.T) { judge(t, r) })
+	Perform(t.Context(), stages, Scenarios(), Short, maxConcurrentPlays, func(r *Result) {
+		t.Run(r.Backend+"/"+r.Scenario.Name, func(t *testing.T) { reportResult(t, r) })
 	})
 }
 
@@ -66,7 +65,7 @@ func mustStart(t *testing.T, err error) {
 	}
 }
 
-func judge(t *testing.T, r *Result) {
+func reportResult(t *testing.T, r *Result) {
 	if r.NA != "" {
 		t.Skip("does not apply: " + r.NA)
 	}

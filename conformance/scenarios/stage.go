@@ -16,27 +16,27 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Stage is a backend to play on: a plugin, and its servers in containers.
+// Stage is a backend that scenarios run against: a plugin and its containerized servers.
 type Stage struct {
 	Name string // "redis", or "redis stream-id"
 	Kind store.Kind
 
 	plugin *subject.Plugin
-	server *containers.Container // nil: not exactly one of ours
+	server *containers.Container // nil unless the suite started exactly one container
 	host   func() *exec.Cmd
 }
 
-// Options say what to play on.
+// Options selects and configures the backend of a [Stage].
 type Options struct {
-	Path    string            // the plugin's directory, which is built, or its binary
-	Variant string            // of its conformance.yaml; empty: the only one, or "default"
-	Config  map[string]string // its options, instead of the variant's
-	Logger  *slog.Logger      // for the plugin's own words; nil drops them
+	Path    string            // the plugin's binary, or a source directory to build
+	Variant string            // variant in conformance.yaml; empty selects the only one, or "default"
+	Config  map[string]string // plugin options, which override the variant's
+	Logger  *slog.Logger      // receives the plugin's log output; nil discards it
 	// Host returns a command whose process runs [HostMain].
 	Host func() *exec.Cmd
 }
 
-// Open builds the plugin if need be, and starts its servers. Close the stage.
+// Open builds the plugin if necessary and starts its servers. The caller must close the stage.
 func Open(ctx context.Context, o Options) (*Stage, error) {
 	plugin, err := subject.Load(ctx, subject.Options{Path: o.Path, Variant: o.Variant, Config: o.Config, Logger: o.Logger})
 	if err != nil {
@@ -64,16 +64,16 @@ func Open(ctx context.Context, o Options) (*Stage, error) {
 // Close removes the servers.
 func (st *Stage) Close() error { return st.plugin.Close() }
 
-// Result is what became of a scenario on a backend.
+// Result is the outcome of one scenario on one backend.
 type Result struct {
 	Scenario *Scenario
 	Backend  string
 	Kind     store.Kind
 	Record   *Record // nil if it was not played
-	NA       string  // why it does not apply
-	Err      error   // the play itself failed, or left something behind
+	NA       string  // why the scenario does not apply; empty if it does
+	Err      error   // the script failed, or cleanup found leftovers
 	Judged   []Judged
-	Again    string // why it was played again: this is the last time
+	Again    string // why the scenario was rerun, if it was; the result is that of the last play
 
 	stall   time.Duration // the longest stall of this process during the play
 	retries []string      // why each earlier play was inconclusive
@@ -81,16 +81,17 @@ type Result struct {
 
 // Judged is an expectation with its outcome.
 type Judged struct {
+	// optional measurement
 	Says   string
 	Figure string // what was measured, if anything was
 	Err    error
 }
 
 // OK reports whether all expectations hold, or the scenario does not apply.
-func (r *Result) OK() bool { return r.faults() == nil }
+func (r *Result) OK() bool { return r.joinedErrors() == nil }
 
-// faults joins those of the play and of its expectations.
-func (r *Result) faults() error {
+// joinedErrors joins the errors of the play and of its expectations.
+func (r *Result) joinedErrors() error {
 	err := r.Err
 	for _, j := range r.Judged {
 		err = errors.Join(err, j.Err)
@@ -98,24 +99,24 @@ func (r *Result) faults() error {
 	return err
 }
 
-// applies returns why a scenario does not apply to the backend, or "".
-func (st *Stage) applies(s *Scenario) string {
+// skipReason returns why a scenario does not apply to the backend, or "" if it applies.
+func (st *Stage) skipReason(s *Scenario) string {
 	switch {
 	case s.Expects(st.Kind) == nil && st.Kind == store.KindClaimOnly:
 		return "a claim-only backend has no leases"
 	case s.Expects(st.Kind) == nil:
 		return "not for lease backends"
 	case s.Breaks != BreaksNothing && st.server == nil:
-		return "needs one server in a container of ours, to be cut off or killed"
+		return "needs exactly one server in a container started by the suite, to disconnect or kill it"
 	}
 	return ""
 }
 
-// Play plays a scenario. A machine so slow that the instances are not up before
-// time zero, or that the play shows nothing, gets more time, twice. A play with a safety
-// violation is never repeated.
+// Play runs a scenario. If the machine is too slow for a conclusive result, for example because the
+// instances are not ready by time zero, Play retries up to twice with a longer lead. A play with a
+// safety violation is never repeated.
 func (st *Stage) Play(ctx context.Context, s *Scenario, t Timing) *Result {
-	if why := st.applies(s); why != "" {
+	if why := st.skipReason(s); why != "" {
 		return &Result{Scenario: s, Backend: st.Name, Kind: st.Kind, NA: why}
 	}
 	return playWithLead(max(s.Lead, 3*time.Second), func(lead time.Duration) *Result {
@@ -123,7 +124,7 @@ func (st *Stage) Play(ctx context.Context, s *Scenario, t Timing) *Result {
 		longestStall := watchStalls()
 		r.Record, r.Err = st.play(ctx, s, t, lead)
 		r.stall = longestStall()
-		r.judge(s.Expects(st.Kind))
+		r.evaluate(s.Expects(st.Kind))
 		return r
 	})
 }
@@ -131,7 +132,7 @@ func (st *Stage) Play(ctx context.Context, s *Scenario, t Timing) *Result {
 // playWithLead calls play, and doubles the lead for each retry of a play that was too slow.
 func playWithLead(lead time.Duration, play func(lead time.Duration) *Result) *Result {
 	r := play(lead)
-	for n := 0; n < repeats && r.tooSlow() && !r.violated(); n++ {
+	for n := 0; n < maxRetries && r.tooSlow() && !r.violated(); n++ {
 		lead *= 2
 		r = r.retry("played again, with more time: the machine was busy", func() *Result { return play(lead) })
 	}
@@ -140,7 +141,7 @@ func playWithLead(lead time.Duration, play func(lead time.Duration) *Result) *Re
 
 // retry replaces an inconclusive result with that of play, which keeps a record of the retry.
 func (r *Result) retry(why string, play func() *Result) *Result {
-	fault, _, _ := strings.Cut(r.faults().Error(), "\n")
+	fault, _, _ := strings.Cut(r.joinedErrors().Error(), "\n")
 	why += "; the earlier play failed with: " + fault
 	next := play()
 	next.retries = slices.Concat(r.retries, []string{why}, next.retries)
@@ -148,8 +149,8 @@ func (r *Result) retry(why string, play func() *Result) *Result {
 	return next
 }
 
-// judge evaluates the scenario's expectations, and the safety rules that apply to every scenario.
-func (r *Result) judge(all []Expectation) {
+// evaluate checks the scenario's expectations, and the safety rules that apply to every scenario.
+func (r *Result) evaluate(all []Expectation) {
 	r.Judged = nil
 	if r.Record == nil {
 		return
@@ -163,8 +164,8 @@ func (r *Result) judge(all []Expectation) {
 	}
 }
 
-// tooSlow: the play proves nothing.
-func (r *Result) tooSlow() bool { return errors.Is(r.faults(), errTooSlow) }
+// tooSlow reports whether the machine was too slow for the play to be conclusive.
+func (r *Result) tooSlow() bool { return errors.Is(r.joinedErrors(), errTooSlow) }
 
 func (st *Stage) play(ctx context.Context, s *Scenario, t Timing, lead time.Duration) (*Record, error) {
 	p, err := st.open(ctx, s, t, lead)

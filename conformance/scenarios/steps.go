@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// start starts instances at once and waits until they are up.
+// start starts instances concurrently and waits until they are ready.
 func start(lanes ...string) Step {
 	return Step{Says: "start " + strings.Join(lanes, ", "), Do: func(p *Play) error {
 		for _, lane := range lanes {
@@ -22,19 +22,20 @@ func start(lanes ...string) Step {
 		}
 		for _, lane := range lanes {
 			h := p.hosts[lane]
-			if _, err := p.await(2*patience, h.Gone, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == h.name() }); err != nil {
-				return fmt.Errorf("%s is not up: %w; it said\n%s", h.name(), err, h.Log)
+			if _, err := p.await(2*stepTimeout, h.Gone, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == h.name() }); err != nil {
+				return fmt.Errorf("%s is not ready: %w; its log:\n%s", h.name(), err, h.Log)
 			}
 		}
 		return nil
 	}}
 }
 
-// startBefore is start, in time for the slot at time zero.
+// startBefore is like start, and fails with errTooSlow unless the instances are ready before time
+// zero.
 func startBefore(lanes ...string) Step { return startEarly(0, lanes...) }
 
-// startEarly is start, in time for a slot that the instances' clocks reach so long before
-// time zero.
+// startEarly is like startBefore, for instances that must be ready the given duration before time
+// zero.
 func startEarly(by time.Duration, lanes ...string) Step {
 	s := start(lanes...)
 	return Step{Says: s.Says, Do: func(p *Play) error {
@@ -48,21 +49,21 @@ func startEarly(by time.Duration, lanes ...string) Step {
 	}}
 }
 
-// await waits until an instance says a line that matches; it may have done so before. The
-// bound is for a play that hangs.
+// await waits for a matching event, which may already have happened. The timeout is generous and
+// only ends a play that hangs.
 func await(says string, match func(*Play, hostprog.Line) bool) Step {
 	return Step{Says: "wait until " + says, Do: func(p *Play) error {
 		var longest time.Duration
 		for _, j := range p.rec.Jobs {
 			longest = max(longest, j.Takes)
 		}
-		within := max(time.Until(p.rec.Zero), 0) + skewed + p.rec.Timing.over() + longest + 2*patience
+		within := max(time.Until(p.rec.Zero), 0) + clockSkew + p.rec.Timing.takeoverWait() + longest + 2*stepTimeout
 		_, err := p.await(within, nil, func(l hostprog.Line) bool { return match(p, l) })
 		return err
 	}}
 }
 
-// awaitTimes waits for so many lines that match.
+// awaitTimes waits for n matching events.
 func awaitTimes(n int, says string, match func(hostprog.Line) bool) Step {
 	return await(says, func(_ *Play, l hostprog.Line) bool {
 		if match(l) {
@@ -72,7 +73,8 @@ func awaitTimes(n int, says string, match func(hostprog.Line) bool) Step {
 	})
 }
 
-// awaitRun waits until an attempt of a job begins; who runs it gets the role.
+// awaitRun waits until an attempt of a job starts, and assigns the role to the instance that runs
+// it.
 func awaitRun(job string, attempt int, role string) Step {
 	return await(fmt.Sprintf("attempt %d of %s begins: its instance is the %s", attempt, job, role), func(p *Play, l hostprog.Line) bool {
 		begins := l.What == "started" && l.Job == job && l.Attempt == attempt
@@ -83,8 +85,8 @@ func awaitRun(job string, attempt int, role string) Step {
 	})
 }
 
-// another gives the role to an instance that is up and does not have the other one.
-func another(role, than string) Step {
+// assignOther assigns role to a live instance other than the one whose role is than.
+func assignOther(role, than string) Step {
 	return Step{Says: "the " + role + " is an instance that is not the " + than, Do: func(p *Play) error {
 		for _, h := range p.alive() {
 			if h.name() != p.rec.Roles[than] {
@@ -96,24 +98,26 @@ func another(role, than string) Step {
 	}}
 }
 
-// awaitLine waits until somebody of a role (any if empty) says so about a job.
+// awaitLine waits until the instance with the role, or any instance if role is empty, emits the
+// event what for the job.
 func awaitLine(role, what, job string) Step {
-	return await(fmt.Sprintf("%s says %q of %s", cmp.Or(role, "an instance"), what, job), func(p *Play, l hostprog.Line) bool {
+	return await(fmt.Sprintf("%s emits %q for %s", cmp.Or(role, "an instance"), what, job), func(p *Play, l hostprog.Line) bool {
 		return l.What == what && l.Job == job && (role == "" || l.Instance == p.rec.Roles[role])
 	})
 }
 
-// awaitRenewed waits until the store has renewed the leases of a job so often. Right after
-// that the runner's plugin does nothing: it can be frozen without a lock in its hands for
-// which all others would wait.
+// awaitRenewed waits until the job's lease has been renewed the given number of times. The runner's
+// plugin is idle right after a renewal, so it can be frozen without holding a lock that would block
+// the other instances.
 func awaitRenewed(job string, times int) Step {
 	return awaitTimes(times, fmt.Sprintf("the lease of %s was renewed %d times", job, times), func(l hostprog.Line) bool {
 		return l.What == "heartbeat" && l.Job == job && l.Answer == "renewed"
 	})
 }
 
-// awaitRefused waits until the store has refused the token of the instance. One whose
-// handler has ended may give up before it reaches the store again, and says so.
+// awaitRefused waits until the store rejects the token of the instance with the role. It also
+// accepts the event "unrecorded", because an instance whose handler has returned may abandon its
+// finish before the store is reachable again.
 func awaitRefused(role, job string) Step {
 	return await("the store refuses the token of the "+role, func(p *Play, l hostprog.Line) bool {
 		refused := (l.What == "heartbeat" || l.What == "finish") && l.Answer == "lost"
@@ -121,18 +125,19 @@ func awaitRefused(role, job string) Step {
 	})
 }
 
-// awaitRecorded waits until the store has recorded a success: that of an attempt that
-// was lost is none.
+// awaitRecorded waits until the store records a success of the job. A successful handler of a lost
+// attempt does not count.
 func awaitRecorded(job string) Step {
 	return await("the store has recorded a success of "+job, func(_ *Play, l hostprog.Line) bool {
 		return l.Job == job && l.What == "finish" && l.Answer == "recorded" && l.Reason == store.OutcomeSuccess.String()
 	})
 }
 
-// awaitSlot waits until somebody says so about a slot, as seconds from time zero, or lastSlot.
+// awaitSlot waits until any instance emits the event what for a slot, given as an offset such as
+// "+9s" or as lastSlot.
 func awaitSlot(what, job, slot string) Step {
 	return await(fmt.Sprintf("%s of %s %s", slot, job, what), func(p *Play, l hostprog.Line) bool {
-		return l.What == what && l.Job == job && p.rec.slot(l.Slot) == p.rec.named(job, slot)
+		return l.What == what && l.Job == job && p.rec.slot(l.Slot) == p.rec.expandLastSlot(job, slot)
 	})
 }
 
@@ -140,23 +145,24 @@ func after(d time.Duration) Step {
 	return Step{Says: fmt.Sprintf("%v pass", d), Do: func(p *Play) error { return p.sleep(time.Now().Add(d)) }}
 }
 
-// at waits until a time, counted from time zero.
+// at waits until d after time zero.
 func at(d time.Duration) Step {
 	return Step{Says: fmt.Sprintf("it becomes %+gs", d.Seconds()), Do: func(p *Play) error { return p.sleep(p.rec.Zero.Add(d)) }}
 }
 
-// sooner is for a play that shows nothing unless it came this far before a time, counted
+// requireBefore fails with errTooSlow if the play reaches this step later than the given offset
 // from time zero.
-func sooner(than time.Duration) Step {
+func requireBefore(than time.Duration) Step {
 	return Step{Says: fmt.Sprintf("it is not %+gs yet", than.Seconds()), Do: func(p *Play) error {
 		if late := time.Since(p.rec.Zero.Add(than)); late > 0 {
-			return fmt.Errorf("%w: it is %v too late", errTooSlow, late)
+			return fmt.Errorf("%w: the step was reached %v too late", errTooSlow, late)
 		}
 		return nil
 	}}
 }
 
-// onRole does something to the instance of a role; a lane's name is a role too.
+// onRole returns a step that applies do to the instance with the role. role may also be a lane
+// name.
 func onRole(says, role string, do func(*Play, *host) error) Step {
 	return Step{Says: says + " the " + role, Do: func(p *Play) error {
 		h := p.hosts[laneOf(cmp.Or(p.rec.Roles[role], role))]
@@ -173,7 +179,7 @@ func thaw(role string) Step   { return onRole("thaw (SIGCONT)", role, (*Play).th
 func stop(role string) Step   { return onRole("stop (SIGTERM)", role, (*Play).stop) }
 
 func awaitGone(role string) Step {
-	return onRole("wait for the end of", role, func(p *Play, h *host) error { return ended(p.rec.Timing.Stop+patience, h) })
+	return onRole("wait for the end of", role, func(p *Play, h *host) error { return awaitExit(p.rec.Timing.Stop+stepTimeout, h) })
 }
 
 func restart(role string) Step {
@@ -194,22 +200,22 @@ func killPlugin(role string) Step {
 		if pid == 0 {
 			return fmt.Errorf("the plugin of %s is not known", h.name())
 		}
-		p.did(h.lane, "kill -9 plugin")
+		p.recordAct(h.lane, "kill -9 plugin")
 		return syscall.Kill(pid, syscall.SIGKILL)
 	})
 }
 
 func cut(role string) Step {
 	return onRole("cut off from the store", role, func(p *Play, h *host) error {
-		p.did(h.lane, "cut")
+		p.recordAct(h.lane, "cut")
 		p.proxies[h.lane].Stall()
 		return nil
 	})
 }
 
-func mend(role string) Step {
-	return onRole("mend the link of", role, func(p *Play, h *host) error {
-		p.did(h.lane, "mended")
+func restoreLink(role string) Step {
+	return onRole("restore the link of", role, func(p *Play, h *host) error {
+		p.recordAct(h.lane, "mended")
 		p.proxies[h.lane].Mend()
 		return nil
 	})
@@ -217,7 +223,7 @@ func mend(role string) Step {
 
 func storeDown() Step {
 	return Step{Says: "kill -9 the store", Do: func(p *Play) error {
-		p.did("store", "down")
+		p.recordAct("store", "down")
 		return p.stage.server.Kill(p.ctx)
 	}}
 }
@@ -225,7 +231,7 @@ func storeDown() Step {
 func storeUp() Step {
 	return Step{Says: "start the store again", Do: func(p *Play) error {
 		err := p.stage.server.Again(p.ctx)
-		p.did("store", "up")
+		p.recordAct("store", "up")
 		return err
 	}}
 }
@@ -233,13 +239,13 @@ func storeUp() Step {
 // staleFinish sends a finish with the token of an attempt that was taken over.
 func staleFinish(job string, attempt int, probe string) Step {
 	return Step{Says: fmt.Sprintf("a finish with the token of attempt %d is sent", attempt), Kind: store.KindLease, Do: func(p *Play) error {
-		l, err := p.await(patience, nil, func(l hostprog.Line) bool {
+		l, err := p.await(stepTimeout, nil, func(l hostprog.Line) bool {
 			return l.What == "claim" && l.Answer == "won" && l.Job == job && l.Attempt == attempt
 		})
 		if err != nil {
 			return err
 		}
-		return p.ask(func(ctx context.Context) error {
+		return p.retryCall(func(ctx context.Context) error {
 			ans, err := p.probe.Finish(ctx, store.FinishRequest{Job: job, Slot: l.Slot, Token: store.Token(l.Token), Outcome: store.OutcomeSuccess})
 			p.rec.Probes[probe] = pick(ans.Recorded, "recorded", "lost")
 			return err
@@ -247,10 +253,10 @@ func staleFinish(job string, attempt int, probe string) Step {
 	}}
 }
 
-// countAttempts asks the store how many attempts of the unfinished run of a job
-// count.
+// countAttempts stores, under the name probe, the attempt number of the job's unfinished run and
+// how many attempts count towards MaxAttempts.
 func countAttempts(job, probe string) Step {
-	return Step{Says: "the store is asked how many attempts count", Kind: store.KindLease, Do: func(p *Play) error {
+	return Step{Says: "query the store for the number of counted attempts", Kind: store.KindLease, Do: func(p *Play) error {
 		runs, err := p.unfinished()
 		for _, r := range runs {
 			p.rec.Probes[probe] = fmt.Sprintf("attempt %d, %d counted", r.Attempt, r.Counted)

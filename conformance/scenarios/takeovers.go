@@ -14,22 +14,23 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// Takeovers kills runners with kill -9, each with a backup beside it and at another
-// moment between two heartbeats, and returns how long it took from each kill until
-// the backup's handler began, the shortest first. At most so many are killed at once.
-// It is for lease backends.
+// Takeovers measures takeover times on a lease backend. It kills the given number of runners with
+// SIGKILL, each at a random point between heartbeats and with a standby instance present. It
+// returns the times from each kill to the start of the standby's handler, in ascending order. most
+// limits the number of concurrent plays.
 func (st *Stage) Takeovers(ctx context.Context, t Timing, kills, most int) ([]time.Duration, error) {
-	return st.goesOn(ctx, t, kill, "kill -9", kills, most)
+	return st.measureRestarts(ctx, t, kill, "kill -9", kills, most)
 }
 
-// HandOvers is Takeovers for runners that are stopped with SIGTERM, as in a deploy.
+// HandOvers is like Takeovers, but stops the runners with SIGTERM, as a deploy does.
 func (st *Stage) HandOvers(ctx context.Context, t Timing, stops, most int) ([]time.Duration, error) {
-	return st.goesOn(ctx, t, stop, "SIGTERM", stops, most)
+	return st.measureRestarts(ctx, t, stop, "SIGTERM", stops, most)
 }
 
-// Pauses freezes healthy runners, each with a backup beside it and at another moment
-// between two heartbeats, and returns how many kept their run. At most so many are frozen at
-// once. It is for lease backends.
+// Pauses measures how well runs on a lease backend survive stalls. It freezes the given number of
+// healthy runners for the duration pause, each at a random point between heartbeats and with a
+// standby instance present. It returns how many kept their run. most limits the number of
+// concurrent plays.
 func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, times, most int) (kept int, err error) {
 	records, err := st.repeat(ctx, t, times, most, &Scenario{
 		Jobs: func(t Timing) []hostprog.Job { return once(pause + 6*t.Heartbeat) },
@@ -37,10 +38,10 @@ func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, time
 			return script(startBefore("A", "B"), awaitRun(job, 1, "runner"), betweenBeats(t), freeze("runner"), after(pause), thaw("runner"),
 				awaitLine("", "succeeded", job))
 		},
-		Lease: []Expectation{neverEarly(), {"it keeps its run, unless it was frozen for longer", func(r *Record) (string, error) {
+		Lease: []Expectation{neverEarly(), {"the runner keeps its run, unless it was frozen for longer than intended", func(r *Record) (string, error) {
 			by := r.act("SIGCONT", 1).At.Sub(r.act("SIGSTOP", 1).At) - pause
 			if len(r.History[job]) > 1 && by > 50*time.Millisecond {
-				return "", fmt.Errorf("%w: it was frozen for %v more", errTooSlow, by)
+				return "", fmt.Errorf("%w: the runner was frozen %v longer than intended", errTooSlow, by)
 			}
 			return "", nil
 		}}},
@@ -56,8 +57,9 @@ func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, time
 // betweenBeats waits until a moment that falls anywhere between two heartbeats.
 func betweenBeats(t Timing) Step { return after(t.Heartbeat + rand.N(2*t.Heartbeat)) }
 
-// goesOn returns how long it took from each end of a runner until its run was begun again.
-func (st *Stage) goesOn(ctx context.Context, t Timing, end func(role string) Step, act string, times, most int) ([]time.Duration, error) {
+// measureRestarts returns the sorted times from ending each runner to the start of the run's next
+// attempt.
+func (st *Stage) measureRestarts(ctx context.Context, t Timing, end func(role string) Step, act string, times, most int) ([]time.Duration, error) {
 	records, err := st.repeat(ctx, t, times, most, &Scenario{
 		Jobs: func(t Timing) []hostprog.Job { return once(3 * t.Lease) },
 		Script: func(t Timing) []Step {
@@ -74,11 +76,11 @@ func (st *Stage) goesOn(ctx context.Context, t Timing, end func(role string) Ste
 	return took, err
 }
 
-// repeat plays a scenario so often, and returns the records of the plays that went as
-// they must.
+// repeat plays a scenario the given number of times, and returns the records of the plays that
+// passed.
 func (st *Stage) repeat(ctx context.Context, t Timing, times, most int, s *Scenario) ([]*Record, error) {
 	if st.Kind != store.KindLease {
-		return nil, fmt.Errorf("%s is a claim-only backend: nobody takes a run over", st.Name)
+		return nil, fmt.Errorf("%s is a claim-only backend, which does not support takeovers", st.Name)
 	}
 	var plays errgroup.Group
 	plays.SetLimit(most)
@@ -86,7 +88,7 @@ func (st *Stage) repeat(ctx context.Context, t Timing, times, most int, s *Scena
 	for i := range times {
 		plays.Go(func() error {
 			r := st.Play(ctx, s, t)
-			if faults[i] = r.faults(); faults[i] == nil {
+			if faults[i] = r.joinedErrors(); faults[i] == nil {
 				records[i] = r.Record
 			}
 			return nil

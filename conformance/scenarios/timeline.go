@@ -10,12 +10,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// Timeline writes a record as text: time, who, and what was said or done. Renewals
-// that were accepted are left out.
+// Timeline writes the record as text, one event or action per line with its time and instance. It
+// omits successful heartbeats.
 func (r *Record) Timeline(w io.Writer) { fmt.Fprint(w, r.timeline()) }
 
 func (r *Record) timeline() string {
-	var all []Act // in words
+	var all []Act // actions and events, with What as display text
 	for _, a := range r.Acts {
 		all = append(all, Act{a.At, a.Lane, cmp.Or(actWords[a.What], a.What)})
 	}
@@ -48,7 +48,7 @@ var actWords = map[string]string{
 	"up":             "serves again",
 }
 
-// lineText says an instance's line in words, "" if it is not worth a line.
+// lineText returns the timeline text of an instance's event, or "" to omit the event.
 func (r *Record) lineText(l hostprog.Line) string {
 	slot, answer := r.slot(l.Slot), cmp.Or(l.Answer, "no answer")
 	switch {
@@ -63,7 +63,7 @@ func (r *Record) lineText(l hostprog.Line) string {
 	case l.What == "cancelled":
 		cause, _, _ := strings.Cut(l.Error, ":")
 		return fmt.Sprintf("the handler of %s is cancelled: %s", slot, cause)
-	case l.What == "storeerror": // reports are passed on: they name no addresses
+	case l.What == "storeerror": // omit the error text: it may contain addresses, and reports get shared
 		return "the store does not answer"
 	}
 	return l.Words(slot)

@@ -11,11 +11,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Times says what times in results and timelines count from.
-const Times = "Slots, such as +3s, and times are told from time zero of their play, a whole second: in most plays the first slot, +0s, is due then."
+// Times is a note for reports that explains the time notation in results and timelines.
+const Times = "Slots, such as +3s, and times are relative to time zero of their scenario, a whole second. In most scenarios the first slot, +0s, is due then."
 
-// Tell writes a result in words: each expectation with what was measured. With
-// timeline, or if something does not hold, what happened follows, line by line.
+// Tell writes r as text, with one line per expectation and its measurement. It appends the timeline
+// if timeline is true or the scenario failed.
 func Tell(w io.Writer, r *Result, timeline bool) {
 	fmt.Fprintf(w, "%d %s on %s (%v): ", r.Scenario.ID, r.Scenario.Title, r.Backend, r.Kind)
 	if r.NA != "" {
@@ -54,13 +54,13 @@ func verdict(r *Result) string {
 	case r.NA != "":
 		return "n/a"
 	case r.OK():
-		return "as it must be"
+		return "passed"
 	default:
-		return "NOT as it must be"
+		return "FAILED"
 	}
 }
 
-// byScenario returns the results of each scenario, those of lease backends first.
+// byScenario groups the results by scenario, with lease backends first in each group.
 func byScenario(results []*Result) (rows [][]*Result) {
 	sorted := slices.SortedStableFunc(slices.Values(results), func(a, b *Result) int {
 		return cmp.Or(a.Scenario.ID-b.Scenario.ID, cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Backend, b.Backend))
@@ -74,8 +74,7 @@ func byScenario(results []*Result) (rows [][]*Result) {
 	return rows
 }
 
-// Table writes the results side by side: a line per scenario, a column for each kind
-// of backend that was played on.
+// Table writes a summary with one row per scenario and one column per kind of backend.
 func Table(w io.Writer, results []*Result) {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer t.Flush()

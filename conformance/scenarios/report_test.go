@@ -14,20 +14,20 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// TestExpectationsNameTheirJob: where a scenario has a few jobs, what is told of one must
-// not be read as told of another.
+// TestExpectationsNameTheirJob checks that in a scenario with several jobs, each expectation names
+// its job.
 func TestExpectationsNameTheirJob(t *testing.T) {
 	several := 0
 	for _, s := range Scenarios() {
 		jobs := s.Jobs(Short)
-		if len(jobs) == 1 || len(jobs) == hundred {
-			continue // one job, or what is told of a hundred is told of all
+		if len(jobs) == 1 || len(jobs) == manyJobs {
+			continue // a single job, or so many that the expectations cover all of them
 		}
 		several++
 		for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 			for _, e := range s.Expects(kind) {
 				if e.Says == nothingOpen().Says {
-					continue // of no job
+					continue // not specific to a job
 				}
 				if !slices.ContainsFunc(jobs, func(j hostprog.Job) bool { return strings.HasPrefix(e.Says, j.Name+": ") }) {
 					t.Errorf("scenario %d has %d jobs, and %q names none of them", s.ID, len(jobs), e.Says)
@@ -40,8 +40,8 @@ func TestExpectationsNameTheirJob(t *testing.T) {
 	}
 }
 
-// TestPageSaysWhatTimesCountFrom: a reader of the page alone learns what +0s is.
-func TestPageSaysWhatTimesCountFrom(t *testing.T) {
+// TestPageExplainsTimeZero checks that the report page explains the notation +0s.
+func TestPageExplainsTimeZero(t *testing.T) {
 	dir := t.TempDir()
 	if err := Report(dir, nil); err != nil {
 		t.Fatal(err)
@@ -52,7 +52,8 @@ func TestPageSaysWhatTimesCountFrom(t *testing.T) {
 	}
 }
 
-// TestPageBeginsWithVerdicts: a fault is found without a look at all pictures.
+// TestPageBeginsWithVerdicts checks that a reader finds failures without scrolling through the
+// diagrams.
 func TestPageBeginsWithVerdicts(t *testing.T) {
 	dir := t.TempDir()
 	err := Report(dir, []*Result{
@@ -73,8 +74,8 @@ func TestPageBeginsWithVerdicts(t *testing.T) {
 	}
 }
 
-// TestDisturbedPlaysAreRepeated: a play that a busy machine disturbed is played again, and
-// each retry is listed; one that failed on a machine that had time is a fault at once.
+// TestDisturbedPlaysAreRepeated checks that a play that failed on a busy machine is retried and
+// each retry is listed, and that a failure on an idle machine is final.
 func TestDisturbedPlaysAreRepeated(t *testing.T) {
 	red, slow := errors.New("red"), fmt.Errorf("slow: %w", errTooSlow)
 	type played struct {
@@ -84,7 +85,7 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 	for _, tc := range []struct {
 		name  string
 		plays []played
-		again string // what the last one says
+		again string // expected in the last result's Again
 		ok    bool
 	}{
 		{"good", []played{{nil, time.Second}}, "", true},
