@@ -7,29 +7,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// claimOnlyRules judge a run of a claim-only store, which are those of
-// model.ClaimOnly without what that leaves out of a promise: a finish of a run that
-// ended already may be answered as it likes, and may change how the run ended. A
-// history must be shorter than the store's memory.
+// claimOnlyRules checks one run of a claim-only store. The rules are those of model.ClaimOnly,
+// except for what the protocol leaves open: a finish of a run that has already ended may get any
+// answer and may change the run's status. The history must fit within the store's memory window.
 var claimOnlyRules = rules[taken]{
 	step:   takenStep,
 	covers: func(a, b taken) bool { return a == b },
 	hash:   func(t taken) uint64 { return uint64(t.id[0])<<8 | uint64(t.status) },
 }
 
-// taken is a run: the zero value was never granted.
+// taken is the state of a run in a claim-only store. The zero value means that the run was never
+// granted.
 type taken struct {
 	status   store.Status // 0: not taken
 	id       store.ClaimID
 	instance string
 	token    store.Token // if bound
-	bound    bool        // the token is known; it is not where the answer was lost
+	bound    bool        // token is known; false if the grant's answer was lost
 }
 
-// onRun is a call as it concerns one run: a history is reduced to it.
+// onRun is the part of a history read that concerns one run.
 type onRun struct {
-	attempt *store.Attempt // what a history says of the run
-	proven  bool           // a history without it says that it is not there
+	attempt *store.Attempt // the run's entry in the answer, or nil
+	proven  bool           // the answer is complete, so a missing entry means that the run does not exist
 }
 
 func takenStep(t taken, o *Op) []taken {
@@ -46,7 +46,7 @@ func takenStep(t taken, o *Op) []taken {
 	case o.History != nil:
 		return readTaken(t, o)
 	}
-	return nil // a claim-only store can't answer it
+	return nil // claim-only stores do not support this call
 }
 
 func grantTo(q *store.ClaimRequest) taken {
@@ -68,7 +68,7 @@ func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []taken {
 		if !again && (t.status != 0 && (a.Status == 0 || a.Status == t.status) || t.status == 0 && q.After > 0) {
 			return []taken{t}
 		}
-	case store.VerdictSuperseded: // it can't grant slots in any order
+	case store.VerdictSuperseded: // allowed for a store that can only grant slots in order
 		if !again {
 			return []taken{t}
 		}
@@ -84,7 +84,7 @@ func claimTaken(t taken, q *store.ClaimRequest, a store.ClaimAnswer) []taken {
 	return nil
 }
 
-// bind returns the state in which the run's token is known to be this one.
+// bind returns the state with its token set, or nil if the state already has a different token.
 func (t taken) bind(token store.Token) []taken {
 	if t.bound && t.token != token {
 		return nil
@@ -132,7 +132,7 @@ func readTaken(t taken, o *Op) []taken {
 
 // byRun splits a job's calls into those about each of its runs.
 func byRun(ops []*Op) [][]*Op {
-	slots, smallest := slotsOf(ops), leastKept(ops)
+	slots, smallest := slotsOf(ops), minHistorySize(ops)
 	parts := make([][]*Op, len(slots))
 	for _, o := range ops {
 		if slot, one := o.Slot(); one {
@@ -154,5 +154,5 @@ func byRun(ops []*Op) [][]*Op {
 	return parts
 }
 
-// span is a duration of so many of the protocol's units.
+// span converts milliseconds to a duration.
 func span(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

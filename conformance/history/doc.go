@@ -1,39 +1,35 @@
-// Package history writes down what callers of a store saw, and judges it: is
-// there an order of these calls, each somewhere between its call and its return,
-// in which a store that follows the rules gives these answers?
+// Package history supports the conformance suite; backend authors need only conformance.Run. It
+// records the calls made to a store and checks that they are linearizable: that some order of the
+// calls, each taking effect between its start and its return, makes a correct store give the
+// recorded answers.
 //
-// A [Recorder] makes a [History] of the calls of any number of processes. It can
-// be saved ([History.Write]), read ([Read]) and judged ([Judge]), now or in a
-// year. A history that breaks the rules is made small ([Minimise]) and drawn, as
-// text ([Ladder]) and as a page ([HTML]).
+// A [Recorder] collects a [History] from any number of processes. A history can be saved
+// ([History.Write]), loaded ([Read]) and checked ([Judge]) at any later time. An illegal history
+// can be reduced ([Minimise]) and rendered as text ([Ladder]) or as a web page ([HTML]).
 //
-// # How it is judged
+// # How a history is checked
 //
-// The orders are searched by porcupine, job by job, since no rule joins two
-// jobs. Package core/model says what a lease store may answer.
+// The porcupine checker searches for an order. Each job is checked separately, because no rule
+// involves two jobs. Package core/model defines the answers that a lease store may give.
 //
-// Time. Every answer of a lease store carries the store's now, so a lease is
-// judged by the times that the store itself says, however slow this machine is:
-// the model is asked at exactly that time. Stores count more finely than
-// milliseconds, so where a lease ends in the very millisecond of a call both
-// are right, and a time or a rest of a lease may be a millisecond off
-// ([tolerance]). The nows need not rise: a store whose clock goes back is judged
-// by the rule for it.
+// Time. Every answer of a lease store carries the store's current time, Now. The model is evaluated
+// at exactly that time, so the speed of the test machine does not matter. Stores may keep finer
+// time than milliseconds. If a lease ends in the same millisecond as a call, it may therefore count
+// as live or expired, and a timestamp or remaining lease may be off by one millisecond. Now need
+// not increase: if the store's clock goes backwards, the protocol's rule for that case applies.
 //
-// Calls without an answer. A call whose answer was lost may have taken effect
-// or not, at any time after it was sent. When it can have been, the rest of the
-// history tells: each grant and each end leaves its time in the job's history, a
-// renewal shows in the leases that others are told of. So an unanswered call is
-// judged as one that did nothing or did its work at one of these times; see
-// [Op.Maybe]. That needs the job's whole history, read after everything else. If
-// that is missing where it is needed, the verdict is [Unknown], and so it is if the
-// search takes too long. Unknown is not a pass.
+// Unanswered calls. A call whose answer was lost may have taken effect at any time after it was
+// sent, or never. The rest of the history narrows down the candidate times: grants and finishes
+// leave timestamps in the job's history, and a renewal shows in the lease that other callers see.
+// The checker tries each candidate, and no effect at all; see [Op.Maybe]. This requires a read of
+// the job's complete history after all other calls. If that read is needed but missing, or if the
+// search exceeds its budget, the verdict is [Unknown], which is not a pass.
 //
-// What is read changes nothing. Calls that surely did nothing, and those that
-// were invalid, are not judged. What the protocol leaves open is accepted: a
-// fingerprint or the status of a finished run that was forgotten, tokens that rise
-// by more than they have to, which of several runs in the way is named.
+// Reads never change the state. Calls that were invalid or definitely not applied are ignored. The
+// checker accepts whatever the protocol leaves open: a forgotten fingerprint or status of a
+// finished run, tokens that increase by more than necessary, and the choice among several
+// overlapping runs.
 //
-// A claim-only store has no leases and maybe no clock. Its runs do not touch one
-// another, and are judged one by one.
+// A claim-only store has no leases and may have no clock. Its runs are independent, so each is
+// checked separately.
 package history

@@ -18,8 +18,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// story is a lease that was half as long as asked for: the run is taken over while
-// its holder renews it, an answer is lost, and a call was cut short by the end.
+// story returns a history in which a lease lasts half as long as requested, so the run is taken
+// over while its holder renews it. The history also has a lost answer and a call in flight.
 func story() *history.History {
 	const begin = 1_893_456_000_000 // 2030-01-01T00:00:00Z
 	claim := func(after int, instance string, id byte) *store.ClaimRequest {
@@ -72,13 +72,13 @@ func TestHTML(t *testing.T) {
 		t.Fatal(err)
 	}
 	golden(t, "page.html", page.Bytes())
-	// It loads nothing, and runs nothing.
+	// The page has no external resources and no scripts.
 	if found := regexp.MustCompile(`(?i)https?:|<script|<link|<img|url\(|@import`).FindString(page.String()); found != "" {
 		t.Errorf("the page has %q", found)
 	}
 }
 
-// The marks that are there are explained, and no others.
+// The legend explains exactly the marks that occur.
 func TestLegend(t *testing.T) {
 	h := story()
 	h.Ops = h.Ops[:1] // a claim that was won
@@ -87,13 +87,13 @@ func TestLegend(t *testing.T) {
 	}
 }
 
-// The answer that shows the fault is named, if all before it are right.
+// Turn names the first answer that makes the history illegal.
 func TestTurn(t *testing.T) {
 	h := story()
 	if got, want := history.Turn(h), "Up to the answer that p2 got at 22.50 ms (C+, called at 21.00 ms) there is an order that follows the rules; with it there is none."; got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
-	// With one more call after it, it is not the last one that shows it.
+	// With a further call appended, the last answer is no longer the one that reveals the bug.
 	c := *h.Ops[1]
 	c.Call, c.Return = h.Ops[4].Return+time.Millisecond, h.Ops[4].Return+2*time.Millisecond
 	h.Ops = append(h.Ops, &c)
@@ -115,7 +115,7 @@ func TestNothingToDraw(t *testing.T) {
 	}
 }
 
-// What is saved is a format that others read: it does not change by accident.
+// Other programs read history files, so the format must not change by accident.
 func TestFileFormat(t *testing.T) {
 	var file bytes.Buffer
 	if err := story().Write(&file); err != nil {
@@ -128,7 +128,7 @@ func TestFileFormat(t *testing.T) {
 	}
 }
 
-// What can't be told is unknown, not legal.
+// A history that cannot be checked is Unknown, not Legal.
 func TestUnknown(t *testing.T) {
 	lost := func() *history.History {
 		h := story()

@@ -8,52 +8,52 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Evidence says what the calls of one job, of an illegal history, show of the cause; it is
-// empty where they point to none. h is the history as it was recorded.
+// Evidence returns a hint at the likely cause of a job's illegal history, or "" if it recognizes no
+// known pattern. h must be the history as recorded, not a minimised one.
 func Evidence(h *History, job string) string {
 	ops := h.byJob()[job]
-	return cmp.Or(grantedTwice(ops), calledNotApplied(ops), olderThanItsNews(ops))
+	return cmp.Or(grantedTwice(ops), calledNotApplied(ops), nowPrecedesGrant(ops))
 }
 
-// grantedTwice looks for two wishes that got the same attempt.
+// grantedTwice detects two different claims that won the same attempt.
 func grantedTwice(ops []*Op) string {
 	winners := map[grantKey]*Op{}
 	for _, o := range where(ops, (*Op).won) {
 		k := o.grant()
 		if w := winners[k]; w != nil && w.Claim.ID != o.Claim.ID {
-			return fmt.Sprintf("what is read and what is written are not one step: attempt %d of a run was granted to %s and to %s; read after the lock is taken, and write before it is given back", k.attempt, w.Claim.Instance, o.Claim.Instance)
+			return fmt.Sprintf("the read and the write are not atomic: attempt %d of a run was granted to %s and to %s; read after the lock is taken, and write before it is released", k.attempt, w.Claim.Instance, o.Claim.Instance)
 		}
 		winners[k] = o
 	}
 	return ""
 }
 
-// calledNotApplied looks for a claim or a finish that is said to have done nothing, and whose
-// work an answer tells of, though no other call can have done it.
+// calledNotApplied detects a claim or finish that was reported as not applied, although another
+// answer shows its effect and no other call can have caused that effect.
 func calledNotApplied(ops []*Op) string {
 	for _, o := range ops {
 		switch {
 		case o.Class != NotApplied:
-		case o.Claim != nil && slices.ContainsFunc(ops, func(a *Op) bool { return a.tellsOf(o.Claim) }) &&
-			!slices.ContainsFunc(ops, func(a *Op) bool { return a.Class != NotApplied && a.Claim != nil && sameWish(a.Claim, o.Claim) }):
-			return fmt.Sprintf("an error after the write says not applied: a claim by %s was called so, and %[1]s holds the run: %s", o.Claim.Instance, o.Error)
-		case o.Finish != nil && slices.ContainsFunc(ops, func(a *Op) bool { return a.tellsOfEnd(o.Finish) }) &&
+		case o.Claim != nil && slices.ContainsFunc(ops, func(a *Op) bool { return a.showsGrant(o.Claim) }) &&
+			!slices.ContainsFunc(ops, func(a *Op) bool { return a.Class != NotApplied && a.Claim != nil && sameAttemptClaim(a.Claim, o.Claim) }):
+			return fmt.Sprintf("an error after the write is reported as not applied: a claim by %s returned such an error, but %[1]s holds the run: %s", o.Claim.Instance, o.Error)
+		case o.Finish != nil && slices.ContainsFunc(ops, func(a *Op) bool { return a.showsFinish(o.Finish) }) &&
 			!slices.ContainsFunc(ops, func(a *Op) bool {
 				return a.Class != NotApplied && a.Finish != nil && a.Finish.Token == o.Finish.Token
 			}):
-			return fmt.Sprintf("an error after the write says not applied: a finish was called so, and stands in the history: %s", o.Error)
+			return fmt.Sprintf("an error after the write is reported as not applied: a finish returned such an error, but is recorded in the history: %s", o.Error)
 		}
 	}
 	return ""
 }
 
-// sameWish: an instance that claims an attempt twice wants the same.
-func sameWish(a, b *store.ClaimRequest) bool {
+// sameAttemptClaim reports whether a and b are claims by the same instance for the same attempt.
+func sameAttemptClaim(a, b *store.ClaimRequest) bool {
 	return a.Slot == b.Slot && a.After == b.After && a.Instance == b.Instance
 }
 
-// tellsOf reports whether the answer says that the claim was granted.
-func (o *Op) tellsOf(c *store.ClaimRequest) bool {
+// showsGrant reports whether o's answer shows that the claim c was granted.
+func (o *Op) showsGrant(c *store.ClaimRequest) bool {
 	switch {
 	case o.Class != Answered:
 		return false
@@ -67,27 +67,26 @@ func (o *Op) tellsOf(c *store.ClaimRequest) bool {
 	return false
 }
 
-// tellsOfEnd reports whether the answer says that the finish was recorded.
-func (o *Op) tellsOfEnd(f *store.FinishRequest) bool {
+// showsFinish reports whether o's answer shows that the finish f was recorded.
+func (o *Op) showsFinish(f *store.FinishRequest) bool {
 	return o.Class == Answered && o.History != nil && f.Token > 0 && slices.ContainsFunc(o.Page.Attempts, func(a store.Attempt) bool {
 		return a.Token == f.Token && (a.Status == store.StatusSuccess || a.Status == store.StatusFailed)
 	})
 }
 
-// apart is by how much an answer's now may be off that was read beside its step: clocks
-// are told in milliseconds.
-const apart = 2
+// nowTolerance allows for rounding when two Now values are compared, in milliseconds.
+const nowTolerance = 2
 
-// olderThanItsNews looks for an answer that tells of a grant, and whose now is from before it.
-func olderThanItsNews(ops []*Op) string {
+// nowPrecedesGrant detects an answer that reports a grant but whose Now is earlier than that grant.
+func nowPrecedesGrant(ops []*Op) string {
 	for _, o := range ops {
 		if o.Class != Answered || o.Claim == nil || o.Claimed.Verdict != store.VerdictRunning {
 			continue
 		}
 		for _, w := range ops {
 			first := w.won() && w.Claimed.Left == w.Claim.Lease // a repeat has less left
-			if first && w.Claimed.Now-apart > o.Claimed.Now && o.tellsOf(w.Claim) {
-				return fmt.Sprintf("the clock is read before the lock is taken, or it is not the store's: an answer of %s tells of an attempt that was granted at %s", slotText(o.Claimed.Now), slotText(w.Claimed.Now))
+			if first && w.Claimed.Now-nowTolerance > o.Claimed.Now && o.showsGrant(w.Claim) {
+				return fmt.Sprintf("the clock is read before the lock is taken, or it is not the store's: an answer with time %s reports an attempt that was granted at %s", slotText(o.Claimed.Now), slotText(w.Claimed.Now))
 			}
 		}
 	}

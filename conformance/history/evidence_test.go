@@ -9,7 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A cause is only named where the calls point to it.
+// Evidence names a cause only if the calls point to it.
 func TestEvidence(t *testing.T) {
 	claim := func(instance string, a store.ClaimAnswer) *history.Op {
 		return &history.Op{

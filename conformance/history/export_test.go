@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// Reductions returns what the steps of [Minimise] make of each job's history, taken
-// as far as they go without looking if the rest is illegal.
+// Reductions applies the steps of [Minimise] to each job's history as far as possible, without
+// checking that the result is illegal.
 func Reductions(h *History, cuts int) map[string][]*History {
 	all := map[string][]*History{}
 	for _, of := range h.byJob() {
@@ -18,7 +18,7 @@ func Reductions(h *History, cuts int) map[string][]*History {
 			m := minimiser{h: h, ops: cutAt(ops, end*time.Duration(n)/time.Duration(cuts)), illegal: func([]*Op) bool { return true }}
 			add := func(name string) { all[name] = append(all[name], h.with(m.ops)) }
 			add("cut")
-			m.idle()
+			m.dropNoOps()
 			add("idle")
 		}
 	}

@@ -12,12 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// A history's file is text: a JSON object per line. The first says what follows,
+// A history file has one JSON object per line. The first line is a header,
 // e.g.
 //
 //	{"anarchon-history":1,"kind":"lease","about":"check linear/shared of plugin sqlite"}
 //
-// and each other one is a call, e.g.
+// and every other line is a call, e.g.
 //
 //	{"process":"p1","call":"1.2ms","return":"3.4ms","claim":{"job":"j","slot":1893456000000,
 //	"id":"0f…","instance":"a","reason":"scheduled","lease":"400ms","maxEarly":"720h0m0s",
@@ -25,16 +25,15 @@ import (
 //	"class":"answered","claimed":{"verdict":"won","attempt":1,"token":1893456000123,
 //	"left":"400ms","now":1893456000123}}
 //
-// Slots and the store's nows are Unix milliseconds, call and return count from the
-// beginning of the history, spans are written as Go does. What is zero is left out.
-// "maybe" is there for a call without an answer of which it is known when it may
-// have taken effect; see [Op.Maybe].
+// Slots and "now" are Unix milliseconds. "call" and "return" are offsets from the start of
+// the history. Durations use Go's syntax, and zero values are omitted. "maybe" lists the
+// possible effects of an unanswered call, if they are known; see [Op.Maybe].
 
-// FileVersion is the version of the format. A reader refuses any other, and what it
-// does not know: what it does not understand it could only judge wrongly.
+// FileVersion is the version of the history file format. [Read] rejects other versions and unknown
+// fields, because ignoring data could produce a wrong verdict.
 const FileVersion = 1
 
-// Bounds of what [Read] takes.
+// Limits on the input of [Read].
 const (
 	maxLine = 16 << 20 // a page of 10 000 attempts fits
 	maxOps  = 100_000
@@ -88,17 +87,18 @@ func Read(r io.Reader) (*History, error) {
 
 func (h *History) readHead(line []byte) error {
 	var head wireHead
-	// The version is looked at first: a later one may have more fields.
+	// Check the version first, because a later version may have fields that strict decoding
+	// rejects.
 	var version struct {
 		Version int `json:"anarchon-history"`
 	}
 	if err := json.Unmarshal(line, &version); err != nil || version.Version == 0 {
-		return fmt.Errorf("it must begin with {\"anarchon-history\":, since this is no history of calls (%v)", err)
+		return fmt.Errorf("not a history file: it must begin with {\"anarchon-history\": (%v)", err)
 	}
 	if version.Version != FileVersion {
 		return fmt.Errorf("the history has version %d; this program reads version %d", version.Version, FileVersion)
 	}
-	if err := strict(line, &head); err != nil {
+	if err := decodeStrict(line, &head); err != nil {
 		return err
 	}
 	if head.Kind == nil {
@@ -113,7 +113,7 @@ func (h *History) readOp(line []byte) error {
 		return fmt.Errorf("a history has at most %d calls", maxOps)
 	}
 	var w wireOp
-	if err := strict(line, &w); err != nil {
+	if err := decodeStrict(line, &w); err != nil {
 		return err
 	}
 	o, err := w.op()
@@ -124,34 +124,34 @@ func (h *History) readOp(line []byte) error {
 	return o.check()
 }
 
-// strict decodes one object and nothing else.
-func strict(line []byte, v any) error {
+// decodeStrict decodes exactly one JSON object and rejects unknown fields.
+func decodeStrict(line []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {
 		return err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("there is more after the object")
+		return errors.New("unexpected data after the JSON object")
 	}
 	return nil
 }
 
-// check refuses a call that can't have been.
+// check rejects a call with impossible or out-of-range values.
 func (o *Op) check() error {
 	if o.Call < 0 || o.Return < o.Call || o.Return > maxTime {
-		return fmt.Errorf("it was called at %v and returned at %v; a call returns after it was made", o.Call, o.Return)
+		return fmt.Errorf("the call started at %v and returned at %v; a call must return after it starts", o.Call, o.Return)
 	}
 	if err := o.checkRequest(); err != nil && o.Class != Invalid {
 		return err
 	}
 	for _, e := range o.Maybe {
-		if !moment(e.At) || !token(e.Token) {
-			return fmt.Errorf("it may have taken effect at %d with token %d, which is out of bounds", e.At, e.Token)
+		if !validTime(e.At) || !validToken(e.Token) {
+			return fmt.Errorf("the call may have taken effect at %d with token %d, which is out of bounds", e.At, e.Token)
 		}
 	}
 	if !o.checkAnswer() {
-		return errors.New("a time, token, number or rest of a lease in its answer is out of bounds")
+		return errors.New("a time, token, number or remaining lease in the call's answer is out of bounds")
 	}
 	return nil
 }
@@ -172,17 +172,17 @@ func (o *Op) checkRequest() error {
 
 func (o *Op) checkAnswer() bool {
 	c := o.Claimed
-	ok := moment(o.Now()) && moment(o.Claimed.Slot) && number(c.Attempt) && token(c.Token) && rest(c.Left) && c.By >= 0
+	ok := validTime(o.Now()) && validTime(o.Claimed.Slot) && validCount(c.Attempt) && validToken(c.Token) && validLeft(c.Left) && c.By >= 0
 	for _, r := range o.Listed.Runs {
-		ok = ok && moment(r.Slot) && number(r.Attempt) && token(r.Token) && rest(r.Left) && number(r.Counted) && moment(r.Newest)
+		ok = ok && validTime(r.Slot) && validCount(r.Attempt) && validToken(r.Token) && validLeft(r.Left) && validCount(r.Counted) && validTime(r.Newest)
 	}
 	for _, a := range o.Page.Attempts {
-		ok = ok && moment(a.Slot) && number(a.Attempt) && token(a.Token) && moment(a.StartedAt) && moment(a.EndedAt)
+		ok = ok && validTime(a.Slot) && validCount(a.Attempt) && validToken(a.Token) && validTime(a.StartedAt) && validTime(a.EndedAt)
 	}
 	return ok
 }
 
-func moment(ms int64) bool         { return ms >= store.MinSlot && ms <= 1<<53 }
-func number(n int) bool            { return n >= 0 && n <= 1<<30 }
-func token(t store.Token) bool     { return t >= 0 && t <= 1<<62 }
-func rest(left time.Duration) bool { return left >= 0 && left <= 2*store.MaxLease }
+func validTime(ms int64) bool           { return ms >= store.MinSlot && ms <= 1<<53 }
+func validCount(n int) bool             { return n >= 0 && n <= 1<<30 }
+func validToken(t store.Token) bool     { return t >= 0 && t <= 1<<62 }
+func validLeft(left time.Duration) bool { return left >= 0 && left <= 2*store.MaxLease }

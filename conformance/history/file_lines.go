@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The lines of a file. They mirror the protocol's types, so that these may change
-// without changing files.
+// The wire types define the lines of a history file. They duplicate the protocol's types, so that
+// the protocol's types can change without changing the file format.
 
 type wireOp struct {
 	Process    string          `json:"process"`
@@ -145,7 +145,7 @@ type wireAttempt struct {
 	ByHand     bool         `json:"byHand,omitempty"`
 }
 
-// wireSpan is a time.Duration as Go writes it.
+// wireSpan is a time.Duration that is encoded in Go's duration syntax.
 type wireSpan time.Duration
 
 func (s wireSpan) MarshalText() ([]byte, error) { return []byte(time.Duration(s).String()), nil }
@@ -179,12 +179,12 @@ func toWire(o *Op) wireOp {
 		w.Finished = (*wireFinished)(&o.Finished)
 	case o.Unfinished != nil:
 		w.Unfinished = (*wireUnfinished)(o.Unfinished)
-		w.Listed = &wireListed{Now: o.Listed.Now, Runs: each(o.Listed.Runs, func(r store.UnfinishedRun) wireRun {
+		w.Listed = &wireListed{Now: o.Listed.Now, Runs: mapSlice(o.Listed.Runs, func(r store.UnfinishedRun) wireRun {
 			return wireRun{r.Job, r.Slot, r.Attempt, r.Open, r.Holder, r.Token, wireSpan(r.Left), r.Counted, r.Newest, r.End, r.ByHand}
 		})}
 	case o.History != nil:
 		w.History = (*wireHistory)(o.History)
-		w.Page = &wirePage{each(o.Page.Attempts, func(a store.Attempt) wireAttempt { return wireAttempt(a) }), o.Page.Next, o.Page.Now}
+		w.Page = &wirePage{mapSlice(o.Page.Attempts, func(a store.Attempt) wireAttempt { return wireAttempt(a) }), o.Page.Next, o.Page.Now}
 	}
 	if o.Class != Answered {
 		w.Claimed, w.Beaten, w.Finished, w.Listed, w.Page = nil, nil, nil, nil, nil
@@ -216,13 +216,13 @@ func (w *wireOp) op() (*Op, error) {
 	}
 	requests := count(w.Claim != nil, w.Heartbeat != nil, w.Finish != nil, w.Unfinished != nil, w.History != nil)
 	if requests != 1 {
-		return nil, fmt.Errorf("it has %d requests; it must have one of claim, heartbeat, finish, unfinished and history", requests)
+		return nil, fmt.Errorf("the call has %d requests; it must have one of claim, heartbeat, finish, unfinished and history", requests)
 	}
 	fits := w.Claim != nil && w.Claimed != nil || w.Heartbeat != nil && w.Beaten != nil || w.Finish != nil && w.Finished != nil ||
 		w.Unfinished != nil && w.Listed != nil || w.History != nil && w.Page != nil
 	answers := count(w.Claimed != nil, w.Beaten != nil, w.Finished != nil, w.Listed != nil, w.Page != nil)
 	if answered := o.Class == Answered; answers > 1 || (answers == 1) != answered || fits != answered {
-		return nil, errors.New("a call that was answered has the answer to its request, any other has none")
+		return nil, errors.New("an answered call must have the answer that matches its request, and any other call must have none")
 	}
 	return o, w.fill(o)
 }
@@ -272,13 +272,13 @@ func (w *wireOp) fill(o *Op) (err error) {
 		o.History = &store.HistoryRequest{Job: w.History.Job, Limit: w.History.Limit, Page: w.History.Page}
 		if w.Page != nil {
 			o.Page.Next, o.Page.Now = w.Page.Next, w.Page.Now
-			o.Page.Attempts = each(w.Page.Attempts, func(a wireAttempt) store.Attempt { return store.Attempt(a) })
+			o.Page.Attempts = mapSlice(w.Page.Attempts, func(a wireAttempt) store.Attempt { return store.Attempt(a) })
 		}
 	}
 	return err
 }
 
-// count is how many of the conditions hold.
+// count returns the number of conditions that are true.
 func count(conditions ...bool) (n int) {
 	for _, c := range conditions {
 		if c {

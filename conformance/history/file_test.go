@@ -13,14 +13,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// What was saved is read again, call by call.
-func TestSavedIsRead(t *testing.T) {
+// Every call survives a round trip through Write and Read.
+func TestWriteReadRoundTrip(t *testing.T) {
 	all := model.New(model.Options{})
 	h := record(t, 5, store.KindLease, 2*time.Second, func() store.Store { return newFlaky(all, 5, false) })
 	one := *h.Ops[slices.IndexFunc(h.Ops, func(o *history.Op) bool { return o.Class == history.Lost })]
 	one.InFlight, one.Maybe = true, []history.Effect{{At: 0}, {At: 1_893_456_000_123, Token: 7}}
 	other := one
-	other.Maybe = []history.Effect{} // which is not the same as not known
+	other.Maybe = []history.Effect{} // empty must stay distinct from nil
 	h.Ops = append(h.Ops, &one, &other)
 	var file bytes.Buffer
 	if err := h.Write(&file); err != nil {
@@ -58,7 +58,7 @@ func line(rest string) string {
 	return head + `{"process":"p1","call":"1ms","return":"2ms",` + rest + "}\n"
 }
 
-// What is no history is refused, with the line and the reason.
+// Read rejects malformed input with the line number and the reason.
 func TestReadErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":           "the file is empty",
@@ -91,8 +91,8 @@ func TestReadErrors(t *testing.T) {
 	}
 }
 
-// Whatever is read is judged and drawn without a panic, within the steps allowed, and
-// reads the same when it is written again.
+// Any input that Read accepts can be checked within the budget, rendered without a panic, and
+// written and read again unchanged.
 func FuzzRead(f *testing.F) {
 	all := model.New(model.Options{})
 	var file bytes.Buffer

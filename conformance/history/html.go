@@ -17,15 +17,14 @@ var pageText string
 
 var pageTemplate = template.Must(template.New("page").Parse(pageText))
 
-// HTML draws a history as a page of its own, which loads nothing: time runs down,
-// each process has a column with its calls, each slot one with its leases as bars,
-// and the calls are listed below. It is meant for histories that [Minimise] made
-// small: with hundreds of calls it is long.
+// HTML renders a history as a self-contained web page. Time runs downwards. Each process has a
+// column of calls, each slot has a column of lease bars, and a list of the calls follows. The page
+// is meant for histories reduced by [Minimise]; with hundreds of calls it is very long.
 func HTML(w io.Writer, h *History) error {
 	return pageTemplate.Execute(w, newDrawing(h))
 }
 
-// drawing is what the page shows; places are in pixels.
+// drawing is the data of the page template. Coordinates are in pixels.
 type drawing struct {
 	About, Legend string
 	Kind          store.Kind
@@ -57,7 +56,7 @@ type drawnLease struct {
 }
 
 const (
-	rowHeight   = 22 // of a moment at which something happened
+	rowHeight   = 22 // one row per start or return of a call
 	columnWidth = 58
 	laneWidth   = 76 // of a slot
 	barWidth    = 26
@@ -114,7 +113,7 @@ func drawCall(n int, o *Op, begin time.Duration, x int, s scale) drawnCall {
 
 func drawLease(l leaseBar, x int, s scale) drawnLease {
 	from, to := s.at(s.local(l.from)), s.at(s.local(l.to))
-	// Attempts take turns between left and right, so that two leases at once show.
+	// Alternate attempts between left and right, so that overlapping leases are visible.
 	x += laneWidth/2 - barWidth - 1 + (l.attempt+1)%2*(barWidth+2)
 	return drawnLease{
 		X: x, Width: barWidth, Y: from, Height: max(3, to-from), TextX: x + barWidth/2, TextY: from + 12, Attempt: l.attempt,
@@ -122,8 +121,8 @@ func drawLease(l leaseBar, x int, s scale) drawnLease {
 	}
 }
 
-// scale gives moments a place: each moment at which a call began or returned has a
-// row of its own, and what is between is in proportion.
+// scale maps times to vertical positions. Each start or return of a call has its own row, and other
+// times are interpolated.
 type scale struct {
 	moments []time.Duration
 	offset  int64 // the store's clock minus the history's, in milliseconds
@@ -158,10 +157,10 @@ func (s scale) at(t time.Duration) int {
 	return headHeight + (i-1)*rowHeight + rowHeight/2 + int(float64(rowHeight)*float64(t-before)/float64(after-before))
 }
 
-// local is when the store's clock stood at a time, about.
+// local converts a store time to an approximate offset in the history.
 func (s scale) local(now int64) time.Duration { return span(now - s.offset) }
 
-// leaseBar is how long an attempt was protected, on the store's clock.
+// leaseBar is the interval in which an attempt held its lease, on the store's clock.
 type leaseBar struct {
 	slot     int64
 	token    store.Token
@@ -170,7 +169,7 @@ type leaseBar struct {
 	from, to int64
 }
 
-// leasesOf follows each grant through its renewals to its end, by the answers.
+// leasesOf reconstructs each lease from the answers to its claim, heartbeats and finish.
 func leasesOf(ops []*Op) []leaseBar {
 	byToken := map[store.Token]*leaseBar{}
 	for _, o := range ops {

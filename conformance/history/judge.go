@@ -13,13 +13,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Verdict is what came of judging a history.
+// Verdict is the result of checking a history.
 type Verdict uint8
 
 const (
-	Legal   Verdict = iota + 1 // there is an order that follows the rules
-	Illegal                    // there is none: the store broke a rule
-	Unknown                    // it could not be found out, which is no pass
+	Legal   Verdict = iota + 1 // some order of the calls follows the rules
+	Illegal                    // no order does: the store violated a rule
+	Unknown                    // the check was inconclusive, which is not a pass
 )
 
 // String names the verdict.
@@ -28,28 +28,29 @@ func (v Verdict) String() string { return nameOf(v, "", "legal", "illegal", "unk
 // Judgement is a verdict and its reasons.
 type Judgement struct {
 	Verdict Verdict
-	// Reason says, of a verdict that is not legal, what is wrong.
+	// Reason explains a verdict other than Legal.
 	Reason string
-	// Culprit is, of an illegal history, the history of one job that is illegal by
-	// itself, not yet made small.
+	// Culprit is set if the verdict is Illegal. It holds the calls of one job that are illegal on
+	// their own, before minimisation.
 	Culprit *History
-	Job     string // of the culprit
-	// Stuck are, of an illegal history, calls that have no place in the longest order
-	// that follows the rules, beginning with the first.
+	Job     string // name of the job in Culprit
+	// Stuck is set if the verdict is Illegal. It lists the earliest calls that do not fit into the
+	// longest legal order.
 	Stuck []*Op
-	Jobs  int // that were judged
+	Jobs  int // number of jobs checked
 	Ops   int
 }
 
-// DefaultSteps is how many steps of the model a job's history may take to judge. A
-// history that can be judged takes a few for each call; this many take seconds.
+// DefaultSteps is the default search budget per job, in model steps. A typical history needs a few
+// steps per call. Using the whole budget takes seconds.
 const DefaultSteps = 300_000
 
-// Judge judges a history. It searches up to steps steps of the model for each job,
-// 0 for [DefaultSteps]: the same history gets the same verdict on every machine.
+// Judge checks whether h is linearizable. steps is the search budget per job; 0 selects
+// [DefaultSteps]. The budget counts steps rather than time, so that a history gets the same verdict
+// on every machine.
 func Judge(h *History, steps int) Judgement {
 	j := Judgement{Verdict: Legal, Ops: len(h.Ops)}
-	if err := h.judgeable(); err != nil {
+	if err := h.validate(); err != nil {
 		j.Verdict, j.Reason = Unknown, err.Error()
 		return j
 	}
@@ -65,7 +66,7 @@ func Judge(h *History, steps int) Judgement {
 				j.Reason = fmt.Sprintf("job %q: no order of its %d calls follows the rules", job, len(resolved))
 				return j
 			case Unknown:
-				err = fmt.Errorf("its %d calls have too many orders to be judged in %d steps", len(resolved), steps)
+				err = fmt.Errorf("its %d calls have too many possible orders to check in %d steps", len(resolved), steps)
 			}
 		}
 		if err != nil && j.Verdict == Legal {
@@ -75,7 +76,7 @@ func Judge(h *History, steps int) Judgement {
 	return j
 }
 
-// JudgeFile reads a history that was saved and judges it.
+// JudgeFile reads a saved history and checks it with the default budget.
 func JudgeFile(r io.Reader) (*History, Judgement, error) {
 	h, err := Read(r)
 	if err != nil {
@@ -84,32 +85,31 @@ func JudgeFile(r io.Reader) (*History, Judgement, error) {
 	return h, Judge(h, 0), nil
 }
 
-// judgeable says what a history lacks.
-func (h *History) judgeable() error {
+// validate returns an error if h lacks information that the checker needs.
+func (h *History) validate() error {
 	if h.Kind != store.KindLease && h.Kind != store.KindClaimOnly {
 		return fmt.Errorf("the history is of a store of kind %v, which has no rules", h.Kind)
 	}
 	for _, o := range h.Ops {
 		if h.Kind == store.KindLease && o.Class == Answered && o.Now() == 0 {
-			return fmt.Errorf("an answer of the lease store says no now, by which it could be judged: %v", o)
+			return fmt.Errorf("an answer of the lease store has no Now, which is required to check it: %v", o)
 		}
 	}
 	return nil
 }
 
-// rules are how calls that belong together are judged: which states a call can lead
-// to, and when two are the same.
+// rules is the state machine against which a group of related calls is checked.
 type rules[S any] struct {
 	init S
 	step func(state S, o *Op) []S
-	skip func(o *Op) bool         // calls that the states see to; nil: none
-	when map[*Op][2]time.Duration // if not from call to return
-	// covers reports whether whatever can follow from b can follow from a, too.
+	skip func(o *Op) bool         // selects calls that step accounts for, outside the search; may be nil
+	when map[*Op][2]time.Duration // narrower interval in which a call took effect, if known
+	// covers reports whether every continuation that is legal from b is also legal from a.
 	covers func(a, b S) bool
-	hash   func(state S) uint64 // the same for states that cover each other
+	hash   func(state S) uint64 // must be equal for states that cover each other
 }
 
-// forever is after every return, and far from overflowing.
+// forever is the return time of pending calls: later than any real return, but far from overflow.
 const forever = int64(1) << 60
 
 // search looks for an order of a job's calls, each between its call and its return,
@@ -133,7 +133,7 @@ func search(kind store.Kind, ops []*Op, steps int) (Verdict, []*Op) {
 // budget counts the steps that a search has left.
 type budget struct{ left int }
 
-// spend takes a step, if there is one left.
+// spend consumes one step and reports whether the budget allowed it.
 func (b *budget) spend() bool {
 	b.left--
 	return b.left >= 0
@@ -154,7 +154,7 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 		}
 		calls = append(calls, c)
 	}
-	// The state of the search is all states in which the store can be.
+	// The model is nondeterministic, so porcupine's state is the set of all possible store states.
 	m := porcupine.Model{
 		Init: func() any { return []S{r.init} },
 		Step: func(states, input, _ any) (bool, any) {
@@ -192,7 +192,7 @@ func (r rules[S]) search(ops []*Op, b *budget) (Verdict, []*Op) {
 	return Illegal, stuck(ops, info)
 }
 
-// add adds a state to a set, in which none covers another.
+// add inserts state into set and keeps the invariant that no member covers another.
 func (r rules[S]) add(set []S, state S) []S {
 	if slices.ContainsFunc(set, func(s S) bool { return r.covers(s, state) }) {
 		return set
@@ -205,7 +205,8 @@ func (r rules[S]) coverAll(a, b []S) bool {
 	return !slices.ContainsFunc(b, func(t S) bool { return !slices.ContainsFunc(a, func(s S) bool { return r.covers(s, t) }) })
 }
 
-// stuck returns the calls that are not in the longest order found.
+// stuck returns up to five of the earliest answered calls that are not in the longest legal order
+// found.
 func stuck(ops []*Op, info porcupine.LinearizationInfo) []*Op {
 	var longest []porcupine.Operation
 	for _, orders := range info.PartialLinearizationsOperations() {
@@ -224,5 +225,5 @@ func stuck(ops []*Op, info porcupine.LinearizationInfo) []*Op {
 	return left[:min(len(left), 5)]
 }
 
-// ms is a duration in the protocol's unit.
+// ms converts d to milliseconds, the protocol's unit.
 func ms(d time.Duration) int64 { return int64(d / time.Millisecond) }

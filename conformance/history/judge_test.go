@@ -17,8 +17,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// record lets workers use a store in virtual time, and returns what they saw. open
-// opens the store as one more process does.
+// record runs a workload against a store in virtual time and returns the history. open opens the
+// store for one process.
 func record(t *testing.T, seed uint64, kind store.Kind, length time.Duration, open func() store.Store) *history.History {
 	t.Helper()
 	var h *history.History
@@ -49,17 +49,17 @@ func record(t *testing.T, seed uint64, kind store.Kind, length time.Duration, op
 			t.Error(err)
 		}
 		h = rec.History()
-		time.Sleep(time.Second) // for requests that are still on their way
+		time.Sleep(time.Second) // let delayed requests arrive
 	})
 	return h
 }
 
-// flaky is a store far away: calls take time, and requests and answers are lost.
+// flaky simulates a remote store: calls have latency, and requests and answers get lost.
 type flaky struct {
 	store.Store
 	mu  sync.Mutex
 	rng *rand.Rand
-	// lies: it also says of requests that took effect that they surely did not.
+	// lies makes the store report some applied requests as not applied.
 	lies bool
 	slow bool // calls take as long as leases, so that they all overlap
 }
@@ -92,7 +92,7 @@ func lose[R, A any](ctx context.Context, f *flaky, req R, call func(context.Cont
 		return none, errLost
 	case 1:
 		return none, fmt.Errorf("%w: it was not sent", store.ErrNotApplied)
-	case 2: // it arrives when its caller has long gone
+	case 2: // the request arrives long after its caller timed out
 		go func() {
 			time.Sleep(time.Duration(f.draw(100)) * time.Millisecond)
 			call(context.WithoutCancel(ctx), req)
@@ -120,7 +120,7 @@ func (f *flaky) Finish(ctx context.Context, r store.FinishRequest) (store.Finish
 	return lose(ctx, f, r, f.Store.Finish)
 }
 
-// claimOnly are the claim-only stores that there are.
+// claimOnly lists the variants of claim-only stores.
 var claimOnly = []model.ClaimOnly{{}, {NoClock: true}, {NoFence: true, NoClock: true}}
 
 // seedCount returns how many seeds a test uses: all of them, or one under -short.
@@ -131,23 +131,23 @@ func seedCount(all uint64) uint64 {
 	return all
 }
 
-// Stores that are right are found to be, whatever gets lost.
-func TestTruthIsLegal(t *testing.T) {
+// A correct store is found legal, whichever requests and answers are lost.
+func TestCorrectStoreIsLegal(t *testing.T) {
 	t.Parallel()
 	for seed := range seedCount(50) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
-			acquit(t, seed, store.KindLease, model.Options{})
-			acquit(t, seed, store.KindClaimOnly, model.Options{ClaimOnly: &claimOnly[seed%uint64(len(claimOnly))]})
+			requireLegal(t, seed, store.KindLease, model.Options{})
+			requireLegal(t, seed, store.KindClaimOnly, model.Options{ClaimOnly: &claimOnly[seed%uint64(len(claimOnly))]})
 		})
 	}
 }
 
-// acquit judges what a right store answers, once enough has happened: the seed decides
-// what is asked, and which of two callers at the same moment comes first is chance.
-func acquit(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
+// requireLegal checks the history of a correct store once it has enough events. The seed determines
+// the requests, but the order of simultaneous calls is nondeterministic.
+func requireLegal(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 	t.Helper()
-	// Of the steps that a check may take, so that chance never gets near them.
+	// Use a fraction of the real budget, to show that an unlucky schedule stays far below it.
 	const steps = history.DefaultSteps / 3
 	for length := 4 * time.Second; ; length *= 2 {
 		all := model.New(o)
@@ -171,9 +171,8 @@ func acquit(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 	}
 }
 
-// convicted are faults that show in what many callers see. What does not show there
-// is looked for by the checks that are named for it.
-var convicted = map[store.Kind][]string{
+// detectableFaults are the faults that this workload reveals. Dedicated checks catch the others.
+var detectableFaults = map[store.Kind][]string{
 	store.KindLease: {
 		"claim-not-atomic", "repeat-new-token", "repeat-refused", "repeat-renews", "token-kept", "lease-half", "lease-for-ever",
 		"after-ignored", "finish-stale", "superseded-never", "overlap-never", "heartbeat-any-token", "release-ends-run", "heartbeat-idle",
@@ -183,11 +182,10 @@ var convicted = map[store.Kind][]string{
 	store.KindClaimOnly: {"claim-not-atomic", "taken-repeat-refused", "taken-no-record"},
 }
 
-// Stores that are wrong are found out, and what remains of the history is small and
-// still illegal.
+// A faulty store is found illegal, and its minimised history is small and still illegal.
 func TestFaultsAreIllegal(t *testing.T) {
 	t.Parallel()
-	for kind, names := range convicted {
+	for kind, names := range detectableFaults {
 		if testing.Short() {
 			names = names[:1] // the double grant
 		}
@@ -231,9 +229,9 @@ func convict(t *testing.T, kind store.Kind, open func(seed uint64) store.Store) 
 	t.Errorf("of ten histories none was illegal and became small: %v", unknown)
 }
 
-// small makes a history small, sees to it that what is left is proof by itself, also
-// from a file, and reports whether much was left out: now and then a fault shows only in
-// what is read at the end.
+// small minimises a history and verifies that the result is illegal on its own, also after saving
+// and loading. It reports whether the history shrank substantially, which is impossible if the
+// fault shows only in the final read.
 func small(t *testing.T, h *history.History, j history.Judgement) bool {
 	t.Helper()
 	least, steps := history.Minimise(j.Culprit, 50_000, time.Now().Add(20*time.Second))
@@ -249,7 +247,7 @@ func small(t *testing.T, h *history.History, j history.Judgement) bool {
 	return len(least.Ops) <= len(j.Culprit.Ops)/2
 }
 
-// Each step that makes a history small is sound: what was legal stays legal.
+// No reduction step turns a legal history into an illegal one.
 func TestReductionsAreSound(t *testing.T) {
 	t.Parallel()
 	for seed := range seedCount(6) {

@@ -9,10 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// Ladder draws a history as text: a line per call, in the order of the calls, with a
-// column per process. A call's mark stands in its process's column; what it was, and
-// what came of it, on the right; a line above says what the marks mean. Times count in
-// milliseconds from the first call.
+// Ladder renders a history as a text table with one row per call, in call order, and one column per
+// process. Each row has a mark in the caller's column, followed by the request and its answer. The
+// first line is a legend of the marks. Times are milliseconds since the first call.
 func Ladder(h *History) string {
 	ops := h.inOrder()
 	if len(ops) == 0 {
@@ -51,17 +50,17 @@ func (o *Op) returned(begin time.Duration) string {
 	return fmt.Sprintf("%.2f", millis(o.Return-begin))
 }
 
-// processes are the callers, in the order of their names' lengths, then names: p2
-// comes before p10.
+// processes returns the callers' names, sorted by length and then alphabetically, so that p2
+// precedes p10.
 func processes(ops []*Op) []string {
-	names := each(ops, func(o *Op) string { return o.Process })
+	names := mapSlice(ops, func(o *Op) string { return o.Process })
 	slices.SortFunc(names, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 	return slices.Compact(names)
 }
 
 func width(column string) int { return max(2, utf8.RuneCountInString(column)) }
 
-// mark is the call in a sign; see [legend].
+// mark returns the call's symbol in the ladder; see [legend].
 func (o *Op) mark() string {
 	verb := "R"
 	switch {
@@ -81,7 +80,7 @@ func (o *Op) mark() string {
 	return verb
 }
 
-// legend says what the marks of these calls mean.
+// legend explains the marks that occur in ops.
 func legend(ops []*Op) string {
 	explain := func(all [][2]string) string {
 		var said []string

@@ -10,37 +10,35 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// tolerance is what a time that a store says may differ from the model's, in
-// milliseconds: both are cut to whole ones, in the store maybe after a calculation
-// with finer ones.
+// tolerance is the allowed difference between a store's time and the model's, in milliseconds. Both
+// are truncated to milliseconds, but the store may calculate with finer units first.
 const tolerance = 1
 
-// leaseState is where a job can be. It is never changed once it is one.
+// leaseState is one possible state of a job. It is immutable.
 type leaseState struct {
 	job *model.Job
 	now int64 // the store's clock at the last change
-	// over has a bit for each pending call that had its effect, or can have none any
-	// more.
+	// over is a bit set of the pending calls that have taken effect or no longer can.
 	over string
 }
 
-// leaseJudge judges a job of a lease store. Calls that may have taken effect or not
-// are no calls of the search, which would have to try each of them at every place:
-// before each answered call the state branches by what they may have done by then.
-type leaseJudge struct {
+// leaseChecker checks one job of a lease store. Pending calls, whose effect is unknown, are kept
+// out of porcupine's search, which would try each of them at every position. Instead, before each
+// answered call, the state branches on what the pending calls may have done by then.
+type leaseChecker struct {
 	pending []*Op
-	last    []int64 // when each of them can have had its effect at the latest
+	last    []int64 // latest store time at which each pending call can take effect
 	rising  bool    // the store's clock never went back
 	budget  *budget
 }
 
-// clockOrder is by how much, in milliseconds, the nows of changes of one job may be
-// out of order while the store's clock rises: a step reads the clock inside, after
-// whatever lock it waits for.
+// clockOrder is how far, in milliseconds, the Now values of one job's writes may be out of order
+// while the store's clock is monotonic. It is small because a store must read its clock after
+// taking any lock.
 const clockOrder = 10
 
 func leaseRules(ops []*Op, b *budget) rules[leaseState] {
-	l := &leaseJudge{rising: clockRises(ops), budget: b}
+	l := &leaseChecker{rising: clockRises(ops), budget: b}
 	for _, o := range ops {
 		if isPending(o) && !o.reads() {
 			l.pending = append(l.pending, o)
@@ -55,13 +53,13 @@ func leaseRules(ops []*Op, b *budget) rules[leaseState] {
 		hash:   func(s leaseState) uint64 { return s.job.Hash() },
 	}
 	if l.rising {
-		r.when = narrow(ops)
+		r.when = effectWindows(ops)
 	}
 	return r
 }
 
-// clockRises reports whether no call says an earlier now than one that had returned
-// before it was made.
+// clockRises reports whether the store's clock was monotonic: no call has an earlier Now than a
+// call that returned before it started.
 func clockRises(ops []*Op) bool {
 	called := where(ops, func(o *Op) bool { return o.Class == Answered })
 	slices.SortFunc(called, byCall)
@@ -79,7 +77,7 @@ func clockRises(ops []*Op) bool {
 }
 
 // step returns the states that an answered call can lead to.
-func (l *leaseJudge) step(before leaseState, o *Op) (after []leaseState) {
+func (l *leaseChecker) step(before leaseState, o *Op) (after []leaseState) {
 	for _, s := range l.branches(before, o) {
 		for _, job := range answeredStep(s.job, o) {
 			if o.reads() {
@@ -92,16 +90,18 @@ func (l *leaseJudge) step(before leaseState, o *Op) (after []leaseState) {
 	return after
 }
 
-// changed returns the state after a change, and false if its now can't be.
-func (l *leaseJudge) changed(s leaseState, job *model.Job, now int64) (leaseState, bool) {
+// changed returns the state after a write at now. It returns false if now is too far before the
+// previous write.
+func (l *leaseChecker) changed(s leaseState, job *model.Job, now int64) (leaseState, bool) {
 	if !l.rising {
 		return leaseState{job, s.now, s.over}, true
 	}
 	return leaseState{job, max(now, s.now), s.over}, now >= s.now-clockOrder
 }
 
-// covers reports whether whatever can follow from t can follow from s, too: it is the
-// same job, no more pending calls are over, and it is no later.
+// covers reports whether every continuation that is legal from t is also legal from s. That is the
+// case if the jobs are equal, s is no later than t, and every pending call that is over in s is
+// over in t.
 func (s leaseState) covers(t leaseState) bool {
 	if s.now > t.now {
 		return false
@@ -117,7 +117,7 @@ func (s leaseState) covers(t leaseState) bool {
 // answeredStep returns the states after a call that agree with its answer.
 func answeredStep(before *model.Job, o *Op) (after []*model.Job) {
 	if o.reads() {
-		// On a copy: what is read changes nothing, while the model's own read may cut
+		// Use a clone, because reads must not change the state but the model's read may clamp
 		// leases.
 		if readAgrees(before.Clone(), o) {
 			after = append(after, before)
@@ -147,9 +147,9 @@ func answeredStep(before *model.Job, o *Op) (after []*model.Job) {
 	return after
 }
 
-// atEdge returns copies of a job for a call to work on. There are two if a lease
-// ends in the millisecond of a claim: a store that counts more finely may see it
-// live or over.
+// atEdge returns the copies of a job to which a call is applied. If a lease ends in the same
+// millisecond as a claim, it returns two, because a store with a finer clock may see that lease as
+// live or as expired.
 func atEdge(before *model.Job, now int64, o *Op) []*model.Job {
 	exact := before.Clone()
 	if o.Claim == nil {
@@ -170,8 +170,9 @@ func atEdge(before *model.Job, now int64, o *Op) []*model.Job {
 	return []*model.Job{exact, edge}
 }
 
-// nearBounds returns the claim, and what a store with a finer clock may take it
-// for if it comes in the millisecond in which it becomes late or stops being early.
+// nearBounds returns req. If req arrives within a millisecond of its MaxLate or MaxEarly bound, it
+// also returns variants with the bound shifted either way, because a store with a finer clock may
+// decide either way.
 func nearBounds(req store.ClaimRequest, now int64) []store.ClaimRequest {
 	reqs := []store.ClaimRequest{req}
 	if late := now - req.Slot - ms(req.MaxLate+store.LateTolerance); near(late, 0) {
@@ -191,8 +192,7 @@ func nearBounds(req store.ClaimRequest, now int64) []store.ClaimRequest {
 	return reqs
 }
 
-// claimAgrees reports whether a store may say what it said where the model says
-// want.
+// claimAgrees reports whether the store's answer got is acceptable where the model answers want.
 func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool {
 	if want.Verdict != got.Verdict {
 		return false
@@ -204,7 +204,7 @@ func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool
 	case store.VerdictRunning:
 		return want.Attempt == got.Attempt && left && (want.Holder == got.Holder || got.Holder == "" && got.Left == 0)
 	case store.VerdictOverlap:
-		return want.Slot == got.Slot && want.Holder == got.Holder && left || inTheWay(before, now, got)
+		return want.Slot == got.Slot && want.Holder == got.Holder && left || isLiveOverlap(before, now, got)
 	case store.VerdictFinished:
 		return want.Status == got.Status || got.Status == 0
 	case store.VerdictSuperseded:
@@ -216,27 +216,28 @@ func claimAgrees(before *model.Job, now int64, want, got store.ClaimAnswer) bool
 	}
 }
 
-// inTheWay reports whether the run that an overlap names is another one of those
-// that hold a lease.
-func inTheWay(before *model.Job, now int64, got store.ClaimAnswer) bool {
+// isLiveOverlap reports whether an overlap answer names a run that holds a live lease. The store
+// may name any such run.
+func isLiveOverlap(before *model.Job, now int64, got store.ClaimAnswer) bool {
 	return slices.ContainsFunc(before.Clone().Unfinished(now), func(u store.UnfinishedRun) bool {
 		return u.Slot == got.Slot && u.Holder == got.Holder && u.Left > 0 && near(ms(u.Left), ms(got.Left))
 	})
 }
 
-// readAgrees reports whether the job reads as the answer says.
+// readAgrees reports whether the answer to a read matches the model's state j.
 func readAgrees(j *model.Job, o *Op) bool {
 	if o.Unfinished != nil {
 		return slices.EqualFunc(j.Unfinished(o.Now()), o.Listed.Runs, func(want, got store.UnfinishedRun) bool {
 			got.Job = want.Job
 			ok := near(ms(want.Left), ms(got.Left))
-			// When a heartbeat without an answer took effect is not known, once its lease is over.
+			// Ignore End: once a lease has expired, the time at which an unanswered heartbeat took
+			// effect cannot be inferred.
 			got.Left, got.End = want.Left, want.End
 			return ok && want == got
 		})
 	}
 	if o.History.Page != "" {
-		return true // where a page begins is the store's own
+		return true // page boundaries are up to the store
 	}
 	want, err := j.History(o.Now(), *o.History)
 	if err != nil {
@@ -253,19 +254,18 @@ func readAgrees(j *model.Job, o *Op) bool {
 	})
 }
 
-// near reports whether two times are as good as the same.
+// near reports whether two times differ by at most tolerance.
 func near(a, b int64) bool { return a-b <= tolerance && b-a <= tolerance }
 
-// narrow returns when each call of a lease store can have had its effect, where
-// calls are slow a much shorter time than from call to return: what changes a job
-// does so in the order of its nows, but for clockOrder, as long as the clock rises.
-// So two changes whose nows are far apart are given times that do not overlap.
+// effectWindows returns the interval in which each call to a lease store can have taken effect. For
+// slow calls this is much shorter than from Call to Return, which speeds up the search. With a
+// monotonic clock, a job's writes take effect in the order of their Now values, within clockOrder,
+// so writes whose Now values are far apart get disjoint intervals.
 //
-// A step may take effect long after it read the clock, if it is held up while it
-// has the lock: no other change then comes in between, and a reading may. So a
-// reading that was made while a change was under way counts as made before the
-// change's end.
-func narrow(ops []*Op) map[*Op][2]time.Duration {
+// A write may commit long after it read the clock, if it stalls while holding the lock. No other
+// write can intervene then, but a read can. A read that starts while a write is in flight is
+// therefore treated as starting no later than the end of that write's interval.
+func effectWindows(ops []*Op) map[*Op][2]time.Duration {
 	low, high := int64(math.MinInt64/2), int64(math.MaxInt64/2) // the store's clock minus ours, in nanoseconds
 	const ms = int64(time.Millisecond)
 	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })
@@ -280,7 +280,7 @@ func narrow(ops []*Op) map[*Op][2]time.Duration {
 		from := max(o.Call, time.Duration(o.Now()*ms-high-slack))
 		to := min(o.Return, time.Duration((o.Now()+1)*ms-low+slack))
 		if from > to {
-			return nil // the clock is not as steady as that
+			return nil // the clocks drifted too much to narrow the intervals
 		}
 		windows[o] = [2]time.Duration{from, to}
 	}

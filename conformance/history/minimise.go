@@ -10,21 +10,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Minimise makes an illegal history of one job ([Judgement.Culprit]) small, and
-// says what it left out. Only what is sound is left out: if the whole history could
-// be explained, then so could what is left. So an illegal rest is still proof, and
-// it is illegal by [Judge], also when it was saved and read again. The steps:
+// Minimise reduces an illegal history of one job ([Judgement.Culprit]), and returns descriptions of
+// what it removed. Every reduction is sound: it cannot turn a legal history into an illegal one.
+// The result therefore still proves the violation, and [Judge] finds it illegal, also after saving
+// and loading. Minimise removes:
+//   - all calls that start after some moment. Calls in flight at that moment are kept
+//     and marked [Op.InFlight];
+//   - reads, and refusals that changed nothing.
 //
-//   - a cut: calls made after some moment. Those under way then are kept, as calls
-//     that may have had no effect yet ([Op.InFlight]);
-//   - readings, and refusals that changed nothing.
-//
-// It stops when nothing more can go, or at the deadline; each try may take steps
-// steps of the model, 0 for a quarter of [DefaultSteps].
+// Minimise stops when nothing more can be removed, or at the deadline. steps is the search budget
+// of each try; 0 selects a quarter of [DefaultSteps].
 func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
 	steps = cmp.Or(steps, DefaultSteps/4)
 	if h.Kind == store.KindLease && !clockRises(h.Ops) {
-		// Without the calls that show it the rest would be judged more strictly.
+		// Removing the calls that show the clock going back would subject the rest to stricter
+		// rules.
 		return h, []string{"the store's clock went back, so nothing can be left out"}
 	}
 	m := minimiser{h: h, illegal: func(ops []*Op) bool {
@@ -35,8 +35,8 @@ func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
 		return v == Illegal
 	}}
 	m.ops = h.inOrder()
-	m.cut()
-	m.idle()
+	m.truncate()
+	m.dropNoOps()
 	return h.with(m.ops), m.steps
 }
 
@@ -47,27 +47,27 @@ type minimiser struct {
 	steps   []string
 }
 
-func (m *minimiser) left(what string, ops []*Op) {
+func (m *minimiser) applyReduction(what string, ops []*Op) {
 	if n := len(m.ops) - len(ops); n > 0 {
 		m.steps = append(m.steps, fmt.Sprintf("%s: %d of %d calls left out", what, n, len(m.ops)))
 		m.ops = ops
 	}
 }
 
-// cut finds the shortest beginning that is illegal. If a beginning is illegal then so
-// is each longer one, so a binary search finds it.
-func (m *minimiser) cut() {
-	returns := each(m.ops, func(o *Op) time.Duration { return o.Return })
+// truncate keeps the shortest illegal prefix. It uses binary search, because every extension of an
+// illegal prefix is illegal.
+func (m *minimiser) truncate() {
+	returns := mapSlice(m.ops, func(o *Op) time.Duration { return o.Return })
 	slices.Sort(returns)
 	returns = slices.Compact(returns)
-	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) }) // the whole is illegal
+	high := sort.Search(len(returns)-1, func(i int) bool { return m.illegal(cutAt(m.ops, returns[i])) }) // the full history is known to be illegal
 	if high < len(returns)-1 {
-		m.left(fmt.Sprintf("cut at %.2f ms", millis(returns[high])), cutAt(m.ops, returns[high]))
+		m.applyReduction(fmt.Sprintf("cut at %.2f ms", millis(returns[high])), cutAt(m.ops, returns[high]))
 	}
 }
 
-// cutAt returns the calls made by a moment. What had not returned then may or may
-// not have had its effect, with the answer that it got.
+// cutAt returns the calls that started by end. Answered writes that had not returned by then are
+// marked InFlight, and such reads are dropped.
 func cutAt(ops []*Op, end time.Duration) []*Op {
 	var kept []*Op
 	for _, o := range ops {
@@ -85,9 +85,9 @@ func cutAt(ops []*Op, end time.Duration) []*Op {
 	return kept
 }
 
-// idle leaves out calls that changed nothing, as many at once as it can.
-func (m *minimiser) idle() {
-	idle := map[*Op]bool{} // of all calls: of fewer it would be no less
+// dropNoOps removes calls that changed nothing, in chunks of decreasing size.
+func (m *minimiser) dropNoOps() {
+	idle := map[*Op]bool{} // computed once: removing calls cannot give a no-op an effect
 	for _, o := range m.ops {
 		idle[o] = m.changesNothing(o)
 	}
@@ -102,18 +102,18 @@ func (m *minimiser) idle() {
 			from = to
 		}
 	}
-	m.left("readings and refusals without effect", ops)
+	m.applyReduction("readings and refusals without effect", ops)
 }
 
-// changesNothing reports whether a call surely left the store as it was, in every
-// order that explains its answer.
+// changesNothing reports whether a call definitely left the store unchanged, in every order that
+// explains its answer.
 func (m *minimiser) changesNothing(o *Op) bool {
 	switch {
 	case o.Class == NotApplied || o.Class == Invalid || o.reads():
 		return true
 	case o.Class != Answered:
 		return len(o.Maybe) == 0 && m.h.Kind == store.KindLease
-	case m.h.Kind == store.KindLease && (m.cutsLeases(o) || !m.sameKeeping()):
+	case m.h.Kind == store.KindLease && (m.cutsLeases(o) || !m.sameHistorySize()):
 		return false
 	case o.Heartbeat != nil:
 		return !o.Beaten.Renewed
@@ -123,7 +123,7 @@ func (m *minimiser) changesNothing(o *Op) bool {
 	switch o.Claimed.Verdict {
 	case store.VerdictRunning, store.VerdictOverlap, store.VerdictFinished, store.VerdictLate, store.VerdictEarly:
 		return true
-	case store.VerdictSuperseded: // which closes a run, if there is one
+	case store.VerdictSuperseded: // on a lease store, this closes the run if it exists
 		return m.h.Kind == store.KindClaimOnly || !slices.ContainsFunc(m.ops, func(p *Op) bool {
 			return p.Claim != nil && p.Claim.Slot == o.Claim.Slot && (p.won() || isPending(p))
 		})
@@ -131,24 +131,24 @@ func (m *minimiser) changesNothing(o *Op) bool {
 	return false
 }
 
-// cutsLeases reports whether an answered call may come after a grant or a renewal with a
-// later now, and so cut that lease to its length.
+// cutsLeases reports whether an answered call may follow a grant or renewal that has a later Now.
+// The call then clamps that lease to its nominal length, which is a change.
 func (m *minimiser) cutsLeases(o *Op) bool {
 	return slices.ContainsFunc(m.ops, func(p *Op) bool {
 		return p != o && p.Call <= o.Return && (p.won() || p.Heartbeat != nil && p.Beaten.Renewed) && o.Now() < p.Now()
 	})
 }
 
-// sameKeeping reports whether all claims ask for the same history size, so that none
-// changes it.
-func (m *minimiser) sameKeeping() bool {
+// sameHistorySize reports whether all claims request the same HistorySize, so that no claim changes
+// the size.
+func (m *minimiser) sameHistorySize() bool {
 	claims := where(m.ops, isClaim)
 	return !slices.ContainsFunc(claims, func(o *Op) bool { return o.Claim.HistorySize != claims[0].Claim.HistorySize })
 }
 
-// Turn says up to which answer an illegal history of one job, as [Minimise] leaves it,
-// still follows the rules, in the words and times of [Ladder]; empty, if that can't be
-// told. The fault need not be in that answer: it is the first that shows it.
+// Turn returns a sentence that identifies the first answer at which a minimised history becomes
+// illegal, in the notation of [Ladder]. It returns "" if that cannot be determined. That answer is
+// the first to reveal the bug, but an earlier call may have caused it.
 func Turn(h *History) string {
 	ops := h.inOrder()
 	answered := where(ops, func(o *Op) bool { return o.Class == Answered && !o.InFlight })

@@ -10,23 +10,22 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// History is what callers of one store saw.
+// History is the set of calls made to one store, as the callers observed them.
 type History struct {
-	// About says what was recorded, for readers; it may be empty.
+	// About is an optional description of the recording.
 	About string
-	// Kind is what the store says that it is; it decides how it is judged.
+	// Kind is the kind that the store declares. It selects the rules to check.
 	Kind store.Kind
 	// Ops are the calls, in any order.
 	Ops []*Op
 }
 
-// Op is one call of a verb, as its caller saw it. Exactly one of the five requests
-// is set, and with it, if the call was answered, its answer.
+// Op is one store call, as its caller observed it. Exactly one of the five request fields is set.
+// The matching answer field is set if the call was answered.
 type Op struct {
-	Process string // who called; two calls of a process may overlap
-	// Call and Return are when, since the history began, on one monotonic clock.
-	// What the store did it did in between, or, if the call was not answered,
-	// perhaps later.
+	Process string // name of the caller; calls of one process may overlap
+	// Call and Return are offsets from the start of the history, on one monotonic clock. An
+	// answered call took effect between them. An unanswered call may take effect after Return.
 	Call, Return time.Duration
 
 	Claim      *store.ClaimRequest
@@ -42,35 +41,35 @@ type Op struct {
 	Page     store.HistoryAnswer
 
 	Class Class
-	Error string // of a call that was not answered
+	Error string // error text, if the call was not answered
 
-	// Unheard says that the caller behaved as if the answer had been lost. It
-	// decides nothing: the store gave the answer.
+	// Unheard reports that the caller discarded the answer to simulate its loss. The checker still
+	// verifies the answer.
 	Unheard bool
-	// InFlight says that the call had not returned when the history was cut: it may
-	// have had no effect yet. [Minimise] makes such calls.
+	// InFlight reports that the call had not returned when [Minimise] truncated the history, so it
+	// may not have taken effect yet.
 	InFlight bool
-	// Maybe are the ways in which a call of a lease store without an answer may have
-	// taken effect, besides not at all. nil means that they are to be concluded from
-	// the rest of the history.
+	// Maybe lists the ways in which an unanswered call to a lease store may have taken effect.
+	// Having no effect is always possible too. If Maybe is nil, the checker infers it from the rest
+	// of the history.
 	Maybe []Effect
 
-	run onRun // what a reading says of one run of a claim-only store
+	run onRun // for a history read of a claim-only store: the part about the run being checked
 }
 
-// Class is what became of a call.
+// Class classifies how a call ended.
 type Class uint8
 
 const (
 	Answered   Class = iota + 1
-	Lost             // no answer: it may have taken effect, or may yet
-	NotApplied       // the store says that it surely did nothing
-	Invalid          // the store says that it breaks a rule of the protocol
+	Lost             // no answer: the call may have taken effect, or may do so later
+	NotApplied       // the store reported that the call definitely had no effect
+	Invalid          // the store rejected the request as a protocol violation
 )
 
 var classNames = []string{"", "answered", "lost", "not-applied", "invalid"}
 
-// String returns the class as files spell it.
+// String returns the name of the class in history files.
 func (c Class) String() string { return nameOf(c, classNames...) }
 
 func nameOf[T ~uint8](v T, names ...string) string {
@@ -93,7 +92,7 @@ func ClassOf(err error) Class {
 	return NotApplied
 }
 
-// Now is the store's now that the answer carries; 0 if there is none.
+// Now returns the store's time from the answer, or 0 if there is none.
 func (o *Op) Now() int64 {
 	switch {
 	case o.Class != Answered:
@@ -110,7 +109,7 @@ func (o *Op) Now() int64 {
 	return o.Page.Now
 }
 
-// Jobs are the names of the jobs that the call is about.
+// Jobs returns the names of the jobs in the request.
 func (o *Op) Jobs() []string {
 	switch {
 	case o.Claim != nil:
@@ -125,7 +124,7 @@ func (o *Op) Jobs() []string {
 	return []string{o.History.Job}
 }
 
-// Slot is the slot that the call is about, and false if it is about all.
+// Slot returns the slot in the request. It returns false for reads, which have no slot.
 func (o *Op) Slot() (int64, bool) {
 	switch {
 	case o.Claim != nil:
@@ -138,7 +137,7 @@ func (o *Op) Slot() (int64, bool) {
 	return 0, false
 }
 
-// reads reports whether the call can change nothing.
+// reads reports whether the call is read-only.
 func (o *Op) reads() bool { return o.Unfinished != nil || o.History != nil }
 
 // won reports whether the call was granted an attempt.
@@ -146,8 +145,8 @@ func (o *Op) won() bool {
 	return o.Claim != nil && o.Class == Answered && o.Claimed.Verdict == store.VerdictWon
 }
 
-// byCall orders calls as they were made. Sorts by it are stable: of calls at the same
-// moment the one that returned first stays first.
+// byCall orders calls by start time, then by return time. Use it with a stable sort, so that ties
+// keep their recorded order.
 func byCall(a, b *Op) int {
 	return cmp.Or(cmp.Compare(a.Call, b.Call), cmp.Compare(a.Return, b.Return))
 }
@@ -155,8 +154,8 @@ func byCall(a, b *Op) int {
 // Sort puts the calls in the order in which they were made.
 func (h *History) Sort() { slices.SortStableFunc(h.Ops, byCall) }
 
-// InTurn makes the times of calls that were made one after the other say so, also
-// where the clock stood still between them. The calls must be in their order.
+// InTurn adjusts the timestamps of sequential calls so that no two overlap, even if the clock did
+// not advance between them. h.Ops must be in call order.
 func (h *History) InTurn() {
 	last := time.Duration(-1)
 	for _, o := range h.Ops {
@@ -169,12 +168,12 @@ func (h *History) InTurn() {
 // with returns a history of the same store with other calls.
 func (h *History) with(ops []*Op) *History { return &History{About: h.About, Kind: h.Kind, Ops: ops} }
 
-// inOrder returns the calls as they were made, and leaves the history as it is.
+// inOrder returns a sorted copy of h.Ops.
 func (h *History) inOrder() []*Op { return slices.SortedStableFunc(slices.Values(h.Ops), byCall) }
 
-// byJob returns the calls of each job, in order. A
-// recall of several jobs is in each of theirs, with what it says of that job; one of
-// all jobs, by no name, is left out: it may be of jobs that are not in here.
+// byJob groups the calls by job, in call order. A recall of several jobs appears under each job,
+// reduced to that job's runs. A recall of all jobs is omitted, because it may list jobs that the
+// history does not cover.
 func (h *History) byJob() map[string][]*Op {
 	ops := map[string][]*Op{}
 	for _, o := range h.inOrder() {
@@ -185,7 +184,7 @@ func (h *History) byJob() map[string][]*Op {
 	return ops
 }
 
-// about returns what the call says of one job.
+// about returns the call reduced to the part that concerns job.
 func (o *Op) about(job string) *Op {
 	if o.Unfinished == nil || len(o.Unfinished.Jobs) < 2 {
 		return o
@@ -207,15 +206,15 @@ func slotsOf(ops []*Op) []int64 {
 	return slices.Compact(slots)
 }
 
-// where returns those of the calls that are such, in their order.
+// where returns the calls for which such is true, in their original order.
 func where(ops []*Op, such func(*Op) bool) []*Op {
 	return slices.DeleteFunc(slices.Clone(ops), func(o *Op) bool { return !such(o) })
 }
 
 func isClaim(o *Op) bool { return o.Claim != nil }
 
-// leastKept is the smallest size of history that a claim asked for.
-func leastKept(ops []*Op) int {
+// minHistorySize returns the smallest HistorySize that any claim requested.
+func minHistorySize(ops []*Op) int {
 	size := store.MaxHistory
 	for _, o := range where(ops, isClaim) {
 		size = min(size, o.Claim.HistorySize)
@@ -223,8 +222,8 @@ func leastKept(ops []*Op) int {
 	return size
 }
 
-// clockLead is the most by which an answer's now is ahead of its return, in milliseconds:
-// about the store's clock minus the history's.
+// clockLead estimates the store's clock minus the history's clock, in milliseconds, as the maximum
+// of Now minus Return over all answers.
 func clockLead(ops []*Op) int64 {
 	lead := int64(math.MinInt64 / 2)
 	for _, o := range ops {
@@ -235,8 +234,8 @@ func clockLead(ops []*Op) int64 {
 	return lead
 }
 
-// each returns what f makes of each element; nil if there are none.
-func each[A, B any](all []A, f func(A) B) (made []B) {
+// mapSlice returns the results of applying f to each element, or nil if all is empty.
+func mapSlice[A, B any](all []A, f func(A) B) (made []B) {
 	for _, a := range all {
 		made = append(made, f(a))
 	}

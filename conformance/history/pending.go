@@ -10,7 +10,7 @@ import (
 
 func isPending(o *Op) bool { return o.Class == Lost || o.InFlight }
 
-// latest is the store's clock after which a pending call can have had no effect.
+// latest returns the last store time at which a pending call can have taken effect.
 func (o *Op) latest() int64 {
 	last := int64(math.MinInt64)
 	if o.Class == Answered {
@@ -25,14 +25,14 @@ func (o *Op) latest() int64 {
 	return last
 }
 
-// isOf reports whether the call renews or ends an attempt with such a token.
-func (o *Op) isOf(such func(store.Token) bool) bool {
+// hasToken reports whether the call is a heartbeat or finish whose token satisfies such.
+func (o *Op) hasToken(such func(store.Token) bool) bool {
 	return o.Heartbeat != nil && such(o.Heartbeat.Token) || o.Finish != nil && such(o.Finish.Token)
 }
 
-// branches returns the states that pending calls can have made of s when o has its
-// turn.
-func (l *leaseJudge) branches(s leaseState, o *Op) []leaseState {
+// branches returns s and all states that pending calls can have produced from s before o takes
+// effect.
+func (l *leaseChecker) branches(s leaseState, o *Op) []leaseState {
 	all := []leaseState{l.settled(s)}
 	for i := 0; i < len(all); i++ {
 		for n, p := range l.pending {
@@ -55,11 +55,11 @@ func (l *leaseJudge) branches(s leaseState, o *Op) []leaseState {
 }
 
 // effects returns the states after the n-th pending call, if it had its effect before o.
-func (l *leaseJudge) effects(s leaseState, n int, o *Op) (after []leaseState) {
+func (l *leaseChecker) effects(s leaseState, n int, o *Op) (after []leaseState) {
 	p, by := l.pending[n], o.Now()
 	try := func(job *model.Job, at int64) {
 		if l.rising && at > by+clockOrder || job.Equal(s.job) {
-			return // not yet, or the same as no effect
+			return // the effect is later than o, or changes nothing
 		}
 		if next, ok := l.changed(s, job, at); ok {
 			after = append(after, next)
@@ -81,7 +81,7 @@ func (l *leaseJudge) effects(s leaseState, n int, o *Op) (after []leaseState) {
 		first := s.now - clockOrder
 		if l.rising && p.Heartbeat != nil {
 			if i+1 < len(p.Maybe) && p.Maybe[i+1].At <= first {
-				continue // that one is the same
+				continue // the next candidate is clamped to the same time
 			}
 			e.At = max(e.At, first)
 		}
@@ -92,7 +92,7 @@ func (l *leaseJudge) effects(s leaseState, n int, o *Op) (after []leaseState) {
 			return nil
 		}
 		for _, job := range atEdge(s.job, e.At, p) {
-			if done(job, p, e) {
+			if applyEffect(job, p, e) {
 				try(job, e.At)
 			}
 		}
@@ -100,18 +100,19 @@ func (l *leaseJudge) effects(s leaseState, n int, o *Op) (after []leaseState) {
 	return after
 }
 
-// handedOver reports whether a run waits for somebody to take it over, or to close it.
+// handedOver reports whether the run was released and has been neither taken over nor closed.
 func handedOver(j *model.Job, slot int64) bool {
 	return slices.ContainsFunc(unfinished(j), func(u store.UnfinishedRun) bool { return u.Slot == slot && !u.Open })
 }
 
-// unfinished returns the job's unfinished runs, at a time when no lease is left to be cut.
+// unfinished returns the job's unfinished runs. It reads at a time far in the future, so that the
+// model clamps no lease.
 func unfinished(j *model.Job) []store.UnfinishedRun { return j.Unfinished(math.MaxInt64 / 2) }
 
-// laterTwin reports whether the same renewal was sent again later, and can have had this
-// effect, too. Then it is taken to have been that one: whatever it could do later, the
-// n-th pending call can do.
-func (l *leaseJudge) laterTwin(s leaseState, n int, o *Op, e Effect) bool {
+// laterTwin reports whether an identical, later heartbeat can also have had the effect e. The
+// search then attributes e to the later heartbeat only. No behaviour is lost, because the n-th
+// pending call can do anything that its twin could do afterwards.
+func (l *leaseChecker) laterTwin(s leaseState, n int, o *Op, e Effect) bool {
 	p := l.pending[n]
 	for i, twin := range l.pending[n+1:] {
 		if p.Heartbeat != nil && twin.Heartbeat != nil && *p.Heartbeat == *twin.Heartbeat && twin.Call <= o.Return &&
@@ -122,9 +123,9 @@ func (l *leaseJudge) laterTwin(s leaseState, n int, o *Op, e Effect) bool {
 	return false
 }
 
-// settled marks the pending calls that can't have an effect any more: states that
-// differ by whether they had one, and by nothing else, are then the same.
-func (l *leaseJudge) settled(s leaseState) leaseState {
+// settled marks the pending calls that can no longer take effect. This merges states that differ
+// only in whether such a call had an effect.
+func (l *leaseChecker) settled(s leaseState) leaseState {
 	if !l.rising {
 		return s
 	}
@@ -137,8 +138,8 @@ func (l *leaseJudge) settled(s leaseState) leaseState {
 		slot, _ := p.Slot()
 		run := slices.IndexFunc(runs, func(u store.UnfinishedRun) bool { return u.Slot == slot })
 		switch {
-		case run < 0 && granted && slot <= newest, // the run ended, or never will be one
-			run >= 0 && p.isOf(func(t store.Token) bool {
+		case run < 0 && granted && slot <= newest, // the run has ended, or can never be granted
+			run >= 0 && p.hasToken(func(t store.Token) bool {
 				return t < runs[run].Token || t == runs[run].Token && !runs[run].Open
 			}),
 			l.last[n] < s.now-clockOrder:
@@ -156,9 +157,9 @@ func mark(set string, n int) string {
 	return string(b)
 }
 
-// done makes the call at the time of its effect, and reports whether that can have
-// been the effect: a claim that was granted left a token, another one did not.
-func done(j *model.Job, o *Op, e Effect) bool {
+// applyEffect applies the call to j at e.At and reports whether the result is consistent with e. A
+// claim must be granted with e.Token, or refused if e.Token is 0.
+func applyEffect(j *model.Job, o *Op, e Effect) bool {
 	switch {
 	case o.Claim != nil:
 		a, err := j.ClaimSeen(e.At, *o.Claim, e.Token)

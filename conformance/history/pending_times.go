@@ -12,27 +12,26 @@ import (
 // Effect is one way in which a call without an answer may have taken effect.
 type Effect struct {
 	At    int64       // the store's clock, Unix milliseconds; 0: any time after the run was handed over
-	Token store.Token // that a claim was granted; 0 if it was not, or is no claim
+	Token store.Token // token that a claim was granted; 0 for a refusal or another kind of call
 }
 
-// mostTraces bounds, for a job, the calls without an answer times all its calls.
-const mostTraces = 4_000_000
+// maxTraceWork limits the product of a job's unanswered calls and all its calls.
+const maxTraceWork = 4_000_000
 
-// resolve concludes, for each call of a job that was not answered, when it can have
-// taken effect, from the job's history as it was read after all else. It returns
-// the calls, those without an answer as copies with [Op.Maybe] set; the error says
-// what the history lacks for that. A claim-only store's calls need no times.
+// resolve infers when each unanswered call of a job can have taken effect, from the final read of
+// the job's history. It returns ops with each unanswered call replaced by a copy that has
+// [Op.Maybe] set, or an error if the history lacks the necessary information. Calls to a claim-only
+// store are returned unchanged.
 //
-// Nothing is concluded about whether it did: that is for the search to find out.
-// So it is enough that a call's true time is among the times, or, of a renewal, one
-// that nobody could tell from it.
+// The search decides whether a call took effect. resolve only has to include the true time among
+// the candidates or, for a heartbeat, a time that is indistinguishable from it.
 func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 	open := func(o *Op) bool { return o.Class == Lost && !o.reads() && o.Maybe == nil }
 	unanswered := len(where(ops, open))
 	switch {
 	case kind != store.KindLease || unanswered == 0:
 		return ops, nil
-	case unanswered*len(ops) > mostTraces:
+	case unanswered*len(ops) > maxTraceWork:
 		return nil, fmt.Errorf("%d of %d calls were not answered, which is too many", unanswered, len(ops))
 	}
 	last, err := lastReading(ops)
@@ -59,8 +58,8 @@ func resolve(kind store.Kind, ops []*Op) ([]*Op, error) {
 	return resolved, nil
 }
 
-// lastReading returns the reading of the job's whole history that saw the effect of
-// every call that another answer can depend on.
+// lastReading returns the read of the job's complete history that started after all other answered
+// calls had returned.
 func lastReading(ops []*Op) (*Op, error) {
 	var last *Op
 	for _, o := range ops {
@@ -69,36 +68,36 @@ func lastReading(ops []*Op) (*Op, error) {
 		}
 	}
 	if last == nil {
-		return nil, errors.New("a call was not answered, and the job's whole history was never read, from which could be told if it took effect")
+		return nil, errors.New("a call was not answered, and the job's whole history was never read, so it is unknown whether the call took effect")
 	}
 	for _, o := range ops {
 		if o != last && o.Class == Answered && o.Return > last.Call {
 			return nil, fmt.Errorf("a call was not answered, and the job's history was not read after all other calls: %v returned later", o)
 		}
 	}
-	if len(slotsOf(where(ops, isClaim))) > leastKept(ops) {
+	if len(slotsOf(where(ops, isClaim))) > minHistorySize(ops) {
 		return nil, errors.New("a call was not answered, and what it did may have been trimmed from the job's history")
 	}
 	return last, nil
 }
 
-// traces are what a job's calls left behind.
+// traces holds the evidence from which the effects of a job's unanswered calls are inferred.
 type traces struct {
 	ops      []*Op
 	attempts []store.Attempt
-	offset   int64 // the store's clock minus the history's, at least
+	offset   int64 // lower bound of the store's clock minus the history's, in milliseconds
 }
 
-// clockSlack is how far the store's clock may have drifted from ours within a
-// history, in milliseconds. A greater one only admits more.
+// clockSlack is the allowed drift between the store's clock and the local clock during a history,
+// in milliseconds. A larger value only makes the check more lenient.
 const clockSlack = 20
 
-// earliest is the store's clock before which the call can't have taken effect.
+// earliest returns the first store time at which the call can have taken effect.
 func (t *traces) earliest(o *Op) int64 { return t.offset + ms(o.Call) - clockSlack }
 
-// claim: a grant is there with its time; a refusal that closed the run left the time
-// in the record of its last attempt, unless that had been handed over. The run is then
-// closed at any time.
+// claim returns the possible effects of an unanswered claim. A grant is in the history with its
+// start time. A refusal that closed the run is visible as the end time of the last attempt. If that
+// attempt was handed over, the refusal leaves no timestamp and can have happened at any time.
 func (t *traces) claim(o *Op) []Effect {
 	list := []Effect{}
 	granted := map[int]bool{}
@@ -115,7 +114,7 @@ func (t *traces) claim(o *Op) []Effect {
 			list = append(list, Effect{a.StartedAt, a.Token})
 		}
 		switch {
-		case granted[a.Attempt+1]: // which ended this one
+		case granted[a.Attempt+1]: // the next attempt ended this one
 		case a.HandedOver:
 			list = append(list, Effect{})
 		case a.Status == store.StatusInterrupted:
@@ -125,7 +124,8 @@ func (t *traces) claim(o *Op) []Effect {
 	return t.possible(o, list)
 }
 
-// finish: an attempt that it ended has the time.
+// finish returns the possible effects of an unanswered finish: the end time of the attempt with its
+// token.
 func (t *traces) finish(o *Op) []Effect {
 	list := []Effect{}
 	for _, a := range t.attempts {
@@ -136,10 +136,11 @@ func (t *traces) finish(o *Op) []Effect {
 	return t.possible(o, list)
 }
 
-// heartbeat: what it did shows only in when its lease ended. For each claim there
-// is a time at which the renewal would have made the lease just long enough to be
-// live at it; and there is the end that others were told of. It may have come later than
-// at each of these times: where one is too early, the search takes the first that can be.
+// heartbeat returns the possible effects of an unanswered heartbeat, which is visible only through
+// the end of its lease. The candidates are, for each claim, the renewal time that keeps the lease
+// just alive at that claim, and the renewal times implied by the lease ends that other callers saw.
+// The true time may be later than a candidate, so the search moves a candidate that is too early to
+// the first possible time.
 func (t *traces) heartbeat(o *Op) []Effect {
 	i := slices.IndexFunc(t.attempts, func(a store.Attempt) bool { return a.Token == o.Heartbeat.Token })
 	if i < 0 {
@@ -147,12 +148,12 @@ func (t *traces) heartbeat(o *Op) []Effect {
 	}
 	of, lease := t.attempts[i], ms(o.Heartbeat.Lease)
 	list := []Effect{{t.earliest(o), 0}}
-	seen := func(now, end int64) { // when the attempt had ended, its lease was none
+	seen := func(now, end int64) { // an attempt that has ended has no lease to observe
 		if of.EndedAt == 0 || now <= of.EndedAt+clockOrder {
 			list = append(list, Effect{end - lease, 0})
 		}
 	}
-	for _, a := range t.attempts { // of claims without an answer, too
+	for _, a := range t.attempts { // also covers unanswered claims
 		seen(a.StartedAt, a.StartedAt+1)
 		seen(a.EndedAt, a.EndedAt+1)
 	}
@@ -179,7 +180,7 @@ func (t *traces) heartbeat(o *Op) []Effect {
 	return t.possible(o, list)
 }
 
-// possible drops what would be before the call, and repetitions.
+// possible sorts the effects, and drops duplicates and those that precede the call.
 func (t *traces) possible(o *Op, list []Effect) []Effect {
 	first := t.earliest(o)
 	list = slices.DeleteFunc(list, func(e Effect) bool { return e.At != 0 && e.At < first })

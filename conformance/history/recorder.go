@@ -9,20 +9,19 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// Recorder writes down the calls that go through its stores. It is safe for
-// concurrent use.
+// Recorder records the calls made through the stores that it wraps. It is safe for concurrent use.
 type Recorder struct {
 	begin time.Time
 	mu    sync.Mutex
 	h     History
 }
 
-// NewRecorder begins a history of a store of that kind.
+// NewRecorder starts an empty history for a store of the given kind.
 func NewRecorder(about string, kind store.Kind) *Recorder {
 	return &Recorder{begin: time.Now(), h: History{About: about, Kind: kind}}
 }
 
-// Elapsed is how long ago the history began.
+// Elapsed returns the time since the history started.
 func (r *Recorder) Elapsed() time.Duration { return time.Since(r.begin) }
 
 // History returns the calls that have returned so far, in the order in which they
@@ -33,20 +32,20 @@ func (r *Recorder) History() *History {
 	return r.h.with(r.h.inOrder())
 }
 
-// Store returns a view of s whose calls are written down as those of process. The
-// calls must not change what their requests point to.
+// Store returns a wrapper of s that records its calls under the name process. Requests are not
+// deep-copied, so the caller must not modify data that they refer to.
 func (r *Recorder) Store(process string, s store.Store) store.Store {
 	return r.recorded(process, s, false)
 }
 
-// Deaf is [Recorder.Store] for calls whose caller will behave as if no answer had
-// come; see [Op.Unheard].
+// Deaf is like [Recorder.Store], for a caller that will discard the answers as if they were lost;
+// see [Op.Unheard].
 func (r *Recorder) Deaf(process string, s store.Store) store.Store {
 	return r.recorded(process, s, true)
 }
 
-// recorded writes calls down when they have returned. One that never returns is not in
-// the history, so whoever leaves one behind has nothing to judge.
+// recorded implements Store and Deaf. A call is recorded only when it returns, so the history is
+// incomplete, and must not be checked, while any call is in flight.
 func (r *Recorder) recorded(process string, s store.Store, deaf bool) store.Store {
 	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
 		o := &Op{Process: process, Unheard: deaf, Call: r.Elapsed()}
@@ -64,7 +63,7 @@ func (r *Recorder) recorded(process string, s store.Store, deaf bool) store.Stor
 		case store.HistoryRequest:
 			o.History, o.Page = &q, a.(store.HistoryAnswer)
 		default:
-			return a, err // no rule judges it
+			return a, err // no rule covers this request type
 		}
 		if o.Class = ClassOf(err); err != nil {
 			o.Error = err.Error()

@@ -8,21 +8,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Stats count what happened in a history: one in which nothing happened proves
-// nothing.
+// Stats counts the notable events in a history, so that a check can reject a history that is too
+// uneventful to prove anything.
 type Stats struct {
-	Calls     int // that were answered
+	Calls     int // answered calls
 	Lost      int // calls without an answer
-	Unheard   int // answers that the caller behaved as if lost
+	Unheard   int // answers that the caller deliberately discarded
 	Contended int // runs that two processes claimed at the same time
 	Won       int // grants, repeats not counted
-	Takeovers int // of an attempt that was not handed over
+	Takeovers int // new attempts after an attempt that was not handed over
 	HandOvers int // attempts that were handed over and granted again
 	Stale     int // heartbeats and finishes of a stale token that were refused
 	Ended     int // attempts that were finished
 }
 
-// Stats counts.
+// Stats returns the counts for h.
 func (h *History) Stats() Stats {
 	var s Stats
 	granted := map[grantKey]bool{}
@@ -80,7 +80,7 @@ type grantKey struct {
 	attempt int
 }
 
-// grant names the attempt that a claim won.
+// grant returns the key of the attempt that a claim won.
 func (o *Op) grant() grantKey { return grantKey{runKey{o.Claim.Job, o.Claim.Slot}, o.Claimed.Attempt} }
 
 // contended reports whether two processes claimed at the same time.
@@ -99,8 +99,8 @@ func contended(claims []*Op) bool {
 	return false
 }
 
-// Lacks says what did not happen often enough for a history of a store of that
-// kind to prove something.
+// Lacks lists the events that occurred too rarely for the history to be meaningful for a store of
+// the given kind.
 func (s Stats) Lacks(kind store.Kind) (missing []string) {
 	need := func(what string, got, least int) {
 		if got < least {
@@ -108,7 +108,7 @@ func (s Stats) Lacks(kind store.Kind) (missing []string) {
 		}
 	}
 	need("calls", s.Calls, 200)
-	need("runs claimed by two processes at once", s.Contended, 5)
+	need("runs claimed by two processes concurrently", s.Contended, 5)
 	need("lost answers", s.Lost+s.Unheard, 5)
 	need("attempts finished", s.Ended, 5)
 	if kind == store.KindLease {
@@ -119,8 +119,8 @@ func (s Stats) Lacks(kind store.Kind) (missing []string) {
 	return missing
 }
 
-// String tells the counts.
+// String formats the counts on one line.
 func (s Stats) String() string {
-	return fmt.Sprintf("%d calls, %d without an answer, %d whose answer was not heard; %d contended runs, %d grants, %d takeovers, %d hand-overs, %d stale tokens refused, %d attempts finished",
+	return fmt.Sprintf("%d calls, %d without an answer, %d whose answer was discarded; %d contended runs, %d grants, %d takeovers, %d hand-overs, %d stale tokens refused, %d attempts finished",
 		s.Calls, s.Lost, s.Unheard, s.Contended, s.Won, s.Takeovers, s.HandOvers, s.Stale, s.Ended)
 }

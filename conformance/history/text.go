@@ -9,14 +9,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// String tells the call in a line: when, who, what, and the answer.
+// String formats the call on one line: its times, process, request and answer.
 func (o *Op) String() string {
 	return fmt.Sprintf("[%8.2f .. %8.2f ms] %s %s -> %s", millis(o.Call), millis(o.Return), o.Process, o.Request(), o.Answer())
 }
 
 func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// Request tells what was asked.
+// Request formats the call's request.
 func (o *Op) Request() string {
 	switch {
 	case o.Claim != nil:
@@ -32,18 +32,18 @@ func (o *Op) Request() string {
 	return fmt.Sprintf("history limit %d", o.History.Limit)
 }
 
-// slotText is a slot as a person reads it: slots of one history differ in their last
-// digits.
+// slotText formats a slot as a time of day. It omits the date, because the slots of one history are
+// close together.
 func slotText(slot int64) string { return store.Time(slot).Format("15:04:05.000") }
 
-// Answer tells what came of the call.
+// Answer formats the call's result.
 func (o *Op) Answer() string {
 	s := o.outcome()
 	switch {
 	case o.InFlight:
 		s += " (in flight where the history was cut: maybe not yet)"
 	case o.Unheard:
-		s += " (which the caller did not hear)"
+		s += " (discarded by the caller)"
 	}
 	return s
 }
@@ -65,12 +65,12 @@ func (o *Op) outcome() string {
 	case o.Finish != nil:
 		return yes(o.Finished.Recorded, "recorded") + nowText(o.Finished.Now)
 	case o.Unfinished != nil:
-		runs := each(o.Listed.Runs, func(r store.UnfinishedRun) string {
+		runs := mapSlice(o.Listed.Runs, func(r store.UnfinishedRun) string {
 			return fmt.Sprintf("%s attempt %d of %s token %d left %v", slotText(r.Slot), r.Attempt, clip(r.Holder), r.Token, store.FormatDuration(r.Left))
 		})
 		return cmp.Or(strings.Join(runs, "; "), "nothing unfinished") + nowText(o.Listed.Now)
 	}
-	shown := each(o.Page.Attempts[:min(3, len(o.Page.Attempts))], func(a store.Attempt) string {
+	shown := mapSlice(o.Page.Attempts[:min(3, len(o.Page.Attempts))], func(a store.Attempt) string {
 		return fmt.Sprintf("%s attempt %d of %s %v", slotText(a.Slot), a.Attempt, clip(a.Instance), a.Status)
 	})
 	if more := len(o.Page.Attempts) - len(shown); more > 0 {
@@ -116,7 +116,7 @@ func nowText(now int64) string {
 	return " @ " + slotText(now)
 }
 
-// untilText tells when the lease that a call gave ends.
+// untilText formats the expiry time of the lease that a call granted or renewed.
 func untilText(gave bool, now int64, lease time.Duration) string {
 	if !gave || now == 0 || lease == 0 {
 		return ""

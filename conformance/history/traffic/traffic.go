@@ -1,7 +1,8 @@
-// Package traffic uses a store as many instances of a service would, all after the
-// same runs, only worse: holders freeze past their lease and go on, die, hand over
-// and lie about nothing; answers are not heard and asked for again; claims arrive
-// twice. What the callers see is written down, to be judged by package history.
+// Package traffic supports the conformance suite; backend authors need only conformance.Run. It
+// generates a workload of many instances that compete for the same runs under adverse conditions.
+// Holders stall past their lease and resume, die, or hand over. Answers are discarded and the calls
+// retried, and claims are delivered twice. All calls are recorded, to be checked by package
+// history.
 package traffic
 
 import (
@@ -16,43 +17,43 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Traffic is what is done. Fill in the fields and call [Traffic.Workers].
+// Traffic configures a workload. Set the fields and call [Traffic.Workers].
 type Traffic struct {
 	Recorder *history.Recorder
 	Kind     store.Kind
-	// Stores are the store as each process sees it. They are named p1, p2, ….
+	// Stores has one client of the store per process. The history names them p1, p2, and so on.
 	Stores []store.Store
 	Seed   uint64
-	Lease  time.Duration // of every claim; the pace of everything
+	Lease  time.Duration // lease of every claim; all delays are proportional to it
 	Slot   func(i int) int64
-	// Job names the i-th job of a part of the traffic. Parts follow one another, so
-	// that no job has too many calls to be judged.
+	// Job returns the name of the i-th job in a phase of the workload. Each phase uses new jobs, so
+	// that no job has too many calls to check.
 	Job     func(part, i int) string
-	History bool // the store has one
-	// CutOff lets some calls be cut off by their caller after up to this; 0 none.
+	History bool // the store supports History calls
+	// CutOff, if positive, gives some calls a random timeout of up to this duration.
 	CutOff time.Duration
 
 	mu   sync.Mutex
-	jobs map[string]bool // that were claimed
+	jobs map[string]bool // names of all claimed jobs
 }
 
 const (
-	jobsAtOnce = 2
-	partLength = 12 // leases
-	slotEvery  = 3  // leases
-	perProcess = 2  // workers
+	concurrentJobs = 2
+	partLength     = 12 // leases
+	slotEvery      = 3  // leases
+	perProcess     = 2  // workers
 )
 
-// Worker is one instance.
+// Worker simulates one instance.
 type Worker struct {
 	t       *Traffic
 	name    string
 	process int
 	rng     *rand.Rand
-	wishes  int
+	claims  int
 }
 
-// Workers returns the instances.
+// Workers creates the workers, two per element of t.Stores.
 func (t *Traffic) Workers() []*Worker {
 	t.jobs = map[string]bool{}
 	workers := make([]*Worker, perProcess*len(t.Stores))
@@ -64,27 +65,27 @@ func (t *Traffic) Workers() []*Worker {
 	return workers
 }
 
-// Settle reads what is left when all workers have returned, so that the history
-// can be judged. The store must answer.
+// Settle reads the final state of every job, which the checker needs to resolve unanswered calls.
+// Call it after all workers have returned, while the store is available.
 func (t *Traffic) Settle(ctx context.Context) error {
 	s := t.Recorder.Store("p1", t.Stores[0])
 	for job := range t.jobs {
 		if t.Kind == store.KindLease {
-			if err := again(ctx, s.Unfinished, store.UnfinishedRequest{Jobs: []string{job}}); err != nil {
+			if err := retryRead(ctx, s.Unfinished, store.UnfinishedRequest{Jobs: []string{job}}); err != nil {
 				return err
 			}
 		} else if !t.History {
 			continue
 		}
-		if err := again(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
+		if err := retryRead(ctx, s.History, store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// again repeats a call that reads.
-func again[Q, A any](ctx context.Context, call func(context.Context, Q) (A, error), req Q) (err error) {
+// retryRead tries a read-only call up to five times.
+func retryRead[Q, A any](ctx context.Context, call func(context.Context, Q) (A, error), req Q) (err error) {
 	for range 5 {
 		if _, err = call(ctx, req); err == nil {
 			return nil
@@ -94,19 +95,20 @@ func again[Q, A any](ctx context.Context, call func(context.Context, Q) (A, erro
 	return err
 }
 
-// Run works until work is over, and returns an error if the store called a request
-// invalid that is not. ctx bounds the calls.
+// Run generates calls until the context work is done. ctx limits the calls themselves. Run returns
+// an error if the store rejects a valid request as invalid.
 func (w *Worker) Run(ctx, work context.Context) error {
 	for work.Err() == nil && ctx.Err() == nil {
 		w.untilTick(work)
-		if err := w.turn(ctx); err != nil {
+		if err := w.tryRun(ctx); err != nil {
 			return fmt.Errorf("%s of p%d: %w", w.name, w.process+1, err)
 		}
 	}
 	return nil
 }
 
-// untilTick waits for a moment at which other workers act too, or often not quite.
+// untilTick waits for the next shared tick, so that workers collide. One time in three it adds a
+// random delay.
 func (w *Worker) untilTick(work context.Context) {
 	tick := w.t.Lease / 4
 	rest := tick - w.t.Recorder.Elapsed()%tick
@@ -116,15 +118,15 @@ func (w *Worker) untilTick(work context.Context) {
 	_ = wait.For(work, rest)
 }
 
-// turn is one wish for a run, and what comes of it.
-func (w *Worker) turn(ctx context.Context) error {
+// tryRun picks a run and competes for it, retrying as a standby while another worker holds it.
+func (w *Worker) tryRun(ctx context.Context) error {
 	elapsed := w.t.Recorder.Elapsed()
 	slot := int(elapsed / (slotEvery * w.t.Lease))
 	if w.rng.IntN(6) == 0 {
 		slot = max(0, slot-1-w.rng.IntN(3)) // an older one
 	}
 	req := store.ClaimRequest{
-		Job:  w.t.Job(int(elapsed/(partLength*w.t.Lease)), w.rng.IntN(jobsAtOnce)),
+		Job:  w.t.Job(int(elapsed/(partLength*w.t.Lease)), w.rng.IntN(concurrentJobs)),
 		Slot: w.t.Slot(slot), Reason: store.ReasonScheduled, Lease: w.t.Lease,
 		MaxEarly: 30 * 24 * time.Hour, MaxLate: 30 * 24 * time.Hour, Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 1000,
 	}
@@ -135,8 +137,8 @@ func (w *Worker) turn(ctx context.Context) error {
 	w.t.jobs[req.Job] = true
 	w.t.mu.Unlock()
 	for range 4 {
-		w.wishes++
-		req.ID, req.Instance = store.NewClaimID(), fmt.Sprintf("%s.%d", w.name, w.wishes)
+		w.claims++
+		req.ID, req.Instance = store.NewClaimID(), fmt.Sprintf("%s.%d", w.name, w.claims)
 		a, err := w.claim(ctx, req)
 		if err != nil {
 			return err
@@ -147,7 +149,7 @@ func (w *Worker) turn(ctx context.Context) error {
 		if a.Verdict != store.VerdictRunning {
 			break
 		}
-		_ = wait.For(ctx, min(a.Left, w.t.Lease)) // a backup
+		_ = wait.For(ctx, min(a.Left, w.t.Lease)) // wait for the lease to expire, as a standby does
 		req.After, req.Reason = a.Attempt, store.ReasonTakeover
 	}
 	if w.rng.IntN(4) == 0 {
@@ -156,7 +158,8 @@ func (w *Worker) turn(ctx context.Context) error {
 	return nil
 }
 
-// hold has a run until it ends it, loses it or dies with it.
+// hold simulates a runner: it sends a few heartbeats, and then finishes, releases or abandons the
+// run.
 func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.ClaimAnswer) error {
 	lease := w.t.Lease
 	beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, Lease: lease}
@@ -166,41 +169,41 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 		}
 		pause := lease / 3
 		switch w.rng.IntN(8) {
-		case 0: // it is frozen, and goes on
+		case 0: // stall past the lease, then resume
 			pause = lease + lease/2
-		case 1, 2: // just as its lease ends
+		case 1, 2: // renew just as the lease expires
 			pause = lease
 		}
 		_ = wait.For(ctx, pause)
-		if _, err := settle(ctx, w, store.Store.Heartbeat, beat); err != nil {
+		if _, err := callUntilAnswered(ctx, w, store.Store.Heartbeat, beat); err != nil {
 			return err
 		}
 	}
 	_ = wait.For(ctx, time.Duration(w.rng.Int64N(int64(lease/2))))
 	end := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
 	switch fate := w.rng.IntN(8); {
-	case fate == 0: // it dies
+	case fate == 0: // simulate a crash
 		return nil
 	case fate == 1:
 		end.Outcome, end.Error = store.OutcomeFailed, "it went wrong"
 	case fate < 5 && w.t.Kind == store.KindLease:
 		end.Outcome = store.OutcomeReleased
 	}
-	_, err := settle(ctx, w, store.Store.Finish, end)
+	_, err := callUntilAnswered(ctx, w, store.Store.Finish, end)
 	return err
 }
 
 func (w *Worker) read(ctx context.Context, job string) {
 	s := w.t.Recorder.Store(w.processName(), w.t.Stores[w.process])
 	if w.t.Kind == store.KindLease && w.rng.IntN(2) == 0 {
-		s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}}) // without an answer it has read nothing
+		s.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}}) // a failed read has no effect, so ignore the error
 	} else if w.t.History {
 		s.History(ctx, store.HistoryRequest{Job: job, Limit: 1 + w.rng.IntN(50)})
 	}
 }
 
-// claim asks until there is an answer, always with the same id. Some claims are
-// delivered twice.
+// claim sends a claim and retries it with the same id. Some claims are also delivered a second
+// time, through another process.
 func (w *Worker) claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	if w.rng.IntN(16) == 0 {
 		other := (w.process + 1) % len(w.t.Stores)
@@ -208,16 +211,15 @@ func (w *Worker) claim(ctx context.Context, req store.ClaimRequest) (store.Claim
 		defer wg.Wait()
 		wg.Go(func() { w.t.Recorder.Deaf(fmt.Sprintf("p%d", other+1), w.t.Stores[other]).Claim(ctx, req) })
 	}
-	return settle(ctx, w, store.Store.Claim, req)
+	return callUntilAnswered(ctx, w, store.Store.Claim, req)
 }
 
 func (w *Worker) processName() string { return fmt.Sprintf("p%d", w.process+1) }
 
-// settle makes a call until its answer is heard: some are not, and some calls are
-// cut off. The next try may go through another process. A call that was surely not
-// applied is given up now and then: if it was applied, there is nothing to repeat
-// that would hide it.
-func settle[Q, A any](ctx context.Context, w *Worker, call func(store.Store, context.Context, Q) (A, error), req Q) (A, error) {
+// callUntilAnswered retries a call until the worker accepts an answer. It randomly discards answers
+// and times calls out, and a retry may use another process. It abandons half of the calls that fail
+// as not applied, because a retry would hide a store that applied the call anyway.
+func callUntilAnswered[Q, A any](ctx context.Context, w *Worker, call func(store.Store, context.Context, Q) (A, error), req Q) (A, error) {
 	for {
 		rec := w.t.Recorder
 		s, deaf := rec.Store(w.processName(), w.t.Stores[w.process]), w.rng.IntN(16) == 0
