@@ -12,28 +12,27 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// files are stores by name, each with a format and with fields that a later
-// version wrote. The rules are the model's, which has neither.
+// files is a set of named stores. It adds what the model lacks: a format version, and unknown
+// fields as a later version would write them.
 type files struct {
-	options model.Options
-	bend    fileBend
+	options  model.Options
+	mutation fileMutation
 
 	mu     sync.Mutex
 	byName map[string]*file
 }
 
-// fileBend is what is wrong with the way in which the stores are opened and
-// written.
-type fileBend uint8
+// fileMutation selects a bug in how the stores are opened or written.
+type fileMutation uint8
 
 const (
-	filesGood       fileBend = iota
-	openNewer                // a newer format is not looked at
-	touchNewer               // it is refused after the set-up was made anew
-	dropUnknown              // a finish writes the record whole
-	setUpInTwoSteps          // two who set it up at once each make their own
-	damageIsNone             // a record that can't be read is taken for none
-	damageUnclaimed          // a claim takes a record that can't be read for none
+	filesGood       fileMutation = iota
+	openNewer                    // the format version is not checked
+	touchNewer                   // a newer format is rejected only after setup has written to it
+	dropUnknown                  // a finish rewrites the record and drops unknown fields
+	setUpInTwoSteps              // concurrent setups each create their own store
+	damageIsNone                 // a corrupt record is treated as absent
+	damageUnclaimed              // a claim treats a corrupt record as absent
 )
 
 type file struct {
@@ -41,24 +40,24 @@ type file struct {
 	format  int
 	unknown []string
 	touched int
-	jobs    map[string]bool // those that a claim named; with damaged their records can't be read
+	jobs    map[string]bool // jobs claimed so far; kit.Damage moves them to damaged
 	damaged map[string]bool
-	blank   store.Store // what damageUnclaimed takes for the damaged records
+	blank   store.Store // empty store that serves claims of damaged jobs under damageUnclaimed
 }
 
-func (b fileBend) bend(r *rig) { r.Fresh.(*files).bend = b }
+func (b fileMutation) apply(r *rig) { r.Fresh.(*files).mutation = b }
 
-// Open opens a store, which is new the first time.
+// Open opens the named store and creates it on first use.
 func (f *files) Open(name string) (store.Store, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	x := f.byName[name]
-	if x == nil || f.bend == setUpInTwoSteps {
+	if x == nil || f.mutation == setUpInTwoSteps {
 		x = &file{Store: model.New(f.options), format: 1, jobs: map[string]bool{}}
 		f.byName[name] = x
 	}
-	if x.format > 1 && f.bend != openNewer {
-		if f.bend == touchNewer {
+	if x.format > 1 && f.mutation != openNewer {
+		if f.mutation == touchNewer {
 			x.touched++
 		}
 		return nil, fmt.Errorf("%w: it has format %d, this plugin knows 1", store.ErrStoreFormat, x.format)
@@ -66,7 +65,7 @@ func (f *files) Open(name string) (store.Store, error) {
 	return &wrap.Store{To: x.Store, By: f.serve(x)}, nil
 }
 
-// Tamper changes a store past its rules.
+// Tamper modifies the named store directly, bypassing the protocol.
 func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -76,7 +75,7 @@ func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 		x.format++
 		return nil, nil
 	case kit.Damage:
-		if f.bend == damageIsNone {
+		if f.mutation == damageIsNone {
 			x.Store = model.New(f.options)
 		} else {
 			x.damaged, x.jobs, x.blank = x.jobs, map[string]bool{}, model.New(f.options)
@@ -89,7 +88,7 @@ func (f *files) Tamper(name string, what kit.Tampering) ([]string, error) {
 	return slices.Concat([]string{fmt.Sprintf("format %d", x.format), fmt.Sprintf("touched %d", x.touched)}, x.unknown), nil
 }
 
-// serve refuses to write a job whose record can't be read; a claim notes that there is one.
+// serve rejects writes to jobs whose records are corrupt, and tracks which jobs have been claimed.
 func (f *files) serve(x *file) wrap.Func {
 	return func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 		f.mu.Lock()
@@ -97,14 +96,14 @@ func (f *files) serve(x *file) wrap.Func {
 		var job string
 		switch q := request.(type) {
 		case store.ClaimRequest:
-			if x.damaged[q.Job] && f.bend == damageUnclaimed {
+			if x.damaged[q.Job] && f.mutation == damageUnclaimed {
 				return x.blank.Claim(ctx, q)
 			}
 			job, x.jobs[q.Job] = q.Job, true
 		case store.HeartbeatRequest:
 			job = q.Job
 		case store.FinishRequest:
-			if job = q.Job; f.bend == dropUnknown {
+			if job = q.Job; f.mutation == dropUnknown {
 				x.unknown = nil
 			}
 		}

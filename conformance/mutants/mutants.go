@@ -1,11 +1,11 @@
-// Package mutants holds stores that are wrong in one way each, and names for
-// each the check that must catch it. They test the checks: one that passes the
-// store that breaks its rule proves nothing.
+// Package mutants supports the conformance suite; backend authors need only conformance.Run. It
+// provides stores with one deliberate bug each, and names the check that must catch each bug. The
+// mutants test the checks: a check that passes a store that violates its rule proves nothing.
 //
-// Most are the faults of package model; catchers.go names the check for each. The
-// others bend what is around the rules: what a store declares, what it does when its
-// process dies, what becomes of calls that go together. Each is an entry of a table in
-// a file bends_*.go, made of what bend.go offers.
+// Most mutants are the faults of package model, and catchers.go maps those to checks. The others
+// alter behaviour outside the model's rules, such as what a store declares, how it handles process
+// death, and how it batches calls. They are defined in the tables of mutations_*.go, using the
+// helpers in mutation.go.
 package mutants
 
 import (
@@ -20,20 +20,20 @@ import (
 // Mutant is a store with one fault.
 type Mutant struct {
 	Name   string
-	Says   string     // what goes wrong, in a sentence
-	Kind   store.Kind // of the store, or what it says it is
-	Breaks string     // the promise
-	Check  string     // must catch it
+	Says   string     // one-sentence description of the bug
+	Kind   store.Kind // the kind that the store declares
+	Breaks string     // id of the violated promise
+	Check  string     // id of the check that must catch the bug
 	Open   func(Setting) kit.Subject
 }
 
-// Setting is how a store inside this process behaves apart from its rules.
+// Setting configures the latency, clock and limits of an in-process store.
 type Setting struct {
-	// Lag is how long a call takes on each way, see [subject.Memory].
+	// Lag returns the latency of a call in each direction; see [subject.Memory].
 	Lag func() time.Duration
 	// Skew is how far the store's clock is ahead of this machine's.
 	Skew time.Duration
-	// ClaimOnly bounds a claim-only store; it is not looked at for lease stores.
+	// ClaimOnly sets the limits of a claim-only store. Lease stores ignore it.
 	ClaimOnly model.ClaimOnly
 }
 
@@ -52,11 +52,11 @@ func List() []Mutant {
 			})
 		}
 	}
-	for _, b := range slices.Concat(declaredBends, claimBends, recallBends, batchBends, processBends, serverBends) {
+	for _, b := range slices.Concat(declarationMutants, claimMutants, recallMutants, batchMutants, processMutants, serverMutants) {
 		for _, kind := range b.kinds {
 			list = append(list, Mutant{
 				Name: b.name, Says: b.says, Kind: kind, Breaks: b.breaks, Check: b.check,
-				Open: func(s Setting) kit.Subject { return build(kind, s, b.bend) },
+				Open: func(s Setting) kit.Subject { return build(kind, s, b.mutate) },
 			})
 		}
 	}
@@ -68,5 +68,5 @@ func Model(kind store.Kind, f model.Fault, s Setting) kit.Subject {
 	return build(kind, s, fault(f))
 }
 
-// TestSkew is how far ahead the clock is of the stores that some mutants need.
+// TestSkew is the clock offset of the mutants that need a store with a skewed clock.
 const TestSkew = time.Hour

@@ -9,15 +9,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// declaredBends are not what they declare, or take what they must refuse.
-var declaredBends = []bent{
+// declarationMutants contradict their Description, or accept requests that they must reject.
+var declarationMutants = []mutantSpec{
 	{"memory-undeclared", "the store does not declare how long it remembers", lease, "R-DESCRIBE-1", "describe/complete",
 		declares(func(d *store.Description) { d.Memory = store.Memory{} })},
 	{"history-undeclared", "the store keeps a history, and declares that it has none", claimOnly, "R-DESCRIBE-1", "describe/verbs",
 		declares(func(d *store.Description) { d.History = false })},
 	{"tokens-undeclared", "the store grants tokens, and declares that it does not fence", claimOnly, "R-DESCRIBE-1", "describe/tokens",
 		declares(func(d *store.Description) { d.Fenced = false })},
-	{"clock-undeclared", "the store says its now, and declares that it has no clock", claimOnly, "R-DESCRIBE-2", "describe/now",
+	{"clock-undeclared", "the store reports its time, but declares that it has no clock", claimOnly, "R-DESCRIBE-2", "describe/now",
 		declares(func(d *store.Description) { d.Clock = store.ClockNone })},
 	{"taken-thousand", "a claim-only store remembers a thousand taken slots, and declares a time only", claimOnly, "R-MEMORY-1", "memory/granted-slots",
 		func(r *rig) {
@@ -26,31 +26,31 @@ var declaredBends = []bent{
 		}},
 	{"heartbeat-unsupported", "the store declares leases, and cannot renew them", lease, "R-DESCRIBE-1", "describe/verbs",
 		instead(func(c *heartbeat) { c.fail(store.ErrUnsupported, "heartbeat") })},
-	{"lease-verbs-of-claim-only", "a claim-only store answers heartbeats and recalls as if it had any", claimOnly, "R-ERROR-2", "taken/unsupported",
+	{"lease-verbs-of-claim-only", "a claim-only store answers heartbeats and recalls as if it had leases", claimOnly, "R-ERROR-2", "taken/unsupported",
 		func(r *rig) {
 			r.with(instead(func(c *heartbeat) { c.answer.Renewed = true }))
 			r.with(instead(func(*recall) {}))
 		}},
 
-	{"bad-outcome-accepted", "an outcome out of bounds is taken for interrupted", lease, "R-ERROR-1", "errors/finish-bounds",
+	{"bad-outcome-accepted", "an outcome out of bounds is treated as interrupted", lease, "R-ERROR-1", "errors/finish-bounds",
 		before(func(c *finish) {
 			if c.req.Outcome == 0 || c.req.Outcome > store.OutcomeReleased {
 				c.req.Outcome = store.OutcomeInterrupted
 			}
 		})},
-	{"bad-lease-accepted", "a heartbeat with a lease out of bounds is taken for one with the least", lease, "R-ERROR-1", "errors/heartbeat-bounds",
+	{"bad-lease-accepted", "a heartbeat with a lease out of bounds is accepted with the minimum lease", lease, "R-ERROR-1", "errors/heartbeat-bounds",
 		before(func(c *heartbeat) {
 			if c.req.Lease < time.Millisecond || c.req.Lease > store.MaxLease {
 				c.req.Lease = time.Millisecond
 			}
 		})},
-	{"bad-limit-accepted", "a history of no attempts is empty", lease, "R-ERROR-1", "errors/recall-bounds",
+	{"bad-limit-accepted", "a history request with limit 0 is accepted", lease, "R-ERROR-1", "errors/recall-bounds",
 		instead(func(c *history) {
 			if c.req.Limit != 0 {
 				c.send()
 			}
 		})},
-	{"unknown-run-fails", "a heartbeat of a run that is not there is an error", lease, "R-TOKEN-3", "errors/unknown-run",
+	{"unknown-run-fails", "a heartbeat of an unknown run is an error", lease, "R-TOKEN-3", "errors/unknown-run",
 		after(func(c *heartbeat) {
 			if c.err == nil && !c.answer.Renewed && !c.granted(c.req.Job, c.req.Slot) {
 				c.err = errors.New("no such run")

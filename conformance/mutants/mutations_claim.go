@@ -9,14 +9,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// claimBends grant, or renew, what they must not.
-var claimBends = []bent{
-	// In two steps.
+// claimMutants wrongly grant claims or renew leases.
+var claimMutants = []mutantSpec{
+	// Operations that are not atomic.
 	{"takeover-not-atomic", "second attempts are granted in two steps", lease, "R-CLAIM-1", "claim/one-winner-takeover",
 		takeoverNotAtomic(false)},
-	{"crashed-takeover-not-atomic", "a run whose lease ran out is granted in two steps, one that was handed over in one", lease, "R-CLAIM-1", "claim/one-winner-takeover",
+	{"crashed-takeover-not-atomic", "a takeover is atomic after a hand-over, but not after an expired lease", lease, "R-CLAIM-1", "claim/one-winner-takeover",
 		takeoverNotAtomic(true)},
-	{"taken-won-in-two-steps", "a claim-only store looks if a slot is free, and takes it a millisecond later for all who looked", claimOnly, "R-CLAIM-1", "linear/shared",
+	{"taken-won-in-two-steps", "a claim-only store checks that a slot is free, and a millisecond later grants it to every claim that passed the check", claimOnly, "R-CLAIM-1", "linear/shared",
 		instead(func(c *claim) {
 			free := !c.granted(c.req.Job, c.req.Slot)
 			time.Sleep(time.Millisecond)
@@ -24,7 +24,7 @@ var claimBends = []bent{
 				win(c)
 			}
 		})},
-	{"heartbeat-in-two-steps", "a heartbeat looks if its token is current, and says so ten milliseconds later", lease, "R-TOKEN-3", "linear/shared",
+	{"heartbeat-in-two-steps", "a heartbeat checks its token, and returns that result ten milliseconds later", lease, "R-TOKEN-3", "linear/shared",
 		instead(func(c *heartbeat) {
 			was := current(c)
 			time.Sleep(10 * time.Millisecond)
@@ -32,28 +32,28 @@ var claimBends = []bent{
 			c.answer.Renewed = was
 		})},
 
-	// By another rule.
-	{"won-from-cache", "a plugin answers a claim that it has won before from its memory", lease, "R-CLAIM-2", "retry/after-takeover",
+	// Wrong rules.
+	{"won-from-cache", "a plugin answers a claim that it has won before from a cache", lease, "R-CLAIM-2", "retry/after-takeover",
 		func(r *rig) {
-			won := map[wish]store.ClaimAnswer{}
+			won := map[processClaim]store.ClaimAnswer{}
 			r.with(after(func(c *claim) {
-				if a, again := won[wish{c.by, c.req.ID}]; again {
+				if a, again := won[processClaim{c.by, c.req.ID}]; again {
 					c.answer = a
 				} else if c.answer.Verdict == store.VerdictWon {
-					won[wish{c.by, c.req.ID}] = c.answer
+					won[processClaim{c.by, c.req.ID}] = c.answer
 				}
 			}))
 		}},
-	{"copy-wins-again", "a claim is granted again whenever the run is free, for it says that it follows the attempt that it itself was", lease, "R-CLAIM-7", "claim/copy-arrives-late",
+	{"copy-wins-again", "a duplicate claim wins again once the run is free, because it is treated as following its own attempt", lease, "R-CLAIM-7", "claim/copy-arrives-late",
 		followsLast(func(c *claim) bool { return c.answer.Holder == c.req.Instance })},
 	{"after-ignored-when-released", "a run that was handed over is granted to a claim that follows another attempt", lease, "R-CLAIM-7", "explore/rules",
 		followsLast(func(c *claim) bool { return c.answer.Attempt > 0 && !c.run(c.req.Job, c.req.Slot).Open })},
-	{"early-claim-recorded", "a claim that is too early is refused, and recorded all the same", lease, "R-LATE-2", "late/no-record",
+	{"early-claim-recorded", "a claim that is too early is refused, but still recorded", lease, "R-LATE-2", "late/no-record",
 		on(store.VerdictEarly, func(c *claim) {
 			c.req.MaxEarly = store.MaxBound
 			c.good.Claim(c.ctx, c.req)
 		})},
-	{"release-forgives", "a hand-over forgives the crashes before it: a run that kills its runners is started for ever", lease, "R-CLAIM-10", "attempt/release-not-counted",
+	{"release-forgives", "a hand-over resets the attempt count, so a run that kills its runners restarts forever", lease, "R-CLAIM-10", "attempt/release-not-counted",
 		wonAnyway(store.VerdictExhausted, func(c *claim) bool {
 			return c.answer.Attempt > 1 && slices.ContainsFunc(c.attempts(c.req.Job), func(a store.Attempt) bool { return a.HandedOver })
 		})},
@@ -66,14 +66,14 @@ var claimBends = []bent{
 			}))
 		}},
 
-	// In another order.
-	{"late-before-superseded", "whether a claim is late is asked before whether a newer slot was granted", lease, "R-CLAIM-6", "claim/order",
+	// Rules applied in the wrong order.
+	{"late-before-superseded", "lateness is checked before checking for a newer granted slot", lease, "R-CLAIM-6", "claim/order",
 		on(store.VerdictSuperseded, func(c *claim) {
 			if by := store.Time(c.answer.Now).Sub(store.Time(c.req.Slot)); by > c.req.MaxLate+store.LateTolerance {
 				c.answer = store.ClaimAnswer{Verdict: store.VerdictLate, By: by, Now: c.answer.Now}
 			}
 		})},
-	{"overlap-before-late", "whether another run is in the way is asked before whether a claim is late or early", lease, "R-LATE-2", "claim/order",
+	{"overlap-before-late", "overlap is checked before checking whether a claim is late or early", lease, "R-LATE-2", "claim/order",
 		after(func(c *claim) {
 			for _, r := range c.runs(c.req.Job) {
 				if v := c.answer.Verdict; r.Left > 0 && (v == store.VerdictLate || v == store.VerdictEarly) {
@@ -81,17 +81,17 @@ var claimBends = []bent{
 				}
 			}
 		})},
-	{"exhausted-before-overlap", "whether a run is exhausted is asked before whether another one is in the way", lease, "R-OVERLAP-1", "claim/order",
+	{"exhausted-before-overlap", "exhaustion is checked before overlap", lease, "R-OVERLAP-1", "claim/order",
 		on(store.VerdictOverlap, func(c *claim) {
 			if r := c.run(c.req.Job, c.req.Slot); r.Left == 0 && r.Counted >= c.req.MaxAttempts {
 				c.answer = store.ClaimAnswer{Verdict: store.VerdictExhausted, Attempt: r.Counted, Now: c.answer.Now}
 			}
 		})},
 
-	// In numbers greater than one tries by hand.
-	{"holder-cut", "a holder's name is cut to 64 bytes", lease, "R-NAME-1", "names/instances",
+	// Bugs that appear only with large values.
+	{"holder-cut", "a holder's name is truncated to 64 bytes", lease, "R-NAME-1", "names/instances",
 		after(func(c *claim) { c.answer.Holder = c.answer.Holder[:min(len(c.answer.Holder), 64)] })},
-	{"attempts-as-text", "a run's last attempt is looked for in the order of text, where 9 comes after 10", lease, "R-CLAIM-8", "attempt/numbers",
+	{"attempts-as-text", "a run's last attempt is found by sorting numbers as text, where 9 comes after 10", lease, "R-CLAIM-8", "attempt/numbers",
 		after(func(c *claim) { c.answer.Attempt = min(c.answer.Attempt, 10) })},
 	{"lease-32-bits", "a lease is counted in 32 bits of milliseconds, which are 24 days", lease, "R-LEASE-1", "errors/claim-bounds",
 		instead(func(c *claim) {
@@ -103,11 +103,11 @@ var claimBends = []bent{
 				c.answer.Left = asked
 			}
 		})},
-	{"overlap-last-few", "only the last few runs can be in the way, not an older one that runs longer than all of them", lease, "R-OVERLAP-1", "overlap/older-still-runs",
+	{"overlap-last-few", "only the last few runs are checked for overlap, so an older long-running one is missed", lease, "R-OVERLAP-1", "overlap/older-still-runs",
 		wonAnyway(store.VerdictOverlap, func(c *claim) bool { return c.req.Slot-c.answer.Slot > 10_000 })}, // the suite's slots are a second apart
 
-	// Since they forget.
-	{"old-slots-granted-again", "a sweeper forgets what has a slot of more than a day ago", lease, "R-MEMORY-1", "memory/age",
+	// Stores that forget too early.
+	{"old-slots-granted-again", "a sweeper forgets runs whose slot is more than a day old", lease, "R-MEMORY-1", "memory/age",
 		wonAnyway(store.VerdictFinished, func(c *claim) bool { return old(c.req.Slot) })},
 	{"forgets-after-lease", "a claim-only store remembers a slot for as long as the claim's lease", claimOnly, "R-MEMORY-1", "taken/stays",
 		func(r *rig) {
@@ -115,7 +115,7 @@ var claimBends = []bent{
 			r.with(on(store.VerdictWon, func(c *claim) { ends[runOf(c)] = cmp.Or(ends[runOf(c)], time.Now().Add(c.req.Lease)) }))
 			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return !ends[runOf(c)].IsZero() && time.Now().After(ends[runOf(c)]) }))
 		}},
-	{"taken-memory-in-bytes", "a claim-only store remembers taken slots in 16 KiB, error texts and all", claimOnly, "R-MEMORY-1", "memory/granted-slots",
+	{"taken-memory-in-bytes", "a claim-only store remembers taken slots in 16 KiB, including error texts", claimOnly, "R-MEMORY-1", "memory/granted-slots",
 		func(r *rig) {
 			size := map[string]int{} // by job
 			r.with(after(func(c *finish) { size[c.req.Job] += len(c.req.Error) }))
@@ -123,26 +123,26 @@ var claimBends = []bent{
 		}},
 	{"thousand-runs", "a job's last run is forgotten when a thousand runs of others have ended since", both, "R-MEMORY-3", "memory/other-job",
 		func(r *rig) {
-			ended, last := 0, map[string]int{} // runs of all jobs; how many there were at the job's last
+			ended, last := 0, map[string]int{} // finished runs of all jobs; by job, that count at its last finish
 			r.with(after(func(c *finish) {
 				ended++
 				last[c.req.Job] = ended
 			}))
 			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool {
-				refused := r.options.ClaimOnly != nil && c.req.After > 0 // whatever it remembers
+				refused := r.options.ClaimOnly != nil && c.req.After > 0 // a claim-only store always refuses takeovers
 				return !refused && ended-last[c.req.Job] > 1000
 			}))
 		}},
 	{"thousand-jobs", "a job is forgotten when a thousand others came after it", lease, "R-MEMORY-3", "recall/many",
 		func(r *rig) {
-			number := map[string]int{} // of each job, from 1, as they came
+			number := map[string]int{} // by job: its position in order of arrival, from 1
 			r.with(after(func(c *claim) { number[c.req.Job] = cmp.Or(number[c.req.Job], len(number)+1) }))
 			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return len(number)-number[c.req.Job] >= 1000 }))
 		}},
 }
 
-// wish is a claim id as one process knows it.
-type wish struct {
+// processClaim identifies a claim id within one process.
+type processClaim struct {
 	by *process
 	id store.ClaimID
 }
@@ -157,9 +157,9 @@ func current(c *heartbeat) bool {
 	return r.Open && r.Token == c.req.Token
 }
 
-// takeoverNotAtomic looks if a later attempt is free, and grants it a
-// millisecond later to all who looked. crashed: only if a lease ran out before it.
-func takeoverNotAtomic(crashed bool) bend {
+// takeoverNotAtomic checks that a takeover is possible, and a millisecond later grants it to every
+// claim that passed the check. If crashed is true, only takeovers of expired leases are affected.
+func takeoverNotAtomic(crashed bool) mutation {
 	return instead(func(c *claim) {
 		r := c.run(c.req.Job, c.req.Slot)
 		free := c.req.After > 0 && r.Attempt == c.req.After && r.Left == 0 && (r.Open || !crashed)
@@ -170,9 +170,9 @@ func takeoverNotAtomic(crashed bool) bend {
 	})
 }
 
-// followsLast takes a claim of a run without a lease to follow whatever attempt is its last,
-// where so says so.
-func followsLast(so func(*claim) bool) bend {
+// followsLast ignores a claim's After and treats the claim as following the run's latest attempt,
+// if the run has no live lease and so returns true.
+func followsLast(so func(*claim) bool) mutation {
 	return on(store.VerdictRunning, func(c *claim) {
 		if c.answer.Left == 0 && so(c) {
 			c.req.After = c.answer.Attempt

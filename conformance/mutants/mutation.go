@@ -15,12 +15,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// bent is a mutant of each of these kinds that is no mere fault of the model.
-type bent struct {
+// mutantSpec defines a mutant, for each of the listed kinds, that needs more than a model fault.
+type mutantSpec struct {
 	name, says    string
 	kinds         []store.Kind
 	breaks, check string
-	bend          bend
+	mutate        mutation
 }
 
 var (
@@ -29,24 +29,25 @@ var (
 	both      = slices.Concat(lease, claimOnly)
 )
 
-// bend makes a store wrong. It is called once for each, before it is opened: what it declares,
-// all processes of that store share.
-type bend func(*rig)
+// A mutation injects a bug into a store. It is called once per store, before the store is opened,
+// so all processes of that store share the variables that it declares.
+type mutation func(*rig)
 
-// rig is a store in the making.
+// rig is a mutant store under construction.
 type rig struct {
 	subject.Memory
 	options model.Options
-	ahead   atomic.Int64 // the store's clock, of this machine's
-	frozen  atomic.Int64 // processes
+	ahead   atomic.Int64 // offset of the store's clock from the local clock, in nanoseconds
+	frozen  atomic.Int64 // number of frozen processes
 	layers  []layer      // between the model and the connection of each process
-	mu      sync.Mutex   // of what bends remember
+	mu      sync.Mutex   // guards the state that mutations keep
 }
 
-// layer stands before the calls of a process; good is what it would ask if it were right.
+// A layer intercepts the calls of a process. good is the underlying store, without this layer's
+// bug.
 type layer func(p *process, good store.Store) wrap.Func
 
-func build(kind store.Kind, s Setting, b bend) *subject.Memory {
+func build(kind store.Kind, s Setting, b mutation) *subject.Memory {
 	r := &rig{Memory: subject.Memory{Name: "model", Lag: s.Lag}}
 	r.Clock = func(by time.Duration) { r.ahead.Store(int64(by)) }
 	r.Clock(s.Skew)
@@ -61,13 +62,13 @@ func build(kind store.Kind, s Setting, b bend) *subject.Memory {
 	return &r.Memory
 }
 
-func (r *rig) with(bends ...bend) {
+func (r *rig) with(bends ...mutation) {
 	for _, b := range bends {
 		b(r)
 	}
 }
 
-// start puts the layers before a store, for one process.
+// start wraps s in the rig's layers, for one process.
 func (r *rig) start(s store.Store) store.Store {
 	if len(r.layers) == 0 {
 		return s
@@ -80,13 +81,14 @@ func (r *rig) start(s store.Store) store.Store {
 	return p
 }
 
-// process is a bent store as one plugin has it. [subject.Memory] tells it what befalls that.
+// process is one plugin process's view of a mutant store. [subject.Memory] calls its methods End,
+// Frozen and Connections.
 type process struct {
 	*wrap.Store
 	rig    *rig
 	ended  atomic.Bool
-	atEnd  []func()     // under the rig's lock
-	leaked atomic.Int64 // connections
+	atEnd  []func()     // run when the process ends; guarded by rig.mu
+	leaked atomic.Int64 // number of leaked connections
 }
 
 func (p *process) End() {
@@ -114,7 +116,7 @@ func (p *process) Connections() int {
 	return 1 + int(p.leaked.Load())
 }
 
-// call is a call on its way. A bend may change its request, its answer and its error.
+// call is an intercepted call. A mutation may change its request, answer and error.
 type call[Q, A any] struct {
 	ctx    context.Context
 	by     *process
@@ -132,7 +134,7 @@ type (
 	history   = call[store.HistoryRequest, store.HistoryAnswer]
 )
 
-// send asks the right store.
+// send forwards the call to the underlying store and keeps the result in c.
 func (c *call[Q, A]) send() {
 	switch c := any(c).(type) {
 	case *claim:
@@ -154,13 +156,13 @@ func (c *call[Q, A]) fail(class error, why string) {
 	c.answer, c.err = none, fmt.Errorf("%w: %s", class, why)
 }
 
-// runs are the unfinished runs of a job in the right store; none if it does not answer.
+// runs returns the job's unfinished runs in the underlying store, or nil on error.
 func (c *call[Q, A]) runs(job string) []store.UnfinishedRun {
 	a, _ := c.good.Unfinished(c.ctx, store.UnfinishedRequest{Jobs: []string{job}})
 	return a.Runs
 }
 
-// run is the one of them with that slot; its attempt is 0 if there is none.
+// run returns the job's unfinished run with the given slot, or the zero value if there is none.
 func (c *call[Q, A]) run(job string, slot int64) store.UnfinishedRun {
 	for _, r := range c.runs(job) {
 		if r.Slot == slot {
@@ -170,28 +172,28 @@ func (c *call[Q, A]) run(job string, slot int64) store.UnfinishedRun {
 	return store.UnfinishedRun{}
 }
 
-// attempts are the history of a job in the right store; none if it does not answer.
+// attempts returns the job's history in the underlying store, or nil on error.
 func (c *call[Q, A]) attempts(job string) []store.Attempt {
 	a, _ := c.good.History(c.ctx, store.HistoryRequest{Job: job, Limit: store.MaxHistory})
 	return a.Attempts
 }
 
-// granted reports whether one of them has that slot.
+// granted reports whether the job's history contains the slot.
 func (c *call[Q, A]) granted(job string, slot int64) bool {
 	return slices.ContainsFunc(c.attempts(job), func(a store.Attempt) bool { return a.Slot == slot })
 }
 
-// run names a run.
+// run identifies a run.
 type run struct {
 	job  string
 	slot int64
 }
 
-// fault switches one of the model's own faults on.
-func fault(f model.Fault) bend { return func(r *rig) { r.options.Fault = f } }
+// fault enables one of the model's built-in faults.
+func fault(f model.Fault) mutation { return func(r *rig) { r.options.Fault = f } }
 
-// instead serves the calls of one verb. It may send them, and may take its time.
-func instead[Q, A any](serve func(*call[Q, A])) bend {
+// instead replaces the handling of one request type by serve, which may call send and may block.
+func instead[Q, A any](serve func(*call[Q, A])) mutation {
 	return func(r *rig) {
 		r.layers = append(r.layers, func(p *process, good store.Store) wrap.Func {
 			return func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
@@ -208,15 +210,16 @@ func instead[Q, A any](serve func(*call[Q, A])) bend {
 }
 
 // before changes calls before they are sent.
-func before[Q, A any](change func(*call[Q, A])) bend {
+func before[Q, A any](change func(*call[Q, A])) mutation {
 	return instead(func(c *call[Q, A]) {
 		change(c)
 		c.send()
 	})
 }
 
-// after changes calls when they are answered, one at a time: it may remember, and must not wait.
-func after[Q, A any](change func(*call[Q, A])) bend {
+// after changes calls after they are answered. change runs under rig.mu, so it may keep state but
+// must not block.
+func after[Q, A any](change func(*call[Q, A])) mutation {
 	return instead(func(c *call[Q, A]) {
 		c.send()
 		c.by.rig.mu.Lock()
@@ -225,8 +228,8 @@ func after[Q, A any](change func(*call[Q, A])) bend {
 	})
 }
 
-// on is after, for the claims that got a verdict.
-func on(v store.Verdict, change func(*claim)) bend {
+// on is like after, for claims with the verdict v.
+func on(v store.Verdict, change func(*claim)) mutation {
 	return after(func(c *claim) {
 		if c.answer.Verdict == v {
 			change(c)
@@ -234,8 +237,8 @@ func on(v store.Verdict, change func(*claim)) bend {
 	})
 }
 
-// wonAnyway answers won in the place of a verdict, where so says so.
-func wonAnyway(v store.Verdict, so func(*claim) bool) bend {
+// wonAnyway replaces the verdict v by a fake grant in the claims for which so returns true.
+func wonAnyway(v store.Verdict, so func(*claim) bool) mutation {
 	return on(v, func(c *claim) {
 		if so(c) {
 			win(c)
@@ -243,14 +246,14 @@ func wonAnyway(v store.Verdict, so func(*claim) bool) bend {
 	})
 }
 
-// win makes up a grant.
+// win replaces the answer by a fake grant.
 func win(c *claim) {
 	now := cmp.Or(c.answer.Now, time.Now().UnixMilli())
 	c.answer, c.err = store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: c.req.After + 1, Token: store.Token(now), Left: c.req.Lease, Now: now}, nil
 }
 
-// declares changes what the store says of itself.
-func declares(change func(*store.Description)) bend {
+// declares changes the store's Description.
+func declares(change func(*store.Description)) mutation {
 	return func(r *rig) {
 		r.layers = append(r.layers, func(*process, store.Store) wrap.Func {
 			return func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
@@ -265,8 +268,9 @@ func declares(change func(*store.Description)) bend {
 	}
 }
 
-// inPlugin bends calls on the plugin's side of its connection, where they may get no answer.
-func inPlugin(b bend) bend {
+// inPlugin applies a mutation on the plugin's side of the link, where it also sees connection
+// errors.
+func inPlugin(b mutation) mutation {
 	return func(r *rig) {
 		plugin := &rig{}
 		b(plugin)
@@ -274,8 +278,8 @@ func inPlugin(b bend) bend {
 	}
 }
 
-// renamed gives the jobs other names in the store.
-func renamed(name func(job string) string) bend {
+// renamed maps every job name through name before it reaches the store.
+func renamed(name func(job string) string) mutation {
 	return func(r *rig) {
 		r.with(
 			before(func(c *claim) { c.req.Job = name(c.req.Job) }),

@@ -10,15 +10,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// recallBends tell wrongly what they remember.
-var recallBends = []bent{
+// recallMutants return wrong answers to recall and history requests.
+var recallMutants = []mutantSpec{
 	{"recall-ignores-names", "recall of some jobs lists all", lease, "R-RECALL-1", "recall/by-name",
 		before(func(c *recall) {
 			if c.req.Validate() == nil {
 				c.req.Jobs = nil
 			}
 		})},
-	{"recall-few-names", "recall of more than a thousand jobs looks at the first thousand", lease, "R-RECALL-1", "recall/many",
+	{"recall-few-names", "recall of more than a thousand jobs reads only the first thousand", lease, "R-RECALL-1", "recall/many",
 		before(func(c *recall) { c.req.Jobs = first(1000, c.req.Jobs) })},
 	{"recall-first-thousand", "recall gives the first thousand runs", lease, "R-RECALL-2", "recall/many",
 		after(func(c *recall) { c.answer.Runs = first(1000, c.answer.Runs) })},
@@ -49,7 +49,7 @@ var recallBends = []bent{
 				c.answer = seen[c.req]
 			}))
 		}},
-	{"history-at-most-64", "history keeps 64 runs of a job, whatever is asked for", lease, "R-HISTORY-2", "history/trimmed",
+	{"history-at-most-64", "history keeps 64 runs of a job, whatever size is requested", lease, "R-HISTORY-2", "history/trimmed",
 		before(func(c *claim) {
 			if c.req.HistorySize <= store.MaxHistory {
 				c.req.HistorySize = min(c.req.HistorySize, 64)
@@ -63,7 +63,7 @@ var recallBends = []bent{
 				}
 			}
 		})},
-	{"late-copy-overwrites", "a copy of a claim that comes late writes its name into the record", claimOnly, "R-CLAIM-1", "link/late-claim",
+	{"late-copy-overwrites", "a delayed duplicate of a claim writes its name into the record", claimOnly, "R-CLAIM-1", "link/late-claim",
 		func(r *rig) {
 			last := map[run]string{}
 			r.with(after(func(c *claim) { last[runOf(c)] = c.req.Instance }))
@@ -76,7 +76,7 @@ var recallBends = []bent{
 
 	{"history-page-at-most-100", "a page of history has a hundred attempts at most, and names no next one then", lease, "R-HISTORY-1", "history/trimmed",
 		after(func(c *history) { c.answer.Attempts = first(100, c.answer.Attempts) })},
-	{"history-page-counts", "a page of history is a count of attempts: one is there twice if a run came meanwhile", both, "R-HISTORY-1", "history/pages",
+	{"history-page-counts", "a history page token is an offset, so an attempt repeats if a run is added between pages", both, "R-HISTORY-1", "history/pages",
 		instead(func(c *history) {
 			from, err := strconv.Atoi(cmp.Or(c.req.Page, "0"))
 			if err != nil || from < 0 {
@@ -99,7 +99,7 @@ var recallBends = []bent{
 				c.fail(store.ErrInvalid, "a page begins after an attempt that is there")
 			}
 		})},
-	{"history-pages-of-a-copy", "later pages of a history are of a copy that was made for the first", both, "R-HISTORY-1", "history/pages",
+	{"history-pages-of-a-copy", "later pages of a history come from a snapshot taken for the first page", both, "R-HISTORY-1", "history/pages",
 		pagesOfCopy(false)},
 	{"history-pages-lose-ended", "a run that ends after the first page of a history was read is on no later one", both, "R-HISTORY-1", "history/pages",
 		pagesOfCopy(true)},
@@ -107,9 +107,9 @@ var recallBends = []bent{
 
 func first[T any](n int, all []T) []T { return all[:min(n, len(all))] }
 
-// pagesOfCopy answers later pages with what the first one was read of, or without what
-// has ended since.
-func pagesOfCopy(drops bool) bend {
+// pagesOfCopy serves later pages from a snapshot taken at the first page. If drops is true, it also
+// omits attempts that have ended since the snapshot.
+func pagesOfCopy(drops bool) mutation {
 	return func(r *rig) {
 		copies := map[string][]store.Attempt{} // by job
 		r.with(after(func(c *history) {

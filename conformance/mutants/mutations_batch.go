@@ -8,10 +8,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// batchBends mix up calls that go together.
-var batchBends = []bent{
-	{"batch-shifted", "of claims that go together, each gets the answer to another", lease, "R-BATCH-1", "batch/many-at-once",
-		together(func(batch []*claim) {
+// batchMutants mishandle calls that are sent in one batch.
+var batchMutants = []mutantSpec{
+	{"batch-shifted", "each claim in a batch gets the answer to another claim", lease, "R-BATCH-1", "batch/many-at-once",
+		batched(func(batch []*claim) {
 			first := batch[0].req
 			for i, c := range batch[1:] {
 				batch[i].req = c.req
@@ -19,32 +19,32 @@ var batchBends = []bent{
 			batch[len(batch)-1].req = first
 			sendAll(batch)
 		})},
-	{"batch-all-or-nothing", "of claims that go together, one that is invalid fails all", lease, "R-BATCH-1", "batch/bad-neighbour",
-		together(func(batch []*claim) {
+	{"batch-all-or-nothing", "one invalid claim fails its whole batch", lease, "R-BATCH-1", "batch/bad-neighbour",
+		batched(func(batch []*claim) {
 			sendAll(batch)
 			if slices.ContainsFunc(batch, func(c *claim) bool { return errors.Is(c.err, store.ErrInvalid) }) {
 				for _, c := range batch {
-					c.fail(store.ErrInvalid, "one of the batch is")
+					c.fail(store.ErrInvalid, "another claim in the batch is invalid")
 				}
 			}
 		})},
-	{"batch-equal-fails", "of two equal claims that go together, the second fails", lease, "R-BATCH-1", "batch/many-at-once",
-		together(func(batch []*claim) {
+	{"batch-equal-fails", "the second of two identical claims in a batch fails", lease, "R-BATCH-1", "batch/many-at-once",
+		batched(func(batch []*claim) {
 			for i, c := range batch {
 				if c.send(); slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req }) {
 					c.fail(store.ErrUnknown, "the record is there twice")
 				}
 			}
 		})},
-	{"batch-one-lease", "of heartbeats that go together, all get the lease of the first", lease, "R-BATCH-1", "batch/finishes",
-		together(func(batch []*heartbeat) {
+	{"batch-one-lease", "all heartbeats in a batch get the lease of the first", lease, "R-BATCH-1", "batch/finishes",
+		batched(func(batch []*heartbeat) {
 			for _, c := range batch {
 				c.req.Lease = batch[0].req.Lease
 				c.send()
 			}
 		})},
-	{"batch-one-outcome", "of finishes that go together, all get the outcome of the first", lease, "R-BATCH-1", "batch/finishes",
-		together(func(batch []*finish) {
+	{"batch-one-outcome", "all finishes in a batch get the outcome of the first", lease, "R-BATCH-1", "batch/finishes",
+		batched(func(batch []*finish) {
 			for _, c := range batch {
 				c.req.Outcome = batch[0].req.Outcome
 				c.send()
@@ -58,9 +58,9 @@ func sendAll(batch []*claim) {
 	}
 }
 
-// together serves batches as a host makes them: of the calls of a process that come within a
-// millisecond. Whoever has waited for so long serves all that wait.
-func together[Q, A any](serve func([]*call[Q, A])) bend {
+// batched groups the calls that a process makes within a millisecond, as a host does, and passes
+// each group to serve. The first call to finish waiting serves the whole group.
+func batched[Q, A any](serve func([]*call[Q, A])) mutation {
 	return func(r *rig) {
 		waiting := map[*process][]*call[Q, A]{}
 		r.with(instead(func(c *call[Q, A]) {

@@ -10,22 +10,23 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// processBends show when a caller gives up or keeps still, or a process is stopped or killed.
-var processBends = []bent{
-	{"cut-off-not-applied", "a claim that was cut off is called not applied, and was", lease, "R-ERROR-3", "errors/cut-off",
+// processMutants misbehave when a caller times out or stays idle, or when a process is frozen or
+// killed.
+var processMutants = []mutantSpec{
+	{"cut-off-not-applied", "a claim that timed out is reported as not applied, although it was applied", lease, "R-ERROR-3", "errors/cut-off",
 		instead(func(c *claim) { cutOffNotApplied(c) })},
-	{"taken-cut-off-not-applied", "a claim that was cut off is called not applied, and was", claimOnly, "R-ERROR-3", "linear/cut-off",
+	{"taken-cut-off-not-applied", "a claim that timed out is reported as not applied, although it was applied", claimOnly, "R-ERROR-3", "linear/cut-off",
 		instead(func(c *claim) { cutOffNotApplied(c) })},
-	{"cut-off-finish-not-applied", "a finish that was cut off is called not applied, and was", lease, "R-ERROR-3", "linear/cut-off",
+	{"cut-off-finish-not-applied", "a finish that timed out is reported as not applied, although it was applied", lease, "R-ERROR-3", "linear/cut-off",
 		instead(func(c *finish) { cutOffNotApplied(c) })},
-	{"cancelled-invalid", "a claim whose caller has gone is called invalid", lease, "R-ERROR-3", "errors/cancelled",
+	{"cancelled-invalid", "a cancelled claim is reported as invalid", lease, "R-ERROR-3", "errors/cancelled",
 		after(func(c *claim) {
 			if c.ctx.Err() != nil {
 				c.fail(store.ErrInvalid, "its caller has gone")
 			}
 		})},
 
-	{"renews-in-background", "a plugin renews what its host holds", lease, "R-LEASE-6", "lease/idle-host",
+	{"renews-in-background", "a plugin renews its host's leases in the background", lease, "R-LEASE-6", "lease/idle-host",
 		on(store.VerdictWon, func(c *claim) {
 			go func() {
 				for !c.by.ended.Load() && renew(c) {
@@ -33,7 +34,7 @@ var processBends = []bent{
 				}
 			}()
 		})},
-	{"any-call-renews", "any call of a process renews all that it holds", lease, "R-LEASE-6", "lease/nothing-else-renews",
+	{"any-call-renews", "any call of a process renews all of its leases", lease, "R-LEASE-6", "lease/nothing-else-renews",
 		func(r *rig) {
 			var held []*claim
 			touch := func(p *process) {
@@ -42,13 +43,13 @@ var processBends = []bent{
 			r.with(on(store.VerdictWon, func(c *claim) { held = append(held, c) }))
 			r.with(after(func(c *claim) { touch(c.by) }), after(func(c *heartbeat) { touch(c.by) }))
 		}},
-	{"renewed-from-memory", "a plugin that has renewed once answers heartbeats from its memory", lease, "R-TOKEN-3", "freeze/holder",
+	{"renewed-from-memory", "a plugin that has renewed once answers heartbeats from a cache", lease, "R-TOKEN-3", "freeze/holder",
 		inPlugin(func(r *rig) {
 			winner := map[store.Token]*process{}
 			r.with(on(store.VerdictWon, func(c *claim) { winner[c.answer.Token] = c.by }))
 			r.with(after(func(c *heartbeat) { c.answer.Renewed = c.answer.Renewed || winner[c.req.Token] == c.by }))
 		})},
-	{"stopped-keeps-lock", "a process that is stopped while it claims keeps a lock, and nobody else can claim", lease, "R-ERROR-4", "freeze/mid-claim",
+	{"stopped-keeps-lock", "a process that is stopped while it claims keeps a lock, and no other process can claim", lease, "R-ERROR-4", "freeze/mid-claim",
 		instead(func(c *claim) {
 			if c.by.rig.frozen.Load() > 0 {
 				c.fail(store.ErrNotApplied, "the store is locked by another process")
@@ -65,9 +66,9 @@ var processBends = []bent{
 		on(store.VerdictWon, func(c *claim) {
 			c.by.atEnd = append(c.by.atEnd, func() { release(c.good, runOf(c), c.answer.Token) })
 		})},
-	{"claim-in-two-steps", "the claim id is written in a second step, which a killed process does not come to", lease, "R-ERROR-4", "kill/mid-claim",
+	{"claim-in-two-steps", "the claim id is written in a second step, which a killed process never reaches", lease, "R-ERROR-4", "kill/mid-claim",
 		func(r *rig) {
-			var written sync.Map // by which id the store knows a claim
+			var written sync.Map // maps a request's claim id to the id that was stored
 			r.with(instead(func(c *claim) {
 				id := c.req.ID
 				c.req.ID = store.NewClaimID()
@@ -90,7 +91,7 @@ var processBends = []bent{
 					win(c)
 				}
 				if at := time.Now(); c.answer.Verdict == store.VerdictWon {
-					c.by.atEnd = append(c.by.atEnd, func() { lost[runOf(c)] = time.Since(at) < unwrittenFor })
+					c.by.atEnd = append(c.by.atEnd, func() { lost[runOf(c)] = time.Since(at) < writeDelay })
 				}
 			}))
 		}},
@@ -106,8 +107,8 @@ var processBends = []bent{
 		})},
 }
 
-// cutOffNotApplied takes the time of its caller's patience for the time within
-// which a call takes effect.
+// cutOffNotApplied applies a call, but reports it as not applied if the caller's context ends. It
+// models a plugin that assumes that a timeout cancels the write.
 func cutOffNotApplied[Q, A any](c *call[Q, A]) {
 	patience := c.ctx
 	c.ctx = context.WithoutCancel(patience)
@@ -116,7 +117,7 @@ func cutOffNotApplied[Q, A any](c *call[Q, A]) {
 	}
 }
 
-// renew renews what a claim has won, and reports whether it could.
+// renew sends a heartbeat for the attempt that c won, and reports whether the lease was renewed.
 func renew(c *claim) bool {
 	a, _ := c.good.Heartbeat(context.Background(), store.HeartbeatRequest{Job: c.req.Job, Slot: c.req.Slot, Token: c.answer.Token, Lease: c.req.Lease})
 	return a.Renewed
@@ -127,13 +128,14 @@ func release(s store.Store, r run, token store.Token) {
 	s.Finish(context.Background(), store.FinishRequest{Job: r.job, Slot: r.slot, Token: token, Outcome: store.OutcomeReleased})
 }
 
-// unwrittenFor is how long after its answer a plugin writes that answers first.
-const unwrittenFor = 10 * time.Millisecond
+// writeDelay is the time between the answer and the write in mutants that answer first.
+const writeDelay = 10 * time.Millisecond
 
-// sendLater sends what was answered already, unless the process has ended by then.
+// sendLater forwards an already answered call after writeDelay, unless the process has ended by
+// then.
 func sendLater[Q, A any](c call[Q, A]) {
 	c.ctx = context.WithoutCancel(c.ctx)
-	time.AfterFunc(unwrittenFor, func() {
+	time.AfterFunc(writeDelay, func() {
 		if !c.by.ended.Load() {
 			c.send()
 		}

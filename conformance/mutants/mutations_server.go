@@ -12,27 +12,26 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// serverBends show when something befalls the store: its connection, its server, its clock, its
-// format.
-var serverBends = []bent{
-	{"lost-answer-not-applied", "a claim without an answer is called not applied", both, "R-ERROR-3", "link/lost-answers",
+// serverMutants misbehave under faults of the store's connection, server, clock or format.
+var serverMutants = []mutantSpec{
+	{"lost-answer-not-applied", "an unanswered claim is reported as not applied", both, "R-ERROR-3", "link/lost-answers",
 		inPlugin(after(unknownNotApplied))},
-	{"lost-commit-not-applied", "a claim takes a transaction, and is called not applied if the answer to its COMMIT is lost", lease, "R-ERROR-3", "link/lost-answers",
+	{"lost-commit-not-applied", "a claim uses a transaction, and is reported as not applied if the answer to its COMMIT is lost", lease, "R-ERROR-3", "link/lost-answers",
 		inPlugin(instead(func(c *claim) {
 			if _, c.err = c.good.Describe(c.ctx); c.err == nil { // BEGIN
 				c.send()
 			}
 			unknownNotApplied(c)
 		}))},
-	{"lost-answer-refused", "a finish without an answer is called lost", lease, "R-ERROR-3", "link/lost-finish",
+	{"lost-answer-refused", "an unanswered finish is reported as lost", lease, "R-ERROR-3", "link/lost-finish",
 		onError(store.ErrUnknown, func(c *finish) { c.err = nil })},
-	{"late-copy-wins", "what attempt a claim follows is not looked at, and a copy that comes late starts another", lease, "R-CLAIM-7", "link/late-claim",
+	{"late-copy-wins", "a claim's After is ignored, so a delayed duplicate starts another attempt", lease, "R-CLAIM-7", "link/late-claim",
 		fault(model.FaultAfterIgnored)},
-	{"late-heartbeat-renews", "a heartbeat renews whoever holds the run", lease, "R-TOKEN-3", "link/late-messages",
+	{"late-heartbeat-renews", "a heartbeat renews the lease regardless of its token", lease, "R-TOKEN-3", "link/late-messages",
 		fault(model.FaultHeartbeatAnyToken)},
-	{"never-connects-again", "a plugin whose connection was lost makes no other", lease, "R-ERROR-4", "link/cut",
+	{"never-connects-again", "a plugin never reconnects after losing its connection", lease, "R-ERROR-4", "link/cut",
 		inPlugin(connectsOnce)},
-	{"cut-is-invalid", "a call whose connection was lost is called invalid", claimOnly, "R-ERROR-3", "link/cut",
+	{"cut-is-invalid", "a call whose connection was lost is reported as invalid", claimOnly, "R-ERROR-3", "link/cut",
 		onError(store.ErrNotApplied, func(c *claim) { c.fail(store.ErrInvalid, "no answer") })},
 	{"lease-from-sending", "a lease counts from when the plugin sent the claim", lease, "R-LEASE-1", "link/slow",
 		func(r *rig) {
@@ -42,14 +41,14 @@ var serverBends = []bent{
 				c.req.Lease = max(time.Millisecond, c.req.Lease-time.Since(c.ctx.Value(sentAt{}).(time.Time)))
 			}))
 		}},
-	{"connection-per-call", "each call makes a connection and leaves it", lease, "R-ERROR-4", "link/connections",
+	{"connection-per-call", "each call leaks a connection", lease, "R-ERROR-4", "link/connections",
 		before(func(c *claim) { c.by.leaked.Add(1) })},
 
-	{"paused-not-applied", "a claim that a frozen store has not answered is called not applied", lease, "R-ERROR-3", "server/paused",
+	{"paused-not-applied", "a claim that a frozen store has not answered is reported as not applied", lease, "R-ERROR-3", "server/paused",
 		inPlugin(after(unknownNotApplied))},
-	{"paused-lease-gone", "a holder that could not renew for a while gives its run up", lease, "R-LEASE-1", "server/paused-lease",
+	{"paused-lease-gone", "a holder that could not renew for a while releases its run", lease, "R-LEASE-1", "server/paused-lease",
 		onError(store.ErrUnknown, func(c *heartbeat) { go release(c.good, run{c.req.Job, c.req.Slot}, c.req.Token) })},
-	{"forgets-when-killed", "a store acknowledges what it keeps in memory only", both, "R-MEMORY-1", "server/crashed",
+	{"forgets-when-killed", "a store acknowledges writes that it keeps only in RAM", both, "R-MEMORY-1", "server/crashed",
 		func(r *rig) { r.Crash = forgetful(r) }},
 	{"leases-end-when-killed", "leases are kept in memory only", lease, "R-LEASE-1", "server/crashed-lease",
 		func(r *rig) { r.Crash = forgetful(r) }},
@@ -68,23 +67,23 @@ var serverBends = []bent{
 		}},
 	{"full-is-lost", "a heartbeat that a full store does not write is answered lost", lease, "R-ERROR-5", "server/full",
 		onError(store.ErrNotApplied, func(c *heartbeat) { c.answer.Now, c.err = time.Now().UnixMilli(), nil })},
-	{"full-makes-room", "a full store drops what it has to make room", claimOnly, "R-ERROR-5", "server/full",
+	{"full-makes-room", "a full store drops its records to make room", claimOnly, "R-ERROR-5", "server/full",
 		func(r *rig) { r.Full = forgetful(r) }},
 	{"no-connection-is-refused", "a claim that gets no connection is answered finished", claimOnly, "R-ERROR-5", "server/no-connections",
 		onError(store.ErrNotApplied, func(c *claim) {
 			c.answer, c.err = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: time.Now().UnixMilli()}, nil
 		})},
-	{"gives-up-at-once", "a plugin that was once refused a connection asks for no other", lease, "R-ERROR-5", "server/no-connections",
+	{"gives-up-at-once", "a plugin never retries after a connection was refused", lease, "R-ERROR-5", "server/no-connections",
 		inPlugin(connectsOnce)},
 
-	{"leases-on-own-clock", "the store's clock is told, and leases are judged on the plugin's", lease, "R-LEASE-7", "clock/set",
-		judgesHere},
-	{"judged-here", "lateness is judged on this machine's clock, and the store's is said", lease, "R-LEASE-7", "clock/lateness",
+	{"leases-on-own-clock", "the store's time is reported, but leases expire by the plugin's clock", lease, "R-LEASE-7", "clock/set",
+		usesLocalClock},
+	{"judged-here", "lateness is evaluated on the local clock, but the store's time is reported", lease, "R-LEASE-7", "clock/lateness",
 		func(r *rig) {
 			r.Clock(TestSkew)
-			r.with(judgesHere)
+			r.with(usesLocalClock)
 		}},
-	{"left-by-two-clocks", "what is left of a lease is the store's end less this machine's now", lease, "R-LEASE-7", "clock/lease",
+	{"left-by-two-clocks", "the remaining lease is the store's expiry time minus the local time", lease, "R-LEASE-7", "clock/lease",
 		func(r *rig) {
 			r.Clock(TestSkew)
 			r.with(after(func(c *claim) {
@@ -94,22 +93,22 @@ var serverBends = []bent{
 			}))
 		}},
 
-	{"set-up-twice", "who sets a store up while another does makes a second one", lease, "R-FORMAT-3", "format/set-up-at-once",
-		setUpInTwoSteps.bend},
-	{"newer-opened", "a newer format is not looked at", lease, "R-FORMAT-1", "format/newer",
-		openNewer.bend},
+	{"set-up-twice", "concurrent setups create two separate stores", lease, "R-FORMAT-3", "format/set-up-at-once",
+		setUpInTwoSteps.apply},
+	{"newer-opened", "a store with a newer format is opened without a version check", lease, "R-FORMAT-1", "format/newer",
+		openNewer.apply},
 	{"newer-touched", "a newer format is refused after the set-up has written", claimOnly, "R-FORMAT-1", "format/newer",
-		touchNewer.bend},
-	{"unknown-dropped", "a finish writes the record whole, without what it does not know", lease, "R-FORMAT-2", "format/unknown-kept",
-		dropUnknown.bend},
-	{"damage-is-none", "a record that can't be read is taken for one that is not there", both, "R-FORMAT-4", "format/damaged",
-		damageIsNone.bend},
-	{"damage-is-unclaimed", "a claim takes a record that can't be read for one that is not there", both, "R-FORMAT-4", "format/damaged",
-		damageUnclaimed.bend},
+		touchNewer.apply},
+	{"unknown-dropped", "a finish rewrites the whole record and drops unknown fields", lease, "R-FORMAT-2", "format/unknown-kept",
+		dropUnknown.apply},
+	{"damage-is-none", "a corrupt record is treated as absent", both, "R-FORMAT-4", "format/damaged",
+		damageIsNone.apply},
+	{"damage-is-unclaimed", "a claim treats a corrupt record as absent", both, "R-FORMAT-4", "format/damaged",
+		damageUnclaimed.apply},
 }
 
 // onError changes the calls that reach the plugin with an error of that class.
-func onError[Q, A any](class error, change func(*call[Q, A])) bend {
+func onError[Q, A any](class error, change func(*call[Q, A])) mutation {
 	return inPlugin(instead(func(c *call[Q, A]) {
 		if c.send(); errors.Is(c.err, class) {
 			change(c)
@@ -123,7 +122,7 @@ func unknownNotApplied(c *claim) {
 	}
 }
 
-// connectsOnce fails for good after the first claim of a process that failed.
+// connectsOnce makes all claims of a process fail after its first failed claim.
 func connectsOnce(r *rig) {
 	var lost sync.Map
 	r.with(instead(func(c *claim) {
@@ -135,15 +134,16 @@ func connectsOnce(r *rig) {
 	}))
 }
 
-// forgetful returns what makes the store lose everything: no job has its name any more.
+// forgetful returns a function that simulates the loss of all data, by mapping every job to a new
+// name.
 func forgetful(r *rig) (forget func()) {
 	var times atomic.Int64
 	r.with(renamed(func(job string) string { return strings.Repeat("'", int(times.Load())) + job }))
 	return func() { times.Add(1) }
 }
 
-// judgesHere judges on this machine's clock, and says the store's now.
-func judgesHere(r *rig) {
+// usesLocalClock applies the rules by the local clock, but reports the store's time in answers.
+func usesLocalClock(r *rig) {
 	r.options.Now = time.Now
 	ahead := func() int64 { return time.Duration(r.ahead.Load()).Milliseconds() }
 	r.with(
