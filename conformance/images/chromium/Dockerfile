@@ -1,5 +1,5 @@
 # base: sid
-# The browser that reads the status page. There is no official image.
+# The browser for the status page tests. There is no official image.
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

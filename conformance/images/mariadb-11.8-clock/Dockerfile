@@ -1,7 +1,7 @@
 # base: sid
 # like: mariadb-11.8
-# A server whose clock runs an hour ahead, or as the file /clock says when it starts. No
-# official image can do that.
+# A server whose clock is an hour ahead, or offset by the value in /clock at startup.
+# No official image supports this.
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

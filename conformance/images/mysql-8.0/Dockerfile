@@ -2,8 +2,8 @@
 # base: sid
 # like: mysql-9.6
 # conda: mysql-server=8.0 mysql-client=8.0
-# Debian has no MySQL. Where no registry answers it is conda-forge's, which scripts/images.sh
-# lays beside this file.
+# Debian does not package MySQL, so without a registry it comes from conda-forge.
+# scripts/images.sh installs the package into the build context.
 ARG BASE
 FROM ${BASE}
 COPY conda /opt/mysql

@@ -1,8 +1,8 @@
 # official: mysql:9.6
 # base: sid
 # conda: mysql-server=9.6 mysql-client=9.6
-# Debian has no MySQL. Where no registry answers it is conda-forge's, which scripts/images.sh
-# lays beside this file.
+# Debian does not package MySQL, so without a registry it comes from conda-forge.
+# scripts/images.sh installs the package into the build context.
 ARG BASE
 FROM ${BASE}
 COPY conda /opt/mysql

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Gives the server the password and the database that the environment asks for, as the
-# official images do, then becomes it.
+# Sets up the password and database from the environment, as the official images do,
+# and then execs the server.
 set -eu
 : "${MYSQL_ROOT_PASSWORD:?a password is needed}" "${MYSQL_DATABASE:=}"
 quoted=$(printf '%s' "$MYSQL_ROOT_PASSWORD" | sed "s/[\\\\']/\\\\&/g")

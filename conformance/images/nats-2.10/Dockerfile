@@ -1,5 +1,5 @@
 # official: nats:2.10-alpine
-# The suite runs commands in it, and the one without alpine has no shell.
+# The suite runs commands in the container, and only the alpine variant has a shell.
 # base: trixie
 ARG BASE
 FROM ${BASE}

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Pools transactions in front of the server that the environment names.
+# Runs PgBouncer in transaction pooling mode for the server given in the environment.
 set -eu
 : "${SERVER_HOST:?}" "${SERVER_PORT:=5432}" "${POSTGRES_USER:=postgres}" "${POSTGRES_PASSWORD:?}"
 printf '"%s" "%s"\n' "$POSTGRES_USER" "$POSTGRES_PASSWORD" >/etc/pgbouncer/userlist.txt

@@ -1,8 +1,8 @@
 # base: sid
 # like: postgres-18
-# A server whose clock runs an hour ahead, or as the file /clock says when it starts:
-# which clock judges a lease can only be proved with two that differ. No official image
-# can do that.
+# A server whose clock is an hour ahead, or offset by the value in /clock at startup. Only
+# differing clocks can show whether a lease expires by the server's clock or the client's.
+# No official image supports this.
 ARG BASE
 FROM ${BASE}
 RUN apt-get update -qq \

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the cluster at the first start, with the password and the database that the
-# environment asks for, then becomes the server.
+# Creates the cluster on the first start, with the password and database from the
+# environment, and then execs the server.
 set -eu
 : "${POSTGRES_USER:=postgres}" "${POSTGRES_PASSWORD:?a password is needed}" "${POSTGRES_DB:=$POSTGRES_USER}"
 as_postgres() { setpriv --reuid=postgres --regid=postgres --init-groups "$@"; }
@@ -19,7 +19,7 @@ fi
 install -d -o postgres -g postgres /run/postgresql
 shift # "postgres"
 [ ! -s /clock ] || export FAKETIME="$(cat /clock)" # set for this start by who tests
-# Preloaded into the server alone: in what becomes the server libfaketime leaves a
-# semaphore behind that it then waits for.
+# Preload libfaketime only into the server. In a process that later execs the server, the
+# library leaves a semaphore behind on which it then blocks.
 exec setpriv --reuid=postgres --regid=postgres --init-groups \
   ${SERVER_PRELOAD:+env LD_PRELOAD="$SERVER_PRELOAD"} postgres -c listen_addresses='*' "$@"
