@@ -63,7 +63,7 @@ func TestConformWithoutSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errs := runCommand(t, "conform", plugin)
-	if code != cli.ExitUsage || !strings.Contains(errs, "conformance.yaml, which is not there") || !strings.Contains(errs, "-config") {
+	if code != cli.ExitUsage || !strings.Contains(errs, "conformance.yaml, which does not exist") || !strings.Contains(errs, "-config") {
 		t.Errorf("exit code %d, %s", code, errs)
 	}
 }

@@ -110,7 +110,7 @@ func TestOwnNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	if after, err := c.IP(t.Context()); err != nil || after != before {
-		t.Errorf("its address was %s and is %s, %v", before, after, err)
+		t.Errorf("the restarted server's address was %s and is %s, %v", before, after, err)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestIsAbandoned(t *testing.T) {
 		{"of a version that wrote no place", gone, "", time.Hour, false},
 	} {
 		if got := isAbandoned(map[string]string{ownerLabel: tt.owner, placeLabel: tt.place}, tt.age); got != tt.want {
-			t.Errorf("a container %s is left over: %t", tt.what, got)
+			t.Errorf("container %s: isAbandoned = %t", tt.what, got)
 		}
 	}
 }

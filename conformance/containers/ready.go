@@ -57,7 +57,7 @@ func (c *Container) checkReady(ctx context.Context, since time.Time) error {
 		defer logs.Close()
 		b, err := io.ReadAll(logs)
 		if err == nil && !bytes.Contains(b, []byte(c.spec.Ready)) {
-			err = fmt.Errorf("its log does not contain %q", c.spec.Ready)
+			err = fmt.Errorf("the server's log does not contain %q", c.spec.Ready)
 		}
 		return err
 	})

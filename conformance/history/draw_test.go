@@ -83,7 +83,7 @@ func TestLegend(t *testing.T) {
 	h := story()
 	h.Ops = h.Ops[:1] // a claim that was won
 	if first, _, _ := strings.Cut(history.Ladder(h), "\n"); first != "C claim; + it changed the store" {
-		t.Errorf("it says %q", first)
+		t.Errorf("unexpected text %q", first)
 	}
 }
 
@@ -98,10 +98,10 @@ func TestTurn(t *testing.T) {
 	c.Call, c.Return = h.Ops[4].Return+time.Millisecond, h.Ops[4].Return+2*time.Millisecond
 	h.Ops = append(h.Ops, &c)
 	if got := history.Turn(h); got != "" {
-		t.Errorf("it says %q", got)
+		t.Errorf("unexpected text %q", got)
 	}
 	if got := history.Turn(&history.History{Kind: store.KindLease}); got != "" {
-		t.Errorf("of no calls it says %q", got)
+		t.Errorf("for an empty history got %q", got)
 	}
 }
 
@@ -124,7 +124,7 @@ func TestFileFormat(t *testing.T) {
 	golden(t, "story.jsonl", file.Bytes())
 	_, j, err := history.JudgeFile(&file)
 	if err != nil || j.Verdict != history.Illegal || len(j.Stuck) == 0 {
-		t.Errorf("it is %v, error %v, stuck %v; want it illegal", j.Verdict, err, j.Stuck)
+		t.Errorf("verdict %v, error %v, stuck %v; want illegal", j.Verdict, err, j.Stuck)
 	}
 }
 
@@ -151,8 +151,8 @@ func TestUnknown(t *testing.T) {
 		why   string
 	}{
 		"a lost answer and no reading": {lost(), 0, "whole history was never read"},
-		"an answer without a now":      {noNow, 0, "says no now"},
-		"too many orders":              {tooMany, 1000, "too many orders"},
+		"an answer without a now":      {noNow, 0, "has no Now"},
+		"too many orders":              {tooMany, 1000, "too many possible orders"},
 		"no kind":                      {&history.History{}, 0, "has no rules"},
 	} {
 		if j := history.Judge(tc.h, tc.steps); j.Verdict != history.Unknown || !regexp.MustCompile(tc.why).MatchString(j.Reason) {

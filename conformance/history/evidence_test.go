@@ -40,12 +40,12 @@ func TestEvidence(t *testing.T) {
 		says string
 	}{
 		{"nothing", []*history.Op{claim("a", won(100, time.Second)), claim("b", running(100, "a")), end, page, other}, ""},
-		{"two winners", []*history.Op{claim("a", won(100, time.Second)), claim("b", won(100, time.Second))}, "not one step: attempt 1 of a run was granted to a and to b"},
+		{"two winners", []*history.Op{claim("a", won(100, time.Second)), claim("b", won(100, time.Second))}, "not atomic: attempt 1 of a run was granted to a and to b"},
 		{"an old now", []*history.Op{claim("a", won(100, time.Second)), claim("b", running(90, "a"))}, "the clock is read before the lock"},
 		{"a repeat is later than its grant", []*history.Op{claim("a", won(100, 980*time.Millisecond)), claim("b", running(90, "a"))}, ""},
-		{"a denied grant", []*history.Op{denied(claim("a", won(0, 0))), claim("b", running(90, "a"))}, "an error after the write says not applied: a claim by a was called so, and a holds the run: the disk is full"},
+		{"a denied grant", []*history.Op{denied(claim("a", won(0, 0))), claim("b", running(90, "a"))}, "an error after the write is reported as not applied: a claim by a returned such an error, but a holds the run: the disk is full"},
 		{"denied, then granted", []*history.Op{denied(claim("a", won(0, 0))), claim("a", won(80, time.Second)), claim("b", running(90, "a"))}, ""},
-		{"a denied finish", []*history.Op{claim("a", won(100, time.Second)), &deniedEnd, page}, "an error after the write says not applied: a finish was called so"},
+		{"a denied finish", []*history.Op{claim("a", won(100, time.Second)), &deniedEnd, page}, "an error after the write is reported as not applied: a finish returned such an error"},
 		{"denied, then recorded", []*history.Op{claim("a", won(100, time.Second)), &deniedEnd, end, page}, ""},
 	} {
 		got := history.Evidence(&history.History{Kind: store.KindLease, Ops: tc.ops}, "j")

@@ -45,7 +45,7 @@ func TestWriteReadRoundTrip(t *testing.T) {
 	}
 	var again bytes.Buffer
 	if err := got.Write(&again); err != nil || !bytes.Equal(again.Bytes(), file.Bytes()) {
-		t.Errorf("written again it differs, error %v", err)
+		t.Errorf("the output differs after a round trip, error %v", err)
 	}
 }
 
@@ -62,28 +62,28 @@ func line(rest string) string {
 func TestReadErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":           "the file is empty",
-		"\n":         "line 1: it must begin with",
-		"PK\x03\x04": "line 1: it must begin with",
+		"\n":         "line 1: not a history file: it must begin with",
+		"PK\x03\x04": "line 1: not a history file: it must begin with",
 		`{"anarchon-history":2,"kind":"lease","new":1}`: "version 2; this program reads version 1",
 		`{"anarchon-history":1}`:                        "kind is missing",
 		`{"anarchon-history":1,"kind":"odd"}`:           `unknown kind "odd"`,
 		`{"anarchon-history":1,"kind":"lease","x":1}`:   `unknown field "x"`,
 		head + "{}":                "unknown class",
 		head + "null":              "unknown class",
-		line(`"class":"answered"`): "it has 0 requests",
-		line(claim + `,"history":{"job":"j","limit":1},"class":"lost"`):                               "it has 2 requests",
-		line(claim + `,"class":"answered"`):                                                           "has the answer to its request",
-		line(claim + `,"class":"lost","claimed":{"verdict":"won"}`):                                   "any other has none",
-		line(claim + `,"class":"answered","beaten":{"renewed":true}`):                                 "has the answer to its request",
+		line(`"class":"answered"`): "the call has 0 requests",
+		line(claim + `,"history":{"job":"j","limit":1},"class":"lost"`):                               "the call has 2 requests",
+		line(claim + `,"class":"answered"`):                                                           "must have the answer that matches its request",
+		line(claim + `,"class":"lost","claimed":{"verdict":"won"}`):                                   "any other call must have none",
+		line(claim + `,"class":"answered","beaten":{"renewed":true}`):                                 "must have the answer that matches its request",
 		line(claim + `,"class":"answered","claimed":{"verdict":"maybe"}`):                             `unknown verdict "maybe"`,
 		line(claim + `,"class":"answered","claimed":{"verdict":"won","attempt":-1}`):                  "out of bounds",
 		line(claim + `,"class":"answered","claimed":{"verdict":"won","token":9223372036854775807}`):   "out of bounds",
 		line(claim + `,"class":"lost","maybe":[{"at":9223372036854775807}]`):                          "out of bounds",
 		line(`"heartbeat":{"job":"","slot":1,"token":1,"lease":"1s"},"class":"lost"`):                 "job is empty",
 		line(`"finish":{"job":"j","slot":1,"token":1,"outcome":"success","id":"xyz"},"class":"lost"`): `claim id "xyz"`,
-		strings.Replace(line(claim+`,"class":"lost"`), `"2ms"`, `"0ms"`, 1):                           "a call returns after it was made",
+		strings.Replace(line(claim+`,"class":"lost"`), `"2ms"`, `"0ms"`, 1):                           "a call must return after it starts",
 		strings.Replace(line(claim+`,"class":"lost"`), `"2ms"`, `"2"`, 1):                             "missing unit",
-		line(claim+`,"class":"lost"`) + "{} {}":                                                       "line 3: there is more after the object",
+		line(claim+`,"class":"lost"`) + "{} {}":                                                       "line 3: unexpected data after the JSON object",
 	} {
 		if _, err := history.Read(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: error %v; want one with %q", text, err, want)
@@ -127,7 +127,7 @@ func FuzzRead(f *testing.F) {
 			t.Fatalf("what was written can't be read: %v", err)
 		}
 		if err := again.Write(&second); err != nil || first.String() != second.String() {
-			t.Errorf("written twice it differs, error %v", err)
+			t.Errorf("the output differs after a round trip, error %v", err)
 		}
 		if j := history.Judge(h, 2000); j.Verdict == history.Illegal {
 			least, _ := history.Minimise(j.Culprit, 2000, time.Now().Add(time.Second))

@@ -153,7 +153,7 @@ func requireLegal(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 		all := model.New(o)
 		h := record(t, seed, kind, length, func() store.Store { return newFlaky(all, seed, false) })
 		if j := history.Judge(h, steps); j.Verdict != history.Legal {
-			t.Errorf("a right %v store is judged %v: %s\n%v", kind, j.Verdict, j.Reason, h.Stats())
+			t.Errorf("a correct %v store got the verdict %v: %s\n%v", kind, j.Verdict, j.Reason, h.Stats())
 			if j.Culprit != nil {
 				least, left := history.Minimise(j.Culprit, 0, time.Now().Add(20*time.Second))
 				t.Logf("%q\n%s", left, history.Ladder(least))
@@ -165,7 +165,7 @@ func requireLegal(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 		case len(lacks) == 0 || seed%5 == 4: // calls that take as long as leases get little done
 			return
 		case length > time.Minute:
-			t.Errorf("%v: too little happened: %q", kind, lacks)
+			t.Errorf("%v: the history has too few events: %q", kind, lacks)
 			return
 		}
 	}
@@ -226,7 +226,7 @@ func convict(t *testing.T, kind store.Kind, open func(seed uint64) store.Store) 
 			unknown = errors.New(j.Reason)
 		}
 	}
-	t.Errorf("of ten histories none was illegal and became small: %v", unknown)
+	t.Errorf("none of ten histories was illegal and could be minimised: %v", unknown)
 }
 
 // small minimises a history and verifies that the result is illegal on its own, also after saving
@@ -242,7 +242,7 @@ func small(t *testing.T, h *history.History, j history.Judgement) bool {
 	}
 	read, again, err := history.JudgeFile(&file)
 	if err != nil || again.Verdict != history.Illegal || len(read.Ops) != len(least.Ops) {
-		t.Errorf("what is left is %v, error %v", again.Verdict, err)
+		t.Errorf("the minimised history is %v, error %v", again.Verdict, err)
 	}
 	return len(least.Ops) <= len(j.Culprit.Ops)/2
 }
@@ -259,7 +259,7 @@ func TestReductionsAreSound(t *testing.T) {
 				smaller := 0
 				for _, less := range list {
 					if j := history.Judge(less, 0); j.Verdict != history.Legal {
-						t.Errorf("seed %d, %v store: a right history is %v after %q: %s\n%s", seed, h.Kind, j.Verdict, step, j.Reason, history.Ladder(less))
+						t.Errorf("seed %d, %v store: a legal history is %v after %q: %s\n%s", seed, h.Kind, j.Verdict, step, j.Reason, history.Ladder(less))
 					}
 					if len(less.Ops) < len(h.Ops) {
 						smaller++

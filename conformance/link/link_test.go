@@ -78,7 +78,7 @@ func await(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); !cond(); time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("10 s, and not %s", what)
+			t.Fatalf("condition not met within 10 s: %s", what)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func hear(t *testing.T, r *bufio.Reader, want string) {
 func gone(t *testing.T, r *bufio.Reader) {
 	t.Helper()
 	if got, err := r.ReadString('\n'); err == nil || len(got) > 0 {
-		t.Fatalf("heard %q, %v; want an end", got, err)
+		t.Fatalf("read %q, %v; want a closed connection", got, err)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestForwardsWithAndWithoutDelay(t *testing.T) {
 	say(t, c, "b")
 	hear(t, r, "re b")
 	if took := time.Since(start); took < 60*time.Millisecond {
-		t.Errorf("there and back took %v; want 60 ms or more", took)
+		t.Errorf("the round trip took %v; want 60 ms or more", took)
 	}
 	if got, want := p.Traffic(), (kit.Traffic{Delivered: 4, Answers: 2}); got != want {
 		t.Errorf("traffic %+v, want %+v", got, want)
@@ -198,7 +198,7 @@ func TestHold(t *testing.T) {
 	c.Close()
 	time.Sleep(10 * time.Millisecond) // time for a wrongly forwarded request to arrive
 	if s.saw("b")() {
-		t.Fatal("the server saw what is held")
+		t.Fatal("the server received a held request")
 	}
 	p.Mend()
 	await(t, "delivered", s.saw("b"))
@@ -256,7 +256,7 @@ func TestStall(t *testing.T) {
 	left.Close()
 	_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
 	if got, err := r.ReadString('\n'); err == nil || s.saw("two")() || s.saw("left")() {
-		t.Errorf("nothing was to pass, and %q came, or went", got)
+		t.Errorf("traffic passed the stalled proxy; read %q", got)
 	}
 	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
 	p.Mend()
@@ -278,6 +278,6 @@ func TestServerGone(t *testing.T) {
 		t.Error(err)
 	}
 	if _, err := net.Dial("tcp", p.Addr()); err == nil {
-		t.Error("a closed proxy takes connections")
+		t.Error("a closed proxy accepts connections")
 	}
 }

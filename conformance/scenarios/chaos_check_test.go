@@ -93,7 +93,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 		}},
 		{name: "history names another winner", want: "history says B-1", bend: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
 		{name: "an attempt that history has twice", want: "in the history twice", bend: func(r *Record) { r.History["j"] = append(r.History["j"], r.History["j"][0]) }},
-		{name: "a win that history lost", want: "history does not know it", bend: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
+		{name: "a win that history lost", want: "is missing from the history", bend: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
 		{name: "a token that does not rise", want: "got token 10", bend: func(r *Record) {
 			line(r, 10_100, "claim").Token = 10
 		}},
@@ -106,7 +106,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 		{name: "another instance's token", want: "got token 20", bend: func(r *Record) {
 			line(r, 14_200, "claim").Token = 20
 		}},
-		{name: "a success that history does not know", want: "history says failed", bend: func(r *Record) { r.History["j"][0].Status = store.StatusFailed }},
+		{name: "a success that history does not know", want: "history shows failed", bend: func(r *Record) { r.History["j"][0].Status = store.StatusFailed }},
 		{name: "a takeover before the lease is over", want: "before the lease of attempt 1 was over", bend: func(r *Record) {
 			l := line(r, 14_200, "claim")
 			l.At = ms(13_000)
@@ -133,13 +133,13 @@ func TestChaosDetectsViolations(t *testing.T) {
 			r.History["j"][2].Status = store.StatusInterrupted
 			line(r, 15_201, "succeeded").Unproven = true
 		}},
-		{name: "a slot that nobody speaks of", want: "slot +20s did not run, and nobody said why", timing: true, bend: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
+		{name: "a slot that nobody speaks of", want: "slot +20s did not run, and no instance reported skipping it", timing: true, bend: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
 		{name: "a slot for which nobody was up", bend: func(r *Record) {
 			r.Lines = r.Lines[:len(r.Lines)-1]
 			r.Acts = append(r.Acts[:4], Act{ms(21_000), "B", "kill -9"}, Act{ms(21_000), "B", "ended"})
 		}},
 		{name: "a run that never ends", want: "still running two leases", timing: true, bend: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
-		{name: "an instance that dies by itself", want: "B ended by itself", bend: func(r *Record) { r.Acts[4].What = "start-ish" }},
+		{name: "an instance that dies by itself", want: "B exited unexpectedly", bend: func(r *Record) { r.Acts[4].What = "start-ish" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := &ChaosResult{Record: calmRecord(), Length: 21 * time.Second}

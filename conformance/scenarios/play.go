@@ -134,7 +134,7 @@ func (p *Play) await(within time.Duration, gone <-chan struct{}, match func(host
 		case <-p.ctx.Done():
 			return l, context.Cause(p.ctx)
 		case <-deadline:
-			return l, fmt.Errorf("timed out after %v", within)
+			return l, fmt.Errorf("the expected event did not arrive within %v", within)
 		}
 	}
 }

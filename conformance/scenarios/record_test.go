@@ -52,11 +52,11 @@ func TestExpectationsCanFail(t *testing.T) {
 		r := calmRecord()
 		c.bend(r)
 		if _, err := c.e.Check(r); err == nil {
-			t.Errorf("%s: a bent record passes", c.name)
+			t.Errorf("%s: the expectation passes on a record that violates it", c.name)
 		}
 	}
 	if n, _, _ := calmRecord().overlapping("j"); n != 1 {
-		t.Errorf("%d at once", n)
+		t.Errorf("overlapping reports %d concurrent handlers", n)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestPictureAndTimeline(t *testing.T) {
 		}
 	}
 	if strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
-		t.Error("the picture has a number that is none")
+		t.Error("the picture contains a non-finite number")
 	}
 	var b strings.Builder
 	r.Timeline(&b)

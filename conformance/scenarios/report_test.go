@@ -47,7 +47,7 @@ func TestPageExplainsTimeZero(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(filepath.Join(dir, "index.html"))
-	if err != nil || !strings.Contains(string(b), "told from time zero of their play") {
+	if err != nil || !strings.Contains(string(b), "relative to time zero of their scenario") {
 		t.Errorf("%v\n%s", err, b)
 	}
 }
@@ -69,7 +69,7 @@ func TestPageBeginsWithVerdicts(t *testing.T) {
 	overview, _, _ := strings.Cut(string(b), "<h2")
 	for _, want := range []string{"good ok", `bad <span class="bad">FAULT</span>`, "other n/a"} {
 		if !strings.Contains(overview, want) {
-			t.Errorf("it does not say %q:\n%s", want, overview)
+			t.Errorf("the overview does not contain %q:\n%s", want, overview)
 		}
 	}
 }
@@ -90,8 +90,8 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 	}{
 		{"good", []played{{nil, time.Second}}, "", true},
 		{"red", []played{{red, 0}}, "", false},
-		{"stood still, then good", []played{{red, time.Second}, {nil, 0}}, "stood still for 1000 ms", true},
-		{"stood still, then red", []played{{red, time.Second}, {red, 0}}, "stood still for 1000 ms", false},
+		{"stalled, then good", []played{{red, time.Second}, {nil, 0}}, "stalled for 1000 ms", true},
+		{"stalled, then red", []played{{red, time.Second}, {red, 0}}, "stalled for 1000 ms", false},
 		{"too slow, then good", []played{{slow, 0}, {nil, 0}}, "the machine was busy", true},
 		{"busy for ever", []played{{red, time.Second}, {slow, 0}, {red, 2 * time.Second}}, "the machine was busy", false},
 	} {
@@ -106,11 +106,11 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 			Tell(&b, r, false)
 			lines := slices.DeleteFunc(strings.Split(b.String(), "\n"), func(l string) bool { return !strings.Contains(l, "played again, alone: ") })
 			if r.OK() != tc.ok || len(lines) != len(tc.plays)-1 || len(r.retries) != len(lines) || !strings.Contains(r.Again, tc.again) {
-				t.Errorf("%s: OK %v, told\n%s", tc.name, r.OK(), b.String())
+				t.Errorf("%s: OK %v, output:\n%s", tc.name, r.OK(), b.String())
 			}
 		})
 		if n != len(tc.plays) || told != 1 {
-			t.Errorf("%s: played %d times, told %d times", tc.name, n, told)
+			t.Errorf("%s: played %d times, reported %d times", tc.name, n, told)
 		}
 	}
 }

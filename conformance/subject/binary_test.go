@@ -23,15 +23,15 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 			t.Fatal(err)
 		}
 		if said, err := exec.CommandContext(t.Context(), binary).CombinedOutput(); err != nil || string(said) != word {
-			t.Fatalf("it says %q, error %v; want %q", said, err, word)
+			t.Fatalf("the program printed %q, error %v; want %q", said, err, word)
 		}
 	}
 	if links, err := os.ReadFile(filepath.Join(dir, "links")); strings.Count(string(links), "\n") != 2 {
-		t.Errorf("two programs were linked %d times, error %v", len(links), err)
+		t.Errorf("two versions of the program were linked %d times, error %v", len(links), err)
 	}
 	write(t, dir, "main.go", "package lib\n")
 	if _, err := Build(t.Context(), dir, t.TempDir()); err == nil {
-		t.Error("what is no program any more passes for the one that it was")
+		t.Error("Build returned the cached binary for a package that no longer builds a program")
 	}
 }
 
@@ -50,7 +50,7 @@ func TestBuildMakesWhatGoBuildDoes(t *testing.T) {
 	for range 2 { // first linked, then cached
 		ours, err := Build(t.Context(), dir, t.TempDir())
 		if got, _ := os.ReadFile(ours); err != nil || !bytes.Equal(got, want) {
-			t.Fatalf("it has %d bytes, error %v; want the %d of go build", len(got), err, len(want))
+			t.Fatalf("the binary has %d bytes, error %v; want the %d of go build", len(got), err, len(want))
 		}
 	}
 }

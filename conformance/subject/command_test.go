@@ -28,7 +28,7 @@ func TestCommandLeavesAProcess(t *testing.T) {
 			began := time.Now()
 			lines, err := runWithOptions(exec.CommandContext(ctx, "sh", "-c", tc.script), map[string]any{"path": "x"})
 			if took := time.Since(began); took > waitDelay+20*time.Second {
-				t.Errorf("it returned after %v", took)
+				t.Errorf("runWithOptions returned after %v", took)
 			}
 			if err == nil {
 				t.Errorf("no error, and %q", lines)

@@ -20,7 +20,7 @@ func TestLacksDamage(t *testing.T) {
 	} {
 		p := &Plugin{variant: tc.variant}
 		if got := p.Lacks(kit.NeedDamage); !strings.Contains(got, tc.says) || (got == "") != (tc.says == "") {
-			t.Errorf("%+v: %q; want it to say %q", tc.variant, got, tc.says)
+			t.Errorf("%+v: %q; want it to contain %q", tc.variant, got, tc.says)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestCannotClearReason(t *testing.T) {
 		p := &Plugin{variant: tc.variant, userSupplied: true, logger: slog.New(slog.NewTextHandler(&log, nil))}
 		p.trackForCleanup(map[string]any{namespaceOption: "n"})
 		if complaints := p.clearOpened(); len(complaints) != 0 || !strings.Contains(log.String(), tc.says) {
-			t.Errorf("%+v: %q, and the log has %q; want it to say %q", tc.variant, complaints, log.String(), tc.says)
+			t.Errorf("%+v: %q, and the log has %q; want it to contain %q", tc.variant, complaints, log.String(), tc.says)
 		}
 	}
 }

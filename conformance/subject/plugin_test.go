@@ -39,7 +39,7 @@ func TestFind(t *testing.T) {
 
 	_, err := Find("plugins/q")
 	if err == nil {
-		t.Fatal("found what is not there")
+		t.Fatal("Find succeeded for a missing plugin")
 	}
 	for _, tried := range []string{"plugins/q", "a/plugins/q", "a/b/plugins/q"} {
 		if !strings.Contains(err.Error(), filepath.Join(root, tried)+":") {
@@ -47,10 +47,10 @@ func TestFind(t *testing.T) {
 		}
 	}
 	if strings.Contains(err.Error(), filepath.Join(filepath.Dir(root), "plugins/q")) {
-		t.Errorf("looked above the module's root:\n%v", err)
+		t.Errorf("Find searched above the module root:\n%v", err)
 	}
 	if _, err := Find(""); err == nil {
-		t.Error("an empty path was found")
+		t.Error("Find succeeded for an empty path")
 	}
 	if _, err := Find("/no/such/plugin"); err == nil || strings.Count(err.Error(), "\n") != 2 {
 		t.Errorf("an absolute path is tried once: %v", err)
@@ -77,7 +77,7 @@ func TestOut(t *testing.T) {
 func TestBuildErrors(t *testing.T) {
 	for name, tc := range map[string]struct{ source, want string }{
 		"does not compile": {"package main\n\nfunc main() { undefinedThing() }\n", "undefined: undefinedThing"},
-		"no main package":  {"package lib\n", "must hold a package main"},
+		"no main package":  {"package lib\n", "must contain a package main"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
@@ -97,7 +97,7 @@ func TestBuildIsCancelled(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "go.mod", "module m\n")
 	write(t, dir, "x.go", "package main\n\nfunc main() {}\n")
-	if _, err := Build(ctx, dir, t.TempDir()); err == nil || !strings.Contains(err.Error(), "cut off") {
+	if _, err := Build(ctx, dir, t.TempDir()); err == nil || !strings.Contains(err.Error(), "interrupted") {
 		t.Errorf("error %v", err)
 	}
 }

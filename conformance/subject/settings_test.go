@@ -142,7 +142,7 @@ func FuzzParseSettings(f *testing.F) {
 		}
 		for name := range s.Variants {
 			if _, v, err := s.Pick(name); err != nil {
-				t.Errorf("variant %q is there and not found: %v", name, err)
+				t.Errorf("variant %q exists, but Pick failed: %v", name, err)
 			} else {
 				expand(v.Config, map[string]string{tmpName: "/tmp"})
 			}

@@ -23,12 +23,12 @@ func TestServerAddress(t *testing.T) {
 	}
 	several := map[string]any{"url": "nats://a:1,b:2", "metrics": "c:3"}
 	if got, none := serverAddress(several, ""); got != "" || !strings.Contains(none, "several") {
-		t.Errorf("of several servers: %q, %q", got, none)
+		t.Errorf("with several servers: address %q, reason %q", got, none)
 	}
 	if got, _ := serverAddress(several, "metrics"); got != "c:3" {
-		t.Errorf("of the option named: %q", got)
+		t.Errorf("with a named option: address %q", got)
 	}
 	if got, none := serverAddress(map[string]any{"url": "redis://localhost/0"}, "url"); got != "" || !strings.Contains(none, "port") {
-		t.Errorf("without a port: %q, %q", got, none)
+		t.Errorf("without a port: address %q, reason %q", got, none)
 	}
 }

@@ -50,11 +50,11 @@ func TestCertify(t *testing.T) {
 		"a count":              {claimOnly(count(50), count(50)), ""},
 		"both":                 {claimOnly(store.Memory{Window: time.Minute, Runs: 50}, store.Memory{Window: time.Minute, Runs: 50}), ""},
 
-		"shorter than declared": {claimOnly(window(50*time.Second), window(time.Minute)), "granted again after 54s at most; declared is 1m"},
+		"shorter than declared": {claimOnly(window(50*time.Second), window(time.Minute)), "granted again after at most 54s, but the declared memory window is 1m"},
 		"fewer than declared":   {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
 		"one too few":           {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
 		"a count not told of":   {claimOnly(store.Memory{Window: time.Minute, Runs: 100}, window(time.Minute)), "granted again after 100 newer runs"},
-		"a window not told of":  {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after 2.5s at most"},
+		"a window not told of":  {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after at most 2.5s"},
 		"not for ever":          {claimOnly(count(150), store.Memory{Forever: true}), "granted again after 200 newer runs"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -148,18 +148,18 @@ func TestCertifyUsesFreshClients(t *testing.T) {
 		return lies
 	}
 	if lies := certify(forgets(), nil); lies != "" {
-		t.Errorf("through the process that claimed: %s", lies)
+		t.Errorf("with the original client, got violations: %s", lies)
 	}
 	s := forgets()
 	again := func(context.Context) (Fresh, error) { return cachingClient{s, new(sync.Map)}, nil }
 	if lies := certify(s, again); !strings.Contains(lies, "granted again") {
-		t.Errorf("through a new process: %q", lies)
+		t.Errorf("with a fresh client, got violations %q", lies)
 	}
 	none := func(context.Context) (Fresh, error) { return nil, errors.New("the log is cut") }
 	if lies := certify(claimOnly(window, window), none); lies != "no new instance can start: the log is cut" {
 		t.Errorf("got %q", lies)
 	}
-	if lies := certify(misdeclaringStore{&fullStore{Store: forgets()}, window}, nil); !strings.Contains(lies, "it took no more: ") {
+	if lies := certify(misdeclaringStore{&fullStore{Store: forgets()}, window}, nil); !strings.Contains(lies, "the store rejected further claims after ") {
 		t.Errorf("got %q", lies)
 	}
 }
