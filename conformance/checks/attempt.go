@@ -8,20 +8,20 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// attemptChecks: the attempts of a run after the first: numbers, hand-over, the maximum.
+// attemptChecks tests the later attempts of a run: numbering, handover and MaxAttempts.
 var attemptChecks = only(promise.Lease, []kit.Check{{
 	ID:       "attempt/handed-over",
 	Promises: []string{"R-FINISH-4"},
-	Says:     "a released run is unfinished without a lease; another instance is granted it at once; the attempt reads interrupted and handed over",
-	Causes:   "release leaves the lease to run out; release ends the run; the record is deleted",
+	Says:     "a released run is unfinished and has no lease; another instance can claim it immediately; the released attempt is recorded as interrupted and handed over",
+	Causes:   "a release leaves the lease to expire; a release ends the run; the record is deleted",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		p[0].Record(g, store.OutcomeReleased, "stopping")
 		if a := wantAttempt(r, p[1], g, store.StatusInterrupted, true); a.Error != "stopping" {
-			r.Fatalf("the error text of a released attempt reads %q; want \"stopping\"", a.Error)
+			r.Fatalf("error text of a released attempt: got %q, want \"stopping\"", a.Error)
 		}
-		wantRecalled(r, p[1], "after a hand-over", g, false, 0, r.Slot(0))
+		wantRecalled(r, p[1], "after a handover", g, false, 0, r.Slot(0))
 		p[0].BeatLost(g.Beat(kit.Long), "after it was released")
 		next := complete(p[1], g.Next("b"))
 		wantAttempt(r, p[0], g, store.StatusInterrupted, true)
@@ -30,8 +30,8 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "attempt/numbers",
 	Promises: []string{"R-CLAIM-8"},
-	Says:     "attempts are numbered 1, 2, 3… to 13 over takeovers and hand-overs, and each grant records the open attempt before it as interrupted, at the time of the grant",
-	Causes:   "the number rises with the attempts that count only; the last attempt is looked for in the order of text, where 9 comes after 10; the earlier attempt is overwritten or stays running",
+	Says:     "attempts are numbered 1 to 13 across takeovers and handovers, and each grant records the previous open attempt as interrupted at the time of the grant",
+	Causes:   "only counted attempts increment the number; attempt numbers are sorted as text, so that 9 follows 10; the earlier attempt is overwritten or stays running",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -55,18 +55,18 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 			a := wantAttempt(r, p[n%2], g, store.StatusInterrupted, released[n])
 			next := append(grants, last)[n+1]
 			if !released[n] && !near(a.EndedAt, next.Now) {
-				r.Fatalf("attempt %d was taken over at %d; its end reads %d", g.Attempt, next.Now, a.EndedAt)
+				r.Fatalf("attempt %d must end when it is taken over: want end time %d, got %d", g.Attempt, next.Now, a.EndedAt)
 			}
 		}
 		if h := p[1].History(job); len(h) != len(grants)+1 {
-			r.Fatalf("the history has %d attempts of a run that had %d", len(h), len(grants)+1)
+			r.Fatalf("history of the run: got %d attempts, want %d", len(h), len(grants)+1)
 		}
 	},
 }, {
 	ID:       "attempt/exhausted",
 	Promises: []string{"R-CLAIM-10"},
-	Says:     "runs with a maximum of 1, 2 and 3 crash that often: the next claim is answered exhausted with that number, closes the run as interrupted, and the one after it is finished",
-	Causes:   "the maximum is off by one; exhausted does not close the run; a live attempt is called exhausted",
+	Says:     "runs with MaxAttempts 1, 2 and 3 crash that many times: the next claim returns exhausted with that number and closes the run as interrupted, and a further claim returns finished",
+	Causes:   "the maximum is off by one; exhausted does not close the run; a live attempt is reported as exhausted",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		r.Parallel(3, func(i int) {
@@ -83,8 +83,8 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "attempt/release-not-counted",
 	Promises: []string{"R-CLAIM-10", "R-FINISH-4"},
-	Says:     "a run with a maximum of 1 is handed over five times and goes on; the first attempt that crashes exhausts it; a crash before a hand-over still counts after it",
-	Causes:   "hand-overs count as attempts; a hand-over sets the count back",
+	Says:     "a run with MaxAttempts 1 can still be claimed after five handovers; its first crash exhausts it; a crash before a handover still counts afterwards",
+	Causes:   "handovers count as attempts; a handover resets the count",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		ask := with(r.Ask(r.Job("j"), 0, "a"), maxAttempts(1))
@@ -103,8 +103,8 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "attempt/first-maximum",
 	Promises: []string{"R-CLAIM-10"},
-	Says:     "the maximum of a run is that of its first claim: a later claim can neither widen nor narrow it",
-	Causes:   "the asker's maximum is used",
+	Says:     "the first claim of a run sets its MaxAttempts: a later claim can neither raise nor lower it",
+	Causes:   "the MaxAttempts of the current claim is used",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := crash(r, p[0], with(r.Ask(r.Job("widened"), 0, "a"), maxAttempts(1)), 1)
@@ -114,9 +114,10 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 	},
 }})
 
-// wantExhausted claims the attempt after g, of a run that has used so many that count.
+// wantExhausted claims the attempt after g and fails unless the claim returns exhausted with the
+// given number of counted attempts.
 func wantExhausted(r *kit.Run, c *kit.Client, g kit.Grant, counted int) {
 	if a := c.Refused(g.Next("next"), store.VerdictExhausted); a.Attempt != counted {
-		r.Fatalf("exhausted after %d attempts; %d crashed, and those that were handed over do not count", a.Attempt, counted)
+		r.Fatalf("the verdict exhausted must count crashed attempts but not handovers: got %d attempts, want %d", a.Attempt, counted)
 	}
 }

@@ -12,48 +12,48 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// batchChecks: many calls of one process at once, which a host sends together.
+// batchChecks tests many concurrent calls through one process, which the host sends in batches.
 var batchChecks = []kit.Check{{
 	ID:       "batch/many-at-once",
 	Promises: []string{"R-BATCH-1", "R-CLAIM-1"},
-	Says:     "two hundred claims of forty runs by five instances go through one process at once, each of them twice: each run is granted to one instance, and every caller gets the answer to its own claim, both times",
-	Causes:   "answers of a batch in another order than its items; one answer for all claims of a run; a statement that can't hold the same record twice",
+	Says:     "five instances claim forty runs concurrently through one process, and each of the 200 claims is sent twice: each run is granted to one instance, and every caller gets the response to its own claim both times",
+	Causes:   "the responses of a batch are in a different order than its items; all claims of a run share one response; a statement cannot handle the same record twice",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		const runs, askers = 40, 5
 		var ready sync.WaitGroup
 		ready.Add(runs * askers)
 		r.Parallel(runs, func(run int) {
-			var claims [askers]kit.Grant // if they win
+			var claims [askers]kit.Grant // valid only for the claims that win
 			defer wantAtMostOneWinner(r, claims[:])
 			r.Parallel(askers, func(i int) {
 				req := r.Ask(r.Job(fmt.Sprintf("j%d", run)), run, fmt.Sprintf("i%d-%d", run, i))
 				ready.Done()
 				ready.Wait()
 				var a, b kit.Claimed
-				sideBySide(r, func() {
+				concurrently(r, func() {
 					a = c.Claim(req)
 					claims[i] = kit.Grant{Claimed: a, Req: req}
 				}, func() { b = c.Claim(req) })
 				if a.Verdict != b.Verdict || a.Attempt != b.Attempt || a.Token != b.Token {
-					r.Fatalf("one claim was sent twice at once: the answers are %v, attempt %d, token %d, and %v, attempt %d, token %d", a.Verdict, a.Attempt, a.Token, b.Verdict, b.Attempt, b.Token)
+					r.Fatalf("two concurrent copies of a claim must get the same response: got %v, attempt %d, token %d, and %v, attempt %d, token %d", a.Verdict, a.Attempt, a.Token, b.Verdict, b.Attempt, b.Token)
 				}
-				c.Want(req, a, store.VerdictWon, takenAs(r))
+				c.Want(req, a, store.VerdictWon, takenVerdict(r))
 			})
 			g := winner(r, claims[:])
 			for _, a := range claims {
 				if a.Verdict == store.VerdictRunning && a.Holder != g.Req.Instance {
-					r.Fatalf("a run was granted to %s; another asker was told that %s holds it", g.Req.Instance, a.Holder)
+					r.Fatalf("the verdict running must name the holder: want %s, got %s", g.Req.Instance, a.Holder)
 				}
 			}
-			same(r, g, c.Claim(g.Req))
+			wantSameGrant(r, g, c.Claim(g.Req))
 		})
 	},
 }, {
 	ID:       "batch/bad-neighbour",
 	Promises: []string{"R-BATCH-1"},
-	Says:     "among sixty claims at once through one process, every third with the claim id of another run: those are invalid, and the others are granted",
-	Causes:   "one transaction for a batch; the first error ends the batch",
+	Says:     "sixty claims are sent concurrently through one process, and every third reuses the claim id of another run: those are invalid, and the others are granted",
+	Causes:   "the whole batch runs in one transaction; the first error aborts the batch",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
@@ -64,24 +64,24 @@ var batchChecks = []kit.Check{{
 				req.ID = g.Req.ID
 			}
 			a, err := c.TryClaim(req)
-			fail := r.Fatalf // a batch that its bad item spoils is often reported as not applied
+			fail := r.Fatalf // a batch that is aborted by an invalid item is often reported as not applied
 			if transient.Unavailable(err) {
 				fail = r.Overdue
 			}
 			switch bad := i%3 == 0; {
 			case bad && !errors.Is(err, store.ErrInvalid):
-				fail("a claim with the claim id of another job, among others at once: want the error invalid, got %v, error %v", a.Verdict, err)
+				fail("a batched claim that reuses the claim id of another job: want store.ErrInvalid, got %v, error %v", a.Verdict, err)
 			case !bad && (err != nil || a.Verdict != store.VerdictWon):
-				fail("a good claim among bad ones at once: want won, got %v, error %v", a.Verdict, err)
+				fail("a valid claim batched with invalid ones: want won, got %v, error %v", a.Verdict, err)
 			}
 		})
-		same(r, g, c.Claim(g.Req))
+		wantSameGrant(r, g, c.Claim(g.Req))
 	},
 }, {
 	ID:       "batch/finishes",
 	Promises: []string{"R-BATCH-1", "R-FINISH-1"},
-	Says:     "sixty runs are renewed and then finished at once through one process, each twice, some with a wrong token: those are lost, and every other one has its own lease, and is recorded with its own outcome",
-	Causes:   "answers of a batch in another order than its items; the lease or the outcome of one item is written to all; a statement that can't hold the same record twice",
+	Says:     "sixty runs are renewed and then finished concurrently through one process, each twice, some with a wrong token: those calls return lost, and every other run gets its own lease and its own outcome",
+	Causes:   "the responses of a batch are in a different order than its items; the lease or outcome of one item is written to all; a statement cannot handle the same record twice",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
@@ -100,7 +100,7 @@ var batchChecks = []kit.Check{{
 				beat.Token++
 			}
 			if beats[twice] = c.Heartbeat(beat); beats[twice].Renewed == wrong(i) {
-				r.Fatalf("heartbeat %d of %d at once, wrong token %v: renewed is %v", i, n, wrong(i), !wrong(i))
+				r.Fatalf("concurrent heartbeat %d of %d must renew only with the correct token: wrong token is %v, but Renewed is %v", i, n, wrong(i), !wrong(i))
 			}
 		})
 		for i, g := range grants {
@@ -120,7 +120,7 @@ var batchChecks = []kit.Check{{
 				end.Token++
 			}
 			if a := c.Finish(end); a.Recorded == wrong(i) {
-				r.Fatalf("finish %d of %d at once, wrong token %v: recorded is %v", i, n, wrong(i), a.Recorded)
+				r.Fatalf("concurrent finish %d of %d must be recorded only with the correct token: wrong token is %v, but Recorded is %v", i, n, wrong(i), a.Recorded)
 			}
 		})
 		for i, g := range grants {
@@ -130,7 +130,7 @@ var batchChecks = []kit.Check{{
 			}
 			a := wantAttempt(r, c, g, endings[i%3].Status(), false)
 			if a.Error != fmt.Sprintf("text %d", i) {
-				r.Fatalf("run %d was finished with \"text %d\"; its record says %q", i, i, a.Error)
+				r.Fatalf("error text of run %d: want \"text %d\", got %q", i, i, a.Error)
 			}
 		}
 	},

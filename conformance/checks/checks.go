@@ -1,7 +1,10 @@
-// Package checks holds the conformance checks, in files that begin with the name
-// of their family: server/full is in server_scarce.go. What they share is in steps.go (what is
-// asked), expect.go (what must be answered) and unanswered.go. The rules that they judge by
-// are the promises of package promise; how to write one is in package kit.
+// Package checks supports the conformance suite by defining its checks; backend authors need only
+// conformance.Run.
+//
+// The name of each file starts with the family of its checks: for example, server/full is in
+// server_scarce.go. Shared helpers are in steps.go (requests and common steps), expect.go
+// (assertions) and unanswered.go (calls that may time out). Package promise lists the requirements
+// that the checks test, and package kit explains how to write a check.
 package checks
 
 import (
@@ -22,7 +25,7 @@ func All() []kit.Check {
 	)
 }
 
-// only says of all these checks which backends they judge.
+// only restricts all checks of a family to one kind of backend.
 func only(kind promise.Applies, family []kit.Check) []kit.Check {
 	for i := range family {
 		family[i].Applies = kind
@@ -30,7 +33,7 @@ func only(kind promise.Applies, family []kit.Check) []kit.Check {
 	return family
 }
 
-// For returns the checks that judge backends of a kind.
+// For returns the checks that apply to backends of the given kind.
 func For(kind store.Kind) []kit.Check {
 	return slices.DeleteFunc(All(), func(c kit.Check) bool { return !c.For(kind) })
 }

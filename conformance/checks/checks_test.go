@@ -17,36 +17,36 @@ func TestChecksAreWellFormed(t *testing.T) {
 	seen := map[string]bool{}
 	for _, c := range All() {
 		if !id.MatchString(c.ID) || seen[c.ID] {
-			t.Errorf("%s: an id is family/name in lower case, and unique", c.ID)
+			t.Errorf("%s: the id must be unique and have the form family/name in lower case", c.ID)
 		}
 		seen[c.ID] = true
 		if c.Says == "" || c.Causes == "" || c.Do == nil || len(c.Promises) == 0 {
-			t.Errorf("%s: a check says what it does and what usually makes it fail, cites a promise, and does something", c.ID)
+			t.Errorf("%s: a check must set Says, Causes, Promises and Do", c.ID)
 		}
 		binds := false
 		for _, id := range c.Promises {
 			p, ok := promise.Get(id)
 			if !ok {
-				t.Errorf("%s cites %s, which is no promise", c.ID, id)
+				t.Errorf("%s cites the unknown promise %s", c.ID, id)
 			}
-			// A check of every backend may use what binds some of them only, but
-			// needs a promise that binds all.
+			// A check may cite promises for one kind of backend, but at least one of its promises
+			// must apply to every backend that the check applies to.
 			binds = binds || p.Applies == promise.All || p.Applies == c.Applies
 		}
 		if !binds {
-			t.Errorf("%s judges backends that none of its promises %q binds", c.ID, c.Promises)
+			t.Errorf("%s: none of its promises %q applies to all backends that it tests", c.ID, c.Promises)
 		}
 		if got, ok := Get(c.ID); !ok || got.Says != c.Says {
 			t.Errorf("%s is not found", c.ID)
 		}
 	}
 	if _, ok := Get("no/such-check"); ok {
-		t.Error("a check that is not there is found")
+		t.Error("Get found a check for an unknown id")
 	}
 }
 
-// TestChecksAreFound: who looks for a check by its name opens the right file.
-func TestChecksAreFound(t *testing.T) {
+// A reader must be able to find a check's file from its id.
+func TestCheckFilesAreNamedAfterFamilies(t *testing.T) {
 	for _, c := range All() {
 		do := runtime.FuncForPC(reflect.ValueOf(c.Do).Pointer())
 		file, _ := do.FileLine(do.Entry())
@@ -66,7 +66,7 @@ func TestEveryPromiseIsCited(t *testing.T) {
 	}
 	for _, p := range promise.List() {
 		if !cited[p.ID] {
-			t.Errorf("%s: no check is evidence for it", p.ID)
+			t.Errorf("%s: no check cites this promise", p.ID)
 		}
 	}
 }

@@ -8,26 +8,26 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// claimChecks: who is granted a run, and who is told what instead.
+// claimChecks tests which claim of a run is granted, and what the other claims return.
 var claimChecks = []kit.Check{{
 	ID:       "claim/one-winner",
 	Promises: []string{"R-CLAIM-1"},
-	Says:     "six processes claim the same run at the same moment, fifty slots in a row; each time exactly one wins and the others are told that it is taken",
-	Causes:   "reading and writing in two steps; a lock inside one process; an answer from a cache or a replica",
+	Says:     "six processes claim the same run concurrently, for fifty consecutive slots; each time exactly one claim wins, and the others report that the run is taken",
+	Causes:   "reading and writing in two steps; a lock that is local to one process; a response from a cache or a replica",
 	Basic:    true,
 	Do: func(r *kit.Run) {
 		procs := r.Open(processes)
 		job := r.Job("j")
 		for slot := range 50 {
-			g := contend(r, procs, func(i int) store.ClaimRequest { return r.Ask(job, slot, fmt.Sprintf("i%d", i)) }, takenAs(r))
+			g := contend(r, procs, func(i int) store.ClaimRequest { return r.Ask(job, slot, fmt.Sprintf("i%d", i)) }, takenVerdict(r))
 			procs[slot%processes].Record(g, store.OutcomeSuccess, "")
 		}
 	},
 }, {
 	ID:       "claim/one-winner-takeover",
 	Promises: []string{"R-CLAIM-1", "R-CLAIM-5"},
-	Says:     "six processes claim the second attempt of a run that was handed over, or whose lease ran out, at the same moment; exactly one wins",
-	Causes:   "the first attempt is guarded by a unique key, the later ones by nothing",
+	Says:     "six processes concurrently claim the second attempt of a run that was handed over or whose lease expired; exactly one claim wins",
+	Causes:   "a unique key protects the first attempt, but nothing protects later attempts",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		procs := r.Open(processes)
@@ -44,31 +44,31 @@ var claimChecks = []kit.Check{{
 }, {
 	ID:       "claim/running",
 	Promises: []string{"R-CLAIM-5"},
-	Says:     "while an attempt holds a live lease, any other claim of the run is answered running, with its holder, its attempt and what is left of its lease",
-	Causes:   "lease left is the length, not what is left; the asker's own name is returned; claims of the holder's own instance are let through",
+	Says:     "while an attempt holds a live lease, every other claim of the run returns running, with the holder, the attempt and the remaining lease",
+	Causes:   "the full lease length is returned instead of the remainder; the claimant's name is returned as the holder; claims from the holder's own instance are granted",
 	Applies:  promise.Lease,
 	Basic:    true,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "holder"))
-		for c, req := range everyWay(p, g) {
+		for c, req := range competingClaims(p, g) {
 			wantRunning(r, c, req, g)
 		}
 	},
 }, {
 	ID:       "claim/finished",
 	Promises: []string{"R-CLAIM-4"},
-	Says:     "a run that ended, as success or as interrupted, is answered finished through every process, whoever asks and however often",
-	Causes:   "the record of a finished run is deleted; finished means failed only",
+	Says:     "every claim of a run that ended as success or interrupted returns finished, through any process and from any instance",
+	Causes:   "the record of a finished run is deleted; only failed runs count as finished",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		for _, o := range []store.Outcome{store.OutcomeSuccess, store.OutcomeInterrupted} {
 			g := p[0].Win(r.Ask(r.Job(o.String()), 0, "runner"))
 			p[1].Record(g, o, "")
-			for c, req := range everyWay(p, g) {
+			for c, req := range competingClaims(p, g) {
 				a := c.Refused(req, store.VerdictFinished)
 				if forgot := !r.Leases() && (a.Status == 0 || !r.Description().History); a.Status != o.Status() && !forgot {
-					r.Fatalf("the run ended as %v; finished says %v", o.Status(), a.Status)
+					r.Fatalf("the verdict finished must report how the run ended: want status %v, got %v", o.Status(), a.Status)
 				}
 			}
 		}
@@ -76,8 +76,8 @@ var claimChecks = []kit.Check{{
 }, {
 	ID:       "claim/superseded",
 	Promises: []string{"R-CLAIM-6"},
-	Says:     "once a newer slot was granted, an older slot that nobody claimed is answered superseded, naming the newest granted one, also while that one runs and after it ended",
-	Causes:   "the newest granted slot is not kept with the job; it is compared with the newest finished one only",
+	Says:     "once a newer slot was granted, a claim of an unclaimed older slot returns superseded and names the newest granted slot, both while that slot runs and after it ended",
+	Causes:   "the newest granted slot is not stored with the job; the claim is compared only with the newest finished slot",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -86,7 +86,7 @@ var claimChecks = []kit.Check{{
 			for i, c := range p {
 				a := c.Refused(r.Ask(job, older, fmt.Sprintf("late%d", i)), store.VerdictSuperseded)
 				if a.Slot != want.Slot {
-					r.Fatalf("superseded names slot %d; the newest granted slot is %d", a.Slot, want.Slot)
+					r.Fatalf("the verdict superseded must name the newest granted slot: got %d, want %d", a.Slot, want.Slot)
 				}
 			}
 		}
@@ -101,8 +101,8 @@ var claimChecks = []kit.Check{{
 }, {
 	ID:       "claim/superseded-closes",
 	Promises: []string{"R-CLAIM-6", "R-TOKEN-3"},
-	Says:     "an unfinished older run whose lease ended after a newer slot was granted is answered superseded once, is closed as interrupted by that, and is finished from then on",
-	Causes:   "superseded is answered without closing the run, so that it reads unfinished for ever",
+	Says:     "an older run's lease expires after a newer slot was granted: the next claim of the older run returns superseded and closes it as interrupted, and later claims return finished",
+	Causes:   "superseded is returned without closing the run, which then stays unfinished forever",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -110,8 +110,8 @@ var claimChecks = []kit.Check{{
 		old := p[0].Win(with(r.Ask(job, 0, "old"), leaseOf(r.Lease()), allow))
 		newer := p[1].Win(with(r.Ask(job, 1, "new"), allow))
 
-		// The newer grant may have come when the old lease was over already: then it
-		// closed the old run itself (R-CLAIM-9), and the answer is finished.
+		// If the old lease had already expired when the newer slot was granted, that grant closed
+		// the old run (R-CLAIM-9), and the claim returns finished.
 		r.SleepUntil(old.OverBy())
 		p[1].Refused(old.Next("backup"), store.VerdictSuperseded, store.VerdictFinished)
 		p[0].Refused(old.Next("backup2"), store.VerdictFinished)
@@ -123,32 +123,32 @@ var claimChecks = []kit.Check{{
 }, {
 	ID:       "claim/follows",
 	Promises: []string{"R-CLAIM-7"},
-	Says:     "a claim that names another attempt than the run's last as the one before it is answered running with no lease left, naming the last attempt, and is not granted",
-	Causes:   "after is not looked at; it is compared with the attempts that count instead of the attempt number",
+	Says:     "a claim whose After is not the run's last attempt is not granted; it returns running with the last attempt and no remaining lease",
+	Causes:   "After is ignored; After is compared with the counted attempts instead of the attempt number",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := handOver(p[0], r.Ask(r.Job("j"), 0, "a"))
 		for _, after := range []int{0, 2, 100} {
-			wantBehind(r, p[1], with(g.Next("b"), following(after)), g)
+			wantStaleAfter(r, p[1], with(g.Next("b"), following(after)), g)
 		}
 		g = p[1].Win(g.Next("b"))
 		p[0].Record(g, store.OutcomeReleased, "")
 		for _, after := range []int{0, 1, 3} {
-			wantBehind(r, p[1], with(g.Next("b"), following(after)), g)
+			wantStaleAfter(r, p[1], with(g.Next("b"), following(after)), g)
 		}
 
-		// A first attempt follows none.
+		// The claim of a first attempt must have After 0.
 		fresh := with(r.Ask(r.Job("fresh"), 0, "a"), following(1))
 		if a := p[0].Claim(fresh); a.Verdict == store.VerdictWon {
-			r.Fatalf("a claim after attempt 1 of a run that has no attempt was granted")
+			r.Fatalf("a claim with After 1 of a run that has no attempt: want a refusal, got won")
 		}
 	},
 }, {
 	ID:       "claim/copy-arrives-late",
 	Promises: []string{"R-CLAIM-7"},
-	Says:     "a copy of a claim that arrives after its attempt was granted and handed over is not granted a second time, not even when later attempts came and went",
-	Causes:   "the claim id is forgotten with the attempt, and after is not looked at",
+	Says:     "a delayed copy of a claim arrives after its attempt was granted and handed over: the copy is not granted, even after further attempts",
+	Causes:   "the claim id is discarded with the attempt, and After is ignored",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -157,7 +157,7 @@ var claimChecks = []kit.Check{{
 		for n := range 4 {
 			p[n%2].Record(g, store.OutcomeReleased, "")
 			for _, req := range copies {
-				wantBehind(r, p[1], req, g)
+				wantStaleAfter(r, p[1], req, g)
 			}
 			g = p[n%2].Win(g.Next("a"))
 			copies = append(copies, g.Req)
@@ -166,22 +166,22 @@ var claimChecks = []kit.Check{{
 }, {
 	ID:       "claim/closes-older",
 	Promises: []string{"R-CLAIM-9"},
-	Says:     "a grant closes, as interrupted, every older unfinished run of its job that holds no live lease, one left behind and one handed over, and leaves one that is held alone",
-	Causes:   "only the newest older run is closed; runs that were handed over are missed; a live run is closed too",
+	Says:     "a grant closes, as interrupted, every older unfinished run of its job that has no live lease (one expired, one handed over), and does not affect a run that is held",
+	Causes:   "only the most recent older run is closed; runs that were handed over are missed; a live run is also closed",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
-		held := p[0].Win(beside(r, job, 0))
-		left := p[0].Win(with(beside(r, job, 1), leaseOf(r.Lease())))
-		given := p[1].Win(beside(r, job, 2))
+		held := p[0].Win(overlappingClaim(r, job, 0))
+		left := p[0].Win(with(overlappingClaim(r, job, 1), leaseOf(r.Lease())))
+		given := p[1].Win(overlappingClaim(r, job, 2))
 		p[0].Record(given, store.OutcomeReleased, "")
-		if given.Returned.Before(left.HoldsUntil()) { // else that grant closed it already
+		if given.Returned.Before(left.HoldsUntil()) { // otherwise that grant may already have closed the expired run
 			wantSlots(r, p[1], job, "before the newer grant", held, left, given)
 		}
 
 		r.SleepUntil(left.OverBy())
-		newer := p[1].Win(beside(r, job, 3))
+		newer := p[1].Win(overlappingClaim(r, job, 3))
 		wantSlots(r, p[0], job, "after the newer grant", held, newer)
 		wantAttempt(r, p[0], held, store.StatusRunning, false)
 		wantAttempt(r, p[0], left, store.StatusInterrupted, false)
@@ -210,13 +210,13 @@ var claimChecks = []kit.Check{{
 				p[slot%len(p)].Record(g, store.OutcomeSuccess, "")
 			}
 		})
-		r.Figure("records read at once", "%d", jobs*slots)
+		r.Figure("records that were visible immediately", "%d", jobs*slots)
 	},
 }, {
 	ID:       "claim/order",
 	Promises: []string{"R-CLAIM-6", "R-LATE-1", "R-LATE-2", "R-OVERLAP-1", "R-CLAIM-10"},
-	Says:     "of several reasons to refuse a claim the first of the protocol's is answered: superseded before late, late and early before overlap, overlap before what the run's own attempts say; and only what is answered has an effect",
-	Causes:   "the rules are asked in another order: a slot that is too early is given up as overlap, a run is closed as exhausted while another is in its way",
+	Says:     "if several reasons to refuse a claim apply, the first in the protocol's order is returned: superseded before late, late and early before overlap, and overlap before the state of the run's own attempts; only the returned verdict has side effects",
+	Causes:   "the rules are evaluated in a different order: an early slot is refused as overlap, or a run is closed as exhausted while another run blocks it",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -228,7 +228,7 @@ var claimChecks = []kit.Check{{
 		p[1].Refused(with(r.Ask(job, 0, "asker"), at(held.Now+3_600_000), punctual), store.VerdictEarly)
 		p[0].Record(held, store.OutcomeSuccess, "")
 
-		// A run that has used its attempts, beside one that is held.
+		// A run that has used up its attempts, while another run of the job is held.
 		job = r.Job("exhausted")
 		held = p[0].Win(with(r.Ask(job, 0, "holder"), allow))
 		next := crash(r, p[1], with(r.Ask(job, 1, "crashed"), allow, maxAttempts(1)), 1).Next("backup")
@@ -240,9 +240,10 @@ var claimChecks = []kit.Check{{
 	},
 }}
 
-// wantBehind claims a run whose last attempt was handed over, after another attempt than that.
-func wantBehind(r *kit.Run, c *kit.Client, req store.ClaimRequest, last kit.Grant) {
+// wantStaleAfter sends a claim whose After is not last.Attempt, for a run that was handed over. It
+// fails unless the claim returns running with that attempt and no remaining lease.
+func wantStaleAfter(r *kit.Run, c *kit.Client, req store.ClaimRequest, last kit.Grant) {
 	if a := c.Refused(req, store.VerdictRunning); a.Left != 0 || a.Attempt != last.Attempt {
-		r.Fatalf("a claim after attempt %d of a run whose last attempt was handed over: want running, attempt %d, nothing left; got attempt %d, %v left", req.After, last.Attempt, a.Attempt, a.Left)
+		r.Fatalf("a claim with After %d of a run whose last attempt was handed over: want running, attempt %d, no remaining lease; got attempt %d, %v remaining", req.After, last.Attempt, a.Attempt, a.Left)
 	}
 }

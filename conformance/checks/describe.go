@@ -9,11 +9,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// describeChecks: what the plugin declares holds, in both directions.
+// describeChecks tests that the plugin's description matches its behaviour.
 var describeChecks = []kit.Check{{
 	ID:       "describe/complete",
 	Promises: []string{"R-DESCRIBE-1"},
-	Says:     "the description names kind, memory, clock, product and format; a lease backend also declares fencing, history, a clock, and memory for ever; every process says the same, again and again",
+	Says:     "the description includes the kind, memory window, clock, product and format; a lease backend also declares fencing, history, a clock and unlimited memory; every process returns the same description every time",
 	Causes:   "a field is left at its zero value",
 	Basic:    true,
 	Do: func(r *kit.Run) {
@@ -22,26 +22,26 @@ var describeChecks = []kit.Check{{
 		lease := d.Kind == store.KindLease
 		wrong := func(cond bool, what string) {
 			if cond {
-				r.Fatalf("%s: %+v", what, d)
+				r.Fatalf("%s; got %+v", what, d)
 			}
 		}
-		wrong(d.Kind != store.KindLease && d.Kind != store.KindClaimOnly, "the kind is neither lease nor claim-only")
-		wrong(d.Memory.IsZero(), "how long the store remembers is not declared")
-		wrong(d.Memory.Window < 0 || d.Memory.Runs < 0, "a bound of the memory is negative")
-		wrong(d.Memory.Forever && (d.Memory.Window != 0 || d.Memory.Runs != 0), "the memory is for ever, and has bounds")
-		wrong(d.Clock != store.ClockStore && d.Clock != store.ClockNone, "who owns the clock is not declared")
-		wrong(d.Product == "", "the store's product is not named")
-		wrong(d.Format < 1, "the store's format is below 1")
-		wrong(lease && !d.Fenced, "a lease backend must fence")
-		wrong(lease && !d.History, "a lease backend must have a history")
-		wrong(lease && d.Clock != store.ClockStore, "a lease backend must judge on the store's clock")
-		wrong(lease && !d.Memory.Forever, "a lease backend remembers the newest granted slot for ever")
+		wrong(d.Kind != store.KindLease && d.Kind != store.KindClaimOnly, "Kind must be lease or claim-only")
+		wrong(d.Memory.IsZero(), "Memory must declare how long the store remembers a slot")
+		wrong(d.Memory.Window < 0 || d.Memory.Runs < 0, "Memory.Window and Memory.Runs must not be negative")
+		wrong(d.Memory.Forever && (d.Memory.Window != 0 || d.Memory.Runs != 0), "Memory.Forever must not be combined with Window or Runs")
+		wrong(d.Clock != store.ClockStore && d.Clock != store.ClockNone, "Clock must be ClockStore or ClockNone")
+		wrong(d.Product == "", "Product must name the store")
+		wrong(d.Format < 1, "Format must be at least 1")
+		wrong(lease && !d.Fenced, "a lease backend must declare Fenced")
+		wrong(lease && !d.History, "a lease backend must declare History")
+		wrong(lease && d.Clock != store.ClockStore, "a lease backend must declare ClockStore")
+		wrong(lease && !d.Memory.Forever, "a lease backend must declare Memory.Forever")
 		for _, w := range d.Warnings {
-			wrong(w == "", "a warning is empty")
+			wrong(w == "", "Warnings must not contain an empty string")
 		}
 		for _, c := range p {
 			if again := c.Describe(); !reflect.DeepEqual(d, again) {
-				r.Fatalf("the description changes\n  from %+v\n  to   %+v", d, again)
+				r.Fatalf("the description must not change\n  want %+v\n  got  %+v", d, again)
 			}
 		}
 		r.Figure("memory", "%v", d.Memory)
@@ -50,8 +50,8 @@ var describeChecks = []kit.Check{{
 }, {
 	ID:       "describe/verbs",
 	Promises: []string{"R-DESCRIBE-1", "R-ERROR-2"},
-	Says:     "the verbs of the declared kind work, and those it does not have are refused as unsupported: a lease backend renews and recalls, a claim-only one does not; history is there if, and only if, it is declared",
-	Causes:   "the description is written by hand and was not kept up",
+	Says:     "the calls of the declared kind work, and the others fail as unsupported: a lease backend renews and recalls, and a claim-only backend does not; history is available if and only if it is declared",
+	Causes:   "the hard-coded description is out of date",
 	Basic:    true,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
@@ -72,15 +72,15 @@ var describeChecks = []kit.Check{{
 		} {
 			switch {
 			case verb.declared && verb.err != nil:
-				r.Unexpected(verb.err, "the plugin declares kind %v, history %v; %s fails: %v", d.Kind, d.History, verb.name, verb.err)
+				r.Unexpected(verb.err, "the plugin declares kind %v and history %v, but %s fails: %v", d.Kind, d.History, verb.name, verb.err)
 			case !verb.declared && verb.name == "history" && verb.err == nil && len(page.Attempts) == 0:
-			// An empty history is as good as none.
+			// An empty history is equivalent to an unsupported one.
 			case !verb.declared && !errors.Is(verb.err, store.ErrUnsupported):
-				r.Unexpected(verb.err, "the plugin declares kind %v, history %v; %s must be unsupported, and its error is %v", d.Kind, d.History, verb.name, verb.err)
+				r.Unexpected(verb.err, "the plugin declares kind %v and history %v; %s: want store.ErrUnsupported, got %v", d.Kind, d.History, verb.name, verb.err)
 			}
 		}
 		if d.History && (len(page.Attempts) != 1 || page.Attempts[0].Status != store.StatusRunning) {
-			r.Fatalf("history is declared, and after a grant it has %+v", page.Attempts)
+			r.Fatalf("the plugin declares history: want one running attempt after a grant, got %+v", page.Attempts)
 		}
 		c.Record(g, store.OutcomeSuccess, "")
 	},
@@ -88,13 +88,13 @@ var describeChecks = []kit.Check{{
 	ID:       "describe/tokens",
 	Promises: []string{"R-DESCRIBE-1"},
 	Says:     "grants carry a token if fencing is declared, and 0 if it is not",
-	Causes:   "the description is written by hand and was not kept up",
+	Causes:   "the hard-coded description is out of date",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		for slot := range 3 {
 			g := c.Win(r.Ask(r.Job("j"), slot, "a"))
 			if fenced := r.Description().Fenced; fenced != (g.Token > 0) {
-				r.Fatalf("the plugin declares fencing %v, and grants token %d", fenced, g.Token)
+				r.Fatalf("a token must be positive if and only if Fenced is declared: Fenced is %v, got token %d", fenced, g.Token)
 			}
 			c.Record(g, store.OutcomeSuccess, "")
 		}
@@ -102,8 +102,8 @@ var describeChecks = []kit.Check{{
 }, {
 	ID:       "describe/now",
 	Promises: []string{"R-DESCRIBE-2"},
-	Says:     "every answer of every verb carries the store's now, which never goes back from one answer to the next, through whichever process, and keeps pace with time here; without a declared clock it is 0",
-	Causes:   "an answer of a rarer verdict is built without it; the plugin's clock in one verb and the store's in another",
+	Says:     "every response carries the store's current time, which never decreases between responses, through any process, and advances at the rate of the local clock; if no clock is declared, the time is 0",
+	Causes:   "the response for a rare verdict omits Now; one call uses the plugin's clock and another the store's",
 	Basic:    true,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -117,11 +117,11 @@ var describeChecks = []kit.Check{{
 			}
 			switch {
 			case !clock && now != 0:
-				r.Fatalf("the plugin declares that the store has no clock, and the answer to %s says that its now is %d", what, now)
+				r.Fatalf("the plugin declares no clock; Now in the response to %s: want 0, got %d", what, now)
 			case clock && now <= 0:
-				r.Fatalf("the answer to %s carries no now of the store", what)
-			case clock && now < last-2: // it may be read apart from the decision
-				r.Fatalf("the answer to %s says that the store's now is %d; an answer before it said %d", what, now, last)
+				r.Fatalf("Now in the response to %s: want the store's current time, got none", what)
+			case clock && now < last-2: // the clock may be read separately from the decision
+				r.Fatalf("the store's time must not decrease; Now in the response to %s: got %d, want at least %d", what, now, last)
 			}
 			last = max(last, now)
 		}
@@ -166,7 +166,7 @@ var describeChecks = []kit.Check{{
 		g := p[1].Win(r.Ask(r.Job("pace"), 0, "a"))
 		see("a claim", g.Now)
 		if low, high := again.Sub(returned)-kit.Slack, g.Returned.Sub(called)+kit.Slack; clock && (msSpan(last-first) < low || msSpan(last-first) > high) {
-			r.Fatalf("between two answers from %v to %v passed here; the store's now moved by %d ms", kit.Wait(low), kit.Wait(high), last-first)
+			r.Fatalf("the store's time must advance like the local clock: want between %v and %v from one response to the next, got %d ms", kit.Wait(low), kit.Wait(high), last-first)
 		}
 		round(1, r.Job("j1"))
 	},

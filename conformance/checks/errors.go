@@ -12,21 +12,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// errorChecks: requests that break a rule of the protocol, and calls that were cut off.
+// errorChecks tests invalid requests and cancelled calls.
 var errorChecks = []kit.Check{{
 	ID:       "errors/claim-bounds",
 	Promises: []string{"R-ERROR-1"},
-	Says:     "a claim with one field just outside its bounds is invalid, the error names the field, nothing is written, and the same claim just within them is granted, with a lease of its whole length",
-	Causes:   "a bound is not checked, or only by the store's own error; the error is of another class; a month in milliseconds overflows 32 bits",
+	Says:     "a claim with one field just out of bounds is invalid, the error names the field, and nothing is written; the same claim with values just within bounds is granted its full lease",
+	Causes:   "a bound is not validated, or only the store rejects the value; the error has the wrong class; a month in milliseconds overflows 32 bits",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		good := r.Ask(job, 0, "a")
-		wantRefused(r, "a claim", good, badClaims(), func(c *store.ClaimRequest) *string { return &c.Job }, p[0].TryClaim)
+		wantEachInvalid(r, "a claim", good, badClaims(), func(c *store.ClaimRequest) *string { return &c.Job }, p[0].TryClaim)
 		if r.Description().History {
 			wantUntouched(r, p[1], job, nil, "an invalid claim")
 		}
-		// The same id and all: nothing of it was kept.
+		// Reuse the claim id, to show that the invalid claims stored nothing.
 		good.Lease, good.MaxEarly, good.MaxLate = store.MaxLease, store.MaxBound, store.MaxBound
 		good.MaxAttempts, good.HistorySize, good.Fingerprint = store.MaxAttemptsCap, store.MaxHistory, strings.Repeat("x", store.MaxFingerprint)
 		g := p[1].Win(good)
@@ -44,13 +44,13 @@ var errorChecks = []kit.Check{{
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		good := g.End(store.OutcomeSuccess, "")
-		wantRefused(r, "a finish", good, []bad[store.FinishRequest]{
+		wantEachInvalid(r, "a finish", good, []invalidField[store.FinishRequest]{
 			{"slot", func(f *store.FinishRequest) { f.Slot = store.MaxSlot + 1 }},
 			{"token", func(f *store.FinishRequest) { f.Token = -1 }},
 			{"outcome", func(f *store.FinishRequest) { f.Outcome = 0 }},
 			{"outcome", func(f *store.FinishRequest) { f.Outcome = 5 }},
 		}, func(f *store.FinishRequest) *string { return &f.Job }, p[0].TryFinish)
-		p[1].Refused(another(r, g, "b"), takenAs(r))
+		p[1].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
 		p[1].Record(g, store.OutcomeSuccess, "")
 	},
 }, {
@@ -63,7 +63,7 @@ var errorChecks = []kit.Check{{
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		good := g.Beat(store.MaxLease)
-		wantRefused(r, "a heartbeat", good, []bad[store.HeartbeatRequest]{
+		wantEachInvalid(r, "a heartbeat", good, []invalidField[store.HeartbeatRequest]{
 			{"slot", func(h *store.HeartbeatRequest) { h.Slot = store.MaxSlot + 1 }},
 			{"token", func(h *store.HeartbeatRequest) { h.Token = -1 }},
 			{"lease", func(h *store.HeartbeatRequest) { h.Lease = 0 }},
@@ -77,8 +77,8 @@ var errorChecks = []kit.Check{{
 }, {
 	ID:       "errors/recall-bounds",
 	Promises: []string{"R-ERROR-1"},
-	Says:     "a history of 0 or of 10 001 attempts, and a recall of a job without a name, are invalid and name the field",
-	Causes:   "0 means all",
+	Says:     "a history request with a limit of 0 or 10,001, and a recall with an invalid job name, fail as invalid and name the field",
+	Causes:   "a limit of 0 is treated as unlimited",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		for _, limit := range []int{0, -1, store.MaxHistory + 1} {
@@ -97,8 +97,8 @@ var errorChecks = []kit.Check{{
 }, {
 	ID:       "errors/unknown-run",
 	Promises: []string{"R-TOKEN-3", "R-FINISH-3"},
-	Says:     "heartbeat and finish of a job, or of a slot, that was never granted are lost, and leave nothing behind",
-	Causes:   "not found is an error; the write creates the record",
+	Says:     "a heartbeat or finish for a job or slot that was never granted returns lost and writes nothing",
+	Causes:   "a missing record is reported as an error; the write creates the record",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -124,25 +124,25 @@ var errorChecks = []kit.Check{{
 }, {
 	ID:       "errors/cut-off",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-2"},
-	Says:     "claims are cut off by their caller after 0 to 5 ms: each is answered, or an error says unknown, or surely not applied and then nothing was; asked again with the same claim id it is won, once",
-	Causes:   "an error after the write says not applied; a cut-off call is called invalid; the half-done step is left locked",
+	Says:     "the caller cancels claims after 0 to 5 ms: each claim returns a response, an unknown error, or not applied, in which case nothing was written; a retry with the same claim id wins, and there is one attempt",
+	Causes:   "an error after the write is reported as not applied; a cancelled call is reported as invalid; the interrupted step keeps its lock",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
-		t := tries{when: "that was cut off by its caller"}
+		t := sentClaims{when: "that was cancelled by its caller"}
 		for n := range 30 {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", n)), 0, "a")
 			ctx, cancel := r.Within(time.Duration(r.IntN(5000)) * time.Microsecond)
 			a, err := p[0].TryClaimContext(ctx, req)
 			cancel()
-			t.all = append(t.all, try{req, a, err})
+			t.all = append(t.all, sentClaim{req, a, err})
 		}
-		t.judge(r, p[1])
+		t.verify(r, p[1])
 	},
 }, {
 	ID:       "errors/cancelled",
 	Promises: []string{"R-ERROR-3"},
-	Says:     "a claim whose context is over before it begins fails within two seconds, and leaves the store free for others",
-	Causes:   "the context is not handed on; the lock is not given back",
+	Says:     "a claim with an already cancelled context returns within two seconds and does not block other claims",
+	Causes:   "the context is not passed on; the lock is not released",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		ctx, cancel := context.WithCancel(r.Context())
@@ -152,37 +152,38 @@ var errorChecks = []kit.Check{{
 			start := time.Now()
 			_, err := p[0].TryClaimContext(ctx, req)
 			if took := time.Since(start); took > 2*time.Second {
-				r.Overdue("a claim whose context was over returned after %v", kit.Wait(took))
+				r.Overdue("a claim with a cancelled context must return within 2s, but took %v", kit.Wait(took))
 			}
 			if err != nil && errors.Is(err, store.ErrInvalid) {
-				r.Fatalf("a claim whose context was over is called invalid: %v", err)
+				r.Fatalf("a claim with a cancelled context must not fail as invalid; got %v", err)
 			}
 			p[0].Win(req)
-			p[1].Refused(kit.Grant{Req: req}.Next("b"), takenAs(r))
+			p[1].Refused(kit.Grant{Req: req}.Next("b"), takenVerdict(r))
 		}
 	},
 }}
 
-// wantInvalid fails unless err is invalid and names the field.
+// wantInvalid fails unless err matches store.ErrInvalid and names the field.
 func wantInvalid(r *kit.Run, what, field string, err error) {
 	switch {
 	case !errors.Is(err, store.ErrInvalid):
-		r.Unexpected(err, "%s: want the error invalid, got %v", what, err)
+		r.Unexpected(err, "%s: want store.ErrInvalid, got %v", what, err)
 	case !strings.Contains(err.Error(), field):
-		r.Fatalf("%s: the error must name the field %q; it is %q", what, field, err)
+		r.Fatalf("%s: the error must name the field %q; got %q", what, field, err)
 	}
 }
 
-// bad is a fault of a request: the field, and how it comes to be wrong.
-type bad[Q any] struct {
+// invalidField is a way to make a request invalid: set gives the named field an invalid value.
+type invalidField[Q any] struct {
 	field string
 	set   func(*Q)
 }
 
-// wantRefused sends a good request with one fault at a time; each must be invalid, and say why.
-func wantRefused[Q, A any](r *kit.Run, what string, good Q, faults []bad[Q], job func(*Q) *string, send func(Q) (A, error)) {
+// wantEachInvalid sends copies of a valid request with one invalid field each, including each of
+// badNames as the job. Every copy must fail as invalid and name the field.
+func wantEachInvalid[Q, A any](r *kit.Run, what string, good Q, faults []invalidField[Q], job func(*Q) *string, send func(Q) (A, error)) {
 	for _, name := range badNames {
-		faults = append(faults, bad[Q]{"job", func(q *Q) { *job(q) = name }})
+		faults = append(faults, invalidField[Q]{"job", func(q *Q) { *job(q) = name }})
 	}
 	for _, fault := range faults {
 		req := good
@@ -192,9 +193,9 @@ func wantRefused[Q, A any](r *kit.Run, what string, good Q, faults []bad[Q], job
 	}
 }
 
-func badClaims() []bad[store.ClaimRequest] {
+func badClaims() []invalidField[store.ClaimRequest] {
 	type q = *store.ClaimRequest
-	return []bad[store.ClaimRequest]{
+	return []invalidField[store.ClaimRequest]{
 		{"slot", func(c q) { c.Slot = store.MinSlot - 1 }},
 		{"slot", func(c q) { c.Slot = store.MaxSlot + 1 }},
 		{"claim id", func(c q) { c.ID = store.ClaimID{} }},
@@ -223,5 +224,5 @@ func badClaims() []bad[store.ClaimRequest] {
 	}
 }
 
-// badNames are no names, and each is invalid.
+// badNames are invalid job names.
 var badNames = []string{"", strings.Repeat("x", store.MaxNameBytes+1), strings.Repeat("x", 100_000), "\xff", "a\xc3", strings.Repeat("é", store.MaxNameBytes/2) + "x"}

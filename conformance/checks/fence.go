@@ -8,19 +8,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// fenceChecks: tokens rise, and what a stale one sends changes nothing.
+// fenceChecks tests that tokens increase and that requests with a stale token change nothing.
 var fenceChecks = only(promise.Lease, []kit.Check{{
 	ID:       "fence/tokens-rise",
 	Promises: []string{"R-TOKEN-1"},
-	Says:     "the tokens of a job rise with every grant: over finishes, hand-overs, takeovers, another slot, and a history trimmed to one run",
-	Causes:   "the counter is kept with the run or with the history, and is lost with them; tokens are drawn at random",
+	Says:     "the tokens of a job increase with every grant: across finishes, handovers, takeovers and slots, with the history trimmed to one run",
+	Causes:   "the counter is stored with the run or the history and is deleted with it; tokens are random",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		var last kit.Grant
 		win := func(c *kit.Client, req store.ClaimRequest) kit.Grant {
 			g := c.Win(with(req, keeping(1), maxAttempts(100)))
-			wantAbove(r, last, g)
+			wantGreaterToken(r, last, g)
 			last = g
 			return g
 		}
@@ -33,21 +33,21 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			g := win(p[0], with(last.Next("c"), leaseOf(r.Lease()/4)))
 			r.SleepUntil(g.OverBy())
 		}
-		// Left behind, and closed by a newer slot.
+		// The newer slot closes the run whose lease expired.
 		win(p[0], r.Ask(job, 9, "d"))
 	},
 }, {
 	ID:       "fence/above-clock",
 	Promises: []string{"R-TOKEN-2"},
-	Says:     "every token is at least the store's now in milliseconds at its grant, in a job's first grant and in later ones",
-	Causes:   "tokens are counted from 1, so that they fall behind after a restore from a backup",
+	Says:     "every token is at least the store's time in milliseconds at the grant, for the first grant of a job and for later ones",
+	Causes:   "tokens are counted from 1, so they repeat after a restore from a backup",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		job := r.Job("j")
 		for slot := range 3 {
 			g := c.Win(r.Ask(job, slot, "a"))
 			if int64(g.Token) < g.Now {
-				r.Fatalf("token %d was granted when the store's now was %d", g.Token, g.Now)
+				r.Fatalf("a token must be at least the store's time at the grant: got %d, want at least %d", g.Token, g.Now)
 			}
 			c.Record(g, store.OutcomeSuccess, "")
 			r.Sleep(kit.Slack)
@@ -56,8 +56,8 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "fence/wrong-token",
 	Promises: []string{"R-TOKEN-3"},
-	Says:     "heartbeat and finish with a token that was never granted for the run (one more, one less, 0, the greatest, another job's) are lost and change nothing",
-	Causes:   "tokens are compared with <= or as text prefixes; 0 stands for any; the token is looked up without job and slot",
+	Says:     "a heartbeat or finish with a token that was never granted for the run (one more, one less, 0, the maximum, another job's) returns lost and changes nothing",
+	Causes:   "tokens are compared with <= or as text prefixes; 0 matches any token; the token is looked up without the job and slot",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -84,8 +84,8 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "fence/taken-over",
 	Promises: []string{"R-TOKEN-3", "R-FINISH-3"},
-	Says:     "after a takeover of a run that its holder had renewed, the earlier runner's heartbeat and finish are lost; the new holder's attempt, lease and finish stand",
-	Causes:   "the last write is not fenced; any holder's token of the run is accepted; a renewal leaves something by which its holder is still known",
+	Says:     "after the takeover of a run whose lease had been renewed, the previous holder's heartbeat and finish return lost; the new holder's attempt, lease and finish are unaffected",
+	Causes:   "the final write is not fenced; the token of any earlier holder is accepted; a renewal stores something that still identifies the previous holder",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -97,7 +97,7 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 		for _, o := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeReleased} {
 			p[0].FinishLost(a.End(o, "too late"), "after b took the run over")
 		}
-		wantUntouched(r, p[1], job, before, "a stale runner's call")
+		wantUntouched(r, p[1], job, before, "a call from the previous holder")
 		wantRunning(r, p[0], a.Next("c"), b)
 		p[1].Renew(b, kit.Long)
 		p[1].Record(b, store.OutcomeSuccess, "")
@@ -107,25 +107,25 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "fence/dead-token",
 	Promises: []string{"R-TOKEN-3", "R-FINISH-3"},
-	Says:     "the token of an attempt that was finished, failed, interrupted or handed over is dead: no heartbeat revives it and no other outcome replaces what stands",
-	Causes:   "heartbeat looks at the token, not at whether the attempt is open; the last outcome wins",
+	Says:     "the token of an attempt that succeeded, failed, was interrupted or was handed over is stale: a heartbeat does not reopen the attempt, and a finish does not replace its outcome",
+	Causes:   "a heartbeat checks the token but not whether the attempt is open; the last outcome wins",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		for _, o := range allOutcomes {
 			job := r.Job(o.String())
 			g := p[0].Win(r.Ask(job, 0, "a"))
-			p[0].Record(g, o, "the first word")
+			p[0].Record(g, o, "first outcome")
 			before := p[1].History(job)
 			dead := func(when string) {
 				p[1].BeatLost(g.Beat(kit.Long), when)
 				for _, other := range allOutcomes {
 					if other != o {
-						p[1].FinishLost(g.End(other, "another word"), when)
+						p[1].FinishLost(g.End(other, "second outcome"), when)
 					}
 				}
 			}
 			dead("after it was finished as " + o.String())
-			wantUntouched(r, p[0], job, before, "a dead token's call")
+			wantUntouched(r, p[0], job, before, "a call with a stale token")
 			if o == store.OutcomeReleased {
 				next := p[0].Win(g.Next("b"))
 				dead("after it was handed over and taken")
@@ -139,8 +139,8 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "fence/stale-heartbeat",
 	Promises: []string{"R-TOKEN-3", "R-LEASE-2"},
-	Says:     "heartbeats of a runner that lost its run do not prolong the new holder's lease: it ends in time",
-	Causes:   "heartbeat renews the run, whoever holds it",
+	Says:     "heartbeats from a previous holder do not extend the new holder's lease, which expires on time",
+	Causes:   "a heartbeat renews the run regardless of its holder",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		a := p[0].Win(with(r.Ask(r.Job("j"), 0, "a"), leaseOf(r.Lease())))

@@ -9,12 +9,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// finishChecks: how attempts end, and what is kept of it.
+// finishChecks tests how attempts end and what the store records about them.
 var finishChecks = []kit.Check{{
 	ID:       "finish/recorded",
 	Promises: []string{"R-FINISH-1", "R-HISTORY-1", "R-HISTORY-3"},
-	Says:     "success, failed and interrupted are recorded with their error text and the time of the end, and every other process reads them so at once",
-	Causes:   "the error text is kept for failed only; the end is not written",
+	Says:     "the outcomes success, failed and interrupted are recorded with their error text and end time, and are immediately visible to other processes",
+	Causes:   "the error text is stored only for failed runs; the end time is not written",
 	Needs:    kit.NeedHistory,
 	Basic:    true,
 	Do: func(r *kit.Run) {
@@ -27,18 +27,18 @@ var finishChecks = []kit.Check{{
 			end := p[0].Record(g, o, text)
 			a := wantAttempt(r, p[1], g, o.Status(), false)
 			if a.Error != text {
-				r.Fatalf("the error text of an attempt that ended as %v reads %q; want %q", o, a.Error, text)
+				r.Fatalf("error text of an attempt that ended as %v: got %q, want %q", o, a.Error, text)
 			}
 			if r.Description().Clock == store.ClockStore && !(near(a.StartedAt, g.Now) && near(a.EndedAt, end.Now)) {
-				r.Fatalf("the attempt started at %d and ended at %d by the store's now; it reads %d and %d", g.Now, end.Now, a.StartedAt, a.EndedAt)
+				r.Fatalf("the history must use the store's time: want start %d and end %d, got %d and %d", g.Now, end.Now, a.StartedAt, a.EndedAt)
 			}
 		}
 	},
 }, {
 	ID:       "finish/repeated",
 	Promises: []string{"R-FINISH-2"},
-	Says:     "a finish repeated with the same outcome is recorded again and changes nothing, not even the error text; with another outcome it is lost",
-	Causes:   "the repeat of a lost answer is refused; the last word wins",
+	Says:     "a finish that is repeated with the same outcome returns recorded and changes nothing, not even the error text; with another outcome it returns lost",
+	Causes:   "the retry after a lost response is refused; the last finish overwrites the first",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -72,21 +72,21 @@ var finishChecks = []kit.Check{{
 }, {
 	ID:       "finish/failed-is-over",
 	Promises: []string{"R-FINISH-5", "R-CLAIM-4"},
-	Says:     "a failed run is over: whoever claims it is told finished, failed, although attempts are left",
-	Causes:   "failed runs are tried again like crashed ones",
+	Says:     "a failed run has ended: every claim returns finished with status failed, even though attempts remain",
+	Causes:   "failed runs are retried like crashed runs",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		p[0].Record(g, store.OutcomeFailed, "no luck")
-		for c, req := range everyWay(p, g) {
+		for c, req := range competingClaims(p, g) {
 			wantFinished(r, c, with(req, maxAttempts(100)), store.StatusFailed)
 		}
 	},
 }, {
 	ID:       "finish/error-text",
 	Promises: []string{"R-FINISH-6", "R-FINISH-1"},
-	Says:     "error texts of up to 2000 characters are kept whole, longer ones cut after 2000 characters and never inside one; NUL and what is not UTF-8 read as U+FFFD",
-	Causes:   "2000 bytes instead of characters; a cut inside a character; a column or a message that refuses NUL or invalid UTF-8",
+	Says:     "error texts of up to 2000 characters are stored in full, and longer texts are truncated to 2000 whole characters; NUL and invalid UTF-8 are read back as U+FFFD",
+	Causes:   "the limit counts bytes instead of characters; truncation splits a character; a column or a message rejects NUL or invalid UTF-8",
 	Needs:    kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -102,7 +102,7 @@ var finishChecks = []kit.Check{{
 	},
 }}
 
-// errorTexts are texts near the limits, and texts that are hard to keep.
+// errorTexts returns texts near the length limit and texts that are difficult to store.
 func errorTexts() []string {
 	const most = store.MaxErrorLength
 	texts := []string{
@@ -113,7 +113,7 @@ func errorTexts() []string {
 		for _, n := range []int{most - 1, most, most + 1} {
 			texts = append(texts, strings.Repeat(char, n))
 		}
-		// Bytes and characters part ways by one, right at the limit.
+		// The byte count and the character count differ by one exactly at the limit.
 		texts = append(texts, "é"+strings.Repeat("x", most-2)+char+"tail", "x"+strings.Repeat(char, most+5))
 	}
 	return texts

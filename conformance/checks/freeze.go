@@ -8,12 +8,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// freezeChecks: a plugin's process stops for a while.
+// freezeChecks tests a plugin process that is suspended for a while.
 var freezeChecks = []kit.Check{{
 	ID:       "freeze/holder",
 	Promises: []string{"R-ERROR-4", "R-ERROR-3", "R-LEASE-1", "R-LEASE-2", "R-TOKEN-3"},
-	Says:     "a plugin process is stopped with a lease in its hands: its calls end in time and are not called refused; the lease ends when it would have, another takes the run over; let go on, the first one's heartbeat and finish are lost",
-	Causes:   "a call that waits for ever; heartbeats answered from the plugin's own memory; a lock that lives as long as the session",
+	Says:     "a plugin process is suspended while it holds a lease: its calls return in time and are not reported as refused; the lease expires on schedule and the run is taken over; after the process resumes, its heartbeat and finish return lost",
+	Causes:   "a call waits forever; heartbeats are served from the plugin's own state; a lock lasts as long as the session",
 	Applies:  promise.Lease,
 	Needs:    kit.NeedFreeze,
 	Do: func(r *kit.Run) {
@@ -23,20 +23,20 @@ var freezeChecks = []kit.Check{{
 		a := c.Win(req)
 		thaw := r.Freeze(c)
 
-		if _, err := inTime(r, stopped, "a heartbeat through a plugin that is stopped", c.TryHeartbeatContext, a.Beat(req.Lease)); err == nil {
-			r.Fatalf("a plugin that is stopped answered a heartbeat")
+		if _, err := callWithLimits(r, frozenPluginLimits, "a heartbeat through a suspended plugin", c.TryHeartbeatContext, a.Beat(req.Lease)); err == nil {
+			r.Fatalf("a heartbeat through a suspended plugin: want an error, got a response")
 		}
 
-		// A heartbeat that was on its way may have renewed; then the lease counts from the
-		// end of the call.
+		// The heartbeat may have been in flight and renewed the lease, so the lease may count from
+		// the end of that call.
 		late := a
 		late.Span.Returned = time.Now()
-		next := succeed(r, p, late)
+		next := pollForTakeover(r, p, late)
 		thaw()
-		if answeredAgain(r, c, 1, c.TryHeartbeatContext, a.Beat(kit.Long)).Renewed {
-			r.Fatalf("a plugin that was stopped until another had taken its run over renews it")
+		if retryUntilResponse(r, c, 1, c.TryHeartbeatContext, a.Beat(kit.Long)).Renewed {
+			r.Fatalf("a heartbeat from a plugin that was suspended until its run was taken over: want lost, got renewed")
 		}
-		c.FinishLost(a.End(store.OutcomeSuccess, "too late"), "after it was stopped and another took the run over")
+		c.FinishLost(a.End(store.OutcomeSuccess, "too late"), "after it was suspended and the run was taken over")
 		p[0].Record(next, store.OutcomeSuccess, "")
 		wantAttempt(r, p[1], next, store.StatusSuccess, false)
 		r.Figure("taken over after the plugin was stopped", "%v for a lease of %v", kit.Wait(next.Returned.Sub(a.Called)), req.Lease)
@@ -44,36 +44,36 @@ var freezeChecks = []kit.Check{{
 }, {
 	ID:       "freeze/mid-claim",
 	Promises: []string{"R-ERROR-4", "R-CLAIM-1", "R-CLAIM-2"},
-	Says:     "a plugin process is stopped while it claims: its calls end in time; asked again with the same claim id through another process each run is granted, once, also after the first process goes on",
-	Causes:   "a transaction or a lock that a stopped process keeps open; the claim and its record in two steps",
+	Says:     "a plugin process is suspended during claims: its calls return in time; a retry with the same claim id through another process is granted, and each run has one attempt, even after the first process resumes",
+	Causes:   "a suspended process keeps a transaction or a lock open; the claim and its record are written in two steps",
 	Needs:    kit.NeedFreeze,
-	Alone:    true, // it may be stopped with a lock in its hands that all others wait for
+	Alone:    true, // the process may be suspended while it holds a lock that blocks other checks
 	Do: func(r *kit.Run) {
 		other := r.Open(1)[0]
 		var waited time.Duration
-		defer func() { r.Figure("another process was kept waiting for up to", "%v", kit.Wait(waited)) }()
+		defer func() { r.Figure("longest wait of another process", "%v", kit.Wait(waited)) }()
 		for range 2 {
 			c := r.OpenOwn("frozen")
-			const when = "through a plugin that was stopped"
-			all := make([]try, 8)
+			const when = "through a plugin that was suspended"
+			all := make([]sentClaim, 8)
 			pause := time.Duration(r.IntN(3000)) * time.Microsecond
 			var thaw func()
-			sideBySide(r, func() {
+			concurrently(r, func() {
 				r.Sleep(pause)
 				thaw = r.Freeze(c)
 			}, func() {
-				r.Parallel(len(all), func(i int) { all[i] = tryFresh(r, c, stopped, when) })
+				r.Parallel(len(all), func(i int) { all[i] = tryFresh(r, c, frozenPluginLimits, when) })
 			})
 			began := time.Now()
 			for _, x := range all {
-				x.again(r, other, when)
+				x.resend(r, other, when)
 			}
 			waited = max(waited, time.Since(began))
 			thaw()
-			r.Sleep(settle)
+			r.Sleep(deliveryDelay)
 			for _, x := range all {
-				g := x.again(r, other, when)
-				wantOnly(r, other, g)
+				g := x.resend(r, other, when)
+				wantOnlyAttempt(r, other, g)
 				other.Record(g, store.OutcomeSuccess, "")
 			}
 		}

@@ -10,21 +10,22 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// historyChecks: the attempts of a job, newest first.
+// historyChecks tests the order, paging and trimming of a job's history.
 var historyChecks = []kit.Check{{
 	ID:       "history/order",
 	Promises: []string{"R-HISTORY-1"},
 	Says:     "history lists every attempt of every run, newest first by slot and then by attempt, with holder, reason, status, token, times and error text, whatever order the runs ended in",
-	Causes:   "sorted by start or by end; one line per run; text order of numbers",
+	Causes:   "the history is sorted by start or end time; it has one entry per run instead of per attempt; numbers are sorted as text",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		reasons := []store.Reason{store.ReasonScheduled, store.ReasonCatchUp, store.ReasonTakeover}
-		// Two attempts each; held until all are there, or a newer grant closes them.
+		// Each run gets two attempts. All runs stay held until the last is granted, because a newer
+		// grant would close a run without a live lease.
 		var firsts, lasts []kit.Grant
 		for slot := range 12 { // enough for text and number order to differ
-			req := beside(r, job, slot)
+			req := overlappingClaim(r, job, slot)
 			req.Reason = reasons[slot%3]
 			g := p[slot%2].Win(req)
 			p[0].Record(g, store.OutcomeReleased, "stopping")
@@ -39,13 +40,13 @@ var historyChecks = []kit.Check{{
 
 		got := p[1].History(job)
 		if len(got) != 24 {
-			r.Fatalf("12 runs had 2 attempts each; the history has %d attempts", len(got))
+			r.Fatalf("history of 12 runs with 2 attempts each: want 24 attempts, got %d", len(got))
 		}
 		reads := func(got store.Attempt, g kit.Grant, status store.Status, handed bool, text string) {
 			wantEntry(r, got, g, status, handed)
 			ended := got.EndedAt != 0
 			if got.Error != text || !near(got.StartedAt, g.Now) || ended == (status == store.StatusRunning) || ended && got.EndedAt < got.StartedAt {
-				r.Fatalf("an attempt must read error %q, its start at %d, and a later end unless it runs; there is %+v", text, g.Now, got)
+				r.Fatalf("history entry: want error %q, start time %d, and a later end time unless the attempt is running; got %+v", text, g.Now, got)
 			}
 		}
 		for i := range 12 {
@@ -60,8 +61,8 @@ var historyChecks = []kit.Check{{
 }, {
 	ID:       "history/pages",
 	Promises: []string{"R-HISTORY-1"},
-	Says:     "pages of 1, 2, 3, 7 and 10 000 attempts, put together, give the same list, and the last of them says that there is no more; pages that are read while runs come, end and go miss none, have none twice, and say how each ended by then",
-	Causes:   "an offset that is off by one, or that is a count of what is there now; a page that ends inside a run loses the rest; later pages of a copy that was made for the first; next is set on the last page for ever",
+	Says:     "pages of 1, 2, 3, 7 and 10,000 attempts yield the same list, and the last page has no next page; paging while runs are added, finished and trimmed skips no attempt, repeats none, and returns current outcomes",
+	Causes:   "the offset is off by one, or is a count that shifts when runs are added; a page that ends inside a run drops its other attempts; later pages come from a snapshot taken for the first; the last page still sets Next",
 	Needs:    kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -79,22 +80,22 @@ var historyChecks = []kit.Check{{
 		}
 		whole := p[0].History(job)
 		if len(whole) < 15 {
-			r.Fatalf("15 runs were granted; the history has %d attempts", len(whole))
+			r.Fatalf("history of 15 runs: want at least 15 attempts, got %d", len(whole))
 		}
 		for _, limit := range []int{1, 2, 3, 7, len(whole), len(whole) - 1, store.MaxHistory} {
-			slices.Reverse(p) // each process begins in turn
-			if got := inPages(r, p, job, limit, len(whole)); !slices.Equal(got, whole) {
-				r.Fatalf("in pages of %d the history has %d attempts, read at once %d, and they must be the same\n  pages   %+v\n  at once %+v", limit, len(got), len(whole), got, whole)
+			slices.Reverse(p) // alternate the process that reads the first page
+			if got := readAllPages(r, p, job, limit, len(whole)); !slices.Equal(got, whole) {
+				r.Fatalf("paging must not change the history: pages of %d returned %d attempts, a single page %d\n  paged       %+v\n  single page %+v", limit, len(got), len(whole), got, whole)
 			}
 		}
-		pagesMeanwhile(r, p)
-		endedMeanwhile(r, p)
+		checkPagingWhileRunsStart(r, p)
+		checkPagingWhileRunsEnd(r, p)
 	},
 }, {
 	ID:       "history/trimmed",
 	Promises: []string{"R-HISTORY-2"},
-	Says:     "ended runs are kept to the size that the last claim asked for, the oldest slots go first, all attempts of a run together, a size of 1 keeps the newest, and one of 120 as many",
-	Causes:   "the first claim's size; oldest by end instead of slot; attempts counted instead of runs; nothing trimmed",
+	Says:     "ended runs are trimmed to the HistorySize of the last claim, oldest slot first, with all attempts of a run together; a size of 1 keeps the newest run, and a size of 120 keeps 120 runs",
+	Causes:   "the size from the first claim is used; runs are trimmed by end time instead of slot; attempts are counted instead of runs; nothing is trimmed",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -107,16 +108,16 @@ var historyChecks = []kit.Check{{
 				attempts[a.Slot]++
 			}
 			if got = slices.Compact(got); !slices.Equal(got, want) {
-				r.Fatalf("%s the history must have the slots %d; it has %d", when, want, got)
+				r.Fatalf("%s the history must have the slots %d; got %d", when, want, got)
 			}
 			for slot, n := range attempts {
 				if n != 2 {
-					r.Fatalf("%s the history has %d attempts of slot %d, which had 2", when, n, slot)
+					r.Fatalf("%s the history has %d attempts of slot %d; want 2", when, n, slot)
 				}
 			}
 		}
 		run := func(slot, size int) (end func()) {
-			g := handOver(p[0], with(beside(r, job, slot), keeping(size)))
+			g := handOver(p[0], with(overlappingClaim(r, job, slot), keeping(size)))
 			g = p[0].Win(g.Next("b"))
 			return func() { p[1].Record(g, store.OutcomeSuccess, "") }
 		}
@@ -125,10 +126,10 @@ var historyChecks = []kit.Check{{
 			run(slot, 5)()
 		}
 		kept("with a size of 5, after 6 runs,", s(5), s(4), s(3), s(2), s(1))
-		// The older slot ends last, and is the oldest all the same.
+		// The older slot ends last, but still counts as older for trimming.
 		older, newer := run(6, 3), run(7, 3)
 		newer()
-		r.Sleep(kit.Slack) // the moments of their ends must differ
+		r.Sleep(kit.Slack) // the end times must differ
 		older()
 		kept("with a size of 3, after 8 runs of which an older ended last,", s(7), s(6), s(5))
 		run(8, 2)()
@@ -138,20 +139,20 @@ var historyChecks = []kit.Check{{
 		run(10, 1)()
 		kept("with a size of 1,", s(10))
 
-		const size = 120 // more than the 100 that are the default
+		const size = 120 // more than the default of 100
 		job = r.Job("many")
 		for slot := range size + 5 {
-			complete(p[0], with(beside(r, job, slot), keeping(size)))
+			complete(p[0], with(overlappingClaim(r, job, slot), keeping(size)))
 		}
-		all := inPages(r, p[1:], job, store.MaxHistory, size) // a page may be shorter than asked for
+		all := readAllPages(r, p[1:], job, store.MaxHistory, size) // a page may be shorter than its limit
 		if len(all) != size || all[size-1].Slot != s(5) {
-			r.Fatalf("with a size of %d, after %d runs, the history has %d attempts", size, size+5, len(all))
+			r.Fatalf("history with a size of %d after %d runs: want exactly the newest runs up to that size, got %d attempts", size, size+5, len(all))
 		}
 	},
 }, {
 	ID:       "history/read-at-once",
 	Promises: []string{"R-HISTORY-3"},
-	Says:     "what one process wrote, a claim or a finish, every other process reads in its very next call, twenty times in a row",
+	Says:     "a claim or finish through one process is visible to the very next call of another process, twenty times in a row",
 	Causes:   "history is read from a replica or a cache; the write is acknowledged before it is done",
 	Needs:    kit.NeedHistory,
 	Do: func(r *kit.Run) {
@@ -175,20 +176,20 @@ var historyChecks = []kit.Check{{
 	ID:       "history/unknown-job",
 	Promises: []string{"R-HISTORY-1"},
 	Says:     "the history of a job that never ran is empty, without an error",
-	Causes:   "not found is an error",
+	Causes:   "a missing job is reported as an error",
 	Needs:    kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		a := c.HistoryPage(store.HistoryRequest{Job: r.Job("never"), Limit: 10})
 		if len(a.Attempts) != 0 || a.Next != "" {
-			r.Fatalf("the history of a job that never ran has %d attempts, next page %q", len(a.Attempts), a.Next)
+			r.Fatalf("history of a job that never ran: want an empty last page, got %d attempts and next page %q", len(a.Attempts), a.Next)
 		}
 	},
 }, {
 	ID:       "history/strange-page",
 	Promises: []string{"R-ERROR-1", "R-HISTORY-1"},
-	Says:     "a page that no answer can have named is invalid, one that it might have is that or answered; neither breaks anything: the next read works",
-	Causes:   "the page is put into a query as it is; parsing it panics",
+	Says:     "a malformed page token fails as invalid, and a plausible one either fails as invalid or returns a page; the next read works in both cases",
+	Causes:   "the page token is inserted into a query unescaped; parsing the token panics",
 	Needs:    kit.NeedHistory,
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
@@ -203,15 +204,16 @@ var historyChecks = []kit.Check{{
 		}
 		for _, page := range []string{"0", "-1", "99999999999999999999", "1/2", "1:2"} {
 			if a, err := c.TryHistory(store.HistoryRequest{Job: job, Limit: 2, Page: page}); err != nil && !errors.Is(err, store.ErrInvalid) {
-				r.Unexpected(err, "page %q: want an answer or the error invalid; got %d attempts, error %v", page, len(a.Attempts), err)
+				r.Unexpected(err, "page token %q: want a response or store.ErrInvalid; got %d attempts, error %v", page, len(a.Attempts), err)
 			}
 		}
-		wantUntouched(r, c, job, before, "reading a strange page")
+		wantUntouched(r, c, job, before, "a read with a made-up page token")
 	},
 }}
 
-// endedMeanwhile reads pages of a history of which a run ends before its page is read.
-func endedMeanwhile(r *kit.Run, p []*kit.Client) {
+// checkPagingWhileRunsEnd verifies that each page shows the outcome of a run that ended after the
+// first page was read.
+func checkPagingWhileRunsEnd(r *kit.Run, p []*kit.Client) {
 	job := r.Job("ended meanwhile")
 	var grants []kit.Grant
 	for slot := range 4 {
@@ -224,15 +226,15 @@ func endedMeanwhile(r *kit.Run, p []*kit.Client) {
 		a := p[1].HistoryPage(req)
 		got = append(got, a.Attempts...)
 		if len(got) != len(grants)-i || got[len(got)-1].Slot != r.Slot(i) || got[len(got)-1].Status != store.StatusSuccess || a.Next == "" && i > 0 {
-			r.Fatalf("four runs were going on when the first page was read, and each ended before its own page of one attempt was; page %d must have slot %d as success; the pages so far are %+v, next page %q", len(grants)-i, r.Slot(i), got, a.Next)
+			r.Fatalf("a page must show current outcomes: four running runs each ended just before their page was read; want page %d to show slot %d as success; got pages %+v, next page %q", len(grants)-i, r.Slot(i), got, a.Next)
 		}
 		req.Page = a.Next
 	}
 }
 
-// pagesMeanwhile reads pages of a history while newer runs come, and while a lease
-// store trims the older ones.
-func pagesMeanwhile(r *kit.Run, p []*kit.Client) {
+// checkPagingWhileRunsStart verifies paging while newer runs are added and, on a lease store, older
+// runs are trimmed.
+func checkPagingWhileRunsStart(r *kit.Run, p []*kit.Client) {
 	job := r.Job("meanwhile")
 	for slot := range 6 {
 		complete(p[0], r.Ask(job, slot, "a"))
@@ -241,23 +243,23 @@ func pagesMeanwhile(r *kit.Run, p []*kit.Client) {
 	for i, want := range [][]int64{{r.Slot(5), r.Slot(4)}, {r.Slot(3), r.Slot(2)}} {
 		a := p[i%2].HistoryPage(req)
 		if len(a.Attempts) != 2 || a.Attempts[0].Slot != want[0] || a.Attempts[1].Slot != want[1] || a.Next == "" {
-			r.Fatalf("six runs were there when the first page was read, and %d came since; page %d must have the slots %d and name a next one; it has %+v, next page %q", i, i+1, want, a.Attempts, a.Next)
+			r.Fatalf("new runs must not shift later pages: %d runs were added to six after the first page was read; want page %d to have slots %d and a next page; got %+v, next page %q", i, i+1, want, a.Attempts, a.Next)
 		}
 		complete(p[0], r.Ask(job, 6+i, "a"))
 		req.Page = a.Next
 	}
-	if !r.Leases() { // how much is kept is its own affair
+	if !r.Leases() { // a claim-only store chooses how much history it keeps
 		return
 	}
 	complete(p[0], with(r.Ask(job, 8, "a"), keeping(1)))
 	if a := p[1].HistoryPage(req); len(a.Attempts) != 0 || a.Next != "" {
-		r.Fatalf("a page of a history of which only newer runs are left must be empty; it has %+v, next page %q", a.Attempts, a.Next)
+		r.Fatalf("a page whose runs were all trimmed: want an empty last page, got %+v, next page %q", a.Attempts, a.Next)
 	}
 }
 
-// inPages reads a history of at most so many attempts, each page through the next process:
-// another one knows a page too.
-func inPages(r *kit.Run, p []*kit.Client, job string, limit, most int) (all []store.Attempt) {
+// readAllPages reads a history of at most maxAttempts attempts. It rotates through the processes,
+// because a page token must be valid in any process.
+func readAllPages(r *kit.Run, p []*kit.Client, job string, limit, maxAttempts int) (all []store.Attempt) {
 	req := store.HistoryRequest{Job: job, Limit: limit}
 	for page := 1; ; page++ {
 		a := p[page%len(p)].HistoryPage(req)
@@ -265,8 +267,8 @@ func inPages(r *kit.Run, p []*kit.Client, job string, limit, most int) (all []st
 		if req.Page = a.Next; a.Next == "" {
 			return all
 		}
-		if len(a.Attempts) == 0 || page > most {
-			r.Fatalf("in pages of %d, page %d has %d attempts and names a next one", limit, page, len(a.Attempts))
+		if len(a.Attempts) == 0 || page > maxAttempts {
+			r.Fatalf("paging with a limit of %d does not terminate: page %d has %d attempts and still sets Next", limit, page, len(a.Attempts))
 		}
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// lateChecks: first attempts within bounds, on the store's clock.
+// lateChecks tests that MaxLate and MaxEarly bound first attempts on the store's clock.
 var lateChecks = only(promise.Lease, []kit.Check{{
 	ID:       "late/bound",
 	Promises: []string{"R-LATE-1"},
-	Says:     "slots around max late plus 10 s ago are claimed; each is granted or answered late exactly as the store's own now in the answer says, by the difference, and a refused one is granted to a claim with a wider bound",
-	Causes:   "the tolerance of 10 s is left out or counted twice; the caller's clock; whole seconds; a refused claim leaves a record",
+	Says:     "slots around MaxLate plus 10 s in the past are claimed: each is granted or refused as late exactly as the store's time in the response implies, with the correct lateness; a refused slot is granted to a claim with a wider bound",
+	Causes:   "the tolerance of 10 s is omitted or added twice; the caller's clock is used; times are rounded to seconds; a refused claim leaves a record",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		for _, maxLate := range []time.Duration{0, 1500 * time.Millisecond, time.Minute} {
@@ -26,15 +26,15 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxLate, i)), 0, "a")
 				req.MaxLate = maxLate
 				req.Slot = storeNow(r, c) - (bound + off).Milliseconds()
-				judgeBound(r, c, req, store.VerdictLate, func(now int64) time.Duration { return msSpan(now-req.Slot) - bound }, bound)
+				wantBoundEnforced(r, c, req, store.VerdictLate, func(now int64) time.Duration { return msSpan(now-req.Slot) - bound }, bound)
 			}
 		}
 	},
 }, {
 	ID:       "late/early-bound",
 	Promises: []string{"R-LATE-2"},
-	Says:     "slots around max early from now are claimed; each is granted or answered early exactly as the store's own now in the answer says, by the difference, and a refused one is granted to a claim with a wider bound",
-	Causes:   "max late is used for both sides; a tolerance that is not there; an early claim makes the slot the newest granted",
+	Says:     "slots around MaxEarly in the future are claimed: each is granted or refused as early exactly as the store's time in the response implies, with the correct difference; a refused slot is granted to a claim with a wider bound",
+	Causes:   "MaxLate is used for both bounds; a tolerance is added to MaxEarly; an early claim updates the newest granted slot",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		for _, maxEarly := range []time.Duration{0, 1500 * time.Millisecond, 10 * time.Second, time.Minute} {
@@ -45,15 +45,15 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 				req := r.Ask(r.Job(fmt.Sprintf("%v-%d", maxEarly, i)), 0, "a")
 				req.MaxEarly, req.MaxLate = maxEarly, time.Hour
 				req.Slot = storeNow(r, c) + (maxEarly + off).Milliseconds()
-				judgeBound(r, c, req, store.VerdictEarly, func(now int64) time.Duration { return msSpan(req.Slot-now) - maxEarly }, maxEarly)
+				wantBoundEnforced(r, c, req, store.VerdictEarly, func(now int64) time.Duration { return msSpan(req.Slot-now) - maxEarly }, maxEarly)
 			}
 		}
 	},
 }, {
 	ID:       "late/later-attempts",
 	Promises: []string{"R-LATE-3"},
-	Says:     "a run that has begun is never late or early: it is running while it is held, is taken over and granted after a hand-over, and finished when it ended, however narrow the claim's bounds",
-	Causes:   "lateness is asked before the run is looked up",
+	Says:     "a run that has started is never late or early, however narrow the claim's bounds: a claim returns running while the run is held, is granted after a handover or an expired lease, and returns finished after the run ended",
+	Causes:   "lateness is checked before the run is looked up",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		now := storeNow(r, p[0])
@@ -70,8 +70,8 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "late/no-record",
 	Promises: []string{"R-LATE-1", "R-LATE-2"},
-	Says:     "a claim that was late or early leaves nothing behind: no history, no unfinished run, no newest slot",
-	Causes:   "the job's state is written before the verdict",
+	Says:     "a late or early claim writes nothing: no history, no unfinished run and no newest slot",
+	Causes:   "the job's state is written before the verdict is decided",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		now := storeNow(r, p[0])
@@ -80,35 +80,35 @@ var lateChecks = only(promise.Lease, []kit.Check{{
 		p[0].Refused(with(r.Ask(job, 0, "a"), at(now+3_600_000), punctual), store.VerdictEarly)
 		wantUntouched(r, p[1], job, nil, "a claim that was late or early")
 		wantSlots(r, p[1], job, "after claims that were late and early")
-		// Were the early slot the newest granted, this one would be superseded.
+		// If the early slot had become the newest granted slot, this claim would be superseded.
 		p[1].Win(r.Ask(job, 0, "a"))
 	},
 }})
 
-// offsets are distances from a bound: near it the store's now decides, and the
-// answer carries it.
+// offsets are the distances from a bound at which slots are claimed. Close to the bound, the
+// expected verdict is derived from the store's time in the response.
 var offsets = []time.Duration{
 	-time.Hour, -5 * time.Second, -time.Second, -20 * time.Millisecond, -2 * time.Millisecond, 0,
 	2 * time.Millisecond, 20 * time.Millisecond, time.Second, 5 * time.Second, time.Hour,
 }
 
-// judgeBound claims and fails unless the verdict is what the answer's own now
-// says. beyond is how far the slot lies beyond the bound at that moment.
-func judgeBound(r *kit.Run, c *kit.Client, req store.ClaimRequest, refused store.Verdict, beyond func(now int64) time.Duration, bound time.Duration) {
+// wantBoundEnforced sends req and fails unless the verdict is consistent with the store's time in
+// the response. beyond returns how far the slot exceeds the bound at a given time.
+func wantBoundEnforced(r *kit.Run, c *kit.Client, req store.ClaimRequest, refused store.Verdict, beyond func(now int64) time.Duration, bound time.Duration) {
 	a := c.Refused(req, store.VerdictWon, refused)
 	over := beyond(a.Now)
 	if (over > 0) != (a.Verdict == refused) {
-		r.Fatalf("by the store's now in the answer, the slot lies %v beyond the bound of %v (negative: within); got %v", over, bound, a.Verdict)
+		r.Fatalf("a slot must be refused if and only if it exceeds the bound: at the store's time in the response it is %v beyond the bound of %v (negative means within); got %v", over, bound, a.Verdict)
 	}
 	if a.Verdict != refused {
 		return
 	}
 	if a.By != bound+over {
-		r.Fatalf("%v by %v; by the store's now in the answer it is %v", refused, a.By, bound+over)
+		r.Fatalf("the claim is %v: got By %v, want %v according to the store's time in the response", refused, a.By, bound+over)
 	}
 	again := req
 	again.MaxEarly, again.MaxLate = 24*time.Hour, 24*time.Hour
 	if a := c.Claim(again); a.Verdict != store.VerdictWon || a.Attempt != 1 {
-		r.Fatalf("a claim that was answered %v is asked again with a wider bound: want won, attempt 1; got %v, attempt %d", refused, a.Verdict, a.Attempt)
+		r.Fatalf("a claim that was refused as %v is retried with a wider bound: want won, attempt 1; got %v, attempt %d", refused, a.Verdict, a.Attempt)
 	}
 }

@@ -9,27 +9,28 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// leaseChecks: never over early, never for ever, and renewed by its holder only.
+// leaseChecks tests that a lease expires neither early nor late, and that only its holder renews
+// it.
 var leaseChecks = only(promise.Lease, []kit.Check{{
 	ID:       "lease/length",
 	Promises: []string{"R-LEASE-1", "R-LEASE-2"},
-	Says:     "runs with leases of several lengths are claimed again and again through two other processes; none is granted before its lease can be over, and none refused after it must be",
-	Causes:   "lengths rounded to seconds; seconds taken for milliseconds; the lease counted from the slot; expiry by a sweeper that is slow or not there",
+	Says:     "two other processes keep claiming runs with leases of several lengths: no claim is granted before the lease can have expired, and none is refused after it must have expired",
+	Causes:   "lengths are rounded to seconds; seconds and milliseconds are confused; the lease is counted from the slot; expiry depends on a sweeper that is slow or missing",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		lengths := []time.Duration{r.Lease() / 4, r.Lease() / 2, r.Lease() + 7*time.Millisecond, 5 * r.Lease() / 2}
 		r.Parallel(len(lengths), func(i int) {
 			g := p[0].Win(with(r.Ask(r.Job(lengths[i].String()), 0, "holder"), leaseOf(lengths[i])))
-			leftWithin(r, g, g.Left, g.Span)
-			next := succeed(r, p[1:], g)
+			wantRemainingLease(r, g, g.Left, g.Span)
+			next := pollForTakeover(r, p[1:], g)
 			r.Figure(fmt.Sprintf("lease of %v granted again after", lengths[i]), "%v", kit.Wait(next.Returned.Sub(g.Called)))
 		})
 	},
 }, {
 	ID:       "lease/from-heartbeat",
 	Promises: []string{"R-LEASE-1", "R-LEASE-2"},
-	Says:     "after heartbeats the lease counts from the last of them: no grant before that plus its length, no refusal after",
-	Causes:   "heartbeat adds to the old end; heartbeat does not reach the store; the length of the claim is used for the renewal",
+	Says:     "a lease counts from the last heartbeat: a takeover is refused until that heartbeat's lease length has elapsed, and granted afterwards",
+	Causes:   "a heartbeat adds to the previous end; a heartbeat does not reach the store; the renewal uses the lease length of the claim",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		g := p[0].Win(with(r.Ask(r.Job("j"), 0, "holder"), leaseOf(r.Lease())))
@@ -37,19 +38,19 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 			r.Sleep(r.Lease() / part)
 			g = p[0].Renew(g, r.Lease())
 		}
-		// Another length than the claim's, and not through the holder's process.
+		// Renew with a different length than the claim's, and through a different process.
 		r.Sleep(r.Lease() / 2)
 		g = p[1].Renew(g, 3*r.Lease()/2)
-		succeed(r, p[1:], g)
+		pollForTakeover(r, p[1:], g)
 	},
 }, {
 	ID:       "lease/holders-length",
 	Promises: []string{"R-LEASE-3"},
-	Says:     "a lease is as long as its holder asked: an asker with a long lease does not wait longer for a short one, and one with a short lease does not cut a long one",
-	Causes:   "the asker's lease is compared with the age of the holder's grant",
+	Says:     "a lease has the length that its holder requested: a claimant's long lease does not extend a short one, and a claimant's short lease does not shorten a long one",
+	Causes:   "the claimant's lease length is compared with the age of the holder's grant",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
-		sideBySide(r, func() {
+		concurrently(r, func() {
 			g := p[0].Win(with(r.Ask(r.Job("short"), 0, "holder"), leaseOf(r.Lease()/2)))
 			takeOver(r, p[1], g, "asker")
 		}, func() {
@@ -65,16 +66,16 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/renewed-after-end",
 	Promises: []string{"R-LEASE-4"},
-	Says:     "a heartbeat that comes after the lease ran out, while nobody took the run over and also after another slot was granted, renews it",
-	Causes:   "heartbeat demands a live lease; the record vanishes when the lease ends",
+	Says:     "a heartbeat renews an expired lease if the run has not been taken over, even after another slot was granted",
+	Causes:   "a heartbeat requires a live lease; the record is deleted when the lease expires",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		req := with(r.Ask(job, 0, "holder"), leaseOf(r.Lease()/2), allow)
 		g := p[0].Win(req)
-		if other := p[1].Win(beside(r, job, 1)); !other.Returned.Before(g.HoldsUntil()) {
-			// The machine was too slow: the newer grant may have closed the run.
-			// The plain case is left.
+		if other := p[1].Win(overlappingClaim(r, job, 1)); !other.Returned.Before(g.HoldsUntil()) {
+			// The machine was too slow, and the newer grant may have closed the run. Fall back to
+			// the case without a second slot.
 			job = r.Job("alone")
 			req.Job, req.ID = job, store.NewClaimID()
 			g = p[0].Win(req)
@@ -91,8 +92,8 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/never-shortened",
 	Promises: []string{"R-LEASE-5"},
-	Says:     "a heartbeat that asks for less than what is left leaves the lease as it is",
-	Causes:   "heartbeat sets the end to now plus its length without looking at the old end",
+	Says:     "a heartbeat that requests less than the remaining lease does not change the lease",
+	Causes:   "a heartbeat sets the end to now plus its length without comparing it with the previous end",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "holder"))
@@ -106,8 +107,8 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/nothing-else-renews",
 	Promises: []string{"R-LEASE-6"},
-	Says:     "while the holder's process does everything but a heartbeat of this attempt (claims, heartbeats and finishes of other runs, recalls, wrong tokens), the lease ends in time",
-	Causes:   "any call of an instance renews all it holds; reading the record touches its expiry",
+	Says:     "the lease expires on time while the holder's process makes every other kind of call (claims, heartbeats and finishes of other runs, recalls, wrong tokens)",
+	Causes:   "any call from an instance renews all its leases; reading the record resets its expiry",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -123,9 +124,9 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 			wrong := g.Beat(kit.Long)
 			wrong.Token++
 			p[0].BeatLost(wrong, "whose token was never granted")
-			same(r, g, p[0].Claim(g.Req))
+			wantSameGrant(r, g, p[0].Claim(g.Req))
 			if a := p[0].Claim(r.Ask(job, 1, "holder")); a.Verdict != store.VerdictOverlap {
-				// The lease may have ended since the loop looked.
+				// The lease may have expired since the loop condition was evaluated.
 				if a.Verdict == store.VerdictWon && a.Returned.After(g.HoldsUntil()) {
 					return
 				}
@@ -138,7 +139,7 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/idle-host",
 	Promises: []string{"R-LEASE-2", "R-LEASE-6"},
-	Says:     "while host and plugin of the holder are alive and do nothing, the lease ends, and the first claim of another is granted",
+	Says:     "the lease expires while the holder's host and plugin are alive but idle, and the first claim from another instance is granted",
 	Causes:   "the plugin or its client library renews in the background",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -151,8 +152,8 @@ var leaseChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "lease/finish-after-end",
 	Promises: []string{"R-FINISH-1"},
-	Says:     "a finish after the lease ran out, while nobody took the run over, is recorded",
-	Causes:   "finish demands a live lease; the record vanishes when the lease ends",
+	Says:     "a finish after the lease expired is recorded if the run has not been taken over",
+	Causes:   "a finish requires a live lease; the record is deleted when the lease expires",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := p[0].Win(with(r.Ask(r.Job("j"), 0, "holder"), leaseOf(r.Lease()/2)))

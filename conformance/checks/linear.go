@@ -15,39 +15,39 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// linearChecks: what many processes saw is judged as a whole. The directed checks look for
-// the faults that one can think of; these find what comes of everything at once.
+// linearChecks tests that the calls of many concurrent processes are linearizable. The other checks
+// target specific bugs; these find bugs that appear only when operations interleave.
 var linearChecks = []kit.Check{{
 	ID:       "linear/shared",
 	Promises: []string{"R-CLAIM-1", "R-CLAIM-2", "R-TOKEN-1", "R-TOKEN-3", "R-LEASE-1", "R-LEASE-2", "R-HISTORY-3"},
-	Says:     "six processes with two instances each claim, renew, freeze, hand over, take over and end runs of the same jobs, answers go unheard and claims arrive twice: there is an order of all calls in which the rules give every answer that was given",
-	Causes:   "steps that are not atomic: what is read before the lock, or written after it; see the calls, and the files",
+	Says:     "six processes with two instances each claim, renew, stall, hand over, take over and finish runs of the same jobs, with lost responses and duplicate claims: the calls are linearizable, so some order of them explains every response",
+	Causes:   "a step is not atomic, for example a read before the lock or a write after it; see the listed calls and the attached files",
 	Limit:    linearLimit,
 	Do:       func(r *kit.Run) { linearCheck(r, 0) },
 }, {
 	ID:       "linear/cut-off",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-1", "R-CLAIM-2", "R-FINISH-1"},
-	Says:     "the same, and callers cut some calls off after 0 to 3 ms: a call without an answer did its work once or not at all, one that was said not to have been applied did nothing",
-	Causes:   "a call that is cut off is half done, or done twice; an error after the write that says not applied; steps that are not atomic",
+	Says:     "as linear/shared, but callers cancel some calls after 0 to 3 ms: a call without a response took effect at most once, and a call reported as not applied had no effect",
+	Causes:   "a cancelled call is applied partially or twice; an error after the write is reported as not applied; a step is not atomic",
 	Limit:    linearLimit,
 	Do:       func(r *kit.Run) { linearCheck(r, 3*time.Millisecond) },
 }}
 
 const (
-	linearTurn  = 2500 * time.Millisecond // after which it is looked at what has happened
-	linearTurns = 2                       // at least: what goes wrong is rare
-	linearSides = 2                       // traffics of a turn, each with jobs and instances of its own: they mostly wait
-	linearMost  = 150 * time.Second       // that it goes on if too little has: where a call takes half a second, 90 s were too few once in some thousand times
-	linearLimit = 5 * time.Minute
-	linearPace  = 12 // calls, of the usual length, that a lease lasts for at least
+	linearTurn        = 2500 * time.Millisecond // minimum duration of a turn, after which coverage is evaluated
+	linearTurns       = 2                       // minimum number of turns, because violations are rare
+	linearSides       = 2                       // concurrent workloads per turn, each with its own jobs and instances; they mostly wait
+	linearMaxDuration = 150 * time.Second       // time limit for reaching coverage; with 500 ms calls, 90 s was too short about once in a few thousand runs
+	linearLimit       = 5 * time.Minute
+	linearPace        = 12 // minimum length of a lease, in median call durations
 )
 
-// linearRounds is how often the traffic is played if it can't be judged: the search for
-// an order grows with chance. A history that can't be judged proves nothing, either way;
-// if all are such, the check is an error.
+// linearRounds is the maximum number of times that the workload is run. The cost of the search for
+// a valid order varies randomly, and a history whose search is abandoned proves nothing. If that
+// happens in every round, the outcome is an error.
 const linearRounds = 3
 
-// linearCheck lets the traffic run until enough has happened, and judges it.
+// linearCheck runs the workload until it has covered enough cases, and verifies the history.
 func linearCheck(r *kit.Run, cutOff time.Duration) {
 	kind := r.Description().Kind
 	var stores []store.Store
@@ -55,27 +55,28 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 		stores = append(stores, c.Store())
 	}
 	for round := 1; ; round++ {
-		h := traffics(r, stores, cutOff, round)
+		h := runWorkload(r, stores, cutOff, round)
 		began := time.Now()
 		j := history.Judge(h, 0)
 		if j.Verdict == history.Unknown && round < linearRounds {
 			wantNoDoubleGrant(r, h)
-			r.Figure("not judged", "%d calls: %s", len(h.Ops), j.Reason)
+			r.Figure("not verified", "%d calls: %s", len(h.Ops), j.Reason)
 			continue
 		}
 		stats := h.Stats()
 		r.Figure("calls", "%v", stats)
-		r.Figure("judged", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(began)))
-		conclude(r, h, j)
-		if lacks := stats.Lacks(kind); len(lacks) > 0 { // a history that is illegal is proof however short it is
-			r.Inconclusive("within %v too little happened to prove anything: %s", linearMost, strings.Join(lacks, ", "))
+		r.Figure("verified", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(began)))
+		reportJudgement(r, h, j)
+		if lacks := stats.Lacks(kind); len(lacks) > 0 { // checked last, because even a short illegal history proves a violation
+			r.Inconclusive("the workload did not cover enough cases within %v; missing: %s", linearMaxDuration, strings.Join(lacks, ", "))
 		}
 		return
 	}
 }
 
-// traffics lets the traffic run until enough has happened, or time is up.
-func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int) *history.History {
+// runWorkload runs concurrent traffic until it has covered enough cases or linearMaxDuration has
+// elapsed, and returns the history.
+func runWorkload(r *kit.Run, stores []store.Store, cutOff time.Duration, round int) *history.History {
 	kind := r.Description().Kind
 	rec := history.NewRecorder(fmt.Sprintf("%v store, %s", kind, r.Description().Product), kind)
 	lease := r.Lease() / 4
@@ -88,11 +89,11 @@ func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int)
 		// A call timed out or failed. The current turn lacks the calls that did not
 		// return, so only a double grant can be proved from it.
 		if j := history.Judge(settled, 0); j.Verdict == history.Illegal {
-			conclude(r, settled, j)
+			reportJudgement(r, settled, j)
 		}
 		wantNoDoubleGrant(r, rec.History())
 	}()
-	for turn := 0; (turn < linearTurns || len(lacks) > 0) && rec.Elapsed() < linearMost; turn++ {
+	for turn := 0; (turn < linearTurns || len(lacks) > 0) && rec.Elapsed() < linearMaxDuration; turn++ {
 		var sides []*traffic.Traffic
 		var workers []*traffic.Worker
 		for side := range linearSides {
@@ -106,20 +107,20 @@ func traffics(r *kit.Run, stores []store.Store, cutOff time.Duration, round int)
 		work, cancel := context.WithTimeout(r.Context(), max(linearTurn, 20*lease))
 		r.Parallel(len(workers), func(i int) {
 			if err := workers[i].Run(r.Context(), work); err != nil {
-				r.Fatalf("a request that breaks no rule was answered with an error that says so: %v", err)
+				r.Fatalf("a valid request was rejected as invalid: %v", err)
 			}
 		})
 		cancel()
 		for _, t := range sides {
 			if err := t.Settle(r.Context()); err != nil {
-				r.Unexpected(err, "an error where an answer is due: %v", err)
+				r.Unexpected(err, "want a response after the workload stopped, got an error: %v", err)
 			}
 		}
 		settled = rec.History()
 		lacks = settled.Stats().Lacks(kind)
-		// On a machine that is overloaded runs would end before anybody could take
-		// them over.
-		lease = min(max(lease, linearPace*usualCall(settled)), 2*time.Second)
+		// Lengthen the lease on an overloaded machine, where runs would otherwise end before they
+		// can be taken over.
+		lease = min(max(lease, linearPace*medianCallDuration(settled)), 2*time.Second)
 	}
 	aborted = false
 	return settled
@@ -146,8 +147,8 @@ func wantNoDoubleGrant(r *kit.Run, h *history.History) {
 	}
 }
 
-// usualCall is how long half of the calls take at most.
-func usualCall(h *history.History) time.Duration {
+// medianCallDuration returns the median duration of the calls in h, or 0 if there are none.
+func medianCallDuration(h *history.History) time.Duration {
 	var took []time.Duration
 	for _, o := range h.Ops {
 		took = append(took, o.Return-o.Call)
@@ -159,25 +160,26 @@ func usualCall(h *history.History) time.Duration {
 	return took[len(took)/2]
 }
 
-// conclude ends the check if no order of a job's calls follows the rules, or if that can't be
-// told. What is left of such calls is shown, and attached as a page.
-func conclude(r *kit.Run, h *history.History, j history.Judgement) {
-	attachFile(r, "history.jsonl", h.Write) // to be judged again
+// reportJudgement attaches the history, and ends the check if the history is not linearizable or
+// could not be verified. An illegal history is minimised, shown in the failure and attached as a
+// diagram.
+func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
+	attachFile(r, "history.jsonl", h.Write) // so that it can be verified again offline
 	switch j.Verdict {
 	case history.Unknown:
 		wantNoDoubleGrant(r, h)
-		r.Inconclusive("the calls could not be judged: %s", j.Reason)
+		r.Inconclusive("the call history could not be verified: %s", j.Reason)
 	case history.Illegal:
 		least, steps := history.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))
 		attachFile(r, "least.jsonl", least.Write)
 		attachFile(r, "least.html", func(w io.Writer) error { return history.HTML(w, least) })
 		r.ShowsCalls()
 		r.Blame(history.Evidence(h, j.Job))
-		r.Fatalf("%s. What is left of them (%s), and can't be explained either:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(least)+history.Turn(least))
+		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(least)+history.Turn(least))
 	}
 }
 
-// attachFile leaves a file in the report's directory.
+// attachFile attaches the output of write to the check's result.
 func attachFile(r *kit.Run, name string, write func(io.Writer) error) {
 	var b bytes.Buffer
 	if err := write(&b); err != nil {

@@ -11,66 +11,66 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// linkChecks: the connection between a plugin and its store is broken on purpose.
+// linkChecks tests lost and delayed messages between a plugin and its store.
 var linkChecks = []kit.Check{{
 	ID:       "link/lost-answers",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-2", "R-CLAIM-1"},
-	Says:     "claims reach the store and its answers are thrown away: each call is unknown, or answered as won, and every other process sees the run as taken; asked again with the same claim id, through another process and through the same one, it is the same grant, and there is one attempt",
-	Causes:   "a driver that sends again by itself, and then reads its own claim as another's; an unanswered call that is called refused or not applied",
+	Says:     "claims reach the store, but the responses are dropped: each call returns unknown or won, and other processes see the run as taken; a retry with the same claim id, through any process, returns the same grant, and there is one attempt",
+	Causes:   "the driver retries on its own and mistakes its first claim for another instance's; a call without a response is reported as refused or not applied",
 	Needs:    kit.NeedLink,
 	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		others := r.Open(2)
 		lost := 0
 		for n := 0; n < 10 && lost < 4; n++ {
 			job := r.Job(fmt.Sprintf("j%d", n))
-			complete(c, r.Ask(job+" warm", 0, "a")) // what is only done once is done
+			complete(c, r.Ask(job+" warm", 0, "a")) // complete any one-time setup first
 			var warm kit.Grant
-			fault, all := loseAnswer(r, way, n%3 < 2, func() { warm = c.Win(r.Ask(job+" counted", 0, "a")) })
+			fault, all := loseAnswer(r, link, n%3 < 2, func() { warm = c.Win(r.Ask(job+" counted", 0, "a")) })
 			c.Record(warm, store.OutcomeSuccess, "")
 			req := r.Ask(job, 0, "a")
 
 			var a kit.Claimed
 			var err error
-			answered := struck(r, way, fault, swallowed, func(ctx context.Context) { a, err = c.TryClaimContext(ctx, req) })
-			if err == nil && !all { // it took fewer answers than the one before
-				way.Mend()
+			answered := callWithFault(r, link, fault, swallowed, func(ctx context.Context) { a, err = c.TryClaimContext(ctx, req) })
+			if err == nil && !all { // the call needed fewer round trips than the counted one, so no response was dropped
+				link.Mend()
 				c.Want(req, a, store.VerdictWon)
 				continue
 			}
 			if err == nil {
-				r.Fatalf("all answers of the store were thrown away, and the claim was answered %v", a.Verdict)
+				r.Fatalf("all responses of the store were dropped: want an error from the claim, got the verdict %v", a.Verdict)
 			}
-			// It arrived, if the others see it.
-			seen := answered && others[0].Refused(r.Ask(job, 0, "b"), store.VerdictWon, takenAs(r)).Verdict != store.VerdictWon
-			way.Mend()
-			if !seen { // it is not known what became of it; nothing that follows is wrong
-				r.Sleep(patience)
+			// The claim reached the store if another process sees the run as taken.
+			seen := answered && others[0].Refused(r.Ask(job, 0, "b"), store.VerdictWon, takenVerdict(r)).Verdict != store.VerdictWon
+			link.Mend()
+			if !seen { // the fate of the claim is unknown, so any later result would be legal
+				r.Sleep(responseTimeout)
 				continue
 			}
 			lost++
-			notRefused(r, "a claim", err)
+			wantUnknownOutcome(r, "a claim", err)
 			g := others[1].Win(req)
-			same(r, g, answeredAgain(r, c, 1, c.TryClaimContext, req))
-			wantOnly(r, others[0], g)
+			wantSameGrant(r, g, retryUntilResponse(r, c, 1, c.TryClaimContext, req))
+			wantOnlyAttempt(r, others[0], g)
 			others[0].Record(g, store.OutcomeSuccess, "")
 		}
 		if lost < 2 {
-			r.Inconclusive("of 10 answers that were thrown away, %d were to a claim that had reached the store; that is too few to say anything", lost)
+			r.Inconclusive("too few lost responses to draw a conclusion: in 10 tries, only %d claims reached the store; want at least 2", lost)
 		}
-		r.Figure("lost answers", "%d", lost)
+		r.Figure("lost responses", "%d", lost)
 	},
 }, {
 	ID:       "link/lost-finish",
 	Promises: []string{"R-ERROR-3", "R-FINISH-2"},
-	Says:     "the answers to a heartbeat and to a finish are thrown away: neither call says lost; the heartbeat renewed, the finish stands, and repeated it is recorded",
-	Causes:   "an unanswered finish that is called lost; a finish that is sent again by the driver and judged as a second one",
+	Says:     "the responses to a heartbeat and a finish are dropped: neither call returns lost; the heartbeat renews the lease, the finish takes effect, and a repeated finish returns recorded",
+	Causes:   "a finish without a response is reported as lost; the driver resends a finish, which is then treated as a second finish",
 	Applies:  promise.Lease,
 	Needs:    kit.NeedLink,
 	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		other := r.Open(1)[0]
 		lost := 0
 		for n := 0; n < 10 && lost < 2; n++ {
@@ -81,65 +81,65 @@ var linkChecks = []kit.Check{{
 
 			var beat kit.Renewal
 			var err error
-			struck(r, way, way.Swallow, swallowed, func(ctx context.Context) { beat, err = c.TryHeartbeatContext(ctx, g.Beat(4*kit.Long)) })
+			callWithFault(r, link, link.Swallow, swallowed, func(ctx context.Context) { beat, err = c.TryHeartbeatContext(ctx, g.Beat(4*kit.Long)) })
 			if err == nil && !beat.Renewed {
-				r.Fatalf("a heartbeat of a live attempt, whose answer was thrown away, is answered lost")
+				r.Fatalf("a heartbeat of a live attempt whose response was dropped: want renewed or an error, got lost")
 			}
-			notInvalid(r, "a heartbeat whose answer was lost", err)
+			wantNotInvalid(r, "a heartbeat whose response was lost", err)
 			u := other.Unfinished(job)
 			renewed := len(u.Runs) == 1 && u.Runs[0].Left > 3*kit.Long
-			way.Mend()
-			same(r, g, answeredAgain(r, c, 1, c.TryClaimContext, req))
+			link.Mend()
+			wantSameGrant(r, g, retryUntilResponse(r, c, 1, c.TryClaimContext, req))
 			if renewed {
-				notRefused(r, "a heartbeat", err)
+				wantUnknownOutcome(r, "a heartbeat", err)
 			}
 			warmUp(r, c)
 
 			warm := c.Win(r.Ask(job+" counted", 0, "a"))
-			fault, all := loseAnswer(r, way, n%3 < 2, func() { c.Record(warm, store.OutcomeSuccess, "") })
+			fault, all := loseAnswer(r, link, n%3 < 2, func() { c.Record(warm, store.OutcomeSuccess, "") })
 			var end kit.Finished
-			struck(r, way, fault, swallowed, func(ctx context.Context) { end, err = c.TryFinishContext(ctx, g.End(store.OutcomeSuccess, "text")) })
+			callWithFault(r, link, fault, swallowed, func(ctx context.Context) { end, err = c.TryFinishContext(ctx, g.End(store.OutcomeSuccess, "text")) })
 			if err == nil && !end.Recorded {
-				r.Fatalf("a finish of a live attempt, whose answer was thrown away, is answered lost")
+				r.Fatalf("a finish of a live attempt whose response was dropped: want recorded or an error, got lost")
 			}
-			notInvalid(r, "a finish whose answer was lost", err)
-			at, _ := attempt(other, g)
-			way.Mend()
+			wantNotInvalid(r, "a finish whose response was lost", err)
+			at, _ := findAttempt(other, g)
+			link.Mend()
 			if at.Status == store.StatusSuccess && (err != nil || all) {
 				lost++
-				notRefused(r, "a finish", err)
+				wantUnknownOutcome(r, "a finish", err)
 			}
 			other.Record(g, store.OutcomeSuccess, "text")
-			finishAgain(r, c, 1, g)
+			awaitFinish(r, c, 1, g)
 			wantAttempt(r, other, g, store.StatusSuccess, false)
 		}
 		if lost == 0 {
-			r.Inconclusive("of 10 answers to a finish that were thrown away none was to one that had reached the store")
+			r.Inconclusive("in 10 tries, no finish both reached the store and lost its response")
 		}
-		r.Figure("lost answers to a finish", "%d", lost)
+		r.Figure("lost responses to a finish", "%d", lost)
 	},
 }, {
 	ID:       "link/late-claim",
 	Promises: []string{"R-CLAIM-7", "R-CLAIM-1"},
-	Says:     "a claim is held up in the network, asked again through another process, won, and ended there (a lease backend hands over, then finishes); the copy that arrives then changes nothing",
-	Causes:   "the attempt that a claim follows is not looked at; a late copy writes over the winner's record",
+	Says:     "a claim is delayed in the network while a retry through another process wins and ends the attempt (with a handover on a lease backend); the delayed copy then arrives and changes nothing",
+	Causes:   "After is ignored; a delayed copy overwrites the winner's record",
 	Needs:    kit.NeedLink | kit.NeedHistory,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		other := r.Open(1)[0]
 		late := 0
 		for n := range 4 {
 			job := r.Job(fmt.Sprintf("j%d", n))
-			mended(r, c)
+			awaitClaim(r, c)
 			complete(c, r.Ask(job+" warm", 0, "a"))
 			req := r.Ask(job, 0, "a")
-			if heldUp(r, way, func(ctx context.Context) error {
+			if sendDelayed(r, link, func(ctx context.Context) error {
 				_, err := c.TryClaimContext(ctx, req)
 				return err
 			}) {
 				late++
 			}
-			// Odd rounds: another instance was faster. Even ones: the same wish, sent again.
+			// In odd rounds another instance claims first. In even rounds the same claim is resent.
 			again := req
 			if n%2 == 1 {
 				again.ID, again.Instance = store.NewClaimID(), "b"
@@ -151,8 +151,8 @@ var linkChecks = []kit.Check{{
 				other.Record(g, store.OutcomeSuccess, "")
 			}
 			before := other.History(job)
-			way.Mend()
-			r.Sleep(settle)
+			link.Mend()
+			r.Sleep(deliveryDelay)
 			wantUntouched(r, other, job, before, "a copy of a claim that arrived after its attempt was over")
 			if r.Leases() {
 				wantRecalled(r, other, "after a late copy of the claim of an attempt that was handed over", g, false, 0, r.Slot(0))
@@ -160,27 +160,27 @@ var linkChecks = []kit.Check{{
 			}
 		}
 		if late < 2 {
-			r.Inconclusive("of 4 claims %d were held up in the network; that is too few to say anything", late)
+			r.Inconclusive("too few delayed claims to draw a conclusion: only %d of 4 were held in the network; want at least 2", late)
 		}
 		r.Figure("late copies", "%d", late)
 	},
 }, {
 	ID:       "link/late-messages",
 	Promises: []string{"R-TOKEN-3", "R-FINISH-3", "R-LEASE-6"},
-	Says:     "a runner's heartbeat and finish are held up in the network until another has taken the run over: arriving then, they neither prolong nor end what the new holder has",
-	Causes:   "heartbeats or finishes that are judged by job and slot, and not by token",
+	Says:     "a holder's heartbeat and finish are delayed in the network until the run has been taken over: when they arrive, they neither extend nor end the new holder's attempt",
+	Causes:   "heartbeats or finishes are matched by job and slot but not by token",
 	Applies:  promise.Lease,
 	Needs:    kit.NeedLink,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		p := r.Open(2)
 		warm := c.Renew(c.Win(r.Ask(r.Job("warm"), 0, "a")), kit.Long)
 		c.Record(warm, store.OutcomeSuccess, "")
 		job := r.Job("j")
 		a := c.Win(with(r.Ask(job, 0, "a"), leaseOf(r.Lease())))
-		if !heldUp(r, way, func(ctx context.Context) error {
+		if !sendDelayed(r, link, func(ctx context.Context) error {
 			var beat, end error
-			sideBySide(r,
+			concurrently(r,
 				func() { _, beat = c.TryHeartbeatContext(ctx, a.Beat(kit.Long)) },
 				func() { _, end = c.TryFinishContext(ctx, a.End(store.OutcomeSuccess, "too late")) })
 			return errors.Join(beat, end)
@@ -189,8 +189,8 @@ var linkChecks = []kit.Check{{
 		}
 		r.SleepUntil(a.OverBy())
 		b := p[0].Win(with(a.Next("b"), leaseOf(4*r.Lease())))
-		way.Mend()
-		r.Sleep(min(settle, r.Lease()))
+		link.Mend()
+		r.Sleep(min(deliveryDelay, r.Lease()))
 		if u := p[1].Unfinished(job); u.Returned.Before(b.HoldsUntil()) {
 			wantListed(r, u, b)
 		}
@@ -200,25 +200,25 @@ var linkChecks = []kit.Check{{
 	},
 }}
 
-// patience is how long a caller waits for an answer that does not come.
-const patience = 300 * time.Millisecond
+// responseTimeout is how long a caller waits for a response that is not expected to arrive.
+const responseTimeout = 300 * time.Millisecond
 
-// struckWithin bounds how long a fault of a link may take to meet a call.
-const struckWithin = 5 * time.Second
+// faultHitTimeout bounds the wait for an injected link fault to affect a call.
+const faultHitTimeout = 5 * time.Second
 
-// swallowed and held count what a fault of a link has met.
+// swallowed and held return the amount of traffic that the corresponding fault has affected.
 func swallowed(t kit.Traffic) int64 { return t.Swallowed }
 func held(t kit.Traffic) int64      { return t.Held }
 
-// struck calls over a link with a fault. The caller's patience begins when the fault has
-// met something of the call: on a slow machine that takes its time. It reports whether
-// the fault has.
-func struck(r *kit.Run, way kit.Link, fault func(), met func(kit.Traffic) int64, call func(ctx context.Context)) bool {
-	before := met(way.Traffic())
-	has := func() bool { return met(way.Traffic()) > before }
+// callWithFault injects a link fault and makes a call. It cancels the call responseTimeout after
+// the fault first affects traffic, which can take a while on a slow machine. It reports whether the
+// fault affected any traffic.
+func callWithFault(r *kit.Run, link kit.Link, fault func(), met func(kit.Traffic) int64, call func(ctx context.Context)) bool {
+	before := met(link.Traffic())
+	has := func() bool { return met(link.Traffic()) > before }
 	fault()
-	ctx, giveUp := r.Within(struckWithin)
-	sideBySide(r, func() {
+	ctx, giveUp := r.Within(faultHitTimeout)
+	concurrently(r, func() {
 		defer giveUp()
 		call(ctx)
 	}, func() {
@@ -227,22 +227,23 @@ func struck(r *kit.Run, way kit.Link, fault func(), met func(kit.Traffic) int64,
 			r.Sleep(5 * time.Millisecond)
 		}
 		if ctx.Err() == nil {
-			r.Sleep(patience)
+			r.Sleep(responseTimeout)
 		}
 	})
 	return has()
 }
 
-// loseAnswer returns a fault that loses an answer to what call does: the last one, which
-// is that to a COMMIT where the store is asked several times, or now and then another. It
-// makes the call once, to count them.
-func loseAnswer(r *kit.Run, way kit.Link, last bool, call func()) (fault func(), all bool) {
-	before := way.Traffic().Answers
+// loseAnswer returns a fault that drops responses, starting at one of the round trips of a call
+// like the given one. If last is true, that is the last round trip, typically COMMIT; otherwise it
+// is a random one. loseAnswer makes the call once to count its round trips. The result all reports
+// whether every response is dropped.
+func loseAnswer(r *kit.Run, link kit.Link, last bool, call func()) (fault func(), all bool) {
+	before := link.Traffic().Answers
 	call()
-	later, can := way.(kit.LaterLink)
-	n := int(way.Traffic().Answers - before)
+	later, can := link.(kit.LaterLink)
+	n := int(link.Traffic().Answers - before)
 	if !can || n < 2 {
-		return way.Swallow, true
+		return link.Swallow, true
 	}
 	spare := n - 1
 	if !last {
@@ -251,33 +252,34 @@ func loseAnswer(r *kit.Run, way kit.Link, last bool, call func()) (fault func(),
 	return func() { later.SwallowAfter(spare) }, spare == 0
 }
 
-// notRefused fails if a call that may have taken effect says that it did not.
-func notRefused(r *kit.Run, what string, err error) {
+// wantUnknownOutcome fails if err claims that a call had no effect although the call reached the
+// store.
+func wantUnknownOutcome(r *kit.Run, what string, err error) {
 	if err != nil && !store.IsUnknown(err) {
-		r.Fatalf("%s reached the store, and its answer was lost; the error must be of neither kind that says that nothing was done: %v", what, err)
+		r.Fatalf("%s reached the store, but its response was lost: want an error for which store.IsUnknown is true, got %v", what, err)
 	}
 }
 
-// warmUp uses every verb of the process's side of a run, on several connections if
-// it has them: what has to be done once on each, is done.
+// warmUp sends concurrent claims, heartbeats and finishes, so that any one-time setup is complete
+// on each of the process's connections.
 func warmUp(r *kit.Run, c *kit.Client) {
-	mended(r, c)
+	awaitClaim(r, c)
 	r.Parallel(4, func(int) {
 		g := c.Win(freshClaim(r))
-		beatAgain(r, c, 1, g)
-		finishAgain(r, c, 1, g)
+		awaitHeartbeat(r, c, 1, g)
+		awaitFinish(r, c, 1, g)
 	})
 }
 
-// heldUp calls over a link that holds requests back, until the call is given up,
-// and reports whether something was held.
-func heldUp(r *kit.Run, way kit.Link, send func(ctx context.Context) error) bool {
-	return struck(r, way, way.Hold, held, func(ctx context.Context) {
+// sendDelayed calls send while the link holds requests back, until the call is cancelled. It
+// reports whether the link held anything.
+func sendDelayed(r *kit.Run, link kit.Link, send func(ctx context.Context) error) bool {
+	return callWithFault(r, link, link.Hold, held, func(ctx context.Context) {
 		if err := send(ctx); err == nil {
-			r.Fatalf("a request that never reached the store was answered")
+			r.Fatalf("a request that never reached the store: want an error, got a response")
 		}
 	})
 }
 
-// settle is how long a message that was let go gets to arrive.
-const settle = 250 * time.Millisecond
+// deliveryDelay is how long a check waits for a released message to reach the store.
+const deliveryDelay = 250 * time.Millisecond

@@ -8,45 +8,45 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// linkStateChecks: connections that are cut, slow, or many.
+// linkStateChecks tests broken connections, slow connections and connection leaks.
 var linkStateChecks = []kit.Check{{
 	ID:       "link/cut",
 	Promises: []string{"R-ERROR-3", "R-ERROR-4", "R-CLAIM-2"},
-	Says:     "the connections of a process are cut and new ones refused for a while: its calls end in time, with an error that is not invalid; those that say not applied were not; once it can connect again the same process works on, and every claim asked again is won, once",
-	Causes:   "a connection that is never made anew; an error of the network that is called a verdict; a claim that was kept and sent later",
+	Says:     "the connections of a process are closed and new ones are refused for a while: its calls return in time, with errors other than invalid; calls reported as not applied had no effect; the same process recovers afterwards, and every retried claim wins, with one attempt",
+	Causes:   "the plugin never reconnects; a network error is reported as a verdict; a claim is buffered and sent later",
 	Needs:    kit.NeedLink,
 	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		for range 3 {
 			pause := time.Duration(r.IntN(2000)) * time.Microsecond
 			t := claimAround(r, []*kit.Client{c}, 6, "whose connection was cut", func() {
 				r.Sleep(pause)
-				way.Cut()
+				link.Cut()
 			})
-			way.Mend()
-			worksAgain(r, c)
-			t.judge(r, c)
+			link.Mend()
+			measureRecovery(r, c)
+			t.verify(r, c)
 		}
 	},
 }, {
 	ID:       "link/slow",
 	Promises: []string{"R-LEASE-1", "R-CLAIM-1"},
-	Says:     "the network between one process and the store is slow: it and a fast one claim the same runs at once and one of them wins; a lease that it is granted holds for its whole length from when the request can have arrived",
-	Causes:   "a lease that counts from when the plugin sent the claim; a deadline that the plugin worked out on its own clock",
+	Says:     "one process has a slow network: when it and a fast process claim the same runs concurrently, exactly one wins; a lease granted to the slow process holds for its full length from the earliest time at which the request can have arrived",
+	Causes:   "the lease is counted from when the plugin sent the claim; the plugin computes the lease's end on its own clock",
 	Needs:    kit.NeedLink,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		near := r.Open(2)
 		complete(c, r.Ask(r.Job("warm"), 0, "a"))
 		const far = 100 * time.Millisecond
-		way.Delay(far)
+		link.Delay(far)
 		for n := range 3 {
 			job := r.Job(fmt.Sprintf("j%d", n))
 			contend(r, []*kit.Client{c, near[0]}, func(i int) store.ClaimRequest {
-				r.Sleep(time.Duration(i*n) * far) // the near one: before the other arrives, at about that time, or after it
+				r.Sleep(time.Duration(i*n) * far) // the fast process claims before, around or after the arrival of the slow claim
 				return r.Ask(job, 0, []string{"far", "near"}[i])
-			}, takenAs(r))
+			}, takenVerdict(r))
 		}
 		if !r.Leases() {
 			return
@@ -54,27 +54,27 @@ var linkStateChecks = []kit.Check{{
 		req := with(r.Ask(r.Job("lease"), 0, "a"), leaseOf(2*r.Lease()))
 		a := c.Win(req)
 		if a.Returned.Sub(a.Called) < 2*far {
-			r.Inconclusive("a call over a network that delays requests and answers by %v each was answered after %v", far, a.Returned.Sub(a.Called))
+			r.Inconclusive("the link delay of %v in each direction had no effect: a call returned after %v", far, a.Returned.Sub(a.Called))
 		}
-		if b := succeed(r, near[1:], a); b.Returned.Before(a.HoldsUntil().Add(far)) { // it can't have arrived sooner
-			r.Fatalf("a lease of %v was granted over a network that delays requests and answers by %v each, and was over %v after the claim was sent; it counts from when the claim arrived", req.Lease, far, kit.Wait(b.Returned.Sub(a.Called)))
+		if b := pollForTakeover(r, near[1:], a); b.Returned.Before(a.HoldsUntil().Add(far)) { // the claim cannot have arrived sooner
+			r.Fatalf("a lease of %v must count from when the claim reached the store, at least %v after it was sent, but it expired %v after the claim was sent", req.Lease, far, kit.Wait(b.Returned.Sub(a.Called)))
 		}
 	},
 }, {
 	ID:       "link/connections",
 	Promises: []string{"R-ERROR-4"},
-	Says:     "a process that made two hundred calls, some of them cut off, has no more connections to its store than at first and a few; once it is closed it has none",
-	Causes:   "a connection that is dropped and not closed after an error; a pool without a bound; a plugin that does not end",
+	Says:     "after more than two hundred calls, some of them cancelled, a process has at most a few more connections than at the start; after it is closed, it has none",
+	Causes:   "a connection is abandoned without being closed after an error; the connection pool is unbounded; the plugin does not exit",
 	Needs:    kit.NeedLink,
 	Do: func(r *kit.Run) {
-		c, way := r.OpenLinked()
+		c, link := r.OpenLinked()
 		round := func(n int) {
 			r.Parallel(20, func(i int) {
 				complete(c, r.Ask(r.Job(fmt.Sprintf("j%d-%d", n, i)), 0, "a"))
 			})
 		}
 		round(0)
-		first := way.Connections()
+		first := link.Connections()
 		if first == 0 {
 			r.Inconclusive("the plugin has no connection over the link that it was given")
 		}
@@ -86,19 +86,19 @@ var linkStateChecks = []kit.Check{{
 				_, _ = c.TryClaimContext(ctx, r.Ask(r.Job(fmt.Sprintf("cut off %d-%d", n, i)), 0, "a"))
 			})
 		}
-		mended(r, c)
-		if !soon(r, func() bool { return way.Connections() <= first+fewMore }) {
-			r.Overdue("after 280 calls the plugin has %d connections to its store; after the first 40 it had %d", way.Connections(), first)
+		awaitClaim(r, c)
+		if !eventually(r, func() bool { return link.Connections() <= first+maxExtraConnections }) {
+			r.Overdue("the plugin leaks connections: it has %d after 280 calls; want at most a few more than the %d after the first 40 calls", link.Connections(), first)
 		}
-		now := way.Connections()
+		now := link.Connections()
 		r.Close(c)
-		if !soon(r, func() bool { return way.Connections() == 0 }) {
-			r.Overdue("the plugin was closed, and %d of its connections are still there", way.Connections())
+		if !eventually(r, func() bool { return link.Connections() == 0 }) {
+			r.Overdue("connections after the plugin was closed: got %d, want 0", link.Connections())
 		}
 		r.Figure("connections of a process", "%d at first, %d after 280 calls", first, now)
 	},
 }}
 
-// fewMore is how many connections more than at first a plugin may have after many
-// calls: those that it makes anew before the old ones have ended.
-const fewMore = 8
+// maxExtraConnections is how many more connections than at the start a plugin may have after many
+// calls. It allows for replacements that are opened before the old connections close.
+const maxExtraConnections = 8

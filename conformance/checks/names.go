@@ -12,14 +12,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// nameChecks: every job, namespace and slot is itself and no other.
+// nameChecks tests that distinct job names, namespaces and slots never collide.
 var nameChecks = []kit.Check{{
 	ID:       "names/jobs",
 	Promises: []string{"R-NAME-1"},
-	Says:     "jobs with names that look alike, or that some layer may take for something else, are each granted the same slot, and each has its own history and nothing of another's",
-	Causes:   "a separator inside a joined key; wildcards in a topic; a collation that folds case or accents; Unicode normalisation; a name cut short; NUL ends the text",
+	Says:     "jobs with similar names or special characters are each granted the same slot, and each job has its own separate history",
+	Causes:   "a name contains the separator of a composite key; wildcards in a topic; a collation that ignores case or accents; Unicode normalisation; a truncated name; NUL terminates the string",
 	Do: func(r *kit.Run) {
-		c, as := own(r)
+		c, as := openIsolated(r)
 		var names []string
 		for _, name := range nastyNames() {
 			if name = as(name); !slices.Contains(names, name) {
@@ -29,17 +29,17 @@ var nameChecks = []kit.Check{{
 		grants := claimEach(r, []*kit.Client{c}, names)
 		if r.Leases() {
 			if u := c.Unfinished().Runs; len(u) < len(grants) {
-				r.Fatalf("%d jobs with nasty names are running; recall without names lists %d", len(grants), len(u))
+				r.Fatalf("recall of all jobs, which have unusual names: want at least %d runs, got %d", len(grants), len(u))
 			}
 		}
-		tellApart(r, []*kit.Client{c}, grants)
-		r.Figure("names told apart", "%d", len(names))
+		wantSeparateJobs(r, []*kit.Client{c}, grants)
+		r.Figure("distinct names tested", "%d", len(names))
 	},
 }, {
 	ID:       "names/instances",
 	Promises: []string{"R-NAME-1", "R-CLAIM-5"},
-	Says:     "instance names of every kind come back as they were, as holder and in the history",
-	Causes:   "a separator inside a joined value; a column too short",
+	Says:     "instance names with special characters are returned unchanged, as the holder and in the history",
+	Causes:   "a name contains the separator of a composite value; a column is too short",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -48,7 +48,7 @@ var nameChecks = []kit.Check{{
 			if r.Leases() {
 				wantRunning(r, p[1], g.Next("asker"), g)
 				wantListed(r, p[1].Unfinished(job), g)
-				same(r, g, p[1].Claim(g.Req))
+				wantSameGrant(r, g, p[1].Claim(g.Req))
 			}
 			wantAttempt(r, p[1], g, store.StatusRunning, false)
 			p[0].Record(g, store.OutcomeSuccess, "")
@@ -57,7 +57,7 @@ var nameChecks = []kit.Check{{
 }, {
 	ID:       "names/namespaces",
 	Promises: []string{"R-NAME-2", "R-RECALL-2"},
-	Says:     "the same job and slot is granted once in each of two namespaces, one the beginning of the other; history and recall show a namespace its own runs only",
+	Says:     "the same job and slot is granted once in each namespace, even if one namespace is a prefix of another; history and recall return only the runs of their own namespace",
 	Causes:   "a table, stream or script without the namespace; namespaces matched by prefix",
 	Do: func(r *kit.Run) {
 		job := "the same job"
@@ -72,25 +72,25 @@ var nameChecks = []kit.Check{{
 		var grants []kit.Grant
 		for _, c := range all {
 			g := c.Win(r.Ask(job, 0, "holder of "+c.Name()))
-			c.Refused(another(r, g, "another"), takenAs(r))
+			c.Refused(rivalClaim(r, g, "another"), takenVerdict(r))
 			grants = append(grants, g)
 		}
 		for i, c := range all {
 			if r.Leases() {
 				wantListed(r, c.Unfinished(), grants[i])
 			}
-			wantOnly(r, c, grants[i])
+			wantOnlyAttempt(r, c, grants[i])
 			c.Record(grants[i], store.OutcomeSuccess, "")
 		}
-		// A newer slot in one is not the newest of the others.
+		// A newer slot in one namespace must not supersede slots in another.
 		all[0].Win(r.Ask(job, 9, "holder"))
 		all[1].Win(r.Ask(job, 1, "holder"))
 	},
 }, {
 	ID:       "names/namespace-job",
 	Promises: []string{"R-NAME-2"},
-	Says:     "namespace n with job a:b and namespace n:a with job b are two jobs, with any of six separators that a namespace may hold",
-	Causes:   "namespace and job joined by a separator that both may hold",
+	Says:     "job a:b in namespace n and job b in namespace n:a are different jobs, for each of six separators that the backend allows in a namespace",
+	Causes:   "the namespace and the job are joined with a separator that both may contain",
 	Do: func(r *kit.Run) {
 		short := r.Namespace("j")
 		c, err := r.OpenNamespace(short)
@@ -101,7 +101,7 @@ var nameChecks = []kit.Check{{
 		for _, sep := range []string{":", "/", ".", "|", "_", "-"} {
 			long, err := r.TryOpenNamespace(short + sep + "a")
 			if err != nil {
-				continue // no namespace may have it, so it tells the two apart
+				continue // namespaces cannot contain this separator, so it is unambiguous
 			}
 			tried++
 			c.Win(r.Ask("a"+sep+"b", 0, "holder"))
@@ -114,8 +114,8 @@ var nameChecks = []kit.Check{{
 }, {
 	ID:       "names/near-slots",
 	Promises: []string{"R-NAME-3"},
-	Says:     "slots one millisecond apart are different runs, and come back to the millisecond",
-	Causes:   "slots kept in seconds, or as text with seconds; floating point",
+	Says:     "slots one millisecond apart are different runs, and are returned with millisecond precision",
+	Causes:   "slots are stored in whole seconds, as numbers or as text; slots are stored as floating-point numbers",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
@@ -124,7 +124,7 @@ var nameChecks = []kit.Check{{
 		for i := range int64(25) {
 			req := with(r.Ask(job, 0, "a"), at(base+i))
 			g := p[i%2].Win(req)
-			p[i%2].Refused(another(r, g, "b"), takenAs(r))
+			p[i%2].Refused(rivalClaim(r, g, "b"), takenVerdict(r))
 			p[1].Record(g, store.OutcomeSuccess, "")
 			want = append([]int64{req.Slot}, want...)
 		}
@@ -133,19 +133,19 @@ var nameChecks = []kit.Check{{
 		}
 		h := p[0].History(job)
 		if len(h) != len(want) {
-			r.Fatalf("%d slots one millisecond apart were granted; the history has %d attempts", len(want), len(h))
+			r.Fatalf("history of slots one millisecond apart: want %d attempts, got %d", len(want), len(h))
 		}
 		for i, a := range h {
 			if a.Slot != want[i] {
-				r.Fatalf("slot %d was granted; the history has %d at its place", want[i], a.Slot)
+				r.Fatalf("slots must keep millisecond precision in the history: want %d, got %d", want[i], a.Slot)
 			}
 		}
 	},
 }, {
 	ID:       "names/far-slots",
 	Promises: []string{"R-NAME-3", "R-LATE-1", "R-LATE-2"},
-	Says:     "slots from 1970 to the year 9999 are judged by their distance from the store's now: late or early by exactly that, as far as it can be said; a claim-only store may grant them instead, each for itself",
-	Causes:   "arithmetic that overflows; 0 taken for absent; 32-bit seconds",
+	Says:     "slots from 1970 to 9999 are late or early by exactly their distance from the store's time, as far as a duration can express it; a claim-only store may instead grant each of them",
+	Causes:   "arithmetic overflows; 0 is treated as absent; seconds are stored in 32 bits",
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		for i, slot := range []int64{0, 1, 999, 1000, math.MaxInt32, math.MaxInt32 + 1, store.MaxSlot, store.MaxSlot - 1, store.MaxSlot - 999} {
@@ -153,7 +153,7 @@ var nameChecks = []kit.Check{{
 			req.Slot, req.MaxEarly, req.MaxLate = slot, store.MaxBound, store.MaxBound
 			if !r.Leases() {
 				if a := c.Refused(req, store.VerdictLate, store.VerdictEarly, store.VerdictWon); a.Verdict == store.VerdictWon {
-					c.Refused(another(r, kit.Grant{Claimed: a, Req: req}, "b"), store.VerdictFinished)
+					c.Refused(rivalClaim(r, kit.Grant{Claimed: a, Req: req}, "b"), store.VerdictFinished)
 					wantAttempt(r, c, kit.Grant{Claimed: a, Req: req}, store.StatusRunning, false)
 					continue
 				}
@@ -168,18 +168,18 @@ var nameChecks = []kit.Check{{
 				by, want = -by, store.VerdictEarly
 			}
 			if a.Verdict != want {
-				r.Fatalf("slot %d (%v): by the store's now %d it is %v; got %v", slot, store.Time(slot).Format(time.DateOnly), a.Now, want, a.Verdict)
+				r.Fatalf("claim of slot %d (%v) at the store's time %d: want %v, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Now, want, a.Verdict)
 			}
-			// time.Duration ends at 292 years; from there on any long time will do.
+			// time.Duration overflows at 292 years. Beyond that, the maximum is accepted.
 			const longest = math.MaxInt64 / int64(time.Millisecond)
 			if exact := a.By == msSpan(by); by <= longest && !exact || a.By < msSpan(min(by, longest)) {
-				r.Fatalf("slot %d (%v) is %v by %d ms; the answer says %v", slot, store.Time(slot).Format(time.DateOnly), a.Verdict, by, a.By)
+				r.Fatalf("slot %d (%v) is %v: want By %d ms, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Verdict, by, a.By)
 			}
 		}
 	},
 }}
 
-// nastyNames are names that some layer of some store may confuse.
+// nastyNames returns valid names that some stores may confuse with each other.
 func nastyNames() []string {
 	long := strings.Repeat("x", store.MaxNameBytes-1)
 	return []string{
@@ -193,9 +193,10 @@ func nastyNames() []string {
 	}
 }
 
-// own opens a process in a namespace of the check's own, so that names can be
-// used as they are; where there is none, names are made the check's own.
-func own(r *kit.Run) (c *kit.Client, name func(string) string) {
+// openIsolated opens a process in a namespace private to the check, so that job names can be used
+// unchanged. If the subject has no namespaces, the returned function adds a random prefix to each
+// name instead.
+func openIsolated(r *kit.Run) (c *kit.Client, name func(string) string) {
 	c, err := r.OpenNamespace(r.Namespace("names"))
 	if errors.Is(err, kit.ErrNoNamespace) {
 		prefix := fmt.Sprintf("%d ", r.IntN(1_000_000_000))
@@ -206,22 +207,22 @@ func own(r *kit.Run) (c *kit.Client, name func(string) string) {
 	return c, func(s string) string { return s }
 }
 
-// claimEach claims a run of each job; each must be granted.
+// claimEach claims a run of each job and fails unless every claim is granted.
 func claimEach(r *kit.Run, p []*kit.Client, names []string) []kit.Grant {
 	grants := make([]kit.Grant, len(names))
 	for i, name := range names {
 		req := r.Ask(name, 0, fmt.Sprintf("i%d", i))
 		a := p[i%len(p)].Claim(req)
 		if a.Verdict != store.VerdictWon {
-			r.Fatalf("job %+q (%d bytes) was never claimed, and is answered %v of %q: its name is taken for that of a job before it, one of %+q", name, len(name), a.Verdict, a.Holder, names[max(0, i-5):i])
+			r.Fatalf("first claim of job %+q (%d bytes): want won, got %v with holder %q; the name collides with an earlier one, such as %+q", name, len(name), a.Verdict, a.Holder, names[max(0, i-5):i])
 		}
 		grants[i] = kit.Grant{Claimed: a, Req: req}
 	}
 	return grants
 }
 
-// tellApart fails unless each of these runs is the only one of its job, and ends it.
-func tellApart(r *kit.Run, p []*kit.Client, grants []kit.Grant) {
+// wantSeparateJobs finishes each run and fails unless it is the only run of its job.
+func wantSeparateJobs(r *kit.Run, p []*kit.Client, grants []kit.Grant) {
 	for i, g := range grants {
 		c := p[(i+1)%len(p)]
 		if r.Leases() {
@@ -229,6 +230,6 @@ func tellApart(r *kit.Run, p []*kit.Client, grants []kit.Grant) {
 			g = c.Renew(g, kit.Long)
 		}
 		c.Record(g, store.OutcomeSuccess, "")
-		wantOnly(r, c, g)
+		wantOnlyAttempt(r, c, g)
 	}
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// overlapChecks: at most one live lease in a job whose runs skip each other.
+// overlapChecks tests the overlap policies. With OverlapSkip, a job has at most one live lease.
 var overlapChecks = only(promise.Lease, []kit.Check{{
 	ID:       "overlap/slots-at-once",
 	Promises: []string{"R-OVERLAP-1", "R-CLAIM-6"},
-	Says:     "six processes claim six different slots of a job that skips at the same moment; exactly one is granted, newer slots are answered overlap and older ones superseded",
-	Causes:   "the guard reads before the claim writes, so that two claims of different slots do not see each other (write skew)",
+	Says:     "six processes concurrently claim six different slots of a job with overlap skip: exactly one is granted, newer slots return overlap, and older slots return superseded",
+	Causes:   "the overlap check reads before the claim writes, so claims of different slots do not see each other (write skew)",
 	Do: func(r *kit.Run) {
 		procs := r.Open(processes)
 		for n := range 15 {
 			job := r.Job(fmt.Sprintf("j%d", n))
-			order := rand.New(rand.NewPCG(uint64(r.IntN(1<<30)), 0)).Perm(processes) // which process asks for which slot
+			order := rand.New(rand.NewPCG(uint64(r.IntN(1<<30)), 0)).Perm(processes) // the slot of each process
 			contend(r, procs, func(i int) store.ClaimRequest {
 				return r.Ask(job, order[i], fmt.Sprintf("i%d", i))
 			}, store.VerdictOverlap, store.VerdictSuperseded)
@@ -28,16 +28,16 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/older-still-runs",
 	Promises: []string{"R-OVERLAP-1"},
-	Says:     "an older slot still runs, one newer slot, and later twenty, are done already: the next one that says skip is answered overlap, naming the older one, its holder and its lease left",
-	Causes:   "the guard looks at the newest slot only, or at the last few; it looks at the history, which is trimmed",
+	Says:     "an older slot is still running after one, and later twenty, newer slots have finished: the next claim with overlap skip returns overlap, with the older slot, its holder and its remaining lease",
+	Causes:   "the overlap check reads only the most recent slots, or reads the history, which is trimmed",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
-		older := p[0].Win(beside(r, job, 0))
+		older := p[0].Win(overlappingClaim(r, job, 0))
 		slot := 1
 		for _, newer := range []int{1, 20} {
 			for ; slot <= newer; slot++ {
-				complete(p[1], with(beside(r, job, slot), keeping(1)))
+				complete(p[1], with(overlappingClaim(r, job, slot), keeping(1)))
 			}
 			for _, c := range p {
 				wantOverlap(r, c, r.Ask(job, slot, "asker"), older)
@@ -49,8 +49,8 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/either-says-skip",
 	Promises: []string{"R-OVERLAP-1"},
-	Says:     "a live lease is in the way if the claimer says skip, and also if only its holder did",
-	Causes:   "the holder's overlap is not kept with the grant; only the claimer's counts",
+	Says:     "a live lease blocks another slot if either the claimant or the holder has overlap skip",
+	Causes:   "the holder's overlap policy is not stored with the grant; only the claimant's policy is checked",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		for _, o := range [][2]store.Overlap{
@@ -71,8 +71,8 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/no-live-lease",
 	Promises: []string{"R-OVERLAP-2", "R-LEASE-2"},
-	Says:     "a run whose lease ran out, one that was handed over and one that is done do not stand in the way of another slot",
-	Causes:   "the guard asks if a run is unfinished instead of if its lease is live",
+	Says:     "a run whose lease expired, a run that was handed over and a run that has ended do not block another slot",
+	Causes:   "the overlap check tests whether a run is unfinished instead of whether its lease is live",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		g := crash(r, p[0], r.Ask(r.Job("ran-out"), 0, "holder"), 1)
@@ -86,8 +86,8 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/other-job",
 	Promises: []string{"R-OVERLAP-2"},
-	Says:     "a live lease of another job, also one whose name begins alike, does not stand in the way",
-	Causes:   "the guard matches job names by prefix or pattern, or not at all",
+	Says:     "a live lease of another job does not block a claim, even if the job names share a prefix",
+	Causes:   "the overlap check matches job names by prefix or pattern, or does not filter by job",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		name := r.Job("j")
@@ -99,14 +99,14 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/allow",
 	Promises: []string{"R-OVERLAP-3"},
-	Says:     "where all say allow, five slots of a job run side by side, and each is renewed and finished by itself",
+	Says:     "with overlap allow, five slots of a job run concurrently, and each is renewed and finished independently",
 	Causes:   "one lease is kept per job instead of per run",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		var grants []kit.Grant
 		for slot := range 5 {
-			grants = append(grants, p[slot%2].Win(beside(r, job, slot)))
+			grants = append(grants, p[slot%2].Win(overlappingClaim(r, job, slot)))
 		}
 		wantSlots(r, p[0], job, "with overlap allow", grants...)
 		for i, g := range grants {
@@ -120,24 +120,25 @@ var overlapChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "overlap/takeover",
 	Promises: []string{"R-OVERLAP-1"},
-	Says:     "the guard holds for later attempts too: a run that was handed over is not granted again while an older slot is held and the claimer says skip",
-	Causes:   "the guard is asked for first attempts only",
+	Says:     "overlap is also checked for later attempts: a run that was handed over is not granted to a claim with overlap skip while an older slot is held",
+	Causes:   "overlap is checked only for first attempts",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
-		older := p[0].Win(beside(r, job, 0))
-		next := with(handOver(p[1], beside(r, job, 1)).Next("backup"), skip)
+		older := p[0].Win(overlappingClaim(r, job, 0))
+		next := with(handOver(p[1], overlappingClaim(r, job, 1)).Next("backup"), skip)
 		wantOverlap(r, p[0], next, older)
 		p[0].Record(older, store.OutcomeSuccess, "")
 		p[0].Win(next)
 	},
 }})
 
-// wantOverlap claims, and must be told that g is in the way: its slot, its holder and its lease left.
+// wantOverlap sends req and fails unless it returns overlap, with the slot, holder and remaining
+// lease of g.
 func wantOverlap(r *kit.Run, c *kit.Client, req store.ClaimRequest, g kit.Grant) {
 	a := c.Refused(req, store.VerdictOverlap)
 	if a.Slot != g.Req.Slot || a.Holder != g.Req.Instance {
-		r.Fatalf("overlap names slot %d of %q; slot %d of %q is in the way", a.Slot, a.Holder, g.Req.Slot, g.Req.Instance)
+		r.Fatalf("the verdict overlap must name the blocking run: got slot %d of %q, want slot %d of %q", a.Slot, a.Holder, g.Req.Slot, g.Req.Instance)
 	}
-	leftWithin(r, g, a.Left, a.Span)
+	wantRemainingLease(r, g, a.Left, a.Span)
 }

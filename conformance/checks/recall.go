@@ -10,34 +10,34 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// recallChecks: the runs that began and did not end, and what a store that keeps it tells of jobs.
+// recallChecks tests the recall of unfinished runs and the optional recall of jobs.
 var recallChecks = []kit.Check{{
 	ID:       "recall/fields",
 	Promises: []string{"R-RECALL-1"},
-	Says:     "an unfinished run is recalled with slot, attempt, holder, token, lease left, counted attempts and the job's newest granted slot: while it is held, after its lease ran out, and after a hand-over",
-	Causes:   "the first attempt's holder; runs without a lease are left out; hand-overs counted; newest is the run's own slot",
+	Says:     "an unfinished run is recalled with its slot, attempt, holder, token, remaining lease, counted attempts and the job's newest granted slot: while it is held, after its lease expired, and after a handover",
+	Causes:   "the holder of the first attempt is returned; runs without a lease are omitted; handovers are counted; Newest is the run's own slot",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
 		g := p[0].Win(with(r.Ask(job, 0, "a"), allow, maxAttempts(10)))
 		u := wantRecalled(r, p[1], "while it is held", g, true, 1, r.Slot(0))
-		leftWithin(r, g, u.Runs[0].Left, u.Span)
+		wantRemainingLease(r, g, u.Runs[0].Left, u.Span)
 
-		// A newer slot, done already, is the newest granted one from now on.
+		// A newer slot remains the newest granted slot after it has finished.
 		complete(p[1], with(r.Ask(job, 3, "b"), allow))
 		wantRecalled(r, p[0], "after a newer slot ran", g, true, 1, r.Slot(3))
 
-		// The attempts of the newest slot.
+		// Test several attempts of one slot.
 		job = r.Job("attempts")
 		g = handOver(p[0], with(r.Ask(job, 0, "a"), maxAttempts(10)))
-		wantRecalled(r, p[1], "after a hand-over", g, false, 0, r.Slot(0))
+		wantRecalled(r, p[1], "after a handover", g, false, 0, r.Slot(0))
 		g = p[1].Win(with(g.Next("b"), leaseOf(r.Lease()/2)))
 		wantRecalled(r, p[0], "as second attempt", g, true, 1, r.Slot(0))
 		r.SleepUntil(g.OverBy())
 		u = wantRecalled(r, p[0], "after its lease ran out", g, true, 1, r.Slot(0))
 		if u.Runs[0].Left != 0 {
-			r.Fatalf("the lease is over, and %v of it is said to be left", u.Runs[0].Left)
+			r.Fatalf("remaining lease of a recalled run whose lease expired: got %v, want 0", u.Runs[0].Left)
 		}
 		g = p[0].Win(with(g.Next("c"), leaseOf(kit.Long)))
 		wantRecalled(r, p[1], "after a takeover", g, true, 2, r.Slot(0))
@@ -47,16 +47,16 @@ var recallChecks = []kit.Check{{
 }, {
 	ID:       "recall/by-name",
 	Promises: []string{"R-RECALL-1"},
-	Says:     "recall of some jobs lists their runs only, by job and slot, each once however often it is named; ended runs and unknown jobs add nothing",
-	Causes:   "the names are not looked at; only the first name is; a join repeats rows",
+	Says:     "recall by name lists only the runs of the named jobs, sorted by job and slot, and once each even if a job is named twice; ended runs and unknown jobs are omitted",
+	Causes:   "the names are ignored; only the first name is used; a join duplicates rows",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := func(i int) string { return r.Job(fmt.Sprintf("j%d", i)) }
 		var want []store.ClaimRequest
 		for i := range 5 {
-			first, second := p[i%2].Win(beside(r, job(i), 0)), p[i%2].Win(beside(r, job(i), 1))
-			complete(p[i%2], beside(r, job(i), 2))
+			first, second := p[i%2].Win(overlappingClaim(r, job(i), 0)), p[i%2].Win(overlappingClaim(r, job(i), 1))
+			complete(p[i%2], overlappingClaim(r, job(i), 2))
 			if i == 1 || i == 3 {
 				want = append(want, first.Req, second.Req)
 			}
@@ -69,8 +69,8 @@ var recallChecks = []kit.Check{{
 }, {
 	ID:       "recall/all-jobs",
 	Promises: []string{"R-RECALL-2"},
-	Says:     "recall without names lists the unfinished runs of all jobs, each as recall by name does",
-	Causes:   "no names means no jobs; only jobs that this process has seen",
+	Says:     "recall without names lists the unfinished runs of all jobs, with the same fields as recall by name",
+	Causes:   "an empty list of names matches no job; only the jobs that this process has seen are listed",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
@@ -87,7 +87,7 @@ var recallChecks = []kit.Check{{
 			}
 			u := p[0].Unfinished(job).Runs
 			if len(u) != 1 {
-				r.Fatalf("recall of a job with one unfinished run lists %d", len(u))
+				r.Fatalf("recall of a job: want 1 unfinished run, got %d", len(u))
 			}
 			u[0].Left = 0
 			want[job] = u[0]
@@ -95,33 +95,33 @@ var recallChecks = []kit.Check{{
 		ended := r.Job("j5")
 		for _, c := range p {
 			found := 0
-			for _, u := range c.Unfinished().Runs { // of other checks too
+			for _, u := range c.Unfinished().Runs { // includes the runs of other checks
 				u.Left = 0
 				switch w, mine := want[u.Job]; {
 				case u.Job == ended:
-					r.Fatalf("recall without names lists a run that ended: %+v", u)
+					r.Fatalf("recall without names must not list a run that ended; got %+v", u)
 				case mine && w != u:
-					r.Fatalf("recall without names lists\n  %+v\nrecall by name\n  %+v", u, w)
+					r.Fatalf("recall without names must agree with recall by name\n  got  %+v\n  want %+v", u, w)
 				case mine:
 					found++
 				}
 			}
 			if found != len(want) {
-				r.Fatalf("recall without names through %s lists %d of this check's %d unfinished runs", c.Name(), found, len(want))
+				r.Fatalf("recall without names through %s: got %d of this check's unfinished runs, want %d", c.Name(), found, len(want))
 			}
 		}
 	},
 }, {
 	ID:       "recall/many",
 	Promises: []string{"R-RECALL-1", "R-RECALL-2", "R-MEMORY-3"},
-	Says:     "eleven hundred jobs run at once: recall without names lists all of them, and so does recall by their names among ten thousand others; a run that ended before them is still known to be over",
-	Causes:   "a limit of the query, of its parameters or of a script's arguments; the first page of a scan is taken for all; a bound on the number of jobs",
+	Says:     "1100 jobs run concurrently: recall without names lists all of them, and so does recall with their names and 10,000 others; a run that ended earlier is still remembered as finished",
+	Causes:   "a limit on query results, query parameters or script arguments; only the first page of a scan is read; a limit on the number of jobs",
 	Applies:  promise.Lease,
 	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
 		const running, others = 1100, 10_000
-		c, as := own(r)                 // or every other check would be told of them
-		jobs := make([]string, running) // in order
+		c, as := openIsolated(r)        // keeps these runs out of the recalls of other checks
+		jobs := make([]string, running) // sorted
 		grants := make([]kit.Grant, running)
 		for i := range jobs {
 			jobs[i] = as(fmt.Sprintf("running %04d", i))
@@ -137,7 +137,7 @@ var recallChecks = []kit.Check{{
 				}
 			}
 			if !slices.Equal(names, jobs) {
-				r.Fatalf("%d jobs run, and recall %s lists %d of them", running, how, len(names))
+				r.Fatalf("want all %d running jobs from recall %s, got %d", running, how, len(names))
 			}
 		}
 		all("without names", c.Unfinished())
@@ -145,44 +145,44 @@ var recallChecks = []kit.Check{{
 		for i := range others {
 			asked = append(asked, as(fmt.Sprintf("idle %05d", i)))
 		}
-		slices.Reverse(asked) // those that run are the last
+		slices.Reverse(asked) // put the running jobs last
 		all(fmt.Sprintf("by %d names", len(asked)), c.Unfinished(asked...))
 		r.Parallel(running, func(i int) { c.Record(grants[i], store.OutcomeSuccess, "") })
 		if left := c.Unfinished(jobs...).Runs; len(left) > 0 {
-			r.Fatalf("%d runs have ended, and recall still lists %d of them", running, len(left))
+			r.Fatalf("recall after all %d runs ended: want no runs, got %d", running, len(left))
 		}
 	},
 }, {
 	ID:       "recall/jobs",
 	Promises: []string{"R-RECALL-3"},
-	Says:     "a job is recalled with its newest granted slot, the last attempt of that as the history has it, and what its claim said, the schedule as text too: while it runs and after it ended; unknown names are left out, and pages of all jobs give each once",
-	Causes:   "the schedule or the settings of an earlier grant; the last attempt by time instead of by slot; a page that begins with the last job of the one before",
+	Says:     "a job is recalled with its newest granted slot, that slot's last attempt as in the history, and the settings and schedule of its claim, both while it runs and after it ended; unknown names are omitted, and paging lists each job once",
+	Causes:   "the schedule or settings come from an earlier grant; the last attempt is chosen by time instead of by slot; a page repeats the last job of the previous page",
 	Needs:    kit.NeedJobs | kit.NeedHistory,
 	Do: func(r *kit.Run) {
-		c, as := own(r)
+		c, as := openIsolated(r)
 		var names []string
 		for i := range 7 {
 			job := as(fmt.Sprintf("job %d", i))
 			names = append(names, job)
-			ask := func(slot int, schedule string) store.ClaimRequest {
+			newClaim := func(slot int, schedule string) store.ClaimRequest {
 				req := r.Ask(job, slot, fmt.Sprintf("i%d", slot))
 				req.Schedule, req.Fingerprint, req.MaxAttempts, req.HistorySize = schedule, "f "+schedule, 2+slot, 10+slot
 				return req
 			}
-			complete(c, ask(0, "every 1m"))
-			g := c.Win(ask(1, "30 2 * * * Europe/Athens"))
-			wantState(r, c, g, true)
+			complete(c, newClaim(0, "every 1m"))
+			g := c.Win(newClaim(1, "30 2 * * * Europe/Athens"))
+			wantJobState(r, c, g, true)
 			c.Record(g, store.OutcomeFailed, "no luck")
-			wantState(r, c, g, false)
+			wantJobState(r, c, g, false)
 		}
 		if a := c.Jobs(store.JobsRequest{Jobs: []string{names[3], as("nobody's"), names[1], names[3]}}); len(a.Jobs) != 2 {
-			r.Fatalf("of two jobs that the store knows, one asked for twice, and one that it does not, recall tells of %d", len(a.Jobs))
+			r.Fatalf("recall of two known jobs, one of them named twice, and an unknown job: want 2 jobs, got %d", len(a.Jobs))
 		}
 		var paged []string
 		for page := ""; ; {
 			a := c.Jobs(store.JobsRequest{Limit: 3, Page: page})
 			if len(a.Jobs) > 3 {
-				r.Fatalf("a page of 3 jobs was asked for; it has %d", len(a.Jobs))
+				r.Fatalf("a page of jobs must respect its limit: want at most 3 jobs, got %d", len(a.Jobs))
 			}
 			for _, j := range a.Jobs {
 				if slices.Contains(names, j.Job) {
@@ -194,14 +194,14 @@ var recallChecks = []kit.Check{{
 			}
 		}
 		if !slices.Equal(paged, names) {
-			r.Fatalf("pages of 3 jobs tell of %q; want %q", paged, names)
+			r.Fatalf("recall of jobs in pages of 3: got %q, want %q", paged, names)
 		}
 	},
 }, {
 	ID:       "recall/lease-ends",
 	Promises: []string{"R-RECALL-1", "R-RECALL-3"},
-	Says:     "recall says when a lease ends, after a renewal too, when it ended, and when it was given back",
-	Causes:   "the end as it was asked for, though the lease was given back before; the end of the claim, though it was renewed",
+	Says:     "recall returns the end of a lease after a grant, a renewal, a handover and an expiry",
+	Causes:   "the end is not updated on a handover or a renewal",
 	Applies:  promise.Lease,
 	Needs:    kit.NeedJobs,
 	Do: func(r *kit.Run) {
@@ -209,10 +209,10 @@ var recallChecks = []kit.Check{{
 		ends := func(g kit.Grant, when string, want int64) {
 			u := p[1].Unfinished(g.Req.Job).Runs
 			if len(u) != 1 || !near(u[0].End, want) {
-				r.Fatalf("%s, the end of the lease is %d; recall says %+v", when, want, u)
+				r.Fatalf("end of the lease %s: want %d; recall of unfinished runs returned %+v", when, want, u)
 			}
 			if state := p[0].Job(g.Req.Job); !near(state.End, want) {
-				r.Fatalf("%s, the end of the lease is %d; recall of the job says %d", when, want, state.End)
+				r.Fatalf("end of the lease %s: want %d; recall of the job returned %d", when, want, state.End)
 			}
 		}
 		g := p[0].Win(r.Ask(r.Job("given"), 0, "a"))
@@ -227,25 +227,25 @@ var recallChecks = []kit.Check{{
 	},
 }}
 
-// wantState fails unless the job is recalled as its last grant says. A claim-only store may
-// leave out what it does not keep.
-func wantState(r *kit.Run, c *kit.Client, g kit.Grant, runs bool) {
+// wantJobState fails unless the recalled state of the job matches its last grant g. A claim-only
+// store may omit the fields that it does not store.
+func wantJobState(r *kit.Run, c *kit.Client, g kit.Grant, runs bool) {
 	got := c.Job(g.Req.Job)
 	last := c.HistoryPage(store.HistoryRequest{Job: g.Req.Job, Limit: 1}).Attempts
 	if !r.Leases() && got.Last == (store.Attempt{}) && len(last) == 1 {
 		got.Last = last[0]
 	}
 	if !got.Granted || got.Newest != g.Req.Slot || len(last) != 1 || got.Last != last[0] {
-		r.Fatalf("slot %d of a job is its newest, and its last attempt %+v; recall of the job says slot %d, %+v", g.Req.Slot, last, got.Newest, got.Last)
+		r.Fatalf("recall of the job: want newest slot %d and last attempt %+v; got slot %d, %+v", g.Req.Slot, last, got.Newest, got.Last)
 	}
 	if got.Schedule != g.Req.Schedule && (r.Leases() || got.Schedule != "") {
-		r.Fatalf("the newest slot of a job was planned by %q; recall of the job says %q", g.Req.Schedule, got.Schedule)
+		r.Fatalf("recall of the job: want schedule %q, got %q", g.Req.Schedule, got.Schedule)
 	}
 	if !r.Leases() {
 		return
 	}
 	if got.Unfinished != runs || got.Lease != g.Req.Lease || got.Overlap != g.Req.Overlap || got.MaxAttempts != g.Req.MaxAttempts || got.HistorySize != g.Req.HistorySize {
-		r.Fatalf("a job's last claim asked for lease %v, overlap %v, %d attempts, a history of %d, and its run is unfinished: %v; recall of the job says %v, %v, %d, %d, %v",
+		r.Fatalf("recall of the job: want Lease %v, Overlap %v, MaxAttempts %d, HistorySize %d, Unfinished %v; got %v, %v, %d, %d, %v",
 			g.Req.Lease, g.Req.Overlap, g.Req.MaxAttempts, g.Req.HistorySize, runs, got.Lease, got.Overlap, got.MaxAttempts, got.HistorySize, got.Unfinished)
 	}
 }

@@ -9,21 +9,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// retryChecks: a claim whose answer was lost is asked again with the same claim id.
+// retryChecks tests claims that are resent with the same claim id, as after a lost response.
 var retryChecks = []kit.Check{{
 	ID:       "retry/same-grant",
 	Promises: []string{"R-CLAIM-2"},
 	Says:     "a claim repeated with the same claim id, through the same process and through others, gets the same attempt and token again; the history has one attempt",
-	Causes:   "the claim id is not kept with the grant; it is kept inside one process; the repeat counts as an attempt",
+	Causes:   "the claim id is not stored with the grant, or is kept only inside one process; the repeat counts as an attempt",
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		g := p[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		for range 3 {
 			for _, c := range p {
-				same(r, g, c.Claim(g.Req))
+				wantSameGrant(r, g, c.Claim(g.Req))
 			}
 		}
-		wantOnly(r, p[1], g)
+		wantOnlyAttempt(r, p[1], g)
 		wantAttempt(r, p[1], g, store.StatusRunning, false)
 		p[2].Record(g, store.OutcomeSuccess, "")
 	},
@@ -31,7 +31,7 @@ var retryChecks = []kit.Check{{
 	ID:       "retry/at-once",
 	Promises: []string{"R-CLAIM-1", "R-CLAIM-2"},
 	Says:     "six copies of one claim arrive at the same moment through six processes; all get the same grant, and there is one attempt",
-	Causes:   "the claim id is looked up before, not in, the step that grants",
+	Causes:   "the claim id is looked up outside the atomic step that grants the run",
 	Do: func(r *kit.Run) {
 		procs := r.Open(processes)
 		job := r.Job("j")
@@ -39,9 +39,9 @@ var retryChecks = []kit.Check{{
 			req := r.Ask(job, slot, "a")
 			answers := make([]kit.Claimed, processes)
 			r.Parallel(processes, func(i int) { answers[i] = procs[i].Claim(req) })
-			g := try{req: req, answer: answers[0]}.again(r, procs[1], "of which six copies came at once")
+			g := sentClaim{req: req, answer: answers[0]}.resend(r, procs[1], "that was sent six times concurrently")
 			for _, a := range answers {
-				same(r, g, a)
+				wantSameGrant(r, g, a)
 			}
 			procs[slot%processes].Record(g, store.OutcomeSuccess, "")
 		}
@@ -49,39 +49,39 @@ var retryChecks = []kit.Check{{
 }, {
 	ID:       "retry/not-renewed",
 	Promises: []string{"R-CLAIM-2", "R-LEASE-6"},
-	Says:     "a repeated claim gets the lease that is left, down to nothing, and however often it is repeated the lease ends when it would have",
-	Causes:   "the repeat grants a full lease again, or says so",
+	Says:     "a repeated claim returns the remaining lease, down to zero, and never extends the lease",
+	Causes:   "the repeat grants or reports a full lease again",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		req := with(r.Ask(r.Job("j"), 0, "a"), leaseOf(2*r.Lease()))
 		g := p[0].Win(req)
-		leftWithin(r, g, g.Left, g.Span)
+		wantRemainingLease(r, g, g.Left, g.Span)
 		for time.Now().Before(g.OverBy()) {
 			again := p[0].Claim(req)
-			same(r, g, again)
+			wantSameGrant(r, g, again)
 			if low := g.HoldsUntil().Sub(again.Returned); again.Left < low || again.Left > max(0, g.OverBy().Sub(again.Called)) {
-				r.Fatalf("the same claim again says that %v of its lease of %v is left; it must be from %v to %v", again.Left, req.Lease, max(0, low), max(0, g.OverBy().Sub(again.Called)))
+				r.Fatalf("remaining lease of a repeated claim: got %v of a lease of %v, want between %v and %v", again.Left, req.Lease, max(0, low), max(0, g.OverBy().Sub(again.Called)))
 			}
 			r.Sleep(r.Lease() / 8)
 		}
 		again := p[0].Claim(req)
-		same(r, g, again)
+		wantSameGrant(r, g, again)
 		if again.Left != 0 {
-			r.Fatalf("the lease of %v is over, and the same claim again says that %v is left", req.Lease, again.Left)
+			r.Fatalf("remaining lease of a repeated claim after the lease of %v expired: got %v, want 0", req.Lease, again.Left)
 		}
 		p[1].Win(g.Next("b"))
 	},
 }, {
 	ID:       "retry/after-finish",
 	Promises: []string{"R-CLAIM-4"},
-	Says:     "a claim repeated after its attempt was finished is answered finished, not won",
-	Causes:   "the claim id is matched without looking at how the attempt stands",
+	Says:     "a claim that is repeated after its attempt finished returns finished, not won",
+	Causes:   "the claim id is matched without checking whether the attempt is still open",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		for _, o := range endings {
 			g := p[0].Win(r.Ask(r.Job(o.String()), 0, "a"))
-			same(r, g, p[1].Claim(g.Req))
+			wantSameGrant(r, g, p[1].Claim(g.Req))
 			p[0].Record(g, o, "")
 			for _, c := range p {
 				c.Refused(g.Req, store.VerdictFinished)
@@ -91,7 +91,7 @@ var retryChecks = []kit.Check{{
 }, {
 	ID:       "retry/after-takeover",
 	Promises: []string{"R-CLAIM-2", "R-CLAIM-5", "R-TOKEN-3"},
-	Says:     "a claim repeated after another instance took the run over is answered running, naming that one",
+	Says:     "a claim that is repeated after another instance took the run over returns running and names the new holder",
 	Causes:   "claim ids of earlier attempts are matched; the repeat takes the run back",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
@@ -106,7 +106,7 @@ var retryChecks = []kit.Check{{
 }, {
 	ID:       "retry/foreign-id",
 	Promises: []string{"R-CLAIM-3"},
-	Says:     "the claim id of an unfinished run's last attempt that comes with another job, slot or instance is invalid, and nothing is written; the attempt goes on",
+	Says:     "a claim that reuses the claim id of an unfinished run's last attempt with another job, slot or instance is invalid and writes nothing; the original attempt is unaffected",
 	Causes:   "the claim id is matched without job, slot and instance; it is looked up per job only",
 	Applies:  promise.Lease,
 	Do: func(r *kit.Run) {
@@ -115,10 +115,10 @@ var retryChecks = []kit.Check{{
 		g := p[0].Win(r.Ask(job, 5, "a"))
 		before := p[0].History(job)
 
-		foreign := func(what string, differs change) {
+		foreign := func(what string, differs claimOption) {
 			for _, c := range p {
 				if a, err := c.TryClaim(with(g.Req, allow, differs)); !errors.Is(err, store.ErrInvalid) {
-					r.Unexpected(err, "a remembered claim id with another %s: want the error invalid, got %v, error %v", what, a.Verdict, err)
+					r.Unexpected(err, "a claim that reuses a claim id with another %s: want store.ErrInvalid, got %v, error %v", what, a.Verdict, err)
 				}
 			}
 			wantUntouched(r, p[1], job, before, "a claim with another "+what)
@@ -128,7 +128,7 @@ var retryChecks = []kit.Check{{
 		foreign("instance", func(q *store.ClaimRequest) { q.Instance = "b" })
 		foreign("job", func(q *store.ClaimRequest) { q.Job = other })
 		wantUntouched(r, p[1], other, nil, "an invalid claim")
-		same(r, g, p[1].Claim(g.Req))
+		wantSameGrant(r, g, p[1].Claim(g.Req))
 		p[1].Renew(g, kit.Long)
 		p[0].Record(g, store.OutcomeSuccess, "")
 	},

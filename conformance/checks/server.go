@@ -11,12 +11,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// serverChecks: the store itself stops for a while. No other check runs meanwhile.
+// serverChecks tests a store that is frozen or crashes. These checks run alone.
 var serverChecks = []kit.Check{{
 	ID:       "server/paused",
 	Promises: []string{"R-ERROR-3", "R-CLAIM-2", "R-MEMORY-1"},
-	Says:     "the store is frozen in the middle of claims: the calls end in time, none is called invalid, and those that say not applied were not; when the store goes on the same processes work again, and every claim asked again is won, once",
-	Causes:   "a call without a deadline; a call in flight that is called not applied; a connection that is never made anew",
+	Says:     "the store is frozen during claims: the calls return in time, none fails as invalid, and calls reported as not applied had no effect; after the store resumes, the same processes recover, and every retried claim wins, with one attempt",
+	Causes:   "a call has no deadline; a call in flight is reported as not applied; the plugin never reconnects",
 	Needs:    kit.NeedPause,
 	Limit:    2 * time.Minute,
 	Alone:    true,
@@ -26,22 +26,22 @@ var serverChecks = []kit.Check{{
 			complete(c, r.Ask(r.Job("warm "+c.Name()), 0, "a"))
 		}
 		s := r.Server()
-		resume := sync.OnceFunc(func() { act(r, "letting the store go on", s.Resume) })
+		resume := sync.OnceFunc(func() { controlServer(r, "resuming the store", s.Resume) })
 		defer resume()
 		t := claimAround(r, p, 12, "around the time when the store stopped", func() {
 			r.Sleep(10 * time.Millisecond)
-			act(r, "freezing the store", s.Pause)
+			controlServer(r, "freezing the store", s.Pause)
 		})
 		resume()
-		worksAgain(r, p...)
-		r.Sleep(settle) // what was on its way has arrived
-		t.judge(r, p[0])
+		measureRecovery(r, p...)
+		r.Sleep(deliveryDelay) // let requests in flight arrive
+		t.verify(r, p[0])
 	},
 }, {
 	ID:       "server/paused-lease",
 	Promises: []string{"R-LEASE-1", "R-LEASE-4"},
-	Says:     "the store is frozen while leases are held: when it goes on, none has ended early, not one of which a heartbeat came to nothing either, the holder can renew, and a lease that is not renewed ends",
-	Causes:   "a lease that is bound to a connection; one that ends by the plugin's own timer",
+	Says:     "the store is frozen while leases are held: after it resumes, no lease has expired early, even if a heartbeat timed out; the holder can renew, and a lease that is not renewed expires",
+	Causes:   "a lease is tied to a connection, or is ended by a timer in the plugin",
 	Applies:  promise.Lease,
 	Needs:    kit.NeedPause,
 	Alone:    true,
@@ -50,44 +50,44 @@ var serverChecks = []kit.Check{{
 		s := r.Server()
 		long := p[0].Win(r.Ask(r.Job("long"), 0, "a"))
 		short := p[0].Win(with(r.Ask(r.Job("short"), 0, "a"), leaseOf(5*r.Lease())))
-		resume := sync.OnceFunc(func() { act(r, "letting the store go on", s.Resume) })
+		resume := sync.OnceFunc(func() { controlServer(r, "resuming the store", s.Resume) })
 		defer resume()
-		act(r, "freezing the store", s.Pause)
+		controlServer(r, "freezing the store", s.Pause)
 		ctx, cancel := r.Within(2 * r.Lease())
 		_, err := p[0].TryHeartbeatContext(ctx, long.Beat(kit.Long))
 		cancel()
-		notInvalid(r, "a heartbeat to a frozen store", err)
+		wantNotInvalid(r, "a heartbeat to a frozen store", err)
 		resume()
 		for _, c := range p {
-			mended(r, c)
+			awaitClaim(r, c)
 		}
-		stillHeld(r, p[1], long, "the store was frozen for a while")
+		wantStillHeld(r, p[1], long, "the store was frozen for a while")
 		p[0].Renew(long, kit.Long)
-		next := succeed(r, p[1:], short)
+		next := pollForTakeover(r, p[1:], short)
 		p[1].Record(next, store.OutcomeSuccess, "")
 		p[0].Record(long, store.OutcomeSuccess, "")
 	},
 }, {
 	ID:       "server/crashed",
 	Promises: []string{"R-ERROR-3", "R-MEMORY-1", "R-CLAIM-2", "R-CLAIM-4"},
-	Says:     "the store is killed in the middle of claims and finishes, and started again: nothing that was acknowledged is lost, claims without an answer are won once when they are asked again, and the same processes work on",
-	Causes:   "a store that acknowledges what it has not written; a script or a schema that is gone after a restart; a connection that is never made anew",
+	Says:     "the store is killed during claims and finishes, and restarted: no acknowledged write is lost, a retry of each claim without a response wins with one attempt, and the same processes recover",
+	Causes:   "the store acknowledges writes before they are durable; a script or schema is missing after a restart; the plugin never reconnects",
 	Needs:    kit.NeedCrash,
 	Limit:    3 * time.Minute,
 	Alone:    true,
 	Do: func(r *kit.Run) {
 		p := r.Open(3)
 		s := r.Server()
-		back := sync.OnceFunc(func() { act(r, "starting the store again", s.Again) })
+		back := sync.OnceFunc(func() { controlServer(r, "starting the store again", s.Again) })
 		defer back()
 
-		// Runs of which the store has said that they ended, or are granted. Calls that are not
-		// answered count for nothing.
+		// The runs whose finish or grant the store acknowledged. Calls without a response are
+		// ignored.
 		var ended, open []kit.Grant
 		const when = "around the time when the store stopped"
 		oneMore := func() {
 			r.Sleep(5 * time.Millisecond)
-			x := tryFresh(r, p[2], troubled, when)
+			x := tryFresh(r, p[2], faultyStoreLimits, when)
 			if x.err != nil {
 				return
 			}
@@ -95,9 +95,9 @@ var serverChecks = []kit.Check{{
 			g := kit.Grant{Claimed: x.answer, Req: x.req}
 			if len(open) <= len(ended) {
 				open = append(open, g)
-			} else if f, err := inTime(r, troubled, "a finish "+when, p[2].TryFinishContext, g.End(store.OutcomeFailed, "on purpose")); err == nil {
+			} else if f, err := callWithLimits(r, faultyStoreLimits, "a finish "+when, p[2].TryFinishContext, g.End(store.OutcomeFailed, "on purpose")); err == nil {
 				if !f.Recorded {
-					r.Fatalf("the finish of a run that was just won is lost")
+					r.Fatalf("finish of a run that was just granted: want recorded, got lost")
 				}
 				ended = append(ended, g)
 			}
@@ -105,9 +105,9 @@ var serverChecks = []kit.Check{{
 		for len(ended)+len(open) < 8 {
 			oneMore()
 		}
-		var t tries
+		var t sentClaims
 		var over atomic.Bool
-		sideBySide(r, func() {
+		concurrently(r, func() {
 			for !over.Load() {
 				oneMore()
 			}
@@ -115,32 +115,32 @@ var serverChecks = []kit.Check{{
 			defer over.Store(true)
 			t = claimAround(r, p[:2], 12, when, func() {
 				r.Sleep(10 * time.Millisecond)
-				act(r, "killing the store", s.Crash)
+				controlServer(r, "killing the store", s.Crash)
 			})
 		})
 		back()
-		worksAgain(r, p...)
+		measureRecovery(r, p...)
 		for _, g := range slices.Concat(ended, open) {
-			if a := p[0].Claim(another(r, g, "b")); a.Verdict == store.VerdictWon {
-				r.Fatalf("a run was granted, and acknowledged, before the store was killed; after it was started again, the run is granted once more")
+			if a := p[0].Claim(rivalClaim(r, g, "b")); a.Verdict == store.VerdictWon {
+				r.Fatalf("an acknowledged grant must survive a crash of the store; another claim of the run after the restart: want a refusal, got won")
 			}
 		}
 		for _, g := range ended {
-			p[1].Refused(another(r, g, "b"), store.VerdictFinished)
+			p[1].Refused(rivalClaim(r, g, "b"), store.VerdictFinished)
 			wantAttempt(r, p[1], g, store.StatusFailed, false)
 		}
 		for _, g := range open {
-			same(r, g, p[1].Claim(g.Req))
+			wantSameGrant(r, g, p[1].Claim(g.Req))
 			p[2].Record(g, store.OutcomeSuccess, "")
 		}
-		t.judge(r, p[0])
+		t.verify(r, p[0])
 		r.Figure("acknowledged before the kill, and still there", "%d ended, %d open", len(ended), len(open))
 	},
 }, {
 	ID:       "server/crashed-lease",
 	Promises: []string{"R-LEASE-1", "R-TOKEN-1", "R-LEASE-4", "R-RECALL-1"},
-	Says:     "the store is killed while leases are held, and started again: no lease has ended early, the holder renews and finishes, and the next token is greater",
-	Causes:   "leases or tokens in memory only; a counter that starts anew",
+	Says:     "the store is killed and restarted while leases are held: no lease expires early, the holder can renew and finish, and the next token is greater",
+	Causes:   "leases or tokens are not persisted; a counter restarts from its initial value",
 	Applies:  promise.Lease,
 	Needs:    kit.NeedCrash,
 	Limit:    3 * time.Minute,
@@ -148,31 +148,31 @@ var serverChecks = []kit.Check{{
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		s := r.Server()
-		back := sync.OnceFunc(func() { act(r, "starting the store again", s.Again) })
+		back := sync.OnceFunc(func() { controlServer(r, "starting the store again", s.Again) })
 		defer back()
 		req := r.Ask(r.Job("j"), 0, "a")
 		g := p[0].Renew(p[0].Win(req), kit.Long)
-		act(r, "killing the store", s.Crash)
+		controlServer(r, "killing the store", s.Crash)
 		back()
-		restarted(r, p...)
-		stillHeld(r, p[1], g, "the store was killed and started again")
+		awaitRecovery(r, p...)
+		wantStillHeld(r, p[1], g, "the store was killed and started again")
 		wantHolder(r, p[1].Unfinished(req.Job), g)
 		p[0].Renew(g, kit.Long)
 		p[0].Record(g, store.OutcomeReleased, "")
 		next := p[1].Win(g.Next("b"))
-		wantAbove(r, g, next)
+		wantGreaterToken(r, g, next)
 		p[1].Record(next, store.OutcomeSuccess, "")
 	},
 }}
 
-// stillHeld fails if a run is not held by its holder although its lease can't be
-// over.
-func stillHeld(r *kit.Run, c *kit.Client, g kit.Grant, after string) {
+// wantStillHeld fails unless the run of g is still held by its holder, provided that the lease
+// cannot have expired yet.
+func wantStillHeld(r *kit.Run, c *kit.Client, g kit.Grant, after string) {
 	a := c.Claim(g.Next("b"))
 	if a.Returned.Before(g.HoldsUntil()) && (a.Verdict != store.VerdictRunning || a.Holder != g.Req.Instance) {
-		r.Fatalf("%s, %v after a lease of %v was granted: another claim is answered %v", after, kit.Wait(a.Returned.Sub(g.Called)), g.Req.Lease, a.Verdict)
+		r.Fatalf("%s; another claim %v into a lease of %v: want running with the same holder, got %v", after, kit.Wait(a.Returned.Sub(g.Called)), g.Req.Lease, a.Verdict)
 	}
 	if a.Verdict == store.VerdictWon {
-		r.Inconclusive("%s, and that took so long that a lease of %v was over", after, g.Req.Lease)
+		r.Inconclusive("%s, which took so long that the lease of %v expired", after, g.Req.Lease)
 	}
 }

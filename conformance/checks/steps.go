@@ -10,41 +10,42 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// What checks ask, and the steps that many of them take.
+// This file has request builders and the steps that many checks share.
 
-// change makes a claim differ from the usual one, which is [kit.Run.Ask]'s.
-type change func(*store.ClaimRequest)
+// claimOption modifies the default claim request from [kit.Run.Ask].
+type claimOption func(*store.ClaimRequest)
 
-// with is the claim, changed.
-func with(req store.ClaimRequest, changes ...change) store.ClaimRequest {
+// with returns a copy of req with the options applied.
+func with(req store.ClaimRequest, changes ...claimOption) store.ClaimRequest {
 	for _, c := range changes {
 		c(&req)
 	}
 	return req
 }
 
-func at(slot int64) change           { return func(q *store.ClaimRequest) { q.Slot = slot } }
-func following(attempt int) change   { return func(q *store.ClaimRequest) { q.After = attempt } }
-func leaseOf(d time.Duration) change { return func(q *store.ClaimRequest) { q.Lease = d } }
-func maxAttempts(n int) change       { return func(q *store.ClaimRequest) { q.MaxAttempts = n } }
-func keeping(runs int) change        { return func(q *store.ClaimRequest) { q.HistorySize = runs } }
-func allow(q *store.ClaimRequest)    { q.Overlap = store.OverlapAllow }
-func skip(q *store.ClaimRequest)     { q.Overlap = store.OverlapSkip }
-func punctual(q *store.ClaimRequest) { q.MaxEarly, q.MaxLate = 0, 0 }
+func at(slot int64) claimOption           { return func(q *store.ClaimRequest) { q.Slot = slot } }
+func following(attempt int) claimOption   { return func(q *store.ClaimRequest) { q.After = attempt } }
+func leaseOf(d time.Duration) claimOption { return func(q *store.ClaimRequest) { q.Lease = d } }
+func maxAttempts(n int) claimOption       { return func(q *store.ClaimRequest) { q.MaxAttempts = n } }
+func keeping(runs int) claimOption        { return func(q *store.ClaimRequest) { q.HistorySize = runs } }
+func allow(q *store.ClaimRequest)         { q.Overlap = store.OverlapAllow }
+func skip(q *store.ClaimRequest)          { q.Overlap = store.OverlapSkip }
+func punctual(q *store.ClaimRequest)      { q.MaxEarly, q.MaxLate = 0, 0 }
 
-// beside is a claim of a slot that may run beside others, by an instance of its own.
-func beside(r *kit.Run, job string, slot int) store.ClaimRequest {
+// overlappingClaim returns a claim with OverlapAllow, from an instance that is named after the
+// slot.
+func overlappingClaim(r *kit.Run, job string, slot int) store.ClaimRequest {
 	return with(r.Ask(job, slot, fmt.Sprintf("i%d", slot)), allow)
 }
 
-// freshClaim is a claim of a job that nobody has named yet.
+// freshClaim returns a claim for a new, unique job.
 func freshClaim(r *kit.Run) store.ClaimRequest {
 	return r.Ask(r.Job(store.NewClaimID().String()), 0, "a")
 }
 
-// everyWay are the claims of a run that was granted: through each process, by another instance
-// and by the same, as a first attempt and as the next.
-func everyWay(p []*kit.Client, g kit.Grant) iter.Seq2[*kit.Client, store.ClaimRequest] {
+// competingClaims yields every kind of further claim of the run of g: through each process, from
+// another instance and from the holder, as a first attempt and as the next attempt.
+func competingClaims(p []*kit.Client, g kit.Grant) iter.Seq2[*kit.Client, store.ClaimRequest] {
 	return func(yield func(*kit.Client, store.ClaimRequest) bool) {
 		for _, asker := range []string{"another", g.Req.Instance} {
 			for _, c := range p {
@@ -56,7 +57,7 @@ func everyWay(p []*kit.Client, g kit.Grant) iter.Seq2[*kit.Client, store.ClaimRe
 	}
 }
 
-// The outcomes that end a run, and all.
+// endings are the outcomes that end a run. allOutcomes also includes a release.
 var (
 	endings     = []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeInterrupted}
 	allOutcomes = append(endings, store.OutcomeReleased)
@@ -76,18 +77,18 @@ func handOver(c *kit.Client, req store.ClaimRequest) kit.Grant {
 	return g
 }
 
-// takenAs is what a second asker is told of a run that another one holds.
-func takenAs(r *kit.Run) store.Verdict {
+// takenVerdict returns the verdict for a claim of a run that another instance holds.
+func takenVerdict(r *kit.Run) store.Verdict {
 	if r.Leases() {
 		return store.VerdictRunning
 	}
 	return store.VerdictFinished
 }
 
-// another is a claim, by another instance, of a run that was granted. To a claim-only
-// store it is a first one: one that says which attempt it follows is refused whatever
-// the store remembers.
-func another(r *kit.Run, g kit.Grant, instance string) store.ClaimRequest {
+// rivalClaim returns another instance's claim of the run of g. For a claim-only store it claims a
+// first attempt, because such a store refuses any claim with After set, whether or not it remembers
+// the run.
+func rivalClaim(r *kit.Run, g kit.Grant, instance string) store.ClaimRequest {
 	req := g.Next(instance)
 	if !r.Leases() {
 		req.After, req.Reason = 0, store.ReasonScheduled
@@ -95,7 +96,7 @@ func another(r *kit.Run, g kit.Grant, instance string) store.ClaimRequest {
 	return req
 }
 
-// crash lets n attempts of a run be granted and run out.
+// crash wins n consecutive attempts of a run, lets each lease expire, and returns the last grant.
 func crash(r *kit.Run, c *kit.Client, ask store.ClaimRequest, n int) kit.Grant {
 	ask.Lease = r.Lease() / 4
 	g := c.Win(ask)
@@ -108,14 +109,14 @@ func crash(r *kit.Run, c *kit.Client, ask store.ClaimRequest, n int) kit.Grant {
 	}
 }
 
-// contend claims through all processes at once. One must win, and the others be told one of
-// these verdicts.
-func contend(r *kit.Run, procs []*kit.Client, ask func(i int) store.ClaimRequest, others ...store.Verdict) kit.Grant {
-	claims := make([]kit.Grant, len(procs)) // if they win
+// contend sends one claim through each process concurrently and returns the winner. It fails unless
+// exactly one claim wins and the rest return one of the verdicts in others.
+func contend(r *kit.Run, procs []*kit.Client, newClaim func(i int) store.ClaimRequest, others ...store.Verdict) kit.Grant {
+	claims := make([]kit.Grant, len(procs)) // valid only for the claims that win
 	defer wantAtMostOneWinner(r, claims)
 	allowed := append(others, store.VerdictWon)
 	r.Parallel(len(procs), func(i int) {
-		req := ask(i)
+		req := newClaim(i)
 		claims[i] = kit.Grant{Claimed: procs[i].Refused(req, allowed...), Req: req}
 	})
 	return winner(r, claims)
@@ -129,46 +130,47 @@ func wantAtMostOneWinner(r *kit.Run, claims []kit.Grant) {
 	}
 }
 
-const winnerCount = "%d of %d claims at once were granted; want exactly one"
+const winnerCount = "%d of %d concurrent claims were granted; want exactly one"
 
 // granted returns the claims that were won.
 func granted(claims []kit.Grant) []kit.Grant {
 	return slices.DeleteFunc(slices.Clone(claims), func(g kit.Grant) bool { return g.Verdict != store.VerdictWon })
 }
 
-// winner is the one of these claims that was granted, with the attempt that it asked for.
+// winner returns the granted claim. It fails unless exactly one claim was granted, with the attempt
+// number that it requested.
 func winner(r *kit.Run, claims []kit.Grant) kit.Grant {
 	won := granted(claims)
 	if len(won) != 1 {
 		r.Fatalf(winnerCount, len(won), len(claims))
 	}
 	if g := won[0]; g.Attempt != g.Req.After+1 {
-		r.Fatalf("a claim after attempt %d was granted attempt %d", g.Req.After, g.Attempt)
+		r.Fatalf("a claim with After %d must be granted the next attempt; got attempt %d", g.Req.After, g.Attempt)
 	}
 	return won[0]
 }
 
-// takeOver lets the grant's lease end and takes the run over, with a long lease.
+// takeOver waits for the lease of g to expire and takes the run over with a long lease.
 func takeOver(r *kit.Run, c *kit.Client, g kit.Grant, instance string) kit.Grant {
 	r.SleepUntil(g.OverBy())
 	return c.Win(with(g.Next(instance), leaseOf(kit.Long)))
 }
 
-// storeNow is the store's clock, Unix milliseconds.
+// storeNow returns the store's current time in Unix milliseconds.
 func storeNow(r *kit.Run, c *kit.Client) int64 {
 	now := c.HistoryPage(store.HistoryRequest{Job: r.Job("clock"), Limit: 1}).Now
 	if now == 0 {
-		r.Fatalf("a lease store judges on its clock, and its answer carries no now")
+		r.Fatalf("Now in a history response of a lease backend: want the store's current time, got 0")
 	}
 	return now
 }
 
 func msSpan(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 
-// succeed asks for the attempt after g through all these processes until one of
-// them is granted it, and judges the moment of that by g's lease.
-func succeed(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
-	claims := make([]kit.Grant, len(procs)) // the last of each
+// pollForTakeover claims the attempt after g through all processes until one wins. It fails if the
+// lease of g expired too early or too late.
+func pollForTakeover(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
+	claims := make([]kit.Grant, len(procs)) // the last claim of each process
 	defer wantAtMostOneWinner(r, claims)
 	r.Parallel(len(procs), func(i int) {
 		for {
@@ -176,14 +178,14 @@ func succeed(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
 			a := procs[i].Refused(req, store.VerdictWon, store.VerdictRunning)
 			claims[i] = kit.Grant{Claimed: a, Req: req}
 			if a.Verdict == store.VerdictWon {
-				judgeEnd(r, g, a)
+				wantLeaseRespected(r, g, a)
 				return
 			}
 			if a.Attempt > g.Attempt {
-				return // another of the processes was first
+				return // another process won
 			}
 			if a.Called.After(g.OverBy()) {
-				r.Fatalf("the lease of %v that attempt %d got is still in the way %v after it must be over", g.Req.Lease, g.Attempt, kit.Wait(a.Called.Sub(g.OverBy())))
+				r.Fatalf("the lease of %v of attempt %d must have expired, but a claim still returned running %v after its latest possible end", g.Req.Lease, g.Attempt, kit.Wait(a.Called.Sub(g.OverBy())))
 			}
 			r.Sleep(r.Lease() / 80)
 		}
@@ -191,26 +193,26 @@ func succeed(r *kit.Run, procs []*kit.Client, g kit.Grant) kit.Grant {
 	return winner(r, claims)
 }
 
-// judgeEnd fails if a was granted while the lease of g must still hold: by the
-// clock of this process, and more sharply by the store's.
-func judgeEnd(r *kit.Run, g kit.Grant, a kit.Claimed) {
+// wantLeaseRespected fails if a was granted before the lease of g can have expired, according to
+// the local clock or, more precisely, the store's clock.
+func wantLeaseRespected(r *kit.Run, g kit.Grant, a kit.Claimed) {
 	if early := g.HoldsUntil().Sub(a.Returned); early > 0 {
-		r.Fatalf("attempt %d was granted at least %v before the lease of %v of attempt %d can be over", a.Attempt, kit.Wait(early), g.Req.Lease, g.Attempt)
+		r.Fatalf("attempt %d was granted at least %v too early: the lease of %v of attempt %d cannot have expired yet", a.Attempt, kit.Wait(early), g.Req.Lease, g.Attempt)
 	}
-	const reading = 2 // ms by which a store may read its clock apart from its decision
+	const reading = 2 // tolerance in ms, because a store may read its clock separately from its decision
 	if g.Now > 0 && a.Now > 0 && a.Now-g.Now < g.Req.Lease.Milliseconds()-reading {
-		r.Fatalf("attempt %d was granted %d ms after the lease of %v of attempt %d began, by the store's own now", a.Attempt, a.Now-g.Now, g.Req.Lease, g.Attempt)
+		r.Fatalf("attempt %d was granted after only %d ms on the store's clock; want at least the lease of %v of attempt %d", a.Attempt, a.Now-g.Now, g.Req.Lease, g.Attempt)
 	}
 }
 
-// sideBySide is [kit.Run.Parallel] for different things.
-func sideBySide(r *kit.Run, things ...func()) {
-	r.Parallel(len(things), func(i int) { things[i]() })
+// concurrently runs the functions with [kit.Run.Parallel].
+func concurrently(r *kit.Run, funcs ...func()) {
+	r.Parallel(len(funcs), func(i int) { funcs[i]() })
 }
 
-// soon reports whether something comes to be so within five seconds.
-func soon(r *kit.Run, so func() bool) bool {
-	for end := time.Now().Add(5 * time.Second); !so(); r.Sleep(20 * time.Millisecond) {
+// eventually reports whether cond becomes true within five seconds.
+func eventually(r *kit.Run, cond func() bool) bool {
+	for end := time.Now().Add(5 * time.Second); !cond(); r.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			return false
 		}

@@ -9,125 +9,129 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Calls that may get no answer, and the way back to a store that answers.
+// This file has helpers for calls that may get no response, and for waiting until a process has
+// recovered.
 
-// verb is a call of a client that its caller can give up.
+// verb is a cancellable method of a client.
 type verb[Q, A any] = func(context.Context, Q) (A, error)
 
-// caller says when a call is given up, and when it must have returned, on a slow machine too.
-type caller struct{ patience, limit time.Duration }
+// callLimits holds the timeout of a call's context, and the limit within which the call must return
+// even on a slow machine.
+type callLimits struct{ timeout, limit time.Duration }
 
 var (
-	troubled = caller{2 * time.Second, 6 * time.Second}   // of a store with which something is wrong
-	stopped  = caller{patience, patience + 3*time.Second} // of a plugin that is stopped
+	faultyStoreLimits  = callLimits{2 * time.Second, 6 * time.Second}                 // for a store with an injected fault
+	frozenPluginLimits = callLimits{responseTimeout, responseTimeout + 3*time.Second} // for a suspended plugin
 )
 
-// inTime makes a call that may fail, but in time, and not as invalid.
-func inTime[Q, A any](r *kit.Run, who caller, what string, do verb[Q, A], req Q) (A, error) {
-	ctx, cancel := r.Within(who.patience)
+// callWithLimits makes a call that may fail. It ends the check if the call exceeds its limit or
+// fails as invalid.
+func callWithLimits[Q, A any](r *kit.Run, limits callLimits, what string, do verb[Q, A], req Q) (A, error) {
+	ctx, cancel := r.Within(limits.timeout)
 	defer cancel()
 	called := time.Now()
 	a, err := do(ctx, req)
-	notInvalid(r, what, err)
-	if took := time.Since(called); took > who.limit {
-		r.Overdue("%s returned after %v; its caller's patience was %v", what, kit.Wait(took), who.patience)
+	wantNotInvalid(r, what, err)
+	if took := time.Since(called); took > limits.limit {
+		r.Overdue("%s must respect its deadline, but returned after %v; the timeout was %v", what, kit.Wait(took), limits.timeout)
 	}
 	return a, err
 }
 
-func notInvalid(r *kit.Run, what string, err error) {
+func wantNotInvalid(r *kit.Run, what string, err error) {
 	if errors.Is(err, store.ErrInvalid) {
-		r.Fatalf("%s is called invalid, which says that it can never succeed: %v", what, err)
+		r.Fatalf("%s must not fail with store.ErrInvalid, which means that it can never succeed; got %v", what, err)
 	}
 }
 
-// try is a first claim that may have got no answer.
-type try struct {
+// sentClaim is the claim of a first attempt, with its response or error.
+type sentClaim struct {
 	req    store.ClaimRequest
 	answer kit.Claimed
 	err    error
 }
 
 // tryFresh claims a run of a fresh job.
-func tryFresh(r *kit.Run, c *kit.Client, who caller, when string) try {
+func tryFresh(r *kit.Run, c *kit.Client, limits callLimits, when string) sentClaim {
 	req := freshClaim(r)
-	a, err := inTime(r, who, "a claim "+when, c.TryClaimContext, req)
-	return try{req, a, err}
+	a, err := callWithLimits(r, limits, "a claim "+when, c.TryClaimContext, req)
+	return sentClaim{req, a, err}
 }
 
-// again asks with the same claim id. It must win, what it had won if it was answered, and there
-// must be one attempt of the run, which is the job's newest.
-func (x try) again(r *kit.Run, c *kit.Client, when string) kit.Grant {
-	notInvalid(r, "a claim "+when, x.err)
+// resend sends the claim again with the same claim id. It fails unless the claim wins, with the
+// original token if the first call got a response, and the run, which must be the job's newest, has
+// exactly one attempt.
+func (x sentClaim) resend(r *kit.Run, c *kit.Client, when string) kit.Grant {
+	wantNotInvalid(r, "a claim "+when, x.err)
 	g := c.Win(x.req)
 	if a := x.answer; x.err == nil && (a.Verdict != store.VerdictWon || a.Token != g.Token) {
-		r.Fatalf("a claim %s, asked again, wins token %d; the first answer was %v, attempt %d, token %d", when, g.Token, a.Verdict, a.Attempt, a.Token)
+		r.Fatalf("a claim %s must get the same grant when it is retried: the retry won token %d; the first response was %v, attempt %d, token %d", when, g.Token, a.Verdict, a.Attempt, a.Token)
 	}
 	if r.Description().History {
 		if h := c.History(x.req.Job); len(h) == 0 || len(h) > 1 && h[1].Slot == x.req.Slot {
-			r.Fatalf("a claim %s, asked again, must leave one attempt of its run: %+v", when, h)
+			r.Fatalf("a claim %s was retried: want exactly one attempt of its run in the history, got %+v", when, h)
 		}
 	}
 	return g
 }
 
-// tries are claims of fresh jobs while something is wrong with the store.
-type tries struct {
-	when string // in the words of a failure: "a claim …"
-	all  []try
+// sentClaims are claims of new jobs that were sent while a fault was active.
+type sentClaims struct {
+	when string // describes the fault; follows "a claim " in failure messages
+	all  []sentClaim
 }
 
-// claimAround claims while something happens to the store or to the connection to it: one
-// half of the claims are made before or at about the same time, the other half afterwards.
-func claimAround(r *kit.Run, p []*kit.Client, n int, when string, happens func()) tries {
-	t := tries{when, make([]try, n)}
+// claimAround sends n claims around a fault: half of them while inject runs, and the other half
+// after it returns.
+func claimAround(r *kit.Run, p []*kit.Client, n int, when string, inject func()) sentClaims {
+	t := sentClaims{when, make([]sentClaim, n)}
 	half := func(from int) {
 		r.Parallel(n/2, func(i int) {
 			r.Sleep(time.Duration(i) * 4 * time.Millisecond)
-			t.all[from+i] = tryFresh(r, p[(from+i)%len(p)], troubled, when)
+			t.all[from+i] = tryFresh(r, p[(from+i)%len(p)], faultyStoreLimits, when)
 		})
 	}
-	sideBySide(r, func() { half(0) }, func() {
-		happens()
+	concurrently(r, func() { half(0) }, func() {
+		inject()
 		half(n / 2)
 	})
 	return t
 }
 
-// judge looks at the claims when the store is there again: each was done once, or not at
-// all, and then its error may say so.
-func (t tries) judge(r *kit.Run, c *kit.Client) {
+// verify checks the claims after the store has recovered. Each claim must have taken effect at most
+// once, and not at all if it was reported as not applied.
+func (t sentClaims) verify(r *kit.Run, c *kit.Client) {
 	won, notApplied := 0, 0
 	for _, x := range t.all {
-		notInvalid(r, "a claim "+t.when, x.err)
+		wantNotInvalid(r, "a claim "+t.when, x.err)
 		switch {
 		case x.err == nil:
 			won++
 			c.Want(x.req, x.answer, store.VerdictWon)
-			if x.answer.Token == 0 { // or asking again tells by it
-				c.Refused(another(r, kit.Grant{Claimed: x.answer, Req: x.req}, "b"), takenAs(r))
+			if x.answer.Token == 0 { // with a token, resend proves that the grant was stored
+				c.Refused(rivalClaim(r, kit.Grant{Claimed: x.answer, Req: x.req}, "b"), takenVerdict(r))
 			}
 		case errors.Is(x.err, store.ErrNotApplied):
 			notApplied++
-			// Had it been granted, another asker would see it.
+			// If the claim had been granted, another instance's claim would be refused.
 			b := r.Ask(x.req.Job, 0, "b")
 			a := c.Claim(b)
 			if a.Verdict != store.VerdictWon {
-				r.Fatalf("a claim %s says that it was surely not applied, and another claim of the run is answered %v: %v", t.when, a.Verdict, x.err)
+				r.Fatalf("a claim %s was reported as not applied, so another claim of the run must win; got %v; the error was: %v", t.when, a.Verdict, x.err)
 			}
 			c.Record(kit.Grant{Claimed: a, Req: b}, store.OutcomeSuccess, "")
 			continue
 		}
-		g := x.again(r, c, t.when)
-		wantOnly(r, c, g)
+		g := x.resend(r, c, t.when)
+		wantOnlyAttempt(r, c, g)
 		c.Record(g, store.OutcomeSuccess, "")
 	}
 	r.Figure("claims "+t.when, "%d won, %d not applied, %d unknown", won, notApplied, len(t.all)-won-notApplied)
 }
 
-// act does something to the server, or ends the check. It does not end with the
-// check's time: a server must not stay stopped.
-func act(r *kit.Run, what string, f func(context.Context) error) {
+// controlServer performs an operation on the server and ends the check if it fails. It ignores the
+// check's time limit, so that a server is never left stopped.
+func controlServer(r *kit.Run, what string, f func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), time.Minute)
 	defer cancel()
 	if err := f(ctx); err != nil {
@@ -135,24 +139,24 @@ func act(r *kit.Run, what string, f func(context.Context) error) {
 	}
 }
 
-// recovery is how long a plugin may take to find back to a store that is there
-// again.
-const recovery = 15 * time.Second
+// recoveryTimeout is how long a plugin may take to reconnect after the store is available again.
+const recoveryTimeout = 15 * time.Second
 
-// answeredAgain calls until there were so many answers in a row, and returns the first of them.
-func answeredAgain[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q, A], req Q) A {
+// retryUntilResponse repeats a call until it has succeeded want times in a row, and returns the
+// first of those responses.
+func retryUntilResponse[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q, A], req Q) A {
 	var answers []A
-	for end := time.Now().Add(recovery); len(answers) < want; {
-		ctx, cancel := r.Within(troubled.patience)
+	for end := time.Now().Add(recoveryTimeout); len(answers) < want; {
+		ctx, cancel := r.Within(faultyStoreLimits.timeout)
 		a, err := do(ctx, req)
 		cancel()
 		if err == nil {
 			answers = append(answers, a)
 			continue
 		}
-		notInvalid(r, "a call of "+c.Name()+", which was cut off from the store or stopped,", err)
+		wantNotInvalid(r, "a call of "+c.Name()+", which was disconnected or suspended,", err)
 		if time.Now().After(end) {
-			r.Overdue("%s was cut off from the store, or stopped; %v after that was over its calls still fail: %v", c.Name(), recovery, err)
+			r.Overdue("%s must recover within %v after being disconnected or suspended, but its calls still fail: %v", c.Name(), recoveryTimeout, err)
 		}
 		answers = nil
 		r.Sleep(50 * time.Millisecond)
@@ -160,43 +164,44 @@ func answeredAgain[Q, A any](r *kit.Run, c *kit.Client, want int, do verb[Q, A],
 	return answers[0]
 }
 
-// mended waits until the process can claim again.
-func mended(r *kit.Run, c *kit.Client) kit.Grant {
+// awaitClaim waits until the process can claim again, and returns the grant of a new job.
+func awaitClaim(r *kit.Run, c *kit.Client) kit.Grant {
 	req := freshClaim(r)
-	a := answeredAgain(r, c, 1, c.TryClaimContext, req)
+	a := retryUntilResponse(r, c, 1, c.TryClaimContext, req)
 	c.Want(req, a, store.VerdictWon)
 	return kit.Grant{Claimed: a, Req: req}
 }
 
-// restarted is mended for all verbs: their connections may all be broken, and which verbs
-// share one is the plugin's affair.
-func restarted(r *kit.Run, p ...*kit.Client) {
+// awaitRecovery waits until each process can claim, renew and finish again. It tries every verb,
+// because a plugin may use separate connections for them.
+func awaitRecovery(r *kit.Run, p ...*kit.Client) {
 	for _, c := range p {
-		g := mended(r, c)
+		g := awaitClaim(r, c)
 		if r.Leases() {
-			beatAgain(r, c, 2, g)
+			awaitHeartbeat(r, c, 2, g)
 		}
-		finishAgain(r, c, 2, g)
+		awaitFinish(r, c, 2, g)
 	}
 }
 
-// worksAgain is restarted, and the report says how long it took.
-func worksAgain(r *kit.Run, p ...*kit.Client) {
+// measureRecovery calls awaitRecovery and records its duration as a figure.
+func measureRecovery(r *kit.Run, p ...*kit.Client) {
 	began := time.Now()
-	restarted(r, p...)
+	awaitRecovery(r, p...)
 	r.Figure("working again after", "%v", kit.Wait(time.Since(began)))
 }
 
-// beatAgain renews, so often, as soon as the process can do it again.
-func beatAgain(r *kit.Run, c *kit.Client, times int, g kit.Grant) {
-	if !answeredAgain(r, c, times, c.TryHeartbeatContext, g.Beat(kit.Long)).Renewed {
-		r.Fatalf("a heartbeat of a live attempt is answered lost")
+// awaitHeartbeat retries a heartbeat until it has succeeded the given number of times in a row, and
+// fails if it returns lost.
+func awaitHeartbeat(r *kit.Run, c *kit.Client, times int, g kit.Grant) {
+	if !retryUntilResponse(r, c, times, c.TryHeartbeatContext, g.Beat(kit.Long)).Renewed {
+		r.Fatalf("a heartbeat of a live attempt: want renewed, got lost")
 	}
 }
 
-// finishAgain is beatAgain for a finish. A claim-only store may refuse its repeat.
-func finishAgain(r *kit.Run, c *kit.Client, times int, g kit.Grant) {
-	if !answeredAgain(r, c, times, c.TryFinishContext, g.End(store.OutcomeSuccess, "text")).Recorded && r.Leases() {
-		r.Fatalf("a finish whose answer was lost, repeated with the same outcome, is answered lost")
+// awaitFinish is like awaitHeartbeat for a finish. A claim-only store may refuse a repeated finish.
+func awaitFinish(r *kit.Run, c *kit.Client, times int, g kit.Grant) {
+	if !retryUntilResponse(r, c, times, c.TryFinishContext, g.End(store.OutcomeSuccess, "text")).Recorded && r.Leases() {
+		r.Fatalf("a finish that is repeated with the same outcome: want recorded, got lost")
 	}
 }
