@@ -10,46 +10,46 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Check proves that a store keeps one promise, or catches it breaking it.
+// Check tests whether a store keeps one or more promises.
 type Check struct {
 	ID       string          // "family/name", unique, e.g. "lease/never-early"
-	Promises []string        // the promises it is evidence for, e.g. "R-LEASE-1"; at least one
+	Promises []string        // ids of the promises that the check tests, e.g. "R-LEASE-1"; at least one
 	Says     string          // what the check does and expects, in one sentence
-	Causes   string          // what usually makes it fail, for the author of the store
-	Applies  promise.Applies // which kind of backend it judges
-	Needs    Needs           // what the subject must have; lacking that the check is skipped
+	Causes   string          // common causes of a failure, as a hint for the backend author
+	Applies  promise.Applies // the kinds of backend that the check applies to
+	Needs    Needs           // capabilities without which the check is skipped
 	Limit    time.Duration   // the check's deadline; 0 means [DefaultLimit]
-	Alone    bool            // no other check may run beside it: it does something to the store
-	Basic    bool            // others build on what it proves: it is made before them, and named where they fail
+	Alone    bool            // the check disrupts the store, so no other check may run concurrently
+	Basic    bool            // other checks depend on this behaviour: it runs first, and their failures refer to it
 	Do       func(r *Run)
 }
 
-// Needs is what a check asks of its subject, besides the kind.
+// Needs is a set of capabilities that a check requires of its subject.
 type Needs uint16
 
 const (
 	NeedHistory     Needs = 1 << iota // the backend declares that finished runs can be recalled
 	NeedKill                          // the subject runs in processes that can be killed
-	NeedFreeze                        // and stopped for a while: [Freezer]
+	NeedFreeze                        // a process can be suspended: [Freezer]
 	NeedHost                          // a host can be killed: [Hoster]
 	NeedLink                          // the connection to the store can be broken: [Linker]
 	NeedPause                         // the store can be frozen: [Server]; to pause a job is [NeedPauses]
 	NeedCrash                         // the store can be killed, and keeps its data: [Server]
-	NeedFresh                         // a store can be made that nobody has used: [Tamperer]
-	NeedTamper                        // and be changed past the plugin: [Tamperer]
+	NeedFresh                         // a new, unused store can be created: [Tamperer]
+	NeedTamper                        // the store can be modified directly, bypassing the plugin: [Tamperer]
 	NeedSkew                          // the store's clock differs from this machine's by a minute or more
-	NeedDamage                        // and what it holds can be made unreadable: [Tamperer]
-	NeedSpace                         // the store can be made full: [Scarce]
-	NeedConnections                   // its connections can be used up: [Scarce]
-	NeedClock                         // its clock can be set: [Clocked]
+	NeedDamage                        // the store's records can be corrupted: [Tamperer]
+	NeedSpace                         // the store's space can be exhausted: [Scarce]
+	NeedConnections                   // the store's connections can be exhausted: [Scarce]
+	NeedClock                         // the store's clock can be set: [Clocked]
 	NeedJobs                          // the backend can recall jobs
 	NeedPauses                        // the backend can pause jobs; to freeze the store is [NeedPause]
 )
 
-// needNames are in the order of the needs.
+// needNames is indexed by the bit position of a need.
 var needNames = []string{"history", "kill", "freeze", "host", "link", "pause", "crash", "fresh", "tamper", "skew", "damage", "space", "connections", "clock", "jobs", "pauses"}
 
-// String returns the name of a need, or of several.
+// String returns the names of the needs, separated by commas.
 func (n Needs) String() string {
 	var names []string
 	for i, name := range needNames {
@@ -68,13 +68,13 @@ func ParseNeed(name string) (Needs, error) {
 	return 0, fmt.Errorf("kit: unknown need %q; known are %q", name, needNames)
 }
 
-// Family is the part of the id before the slash.
+// Family returns the part of the id before the slash.
 func (c Check) Family() string {
 	family, _, _ := strings.Cut(c.ID, "/")
 	return family
 }
 
-// For reports whether the check judges backends of that kind.
+// For reports whether the check applies to backends of the given kind.
 func (c Check) For(kind store.Kind) bool {
 	switch c.Applies {
 	case promise.Lease:
@@ -85,20 +85,20 @@ func (c Check) For(kind store.Kind) bool {
 	return true
 }
 
-// Outcome is what came of a check.
+// Outcome classifies the result of a check.
 type Outcome uint8
 
 const (
-	Pass     Outcome = iota + 1 // the rule held wherever the check looked
-	Skip                        // the subject declares that it can't do what the check needs
-	Disabled                    // turned off by who started the run
+	Pass     Outcome = iota + 1 // the rule held in every case that the check exercised
+	Skip                        // the subject lacks a capability that the check needs
+	Disabled                    // the user did not select the check
 	Fail                        // the subject broke the rule
-	Error                       // no verdict: the kit, the surroundings or a hanging call broke the check
+	Error                       // no verdict: the suite or the environment failed, or a call hung
 )
 
 var outcomeNames = [...]string{"", "pass", "skip", "disabled", "fail", "error"}
 
-// Outcomes lists all of them, best first.
+// Outcomes returns all outcomes, best first.
 func Outcomes() []Outcome { return []Outcome{Pass, Skip, Disabled, Fail, Error} }
 
 // String returns the outcome as reports spell it.
@@ -109,25 +109,25 @@ func (o Outcome) String() string {
 	return outcomeNames[o]
 }
 
-// MarshalText spells the outcome.
+// MarshalText encodes the outcome as String does.
 func (o Outcome) MarshalText() ([]byte, error) { return []byte(o.String()), nil }
 
 // Bad reports whether the outcome fails the whole run.
 func (o Outcome) Bad() bool { return o != Pass && o != Skip && o != Disabled }
 
-// Result is what came of one check.
+// Result is the result of one check.
 type Result struct {
 	Check   Check
 	Outcome Outcome
-	Lacks   Needs    // of a skip: what the subject does not have
-	Reason  string   // of every outcome but pass: what was seen, or why there is no verdict
-	Cause   string   // of a failure: what the evidence points to, in the place of the check's usual causes
-	Calls   []string // of a failure or an error: the last calls, oldest first
-	Figures []Figure // measured on the way
-	Files   []File   // for the report's directory
-	Seed    uint64   // repeats the check's random draws
-	// Disturbed says of an error that the check could not see what it had to see, though
-	// the subject answered: on a machine with less to do it may.
+	Lacks   Needs    // for Skip: the missing capability
+	Reason  string   // unless Pass: what was observed, or why there is no verdict
+	Cause   string   // for Fail: the likely cause, shown instead of Check.Causes; may be empty
+	Calls   []string // for Fail and Error: the last calls, oldest first
+	Figures []Figure // measurements that the check recorded
+	Files   []File   // attachments for the report directory
+	Seed    uint64   // reproduces the check's random choices
+	// Disturbed reports, for an Error, that the subject responded but the check could not create
+	// the situation that it tests. A retry on a less loaded machine may succeed.
 	Disturbed bool
 	// Inconclusive reports that a slow or overloaded machine can have caused a failure or an
 	// error: a deadline passed, the store stayed unavailable, or a process did not start. It
@@ -139,10 +139,9 @@ type Result struct {
 	Took    time.Duration
 }
 
-// File is something that a check leaves for whoever looks into its outcome. The
-// report writes it beside its own files.
+// File is an attachment that helps to investigate a result. It is written to the report directory.
 type File struct {
-	Name string // unique in a run, fit for a file system
+	Name string // a valid file name, unique within a run
 	Data []byte
 }
 
@@ -152,8 +151,8 @@ type Figure struct {
 	Value string `json:"value"`
 }
 
-// Text explains a result that is not a pass, ready to be printed: the rule, what
-// was seen, the calls, the usual causes.
+// Text formats a result other than a pass for printing: the rules, the observation, the last calls
+// and the likely causes.
 func (r Result) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s\n", r.Check.ID, r.Outcome)

@@ -11,34 +11,32 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// Client calls one process of the subject for a check. Each call is bounded in
-// time, written down for the failure's text, and looked at: an answer that no
-// store may give to anything ends the check.
+// Client calls one process of the subject on behalf of a check. Each call has a time limit, is
+// recorded for the failure report, and is validated: a malformed response ends the check.
 //
-// The plain methods end the check on an error, but for one that says that the
-// call was surely not applied: a store may say so at any time, and is asked
-// again a few times. The Try methods return errors. A call that was not answered
-// in time is an outcome of its own ([Error]), with both.
+// The Try methods return errors. The other methods end the check on an error, except that they
+// retry [store.ErrNotApplied] a few times, because a store may return it at any time. With both
+// kinds of method, a call that times out ends the check with the outcome [Error].
 type Client struct {
 	run     *Run
 	process Process
 	name    string
 }
 
-// Name is how the calls of a failure name the process.
+// Name returns the name of the process in failure reports.
 func (c *Client) Name() string { return c.name }
 
-// Span is when a call was made and when it returned, on this process's clock.
-// What the store did, it did in between.
+// Span holds the local times at which a call started and returned. The store processed the call
+// between them.
 type Span struct{ Called, Returned time.Time }
 
-// Claimed is the answer to a claim.
+// Claimed is the response to a claim.
 type Claimed struct {
 	store.ClaimAnswer
 	Span
 }
 
-// Renewal is the answer to a heartbeat: the lease was renewed, or is lost.
+// Renewal is the response to a heartbeat: the lease was either renewed or lost.
 type Renewal struct {
 	store.HeartbeatAnswer
 	Span
@@ -49,13 +47,13 @@ type Renewal struct {
 // Deprecated: use [Renewal].
 type Beaten = Renewal
 
-// Finished is the answer to a finish.
+// Finished is the response to a finish.
 type Finished struct {
 	store.FinishAnswer
 	Span
 }
 
-// Listed is the answer to a recall of unfinished runs.
+// Listed is the response to a recall of unfinished runs.
 type Listed struct {
 	store.UnfinishedAnswer
 	Span
@@ -67,53 +65,53 @@ type Page struct {
 	Span
 }
 
-// TryClaim claims and returns the error.
+// TryClaim sends a claim and returns any error.
 func (c *Client) TryClaim(req store.ClaimRequest) (Claimed, error) {
 	return c.TryClaimContext(c.run.ctx, req)
 }
 
-// TryClaimContext is TryClaim within a context of the check's own; its end is no
-// fault of the subject.
+// TryClaimContext is TryClaim with a context that the check supplies. The expiry of ctx is not held
+// against the subject.
 func (c *Client) TryClaimContext(ctx context.Context, req store.ClaimRequest) (Claimed, error) {
 	a, span, err := call(ctx, c, c.process.Claim, req)
 	return Claimed{a, span}, err
 }
 
-// Claim claims.
+// Claim sends a claim and ends the check on an error.
 func (c *Client) Claim(req store.ClaimRequest) Claimed {
-	return insist(c, "claim", func() (Claimed, error) { return c.TryClaim(req) })
+	return mustCall(c, "claim", func() (Claimed, error) { return c.TryClaim(req) })
 }
 
-// TryHeartbeat renews and returns the error.
+// TryHeartbeat sends a heartbeat and returns any error.
 func (c *Client) TryHeartbeat(req store.HeartbeatRequest) (Renewal, error) {
 	return c.TryHeartbeatContext(c.run.ctx, req)
 }
 
-// TryHeartbeatContext is TryHeartbeat within a context of the check's own.
+// TryHeartbeatContext is TryHeartbeat with a context that the check supplies.
 func (c *Client) TryHeartbeatContext(ctx context.Context, req store.HeartbeatRequest) (Renewal, error) {
 	a, span, err := call(ctx, c, c.process.Heartbeat, req)
 	return Renewal{a, span}, err
 }
 
-// Heartbeat renews.
+// Heartbeat sends a heartbeat and ends the check on an error.
 func (c *Client) Heartbeat(req store.HeartbeatRequest) Renewal {
-	return insist(c, "heartbeat", func() (Renewal, error) { return c.TryHeartbeat(req) })
+	return mustCall(c, "heartbeat", func() (Renewal, error) { return c.TryHeartbeat(req) })
 }
 
-// TryFinish finishes and returns the error.
+// TryFinish sends a finish and returns any error.
 func (c *Client) TryFinish(req store.FinishRequest) (Finished, error) {
 	return c.TryFinishContext(c.run.ctx, req)
 }
 
-// TryFinishContext is TryFinish within a context of the check's own.
+// TryFinishContext is TryFinish with a context that the check supplies.
 func (c *Client) TryFinishContext(ctx context.Context, req store.FinishRequest) (Finished, error) {
 	a, span, err := call(ctx, c, c.process.Finish, req)
 	return Finished{a, span}, err
 }
 
-// Finish finishes.
+// Finish sends a finish and ends the check on an error.
 func (c *Client) Finish(req store.FinishRequest) Finished {
-	return insist(c, "finish", func() (Finished, error) { return c.TryFinish(req) })
+	return mustCall(c, "finish", func() (Finished, error) { return c.TryFinish(req) })
 }
 
 // TryUnfinished recalls unfinished runs and returns the error.
@@ -122,9 +120,9 @@ func (c *Client) TryUnfinished(jobs ...string) (Listed, error) {
 	return Listed{a, span}, err
 }
 
-// Unfinished recalls unfinished runs; without names, of all jobs.
+// Unfinished recalls the unfinished runs of the named jobs, or of all jobs if none is named.
 func (c *Client) Unfinished(jobs ...string) Listed {
-	return insist(c, "recall of unfinished runs", func() (Listed, error) { return c.TryUnfinished(jobs...) })
+	return mustCall(c, "recall of unfinished runs", func() (Listed, error) { return c.TryUnfinished(jobs...) })
 }
 
 // TryHistory reads a page of history and returns the error.
@@ -135,20 +133,20 @@ func (c *Client) TryHistory(req store.HistoryRequest) (Page, error) {
 
 // HistoryPage reads a page of history.
 func (c *Client) HistoryPage(req store.HistoryRequest) Page {
-	return insist(c, "history", func() (Page, error) { return c.TryHistory(req) })
+	return mustCall(c, "history", func() (Page, error) { return c.TryHistory(req) })
 }
 
-// History reads the newest attempts of a job, as many as can be read at once.
+// History reads the newest attempts of a job, as one page of the maximum size.
 func (c *Client) History(job string) []store.Attempt {
 	return c.HistoryPage(store.HistoryRequest{Job: job, Limit: store.MaxHistory}).Attempts
 }
 
-// Describe asks the process to describe the store.
+// Describe returns the plugin's description of the store.
 func (c *Client) Describe() store.Description {
-	return insist(c, "describe", func() (store.Description, error) { return c.Store().Describe(c.run.ctx) })
+	return mustCall(c, "describe", func() (store.Description, error) { return c.Store().Describe(c.run.ctx) })
 }
 
-// Store is the client for what works with stores. Its calls are like those of the Try methods.
+// Store returns the client as a [store.Store]. Its methods behave like the Try methods.
 func (c *Client) Store() store.Store {
 	return &wrap.Store{To: c.process, By: func(ctx context.Context, request any, do func(context.Context) (any, error)) (any, error) {
 		a, _, err := call(ctx, c, func(ctx context.Context, _ any) (any, error) { return do(ctx) }, request)
@@ -156,61 +154,62 @@ func (c *Client) Store() store.Store {
 	}}
 }
 
-// insist asks until there is an answer, as long as the error says that nothing
-// was done, and ends the check on any other.
-func insist[A any](c *Client, verb string, ask func() (A, error)) A {
-	const most = 5
+// mustCall calls send and returns its response. It retries a few times if the request was not
+// applied, and ends the check on any other error.
+func mustCall[A any](c *Client, verb string, send func() (A, error)) A {
+	const maxTries = 5
 	for n := 1; ; n++ {
-		a, err := ask()
+		a, err := send()
 		if err == nil {
 			return a
 		}
-		if n == most || !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || transient.Crashed(err) {
-			if c.run.check.Basic { // others may be about errors
-				c.run.Blame("see the error: the call failed, whatever this check is about")
+		if n == maxTries || !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || transient.Crashed(err) {
+			if c.run.check.Basic { // the other checks may be testing errors
+				c.run.Blame("the call itself failed, regardless of the rule that this check tests; see the error")
 			}
-			c.run.Unexpected(err, "%s through %s: an error where an answer is due: %v", verb, c.name, err)
+			c.run.Unexpected(err, "%s through %s: want a response, got an error: %v", verb, c.name, err)
 		}
 		c.run.Sleep(time.Duration(n) * 10 * time.Millisecond)
 	}
 }
 
-// Calls that a backend need not have: the check must say [NeedJobs] or [NeedPauses].
+// The calls below are optional for a backend. A check that uses them must declare [NeedJobs] or
+// [NeedPauses].
 
 // Jobs recalls jobs.
 func (c *Client) Jobs(req store.JobsRequest) store.JobsAnswer {
-	return insist(c, "recall of jobs", func() (store.JobsAnswer, error) { return store.Jobs(c.run.ctx, c.Store(), req) })
+	return mustCall(c, "recall of jobs", func() (store.JobsAnswer, error) { return store.Jobs(c.run.ctx, c.Store(), req) })
 }
 
-// Job recalls one job; the zero state if the store does not know it.
+// Job recalls one job. It returns the zero state if the store does not know the job.
 func (c *Client) Job(name string) store.JobState {
 	a := c.Jobs(store.JobsRequest{Jobs: []string{name}})
 	switch {
 	case len(a.Jobs) == 0:
 		return store.JobState{}
 	case len(a.Jobs) > 1 || a.Jobs[0].Job != name:
-		c.run.Fatalf("recall of job %q by name tells of %d jobs, the first of which is %q", name, len(a.Jobs), a.Jobs[0].Job)
+		c.run.Fatalf("recall of job %q by name: want only that job, got %d jobs, starting with %q", name, len(a.Jobs), a.Jobs[0].Job)
 	}
 	return a.Jobs[0]
 }
 
 // Pause pauses a job, or ends its pause.
 func (c *Client) Pause(req store.PauseRequest) store.PauseAnswer {
-	return insist(c, "pause", func() (store.PauseAnswer, error) { return store.SetPause(c.run.ctx, c.Store(), req) })
+	return mustCall(c, "pause", func() (store.PauseAnswer, error) { return store.SetPause(c.run.ctx, c.Store(), req) })
 }
 
-// Slack is what a time seen from here may differ from the store's: its clock
-// counts milliseconds, and its rate is not quite ours.
+// Slack is the tolerance for comparing local times with the store's, whose clock has millisecond
+// resolution and may run at a slightly different rate.
 const Slack = 10 * time.Millisecond
 
-// Grant is a won attempt.
+// Grant is a granted claim: the request and its response.
 type Grant struct {
 	Claimed
 	Req store.ClaimRequest
 }
 
-// Win claims and must win: the attempt after the one that the claim follows, or of a
-// claim-only store the first.
+// Win sends a claim and fails the check unless attempt req.After+1 is granted, or attempt 1 on a
+// claim-only store.
 func (c *Client) Win(req store.ClaimRequest) Grant {
 	a := c.Claim(req)
 	c.Want(req, a, store.VerdictWon)
@@ -224,21 +223,22 @@ func (c *Client) Win(req store.ClaimRequest) Grant {
 	return Grant{a, req}
 }
 
-// Refused claims and must get one of these verdicts.
+// Refused sends a claim and fails the check unless it returns one of the verdicts.
 func (c *Client) Refused(req store.ClaimRequest, verdicts ...store.Verdict) Claimed {
 	a := c.Claim(req)
 	c.Want(req, a, verdicts...)
 	return a
 }
 
-// Want ends the check if the answer's verdict is none of these.
+// Want fails the check unless a has one of the verdicts.
 func (c *Client) Want(req store.ClaimRequest, a Claimed, verdicts ...store.Verdict) {
 	if !slices.Contains(verdicts, a.Verdict) {
 		c.run.Fatalf("%s through %s: want %v, got %s", show(req), c.name, verdicts, show(a.ClaimAnswer))
 	}
 }
 
-// Renew renews the grant's lease, which must be answered so.
+// Renew sends a heartbeat for g and fails the check unless the lease is renewed. It returns g with
+// the new lease.
 func (c *Client) Renew(g Grant, lease time.Duration) Grant {
 	req := g.Beat(lease)
 	a := c.Heartbeat(req)
@@ -249,7 +249,7 @@ func (c *Client) Renew(g Grant, lease time.Duration) Grant {
 	return g
 }
 
-// Record ends the grant's attempt, which must be recorded.
+// Record sends a finish for g and fails the check unless it is recorded.
 func (c *Client) Record(g Grant, o store.Outcome, text string) Finished {
 	req := g.End(o, text)
 	a := c.Finish(req)
@@ -259,21 +259,21 @@ func (c *Client) Record(g Grant, o store.Outcome, text string) Finished {
 	return a
 }
 
-// BeatLost sends a heartbeat that must be refused.
+// BeatLost sends a heartbeat and fails the check unless it returns lost.
 func (c *Client) BeatLost(req store.HeartbeatRequest, why string) {
 	if a := c.Heartbeat(req); a.Renewed {
 		c.run.Fatalf("%s through %s, %s: want lost, got renewed", show(req), c.name, why)
 	}
 }
 
-// FinishLost sends a finish that must be refused.
+// FinishLost sends a finish and fails the check unless it returns lost.
 func (c *Client) FinishLost(req store.FinishRequest, why string) {
 	if a := c.Finish(req); a.Recorded {
 		c.run.Fatalf("%s through %s, %s: want lost, got recorded", show(req), c.name, why)
 	}
 }
 
-// Next returns a claim of the attempt after this one, by another instance.
+// Next returns a claim of the next attempt by the given instance.
 func (g Grant) Next(instance string) store.ClaimRequest {
 	req := g.Req
 	req.ID, req.Instance, req.After, req.Reason = store.NewClaimID(), instance, g.Attempt, store.ReasonTakeover
@@ -290,10 +290,10 @@ func (g Grant) End(o store.Outcome, text string) store.FinishRequest {
 	return store.FinishRequest{Job: g.Req.Job, Slot: g.Req.Slot, Token: g.Token, Outcome: o, Error: text, ID: g.Req.ID}
 }
 
-// HoldsUntil is the earliest moment at which the lease can be over, as seen from
-// here: whoever was granted the run before it was granted it too early.
+// HoldsUntil returns the earliest local time at which the lease can expire. A takeover that
+// returned before this time was granted too early.
 func (g Grant) HoldsUntil() time.Time { return g.Called.Add(g.Req.Lease - Slack) }
 
-// OverBy is the latest moment at which the lease can end, as seen from here:
-// whoever asks later must not be refused because of it.
+// OverBy returns the latest local time at which the lease can expire. The lease must not block a
+// claim that is sent after this time.
 func (g Grant) OverBy() time.Time { return g.Returned.Add(g.Req.Lease + Slack) }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// late is a context whose timer has not fired yet.
+// late is a context whose deadline has passed but whose timer has not fired yet.
 type late struct {
 	context.Context
 	deadline time.Time
@@ -14,7 +14,7 @@ type late struct {
 
 func (l late) Deadline() (time.Time, bool) { return l.deadline, true }
 
-func TestOver(t *testing.T) {
+func TestIsDone(t *testing.T) {
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for _, tt := range []struct {
@@ -27,8 +27,8 @@ func TestOver(t *testing.T) {
 		{"a deadline to come", late{t.Context(), time.Now().Add(time.Hour)}, false},
 		{"a deadline that passed, before its timer fired", late{t.Context(), time.Now().Add(-time.Millisecond)}, true},
 	} {
-		if got := over(tt.ctx); got != tt.want {
-			t.Errorf("%s: over is %v; want %v", tt.name, got, tt.want)
+		if got := isDone(tt.ctx); got != tt.want {
+			t.Errorf("%s: isDone = %v; want %v", tt.name, got, tt.want)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-func TestTheWeightiestFindingIsTheResult(t *testing.T) {
+func TestMostSevereFindingIsTheResult(t *testing.T) {
 	type finding func(*kit.Run)
 	var (
 		violation finding = func(r *kit.Run) { r.Fatalf("two winners") }
@@ -42,7 +42,7 @@ func TestTheWeightiestFindingIsTheResult(t *testing.T) {
 						[]finding{tc.first, tc.second}[i](r)
 					})
 				}
-				res := with(t, &fake{}, c)
+				res := runCheck(t, &fake{}, c)
 				want(t, res, tc.outcome, tc.reason)
 				if res.Inconclusive != tc.inconclusive || res.Disturbed && !res.Inconclusive {
 					t.Errorf("inconclusive %v, disturbed %v; want inconclusive %v", res.Inconclusive, res.Disturbed, tc.inconclusive)
@@ -58,7 +58,7 @@ func TestOnlyTransientErrorsAreInconclusive(t *testing.T) {
 		store.ErrInvalid: false, store.ErrUnknown: false, nil: false,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			res := with(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
+			res := runCheck(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
 				if err == nil {
 					panic("bug")
 				}

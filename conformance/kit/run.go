@@ -18,40 +18,40 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Run is a check at work: what it may use, and where it says what it saw. Its
-// methods are safe for concurrent use, but only those of a goroutine started by
-// [Run.Parallel], or the check's own, may end the check.
+// Run is one execution of a check. It provides the check's resources and collects its result. Its
+// methods are safe for concurrent use, but only the check's own goroutine and those started by
+// [Run.Parallel] may end the check.
 type Run struct {
 	ctx   context.Context
 	suite *Suite
 	check Check
 	trace trace
-	tag   string // makes the names of this run of the check its own
+	tag   string // makes job names and namespaces unique to this execution
 
 	mu     sync.Mutex
 	rand   *rand.Rand
-	result Result    // so far; its outcome is 0 while undecided
+	result Result    // Outcome is 0 while undecided
 	weight weight    // of the finding that result holds
-	shown  bool      // the reason shows the calls that matter
-	pooled []Process // to give back
-	opened int       // by Open, of which each has a number
-	own    []Process // to close
-	undo   []func()  // what must be done before anything is closed, last first
+	shown  bool      // result.Reason already lists the relevant calls
+	pooled []Process // returned to the pool when the check ends
+	opened int       // number of processes from Open, used to name them
+	own    []Process // closed when the check ends
+	undo   []func()  // run in reverse order before the processes are closed
 }
 
-// Context ends with the check's limit.
+// Context returns a context that ends at the check's time limit.
 func (r *Run) Context() context.Context { return r.ctx }
 
-// Description is what the subject declares of itself.
+// Description returns the subject's description of itself.
 func (r *Run) Description() store.Description { return r.suite.description }
 
 // Leases reports whether the subject is a lease backend.
 func (r *Run) Leases() bool { return r.suite.description.Kind == store.KindLease }
 
-// Lease is the short lease, for attempts whose lease must end within the check.
+// Lease returns the short lease, for attempts whose lease must expire during the check.
 func (r *Run) Lease() time.Duration { return r.suite.Lease }
 
-// Age is how long to wait to see if the store forgets.
+// Age returns how long a check waits before testing that the store still remembers a run.
 func (r *Run) Age() time.Duration { return r.suite.Age }
 
 // Job returns a job name that no other check and no other run uses.
@@ -65,16 +65,16 @@ func (r *Run) Namespace(name string) string {
 	return fmt.Sprintf("conf_%s_%s", r.tag, name)
 }
 
-// Slot returns the i-th slot of every job, a whole second, in the past: the
-// requests of [Run.Ask] are never too late or too early for it.
+// Slot returns the i-th slot, in Unix milliseconds. Slots are whole seconds in the past, within the
+// bounds of the requests from [Run.Ask].
 func (r *Run) Slot(i int) int64 { return r.suite.base + int64(i)*1000 }
 
-// Long is the lease of attempts that must not run out within a check.
+// Long is the lease for attempts whose lease must not expire during a check.
 const Long = 10 * time.Minute
 
-// Ask returns a claim of a job's i-th slot ([Run.Slot]): a first attempt, by an
-// instance of that name, with a fresh id, a long lease, overlap skip, bounds
-// that never make it late or early, three attempts and a history of 100.
+// Ask returns a claim request for the first attempt of the job's i-th slot ([Run.Slot]) by the
+// named instance. The request has a new claim id, a [Long] lease, OverlapSkip, MaxAttempts 3,
+// HistorySize 100, and bounds wide enough that it is never late or early.
 func (r *Run) Ask(job string, i int, instance string) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: job, Slot: r.Slot(i), ID: store.NewClaimID(), Instance: instance, Reason: store.ReasonScheduled,
@@ -83,8 +83,8 @@ func (r *Run) Ask(job string, i int, instance string) store.ClaimRequest {
 	}
 }
 
-// IntN draws a number from 0 to n-1. The seed repeats it, as long as the check
-// draws from one goroutine.
+// IntN returns a random number in [0, n). The seed reproduces the sequence if the check calls IntN
+// from a single goroutine.
 func (r *Run) IntN(n int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -116,17 +116,17 @@ func (r *Run) OpenNamespace(namespace string) (*Client, error) {
 	return c, err
 }
 
-// TryOpenNamespace is OpenNamespace for a name that the subject may refuse.
+// TryOpenNamespace is like OpenNamespace, but returns the error if the subject rejects the name.
 func (r *Run) TryOpenNamespace(namespace string) (*Client, error) {
-	return r.keep(namespace)(open(r.ctx, r.suite.Subject, namespace))
+	return r.adopt(namespace)(open(r.ctx, r.suite.Subject, namespace))
 }
 
-// keep makes a client of a process that was opened for this check alone. It is closed when
-// the check is over.
-func (r *Run) keep(name string) func(Process, error) (*Client, error) {
+// adopt returns a function that wraps a newly opened process in a Client. The process is private to
+// the check and is closed when the check ends.
+func (r *Run) adopt(name string) func(Process, error) (*Client, error) {
 	return func(p Process, err error) (*Client, error) {
-		if err != nil && over(r.ctx) { // the check must not take this for a refusal
-			r.unanswered("the check ran out of time while it opened a process: %v", err)
+		if err != nil && isDone(r.ctx) { // the check must not mistake a timeout for a refusal
+			r.abortTimedOut("the check ran out of time while it opened a process: %v", err)
 		}
 		if err != nil {
 			return nil, err
@@ -138,8 +138,8 @@ func (r *Run) keep(name string) func(Process, error) (*Client, error) {
 	}
 }
 
-// Parallel calls f for 0 to n-1, each in its own goroutine, all let go at once,
-// and returns when all have returned. If one ended the check, so does Parallel.
+// Parallel calls f(0) to f(n-1) in goroutines that start simultaneously, and waits for all of them.
+// If one of them ended the check, Parallel does not return.
 func (r *Run) Parallel(n int, f func(i int)) {
 	var wg sync.WaitGroup
 	start := make(chan struct{})
@@ -167,14 +167,14 @@ func (r *Run) endIfPanicked() {
 	}
 }
 
-// Sleep waits, or ends the check if its time is over.
+// Sleep waits for d. It ends the check if the check's time limit expires first.
 func (r *Run) Sleep(d time.Duration) {
 	if err := wait.For(r.ctx, d); err != nil {
 		r.Inconclusive("%v", err)
 	}
 }
 
-// SleepUntil waits for a moment of this process's clock.
+// SleepUntil is like Sleep, but waits until the local time t.
 func (r *Run) SleepUntil(t time.Time) { r.Sleep(time.Until(t)) }
 
 // Figure adds a measured value to the report.
@@ -209,13 +209,13 @@ func (r *Run) Unexpected(err error, format string, args ...any) {
 	r.Fatalf(format, args...)
 }
 
-// Inconclusive ends the check as an error: it could not see what it had to see,
-// and that says nothing about the subject.
+// Inconclusive ends the check with the outcome [Error], because it could not create or observe the
+// situation that it tests. That is no evidence against the subject.
 func (r *Run) Inconclusive(format string, args ...any) {
 	r.mu.Lock()
 	r.result.Disturbed = r.result.Disturbed || r.result.Outcome == 0 && r.ctx.Err() == nil
 	r.mu.Unlock()
-	r.unanswered(format, args...)
+	r.abortTimedOut(format, args...)
 }
 
 // must ends the check as an error if a step that the check depends on failed. The result is
@@ -232,23 +232,23 @@ func (r *Run) must(err error, doing string, args ...any) {
 	r.Inconclusive("%s", reason)
 }
 
-// unanswered is Inconclusive for what the subject did, or did not do: it would again.
-func (r *Run) unanswered(format string, args ...any) {
+// abortTimedOut ends the check like Inconclusive but does not set Result.Disturbed. It is for a
+// subject that did not respond, which a retry would not change.
+func (r *Run) abortTimedOut(format string, args ...any) {
 	r.end(Error, transientFailure, fmt.Sprintf(format, args...))
 	runtime.Goexit()
 }
 
-// ShowsCalls says that what the check says next shows the calls that matter: the
-// last ones, which a failure shows otherwise, would only bury them.
+// ShowsCalls declares that the next failure message lists the relevant calls itself. The result
+// then omits the usual list of the most recent calls.
 func (r *Run) ShowsCalls() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.shown = true
 }
 
-// Blame names the cause that the evidence points to: a failure shows it in the place of the
-// check's usual causes. The first that is named stays, since what comes later may follow from
-// it; an empty one names none.
+// Blame sets the likely cause, which a failure shows instead of [Check.Causes]. The first non-empty
+// cause is kept, because later symptoms may follow from it.
 func (r *Run) Blame(cause string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -275,14 +275,14 @@ func (r *Run) end(o Outcome, w weight, reason string) {
 	}
 }
 
-// atEnd has f called when the check is over, before its processes are closed.
+// atEnd registers f to be called when the check ends, before its processes are closed.
 func (r *Run) atEnd(f func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.undo = append(r.undo, f)
 }
 
-// close takes the result and gives the processes back.
+// close runs the cleanups, releases the check's processes and returns the final result.
 func (r *Run) close(began time.Time) Result {
 	r.mu.Lock()
 	undo := r.undo
@@ -290,7 +290,7 @@ func (r *Run) close(began time.Time) Result {
 	for _, f := range slices.Backward(undo) {
 		f()
 	}
-	if r.ctx.Err() != nil { // a call that was cut off may have looked like a right refusal
+	if r.ctx.Err() != nil { // a cancelled call may have been mistaken for a correct refusal
 		r.end(Error, transientFailure, context.Cause(r.ctx).Error())
 	}
 	r.end(Pass, noFinding, "")
@@ -317,7 +317,8 @@ func (r *Run) close(began time.Time) Result {
 	return res
 }
 
-// Attach adds a file to the check's result; name is its kind, e.g. "history.html".
+// Attach adds a file to the check's result. The name, e.g. "history.html", is prefixed with the
+// check's id.
 func (r *Run) Attach(name string, data []byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,21 +8,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Subject is what a suite judges: a store that any number of independent
-// processes can open. All of them see the same state.
+// Subject is the store under test. Any number of independent processes can open it, and all of them
+// see the same state.
 type Subject interface {
-	// About says what is judged. It does no I/O.
+	// About identifies the subject. It does no I/O.
 	About() About
 
-	// Open opens the store once more, as another process does. An empty
-	// namespace is the subject's own. Open returns [ErrNoNamespace] if it can't
-	// give a namespace of that name. ctx bounds the launch only.
+	// Open opens the store as a new, independent process. An empty namespace selects the subject's
+	// default namespace. Open returns [ErrNoNamespace] if the subject does not support namespaces.
+	// ctx bounds only the startup.
 	Open(ctx context.Context, namespace string) (Process, error)
 }
 
-// Complainer is a [Subject] that sees, beside the checks, what must not be.
+// Complainer is a [Subject] that detects problems outside the checks.
 type Complainer interface {
-	// Complaints are called for when all processes are closed.
+	// Complaints returns the problems. It is called after all processes are closed.
 	Complaints() []string
 }
 
@@ -30,40 +30,40 @@ type Complainer interface {
 type About struct {
 	Plugin  string `json:"plugin"`         // e.g. "sqlite"
 	Version string `json:"version"`        // of the plugin
-	Variant string `json:"variant"`        // of its configuration
-	Hash    string `json:"hash,omitempty"` // of the plugin's file; of a directory, that which go build makes
+	Variant string `json:"variant"`        // from the plugin's conformance.yaml
+	Hash    string `json:"hash,omitempty"` // of the plugin binary; for a directory, of the binary that go build produces
 }
 
-// Process is one opened store, whose calls do not go through any other.
+// Process is one opened store. Its calls do not pass through any other Process.
 type Process interface {
 	store.Store
 	Close(ctx context.Context) error
 }
 
-// Killer is a [Process] that can be ended as kill -9 does. A call in flight then
-// returns an error. The process is of no use afterwards, except to be closed.
+// Killer is a [Process] that can be terminated as by kill -9. A call in flight then returns an
+// error, and afterwards only Close may be called.
 type Killer interface {
 	Kill() error
 }
 
-// ErrNoNamespace says that the subject has no such option.
-var ErrNoNamespace = errors.New("the plugin has no option \"namespace\"; every store must have one, so that services can share it")
+// ErrNoNamespace reports that the plugin has no "namespace" option.
+var ErrNoNamespace = errors.New("the plugin has no option \"namespace\"; every backend must support it, so that services can share a store")
 
-// What can be done to a subject besides calling it. Each is optional: a subject
-// that has [Lacker] says why it does not have what it does not have, and the
-// checks that need it are skipped for that reason.
+// The interfaces below inject faults into a subject. All are optional. A subject implements
+// [Lacker] to explain which are unavailable, and the checks that need them are skipped with that
+// explanation.
 
-// Lacker is a [Subject] that knows what can't be done to it.
+// Lacker is a [Subject] that reports which capabilities it lacks.
 type Lacker interface {
-	// Lacks says why the subject does not have what a check needs (one need, not
-	// several); it returns "" if the subject has it.
+	// Lacks returns the reason why the subject lacks a single need, or "" if the subject has it.
 	Lacks(need Needs) string
 }
 
-// Preparer is a [Subject] that has to make something first for what some checks need, such
-// as to build a program. That takes none of a check's time.
+// Preparer is a [Subject] that needs setup for some capabilities, such as building a program. The
+// setup does not count towards the time limit of a check.
 type Preparer interface {
-	// Prepare makes it, if it is not there. What went wrong is said where it is used.
+	// Prepare performs any setup that is still missing. An error is reported later, when the
+	// capability is used.
 	Prepare(ctx context.Context, needs Needs)
 }
 
@@ -72,140 +72,136 @@ type Linker interface {
 	OpenLinked(ctx context.Context, namespace string) (Process, Link, error)
 }
 
-// Link is the connection between one process and the store, whole at first. One fault
-// holds at a time: each method but the last two replaces the one before. Its
-// methods are safe for concurrent use and take effect at once.
+// Link is the connection between one process and the store. It is healthy at first. Only one fault
+// is active at a time: each method except Traffic and Connections replaces the previous fault. The
+// methods are safe for concurrent use and take effect immediately.
 type Link interface {
-	// Swallow lets requests through and throws the store's answers away.
+	// Swallow delivers requests and drops the store's responses.
 	Swallow()
-	// Hold keeps requests back. Mend delivers them, even if whoever sent them has gone;
-	// the answers to them reach nobody.
+	// Hold buffers requests. Mend delivers them, even if the sender has disconnected, and their
+	// responses are dropped.
 	Hold()
-	// Delay lets everything take that much longer, on each way.
+	// Delay adds a latency of d in each direction.
 	Delay(d time.Duration)
-	// Cut ends all connections and refuses new ones. What was held may arrive or not: a
-	// proxy drops it, a link inside one process delivers it.
+	// Cut closes all connections and refuses new ones. Held requests may or may not arrive: a proxy
+	// drops them, and an in-process link delivers them.
 	Cut()
-	// Strand ends all connections for the process and not for the store, where each
-	// keeps its place, silent, until the next Mend or Cut. New ones are as over a whole
-	// link: they need a place of their own.
+	// Strand closes all connections on the side of the process only. At the store they stay open
+	// and idle, and count towards its connection limit, until the next Mend or Cut. New connections
+	// work normally if the store has capacity for them.
 	Strand()
-	// Mend makes the link whole. Connections of which something was swallowed or held
-	// end: a stream with a hole is none.
+	// Mend removes the fault. It closes the connections on which data was dropped or held, because
+	// their streams have a gap.
 	Mend()
-	// Traffic says what went over the link so far.
+	// Traffic returns the link's counters.
 	Traffic() Traffic
-	// Connections is how many connections the process has now.
+	// Connections returns the number of connections that the process has open.
 	Connections() int
 }
 
-// LaterLink is a [Link] that can lose a later answer than the next: that to a COMMIT, say,
-// of a store that is asked several times for one call.
+// LaterLink is a [Link] that can drop a later response than the next one, such as the response to
+// COMMIT when one call takes several round trips.
 type LaterLink interface {
 	Link
-	// SwallowAfter is Swallow, once so many answers more have gone through.
+	// SwallowAfter lets the given number of responses through and then acts like Swallow.
 	SwallowAfter(answers int)
 }
 
-// Traffic counts what went over a [Link], in bytes; a link inside one process
-// counts messages. Counts never go down.
+// Traffic counts the data that crossed a [Link], in bytes, or in messages for an in-process link.
+// The counters never decrease.
 type Traffic struct {
-	Delivered int64 // to the store, in all; held ones once they are delivered
-	Swallowed int64 // answers of the store that were thrown away
-	Held      int64 // kept back, in all
-	Answers   int64 // how often the store answered: not bytes; 0 if the link does not count them
+	Delivered int64 // delivered to the store, including held data once it is delivered
+	Swallowed int64 // dropped responses of the store
+	Held      int64 // total that was ever held
+	Answers   int64 // number of responses, not bytes; 0 if the link does not count them
 }
 
-// Freezer is a [Process] that can be stopped as SIGSTOP does, and let go on.
-// After Freeze it may be closed, with or without Thaw.
+// Freezer is a [Process] that can be suspended as by SIGSTOP, and resumed. After Freeze it may be
+// closed with or without Thaw.
 type Freezer interface {
 	Freeze() error
 	Thaw() error
 }
 
-// Hoster is a [Subject] that can start a process that is a plugin's host, as a
-// service is: with one plugin, which it opens itself.
+// Hoster is a [Subject] that can start a host: a process that, like a service, opens a plugin of
+// its own.
 type Hoster interface {
-	// StartHost starts a host that makes one claim, which it must win, and then does
-	// nothing.
+	// StartHost starts a host that sends one claim, which it must win, and then stays idle.
 	StartHost(ctx context.Context, namespace string, req store.ClaimRequest) (Host, error)
 }
 
 // Host is a process that holds the run that it claimed.
 type Host interface {
 	Claimed() store.ClaimAnswer
-	// Kill ends the host as kill -9 does, and not its plugin.
+	// Kill terminates the host, but not its plugin, as by kill -9.
 	Kill() error
 	// PluginLives reports whether the host's plugin still runs.
 	PluginLives() bool
-	// Close ends what is left of host and plugin.
+	// Close terminates the host and the plugin if they are still running.
 	Close() error
 }
 
-// Server is a [Subject]'s store, as a process that its operator can stop. While
-// a check does it no other check runs.
+// Server controls the server process of a [Subject]'s store. No other check runs while a check uses
+// it.
 type Server interface {
-	// Pause freezes the store: connections stay open and nothing answers.
+	// Pause freezes the store: connections stay open, but the store does not respond.
 	Pause(ctx context.Context) error
-	// Resume lets a paused store go on.
+	// Resume unfreezes the store.
 	Resume(ctx context.Context) error
-	// Crash ends the store as kill -9 does.
+	// Crash terminates the store as by kill -9.
 	Crash(ctx context.Context) error
-	// Again starts it again, with its data, and waits until it serves.
+	// Again restarts the store with its data and waits until it is ready.
 	Again(ctx context.Context) error
 }
 
 // Served is a [Subject] whose store is a [Server].
 type Served interface{ Server() Server }
 
-// Clocked is a [Subject] whose store's clock can be set, as that of a [Server].
+// Clocked is a [Subject] whose [Server] has a clock that can be set.
 type Clocked interface {
-	// SetClock has the store's clock run that far ahead of this machine's, or behind
-	// it, from when the server is started again.
+	// SetClock sets the offset of the store's clock from the local clock; a negative offset puts it
+	// behind. The offset takes effect when the server is restarted.
 	SetClock(ctx context.Context, ahead time.Duration) error
 }
 
-// Scarce is a [Subject] whose store can run out of something: of space
-// ([NeedSpace]) or of connections ([NeedConnections]). While a check does it no
-// other check runs.
+// Scarce is a [Subject] whose store can run out of space ([NeedSpace]) or connections
+// ([NeedConnections]). No other check runs while a check uses it.
 type Scarce interface {
 	// OpenSmall opens the store that Exhaust fills.
 	OpenSmall(ctx context.Context) (Process, error)
-	// Exhaust uses up what is left. Connections that are there stay, and new ones are
-	// refused. The function returned gives everything back.
+	// Exhaust uses up the remaining space or connections. Existing connections stay open, and new
+	// ones are refused. The returned function releases the resource.
 	Exhaust(ctx context.Context, what Needs) (giveBack func(context.Context) error, err error)
 }
 
-// Tamperer is a [Subject] into whose store a later version can be made to have
-// written. It works on stores that nobody else uses; see [Run.OpenFresh].
+// Tamperer is a [Subject] whose store can be modified directly, for example to simulate writes by a
+// later version. It works on stores that are private to one check; see [Run.OpenFresh].
 type Tamperer interface {
-	// OpenFresh opens a store that is set up anew the first time that its name, of
-	// lower case letters, digits and underscores, is used.
+	// OpenFresh opens the named store, which is created when the name is first used. The name
+	// consists of lower case letters, digits and underscores.
 	OpenFresh(ctx context.Context, name string) (Process, error)
-	// Tamper does something to that store, past the plugin.
+	// Tamper applies an operation to the named store, bypassing the plugin.
 	Tamper(ctx context.Context, name string, what Tampering) ([]string, error)
 }
 
-// Tampering is what a [Tamperer] does. Each returns lines of text.
+// Tampering is an operation of a [Tamperer]. Each operation returns lines of text.
 type Tampering string
 
 const (
-	// Dump lists all that the store holds, line by line, in an order of its own.
+	// Dump lists the store's entire contents, line by line, in an order that the store chooses.
 	Dump Tampering = "dump"
-	// Unknown puts fields that no version knows into everything that the store holds
-	// (columns, hash fields, headers), and returns the lines of Dump that say so, or
-	// parts of them.
+	// Unknown adds fields that no version knows (columns, hash fields, headers) to every record. It
+	// returns the lines of Dump, or parts of lines, that show these fields.
 	Unknown Tampering = "unknown"
-	// Newer makes the store say that it has the format after the plugin's, and returns
-	// nothing.
+	// Newer sets the store's format to the plugin's format plus one. It returns no lines.
 	Newer Tampering = "newer"
-	// Damage puts what a stranger might write in the place of everything that is known
-	// of jobs and runs, and says what it changed.
+	// Damage overwrites all records of jobs and runs with data that no plugin writes, and lists
+	// what it changed.
 	Damage Tampering = "damage"
-	// Clear removes what the store holds of a namespace. There may be nothing.
+	// Clear removes the data of a namespace, if there is any.
 	Clear Tampering = "clear"
-	// Drop removes the whole store, as if nobody had ever opened it. It is asked for only
-	// if a dump listed nothing before: one of a store that is there must list something,
-	// also if nothing in it is the plugin's.
+	// Drop removes the whole store, as if it had never been opened. The suite requests it only if
+	// an earlier Dump was empty, so the Dump of an existing store must list something, even if none
+	// of the contents belong to the plugin.
 	Drop Tampering = "drop"
 )

@@ -27,22 +27,22 @@ const (
 // then Run from any number of goroutines, then Close.
 type Suite struct {
 	Subject   Subject
-	Seed      uint64        // of all random draws; each check derives its own
-	Lease     time.Duration // the short lease of checks that see one end; 0 means DefaultLease
+	Seed      uint64        // each check derives its own seed from it
+	Lease     time.Duration // the short lease for checks that wait for expiry; 0 means DefaultLease
 	Age       time.Duration // how long checks wait to see if the store forgets; 0 means DefaultAge
-	CallLimit time.Duration // after which a call counts as hanging; 0 means DefaultCallLimit
+	CallLimit time.Duration // time after which a call is considered hung; 0 means DefaultCallLimit
 
 	description store.Description
-	skew        time.Duration    // of the store's clock, ahead of this machine's; 0 if it has none
-	lacking     map[Needs]string // why the store does not have what it can be asked about; "" if it has
+	skew        time.Duration    // how far the store's clock is ahead of the local clock; 0 if the store has none
+	lacking     map[Needs]string // for each probed need, why the store lacks it, or ""
 	pool        pool
-	silence     silence
-	tag         string       // makes this run's job names its own
+	hung        hungVerbs
+	tag         string       // makes job names unique to this suite run
 	base        int64        // the first slot that checks use
-	runs        atomic.Int64 // of checks, each of which has a number
+	runs        atomic.Int64 // number of check executions so far
 }
 
-// Start opens the subject a first time and asks it to describe itself.
+// Start opens the subject for the first time and returns its description.
 func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 	s.Lease = cmp.Or(s.Lease, DefaultLease)
 	s.Age = cmp.Or(s.Age, DefaultAge)
@@ -58,10 +58,10 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 	if err != nil {
 		return store.Description{}, fmt.Errorf("opening the subject: %w", err)
 	}
-	d, err := bounded(ctx, func() (store.Description, error) { return procs[0].Describe(ctx) })
+	d, err := callBounded(ctx, func() (store.Description, error) { return procs[0].Describe(ctx) })
 	if err != nil {
 		closeAll(procs)
-		return store.Description{}, fmt.Errorf("asking the subject to describe itself: %w", err)
+		return store.Description{}, fmt.Errorf("reading the subject's description: %w", err)
 	}
 	s.description = d
 	s.probe(ctx, procs[0])
@@ -69,12 +69,13 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 	return d, nil
 }
 
-// probe asks the store for its now, and for the calls that a plugin need not have, about a job
-// that never ran: ending its pause changes nothing. If there is no answer the checks will say so.
+// probe measures the skew of the store's clock and detects which optional calls the plugin
+// implements. It uses a job that never ran, so ending its pause changes nothing. Other errors are
+// ignored, because the checks will report them.
 func (s *Suite) probe(ctx context.Context, p Process) {
 	job := "conformance probe " + s.tag
 	asked := &wrap.Store{To: p, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
-		return bounded(ctx, func() (any, error) { return do(ctx) })
+		return callBounded(ctx, func() (any, error) { return do(ctx) })
 	}}
 	s.lacking = map[Needs]string{NeedHistory: "", NeedSkew: "", NeedJobs: "", NeedPauses: ""}
 	if !s.description.History {
@@ -84,22 +85,22 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 			s.skew = time.Until(store.Time(a.Now)).Round(time.Second)
 		}
 	}
-	if s.skew.Abs() < leastSkew {
-		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so nobody can tell by which a plugin judges", store.FormatDuration(leastSkew))
+	if s.skew.Abs() < minSkew {
+		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so the check cannot detect which clock the plugin uses", store.FormatDuration(minSkew))
 	}
 	if _, err := asked.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
-		s.lacking[NeedJobs] = "the plugin does not recall jobs; it need not"
+		s.lacking[NeedJobs] = "the plugin does not implement recall of jobs, which is optional"
 	}
 	if _, err := asked.Pause(ctx, store.PauseRequest{Job: job, By: "conformance"}); errors.Is(err, store.ErrUnsupported) {
-		s.lacking[NeedPauses] = "the plugin does not pause jobs; it need not"
+		s.lacking[NeedPauses] = "the plugin does not implement pausing jobs, which is optional"
 	}
 }
 
 // Close closes what the suite opened.
 func (s *Suite) Close() error { return s.pool.close() }
 
-// Run runs one check and returns within its limit and a little grace, whatever
-// the subject does; a [Preparer] has its time before. It is safe for concurrent use.
+// Run runs one check. It returns within the check's limit plus a short grace period, even if the
+// subject hangs; the setup time of a [Preparer] is not counted. Run is safe for concurrent use.
 func (s *Suite) Run(ctx context.Context, c Check) Result {
 	if need, why := s.lacks(c); why != "" {
 		return Result{Check: c, Outcome: Skip, Lacks: need, Reason: why, Seed: s.Seed}
@@ -114,7 +115,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	began, seed := time.Now(), s.Seed^hash(c.ID)
 	r := &Run{
 		ctx: ctx, suite: s, check: c,
-		trace:  trace{paces: map[string]*pace{}},
+		trace:  trace{paces: map[string]*verbStats{}},
 		tag:    fmt.Sprintf("%s_%d", s.tag, s.runs.Add(1)),
 		rand:   rand.New(rand.NewPCG(seed, seed>>32)),
 		result: Result{Check: c, Seed: s.Seed},
@@ -126,8 +127,8 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 		c.Do(r)
 	}()
 
-	// Every call is bounded by ctx, so that a check returns soon after it. One
-	// that loops without calling anything is left behind.
+	// Every call is bounded by ctx, so a check normally returns soon after ctx ends. A check that
+	// loops without making calls is abandoned.
 	select {
 	case <-done:
 	case <-ctx.Done():
@@ -140,7 +141,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	return r.close(began)
 }
 
-// lacks says what the subject does not have of a check's needs, and why.
+// lacks returns the first need of c that the subject lacks, and the reason.
 func (s *Suite) lacks(c Check) (Needs, string) {
 	lacker, tells := s.Subject.(Lacker)
 	for i := range needNames {
@@ -151,7 +152,7 @@ func (s *Suite) lacks(c Check) (Needs, string) {
 		case tells:
 			why = lacker.Lacks(need)
 		default:
-			why = "not covered: the subject can't have that done to it"
+			why = "not covered: the subject does not support this kind of fault injection"
 		}
 		if why != "" {
 			return need, why
@@ -160,9 +161,9 @@ func (s *Suite) lacks(c Check) (Needs, string) {
 	return 0, ""
 }
 
-// leastSkew is how far clocks must be apart to tell by which of them a plugin
-// judges, on a slow machine too.
-const leastSkew = time.Minute
+// minSkew is the smallest clock difference at which a check can detect which clock a plugin uses,
+// even on a slow machine.
+const minSkew = time.Minute
 
 func hash(s string) uint64 {
 	h := fnv.New64a()
@@ -173,8 +174,8 @@ func hash(s string) uint64 {
 // closeLimit bounds the closing of one process.
 const closeLimit = 15 * time.Second
 
-// pool lends processes to checks: never one process to two checks at once, and
-// none again that a check left broken. It is safe for concurrent use.
+// pool lends processes to checks. A process is used by one check at a time, and is not reused if a
+// check may have broken it. A pool is safe for concurrent use.
 type pool struct {
 	subject Subject
 
@@ -182,7 +183,7 @@ type pool struct {
 	idle []Process
 }
 
-// take lends n processes of the subject's own namespace, opening what is missing.
+// take lends n processes in the subject's default namespace, and opens new ones as needed.
 func (p *pool) take(ctx context.Context, n int) ([]Process, error) {
 	p.mu.Lock()
 	have := min(n, len(p.idle))
@@ -209,14 +210,14 @@ func (p *pool) take(ctx context.Context, n int) ([]Process, error) {
 	return nil, err
 }
 
-// put takes processes back that work.
+// put returns working processes to the pool.
 func (p *pool) put(procs ...Process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = append(p.idle, procs...)
 }
 
-// close closes the processes that nobody has.
+// close closes the idle processes.
 func (p *pool) close() error {
 	p.mu.Lock()
 	idle := p.idle
@@ -232,7 +233,7 @@ func closeAll(procs []Process) error {
 		wg.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), closeLimit)
 			defer cancel()
-			_, errs[i] = bounded(ctx, func() (struct{}, error) { return struct{}{}, proc.Close(ctx) })
+			_, errs[i] = callBounded(ctx, func() (struct{}, error) { return struct{}{}, proc.Close(ctx) })
 		})
 	}
 	wg.Wait()
@@ -240,5 +241,5 @@ func closeAll(procs []Process) error {
 }
 
 func open(ctx context.Context, s Subject, namespace string) (Process, error) {
-	return bounded(ctx, func() (Process, error) { return s.Open(ctx, namespace) })
+	return callBounded(ctx, func() (Process, error) { return s.Open(ctx, namespace) })
 }

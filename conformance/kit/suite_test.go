@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// fake is a subject of the model whose claims are answered by a function.
+// fake is a subject backed by the model, with hooks for Open, Claim and Close.
 type fake struct {
 	open  func() error
 	claim func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error)
@@ -57,7 +57,7 @@ func (p fakeProcess) Close(context.Context) error {
 	return nil
 }
 
-// winOnce is a check that any right store passes.
+// winOnce is a check that every correct store passes.
 var winOnce = kit.Check{
 	ID: "test/win", Promises: []string{"R-CLAIM-1"}, Says: "a claim of a free run is won",
 	Do: func(r *kit.Run) {
@@ -68,8 +68,8 @@ var winOnce = kit.Check{
 	},
 }
 
-// with runs one check in virtual time.
-func with(t *testing.T, f *fake, c kit.Check) kit.Result {
+// runCheck runs one check in a new suite.
+func runCheck(t *testing.T, f *fake, c kit.Check) kit.Result {
 	t.Helper()
 	suite := &kit.Suite{Subject: f, Seed: 7}
 	if _, err := suite.Start(t.Context()); err != nil {
@@ -90,7 +90,7 @@ func want(t *testing.T, res kit.Result, o kit.Outcome, reason string) {
 }
 
 func TestPass(t *testing.T) {
-	res := with(t, &fake{}, winOnce)
+	res := runCheck(t, &fake{}, winOnce)
 	want(t, res, kit.Pass, "")
 	if len(res.Figures) != 1 || res.Figures[0] != (kit.Figure{Name: "attempt", Value: "1"}) {
 		t.Errorf("figures %v", res.Figures)
@@ -100,7 +100,7 @@ func TestPass(t *testing.T) {
 	}
 }
 
-func TestFailureTellsTheCalls(t *testing.T) {
+func TestFailureListsRecentCalls(t *testing.T) {
 	c := winOnce
 	c.Causes = "the moon"
 	c.Do = func(r *kit.Run) {
@@ -108,7 +108,7 @@ func TestFailureTellsTheCalls(t *testing.T) {
 		g := c[0].Win(r.Ask(r.Job("j"), 0, "a"))
 		c[1].Win(g.Next("b"))
 	}
-	res := with(t, &fake{}, c)
+	res := runCheck(t, &fake{}, c)
 	want(t, res, kit.Fail, "want [won], got running")
 	text := res.Text()
 	for _, part := range []string{
@@ -121,7 +121,7 @@ func TestFailureTellsTheCalls(t *testing.T) {
 	}
 }
 
-// A check that shows the calls that matter is not buried under the last ones.
+// After ShowsCalls, a failure omits the list of the most recent calls.
 func TestFailureThatShowsItsCalls(t *testing.T) {
 	c := winOnce
 	c.Do = func(r *kit.Run) {
@@ -129,19 +129,19 @@ func TestFailureThatShowsItsCalls(t *testing.T) {
 		r.ShowsCalls()
 		r.Fatalf("a table of calls")
 	}
-	res := with(t, &fake{}, c)
+	res := runCheck(t, &fake{}, c)
 	want(t, res, kit.Fail, "a table of calls")
 	if len(res.Calls) > 0 || strings.Contains(res.Text(), "calls:") {
 		t.Errorf("the last calls are shown:\n%s", res.Text())
 	}
 }
 
-// What usually makes a check fail is not what makes it fail if a verb is not there
-// yet; where the kind does not need the verb, nothing is missing.
-func TestVerbThatIsNotWritten(t *testing.T) {
+// If a required verb is not implemented, the failure reports that instead of the usual causes. A
+// verb that the backend's kind does not require is not reported as missing.
+func TestUnimplementedVerbIsNamedAsCause(t *testing.T) {
 	c := winOnce
 	c.Causes = "the moon"
-	res := with(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
+	res := runCheck(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
 		return store.ClaimAnswer{}, store.ErrUnsupported
 	}}, c)
 	want(t, res, kit.Fail, "not supported by this backend")
@@ -163,7 +163,7 @@ func TestVerbThatIsNotWritten(t *testing.T) {
 		}
 		r.Fatalf("on purpose")
 	}
-	res = with(t, claimOnly, c)
+	res = runCheck(t, claimOnly, c)
 	want(t, res, kit.Fail, "on purpose")
 	if text := res.Text(); !strings.Contains(text, "usual causes: the moon") {
 		t.Errorf("the text is:\n%s", text)
@@ -172,7 +172,7 @@ func TestVerbThatIsNotWritten(t *testing.T) {
 
 func second[A any](_ A, err error) error { return err }
 
-// hang waits for release, whatever its context says.
+// hang returns a claim hook that blocks until release is closed, ignoring its context.
 func hang(release chan struct{}) func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
 	return func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
 		<-release
@@ -185,21 +185,21 @@ func TestHangingCallIsAnError(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
 		start := time.Now()
-		res := with(t, &fake{claim: hang(release)}, winOnce)
+		res := runCheck(t, &fake{claim: hang(release)}, winOnce)
 		want(t, res, kit.Error, "the call has not returned")
 		if took := time.Since(start); took > kit.DefaultCallLimit+5*time.Second {
-			t.Errorf("it took %v", took)
+			t.Errorf("the check took %v; want about the call limit", took)
 		}
 	})
 }
 
 func TestCallThatWaitsForItsContextIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		res := with(t, &fake{claim: func(ctx context.Context, _ store.Store, _ store.ClaimRequest) (store.ClaimAnswer, error) {
+		res := runCheck(t, &fake{claim: func(ctx context.Context, _ store.Store, _ store.ClaimRequest) (store.ClaimAnswer, error) {
 			<-ctx.Done()
 			return store.ClaimAnswer{}, errors.Join(store.ErrUnknown, ctx.Err())
 		}}, winOnce)
-		want(t, res, kit.Error, "was not answered in 20s")
+		want(t, res, kit.Error, "got no response in 20s")
 	})
 }
 
@@ -216,11 +216,11 @@ func TestHangingOpenIsAnError(t *testing.T) {
 		}}
 		c := winOnce
 		c.Do = func(r *kit.Run) { r.Open(3) }
-		want(t, with(t, f, c), kit.Error, "opening 3 processes")
+		want(t, runCheck(t, f, c), kit.Error, "opening 3 processes")
 	})
 }
 
-func TestHangingCloseEndsTheRunAllTheSame(t *testing.T) {
+func TestHangingCloseReturnsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
@@ -229,13 +229,13 @@ func TestHangingCloseEndsTheRunAllTheSame(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := suite.Close(); err == nil {
-			t.Error("a process that did not close was closed without an error")
+			t.Error("Close returned nil although a process hung while closing")
 		}
 	})
 }
 
 func TestPanicOfTheSubjectIsAnError(t *testing.T) {
-	res := with(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
+	res := runCheck(t, &fake{claim: func(context.Context, store.Store, store.ClaimRequest) (store.ClaimAnswer, error) {
 		panic("subject's own")
 	}}, winOnce)
 	want(t, res, kit.Error, "subject's own")
@@ -244,7 +244,7 @@ func TestPanicOfTheSubjectIsAnError(t *testing.T) {
 func TestPanicOfTheCheckIsAnError(t *testing.T) {
 	c := winOnce
 	c.Do = func(*kit.Run) { panic("check's own") }
-	want(t, with(t, &fake{}, c), kit.Error, "the check panicked: check's own")
+	want(t, runCheck(t, &fake{}, c), kit.Error, "the check panicked: check's own")
 	c.Do = func(r *kit.Run) {
 		r.Parallel(3, func(i int) {
 			if i == 1 {
@@ -253,7 +253,7 @@ func TestPanicOfTheCheckIsAnError(t *testing.T) {
 		})
 		r.Fatalf("not reached")
 	}
-	want(t, with(t, &fake{}, c), kit.Error, "the check panicked: check's own")
+	want(t, runCheck(t, &fake{}, c), kit.Error, "the check panicked: check's own")
 }
 
 func TestFatalInParallelEndsTheCheck(t *testing.T) {
@@ -266,7 +266,7 @@ func TestFatalInParallelEndsTheCheck(t *testing.T) {
 		})
 		panic("not reached")
 	}
-	want(t, with(t, &fake{}, c), kit.Fail, "seen by 1")
+	want(t, runCheck(t, &fake{}, c), kit.Fail, "seen by 1")
 }
 
 func TestCheckThatNeverEndsIsAnError(t *testing.T) {
@@ -277,26 +277,26 @@ func TestCheckThatNeverEndsIsAnError(t *testing.T) {
 				r.Sleep(time.Second)
 			}
 		}
-		want(t, with(t, &fake{}, c), kit.Error, "longer than its limit of 2m0s")
+		want(t, runCheck(t, &fake{}, c), kit.Error, "longer than its limit of 2m0s")
 		release := make(chan struct{})
 		defer close(release)
 		c.Do = func(*kit.Run) { <-release }
 		c.Limit = time.Second
-		want(t, with(t, &fake{}, c), kit.Error, "the check has not returned")
+		want(t, runCheck(t, &fake{}, c), kit.Error, "the check has not returned")
 	})
 }
 
-// slowly is a subject that needs time before a check can begin.
-type slowly struct {
+// slowPreparer is a subject whose Prepare takes a while.
+type slowPreparer struct {
 	*fake
 	takes time.Duration
 }
 
-func (s slowly) Prepare(context.Context, kit.Needs) { time.Sleep(s.takes) }
+func (s slowPreparer) Prepare(context.Context, kit.Needs) { time.Sleep(s.takes) }
 
 func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		suite := &kit.Suite{Subject: slowly{&fake{}, 3 * time.Minute}}
+		suite := &kit.Suite{Subject: slowPreparer{&fake{}, 3 * time.Minute}}
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -306,17 +306,17 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 		c.Limit, c.Needs = time.Minute, kit.NeedKill
 		want(t, suite.Run(t.Context(), c), kit.Skip, "not covered")
 		if took := time.Since(began); took > 0 {
-			t.Errorf("%v was prepared for a check that is skipped", took)
+			t.Errorf("preparing a skipped check took %v; want 0", took)
 		}
 		c.Needs = kit.NeedHistory
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
 		if took := time.Since(began); took != 3*time.Minute {
-			t.Errorf("it took %v", took)
+			t.Errorf("elapsed time %v; want 3m for one Prepare", took)
 		}
 		c.Needs = 0
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
 		if took := time.Since(began); took != 6*time.Minute {
-			t.Errorf("with a check that needs nothing it took %v", took)
+			t.Errorf("elapsed time %v; want 6m, because Prepare also runs for a check without needs", took)
 		}
 	})
 }
@@ -328,15 +328,15 @@ func TestOnlyAViolationCountsAfterTheLimit(t *testing.T) {
 			<-r.Context().Done()
 			r.Fatalf("too late")
 		}
-		want(t, with(t, &fake{}, c), kit.Fail, "too late")
+		want(t, runCheck(t, &fake{}, c), kit.Fail, "too late")
 		// A pass does not count, because a call that was cut off looks like a refusal.
 		c.Do = func(r *kit.Run) { <-r.Context().Done() }
-		want(t, with(t, &fake{}, c), kit.Error, "longer than its limit")
+		want(t, runCheck(t, &fake{}, c), kit.Error, "longer than its limit")
 	})
 }
 
-func TestNonsenseIsAFailure(t *testing.T) {
-	for name, bend := range map[string]func(*store.ClaimAnswer){
+func TestMalformedResponseIsAFailure(t *testing.T) {
+	for name, mutate := range map[string]func(*store.ClaimAnswer){
 		"no verdict":         func(a *store.ClaimAnswer) { a.Verdict = 0 },
 		"unknown verdict":    func(a *store.ClaimAnswer) { a.Verdict = 99 },
 		"attempt 0":          func(a *store.ClaimAnswer) { a.Attempt = 0 },
@@ -353,15 +353,15 @@ func TestNonsenseIsAFailure(t *testing.T) {
 		"held by nobody":        func(a *store.ClaimAnswer) { a.Verdict = store.VerdictRunning },
 	} {
 		t.Run(name, func(t *testing.T) {
-			res := with(t, &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
+			res := runCheck(t, &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
 				a, err := good.Claim(ctx, req)
 				if name == "overlap with itself" {
 					a.Slot = req.Slot
 				}
-				bend(&a)
+				mutate(&a)
 				return a, err
 			}}, winOnce)
-			want(t, res, kit.Fail, "that no store may give")
+			want(t, res, kit.Fail, "returned a malformed response")
 		})
 	}
 }
@@ -373,18 +373,18 @@ func TestErrorsOfTheSubject(t *testing.T) {
 		}}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		want(t, with(t, always(store.ErrInvalid), winOnce), kit.Fail, "an error where an answer is due")
-		want(t, with(t, always(store.ErrUnknown), winOnce), kit.Fail, "an error where an answer is due")
-		want(t, with(t, always(errors.New("oops")), winOnce), kit.Fail, "oops")
-		want(t, with(t, always(store.ErrNotApplied), winOnce), kit.Fail, "surely not applied")
+		want(t, runCheck(t, always(store.ErrInvalid), winOnce), kit.Fail, "want a response, got an error")
+		want(t, runCheck(t, always(store.ErrUnknown), winOnce), kit.Fail, "want a response, got an error")
+		want(t, runCheck(t, always(errors.New("oops")), winOnce), kit.Fail, "oops")
+		want(t, runCheck(t, always(store.ErrNotApplied), winOnce), kit.Fail, "surely not applied")
 	})
 }
 
-// A store may say at any time that it surely did nothing.
-func TestNotAppliedIsAskedAgain(t *testing.T) {
+// A store may return ErrNotApplied at any time, so the client retries.
+func TestNotAppliedIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := 0
-		res := with(t, &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
+		res := runCheck(t, &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
 			if n++; n < 4 {
 				return store.ClaimAnswer{}, store.ErrNotApplied
 			}
@@ -392,7 +392,7 @@ func TestNotAppliedIsAskedAgain(t *testing.T) {
 		}}, winOnce)
 		want(t, res, kit.Pass, "")
 		if n != 4 {
-			t.Errorf("asked %d times", n)
+			t.Errorf("the claim was sent %d times; want 4", n)
 		}
 	})
 }
@@ -400,9 +400,9 @@ func TestNotAppliedIsAskedAgain(t *testing.T) {
 func TestSkips(t *testing.T) {
 	c := winOnce
 	c.Needs = kit.NeedKill
-	want(t, with(t, &fake{}, c), kit.Skip, "not covered")
+	want(t, runCheck(t, &fake{}, c), kit.Skip, "not covered")
 	c.Needs = kit.NeedHistory
-	want(t, with(t, &fake{}, c), kit.Pass, "")
+	want(t, runCheck(t, &fake{}, c), kit.Pass, "")
 }
 
 func TestProcessesOfAFailedCheckAreNotLentAgain(t *testing.T) {
@@ -437,7 +437,7 @@ func TestStartErrors(t *testing.T) {
 func TestAttachedFilesAreNamed(t *testing.T) {
 	c := winOnce
 	c.Do = func(r *kit.Run) { r.Attach("story.txt", []byte("once")); r.Fatalf("seen") }
-	res := with(t, &fake{}, c)
+	res := runCheck(t, &fake{}, c)
 	if len(res.Files) != 1 || res.Files[0].Name != "test.win.story.txt" || string(res.Files[0].Data) != "once" || !strings.Contains(res.Text(), "test.win.story.txt") {
 		t.Errorf("files %v\n%s", res.Files, res.Text())
 	}

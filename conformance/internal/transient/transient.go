@@ -1,5 +1,6 @@
-// Package transient recognizes the errors that a slow or overloaded machine can cause in a
-// correct backend. A test that fails with such an error is inconclusive.
+// Package transient supports the conformance suite by recognizing the errors that a slow or
+// overloaded machine can cause in a correct backend; backend authors need only conformance.Run. A
+// test that fails with such an error is inconclusive.
 package transient
 
 import (

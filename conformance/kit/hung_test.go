@@ -13,7 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// silent are claims of which the n-th, from 0, is answered if answers says so.
+// silent returns a subject that responds to its n-th claim, counted from 0, only if answers(n) is
+// true.
 func silent(answers func(n int) bool) *fake {
 	var n atomic.Int32
 	return &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -25,8 +26,8 @@ func silent(answers func(n int) bool) *fake {
 	}}
 }
 
-// outcomes runs a check that often, one after the other, and says for each result whether
-// it passed, waited for an answer in vain, or was not asked for one.
+// outcomes runs a check several times in sequence and returns one word per result: "pass", "waited"
+// if a call timed out, or "spared" if the call was not sent.
 func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 	t.Helper()
 	suite := &kit.Suite{Subject: f}
@@ -36,14 +37,14 @@ func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 	defer suite.Close()
 	var words []string
 	for i := range times {
-		c.ID = fmt.Sprintf("test/%d", i) // and so jobs of its own
+		c.ID = fmt.Sprintf("test/%d", i) // gives each execution its own jobs
 		res := suite.Run(t.Context(), c)
 		switch {
 		case res.Outcome == kit.Pass:
 			words = append(words, "pass")
-		case res.Outcome == kit.Error && strings.Contains(res.Reason, "was not answered in 20s"):
+		case res.Outcome == kit.Error && strings.Contains(res.Reason, "got no response in 20s"):
 			words = append(words, "waited")
-		case res.Outcome == kit.Error && strings.Contains(res.Reason, "was not made: no claim is answered any more: one was given up after 20s, and another, made after that, after 20s"):
+		case res.Outcome == kit.Error && strings.Contains(res.Reason, "was not sent: the plugin no longer responds to claim calls: one timed out after 20s, and a later one after 20s"):
 			words = append(words, "spared")
 		default:
 			t.Errorf("got %v, %q", res.Outcome, res.Reason)
@@ -52,9 +53,8 @@ func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 	return strings.Join(words, " ")
 }
 
-// A subject that answers no claim is not asked a hundred times: the checks after the
-// second one end at once.
-func TestSilentVerbIsNotAskedAgain(t *testing.T) {
+// If a subject responds to no claim, the checks after the second one end immediately.
+func TestHungVerbIsNotCalledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		got := outcomes(t, silent(func(int) bool { return false }), winOnce, 5)
@@ -62,13 +62,13 @@ func TestSilentVerbIsNotAskedAgain(t *testing.T) {
 			t.Errorf("got %s; want %s", got, want)
 		}
 		if took := time.Since(began); took != 2*kit.DefaultCallLimit {
-			t.Errorf("five checks took %v; want twice what a call may take", took)
+			t.Errorf("five checks took %v; want twice the call limit", took)
 		}
 	})
 }
 
-// The other verbs are still asked.
-func TestOtherVerbsOfASilentSubject(t *testing.T) {
+// The other verbs are still called.
+func TestHungVerbDoesNotAffectOtherVerbs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		suite := &kit.Suite{Subject: silent(func(int) bool { return false })}
 		if _, err := suite.Start(t.Context()); err != nil {
@@ -84,8 +84,8 @@ func TestOtherVerbsOfASilentSubject(t *testing.T) {
 	})
 }
 
-// One call that is not answered, or several at once, say nothing about the next.
-func TestSilenceForAWhile(t *testing.T) {
+// A single timeout, or several concurrent ones, does not mark a verb as hung.
+func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		got := outcomes(t, silent(func(n int) bool { return n%2 == 1 }), winOnce, 5)
 		if want := "waited pass waited pass waited"; got != want {
@@ -105,8 +105,8 @@ func TestSilenceForAWhile(t *testing.T) {
 	})
 }
 
-// A check whose time was too short for its calls says how many were answered, and how fast.
-func TestTooSlowSaysHowFar(t *testing.T) {
+// A check that runs out of time reports how many calls succeeded, and how fast.
+func TestTimeoutReportsProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one := make(chan struct{}, 1)
 		f := &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -124,8 +124,8 @@ func TestTooSlowSaysHowFar(t *testing.T) {
 			p := r.Open(1)[0]
 			r.Parallel(1000, func(i int) { p.Win(r.Ask(r.Job(fmt.Sprint(i)), 0, "a")) })
 		}
-		res := with(t, f, c)
-		want(t, res, kit.Error, "was not answered in 20s")
-		want(t, res, kit.Error, " of 1000 calls of claim were answered by then, one every 100ms, the slowest after ")
+		res := runCheck(t, f, c)
+		want(t, res, kit.Error, "got no response in 20s")
+		want(t, res, kit.Error, " of 1000 claim calls had returned a response by then, one every 100ms, the slowest after ")
 	})
 }
