@@ -1,7 +1,9 @@
-// Package session is one conformance run from end to end, without a say in how
-// its checks are started: go test starts them as subtests, a command may start
-// them in a loop. It opens the subject, runs the checks that are asked for, and
-// judges what was run.
+// Package session supports the conformance suite by managing one complete run; backend authors need
+// only conformance.Run.
+//
+// A session opens the subject, runs the requested checks and computes the verdict. The caller
+// decides how checks are started: go test starts them as subtests, and a command may start them in
+// a loop.
 package session
 
 import (
@@ -22,7 +24,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Session is a run under way. Its methods are safe for concurrent use.
+// Session is a conformance run in progress. Its methods are safe for concurrent use.
 type Session struct {
 	suite       *kit.Suite
 	wantKind    store.Kind
@@ -32,18 +34,17 @@ type Session struct {
 	began       time.Time
 	maxRetries  int // how often a check with a [kit.Result.Disturbed] result is run again
 
-	quiet sync.RWMutex // held alone by a check that is repeated
+	exclusive sync.RWMutex // read-locked by every check, and write-locked by a retry so that it runs alone
 
 	mu   sync.Mutex
 	done map[string]kit.Result
 }
 
-// madeAgain is the figure that says why a check was repeated.
-const madeAgain = "made again, alone"
+// retryFigure names the figure that holds the reason for a retry.
+const retryFigure = "retried alone"
 
-// Open opens the suite's subject and picks the checks by the kind that it
-// declares. If kind is not 0 and the subject declares another one, the verdict
-// will be bad.
+// Open opens the suite's subject and selects the checks for the kind that the subject declares. If
+// kind is not 0 and the subject declares a different kind, the verdict fails.
 func Open(ctx context.Context, suite *kit.Suite, kind store.Kind) (*Session, error) {
 	s := &Session{maxRetries: transient.MaxRetries(ctx), suite: suite, wantKind: kind, began: time.Now(), done: map[string]kit.Result{}}
 	var err error
@@ -52,61 +53,61 @@ func Open(ctx context.Context, suite *kit.Suite, kind store.Kind) (*Session, err
 	}
 	if s.expected, err = verdict.For(s.description.Kind); err != nil {
 		suite.Close()
-		return nil, fmt.Errorf("the subject declares kind %v, which no backend is: %w", s.description.Kind, err)
+		return nil, fmt.Errorf("the subject declares the unknown backend kind %v: %w", s.description.Kind, err)
 	}
 	s.checks = checks.For(s.description.Kind)
-	slices.SortStableFunc(s.checks, func(a, b kit.Check) int { return first(a) - first(b) })
+	slices.SortStableFunc(s.checks, func(a, b kit.Check) int { return sortRank(a) - sortRank(b) })
 	return s, nil
 }
 
-func first(c kit.Check) int {
+func sortRank(c kit.Check) int {
 	if c.Basic {
 		return 0
 	}
 	return 1
 }
 
-// Checks are the checks that judge this subject, those that others build on first.
+// Checks returns the checks that apply to the subject, basic checks first.
 func (s *Session) Checks() []kit.Check { return s.checks }
 
-// Run runs one of the checks. One that could not see what it had to see is run again when
-// no other runs, with the same seed, and the result says so. A violation is never retried.
+// Run runs one check. If the result is [kit.Result.Disturbed], Run retries the check alone and with
+// the same seed, and records the retry in the result. A violation is never retried.
 func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
-	s.quiet.RLock()
+	s.exclusive.RLock()
 	res := s.suite.Run(ctx, c)
-	s.quiet.RUnlock()
+	s.exclusive.RUnlock()
 	for n := 0; n < s.maxRetries && res.Disturbed && ctx.Err() == nil; n++ {
 		why, earlier := res.Reason, res.Retries
-		s.quiet.Lock()
+		s.exclusive.Lock()
 		res = s.suite.Run(ctx, c)
-		s.quiet.Unlock()
+		s.exclusive.Unlock()
 		res.Retries = append(earlier, why)
-		res.Figures = append(res.Figures, kit.Figure{Name: madeAgain, Value: why})
+		res.Figures = append(res.Figures, kit.Figure{Name: retryFigure, Value: why})
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if broken := s.brokenBefore(c); res.Outcome == kit.Fail && res.Cause == "" && broken != "" {
-		res.Cause = "maybe what makes " + broken + " fail, on which others build: mend that first"
+	if broken := s.failedBasicCheck(c); res.Outcome == kit.Fail && res.Cause == "" && broken != "" {
+		res.Cause = "possibly the failure of the basic check " + broken + ", on which other checks depend; fix that first"
 	}
 	s.done[c.ID] = res
 	return res
 }
 
-// Progress is a result in one line: how many checks have run, what came of this one, and
-// why it was repeated, if it was.
+// Progress formats a result as one line: the number of finished checks, the outcome, and the reason
+// for a retry, if any.
 func (s *Session) Progress(res kit.Result) string {
 	line := fmt.Sprintf("%3d/%d %-8v %-28s %6.2f s", s.Done(), len(s.checks), res.Outcome, res.Check.ID, res.Took.Seconds())
 	for _, f := range res.Figures {
-		if f.Name == madeAgain {
+		if f.Name == retryFigure {
 			why, _, _ := strings.Cut(f.Value, "\n")
-			return line + "  " + madeAgain + ": " + why
+			return line + "  " + retryFigure + ": " + why
 		}
 	}
 	return line
 }
 
-// brokenBefore is the first basic check that failed, if one did, and c comes after it.
-func (s *Session) brokenBefore(c kit.Check) string {
+// failedBasicCheck returns the id of the first basic check before c that failed, or "".
+func (s *Session) failedBasicCheck(c kit.Check) string {
 	for _, b := range s.checks {
 		switch {
 		case !b.Basic || b.ID == c.ID:
@@ -118,15 +119,15 @@ func (s *Session) brokenBefore(c kit.Check) string {
 	return ""
 }
 
-// Done is how many checks have run.
+// Done returns the number of checks that have finished.
 func (s *Session) Done() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.done)
 }
 
-// Close closes what was opened and judges the run. Checks that were not run were
-// turned off by whoever started the others. The error says what did not close.
+// Close closes the suite and returns the report with the verdict. Checks that did not run are
+// reported as disabled. The error comes from closing the suite's processes.
 func (s *Session) Close() (*report.Report, error) {
 	err := s.suite.Close()
 	s.mu.Lock()
@@ -141,7 +142,7 @@ func (s *Session) Close() (*report.Report, error) {
 	}
 	v := verdict.Judge(s.expected, results)
 	if s.wantKind != 0 && s.wantKind != s.description.Kind {
-		v.Add("the settings say that the plugin is of kind %v; it declares %v", s.wantKind, s.description.Kind)
+		v.Add("conformance.yaml specifies kind %v, but the plugin declares %v", s.wantKind, s.description.Kind)
 	}
 	if c, ok := s.suite.Subject.(kit.Complainer); ok {
 		for _, complaint := range c.Complaints() {
@@ -154,20 +155,21 @@ func (s *Session) Close() (*report.Report, error) {
 	}, err
 }
 
-// AtOnce is how many checks run at once, if nobody says otherwise: they mostly wait, for
-// leases to end.
+// AtOnce returns the default number of concurrent checks. It exceeds the number of CPUs because
+// checks mostly wait for leases to expire.
 func AtOnce() int { return 2 * runtime.GOMAXPROCS(0) }
 
-// RunAll runs the checks that wanted says yes to: first, one after the other, those
-// that others build on and those that must be alone, then the others, some at a time, the
-// longest first. It tells each result to told, one at a time, and ends early when ctx is done.
-func (s *Session) RunAll(ctx context.Context, atOnce int, wanted func(kit.Check) bool, told func(kit.Result)) {
+// RunAll runs the checks for which wanted returns true. The basic checks and those that must run
+// alone go first, sequentially. The others follow in order of decreasing time limit, at most
+// concurrency at a time. RunAll passes each result to onResult, never concurrently, and stops early
+// when ctx is done.
+func (s *Session) RunAll(ctx context.Context, concurrency int, wanted func(kit.Check) bool, onResult func(kit.Result)) {
 	var mu sync.Mutex
 	one := func(c kit.Check) {
 		res := s.Run(ctx, c)
 		mu.Lock()
 		defer mu.Unlock()
-		told(res)
+		onResult(res)
 	}
 	var others []kit.Check
 	for _, c := range s.checks {
@@ -180,15 +182,15 @@ func (s *Session) RunAll(ctx context.Context, atOnce int, wanted func(kit.Check)
 		}
 	}
 	slices.SortStableFunc(others, func(a, b kit.Check) int { return cmp.Compare(b.Limit, a.Limit) })
-	places := make(chan struct{}, max(1, atOnce))
+	semaphore := make(chan struct{}, max(1, concurrency))
 	var wg sync.WaitGroup
 	for _, c := range others {
-		places <- struct{}{}
+		semaphore <- struct{}{}
 		if ctx.Err() != nil {
 			break
 		}
 		wg.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-semaphore }()
 			one(c)
 		})
 	}

@@ -43,17 +43,17 @@ func TestRunOfNothingIsPartial(t *testing.T) {
 	}
 }
 
-func TestAnotherKindThanTheSettingsSay(t *testing.T) {
+func TestKindMismatchFailsTheVerdict(t *testing.T) {
 	r, err := open(t, store.KindClaimOnly).Close()
-	if err != nil || r.Verdict.OK || !strings.Contains(r.Verdict.String(), "of kind claim-only; it declares lease") {
+	if err != nil || r.Verdict.OK || !strings.Contains(r.Verdict.String(), "specifies kind claim-only, but the plugin declares lease") {
 		t.Errorf("error %v, %v", err, r.Verdict)
 	}
 }
 
-// nobody is a subject that declares no kind.
-type nobody struct{ kit.Subject }
+// kindless is a subject that declares no kind.
+type kindless struct{ kit.Subject }
 
-func (n nobody) Open(ctx context.Context, namespace string) (kit.Process, error) {
+func (n kindless) Open(ctx context.Context, namespace string) (kit.Process, error) {
 	p, err := n.Subject.Open(ctx, namespace)
 	return undeclared{p}, err
 }
@@ -64,15 +64,15 @@ func (undeclared) Describe(context.Context) (store.Description, error) {
 	return store.Description{}, nil
 }
 
-func TestKindThatNoBackendIs(t *testing.T) {
+func TestUnknownKindIsRejected(t *testing.T) {
 	good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
-	_, err := session.Open(t.Context(), &kit.Suite{Subject: nobody{good}}, 0)
-	if err == nil || !strings.Contains(err.Error(), "which no backend is") {
+	_, err := session.Open(t.Context(), &kit.Suite{Subject: kindless{good}}, 0)
+	if err == nil || !strings.Contains(err.Error(), "unknown backend kind") {
 		t.Errorf("error %v", err)
 	}
 }
 
-// Where a check fails that others build on, they say so, and name no cause of their own.
+// After a basic check has failed, later failures name it as their likely cause.
 func TestBasicChecksAreNamed(t *testing.T) {
 	s, err := session.Open(t.Context(), &kit.Suite{Subject: mutants.Model(store.KindLease, model.FaultFinishForgotten, mutants.Setting{})}, 0)
 	if err != nil {
@@ -85,31 +85,30 @@ func TestBasicChecksAreNamed(t *testing.T) {
 	for _, id := range []string{"finish/recorded", "claim/finished"} {
 		c, _ := checks.Get(id)
 		res := s.Run(t.Context(), c)
-		if named := strings.Contains(res.Text(), "what makes finish/recorded fail"); res.Outcome != kit.Fail || named == c.Basic {
+		if named := strings.Contains(res.Text(), "the basic check finish/recorded"); res.Outcome != kit.Fail || named == c.Basic {
 			t.Errorf("%v", res.Text())
 		}
 	}
 }
 
-// shy does not open another process for the first n times.
-type shy struct {
+// flakyOpen is a subject whose Open fails n times after the first call.
+type flakyOpen struct {
 	kit.Subject
 	opened, n int
 }
 
-func (s *shy) Open(ctx context.Context, namespace string) (kit.Process, error) {
+func (s *flakyOpen) Open(ctx context.Context, namespace string) (kit.Process, error) {
 	if s.opened++; s.opened > 1 && s.opened <= 1+s.n {
 		return nil, errors.New("the machine is busy")
 	}
 	return s.Subject.Open(ctx, namespace)
 }
 
-// A check that could not see what it had to see is made again, twice at most, and says so in
-// one line.
+// A disturbed check is retried at most twice, and its progress line reports the retry.
 func TestDisturbedChecksAreRepeated(t *testing.T) {
 	for n, want := range []kit.Outcome{kit.Pass, kit.Pass, kit.Pass, kit.Error} {
 		good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
-		s, err := session.Open(t.Context(), &kit.Suite{Subject: &shy{good, 0, n}}, 0)
+		s, err := session.Open(t.Context(), &kit.Suite{Subject: &flakyOpen{good, 0, n}}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -117,8 +116,8 @@ func TestDisturbedChecksAreRepeated(t *testing.T) {
 		c, _ := checks.Get("claim/follows")
 		res := s.Run(t.Context(), c)
 		line := s.Progress(res)
-		if res.Outcome != want || strings.Contains(line, "made again, alone: opening") != (n > 0) || strings.Contains(line, "\n") || s.Done() != 1 || len(res.Retries) != min(n, 2) {
-			t.Errorf("disturbed %d times: %v, told as %q", n, res.Outcome, line)
+		if res.Outcome != want || strings.Contains(line, "retried alone: opening") != (n > 0) || strings.Contains(line, "\n") || s.Done() != 1 || len(res.Retries) != min(n, 2) {
+			t.Errorf("disturbed %d times: %v, progress line %q", n, res.Outcome, line)
 		}
 	}
 }
