@@ -24,15 +24,15 @@ func TestScenarioFlags(t *testing.T) {
 		{[]string{"-chaos", "1m", "-takeovers", "3"}, "exclude each other"},
 		{[]string{"-chaos", "1m", "-report", "r"}, "apply only to scenarios"},
 		{[]string{"-parallel", "0"}, "-parallel is 0"},
-		{[]string{"-only", "1", "-report", file}, "-report: results can't be written into " + file},
-		{[]string{"-only", "1", "-pictures", filepath.Join(file, "p")}, "-pictures: results can't be written"},
+		{[]string{"-only", "1", "-report", file}, "-report: cannot write the report to " + file},
+		{[]string{"-only", "1", "-pictures", filepath.Join(file, "p")}, "-pictures: cannot write the report"},
 	} {
 		code, _, errs := runCommand(t, append([]string{"scenarios"}, c.args...)...)
 		if code != 2 || !strings.Contains(errs, c.want) {
 			t.Errorf("%q ends with %d: %s; want 2 and %q", c.args, code, errs, c.want)
 		}
 	}
-	if code, _, errs := runCommand(t, "conform", "./nosuch", "-report", file); code != 2 || !strings.Contains(errs, "-report: results can't") {
+	if code, _, errs := runCommand(t, "conform", "./nosuch", "-report", file); code != 2 || !strings.Contains(errs, "-report: cannot write the report") {
 		t.Errorf("conform ends with %d: %s", code, errs)
 	}
 }

@@ -19,29 +19,29 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Certificate is what [JSONFile] holds: what was judged, by what, how, and what was
-// found. Fields are only added to it.
+// Certificate is the content of [JSONFile]: the subject, the suite version, the settings and the
+// results. Later versions only add fields.
 type Certificate struct {
-	Report      int             `json:"report"` // of this layout
+	Report      int             `json:"report"` // version of this layout
 	Kit         Kit             `json:"kit"`
 	Subject     kit.About       `json:"subject"`
 	Description Description     `json:"description"`
-	Seed        uint64          `json:"seed,string"` // JSON's numbers are too small
+	Seed        uint64          `json:"seed,string"` // a string, because a JSON number cannot hold 64 bits exactly
 	Started     time.Time       `json:"started"`
 	Seconds     float64         `json:"seconds"`
 	Line        string          `json:"line"`
 	Verdict     verdict.Verdict `json:"verdict"`
 	Checks      []Checked       `json:"checks"`
 	Counts      map[string]int  `json:"counts"`
-	// NotCovered says what no check of this run looked at.
+	// NotCovered lists what this run did not test.
 	NotCovered []string `json:"notCovered"`
 }
 
-// Kit says which suite judged.
+// Kit identifies the version of the suite that produced a certificate.
 type Kit struct {
-	Version  string `json:"version"`  // of the module, as the go command stamped it
-	Protocol int    `json:"protocol"` // between host and plugin
-	Suite    string `json:"suite"`    // a hash over what the checks are and say
+	Version  string `json:"version"`  // module version, from the build information
+	Protocol int    `json:"protocol"` // version of the protocol between host and plugin
+	Suite    string `json:"suite"`    // hash of the checks' ids, promises and descriptions
 }
 
 // Description is what the plugin declared and observed.
@@ -58,7 +58,7 @@ type Description struct {
 	Format   int       `json:"format"`
 }
 
-// Setting is one that the plugin observed in its store.
+// Setting is a setting of the store that the plugin observed.
 type Setting struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
@@ -69,34 +69,34 @@ type Checked struct {
 	ID       string       `json:"id"`
 	Promises []string     `json:"promises"`
 	Says     string       `json:"says"`
-	Causes   string       `json:"causes,omitempty"` // of a failure: what the evidence points to, or what usually makes it fail
+	Causes   string       `json:"causes,omitempty"` // for a failure: the likely cause, or the check's common causes
 	Outcome  string       `json:"outcome"`
 	Reason   string       `json:"reason,omitempty"`
 	Calls    []string     `json:"calls,omitempty"`
 	Figures  []kit.Figure `json:"figures,omitempty"`
-	Files    []string     `json:"files,omitempty"` // beside the certificate
+	Files    []string     `json:"files,omitempty"` // attachments in the certificate's directory
 	Seed     uint64       `json:"seed,string,omitempty"`
 	Seconds  float64      `json:"seconds"`
 }
 
-// Bad reports whether the check found a fault, or could not be made.
+// Bad reports whether the outcome of the check is fail or error.
 func (c Checked) Bad() bool {
 	return c.Outcome == kit.Fail.String() || c.Outcome == kit.Error.String()
 }
 
-// beyond is what the suite can't look at, on whatever store.
-var beyond = []string{
-	"the store's machine loses power: what is written must be on its disk (the settings above say what the plugin saw of that)",
-	"the store fails over to another node, or its nodes are cut off from one another",
-	"the store is restored from a backup",
+// neverCovered lists the failures that the suite cannot test on any store.
+var neverCovered = []string{
+	"power loss on the store's machine: writes must have reached the disk (the settings above show the durability that the plugin observed)",
+	"failover to another node of the store, or a network partition between its nodes",
+	"a restore of the store from a backup",
 }
 
-// Certificate returns the report in the form in which it is kept.
+// Certificate returns the report in its stored form.
 func (r *Report) Certificate() Certificate {
 	d := r.Description
 	c := Certificate{
 		Report: 1, Kit: suiteOf(r.Results), Subject: r.Subject, Seed: r.Seed, Started: r.Started.UTC(), Seconds: seconds(r.Took),
-		Line: r.Line(), Verdict: r.Verdict, Counts: map[string]int{}, NotCovered: append([]string{}, beyond...),
+		Line: r.Line(), Verdict: r.Verdict, Counts: map[string]int{}, NotCovered: append([]string{}, neverCovered...),
 		Description: Description{
 			Kind: d.Kind.String(), Strategy: d.Strategy, Memory: d.Memory.String(), Clock: d.Clock.String(), Fenced: d.Fenced,
 			History: d.History, Product: d.Product, Warnings: d.Warnings, Format: d.Format,
@@ -128,7 +128,7 @@ func (r *Report) Certificate() Certificate {
 	return c
 }
 
-// JSON is the report for machines: the [Certificate].
+// JSON returns the [Certificate] as indented JSON.
 func (r *Report) JSON() ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -152,7 +152,7 @@ func ReadCertificate(path string) (Certificate, error) {
 	return c, nil
 }
 
-// maxCertificate bounds what is read: what is larger is no certificate.
+// maxCertificate is the maximum size of a certificate file, in bytes.
 const maxCertificate = 32 << 20
 
 func parseCertificate(r io.Reader) (c Certificate, err error) {
@@ -161,21 +161,21 @@ func parseCertificate(r io.Reader) (c Certificate, err error) {
 	case err != nil:
 		return c, err
 	case len(b) > maxCertificate:
-		return c, fmt.Errorf("larger than %d MB: it is no certificate", maxCertificate>>20)
+		return c, fmt.Errorf("not a conformance certificate: the file is larger than %d MB", maxCertificate>>20)
 	}
 	if err := json.Unmarshal(b, &c); err != nil {
-		return c, fmt.Errorf("it is no certificate of the suite (%s): %w", JSONFile, err)
+		return c, fmt.Errorf("not a conformance certificate (%s): %w", JSONFile, err)
 	}
 	switch {
 	case c.Report < 1:
-		return c, fmt.Errorf("it is no certificate of the suite (%s): it has no field \"report\"", JSONFile)
+		return c, fmt.Errorf("not a conformance certificate (%s): the field \"report\" is missing", JSONFile)
 	case c.Report > 1:
-		return c, fmt.Errorf("its layout is %d; this version reads layout 1: use a newer one", c.Report)
+		return c, fmt.Errorf("the certificate has layout %d, but this version reads only layout 1; use a newer version of anarchon", c.Report)
 	}
 	return c, nil
 }
 
-// suiteOf identifies the suite: two runs with the same hash made the same checks.
+// suiteOf identifies the suite. Two runs with the same hash used the same checks.
 func suiteOf(results []kit.Result) Kit {
 	var lines []string
 	for _, r := range results {
@@ -186,6 +186,6 @@ func suiteOf(results []kit.Result) Kit {
 	return Kit{Version: Version(), Protocol: storekit.ProtocolVersion, Suite: "sha256:" + hex.EncodeToString(sum[:8])}
 }
 
-// Version is the version of this module in the running program, or "devel" where
-// the go command stamped none.
+// Version returns the version of this module in the running program, or "devel" if the build
+// information has none.
 func Version() string { return version.String() }

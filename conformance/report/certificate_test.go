@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
-// TestCertificateComesBack: what was written is read again, whole.
-func TestCertificateComesBack(t *testing.T) {
+// A certificate survives a round trip through its file.
+func TestCertificateRoundTrip(t *testing.T) {
 	dir := t.TempDir()
 	r := sample()
 	if err := r.Write(dir); err != nil {
@@ -25,17 +25,17 @@ func TestCertificateComesBack(t *testing.T) {
 	if want := r.Certificate(); !reflect.DeepEqual(got, want) {
 		t.Errorf("read %+v\nwant %+v", got, want)
 	}
-	if n := len(got.NotCovered); n != len(beyond)+2 { // a skipped check and one that was off
+	if n := len(got.NotCovered); n != len(neverCovered)+2 { // one skipped and one disabled check
 		t.Errorf("%d lines are not covered: %q", n, got.NotCovered)
 	}
 }
 
-func TestCertificateFaults(t *testing.T) {
+func TestInvalidCertificatesAreRejected(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                    "no certificate",
-		"{}":                                  `no field "report"`,
-		`{"report": 2}`:                       "its layout is 2",
-		`{"report": "x"}`:                     "no certificate",
+		"":                                    "not a conformance certificate",
+		"{}":                                  `the field "report" is missing`,
+		`{"report": 2}`:                       "has layout 2",
+		`{"report": "x"}`:                     "not a conformance certificate",
 		strings.Repeat(" ", maxCertificate+1): "larger than 32 MB",
 	} {
 		if _, err := parseCertificate(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
@@ -47,23 +47,21 @@ func TestCertificateFaults(t *testing.T) {
 	}
 }
 
-// TestSuiteHash: another check, or another sentence of one, is another suite; the order
-// in which they ran is not.
+// The suite hash depends on the checks and their descriptions, but not on their order.
 func TestSuiteHash(t *testing.T) {
 	r := sample().Results
 	first := suiteOf(r).Suite
 	r[0], r[1] = r[1], r[0]
 	if got := suiteOf(r).Suite; got != first {
-		t.Error("the order counts")
+		t.Error("the hash depends on the order of the checks")
 	}
 	r[0].Check.Says += "!"
 	if got := suiteOf(r).Suite; got == first {
-		t.Error("what a check says does not count")
+		t.Error("the hash does not depend on the description of a check")
 	}
 }
 
-// TestHTML: the page has what went wrong, escaped, and the pictures of it; it loads
-// nothing.
+// The page shows failures, escaped and with their diagrams, and loads no external resources.
 func TestHTML(t *testing.T) {
 	r := sample()
 	r.Results[1].Files = append(r.Results[1].Files, kit.File{Name: "claim.bad.html", Data: []byte("<p>picture</p>")})

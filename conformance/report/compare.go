@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// summary writes a Markdown table of certificates: what each store is and remembers, and
-// how the checks went.
+// summary writes a Markdown table with one row per certificate: the store, its guarantees and its
+// verdict.
 func summary(b *strings.Builder, certificates []Certificate) {
 	b.WriteString("| backend | variant | store | kind | remembers a slot | fences | history | checks | verdict |\n|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range certificates {
@@ -18,12 +18,12 @@ func summary(b *strings.Builder, certificates []Certificate) {
 	}
 }
 
-// Compare writes a Markdown page that lays certificates side by side: the summary, the
-// checks that did not pass everywhere, and what is known of each store.
+// Compare writes a Markdown page that compares certificates: a summary, the checks that did not
+// pass on every store, and the details of each store.
 func Compare(w io.Writer, certificates []Certificate) error {
 	var b strings.Builder
 	summary(&b, certificates)
-	b.WriteString("\nChecks that did not pass everywhere they were asked for:\n\n")
+	b.WriteString("\nChecks that did not pass on every store to which they apply:\n\n")
 	rows := differing(certificates)
 	if len(rows) == 0 {
 		b.WriteString("none.\n")
@@ -60,7 +60,7 @@ func Compare(w io.Writer, certificates []Certificate) error {
 	return err
 }
 
-// differing returns the checks that did not pass on every store that was asked.
+// differing returns the ids of the checks that did not pass in at least one certificate.
 func differing(certificates []Certificate) (ids []string) {
 	for _, c := range certificates {
 		for _, k := range c.Checks {
@@ -78,7 +78,7 @@ func outcomeOf(c Certificate, id string) string {
 			return k.Outcome
 		}
 	}
-	return "n/a" // it judges the other kind of backend
+	return "n/a" // the check applies to the other kind of backend
 }
 
 func yes(b bool) string {
@@ -88,7 +88,7 @@ func yes(b bool) string {
 	return "no"
 }
 
-// escape makes a text fit for one cell of a table.
+// escape makes s safe for a cell of a Markdown table.
 func escape(s string) string {
 	return strings.NewReplacer("|", "\\|", "\n", " ", "\r", " ", "<", "&lt;").Replace(s)
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 )
 
-// The files that [Report.Write] makes.
+// The names of the files that [Report.Write] creates.
 const (
 	JSONFile  = "conformance.json" // the [Certificate]
 	JUnitFile = "junit.xml"
 	HTMLFile  = "conformance.html"
 )
 
-// Ready makes a directory that results are to be written into, and fails if none
-// can be: that is better known before the work than after it.
+// Ready creates the report directory and verifies that it is writable, so that a bad directory is
+// reported before the checks run.
 func Ready(dir string) error {
 	err := os.MkdirAll(dir, 0o755)
 	if err == nil {
@@ -29,13 +29,12 @@ func Ready(dir string) error {
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("results can't be written into %s: %w; name a directory that you may write to, or a new one", dir, err)
+		return fmt.Errorf("cannot write the report to %s: %w; choose a writable or new directory", dir, err)
 	}
 	return nil
 }
 
-// Write writes the files, and those that checks attached, into a directory, which is
-// made if missing.
+// Write writes the report files and the checks' attachments to dir, which it creates if necessary.
 func (r *Report) Write(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -91,8 +90,8 @@ type junitFault struct {
 	Text    string `xml:",chardata"`
 }
 
-// JUnit is the report for build servers: a suite per family, and one for the
-// verdict, so that a missing check fails there too.
+// JUnit returns the report as JUnit XML. It has one test suite per family and one for the verdict,
+// so that a missing check also fails in CI.
 func (r *Report) JUnit() ([]byte, error) {
 	all := junitSuites{Name: "conformance of " + r.Subject.Plugin + ", variant " + r.Subject.Variant}
 	for _, f := range r.families() {

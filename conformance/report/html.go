@@ -17,7 +17,7 @@ var pageText string
 
 var pageTemplate = template.Must(template.New("page").Parse(pageText))
 
-// page is what the HTML report shows.
+// page is the data for the HTML template.
 type page struct {
 	Cert     Certificate
 	Bad      []badCheck
@@ -25,19 +25,19 @@ type page struct {
 	Figures  []figure
 }
 
-// badCheck is a check that found a fault, or that could not be made.
+// badCheck is a check whose outcome is fail or error.
 type badCheck struct {
 	Checked
 	Rules    []promise.Promise
 	Again    string
-	Pictures []string // pages that the check drew, as HTML
+	Pictures []string // HTML diagrams that the check attached
 }
 
 type family struct {
 	Name           string
 	Passed, Others int
 	Seconds        float64
-	Width          int // of its bar, per cent of the longest
+	Width          int // width of the time bar, as a percentage of the slowest family
 }
 
 type figure struct {
@@ -45,8 +45,8 @@ type figure struct {
 	kit.Figure
 }
 
-// HTML is the report for people: one page, which loads nothing, with what went wrong
-// first, and the pictures that checks drew of it.
+// HTML returns the report as one self-contained page. Failures come first, with the diagrams that
+// their checks attached.
 func (r *Report) HTML() ([]byte, error) {
 	p := page{Cert: r.Certificate()}
 	for i, res := range r.Results {

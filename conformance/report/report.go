@@ -1,5 +1,5 @@
-// Package report writes down what a conformance run found: for people a table
-// and a line, for machines JSON and JUnit XML.
+// Package report supports the conformance suite by formatting its results as text, HTML, JSON and
+// JUnit XML; backend authors need only conformance.Run.
 package report
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Report is one run of the suite.
+// Report holds the results of one run of the suite.
 type Report struct {
 	Subject     kit.About
 	Description store.Description
@@ -25,7 +25,7 @@ type Report struct {
 	Verdict     verdict.Verdict
 }
 
-// Line is the verdict in one line: on what, and how it went.
+// Line returns the verdict in one line, with the plugin, the store and the seed.
 func (r *Report) Line() string {
 	v := r.Verdict
 	line := fmt.Sprintf("%s: plugin %s %s on %s, %v, variant %s, seed %d: %d of %d expected checks passed in %v",
@@ -40,14 +40,14 @@ func (r *Report) Line() string {
 	return line
 }
 
-// Table is one line per family, where the time went, and the verdict: what was wrong, and
-// the line.
+// Table returns a text summary: the counts per family, the slowest checks, the problems, and
+// [Report.Line].
 func (r *Report) Table() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-10s %5s %5s %5s %5s %5s %9s\n", "family", "pass", "skip", "off", "fail", "error", "time")
 	total := row{name: "all"}
 	for _, f := range r.families() {
-		if f.count(kit.Disabled) < len(f.results) { // a check of it was asked for
+		if f.count(kit.Disabled) < len(f.results) { // at least one check of the family was selected
 			f.write(&b)
 		}
 		total.add(f.results...)
@@ -62,7 +62,7 @@ func (r *Report) Table() string {
 	return b.String()
 }
 
-// row is some results, summed up.
+// row is a group of results and their total duration.
 type row struct {
 	name    string
 	results []kit.Result
@@ -84,7 +84,7 @@ func (t *row) count(o kit.Outcome) (n int) {
 	return n
 }
 
-// families sums the results up, in the order in which families first appear.
+// families groups the results by family, in order of first appearance.
 func (r *Report) families() []row {
 	var rows []row
 	for _, res := range r.Results {
@@ -118,11 +118,11 @@ func firstLine(s string) string {
 	return line
 }
 
-// worthTelling is the least that a part of a run takes to be named.
-const worthTelling = time.Second
+// minListedDuration is the shortest duration that slowest lists.
+const minListedDuration = time.Second
 
-// slowest says where the time of a run goes: which families and checks took most, and how
-// much of it the others had to wait for. It is empty for a run that was short.
+// slowest lists the slowest families and checks, and the total time of the checks that run
+// sequentially. It returns "" for a short run.
 func (r *Report) slowest() string {
 	var b strings.Builder
 	var oneByOne time.Duration
@@ -140,7 +140,7 @@ func (r *Report) slowest() string {
 		slices.SortStableFunc(part.rows, func(a, b row) int { return cmp.Compare(b.took, a.took) })
 		var names []string
 		for _, x := range part.rows[:min(5, len(part.rows))] {
-			if x.took >= worthTelling {
+			if x.took >= minListedDuration {
 				names = append(names, fmt.Sprintf("%s %.1fs", x.name, x.took.Seconds()))
 			}
 		}
@@ -148,7 +148,7 @@ func (r *Report) slowest() string {
 			fmt.Fprintf(&b, "slowest %s: %s\n", part.name, strings.Join(names, ", "))
 		}
 	}
-	if oneByOne >= worthTelling {
+	if oneByOne >= minListedDuration {
 		fmt.Fprintf(&b, "checks that run one by one: %.1fs\n", oneByOne.Seconds())
 	}
 	return b.String()

@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// sample has every outcome, and texts that XML and JSON can't hold as they are.
+// sample returns a report with every outcome, and with texts that XML and JSON must escape.
 func sample() *Report {
 	check := func(id string) kit.Check {
 		return kit.Check{ID: id, Promises: []string{"R-CLAIM-1"}, Says: "one & only", Causes: "<many>", Needs: kit.NeedHistory}
@@ -68,7 +68,7 @@ func TestFiles(t *testing.T) {
 	}
 	golden(t, JSONFile, j)
 	if !json.Valid(j) {
-		t.Error("the JSON is none")
+		t.Error("the JSON file is not valid JSON")
 	}
 	x, err := os.ReadFile(filepath.Join(dir, JUnitFile))
 	if err != nil {
@@ -77,14 +77,14 @@ func TestFiles(t *testing.T) {
 	golden(t, JUnitFile, x)
 	var suites junitSuites
 	if err := xml.Unmarshal(x, &suites); err != nil {
-		t.Errorf("the XML is none: %v", err)
+		t.Errorf("the JUnit file is not valid XML: %v", err)
 	}
 	if n := len(suites.Suites); n != 3 {
 		t.Errorf("%d suites; want two families and the verdict", n)
 	}
 }
 
-func TestWriteSaysWhatIsInTheWay(t *testing.T) {
+func TestWriteReportsUnusableDirectory(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o644); err != nil {
 		t.Fatal(err)
