@@ -1,8 +1,10 @@
-// Package verdict compares what a conformance run did with the checks that such a
-// backend must pass. They depend on its kind alone, and not on what else it says: a check
-// that did not run, or that was skipped for anything but what it needs, fails the run. The
-// lists beside this file are checked in, and a test holds the checks against them, so that
-// none is lost.
+// Package verdict supports the conformance suite by comparing the results of a run with the
+// expected checks; backend authors need only conformance.Run.
+//
+// The expected checks depend only on the backend's kind, not on the rest of its description. A run
+// fails if a check did not run, or was skipped for any reason other than one of its declared needs.
+// A test compares the checks with the lists in this directory, so that no check is removed by
+// accident.
 package verdict
 
 import (
@@ -15,34 +17,34 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Verdict is the judgement of a whole run.
+// Verdict is the overall result of a run.
 type Verdict struct {
-	OK       bool     `json:"ok"`       // nothing is wrong with what ran
-	Complete bool     `json:"complete"` // everything that was expected ran; else OK proves little
+	OK       bool     `json:"ok"`       // no problem was found in the checks that ran
+	Complete bool     `json:"complete"` // no expected check was deselected; otherwise OK proves little
 	Expected int      `json:"expected"`
 	Passed   int      `json:"passed"`
-	Problems []string `json:"problems,omitempty"` // each names a check, or what else is wrong
-	// NotCovered are the checks that could not be made here, though the store has what they
-	// are about: a name, or family/* for all of a family.
+	Problems []string `json:"problems,omitempty"` // failed checks and other problems, one per entry
+	// NotCovered lists the checks that apply to the store but could not run in this environment. An
+	// entry is a check id, or family/* for a whole family.
 	NotCovered []string `json:"notCovered,omitempty"`
 }
 
 // Expected is a check that a backend must pass.
 type Expected struct {
 	ID string
-	// Needs, if not 0, allows the check to be skipped where the backend declares
-	// that it does not have this, or one of these.
+	// Needs, if not 0, allows the check to be skipped if the backend lacks one of these
+	// capabilities.
 	Needs kit.Needs
 }
 
 // For returns the checks that backends of a kind must pass.
 func For(kind store.Kind) (list []Expected, err error) {
 	if kind != store.KindLease && kind != store.KindClaimOnly {
-		return nil, fmt.Errorf("no check is for backends of kind %v", kind)
+		return nil, fmt.Errorf("no checks exist for backends of kind %v", kind)
 	}
 	for _, c := range checks.For(kind) {
 		e := Expected{c.ID, c.Needs}
-		if kind == store.KindLease { // which has a history
+		if kind == store.KindLease { // a lease backend must have a history
 			e.Needs &^= kit.NeedHistory
 		}
 		list = append(list, e)
@@ -64,7 +66,7 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 		r, ran := byID[e.ID]
 		switch {
 		case !ran:
-			v.Add("%s: expected, and did not run", e.ID)
+			v.Add("%s: expected, but did not run", e.ID)
 		case r.Outcome == kit.Pass:
 			v.Passed++
 		case r.Outcome == kit.Disabled:
@@ -74,24 +76,24 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 				v.NotCovered = append(v.NotCovered, e.ID)
 			}
 		case r.Outcome == kit.Skip:
-			v.Add("%s: skipped, and the list does not allow that: %s", e.ID, r.Reason)
+			v.Add("%s: skipped for a reason that is not allowed: %s", e.ID, r.Reason)
 		default:
 			v.Add("%s: %v", e.ID, r.Outcome)
 		}
 	}
 	for _, r := range results {
 		if !slices.ContainsFunc(expected, func(e Expected) bool { return e.ID == r.Check.ID }) {
-			v.Add("%s: ran, and is not on the list of expected checks", r.Check.ID)
+			v.Add("%s: ran, but is not on the list of expected checks", r.Check.ID)
 		}
 	}
 	v.NotCovered = byFamily(v.NotCovered, expected)
 	return v
 }
 
-// notCovered begins the reason of a skip that leaves something open.
+// notCovered is the prefix of a skip reason that leaves a rule untested.
 const notCovered = "not covered"
 
-// byFamily writes family/* where all checks of a family are there.
+// byFamily replaces the ids of a family with family/* if ids contains the whole family.
 func byFamily(ids []string, expected []Expected) (short []string) {
 	family := func(id string) string { f, _, _ := strings.Cut(id, "/"); return f }
 	size := map[string]int{}
@@ -112,14 +114,14 @@ func byFamily(ids []string, expected []Expected) (short []string) {
 	return short
 }
 
-// Add adds a problem to the verdict, which is bad from then on.
+// Add records a problem and sets OK to false.
 func (v *Verdict) Add(format string, args ...any) {
 	v.OK = false
 	v.Problems = append(v.Problems, fmt.Sprintf(format, args...))
 }
 
-// Word is the verdict in one word: PASS, FAIL, or PARTIAL, which is a run of a
-// selection that went well and proves little.
+// Word returns PASS, FAIL or PARTIAL. PARTIAL means that the selected checks passed, but not all
+// checks were selected.
 func (v Verdict) Word() string {
 	switch {
 	case !v.OK:
@@ -130,7 +132,7 @@ func (v Verdict) Word() string {
 	return "PASS"
 }
 
-// String is the verdict in a sentence.
+// String summarizes the verdict and lists its problems.
 func (v Verdict) String() string {
 	s := fmt.Sprintf("%d of %d expected checks passed", v.Passed, v.Expected)
 	if !v.Complete {

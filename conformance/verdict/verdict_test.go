@@ -25,15 +25,15 @@ func TestJudge(t *testing.T) {
 		problems []string
 	}{
 		{"all pass", []kit.Result{passA, passB}, "PASS", 2, nil},
-		{"nothing ran", nil, "FAIL", 0, []string{"f/a: expected, and did not run", "f/b: expected, and did not run"}},
-		{"one is missing", []kit.Result{passA}, "FAIL", 1, []string{"f/b: expected, and did not run"}},
+		{"nothing ran", nil, "FAIL", 0, []string{"f/a: expected, but did not run", "f/b: expected, but did not run"}},
+		{"one is missing", []kit.Result{passA}, "FAIL", 1, []string{"f/b: expected, but did not run"}},
 		{"one fails", []kit.Result{result("f/a", kit.Fail, 0), passB}, "FAIL", 1, []string{"f/a: fail"}},
 		{"one is an error", []kit.Result{result("f/a", kit.Error, 0), passB}, "FAIL", 1, []string{"f/a: error"}},
 		{"no outcome", []kit.Result{result("f/a", 0, 0), passB}, "FAIL", 1, []string{"f/a: outcome(0)"}},
-		{"one too many", []kit.Result{passA, passB, result("f/c", kit.Pass, 0)}, "FAIL", 2, []string{"f/c: ran, and is not on the list"}},
+		{"one too many", []kit.Result{passA, passB, result("f/c", kit.Pass, 0)}, "FAIL", 2, []string{"f/c: ran, but is not on the list"}},
 		{"reported twice", []kit.Result{passA, passA, passB}, "FAIL", 2, []string{"f/a: reported twice"}},
 		{"a skip that the list allows", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedHistory)}, "PASS", 1, nil},
-		{"a skip for another need", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedKill)}, "FAIL", 1, []string{"f/b: skipped, and the list does not allow that: because"}},
+		{"a skip for another need", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedKill)}, "FAIL", 1, []string{"f/b: skipped for a reason that is not allowed: because"}},
 		{"a skip that the list does not know", []kit.Result{result("f/a", kit.Skip, kit.NeedHistory), passB}, "FAIL", 1, []string{"f/a: skipped"}},
 		{"a selection", []kit.Result{passA, result("f/b", kit.Disabled, 0)}, "PARTIAL", 1, nil},
 		{"a selection that fails", []kit.Result{result("f/a", kit.Fail, 0), result("f/b", kit.Disabled, 0)}, "FAIL", 0, []string{"f/a: fail"}},
@@ -52,8 +52,8 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// TestLists: the checks that there are, and what they may be skipped for, are those of the
-// lists, in any order. A check that is new, or gone on purpose, is entered there by hand.
+// The checks and their needs must match the lists in this directory, in any order. Edit the lists
+// manually when you add or remove a check.
 func TestLists(t *testing.T) {
 	for _, kind := range []store.Kind{store.KindLease, store.KindClaimOnly} {
 		text, err := os.ReadFile(kind.String() + ".txt")
@@ -89,6 +89,6 @@ func TestLists(t *testing.T) {
 		}
 	}
 	if _, err := For(0); err == nil {
-		t.Error("there is a list for no kind")
+		t.Error("For accepted an unknown kind")
 	}
 }
