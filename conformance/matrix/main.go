@@ -1,7 +1,8 @@
-// Command matrix writes docs/internals/conformance-matrix.md: promise, the checks that are
-// evidence for it, and the mutants that show that they are.
+// Command matrix supports the conformance suite by generating docs/internals/conformance-matrix.md;
+// backend authors need only conformance.Run. The page lists each promise, the checks that test it,
+// and the mutants that those checks detect.
 //
-// make generate runs it.
+// Run it with make generate.
 package main
 
 import (

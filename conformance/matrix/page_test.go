@@ -12,6 +12,6 @@ func TestDocumentIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(b) != page() {
-		t.Errorf("%s is not what the checks and mutants say; run make generate", path)
+		t.Errorf("%s is out of date; run make generate", path)
 	}
 }
