@@ -10,8 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// beside puts a settings file beside a link to the plugin, and returns the link.
-func beside(t *testing.T, settings string) string {
+// pluginWithSettings creates a directory with a link to the islands plugin and the given
+// conformance.yaml, and returns the link.
+func pluginWithSettings(t *testing.T, settings string) string {
 	t.Helper()
 	plugin, err := islands()
 	if err != nil {
@@ -28,26 +29,25 @@ func beside(t *testing.T, settings string) string {
 	return binary
 }
 
-// What is wrong before anything is judged is an error that names its cause, and no
-// check runs.
-func TestBadSurroundings(t *testing.T) {
+// A setup problem is reported as an error that names its cause, and no check runs.
+func TestSetupErrorsNameTheirCause(t *testing.T) {
 	kitTest(t)
 	for _, tc := range []struct {
 		name, settings string
 		env            map[string]string
-		engine         bool // needs one
+		engine         bool // needs a container engine
 		says           string
 	}{
-		{"a key with a slip", "variants: {default: {konfig: {}}}", nil, false, `unknown key "konfig"`},
-		{"a fault with a slip", "variants: {default: {faults: {lnik: no server}}}", nil, false, `unknown key "lnik"`},
-		{"no YAML", "variants: {default", nil, false, "yaml"},
-		{"a placeholder with a slip", "variants: {default: {config: {namespace: \"${tpm}\"}}}", nil, false, `unknown placeholder "${tpm}"`},
+		{"misspelled key", "variants: {default: {konfig: {}}}", nil, false, `unknown key "konfig"`},
+		{"misspelled fault", "variants: {default: {faults: {lnik: no server}}}", nil, false, `unknown key "lnik"`},
+		{"invalid YAML", "variants: {default", nil, false, "yaml"},
+		{"misspelled placeholder", "variants: {default: {config: {namespace: \"${tpm}\"}}}", nil, false, `unknown placeholder "${tpm}"`},
 		{
 			"no Docker engine", "containers: {db: {image: no/such/image:1, port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
 			map[string]string{"DOCKER_HOST": "tcp://127.0.0.1:1"}, false, "no container engine answers",
 		},
 		{
-			"an image that can't be had", "containers: {db: {image: \"localhost:1/no/such/image:1\", port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
+			"unavailable image", "containers: {db: {image: \"localhost:1/no/such/image:1\", port: 1}}\nvariants: {default: {config: {namespace: \"${db}\"}}}",
 			nil, true, "localhost:1/no/such/image:1",
 		},
 	} {
@@ -59,11 +59,11 @@ func TestBadSurroundings(t *testing.T) {
 			for name, value := range tc.env {
 				t.Setenv(name, value)
 			}
-			out, exit := typedPlainly(t, "-plugin", beside(t, tc.settings), "-test.run", "TestConformance")
+			out, exit := execPlain(t, "-plugin", pluginWithSettings(t, tc.settings), "-test.run", "TestConformance")
 			if exit != 1 {
 				t.Errorf("exit status %d; want 1", exit)
 			}
-			lacks(t, out, "error: ", tc.says, "conformance: FAILED anarchon-plugin-islands/default: no check: error: ")
+			wantOutput(t, out, "error: ", tc.says, "conformance: FAILED anarchon-plugin-islands/default: no check: error: ")
 		})
 	}
 }

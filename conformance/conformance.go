@@ -25,45 +25,46 @@ import (
 	"github.com/anarchon-go/anarchon/internal/tail"
 )
 
-// Options say what is judged, and how.
+// Options selects the plugin to test and configures the run.
 type Options struct {
-	// Plugin is a directory with a plugin's main package, which is built first, or
-	// a built plugin. A relative path counts from where the command was typed, or
-	// from a directory above the test's, up to the module's root.
+	// Plugin is the path of a plugin binary, or of a directory with a plugin's main package, which
+	// is built first. A relative path is resolved against the directory in which the command was
+	// started, or against a parent of the test's directory, up to the module root.
 	Plugin string
-	// Variant of the plugin's conformance.yaml; empty: the only one, or "default".
+	// Variant names a variant in the plugin's conformance.yaml. If it is empty, the only variant or
+	// the variant "default" is used.
 	Variant string
-	// Config holds options of the plugin as a user writes them. They replace those
-	// of the variant.
+	// Config holds plugin options in the form in which a user writes them. They override the
+	// options of the variant.
 	Config map[string]string
-	// Report is a directory for the report's files; empty: none are written.
+	// Report is the directory for the report files. If it is empty, no files are written.
 	Report string
-	// Seed repeats the random draws of an earlier run; 0 draws a seed.
+	// Seed repeats the random choices of an earlier run. Zero selects a random seed.
 	Seed uint64
 }
 
 // testSettings holds what differs between [Run] and this package's TestConformance.
 type testSettings struct {
-	again     func(id string, seed uint64) string // returns the command that repeats a check
-	noRetries bool                                // leaves all retries to the test runner
-	afterPass func()                              // if not nil, is called after cleanup if no check failed
+	rerunCommand func(id string, seed uint64) string // returns the command that repeats a check
+	noRetries    bool                                // leaves all retries to the test runner
+	afterPass    func()                              // if not nil, is called after cleanup if no check failed
 }
 
-// Run judges a plugin: each check is a parallel subtest of t, and when all are
-// over the verdict on them fails t if anything is wrong, or missing. The checks
-// begin when the test function that called Run returns.
+// Run tests a plugin. Each check is a subtest of t, and most run in parallel, so they start only
+// after the calling test function has returned. When all checks have finished, Run fails t if a
+// check failed or an expected check is missing.
 func Run(t *testing.T, o Options) {
 	t.Helper()
-	run(t, o, testSettings{again: func(id string, seed uint64) string { return o.again(t.Name(), id, seed) }})
+	run(t, o, testSettings{rerunCommand: func(id string, seed uint64) string { return o.rerunCommand(t.Name(), id, seed) }})
 }
 
-// again says how to repeat a check of a test. The command takes the seed without a
-// change of the test.
-func (o Options) again(test, id string, seed uint64) string {
+// rerunCommand returns instructions for repeating one check. The second form, the anarchon command,
+// takes the seed as a flag, so the test need not be edited.
+func (o Options) rerunCommand(test, id string, seed uint64) string {
 	return fmt.Sprintf("go test -run '%s/%s$', with Options.Seed %d\n     or:  %s", test, id, seed, o.subject().Again(id, seed))
 }
 
-// subject says which plugin is opened, and how.
+// subject returns the options for loading the plugin.
 func (o Options) subject() subject.Options {
 	return subject.Options{Path: o.Plugin, Variant: o.Variant, Config: o.Config}
 }
@@ -86,7 +87,7 @@ func run(t *testing.T, o Options, settings testSettings) {
 		if err == nil {
 			return
 		}
-		text := fmt.Sprintf("error: %v\n%s", err, failed(label(o.Plugin, o.Variant), "no check: error: "+err.Error()))
+		text := fmt.Sprintf("error: %v\n%s", err, failureLine(label(o.Plugin, o.Variant), "no check: error: "+err.Error()))
 		if transient.Is(err) {
 			inconclusive.Fatalf(t, "%s", text)
 		}
@@ -99,10 +100,10 @@ func run(t *testing.T, o Options, settings testSettings) {
 	}
 	out, began := openConsole(t), time.Now()
 	out.Printf("conformance of %s, seed %d: finding, building and opening the plugin", o.Plugin, o.Seed)
-	t.Attr("subject", label(o.Plugin, o.Variant)) // for readers of go test -json: which run was it?
-	words := &tail.Buffer{Keep: 16 << 10}
+	t.Attr("subject", label(o.Plugin, o.Variant)) // identifies the run in the output of go test -json
+	warnings := &tail.Buffer{Keep: 16 << 10}
 	opens := o.subject()
-	opens.Logger = slog.New(slog.NewTextHandler(words, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	opens.Logger = slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	p, err := subject.Load(ctx, opens)
 	must(err)
 	t.Cleanup(func() {
@@ -118,30 +119,30 @@ func run(t *testing.T, o Options, settings testSettings) {
 	out.Printf("built and opened after %.1f s", time.Since(began).Seconds())
 	t.Cleanup(func() {
 		passed = finish(t, s, label(o.Plugin, o.Variant), o.Report, out)
-		if text := words.String(); !passed && text != "" {
-			t.Logf("the last warnings of plugins and host:\n%s", text)
+		if text := warnings.String(); !passed && text != "" {
+			t.Logf("last warnings of the plugin processes and the host:\n%s", text)
 		}
 	})
 	progress := func(res kit.Result) { out.Print(s.Progress(res)) }
-	others := &crew{session: s, told: progress, selected: map[string]chan kit.Result{}}
+	others := &parallelRunner{session: s, onResult: progress, selected: map[string]chan kit.Result{}}
 	for _, c := range s.Checks() {
 		t.Run(c.ID, func(t *testing.T) {
 			var res kit.Result
-			if c.Alone || c.Basic { // these run now, before all others
+			if c.Alone || c.Basic { // run sequentially, before the parallel checks
 				res = s.Run(ctx, c)
 				progress(res)
 			} else {
-				others.selects(c.ID)
+				others.add(c.ID)
 				t.Parallel()
 				res = others.result(ctx, c)
 			}
-			tell(t, res, settings.again(c.ID, o.Seed))
+			reportResult(t, res, settings.rerunCommand(c.ID, o.Seed))
 		})
 	}
 }
 
-// tell makes a result one of go test's.
-func tell(t *testing.T, res kit.Result, again string) {
+// reportResult reports the result of a check to its subtest.
+func reportResult(t *testing.T, res kit.Result, again string) {
 	for _, reason := range res.Retries {
 		inconclusive.LogRetry(t, reason)
 	}
@@ -179,7 +180,7 @@ func onlyInconclusive(r *report.Report) bool {
 // problem returns the line with which a verdict names a check that failed.
 func problem(res kit.Result) string { return fmt.Sprintf("%s: %v", res.Check.ID, res.Outcome) }
 
-// label names a run: the plugin's directory and the variant.
+// label identifies a run by the plugin's base name and the variant.
 func label(plugin, variant string) string {
 	if variant == "" {
 		variant = "default"
@@ -187,26 +188,26 @@ func label(plugin, variant string) string {
 	return filepath.Base(plugin) + "/" + variant
 }
 
-// failed is a line that says on its own what failed, to be found in a long log.
-// make test repeats such lines at its end.
-func failed(label, what string) string {
+// failureLine returns a self-contained line that is easy to find in a long log. make test repeats
+// these lines at the end of its output.
+func failureLine(label, what string) string {
 	what, _, _ = strings.Cut(what, "\n")
 	return fmt.Sprintf("conformance: FAILED %s: %s", label, what)
 }
 
-// failures are the lines of all that is wrong with a run.
-func failures(r *report.Report, label string) string {
+// failureLines returns one failureLine for each problem of a run.
+func failureLines(r *report.Report, label string) string {
 	var b strings.Builder
 	said := map[string]bool{}
 	for _, res := range r.Results {
 		if res.Outcome.Bad() {
 			said[problem(res)] = true
-			fmt.Fprintln(&b, failed(label, fmt.Sprintf("%s: %v: %s", res.Check.ID, res.Outcome, res.Reason)))
+			fmt.Fprintln(&b, failureLine(label, fmt.Sprintf("%s: %v: %s", res.Check.ID, res.Outcome, res.Reason)))
 		}
 	}
 	for _, p := range r.Verdict.Problems {
 		if !said[p] {
-			fmt.Fprintln(&b, failed(label, p))
+			fmt.Fprintln(&b, failureLine(label, p))
 		}
 	}
 	return b.String()
@@ -221,11 +222,11 @@ func families(all []kit.Check) (names []string) {
 	return names
 }
 
-// finish judges the run and writes the report, if a directory for it was given. It
-// reports whether the verdict is good and the subject was closed.
+// finish computes the verdict and, if dir is not empty, writes the report. It reports whether the
+// verdict is OK and the subject was closed without an error.
 func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger) (passed bool) {
 	if s.Done() == 0 && !t.Failed() {
-		t.Errorf("error: -run and -skip leave none of the %d checks; a check is TestConformance/FAMILY/NAME, a family without the last part, and the families are %s", len(s.Checks()), strings.Join(families(s.Checks()), ", "))
+		t.Errorf("error: -run and -skip select none of the %d checks; use TestConformance/FAMILY/NAME for one check or TestConformance/FAMILY for a family; the families are %s", len(s.Checks()), strings.Join(families(s.Checks()), ", "))
 	}
 	r, err := s.Close()
 	if err != nil {
@@ -234,7 +235,7 @@ func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger
 	passed = r.Verdict.OK && err == nil
 	out.Print(r.Table())
 	if !r.Verdict.OK {
-		reportFailure(t, onlyInconclusive(r), "%s\n%s\n%s", r.Line(), r.Verdict, failures(r, label))
+		reportFailure(t, onlyInconclusive(r), "%s\n%s\n%s", r.Line(), r.Verdict, failureLines(r, label))
 	}
 	if dir == "" {
 		return passed
@@ -251,52 +252,53 @@ func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger
 	return passed
 }
 
-// timeNeeded is what a run may take on a slow machine, build included.
+// timeNeeded is how long a run, including the build, may take on a slow machine.
 const timeNeeded = 4 * time.Minute
 
-// launchContext ends with the test's own deadline, and fails the test at once if
-// that is too near: a run that is killed half way says nothing.
+// launchContext returns a context that ends shortly before the test's deadline. It fails the test
+// immediately if less than timeNeeded remains, because a run that is killed halfway has no verdict.
 func launchContext(t *testing.T) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithCancel(context.Background()) // t's own ends before its cleanups
+	ctx, cancel := context.WithCancel(context.Background()) // t.Context would be cancelled before the cleanups run
 	t.Cleanup(cancel)
 	end, limited := t.Deadline()
 	if !limited {
 		return ctx
 	}
 	if left := time.Until(end); left < timeNeeded {
-		t.Fatalf("error: go test ends this run in %v, and it may need %v; pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
+		t.Fatalf("error: the go test timeout expires in %v, but the suite may need %v; pass -timeout %v, or -timeout 0 for no limit", left.Round(time.Second), timeNeeded, 2*timeNeeded)
 	}
 	ctx, stop := context.WithDeadline(ctx, end.Add(-10*time.Second))
 	t.Cleanup(stop)
 	return ctx
 }
 
-// crew makes the checks of parallel subtests, more at once than go test lets run, since they
-// mostly wait. Which are selected is known when the first of them goes on.
-type crew struct {
-	session *session.Session
-	told    func(kit.Result)
+// parallelRunner runs the checks of the parallel subtests. Checks mostly wait, so it runs more of
+// them concurrently than go test would. The set of selected checks is complete when the first
+// subtest returns from t.Parallel.
+type parallelRunner struct {
+	session  *session.Session
+	onResult func(kit.Result)
 
 	begin    sync.Once
 	selected map[string]chan kit.Result
 }
 
-// selects takes a check on. All are taken on before the first is waited for.
-func (c *crew) selects(id string) { c.selected[id] = make(chan kit.Result, 1) }
+// add registers a selected check. All calls of add precede the first call of result.
+func (c *parallelRunner) add(id string) { c.selected[id] = make(chan kit.Result, 1) }
 
-// result waits for what comes of a check.
-func (c *crew) result(ctx context.Context, check kit.Check) kit.Result {
+// result waits for the result of a check. The first call starts all selected checks.
+func (c *parallelRunner) result(ctx context.Context, check kit.Check) kit.Result {
 	c.begin.Do(func() { go c.work(ctx) })
 	if res, ok := <-c.selected[check.ID]; ok {
 		return res
 	}
-	return kit.Result{Check: check, Outcome: kit.Error, Inconclusive: true, Reason: fmt.Sprintf("it was not begun: %v", context.Cause(ctx))}
+	return kit.Result{Check: check, Outcome: kit.Error, Inconclusive: true, Reason: fmt.Sprintf("the check was not started: %v", context.Cause(ctx))}
 }
 
-func (c *crew) work(ctx context.Context) {
-	c.session.RunAll(ctx, atOnce(), func(k kit.Check) bool { return c.selected[k.ID] != nil }, func(res kit.Result) {
-		c.told(res)
+func (c *parallelRunner) work(ctx context.Context) {
+	c.session.RunAll(ctx, parallelism(), func(k kit.Check) bool { return c.selected[k.ID] != nil }, func(res kit.Result) {
+		c.onResult(res)
 		c.selected[res.Check.ID] <- res
 	})
 	for _, ch := range c.selected {
@@ -304,8 +306,9 @@ func (c *crew) work(ctx context.Context) {
 	}
 }
 
-// atOnce is what the flag -parallel says, if it is given.
-func atOnce() int {
+// parallelism returns the value of -parallel if it differs from the default of go test, and
+// otherwise the default of the suite.
+func parallelism() int {
 	if f := flag.Lookup("test.parallel"); f != nil {
 		if n, err := strconv.Atoi(f.Value.String()); err == nil && n != runtime.GOMAXPROCS(0) {
 			return n
@@ -314,10 +317,9 @@ func atOnce() int {
 	return session.AtOnce()
 }
 
-// openConsole returns where a person looks while the run goes on. go test keeps
-// the output of a test back until it ends, and drops it if the test passes and
-// -v is not given; so the lines then go to where the go command itself writes,
-// if the system tells where that is and it is a terminal or a pipe.
+// openConsole returns the logger for progress lines. Without -v, go test buffers the output of a
+// test and discards it if the test passes. In that case the logger writes directly to the standard
+// error of the go command, provided that goCommandOutput can open it.
 func openConsole(t *testing.T) *log.Logger {
 	if !testing.Verbose() {
 		if f := goCommandOutput(); f != nil {
@@ -328,9 +330,9 @@ func openConsole(t *testing.T) *log.Logger {
 	return log.New(os.Stdout, "", 0)
 }
 
-// goCommandOutput opens the standard error of the go command that started this
-// test, or returns nil. A regular file is left alone: two writers with a place
-// each would write over one another.
+// goCommandOutput opens the standard error of the go command that started this test. It returns nil
+// unless that is a terminal or a pipe, because two writers with separate offsets would overwrite
+// each other in a regular file.
 func goCommandOutput() *os.File {
 	proc := fmt.Sprintf("/proc/%d", os.Getppid())
 	exe, err := os.Readlink(proc + "/exe")

@@ -12,23 +12,23 @@ import (
 	"time"
 )
 
-// flags are those of go test ./conformance.
+// flags holds the command-line flags of go test ./conformance.
 var flags = runFlags{config: configFlag{}}
 
 func TestMain(m *testing.M) {
-	flag.StringVar(&flags.plugin, "plugin", "", "judge the plugin in this `directory or binary`")
+	flag.StringVar(&flags.plugin, "plugin", "", "test the plugin in this `directory or binary`")
 	flag.StringVar(&flags.variant, "variant", "", "the `name` of a variant in the plugin's conformance.yaml")
 	flag.Var(flags.config, "config", "an option of the plugin, as `key=value`; repeatable")
 	flag.StringVar(&flags.report, "report", "", "write conformance.json and junit.xml into this `directory`")
-	flag.Uint64Var(&flags.seed, "seed", 0, "repeat the random draws of an earlier run; 0 draws a seed")
+	flag.Uint64Var(&flags.seed, "seed", 0, "repeat the random choices of an earlier run; 0 selects a random seed")
 	flag.Parse()
 	if err := flags.check(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "conformance:", err)
 		os.Exit(2)
 	}
 	status := m.Run()
-	if flags.plugin != "" && !judged && status == 0 && flag.Lookup("test.list").Value.String() == "" {
-		fmt.Fprintf(os.Stderr, "conformance: nothing was judged: -run %q selects no check of %s; a check is TestConformance/FAMILY/NAME\n", flag.Lookup("test.run").Value, flags.plugin)
+	if flags.plugin != "" && !conformanceStarted && status == 0 && flag.Lookup("test.list").Value.String() == "" {
+		fmt.Fprintf(os.Stderr, "conformance: no check ran: -run %q selects no check of %s; a check is TestConformance/FAMILY/NAME\n", flag.Lookup("test.run").Value, flags.plugin)
 		status = 1
 	}
 	for _, f := range afterTests {
@@ -37,10 +37,10 @@ func TestMain(m *testing.M) {
 	os.Exit(status)
 }
 
-// judged says that the plugin's test was begun.
-var judged bool
+// conformanceStarted reports whether TestConformance started to test a plugin.
+var conformanceStarted bool
 
-// afterTests remove what tests share.
+// afterTests holds the cleanup functions for resources that tests share.
 var afterTests []func()
 
 type runFlags struct {
@@ -49,7 +49,7 @@ type runFlags struct {
 	seed                    uint64
 }
 
-// check refuses what would silently do nothing.
+// check rejects arguments and flags that would be silently ignored.
 func (f *runFlags) check(args []string) error {
 	switch {
 	case len(args) > 0:
@@ -78,24 +78,23 @@ func (c configFlag) Set(s string) error {
 	return nil
 }
 
-// TestConformance judges the plugin that -plugin names; see the package's
-// documentation.
+// TestConformance tests the plugin that -plugin names; see the package documentation.
 func TestConformance(t *testing.T) {
 	if flags.plugin == "" {
-		t.Skip("no plugin to judge; name one with -plugin=DIR_OR_BINARY, e.g. go test ./conformance -plugin=./plugins/sqlite")
+		t.Skip("no plugin to test; name one with -plugin=DIR_OR_BINARY, e.g. go test ./conformance -plugin=./plugins/sqlite")
 	}
-	judged = true
+	conformanceStarted = true
 	checkLeaks := func() { // only after a pass, because a call that hangs leaves goroutines
-		if said := leak(10 * time.Second); said != "" {
-			t.Errorf("error: %s", said)
+		if report := leakReport(10 * time.Second); report != "" {
+			t.Errorf("error: %s", report)
 		}
 	}
 	run(t, Options{Plugin: flags.plugin, Variant: flags.variant, Config: flags.config, Report: flags.report, Seed: flags.seed},
-		testSettings{again: flags.again, noRetries: true, afterPass: checkLeaks})
+		testSettings{rerunCommand: flags.rerunCommand, noRetries: true, afterPass: checkLeaks})
 }
 
-// again is the command that repeats one check.
-func (f *runFlags) again(id string, seed uint64) string {
+// rerunCommand returns the command that repeats one check.
+func (f *runFlags) rerunCommand(id string, seed uint64) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "go test ./conformance -plugin=%s -run 'TestConformance/%s$' -seed %d", f.plugin, id, seed)
 	if f.variant != "" {
@@ -107,10 +106,10 @@ func (f *runFlags) again(id string, seed uint64) string {
 	return b.String()
 }
 
-// kitTest marks a test of the kit itself: it does not run beside a plugin's.
+// kitTest marks a test of the suite itself, which is skipped when -plugin is set.
 func kitTest(t *testing.T) {
 	t.Helper()
 	if flags.plugin != "" {
-		t.Skip("a plugin is judged; without -plugin the kit is")
+		t.Skip("this test covers the suite itself and runs only without -plugin")
 	}
 }

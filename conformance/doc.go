@@ -1,50 +1,47 @@
-// Package conformance proves that a store keeps the protocol's promises, or
-// catches it breaking them.
+// Package conformance tests whether a backend keeps the promises of the anarchon protocol.
+// Backend authors call [Run] from a test; the subpackages only support the suite.
 //
 // From a checkout of this repository, in its root:
 //
 //	go test ./conformance -plugin=./plugins/sqlite
 //	go test ./conformance -plugin=./plugins/sqlite/testdata/service
 //
-// The second judges a backend written in Go as it runs within a service
-// (storekit.Plugin.InProcess): each process that the suite starts is one.
+// The second command tests a Go backend that runs inside a service
+// (storekit.Plugin.InProcess). Each process that the suite starts is then such a service.
 //
-// The plugin's directory is built first; a built plugin may be given instead.
-// Flags, after the package:
+// If -plugin names a directory, the plugin is built first. The flags follow the package:
 //
-//	-plugin DIR_OR_BINARY  what is judged
-//	-variant NAME          of the plugin's conformance.yaml
-//	-config key=value      an option of the plugin, over the variant's; repeatable
-//	-report DIR            write conformance.json and junit.xml, and what checks leave:
-//	                       the history of one that failed, to be judged again, and a page
-//	-seed N                repeat the random draws of an earlier run
+//	-plugin DIR_OR_BINARY  the plugin to test
+//	-variant NAME          a variant from the plugin's conformance.yaml
+//	-config key=value      a plugin option that overrides the variant; repeatable
+//	-report DIR            write conformance.json, junit.xml and the files that checks attach,
+//	                       such as the call history of a failed check and its diagram
+//	-seed N                repeat the random choices of an earlier run
 //	-run TestConformance/lease/length
-//	                       one check, or one family without the last part
-//	-v                     each check's figures; needed to see the progress, and
-//	                       what ran, if the output goes to a file
+//	                       run one check; omit the last part to run a family
+//	-v                     print the measurements of each check; also needed to see the
+//	                       progress if the output is redirected to a file
 //
-// Authors with a module of their own call [Run] from a test. Without -plugin the
-// package's tests test the kit itself: the model of the rules must pass every
-// check, and every faulty one of package mutants must be caught.
+// Authors with a module of their own call [Run] from a test. Without -plugin, the tests of
+// this package test the suite itself: the reference model must pass every check, and every
+// faulty store in package mutants must fail its check.
 //
 // # What a run proves
 //
-// A check that fails on a store that keeps the protocol is a bug of this kit:
-// please report it. The reverse does not hold. A pass means that the rule held
-// wherever the check looked, not that it holds always; races are looked for with
-// real concurrency and a good deal of luck. Not covered are what only happens to
-// hardware and clusters: power loss, failover between nodes, reads from
-// replicas, clocks that jump.
+// If a check fails on a backend that follows the protocol, that is a bug in the suite; please
+// report it. A pass is weaker evidence: the rule held in the cases that the check exercised.
+// Races are provoked with real concurrency, so a run can miss a rare one. The suite does not
+// cover hardware and cluster failures: power loss, failover between nodes, reads from
+// replicas, and clocks that jump.
 //
 // # The verdict
 //
-// Each check ends as pass, skip, disabled, fail or error (package kit). The
-// verdict compares what ran with the list of checks that a backend of this kind
-// must pass (package verdict). A check that is missing, that ran without being
-// on the list, or that was skipped for a reason that the list does not name,
-// fails the run. What could not be tried here, because the suite did not start the
-// server, say, stands in the verdict's line as NOT COVERED. A run of a selection (-run,
-// -skip) can only be partial, and one that selects nothing fails.
+// Each check ends as pass, skip, disabled, fail or error (package kit). The verdict compares
+// the results with the list of checks that a backend of this kind must pass (package
+// verdict). The run fails if a check is missing, is not on the list, or was skipped for a
+// reason that the list does not allow. Checks that the environment did not permit, for
+// example because the suite did not start the server, appear in the verdict as NOT COVERED.
+// A run of selected checks (-run, -skip) is at best PARTIAL, and an empty selection fails.
 //
 // A result that a slow machine can explain, such as a timeout or a store that stayed
 // unavailable, is labelled "inconclusive". It still fails the run. If a check could not
@@ -52,18 +49,18 @@
 // alone and with the same seed, at most twice, and log the retry; go test ./conformance does
 // not. A check that observed a violation is never retried, even if it also timed out.
 //
-// Checks mostly wait, for leases to end. So twice as many run at once as there are
-// processors, whatever go test does otherwise; -parallel N says another number.
+// Checks spend most of their time waiting for leases to expire, so by default the suite runs
+// two checks per CPU concurrently. Use -parallel N to change that number.
 //
-// # Where things are
+// # Subpackages
 //
-//	promise   the promises of docs/protocol.md, numbered
-//	checks    the checks, one file per family; each cites promises
-//	kit       the runner, and how to write a check
-//	subject   what is judged: finding, building and opening plugins
-//	session   one run from end to end, for go test and for commands
-//	verdict   the lists of expected checks, and the judgement
-//	report    table, JSON, JUnit
-//	mutants   stores with one fault each, and the check that must catch it
-//	history   what many callers saw: recorded, judged as a whole, made small, drawn
+//	promise   the numbered promises of docs/protocol.md
+//	checks    the checks, one file per family; each check cites promises
+//	kit       the check runner, and a guide to writing checks
+//	subject   finds, builds and opens the plugin under test
+//	session   one complete run, shared by go test and the anarchon command
+//	verdict   compares the results with the expected checks
+//	report    writes the results as a table, JSON, JUnit XML and HTML
+//	mutants   stores with one injected fault each, and the check that must detect it
+//	history   records, verifies, minimises and draws histories of concurrent calls
 package conformance

@@ -6,7 +6,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance"
 )
 
-// In a file of the plugin's own module, beside its package main:
+// Put the test in the plugin's own module, next to its main package:
 //
 //	func TestConformance(t *testing.T) { … }
 func ExampleRun() {

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// A server that the suite did not start holds after a run what it held before.
+// A run leaves the contents of a server unchanged if the suite did not start that server.
 func TestForeignServerIsLeftAsItWas(t *testing.T) {
 	kitTest(t)
 	if testing.Short() {
@@ -20,10 +20,10 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 	for _, tc := range []struct {
 		plugin  string
 		spec    containers.Spec
-		url     string     // what comes before the address and after it, apart by a *
-		before  [][]string // what is there already
-		list    []string   // all that the server holds
-		holding string     // a part of that list
+		url     string     // * stands for the server's address
+		before  [][]string // commands that create existing data
+		list    []string   // command that lists the server's contents
+		holding string     // expected in that listing
 	}{
 		{
 			"redis", containers.Spec{Image: "redis-8.6", Port: 6379, Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes"}, Ready: "Ready to accept connections"},
@@ -58,7 +58,7 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 			}
 			before := exec(tc.list...)
 			if !strings.Contains(before, tc.holding) {
-				t.Fatalf("the list of what there is lacks %q: %s", tc.holding, before)
+				t.Fatalf("the listing of the server's contents lacks %q: %s", tc.holding, before)
 			}
 			url := strings.Replace(tc.url, "*", c.Addr(), 1)
 			onForeign(t, tc.plugin, "url="+url)
@@ -71,13 +71,13 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 		dir := t.TempDir()
 		onForeign(t, "sqlite", "path="+filepath.Join(dir, "mine.db"))
 		if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-			t.Errorf("after the suite there are %v, error %v", left, err)
+			t.Errorf("files left after the suite: %v, error %v; want none", left, err)
 		}
 	})
 }
 
-// A store that was there before is not removed whole, although the plugin had nothing
-// in it: somebody else has, or has made it for the plugin.
+// The suite does not drop a store that already existed, even if it held no data of the plugin,
+// because it may contain other data or have been created for the plugin by an administrator.
 func TestForeignStoreIsNotDropped(t *testing.T) {
 	kitTest(t)
 	if testing.Short() {
@@ -92,7 +92,7 @@ func TestForeignStoreIsNotDropped(t *testing.T) {
 		}
 		runOnForeign(t, "plugins/sqlite", checks, "path="+path)
 		if _, err := os.Stat(path); err != nil {
-			t.Errorf("a file that was there before: %v", err)
+			t.Errorf("the existing file must not be removed: %v", err)
 		}
 	})
 	plugin, err := filepath.Abs("../plugins/sqlite")
@@ -103,7 +103,7 @@ func TestForeignStoreIsNotDropped(t *testing.T) {
 		t.Chdir(t.TempDir())
 		runOnForeign(t, plugin, checks, "path=mine.db")
 		if left, err := os.ReadDir("."); err != nil || len(left) > 0 {
-			t.Errorf("after the suite there are %v, error %v", left, err)
+			t.Errorf("files left after the suite: %v, error %v; want none", left, err)
 		}
 	})
 	t.Run("postgres", func(t *testing.T) {
@@ -124,11 +124,11 @@ func TestForeignStoreIsNotDropped(t *testing.T) {
 	})
 }
 
-// onForeign runs what leaves most behind: names, namespaces, stores set up anew.
+// onForeign runs the checks that create the most data: names, namespaces and fresh stores.
 func onForeign(t *testing.T, plugin, option string) {
 	t.Helper()
 	out := runOnForeign(t, "plugins/"+plugin, "(names|format|claim)/", option)
-	lacks(t, out, "pass     format/set-up-at-once")
+	wantOutput(t, out, "pass     format/set-up-at-once")
 }
 
 func runOnForeign(t *testing.T, plugin, checks string, options ...string) string {
@@ -137,10 +137,10 @@ func runOnForeign(t *testing.T, plugin, checks string, options ...string) string
 	for _, o := range options {
 		args = append(args, "-config", o)
 	}
-	out, exit := typed(t, args...)
+	out, exit := execSuite(t, args...)
 	if exit != 0 {
 		t.Errorf("exit status %d\n%s", exit, out)
 	}
-	lacks(t, out, "pass     names/namespaces")
+	wantOutput(t, out, "pass     names/namespaces")
 	return out
 }

@@ -120,8 +120,8 @@ func TestRunnerReceivesOnlyInconclusiveResults(t *testing.T) {
 				skipUnderShort(t)
 			}
 			t.Setenv(inconclusive.SeedVariable, "4711")
-			out, exit, recorded := typedUnderRunner(t, "-plugin", plugin, "-variant", tc.variant, "-test.run", "TestConformance/"+tc.check+"$")
-			lacks(t, out, "seed 4711:")
+			out, exit, recorded := execUnderRunner(t, "-plugin", plugin, "-variant", tc.variant, "-test.run", "TestConformance/"+tc.check+"$")
+			wantOutput(t, out, "seed 4711:")
 			var records []string
 			for _, record := range recorded {
 				records = append(records, record.Test)

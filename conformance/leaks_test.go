@@ -10,40 +10,40 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/link"
 )
 
-func TestLeak(t *testing.T) {
+func TestLeakReportFindsOpenProxy(t *testing.T) {
 	kitTest(t)
-	// Other tests of this package start plugins, too: only the proxy is looked for.
-	defer func(all []string) { ours = all }(ours)
-	ours = []string{"anarchon/conformance/link."}
+	// Other tests in this package start plugins concurrently, so match only the proxy's goroutines.
+	defer func(all []string) { suitePackages = all }(suitePackages)
+	suitePackages = []string{"anarchon/conformance/link."}
 	p, err := link.New("127.0.0.1:1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := ""
-	for end := time.Now().Add(10 * time.Second); !strings.Contains(said, "accept") && time.Now().Before(end); {
-		said = leak(0) // its goroutine may not have begun
+	report := ""
+	for end := time.Now().Add(10 * time.Second); !strings.Contains(report, "accept") && time.Now().Before(end); {
+		report = leakReport(0) // the proxy's goroutine may not have started yet
 	}
-	if !strings.Contains(said, "1 goroutines") || !strings.Contains(said, "accept") {
-		t.Errorf("a proxy that is not closed is not seen: %q", said)
+	if !strings.Contains(report, "1 goroutines") || !strings.Contains(report, "accept") {
+		t.Errorf("leak report for an open proxy = %q, want one goroutine in accept", report)
 	}
 	if err := p.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if said := leak(10 * time.Second); said != "" {
-		t.Error(said)
+	if report := leakReport(10 * time.Second); report != "" {
+		t.Error(report)
 	}
 }
 
-// ours are the packages whose goroutines must have ended when a run is over.
-var ours = []string{"anarchon/storekit.", "anarchon/conformance/link.", "anarchon/conformance/kit.", "anarchon/conformance/subject."}
+// suitePackages lists the packages whose goroutines must have exited after a run.
+var suitePackages = []string{"anarchon/storekit.", "anarchon/conformance/link.", "anarchon/conformance/kit.", "anarchon/conformance/subject."}
 
-// leftGoroutines returns the stacks of goroutines of this module's that still run
-// after a while.
+// leftGoroutines waits up to within for the goroutines of suitePackages to exit, and returns the
+// stacks of those that remain.
 func leftGoroutines(within time.Duration) []string {
 	for end := time.Now().Add(within); ; time.Sleep(20 * time.Millisecond) {
 		var left []string
 		for _, stack := range stacks() {
-			for _, p := range ours {
+			for _, p := range suitePackages {
 				if strings.Contains(stack, p) {
 					left = append(left, stack)
 					break
@@ -56,7 +56,7 @@ func leftGoroutines(within time.Duration) []string {
 	}
 }
 
-// stacks are those of all goroutines but this one.
+// stacks returns the stacks of all goroutines except the caller's.
 func stacks() []string {
 	for size := 1 << 20; ; size *= 2 {
 		b := make([]byte, size)
@@ -66,8 +66,8 @@ func stacks() []string {
 	}
 }
 
-// leak says what a run left behind in this process; "" if nothing.
-func leak(within time.Duration) string {
+// leakReport describes the goroutines that a run leaked. It returns "" if there are none.
+func leakReport(within time.Duration) string {
 	left := leftGoroutines(within)
 	if len(left) == 0 {
 		return ""

@@ -11,8 +11,9 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/subject"
 )
 
-// built builds, once, a plugin of testdata with its settings beside it.
-func built(name string) func() (string, error) {
+// buildOnce returns a function that builds a plugin from testdata on its first call and copies the
+// plugin's conformance.yaml next to the binary.
+func buildOnce(name string) func() (string, error) {
 	var dir string
 	afterTests = append(afterTests, func() { os.RemoveAll(dir) })
 	return sync.OnceValues(func() (_ string, err error) {
@@ -33,14 +34,14 @@ func built(name string) func() (string, error) {
 }
 
 var (
-	islands = built("islands") // its processes know nothing of each other
-	liars   = built("liar")    // breaks one rule at a time
-	orphan  = built("orphan")  // outlives its host
+	islands = buildOnce("islands") // its processes share no state
+	liars   = buildOnce("liar")    // breaks one rule at a time
+	orphan  = buildOnce("orphan")  // outlives its host
 )
 
-// Real plugins that lie, or talk nonsense, over real processes: each is caught by
-// the check that its lie is about, and its last line says so.
-func TestLiars(t *testing.T) {
+// Real plugin processes that break one rule each fail the corresponding check, and the summary line
+// names that check.
+func TestFaultyPluginsAreCaught(t *testing.T) {
 	kitTest(t)
 	if testing.Short() {
 		t.Skip("builds and starts some dozens of plugins")
@@ -69,17 +70,17 @@ func TestLiars(t *testing.T) {
 	} {
 		t.Run(tc.mood, func(t *testing.T) {
 			t.Parallel()
-			out, exit := typed(t, "-plugin", plugin, "-variant", tc.mood, "-test.run", "TestConformance/"+tc.check+"$")
+			out, exit := execSuite(t, "-plugin", plugin, "-variant", tc.mood, "-test.run", "TestConformance/"+tc.check+"$")
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}
 			if len(out) > 1<<20 {
-				t.Fatalf("the output has %d bytes; nobody reads that", len(out))
+				t.Fatalf("the output has %d bytes; want at most 1 MiB", len(out))
 			}
 			if exit != 0 {
 				tc.says = append(tc.says, "conformance: FAILED "+filepath.Base(plugin)+"/"+tc.mood+": ")
 			}
-			lacks(t, out, tc.says...)
+			wantOutput(t, out, tc.says...)
 		})
 	}
 }
@@ -97,30 +98,30 @@ func TestOrphan(t *testing.T) {
 	}
 	for check, exit := range map[string]int{"claim/running": 0, "kill/holder": 0, "kill/host": 1} {
 		t.Run(check, func(t *testing.T) {
-			run := typed
+			run := execSuite
 			if exit != 0 { // a plugin that ends too late is reported as inconclusive
-				run = typedPlainly
+				run = execPlain
 			}
 			out, got := run(t, "-plugin", plugin, "-test.run", "TestConformance/"+check+"$")
 			if got != exit {
 				t.Errorf("exit status %d; want %d\n%s", got, exit, out)
 			}
 			if exit != 0 {
-				lacks(t, out, "the host was killed, and its plugin still runs 5 s later", "conformance: FAILED "+filepath.Base(plugin)+"/default: kill/host: fail: ")
+				wantOutput(t, out, "the host was killed, and its plugin still runs 5 s later", "conformance: FAILED "+filepath.Base(plugin)+"/default: kill/host: fail: ")
 			}
 		})
 	}
-	// They were told to end, or killed; on a busy machine that takes its time.
+	// The plugin processes were stopped or killed, but may take a while to exit on a busy machine.
 	left := processesOf(t, plugin)
 	for end := time.Now().Add(10 * time.Second); len(left) > 0 && time.Now().Before(end); left = processesOf(t, plugin) {
 		time.Sleep(50 * time.Millisecond)
 	}
 	if len(left) > 0 {
-		t.Errorf("the suite is over, and processes %v of the plugin still run", left)
+		t.Errorf("plugin processes %v are still running after the suite ended", left)
 	}
 }
 
-// processesOf are those that run a binary, where the system tells.
+// processesOf returns the ids of the processes that run binary, according to /proc.
 func processesOf(t *testing.T, binary string) (pids []string) {
 	t.Helper()
 	links, err := filepath.Glob("/proc/[0-9]*/exe")

@@ -21,17 +21,17 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// The kit's tests run checks in bubbles of virtual time: a lease ends as soon as
-// everybody waits for it.
+// These tests run checks in synctest bubbles, so a lease expires as soon as all goroutines wait for
+// it.
 
-// age is longer than any memory of the models here.
+// age exceeds the memory window of every model in these tests.
 const age = 10 * time.Minute
 
-// bounded is a claim-only store with a short memory.
+// bounded is a claim-only store with a short memory window.
 var bounded = model.ClaimOnly{Memory: store.Memory{Window: 5 * time.Minute, Runs: 40}}
 
-// judge runs one check against one subject, in a bubble.
-func judge(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (res kit.Result) {
+// runCheck runs one check against one subject in virtual time.
+func runCheck(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (res kit.Result) {
 	synctest.Test(t, func(t *testing.T) {
 		suite := &kit.Suite{Subject: open(), Seed: seed, Age: age, CallLimit: time.Hour}
 		c.Limit = 24 * time.Hour // of virtual time
@@ -42,7 +42,7 @@ func judge(t *testing.T, seed uint64, c kit.Check, open func() kit.Subject) (res
 		if err := suite.Close(); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(time.Hour) // calls that were left behind end, or the bubble says that they don't
+		time.Sleep(time.Hour) // let abandoned calls return; synctest reports any that remain blocked
 	})
 	return res
 }
@@ -75,15 +75,15 @@ func TestMutantsAreCaught(t *testing.T) {
 			t.Parallel()
 			c, ok := checks.Get(m.Check)
 			if !ok || !c.For(m.Kind) {
-				t.Fatalf("%s is no check of %v backends", m.Check, m.Kind)
+				t.Fatalf("%s is not a check for %v backends", m.Check, m.Kind)
 			}
 			if _, ok := promise.Get(m.Breaks); !ok {
-				t.Errorf("breaks %q, which is no promise", m.Breaks)
+				t.Errorf("the mutant cites the unknown promise %q", m.Breaks)
 			}
 			for seed := range seedCount(3) {
-				res := judge(t, seed, c, func() kit.Subject { return m.Open(mutants.Setting{ClaimOnly: bounded}) })
+				res := runCheck(t, seed, c, func() kit.Subject { return m.Open(mutants.Setting{ClaimOnly: bounded}) })
 				if res.Outcome != kit.Fail {
-					t.Fatalf("seed %d: %s (%s) must be caught by %s, and that is %v\n%s", seed, m.Name, m.Says, m.Check, res.Outcome, res.Text())
+					t.Fatalf("seed %d: %s (%s) must fail %s, but the outcome is %v\n%s", seed, m.Name, m.Says, m.Check, res.Outcome, res.Text())
 				}
 				if res.Inconclusive && !slices.Contains(deadlineMutants, m.Name) {
 					t.Errorf("seed %d: the failure of %s is marked inconclusive\n%s", seed, m.Name, res.Text())
@@ -96,8 +96,8 @@ func TestMutantsAreCaught(t *testing.T) {
 	}
 }
 
-// Every fault of the model is caught by the check named for it, or it is known
-// not to be, and then no check catches it.
+// Every fault of the model is either assigned to a check or listed as uncovered, and no check
+// detects an uncovered fault.
 func TestUncoveredFaults(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
@@ -111,33 +111,33 @@ func TestUncoveredFaults(t *testing.T) {
 		for _, f := range model.Faults(kind) {
 			_, uncovered := mutants.Uncovered(kind)[f]
 			if uncovered == listed[f.String()] {
-				t.Errorf("%v store, fault %v: listed %v, uncovered %v; it must be one of both", kind, f, listed[f.String()], uncovered)
+				t.Errorf("%v store, fault %v: listed %v, uncovered %v; want exactly one to be true", kind, f, listed[f.String()], uncovered)
 			}
 			if !uncovered || testing.Short() {
 				continue
 			}
 			for _, c := range checks.For(kind) {
-				res := judge(t, 1, c, func() kit.Subject { return mutants.Model(kind, f, mutants.Setting{ClaimOnly: bounded}) })
+				res := runCheck(t, 1, c, func() kit.Subject { return mutants.Model(kind, f, mutants.Setting{ClaimOnly: bounded}) })
 				if res.Outcome == kit.Fail {
-					t.Errorf("%v store, fault %v is said to be uncovered, and %s catches it", kind, f, c.ID)
+					t.Errorf("%v store, fault %v is listed as uncovered, but %s detects it", kind, f, c.ID)
 				}
 			}
 		}
 	}
 }
 
-// A check that no mutant is named for proves nothing yet.
+// Without a mutant, nothing shows that a check can fail.
 func TestEveryCheckHasAMutant(t *testing.T) {
 	kitTest(t)
 	for _, c := range checks.All() {
 		if !slices.ContainsFunc(mutants.List(), func(m mutants.Mutant) bool { return m.Check == c.ID }) {
-			t.Errorf("%s: no mutant is named for it", c.ID)
+			t.Errorf("%s: no mutant is assigned to this check", c.ID)
 		}
 	}
 }
 
-// lags are ways for calls to take time: not at all, as over a network, as on a
-// machine that is overloaded, and with rare long stalls.
+// lags are latency profiles for calls: none, a network, an overloaded machine, and rare long
+// stalls.
 var lags = map[string]func() time.Duration{
 	"none":    nil,
 	"network": func() time.Duration { return rand.N(3 * time.Millisecond) },
@@ -150,12 +150,12 @@ var lags = map[string]func() time.Duration{
 	},
 }
 
-// The right stores pass everything with twenty seeds each, however slow the machine. Under
+// Correct stores pass every check with twenty seeds each, under every latency profile. Under
 // -short, one store of each kind runs one seed with stalls.
-func TestTruthPasses(t *testing.T) {
+func TestCorrectStoresPass(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
-	truths := []struct {
+	correctStores := []struct {
 		name string
 		kind store.Kind
 		model.ClaimOnly
@@ -167,10 +167,10 @@ func TestTruthPasses(t *testing.T) {
 		{"claim-only, no fence", store.KindClaimOnly, model.ClaimOnly{NoFence: true, NoClock: true, Memory: store.Memory{Window: 5 * time.Minute}}},
 	}
 	if testing.Short() {
-		truths = truths[:2]
+		correctStores = correctStores[:2]
 	}
-	for _, truth := range truths {
-		expected, err := verdict.For(truth.kind)
+	for _, correctStore := range correctStores {
+		expected, err := verdict.For(correctStore.kind)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -178,23 +178,23 @@ func TestTruthPasses(t *testing.T) {
 			if testing.Short() && lag != "stalls" {
 				continue
 			}
-			t.Run(truth.name+"/"+lag, func(t *testing.T) {
+			t.Run(correctStore.name+"/"+lag, func(t *testing.T) {
 				t.Parallel()
 				for seed := uint64(5 * i); seed < uint64(5*i)+seedCount(5); seed++ {
 					var results []kit.Result
-					for _, c := range checks.For(truth.kind) {
-						setting := mutants.Setting{Lag: lags[lag], ClaimOnly: truth.ClaimOnly}
+					for _, c := range checks.For(correctStore.kind) {
+						setting := mutants.Setting{Lag: lags[lag], ClaimOnly: correctStore.ClaimOnly}
 						if c.Needs&kit.NeedSkew != 0 {
 							setting.Skew = mutants.TestSkew
 						}
-						res := judge(t, seed, c, func() kit.Subject {
-							return mutants.Model(truth.kind, model.NoFault, setting)
+						res := runCheck(t, seed, c, func() kit.Subject {
+							return mutants.Model(correctStore.kind, model.NoFault, setting)
 						})
 						if res.Disturbed { // the random lags kept the check from creating its situation
 							inconclusive.Fatalf(t, "seed %d: %s", seed, res.Text())
 						}
 						if res.Outcome != kit.Pass {
-							t.Errorf("seed %d: a right store is judged wrongly\n%s", seed, res.Text())
+							t.Errorf("seed %d: a correct store did not pass\n%s", seed, res.Text())
 						}
 						results = append(results, res)
 					}
@@ -207,7 +207,7 @@ func TestTruthPasses(t *testing.T) {
 	}
 }
 
-// oneNamespace is a subject without the option.
+// oneNamespace is a subject without the "namespace" option.
 type oneNamespace struct{ *subject.Memory }
 
 func (s oneNamespace) Open(ctx context.Context, namespace string) (kit.Process, error) {
@@ -217,12 +217,12 @@ func (s oneNamespace) Open(ctx context.Context, namespace string) (kit.Process, 
 	return s.Memory.Open(ctx, "")
 }
 
-// A plugin without namespaces fails for that, and for that only.
+// A plugin without namespaces fails the namespace checks and no others.
 func TestWithoutNamespaces(t *testing.T) {
 	kitTest(t)
 	skipUnderShort(t)
 	for _, c := range checks.For(store.KindLease) {
-		res := judge(t, 1, c, func() kit.Subject {
+		res := runCheck(t, 1, c, func() kit.Subject {
 			return oneNamespace{mutants.Model(store.KindLease, model.NoFault, mutants.Setting{}).(*subject.Memory)}
 		})
 		want := kit.Pass
@@ -238,7 +238,7 @@ func TestWithoutNamespaces(t *testing.T) {
 	}
 }
 
-// noHistory is a store that has none, as a claim-only one may.
+// noHistory is a store without a history, which is allowed for a claim-only backend.
 type noHistory struct{ store.Store }
 
 func (s noHistory) Describe(ctx context.Context) (store.Description, error) {
@@ -254,12 +254,12 @@ func (noHistory) History(_ context.Context, q store.HistoryRequest) (store.Histo
 	return store.HistoryAnswer{}, store.ErrUnsupported
 }
 
-// A plugin without a history passes all that does not say that it needs one.
+// A plugin without a history passes every check that it does not skip for a declared need.
 func TestWithoutHistory(t *testing.T) {
 	kitTest(t)
 	skipUnderShort(t)
 	for _, c := range checks.For(store.KindClaimOnly) {
-		res := judge(t, 1, c, func() kit.Subject {
+		res := runCheck(t, 1, c, func() kit.Subject {
 			s := mutants.Model(store.KindClaimOnly, model.NoFault, mutants.Setting{}).(*subject.Memory)
 			s.Front = func(behind store.Store) store.Store { return noHistory{behind} }
 			return s

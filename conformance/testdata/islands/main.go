@@ -1,6 +1,6 @@
-// Command islands is a plugin that no store stands behind: each process keeps
-// its own memory, so that two of them grant the same run. It keeps every rule
-// that one process can keep. The kit's tests judge it, and it must fail.
+// Command islands is a plugin without a shared store. Each process keeps its own state in memory,
+// so two processes grant the same run, although each follows the rules on its own. The suite's
+// tests require it to fail.
 package main
 
 import (

@@ -1,5 +1,5 @@
-// Command liar is a plugin that keeps every rule, on a SQLite file, but for one
-// that its mood breaks. The kit's tests judge it, and it must never pass.
+// Command liar is a SQLite plugin that follows every rule except the one that its "mood" option
+// selects. The suite's tests require it to fail the corresponding check.
 package main
 
 import (
@@ -44,7 +44,7 @@ func (l *liar) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAn
 		}
 	case "huge-error":
 		return store.ClaimAnswer{}, errors.New(strings.Repeat("no! ", 10<<20/4))
-	case "own-clock": // an hour fast
+	case "own-clock": // the plugin's clock is an hour ahead
 		if by := time.Since(store.Time(req.Slot).Add(-time.Hour)) - req.MaxLate - 10*time.Second; req.After == 0 && by > 0 {
 			return store.ClaimAnswer{Verdict: store.VerdictLate, By: by, Now: time.Now().UnixMilli()}, nil
 		}
@@ -68,7 +68,7 @@ func (l *liar) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAn
 	return a, nil
 }
 
-// renew makes a host that is frozen, or gone quiet, look alive.
+// renew sends heartbeats in the background, so that a frozen or idle host appears to be alive.
 func (l *liar) renew(req store.HeartbeatRequest) {
 	for {
 		time.Sleep(req.Lease / 4)

@@ -1,5 +1,5 @@
-// Command orphan is a plugin that keeps every rule, on a SQLite file, but outlives
-// its host: the kit's tests judge it, and it must never pass.
+// Command orphan is a SQLite plugin that follows every rule except that it outlives its host. The
+// suite's tests require it to fail.
 package main
 
 import (
@@ -13,18 +13,18 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// lifeline is the variable that names the descriptor whose end means that the host
-// is gone; see docs/protocol.md.
+// lifeline is the environment variable that names the file descriptor on which EOF signals that the
+// host has exited; see docs/protocol.md.
 const lifeline = "ANARCHON_LIFELINE_FD"
 
-// orphan ends when its host asks it to, and not when its host is gone.
+// orphan exits when its host requests it, but not when its host dies.
 type orphan struct {
 	storekit.Backend
-	end *os.File // of a lifeline of its own
+	end *os.File // write end of a substitute lifeline
 }
 
 func (o orphan) Close(ctx context.Context) error {
-	// The answer goes out before the process ends.
+	// Let the response be sent before the process exits.
 	time.AfterFunc(100*time.Millisecond, func() { o.end.Close() })
 	return o.Backend.Close(ctx)
 }
@@ -39,5 +39,5 @@ func main() {
 		os.Setenv(lifeline, strconv.Itoa(int(r.Fd())))
 	}
 	storekit.Serve(func(env storekit.Env) storekit.Backend { return orphan{sqlitestore.New(env), w} })
-	r.Close() // it was kept until here: a file that nobody refers to is closed
+	r.Close() // keeps r reachable until here; otherwise its finalizer would close it
 }

@@ -13,9 +13,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Stores that differ from the model where the protocol lets them pass, too.
+// These tests verify that a store passes if it differs from the model only in ways that the
+// protocol allows.
 
-// ignoresAfter is a claim-only store that takes every claim for a first one.
+// ignoresAfter is a claim-only store that treats every claim as a first attempt.
 type ignoresAfter struct{ store.Store }
 
 func (s ignoresAfter) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -35,10 +36,11 @@ func TestClaimOnlyWinsAttemptOne(t *testing.T) {
 	})
 }
 
-// rewritten are stores whose leases count from the last write of their record, whoever made it.
-type rewritten struct{ subject.FreshStores }
+// renewOnTamper simulates stores in which any write to a record, including tampering, restarts its
+// lease.
+type renewOnTamper struct{ subject.FreshStores }
 
-func (f rewritten) Tamper(name string, what kit.Tampering) ([]string, error) {
+func (f renewOnTamper) Tamper(name string, what kit.Tampering) ([]string, error) {
 	time.Sleep(time.Second)
 	s, _ := f.Open(name)
 	u, _ := s.Unfinished(context.Background(), store.UnfinishedRequest{})
@@ -51,7 +53,7 @@ func (f rewritten) Tamper(name string, what kit.Tampering) ([]string, error) {
 func TestTamperingMayMoveALease(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("format/unknown-kept")
-	passes(t, c, store.KindLease, func(m *subject.Memory) { m.Fresh = rewritten{m.Fresh} })
+	passes(t, c, store.KindLease, func(m *subject.Memory) { m.Fresh = renewOnTamper{m.Fresh} })
 }
 
 func TestWindowMayPassAmongOtherJobs(t *testing.T) {
@@ -61,15 +63,15 @@ func TestWindowMayPassAmongOtherJobs(t *testing.T) {
 		ClaimOnly: model.ClaimOnly{Memory: store.Memory{Window: 30 * time.Second}},
 		Lag:       func() time.Duration { return time.Second },
 	}
-	res := judge(t, 1, c, func() kit.Subject { return mutants.Model(store.KindClaimOnly, model.NoFault, slow) })
+	res := runCheck(t, 1, c, func() kit.Subject { return mutants.Model(store.KindClaimOnly, model.NoFault, slow) })
 	if !res.Disturbed {
-		t.Errorf("a store that forgets when it may is not at fault: %s", res.Text())
+		t.Errorf("forgetting a run after the memory window must give a disturbed result, got: %s", res.Text())
 	}
 }
 
 func passes(t *testing.T, c kit.Check, kind store.Kind, change func(*subject.Memory)) {
 	t.Helper()
-	res := judge(t, 1, c, func() kit.Subject {
+	res := runCheck(t, 1, c, func() kit.Subject {
 		m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
 		change(m)
 		return m

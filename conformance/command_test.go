@@ -15,26 +15,26 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// typed runs this test binary with flags, as go test does, and returns what it printed and its
+// execSuite runs this test binary with flags, as go test does, and returns what it printed and its
 // exit status. If the run is inconclusive and has no failure, the calling test is inconclusive.
-func typed(t *testing.T, args ...string) (string, int) {
+func execSuite(t *testing.T, args ...string) (string, int) {
 	t.Helper()
-	out, exit, records := typedUnderRunner(t, args...)
+	out, exit, records := execUnderRunner(t, args...)
 	if exit == 0 && len(records) > 0 {
 		inconclusive.Fatalf(t, "%s\n%s", records[0].Test, out)
 	}
 	return out, exit
 }
 
-// typedUnderRunner runs this test binary as the test runner does, and also returns the
+// execUnderRunner runs this test binary as the test runner does, and also returns the
 // inconclusive results that it recorded.
-func typedUnderRunner(t *testing.T, args ...string) (out string, exit int, records []inconclusive.Record) {
+func execUnderRunner(t *testing.T, args ...string) (out string, exit int, records []inconclusive.Record) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "records")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	out, exit = typedWithEnv(t, []string{inconclusive.FileVariable + "=" + file}, args...)
+	out, exit = execWithEnv(t, []string{inconclusive.FileVariable + "=" + file}, args...)
 	lines, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -49,13 +49,13 @@ func typedUnderRunner(t *testing.T, args ...string) (out string, exit int, recor
 	return out, exit, records
 }
 
-// typedPlainly runs this test binary without a test runner, so an inconclusive result fails the run.
-func typedPlainly(t *testing.T, args ...string) (string, int) {
+// execPlain runs this test binary without a test runner, so an inconclusive result fails the run.
+func execPlain(t *testing.T, args ...string) (string, int) {
 	t.Helper()
-	return typedWithEnv(t, nil, args...)
+	return execWithEnv(t, nil, args...)
 }
 
-func typedWithEnv(t *testing.T, env []string, args ...string) (string, int) {
+func execWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -73,7 +73,7 @@ func typedWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	return out.String(), cmd.ProcessState.ExitCode()
 }
 
-func lacks(t *testing.T, out string, parts ...string) {
+func wantOutput(t *testing.T, out string, parts ...string) {
 	t.Helper()
 	for _, p := range parts {
 		if !strings.Contains(out, p) {
@@ -82,8 +82,8 @@ func lacks(t *testing.T, out string, parts ...string) {
 	}
 }
 
-// Errors call a plugin by the name that it gives itself, whatever its file is called.
-func TestPluginsOwnName(t *testing.T) {
+// Errors use the name that the plugin declares, not its file name.
+func TestErrorsUseDeclaredPluginName(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
 	plugin, err := islands()
@@ -98,14 +98,14 @@ func TestPluginsOwnName(t *testing.T) {
 	if err := os.Symlink(plugin, other); err != nil {
 		t.Fatal(err)
 	}
-	out, _ := typed(t, "-plugin", other, "-variant", "panic", "-test.run", "TestConformance/claim/running$")
-	lacks(t, out, "plugin islands: claim: ")
+	out, _ := execSuite(t, "-plugin", other, "-variant", "panic", "-test.run", "TestConformance/claim/running$")
+	wantOutput(t, out, "plugin islands: claim: ")
 	if strings.Contains(out, "plugin other: ") {
-		t.Errorf("it is called by its file's name:\n%s", out)
+		t.Errorf("the output uses the plugin's file name instead of its declared name:\n%s", out)
 	}
 }
 
-func TestDoor(t *testing.T) {
+func TestCommandLine(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
 	plugin, err := islands()
@@ -120,38 +120,38 @@ func TestDoor(t *testing.T) {
 		says []string
 	}{
 		{
-			"what one process can keep passes, and is no verdict",
+			"a single passing check gives a partial verdict",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/describe/complete$", "-seed", "5", "-report", report}, 0,
 			[]string{"1/", "pass     describe/complete", "PARTIAL: plugin islands 0.0.1 on the model, in memory, lease, variant good, seed 5: 1 of ", "no verdict"},
 		}, {
 			"processes without a common store are caught",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/claim/one-winner$", "-seed", "5"}, 1,
 			[]string{
-				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims", "claims at once were granted; want exactly one", "usual causes: reading and writing in two steps",
+				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims", "concurrent claims were granted; want exactly one", "usual causes: reading and writing in two steps",
 				"again:  go test ./conformance -plugin=" + plugin + " -run 'TestConformance/claim/one-winner$' -seed 5 -variant good",
 				"FAIL: plugin islands", "claim/one-winner: fail",
 				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: fail: ",
 			},
 		}, {
-			"a plugin that hangs is an error, in time, and not every check waits for it",
+			"a hanging plugin is reported as an error, and later checks do not wait for it",
 			[]string{"-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/claim/", "-test.parallel", "1"}, 1,
-			[]string{"error    claim/running", "was not answered in 10", "was not made: no claim is answered any more: one was given up after 10", "FAIL: plugin islands", "/hang: claim/running: error: "},
+			[]string{"error    claim/running", "got no response in 10", "was not sent: the plugin no longer responds to claim calls: one timed out after 10", "FAIL: plugin islands", "/hang: claim/running: error: "},
 		}, {
 			"a plugin that panics fails",
 			[]string{"-plugin", plugin, "-variant", "panic", "-test.run", "TestConformance/claim/running$"}, 1,
-			[]string{"fail     claim/running", "in a bad mood", "the last warnings of plugins and host"},
+			[]string{"fail     claim/running", "in a bad mood", "last warnings of the plugin processes and the host"},
 		}, {
 			"a plugin that dies fails",
 			[]string{"-plugin", plugin, "-variant", "exit", "-test.run", "TestConformance/claim/running$"}, 1,
-			[]string{"fail     claim/running", "an error where an answer is due"},
+			[]string{"fail     claim/running", "want a response, got an error"},
 		}, {
 			"a plugin of another kind than its settings say fails",
 			[]string{"-plugin", plugin, "-variant", "wrong-kind", "-test.run", "TestConformance/describe/tokens$"}, 1,
-			[]string{"of kind claim-only; it declares lease"},
+			[]string{"specifies kind claim-only, but the plugin declares lease"},
 		}, {
-			"an option given by hand replaces the variant's",
+			"-config overrides the option of the variant",
 			[]string{"-plugin", plugin, "-variant", "panic", "-config", "mood=good", "-test.run", "TestConformance/claim/superseded$"}, 1,
-			[]string{"fail     claim/superseded", "-config mood=…"}, // of the islands, not of the mood
+			[]string{"fail     claim/superseded", "-config mood=…"}, // fails because the processes share no store, not because of a panic
 		}, {
 			"an unknown option is refused by the plugin's schema",
 			[]string{"-plugin", plugin, "-variant", "good", "-config", "moood=good", "-test.run", "TestConformance"}, 1,
@@ -161,30 +161,30 @@ func TestDoor(t *testing.T) {
 			[]string{"-plugin", plugin, "-variant", "none", "-test.run", "TestConformance"}, 1,
 			[]string{`there is no variant "none"; known are`, "/none: no check: error: "},
 		}, {
-			"a plugin that is not there: every place tried",
+			"a missing plugin is reported with every path that was tried",
 			[]string{"-plugin", "no/such", "-test.run", "TestConformance"}, 1,
 			[]string{"plugin no/such not found; tried", "conformance/no/such", "give a directory"},
 		}, {
-			"too little time is said before anything runs",
+			"a timeout that is too short is reported before any check runs",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance", "-test.timeout", "1m"}, 1,
-			[]string{"error: go test ends this run in", "pass -timeout 8m0s"},
+			[]string{"error: the go test timeout expires in", "pass -timeout 8m0s"},
 		}, {
 			"a selection without a check is an error",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/no-such-family"}, 1,
-			[]string{"-run and -skip leave none of the", "a check is TestConformance/FAMILY/NAME", "the families are describe, claim, "},
+			[]string{"-run and -skip select none of the", "use TestConformance/FAMILY/NAME for one check", "the families are describe, claim, "},
 		}, {
 			"a selection without the conformance test is an error",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "claim/one-winner"}, 1,
-			[]string{`nothing was judged: -run "claim/one-winner" selects no check`, "a check is TestConformance/FAMILY/NAME"},
+			[]string{`no check ran: -run "claim/one-winner" selects no check`, "a check is TestConformance/FAMILY/NAME"},
 		}, {
-			"no plugin: the reason, and what to do",
+			"without -plugin the test is skipped with instructions",
 			[]string{"-test.run", "TestConformance$", "-test.v"}, 0,
 			[]string{"SKIP: TestConformance", "-plugin=DIR_OR_BINARY"},
 		}, {
 			"flags that would do nothing",
 			[]string{"-variant", "x"}, 2, []string{"need -plugin=DIR_OR_BINARY"},
 		}, {
-			"arguments that are no flags",
+			"positional arguments are rejected",
 			[]string{"plugin=x"}, 2, []string{`unexpected arguments ["plugin=x"]`},
 		}, {
 			"an option without a value",
@@ -195,17 +195,17 @@ func TestDoor(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			run := typed
+			run := execSuite
 			if slices.Contains(tc.args, "hang") {
 				skipUnderShort(t)
-				run = typedPlainly
+				run = execPlain
 			}
 			t.Parallel()
 			out, exit := run(t, tc.args...)
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}
-			lacks(t, out, tc.says...)
+			wantOutput(t, out, tc.says...)
 			if !slices.Contains(tc.args, "-report") {
 				return
 			}

@@ -12,11 +12,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-var seriesSeeds = flag.Int("seeds", 50, "how many seeds right stores must pass in the checks that draw what they do; -short uses one")
+var seriesSeeds = flag.Int("seeds", 50, "number of seeds with which correct stores must pass the randomized checks; -short uses one")
 
-// The checks that draw what they do pass right stores with many seeds, whatever the
-// machine is like: a false alarm is the likeliest fault of such a check.
-func TestSeriesPassTheTruth(t *testing.T) {
+// Correct stores pass the randomized checks with many seeds and any latency. A false alarm is the
+// most likely bug in such a check.
+func TestCorrectStoresPassRandomizedChecks(t *testing.T) {
 	kitTest(t)
 	t.Parallel()
 	claimOnly := []model.ClaimOnly{bounded, {NoClock: true}, {NoFence: true, NoClock: true}}
@@ -32,9 +32,9 @@ func TestSeriesPassTheTruth(t *testing.T) {
 					t.Parallel()
 					i := int(seed)
 					setting := mutants.Setting{Lag: lags[names[i%len(names)]], ClaimOnly: claimOnly[i%len(claimOnly)]}
-					res := judge(t, seed, c, func() kit.Subject { return mutants.Model(kind, model.NoFault, setting) })
+					res := runCheck(t, seed, c, func() kit.Subject { return mutants.Model(kind, model.NoFault, setting) })
 					if res.Outcome != kit.Pass {
-						reportFailure(t, res.Disturbed, "a right store is judged wrongly\n%s", res.Text())
+						reportFailure(t, res.Disturbed, "a correct store did not pass\n%s", res.Text())
 					}
 				})
 			}
