@@ -54,7 +54,7 @@
 //
 // # Subpackages
 //
-//	promise   the numbered promises of docs/protocol.md
+//	promise   the numbered promises of docs/backends/protocol.md
 //	checks    the checks, one file per family; each check cites promises
 //	kit       the check runner, and a guide to writing checks
 //	subject   finds, builds and opens the plugin under test

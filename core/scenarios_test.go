@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestScenarios plays the seven stories of docs/failure-scenarios.md in virtual
+// TestScenarios plays the seven stories of docs/operations/failure-scenarios.md in virtual
 // time, on a lease store and on a claim-only one. Each says what the store's
 // history must be in the end; what it must show besides, it checks itself.
 func TestScenarios(t *testing.T) {

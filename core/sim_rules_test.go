@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// The invariants of the simulation, by name. Each is what docs/guarantees.md promises, no more.
+// The invariants of the simulation, by name. Each is what docs/reference/guarantees.md promises, no more.
 const (
 	ruleOneWinner = "one winner per attempt"
 	ruleOneWish   = "one claim id, one wish, one attempt"

@@ -1,7 +1,7 @@
 // Package storekit runs store backends as plugins: separate programs that the
 // service starts and calls over gRPC. A driver's bugs, memory and dependencies
 // stay out of the service, and a backend can be written in any language that
-// implements docs/protocol.md.
+// implements docs/backends/protocol.md.
 //
 // The package has two halves. The host half is for service authors: [Open] starts a
 // plugin and returns a [Client], which is a store.Store. The SDK half is for backend
@@ -34,7 +34,7 @@
 //     to retry.
 //   - Put secrets in [Plugin.Config], preferably as "@file". They are then not in the
 //     plugin's arguments or environment, and are redacted from errors and log lines.
-//     docs/security.md describes how far a plugin is trusted.
+//     docs/operations/security.md describes how far a plugin is trusted.
 //   - Under systemd, set KillMode=mixed. Otherwise a plugin that is not written with
 //     this package is ended by SIGTERM before the service has handed over its runs.
 //
@@ -42,7 +42,7 @@
 //
 //   - Decide each claim, heartbeat and finish in one atomic step in the store, using
 //     the store's clock. Return store.ErrNotApplied only if the request definitely had
-//     no effect. docs/protocol.md numbers the rules, and package conformance checks them.
+//     no effect. docs/backends/protocol.md numbers the rules, and package conformance checks them.
 //   - Never resend a request that may have reached the store. Many drivers retry by
 //     default.
 //   - Print nothing to stdout before calling [Serve].

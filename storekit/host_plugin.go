@@ -70,7 +70,7 @@ type Plugin struct {
 	MinVersion string
 	// MutualTLS encrypts the connection with certificates that are generated for each start. This
 	// slows each start and adds little, because only this user can enter the socket's directory;
-	// see docs/security.md.
+	// see docs/operations/security.md.
 	MutualTLS bool
 	// Debug prepares for running the plugin under a debugger: an unresponsive plugin is not killed,
 	// and the three timeouts below default to an hour. See the package documentation.

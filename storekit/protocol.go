@@ -18,7 +18,7 @@ const ProtocolVersion = 1
 // "anarchon-plugin-sqlite".
 const BinaryPrefix = "anarchon-plugin-"
 
-// The environment of a plugin, besides go-plugin's own variables. docs/protocol.md
+// The environment of a plugin, besides go-plugin's own variables. docs/backends/protocol.md
 // has the whole list for authors in other languages.
 const (
 	cookieKey   = "ANARCHON_PLUGIN"                // set to cookieValue when a host starts the plugin

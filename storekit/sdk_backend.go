@@ -23,7 +23,7 @@ import (
 // A backend may also implement [store.JobsRecaller] and, if it supports leases, [store.Pauser]. If
 // it does not, those calls return store.ErrUnsupported.
 //
-// Package store and docs/protocol.md specify the verbs. Three rules are easy to get wrong: decide
+// Package store and docs/backends/protocol.md specify the verbs. Three rules are easy to get wrong: decide
 // in one atomic step in the store; use the store's clock; and return store.ErrNotApplied only if
 // the request definitely had no effect.
 type Backend interface {

@@ -31,7 +31,7 @@ import (
 //
 // Serve ignores SIGINT, SIGTERM and SIGHUP. Ctrl-C and service managers send them to a whole group
 // of processes, while the host still needs the plugin to hand over its runs. The plugin instead
-// exits when its host does, even if the host is killed; see "lifeline" in docs/protocol.md.
+// exits when its host does, even if the host is killed; see "lifeline" in docs/backends/protocol.md.
 func Serve(factory Factory) {
 	if os.Getenv(cookieKey) != cookieValue {
 		os.Exit(runFromShell(factory, os.Args, os.Stdout, os.Stderr))

@@ -1,4 +1,4 @@
-// Package before has jobs of other schedulers, as docs/coming-from.md shows them beside
+// Package before has jobs of other schedulers, as docs/start/comparison.md shows them beside
 // anarchon's. It is compiled, so that they stay true to their versions in go.mod.
 package before
 

@@ -1,5 +1,5 @@
 // Command peers lets other schedulers for Go services do the same work as anarchon, one after the other on the same machine, and
-// prints what came of it as the tables of docs/internals/benchmarks.md.
+// prints what came of it as the tables of docs/reference/benchmarks.md.
 //
 // The work: so many jobs are due at once, on three instances, each a process of its own. A handler notes when it was started and
 // sleeps. After two slots to warm up, some slots are measured: how often each (job, slot) ran, how long after the slot it started, and

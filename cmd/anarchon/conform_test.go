@@ -112,7 +112,7 @@ func TestConformBadInput(t *testing.T) {
 	}
 }
 
-// The pages docs/backends.md and docs/internals/certificates.md must match the checked-in
+// The pages docs/stores/conformance-results.md and docs/internals/certificates.md must match the checked-in
 // certificates.
 func TestBackendsPageIsCurrent(t *testing.T) {
 	certificates, err := filepath.Glob("../../docs/certificates/*.json")
@@ -120,7 +120,7 @@ func TestBackendsPageIsCurrent(t *testing.T) {
 		t.Fatalf("no certificates: %v", err)
 	}
 	var pages string
-	for _, name := range []string{"backends.md", "internals/certificates.md"} {
+	for _, name := range []string{"stores/conformance-results.md", "internals/certificates.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)

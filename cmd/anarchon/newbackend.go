@@ -31,7 +31,7 @@ func newBackendCommand() *cobra.Command {
 		Short: "Create a new backend from a template that passes the conformance suite",
 		Long: `Creates the directory NAME with a Go module: a lease backend that stores records in a
 SQLite file, and its conformance test. Adapt the code that reads and writes records to
-your store; docs/writing-a-backend.md explains how, and what to check first.`,
+your store; docs/backends/writing-a-backend.md explains how, and what to check first.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon`,
 		Args:    cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {

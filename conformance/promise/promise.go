@@ -2,7 +2,7 @@
 // authors need only conformance.Run.
 //
 // A promise is a one-sentence requirement with an id whose meaning never changes. Checks cite
-// promises, failures quote them, and docs/protocol.md explains them. Tests keep the three
+// promises, failures quote them, and docs/backends/protocol.md explains them. Tests keep the three
 // consistent.
 package promise
 

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/promise"
 )
 
-const document = "../../docs/protocol.md"
+const document = "../../docs/backends/protocol.md"
 
 var (
 	headingPattern = regexp.MustCompile(`(?m)^### (R-[A-Z]+-[0-9]+)$`)

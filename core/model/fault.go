@@ -16,7 +16,7 @@ type Fault uint8
 type faultSpec struct {
 	name   string
 	doc    string // what goes wrong, in a sentence
-	breaks string // the first promise of docs/protocol.md that the fault breaks
+	breaks string // the first promise of docs/backends/protocol.md that the fault breaks
 	kinds  kinds  // the kinds of store in which the fault is observable
 
 	job          func(*jobHooks)       // modifies the hooks of a job
@@ -88,7 +88,7 @@ func (f Fault) String() string {
 // Doc returns a one-sentence description of the bug.
 func (f Fault) Doc() string { f.mustBeValid(); return faults[f].doc }
 
-// Breaks returns the ID of the promise in docs/protocol.md that the fault breaks, or "" for
+// Breaks returns the ID of the promise in docs/backends/protocol.md that the fault breaks, or "" for
 // NoFault.
 func (f Fault) Breaks() string { f.mustBeValid(); return faults[f].breaks }
 

@@ -19,7 +19,7 @@
 //     on its own.
 //   - Renew a lease only when a caller requests it.
 //
-// The numbered rules are in docs/protocol.md. Package rules implements them, and package
+// The numbered rules are in docs/backends/protocol.md. Package rules implements them, and package
 // conformance tests an implementation against them.
 //
 // # What the protocol does not promise

@@ -1,6 +1,6 @@
 // Command mybackend is a template for a backend: a plugin that stores a service's jobs in a
 // database, here a SQLite file. It is complete and passes the conformance suite.
-// docs/writing-a-backend.md explains how to adapt it to your store.
+// docs/backends/writing-a-backend.md explains how to adapt it to your store.
 package main
 
 import (

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A claim-only backend in Python, written from docs/protocol.md alone.
+"""A claim-only backend in Python, written from docs/backends/protocol.md alone.
 
 This file handles the process lifecycle: startup, liveness and shutdown (chapter 2 of
 that page). service.py implements the gRPC service, and jobs.py the storage.

@@ -1,4 +1,4 @@
-"""The gRPC service of the plugin. See docs/protocol.md, chapters 3 to 6."""
+"""The gRPC service of the plugin. See docs/backends/protocol.md, chapters 3 to 6."""
 
 import asyncio
 import concurrent.futures
@@ -212,7 +212,7 @@ def describe_plugin():
 
 
 # Requests are validated before anything is written. Errors use the field names of
-# docs/protocol.md.
+# docs/backends/protocol.md.
 
 
 def read_options(text):

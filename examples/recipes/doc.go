@@ -1,3 +1,3 @@
 // Package recipes contains short, tested solutions to common scheduling problems, meant to be
-// copied. docs/embedding.md explains when to use each one.
+// copied. docs/guides/embedding.md explains when to use each one.
 package recipes

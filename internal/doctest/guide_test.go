@@ -15,13 +15,13 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: building a module from nothing takes a while")
 	}
-	guide, err := os.ReadFile(at("docs/writing-a-backend.md"))
+	guide, err := os.ReadFile(at("docs/backends/writing-a-backend.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	script := "set -euo pipefail\n"
 	steps := 0
-	for _, b := range parse("docs/writing-a-backend.md", string(guide)).blocks {
+	for _, b := range parse("docs/backends/writing-a-backend.md", string(guide)).blocks {
 		if b.info == "sh walk" {
 			script += b.text
 			steps++

@@ -15,9 +15,9 @@ import (
 )
 
 // TestLogLinesAreExplained: whoever is woken by a line that a host or a plugin writes finds
-// it in docs/log-lines.md, by its beginning, with what to do.
+// it in docs/operations/log-messages.md, by its beginning, with what to do.
 func TestLogLinesAreExplained(t *testing.T) {
-	page, err := os.ReadFile(at("docs/log-lines.md"))
+	page, err := os.ReadFile(at("docs/operations/log-messages.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,19 +34,19 @@ func TestLogLinesAreExplained(t *testing.T) {
 	}
 	for _, line := range slices.Sorted(maps.Keys(lines)) {
 		if !slices.ContainsFunc(told, func(text string) bool { return len(text) >= 8 && strings.HasPrefix(line, text) }) {
-			t.Errorf("docs/log-lines.md does not explain %q (%s)", line, lines[line])
+			t.Errorf("docs/operations/log-messages.md does not explain %q (%s)", line, lines[line])
 		}
 	}
 	for _, text := range told {
 		if strings.Contains(text, " ") && !slices.ContainsFunc(slices.Collect(maps.Keys(lines)), func(line string) bool { return strings.HasPrefix(line, text) }) {
-			t.Errorf("docs/log-lines.md explains %q, which nothing writes", text)
+			t.Errorf("docs/operations/log-messages.md explains %q, which nothing writes", text)
 		}
 	}
 }
 
-// TestSkipReasonsAreExplained: docs/log-lines.md has a row for every reason to skip a slot.
+// TestSkipReasonsAreExplained: docs/operations/log-messages.md has a row for every reason to skip a slot.
 func TestSkipReasonsAreExplained(t *testing.T) {
-	page, err := os.ReadFile(at("docs/log-lines.md"))
+	page, err := os.ReadFile(at("docs/operations/log-messages.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 		if kind, ok := v.Type.(*ast.Ident); ok && kind.Name == "SkipReason" {
 			reasons++
 			if text := textOf(v.Values[0]); !strings.Contains(string(page), "\n| "+text+" |") {
-				t.Errorf("docs/log-lines.md does not explain the reason %q", text)
+				t.Errorf("docs/operations/log-messages.md does not explain the reason %q", text)
 			}
 		}
 		return true

@@ -147,7 +147,7 @@ func documents(t *testing.T) map[string]document {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"README.md", "docs/protocol.md"} {
+	for _, name := range []string{"README.md", "docs/backends/protocol.md"} {
 		if _, ok := found[name]; !ok {
 			t.Fatalf("%s is missing", name)
 		}

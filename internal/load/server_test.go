@@ -63,7 +63,7 @@ func containerCPU(t *testing.T, c *containers.Container) time.Duration {
 	return time.Duration(ns)
 }
 
-// newRedis has the settings that docs/redis.md asks for: nothing acknowledged is lost.
+// newRedis has the settings that docs/stores/redis.md asks for: nothing acknowledged is lost.
 func newRedis(t *testing.T) server {
 	c := containertest.Start(t, containers.Spec{
 		Image:   "redis-8.6",

@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	markdown := flag.Bool("markdown", false, "print the table as Markdown, for docs/internals/benchmarks.md")
+	markdown := flag.Bool("markdown", false, "print the table as Markdown, for docs/reference/benchmarks.md")
 	flag.Parse()
 	rows, failed, err := read(os.Stdin, os.Stderr)
 	if err != nil {

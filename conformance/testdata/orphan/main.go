@@ -14,7 +14,7 @@ import (
 )
 
 // lifeline is the environment variable that names the file descriptor on which EOF signals that the
-// host has exited; see docs/protocol.md.
+// host has exited; see docs/backends/protocol.md.
 const lifeline = "ANARCHON_LIFELINE_FD"
 
 // orphan exits when its host requests it, but not when its host dies.

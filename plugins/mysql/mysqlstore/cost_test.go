@@ -9,7 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestCost measures what docs/mysql.md says of the log and of the table. Run it with -budget -v.
+// TestCost measures what docs/stores/mysql.md says of the log and of the table. Run it with -budget -v.
 func TestCost(t *testing.T) {
 	budget.Only(t)
 	const n = 1000

@@ -13,23 +13,23 @@ import (
 // TestPageListsOptions: the page's table of options is made of their schema, and it names
 // every setting of the server that the start looks at.
 func TestPageListsOptions(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/mysql.md")
+	text, err := os.ReadFile("../../../docs/stores/mysql.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if table := optiontable.Of(Info().Options); !strings.Contains(string(text), table) {
-		t.Errorf("docs/mysql.md must have this table, line by line:\n%s", table)
+		t.Errorf("docs/stores/mysql.md must have this table, line by line:\n%s", table)
 	}
 	for _, name := range settings {
 		if !strings.Contains(string(text), "`"+name) {
-			t.Errorf("docs/mysql.md does not mention %s", name)
+			t.Errorf("docs/stores/mysql.md does not mention %s", name)
 		}
 	}
 }
 
 // TestPageSQL runs the page's SQL: the history can be read, and a job is forgotten.
 func TestPageSQL(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/mysql.md")
+	text, err := os.ReadFile("../../../docs/stores/mysql.md")
 	if err != nil {
 		t.Fatal(err)
 	}

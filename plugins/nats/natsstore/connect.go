@@ -167,7 +167,7 @@ func (l *link) onError(err error, end func(why error)) {
 	}
 	switch subject := m[2]; strings.ToLower(m[1]) {
 	case "publish to":
-		l.failDenied(subject, notApplied("the user may not publish to %q: %w; grant the permission (docs/nats.md lists the required subjects)", subject, err))
+		l.failDenied(subject, notApplied("the user may not publish to %q: %w; grant the permission (docs/stores/nats.md lists the required subjects)", subject, err))
 	case "publish with reply of":
 		l.failDenied(subject, notApplied("the user may not use %q as a reply subject: %w; grant the permission, or set inboxPrefix to a permitted prefix", subject, err))
 	default:

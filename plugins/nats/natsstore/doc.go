@@ -1,7 +1,7 @@
 // Package natsstore implements the backend on NATS JetStream. It has two strategies.
 //
 // The lease strategy runs package record on one stream; see lease.go and cells*.go.
-// The rest of this comment describes the claims strategy. See docs/nats.md for the
+// The rest of this comment describes the claims strategy. See docs/stores/nats.md for the
 // requirements on the server.
 //
 // # Claims and finishes

@@ -10,7 +10,7 @@ import (
 
 // TestPageListsOptions checks that the options table in the docs matches the schema.
 func TestPageListsOptions(t *testing.T) {
-	const page = "docs/nats.md"
+	const page = "docs/stores/nats.md"
 	text, err := os.ReadFile("../../../" + page)
 	if err != nil {
 		t.Fatal(err)

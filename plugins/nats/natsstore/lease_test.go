@@ -189,7 +189,7 @@ func TestCheckLeaseServer(t *testing.T) {
 	}
 }
 
-// The publish permissions that docs/nats.md lists for the lease strategy: leaseReadSubjects for
+// The publish permissions that docs/stores/nats.md lists for the lease strategy: leaseReadSubjects for
 // reading, and additionally leaseWriteSubjects for running jobs.
 var (
 	leaseReadSubjects  = []string{"$JS.API.STREAM.INFO.anarchon_default_lease", "$JS.API.STREAM.MSG.GET.anarchon_default_lease"}

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// requiredSubjects are the publish permissions that docs/nats.md lists, for the default namespace
+// requiredSubjects are the publish permissions that docs/stores/nats.md lists, for the default namespace
 // and prefixes.
 var requiredSubjects = []string{
 	"anarchon.default.*.*.*",

@@ -55,7 +55,7 @@ func TestCreateFalseChangesNothing(t *testing.T) {
 	}
 }
 
-// readSubjects are the publish permissions that docs/nats.md lists for reading.
+// readSubjects are the publish permissions that docs/stores/nats.md lists for reading.
 var readSubjects = []string{
 	"$JS.API.STREAM.INFO.anarchon_default_claims", "$JS.API.STREAM.INFO.anarchon_default_history",
 	"$JS.API.STREAM.MSG.GET.anarchon_default_claims", "$JS.API.STREAM.MSG.GET.anarchon_default_history",

@@ -4,7 +4,7 @@
 // Each call runs one PL/pgSQL function as an autocommit statement, so a batch of any size
 // takes one round trip. The function locks the rows of the batch's jobs, always in the same
 // order, then reads the server's clock and evaluates each item by the rules in
-// docs/protocol.md.
+// docs/backends/protocol.md.
 //
 // Most claims and finishes are "plain": a claim of a new slot, a claim of a slot that another
 // instance has just won, or the end of a job's only run. Fast-path functions evaluate many

@@ -13,20 +13,20 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-const page = "../../../docs/postgres.md"
+const page = "../../../docs/stores/postgres.md"
 
-// The options table in docs/postgres.md matches Info.
+// The options table in docs/stores/postgres.md matches Info.
 func TestPageListsOptions(t *testing.T) {
 	b, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if table := optiontable.Of(Info().Options); !strings.Contains(string(b), table) {
-		t.Errorf("docs/postgres.md must have this table, line by line:\n%s", table)
+		t.Errorf("docs/stores/postgres.md must have this table, line by line:\n%s", table)
 	}
 }
 
-// docs/postgres.md mentions every server setting that the plugin reports.
+// docs/stores/postgres.md mentions every server setting that the plugin reports.
 func TestPageListsChecks(t *testing.T) {
 	b, err := os.ReadFile(page)
 	if err != nil {
@@ -34,12 +34,12 @@ func TestPageListsChecks(t *testing.T) {
 	}
 	for _, s := range (&facts{}).describe(settings{}).Settings {
 		if strings.Contains(s.Name, "_") && !strings.Contains(string(b), "`"+s.Name) {
-			t.Errorf("docs/postgres.md does not mention %s", s.Name)
+			t.Errorf("docs/stores/postgres.md does not mention %s", s.Name)
 		}
 	}
 }
 
-// TestPageSQL runs the SQL in docs/postgres.md: the grants suffice for a role, a job can be
+// TestPageSQL runs the SQL in docs/stores/postgres.md: the grants suffice for a role, a job can be
 // deleted, and the history can be read.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile(page)

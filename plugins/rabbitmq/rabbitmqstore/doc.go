@@ -19,6 +19,6 @@
 // without I/O. session.go is one connection, which connect.go and inspect.go set up,
 // write.go publishes on and deliver.go consumes from. nodes.go picks a node, and link.go
 // reconnects when a session ends. operations.go and backend.go implement the plugin
-// interfaces. See docs/rabbitmq.md for the broker requirements, and
+// interfaces. See docs/stores/rabbitmq.md for the broker requirements, and
 // docs/internals/decisions.md for why the backend uses a stream.
 package rabbitmqstore

@@ -10,7 +10,7 @@ import (
 
 // The table of options in the docs must match the option schema.
 func TestPageListsOptions(t *testing.T) {
-	const page = "docs/rabbitmq.md"
+	const page = "docs/stores/rabbitmq.md"
 	text, err := os.ReadFile("../../../" + page)
 	if err != nil {
 		t.Fatal(err)

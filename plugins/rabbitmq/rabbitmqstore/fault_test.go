@@ -103,7 +103,7 @@ func TestRestarts(t *testing.T) {
 		}
 	}
 	// Stop the broker gracefully first, without falling back to a kill. A broker that is killed
-	// just after creating its first stream loses its streams; see docs/rabbitmq.md.
+	// just after creating its first stream loses its streams; see docs/stores/rabbitmq.md.
 	start := time.Now()
 	if err := c.Stop(t.Context()); err != nil {
 		t.Fatal(err)

@@ -94,7 +94,7 @@ func broker(t testing.TB) *containers.Container {
 }
 
 // killableBroker returns the shared broker once it is safe to kill. A broker that is killed just
-// after creating its first stream loses its streams; see docs/rabbitmq.md.
+// after creating its first stream loses its streams; see docs/stores/rabbitmq.md.
 func killableBroker(t testing.TB) *containers.Container {
 	t.Helper()
 	c := broker(t)

@@ -3,7 +3,7 @@
 //
 // Each operation that writes is a Lua script, so it is atomic and uses the server's
 // clock. One script call evaluates several items of a batch. The scripts in lua/
-// implement the rules in docs/protocol.md.
+// implement the rules in docs/backends/protocol.md.
 //
 // strategy.go selects the scripts and builds their arguments, and answer.go and
 // record.go decode their replies. connect.go manages connections, send.go sends

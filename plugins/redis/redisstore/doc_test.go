@@ -8,10 +8,10 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// readPage returns the text of docs/redis.md.
+// readPage returns the text of docs/stores/redis.md.
 func readPage(t testing.TB) string {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/redis.md")
+	text, err := os.ReadFile("../../../docs/stores/redis.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func readPage(t testing.TB) string {
 func TestPageListsOptions(t *testing.T) {
 	table := optiontable.Of(Info().Options)
 	if !strings.Contains(readPage(t), table) {
-		t.Errorf("docs/redis.md must have this table, line by line:\n%s", table)
+		t.Errorf("docs/stores/redis.md must have this table, line by line:\n%s", table)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestPageListsPermissions(t *testing.T) {
 					want = strings.TrimSuffix(want, "`")
 				}
 				if !strings.Contains(page, want) {
-					t.Errorf("docs/redis.md does not list the permissions of %s, create %v: %s", strategy, create, want)
+					t.Errorf("docs/stores/redis.md does not list the permissions of %s, create %v: %s", strategy, create, want)
 				}
 			}
 		}
@@ -65,7 +65,7 @@ func TestPageListsWarnings(t *testing.T) {
 		"min-replicas-to-write 0", "min-replicas-to-write 1", "waitReplicas: 1",
 	} {
 		if !strings.Contains(page, "`"+name+"`") && !strings.Contains(page, "option `"+name+"`") {
-			t.Errorf("docs/redis.md does not mention %s", name)
+			t.Errorf("docs/stores/redis.md does not mention %s", name)
 		}
 	}
 }

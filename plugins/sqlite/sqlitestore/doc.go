@@ -4,7 +4,7 @@
 // Each verb is one transaction that takes the write lock before it reads
 // (BEGIN IMMEDIATE), reads SQLite's clock, lets core/rules decide on the
 // rows, writes what changed and commits to the disk. A batch is one transaction.
-// See docs/protocol.md for the rules.
+// See docs/backends/protocol.md for the rules.
 //
 // With cgo the package uses github.com/mattn/go-sqlite3. It uses modernc.org/sqlite without cgo,
 // with the build tag anarchon_modernc, and in a program that imports that driver itself.

@@ -10,11 +10,11 @@ import (
 
 // TestPageListsOptions: the page's table of options is made of their schema.
 func TestPageListsOptions(t *testing.T) {
-	b, err := os.ReadFile("../../../docs/sqlite.md")
+	b, err := os.ReadFile("../../../docs/stores/sqlite.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if table := optiontable.Of(Info().Options); !strings.Contains(string(b), table) {
-		t.Errorf("docs/sqlite.md must have this table, line by line:\n%s", table)
+		t.Errorf("docs/stores/sqlite.md must have this table, line by line:\n%s", table)
 	}
 }

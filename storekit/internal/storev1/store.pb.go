@@ -2,7 +2,7 @@
 //
 // The plugin is a separate process. The host starts it, reads the handshake
 // line from its stdout, and is its only client: gRPC over a Unix socket in a
-// directory that only the owner can enter. docs/protocol.md has the handshake,
+// directory that only the owner can enter. docs/backends/protocol.md has the handshake,
 // the environment, the signals and the numbered rules of the verbs.
 //
 // Conventions
@@ -579,7 +579,7 @@ type Error struct {
 	// Human-readable text. It never contains the value of a secret option.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
 	// Set only for INVALID, and only if a single field of the request is wrong: the
-	// field's name as in docs/protocol.md, its (truncated) value, and the rule.
+	// field's name as in docs/backends/protocol.md, its (truncated) value, and the rule.
 	Field         string `protobuf:"bytes,3,opt,name=field,proto3" json:"field,omitempty"`
 	Value         string `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
 	Rule          string `protobuf:"bytes,5,opt,name=rule,proto3" json:"rule,omitempty"`

@@ -2,7 +2,7 @@
 //
 // The plugin is a separate process. The host starts it, reads the handshake
 // line from its stdout, and is its only client: gRPC over a Unix socket in a
-// directory that only the owner can enter. docs/protocol.md has the handshake,
+// directory that only the owner can enter. docs/backends/protocol.md has the handshake,
 // the environment, the signals and the numbered rules of the verbs.
 //
 // Conventions

@@ -1,5 +1,5 @@
 -- Decides whether an instance may execute a run. The numbers in comments refer to the
--- claim rules in docs/protocol.md.
+-- claim rules in docs/backends/protocol.md.
 --
 -- ARGV, in stored form: slot, claim id, after, "instance reason", lease, MaxEarly,
 -- MaxLate plus tolerance, "skip max", "history =fingerprint", =schedule, and " hand"

@@ -1,5 +1,5 @@
 -- Evaluates claims in the given order and returns one row per claim. The numbers in the
--- comments refer to the rules in docs/protocol.md.
+-- comments refer to the rules in docs/backends/protocol.md.
 --
 -- o_misuse is set if the claim id is in use for another job, slot or instance. o_holder is
 -- then that job or instance, and o_slot that slot. Such a claim is invalid and writes
