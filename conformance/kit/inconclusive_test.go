@@ -54,7 +54,7 @@ func TestMostSevereFindingIsTheResult(t *testing.T) {
 
 func TestOnlyTransientErrorsAreInconclusive(t *testing.T) {
 	for err, inconclusive := range map[error]bool{
-		store.ErrAway: true, context.DeadlineExceeded: true,
+		store.ErrUnavailable: true, context.DeadlineExceeded: true,
 		store.ErrInvalid: false, store.ErrUnknown: false, nil: false,
 	} {
 		synctest.Test(t, func(t *testing.T) {

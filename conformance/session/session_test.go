@@ -144,7 +144,7 @@ func TestOpenFailuresThatAreNotRetried(t *testing.T) {
 	}{
 		{t.Context(), store.ErrInvalid, false},
 		{t.Context(), errors.New("configure: the plugin ended (exit status 2)"), false},
-		{transient.WithoutRetries(t.Context()), store.ErrAway, true},
+		{transient.WithoutRetries(t.Context()), store.ErrUnavailable, true},
 	} {
 		good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
 		s, err := session.Open(tc.ctx, &kit.Suite{Subject: &failsOnce{Subject: good, err: tc.err}}, 0)

@@ -30,7 +30,7 @@ func TestConnectReportsClosedConnectionAsAway(t *testing.T) {
 	} {
 		err := Errors{Backend: "test"}.Connect("connect", test.err, true)
 		if errors.Is(err, store.ErrUnavailable) != test.away || !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("Connect(%q) = %q; want ErrNotApplied, and ErrAway: %v", test.err, err, test.away)
+			t.Errorf("Connect(%q) = %q; want ErrNotApplied, and ErrUnavailable: %v", test.err, err, test.away)
 		}
 	}
 }

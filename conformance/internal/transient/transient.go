@@ -45,7 +45,7 @@ func Unavailable(err error) bool {
 	switch {
 	case err == nil, Final(err):
 		return false
-	case errors.Is(err, store.ErrAway), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, store.ErrUnavailable), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return true
 	}
 	return containsAny(summary(err), timeoutPhrases) ||

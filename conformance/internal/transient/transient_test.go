@@ -18,7 +18,7 @@ func TestIs(t *testing.T) {
 	}{
 		{nil, false},
 		{fmt.Errorf("claim: %w", context.DeadlineExceeded), true},
-		{store.ErrAway, true},
+		{store.ErrUnavailable, true},
 		{store.ErrNotApplied, true},
 		{fmt.Errorf("%w: read tcp: i/o timeout", store.ErrUnknown), true},
 		{errors.New("container of redis-8.6 did not become ready: EOF"), true},
@@ -26,7 +26,7 @@ func TestIs(t *testing.T) {
 		{fmt.Errorf("%w: the plugin is down: the plugin ended (exit status 2)", context.DeadlineExceeded), false},
 		{fmt.Errorf("%w: the backend panicked in History: timed out", store.ErrNotApplied), false},
 		{fmt.Errorf("%w: the plugin is gone", store.ErrNotApplied), false},
-		{errors.Join(store.ErrAway, storekit.ErrCrashLoop), false},
+		{errors.Join(store.ErrUnavailable, storekit.ErrCrashLoop), false},
 		{store.ErrUnknown, false},
 		{store.ErrStoreFormat, false},
 		{fmt.Errorf("%w: option: timeout is negative", store.ErrInvalid), false},

@@ -47,7 +47,7 @@ func connectError(err error) error {
 	case errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err):
 		err = fmt.Errorf("%w; no host responded in time: check host, port and firewalls, or raise connectTimeout", err)
 	case sqlState(err) == "" && backend.ConnectionClosed(err):
-		return fmt.Errorf("%w: postgres: connect: %w: the connection was closed before the login; the server may still be starting behind a proxy", store.ErrAway, err)
+		return fmt.Errorf("%w: postgres: connect: %w: the connection was closed before the login; the server may still be starting behind a proxy", store.ErrUnavailable, err)
 	}
 	return errs.NotApplied("connect", err)
 }

@@ -31,11 +31,11 @@ var errNoAnswer = errors.New("no answer")
 // proxy does while the broker is starting.
 func closedEarly(err error) error { return fmt.Errorf("%w: %w", errNoAnswer, err) }
 
-// startError classifies a failure of the first connection. The error matches [store.ErrAway]
+// startError classifies a failure of the first connection. The error matches [store.ErrUnavailable]
 // if a node did not respond, unless another node rejected the login.
 func startError(err error) error {
 	if errors.Is(err, errNoAnswer) && replyOf(err).Code != amqp.AccessRefused {
-		return withClass(store.ErrAway, err)
+		return withClass(store.ErrUnavailable, err)
 	}
 	return withClass(store.ErrNotApplied, err)
 }
