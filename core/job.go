@@ -25,16 +25,25 @@ const (
 // Job describes what to run, when and how. All instances must add the same jobs; each attempt is
 // executed by only one of them.
 type Job struct {
-	Name     string   // 1 to 200 bytes of UTF-8; the key in the store, so a renamed job is a different job
-	Schedule Schedule // when the job is due; see [Every] and package core/cron
-	Handler  Handler
+	// Name identifies the job, in 1 to 200 bytes of UTF-8. It is the key in the store, so a renamed
+	// job is a different job. Required.
+	Name string
+	// Schedule determines when the job is due; see [Every] and package core/cron. Required.
+	Schedule Schedule
+	// Handler executes each run of the job. Required.
+	Handler Handler
 	// Timeout limits how long the handler may run. When it expires, the handler's context is
 	// cancelled with [ErrTimeout] and the run is recorded as failed, at the latest after
 	// Timing.StopTimeout. The run is not restarted, even if the handler keeps running. 0 means no
 	// limit.
-	Timeout       time.Duration
+	Timeout time.Duration
+	// OnUnconfirmed selects whether the handler continues ([ContinueHandler]) or is cancelled
+	// ([CancelHandler]) when its lease could not be renewed in time. The default is
+	// [ContinueHandler].
 	OnUnconfirmed OnUnconfirmed
-	Timing        Timing // zero fields default to those of [Options.Timing]
+	// Timing overrides timing settings for this job, field by field. The default is
+	// [Options.Timing].
+	Timing Timing
 }
 
 // validate returns the job with all defaults filled in and any warnings, or an error that lists

@@ -14,17 +14,18 @@ import (
 // Options configures a [Scheduler]. The zero value is valid.
 type Options struct {
 	// Instance is the name of this process, 1 to 200 bytes. It must be unique among all instances,
-	// including earlier starts of the same process. The default consists of the host name, the
-	// process id and random digits.
+	// including earlier starts of the same process. The default is the host name, the process id
+	// and random digits.
 	Instance string
-	// Timing holds the default timing for all jobs.
+	// Timing holds the default timing for all jobs. The default is the built-in value of each
+	// [Timing] field.
 	Timing Timing
 	// MaxRuns limits how many handlers run concurrently on this instance. The limit is checked
 	// before claiming, so that another instance can take the run. If no instance has capacity, the
 	// slot waits for as long as it can be caught up. 0 means no limit.
 	MaxRuns int
 	// Grace is how long running handlers may continue after Run's context is done, before their
-	// contexts are cancelled with [ErrStopped]. The default, 0, cancels them immediately.
+	// contexts are cancelled with [ErrStopped]. 0 cancels them immediately.
 	Grace time.Duration
 	// Logger receives a line when Run starts and returns, and one for each event. The default is
 	// slog.Default().

@@ -31,9 +31,9 @@ type Timing struct {
 	MaxLate time.Duration
 	// Lease is how long a run is protected without renewal. A run whose instance died is taken over
 	// about this long after its last heartbeat, and a healthy instance survives a stall of about
-	// Lease − Heartbeat. The default is 30 s, even for more frequent slots, because a short lease
-	// puts more load on the store. On a slow store, keep Lease − 2 × Heartbeat above the duration
-	// of the slowest call. Lease backends only.
+	// Lease − Heartbeat. The default is 30 s. It is not shortened for frequent slots, because a
+	// short lease puts more load on the store. On a slow store, keep Lease − 2 × Heartbeat above
+	// the duration of the slowest call. Lease backends only.
 	Lease time.Duration
 	// Heartbeat is the time between lease renewals. The default is 5 s, or a sixth of Lease if that
 	// is less. Lease backends only.

@@ -28,7 +28,8 @@ type Plugin struct {
 	// Requests, batches, secrets and errors are handled as for a plugin process, but there is no
 	// isolation: the backend uses the service's memory, a backend that hangs is not restarted, and
 	// anything that the driver prints bypasses Logger. A panic during a call still becomes an
-	// error, but a panic on one of the driver's own goroutines crashes the service.
+	// error, but a panic on one of the driver's own goroutines crashes the service. The default is
+	// nil.
 	InProcess Factory
 	// Config holds the plugin's options by name; `anarchon-plugin-NAME describe` lists them. A
 	// string that begins with "@" names a file whose contents, without the final line break, are
@@ -73,15 +74,15 @@ type Plugin struct {
 	// see docs/operations/security.md.
 	MutualTLS bool
 	// Debug prepares for running the plugin under a debugger: an unresponsive plugin is not killed,
-	// and the three timeouts below default to an hour. See the package documentation.
+	// and StartTimeout, CallTimeout and CloseTimeout default to an hour. See the package
+	// documentation.
 	Debug bool
 
-	// StartTimeout bounds launch, handshake and configuration together. Default
-	// 30 s.
+	// StartTimeout bounds launch, handshake and configuration together. The default is 30 s.
 	StartTimeout time.Duration
-	// CallTimeout bounds a call whose context has no earlier deadline. Default 10 s.
+	// CallTimeout bounds a call whose context has no earlier deadline. The default is 10 s.
 	CallTimeout time.Duration
-	// CloseTimeout bounds the whole of [Client.Close]. Default 5 s.
+	// CloseTimeout bounds the whole of [Client.Close]. The default is 5 s.
 	CloseTimeout time.Duration
 }
 

@@ -1,0 +1,84 @@
+package recipes
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/coretest"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// TestThreeInstances runs an hourly job on three instances for a day of virtual time.
+func TestThreeInstances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var runs atomic.Int32
+		job := core.Job{
+			Name:     "report",
+			Schedule: core.Every(time.Hour),
+			Handler:  func(context.Context, core.Run) error { runs.Add(1); return nil },
+		}
+		// Virtual time starts at 00:00, so the slots are 00:00 (caught up) to 23:00.
+		serve(t, coretest.NewStore(store.KindLease), 3, 23*time.Hour+30*time.Minute, job)
+		if got := runs.Load(); got != 24 {
+			t.Errorf("got %d runs, want 24", got)
+		}
+	})
+}
+
+func TestOnce(t *testing.T) {
+	for offset, want := range map[time.Duration]int32{time.Hour: 1, -time.Minute: 1, -time.Hour: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			var runs atomic.Int32
+			job := core.Job{
+				Name:     "launch",
+				Schedule: once{time.Now().Add(offset)},
+				Handler:  func(context.Context, core.Run) error { runs.Add(1); return nil },
+			}
+			mem := coretest.NewStore(store.KindLease)
+			serve(t, mem, 3, time.Minute, job)
+			serve(t, mem, 3, 2*time.Hour, job) // a restart must not repeat the run
+			if got := runs.Load(); got != want {
+				t.Errorf("slot %v after the start: got %d runs, want %d", offset, got, want)
+			}
+		})
+	}
+}
+
+func TestReplaceJob(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := core.New(coretest.NewStore(store.KindLease), core.Options{Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- s.Run(ctx) }()
+
+		var slots []string
+		handler := func(_ context.Context, run core.Run) error {
+			slots = append(slots, run.ScheduledAt.Format("15:04"))
+			return nil
+		}
+		// The last interval is invalid, so the job must keep the second one.
+		for _, interval := range []time.Duration{time.Hour, 20 * time.Minute, 0} {
+			err := replaceJob(s, core.Job{Name: "sync", Schedule: core.Every(interval), Handler: handler})
+			if (err != nil) != (interval == 0) {
+				t.Errorf("interval %v: got error %v", interval, err)
+			}
+			time.Sleep(30*time.Minute + 10*time.Second)
+		}
+		cancel()
+		if err := <-done; err != nil {
+			t.Error(err)
+		}
+		if want := []string{"00:00", "00:40", "01:00", "01:20"}; !slices.Equal(slots, want) {
+			t.Errorf("got slots %v, want %v", slots, want)
+		}
+	})
+}
