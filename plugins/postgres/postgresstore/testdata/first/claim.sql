@@ -1,4 +1,4 @@
--- Judges claims in their order by the rules of docs/backends/protocol.md, whose numbers
+-- Judges claims in their order by the rules of docs/protocol.md, whose numbers
 -- the comments have. One row per claim.
 --
 -- o_misuse says that the claim id is remembered with another job, slot or
