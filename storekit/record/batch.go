@@ -112,7 +112,11 @@ func runParallel(n, limit int, do func(i int) error) error {
 	if text := panicked.Load(); text != nil {
 		panic(text)
 	}
-	return errors.Join(errs...)
+	// When the connection is lost, every call fails in the same way. Report that once.
+	errs = slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+	return errors.Join(slices.CompactFunc(errs, func(a, b error) bool {
+		return a.Error() == b.Error() && store.IsUnknown(a) == store.IsUnknown(b)
+	})...)
 }
 
 // withStepError sets err on every result that has no error of its own, and clears the response of

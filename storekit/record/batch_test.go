@@ -109,3 +109,11 @@ func TestClaimIDMovesToAnotherJob(t *testing.T) {
 		t.Errorf("the id with a third job: %+v, %v; want it invalid", a, err)
 	}
 }
+
+func TestIdenticalErrorsAreReportedOnce(t *testing.T) {
+	texts := []string{"connection lost", "connection lost", "timeout"}
+	err := runParallel(len(texts), 2, func(i int) error { return errors.New(texts[i]) })
+	if want := "connection lost\ntimeout"; err == nil || err.Error() != want {
+		t.Errorf("got error %q, want %q", err, want)
+	}
+}
