@@ -1,5 +1,5 @@
 # How the conformance suite runs this plugin; see package conformance/subject.
-containers: # connections that are cut off are errors to the server, which shuts their host out
+containers: # max-connect-errors is high because the server blocks a host after too many interrupted connections
   mariadb:
     image: mariadb-11.8
     port: 3306
@@ -21,7 +21,7 @@ containers: # connections that are cut off are errors to the server, which shuts
     env: {MYSQL_ROOT_PASSWORD: conformance, MYSQL_DATABASE: jobs}
     ready: "port: 3306 "
     connections: {idle: 320}
-  # What its defaults make hard.
+  # This server has unusual defaults, which the plugin must override in each session.
   mysql-8:
     image: mysql-8.0
     port: 3306
@@ -39,7 +39,7 @@ containers: # connections that are cut off are errors to the server, which shuts
     env: {MYSQL_ROOT_PASSWORD: conformance, MYSQL_DATABASE: jobs}
     ready: "port: 3306 "
     connections: {idle: 320}
-  # Its clock runs an hour ahead of this machine's.
+  # This server's clock runs an hour ahead of the test machine's.
   skewed:
     image: mariadb-11.8-clock
     clock: [sh, -ec, 'printf %s "$0" >/clock']

@@ -1,5 +1,5 @@
-// Command mysql is the plugin that keeps a service's jobs in a MySQL or MariaDB
-// database. Run it by hand to learn its options.
+// Command mysql is the plugin that stores a service's jobs in a MySQL or MariaDB database. Run it
+// from a shell to list its options.
 package main
 
 import (

@@ -18,9 +18,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// TestBudget: what callers get through the plugin's process, against the driver alone, which does
-// what no claim can do without: it locks and reads the job and its claim id, and writes as many
-// records in the same statements. It decides nothing.
+// TestBudget compares the claim rate through the plugin process with a baseline that uses the
+// driver directly. The baseline does the minimum that a claim needs: it locks and reads the job and
+// its claim id, and writes as many records with the same statements, but applies no rules.
 func TestBudget(t *testing.T) {
 	budget.Only(t)
 	images, given := []string{"mariadb-11.8", "mysql-9.6"}, os.Getenv(serverEnv)
@@ -60,7 +60,7 @@ func TestBudget(t *testing.T) {
 
 const callers = 256
 
-// A job's slots are evenly apart, as a schedule's: its record stays as long as the driver's.
+// Slots are evenly spaced, as in a schedule, so the job's record stays as large as the baseline's.
 var (
 	firstSlot = time.Now().UnixMilli()
 	slots     [callers]atomic.Int64
@@ -84,8 +84,8 @@ func claim(t testing.TB, s interface {
 	}
 }
 
-// writer is the driver alone. It writes what a grant writes: the job, its claim, and the run
-// that is over, whose claim it removes.
+// writer is the baseline, which uses the driver directly. It writes the same records as a granted
+// claim: the job, the claim id and the ended run. It also deletes the ended run's claim id.
 type writer struct {
 	*table
 	job, run string
@@ -93,17 +93,17 @@ type writer struct {
 }
 
 const (
-	driverConnections = 2   // a host has two calls under way,
-	driverBatch       = 128 // with the claims of as many callers
+	driverConnections = 2   // a plugin host has two batches in flight
+	driverBatch       = 128 // claims per batch
 )
 
 func newWriter(t testing.TB, o map[string]any) *writer {
 	t.Helper()
-	// What the records hold is what the plugin wrote.
+	// Use records that the plugin wrote as the payload.
 	b := mustStart(t, o)
 	for range 4 {
 		claim(t, b, 0)
-		time.Sleep(2 * time.Millisecond) // the lease
+		time.Sleep(2 * time.Millisecond) // let the lease expire
 	}
 	cfg, err := storekit.ReadConfig(Info().Options, with(o, "table", "bare"))
 	if err != nil {
@@ -123,12 +123,12 @@ func newWriter(t testing.TB, o map[string]any) *writer {
 	return d
 }
 
-// records are those of the n-th grant of some jobs.
+// records returns the records that the n-th granted claim of each job writes.
 func (d *writer) records(first, jobs int, n int64) (all []record.Record) {
-	job := fmt.Appendf(nil, "%.*s%09d", len(d.job)-9, d.job, n) // a server does not write a row that stays as it is
+	job := fmt.Appendf(nil, "%.*s%09d", len(d.job)-9, d.job, n) // vary the data, because the server skips writes of unchanged rows
 	for j := first; j < first+jobs; j++ {
 		key := func(kind string, n int64) string {
-			if kind == "claim" { // ids lie all over the index
+			if kind == "claim" { // claim ids are spread over the whole index
 				return fmt.Sprintf("claim.default.%016x%016x", uint64(n<<16+int64(j))*0x9e3779b97f4a7c15, n)
 			}
 			return fmt.Sprintf("%s.default.reports/customer=%d.%030d", kind, j, n)
@@ -148,13 +148,13 @@ func (d *writer) rate(t testing.TB, span time.Duration, blind bool) float64 {
 	})
 }
 
-// step makes the statements of the next claim of some jobs, which no other caller has; blind,
-// it locks and reads nothing.
+// step executes the statements for the next claim of jobs that belong to this caller alone. If
+// blind is true, it writes without locking or reading.
 func (d *writer) step(t testing.TB, caller, jobs int, blind bool) error {
 	d.rounds[caller]++
 	write := d.records(caller*driverBatch, jobs, d.rounds[caller])
 	if blind {
-		query, args := d.writing(nil, write)
+		query, args := d.writeSQL(nil, write)
 		_, err := d.db.ExecContext(t.Context(), begin+query, args...)
 		return err
 	}

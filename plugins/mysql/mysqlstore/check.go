@@ -14,16 +14,16 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// server is what is seen of a server at the start.
+// server holds the version and settings of a server, as read at startup.
 type server struct {
 	version, database, user string
-	vars                    map[string]string // global variables and states, by their names in lower case
-	replicas                int               // that are connected, as far as the user may know
-	source                  string            // whom it replicates from
-	engine                  string            // of the table; empty: there is none
+	vars                    map[string]string // global variables and status values, by lower-case name
+	replicas                int               // connected replicas, as far as the user's privileges reveal them
+	source                  string            // the host that this server replicates from, or ""
+	engine                  string            // the table's storage engine, or "" if the table does not exist
 }
 
-// settings are shown in the description; those that a server does not have are left out.
+// settings are the server variables shown in the store's description, if the server has them.
 var settings = []string{
 	"innodb_flush_log_at_trx_commit", "log_bin", "sync_binlog", "binlog_format", "innodb_doublewrite", "max_connections",
 	"wsrep_on", "wsrep_cluster_size", "group_replication_single_primary_mode",
@@ -54,7 +54,7 @@ func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 			s.vars[strings.ToLower(row["Variable_name"])] = row["Value"]
 		}
 	}
-	// What the user may not see is not told.
+	// These queries need extra privileges, so their errors are ignored.
 	_ = db.QueryRowContext(ctx, "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%'").Scan(&s.replicas)
 	if rows, _ := show(ctx, db, "REPLICA STATUS"); len(rows) > 0 {
 		s.source = cmp.Or(rows[0]["Source_Host"], rows[0]["Master_Host"])
@@ -68,7 +68,7 @@ func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 	return s, nil
 }
 
-// show returns the rows that the server shows, by the names of their columns.
+// show runs a SHOW statement and returns each row as a map from column name to value.
 func show(ctx context.Context, db *sql.DB, what string) (all []map[string]string, err error) {
 	rows, err := db.QueryContext(ctx, "SHOW "+what)
 	if err != nil {
@@ -91,33 +91,33 @@ func show(ctx context.Context, db *sql.DB, what string) (all []map[string]string
 	return all, cmp.Or(err, rows.Err())
 }
 
-func (s *server) on(name string) bool {
+func (s *server) isOn(name string) bool {
 	v := s.vars[name]
 	return strings.EqualFold(v, "ON") || v == "1"
 }
 
-// product tells MariaDB from MySQL, by the version that it says.
+// product derives the product name and version number from the server's version string.
 func (s *server) product() (name, version string) {
 	name = "MySQL"
 	if strings.Contains(strings.ToLower(s.version), "mariadb") {
 		name = "MariaDB"
 	}
-	version, _, _ = strings.Cut(strings.TrimPrefix(s.version, "5.5.5-"), "-") // which old clients were told
+	version, _, _ = strings.Cut(strings.TrimPrefix(s.version, "5.5.5-"), "-") // MariaDB adds this prefix for old clients
 	return name, version
 }
 
-// check refuses a server that can't keep the promises.
+// check returns an error if the backend cannot work correctly on this server.
 func (s *server) check() error {
 	name, version := s.product()
 	oldest := map[string]string{"MySQL": "8.0", "MariaDB": "10.5"}[name]
 	if older, _ := backend.Older(version, oldest); older {
-		return backend.Invalid("the server is %s %s; it must be %s or newer: upgrade it, or name another", name, version, oldest)
+		return backend.Invalid("the server is %s %s; it must be %s or newer: upgrade it, or use another server", name, version, oldest)
 	}
-	if s.on("log_bin") && s.vars["binlog_format"] == "STATEMENT" {
-		return backend.Invalid("binlog_format is STATEMENT, which can't log what the plugin does: set it to ROW or MIXED")
+	if s.isOn("log_bin") && s.vars["binlog_format"] == "STATEMENT" {
+		return backend.Invalid("binlog_format is STATEMENT, which cannot log the plugin's READ COMMITTED transactions: set it to ROW or MIXED")
 	}
 	if s.engine != "" && !strings.EqualFold(s.engine, "InnoDB") {
-		return backend.Invalid("the table is no table of InnoDB, but %s: name another, or ALTER TABLE … ENGINE = InnoDB", s.engine)
+		return backend.Invalid("the table must use InnoDB, but is %s: set the option table to another name, or run ALTER TABLE … ENGINE = InnoDB", s.engine)
 	}
 	return nil
 }
@@ -166,12 +166,12 @@ func (s *server) warnings() (all []string) {
 	}
 	flush := s.vars["innodb_flush_log_at_trx_commit"]
 	semiSync := s.semiSync("enabled") == "ON"
-	warn(flush != "1", "innodb_flush_log_at_trx_commit is %s: a crash forgets the last claims, and their slots may run again; set it to 1", flush)
-	warn(s.on("log_bin") && s.vars["sync_binlog"] != "1", "sync_binlog is %s: a crash of the machine may forget the last claims, and their slots may run again; set it to 1", s.vars["sync_binlog"])
+	warn(flush != "1", "innodb_flush_log_at_trx_commit is %s: a crash loses the last claims, and their slots may run again; set it to 1", flush)
+	warn(s.isOn("log_bin") && s.vars["sync_binlog"] != "1", "sync_binlog is %s: a crash of the machine may lose the last claims, and their slots may run again; set it to 1", s.vars["sync_binlog"])
 	warn(s.vars["innodb_doublewrite"] == "OFF", "innodb_doublewrite is OFF: a crash of the machine may damage the table unless the file system prevents torn pages")
-	warn(s.replicas > 0 && !semiSync, "replication is asynchronous: a failover forgets the last claims, and their slots may run again; switch semi-synchronous replication on")
-	warn(s.source != "", "the server can write, and replicates from %s: instances that write to both would run the same slots; all must use one", s.source)
-	warn(s.on("wsrep_on") && s.vars["wsrep_cluster_size"] != "1", "the server is a node of a Galera cluster: all instances must use the same node, or a slot may run twice")
+	warn(s.replicas > 0 && !semiSync, "replication is asynchronous: a failover loses the last claims, and their slots may run again; enable semi-synchronous replication")
+	warn(s.source != "", "the server accepts writes and replicates from %s: instances that write to both would run the same slots; all instances must use the same server", s.source)
+	warn(s.isOn("wsrep_on") && s.vars["wsrep_cluster_size"] != "1", "the server is a node of a Galera cluster: all instances must use the same node, or a slot may run twice")
 	warn(strings.EqualFold(s.vars["group_replication_single_primary_mode"], "OFF"), "the group has several primaries: all instances must use the same one")
 	return append(all, s.semiSyncWarnings()...)
 }

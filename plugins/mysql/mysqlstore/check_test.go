@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestBadServers: what can't keep the promises is refused, and what may not is told.
+// TestBadServers checks that unusable servers are rejected, and that risky settings cause warnings.
 func TestBadServers(t *testing.T) {
 	for _, test := range []struct {
 		version string

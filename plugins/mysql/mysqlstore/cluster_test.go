@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestGalera plays on a cluster of two nodes of MariaDB.
+// TestGalera tests a MariaDB Galera cluster of two nodes.
 func TestGalera(t *testing.T) {
 	node := func(cluster ...string) *containers.Container {
 		return privateServer(t, containers.Spec{Image: "mariadb-11.8", Command: append([]string{
@@ -29,11 +29,12 @@ func TestGalera(t *testing.T) {
 	second := node("--wsrep-cluster-address=gcomm://" + ip)
 	severalWriters(t, first, second)
 	t.Run("a node leaves", func(t *testing.T) {
-		outlives(t, second, first, func() { newAdmin(t, serverURL(second)).exec("SET GLOBAL wsrep_cluster_address = ''") })
+		checkRunSurvivesFailover(t, second, first, func() { newAdmin(t, serverURL(second)).exec("SET GLOBAL wsrep_cluster_address = ''") })
 	})
 }
 
-// TestGroup plays on two members of MySQL's group replication, with one primary and with two.
+// TestGroup tests two members of a MySQL replication group, in single-primary and multi-primary
+// mode.
 func TestGroup(t *testing.T) {
 	var members []*containers.Container
 	var seeds []string
@@ -57,7 +58,7 @@ func TestGroup(t *testing.T) {
 		members, seeds = append(members, c), append(seeds, ip+":33061")
 	}
 	for i, c := range members {
-		if i > 0 { // it is told the name of the host that it is to learn from
+		if i > 0 { // the joining member must resolve the host name of its donor
 			line := strings.TrimSuffix(seeds[0], ":33061") + " " + newAdmin(t, serverURL(members[0])).value("SELECT @@hostname")
 			if out, err := c.Exec(t.Context(), "sh", "-c", `echo "$0" >>/etc/hosts`, line); err != nil {
 				t.Fatal(out, err)
@@ -80,7 +81,7 @@ func TestGroup(t *testing.T) {
 	}
 	second := newAdmin(t, serverURL(members[1]))
 	t.Run("another primary", func(t *testing.T) {
-		outlives(t, members[0], members[1], func() {
+		checkRunSurvivesFailover(t, members[0], members[1], func() {
 			second.exec("SELECT group_replication_set_as_primary('" + second.value("SELECT @@server_uuid") + "')")
 		})
 	})
@@ -88,9 +89,9 @@ func TestGroup(t *testing.T) {
 	severalWriters(t, members[0], members[1])
 }
 
-// outlives: a run that was granted by one server goes on at the next of the url, though the first
-// closes no connection when it stops to write.
-func outlives(t *testing.T, first, next *containers.Container, failover func()) {
+// checkRunSurvivesFailover checks that a run granted by one server continues on the next server of
+// the url, even though the demoted server keeps its connections open.
+func checkRunSurvivesFailover(t *testing.T, first, next *containers.Container, failover func()) {
 	a := newAdmin(t, serverURL(first))
 	a.exec("CREATE USER app IDENTIFIED BY 'pw'")
 	a.exec(tableSQL(defaultTable))
@@ -112,7 +113,7 @@ func outlives(t *testing.T, first, next *containers.Container, failover func()) 
 	finish(t, b, q, won.Token)
 }
 
-// severalWriters plays on two nodes that both write. That they should not is told.
+// severalWriters tests two nodes that both accept writes, and expects a warning about them.
 func severalWriters(t *testing.T, first, second *containers.Container) {
 	var nodes []storekit.Backend
 	for _, c := range []*containers.Container{first, second} {
@@ -123,13 +124,14 @@ func severalWriters(t *testing.T, first, second *containers.Container) {
 	if err != nil || !strings.Contains(strings.Join(about.Warnings, "\n"), "must use the same") {
 		t.Fatalf("%+v, %v", about, err)
 	}
-	t.Run("in turn", func(t *testing.T) { inTurn(t, nodes) })
-	t.Run("at once", func(t *testing.T) { atOnce(t, nodes) })
+	t.Run("alternating nodes", func(t *testing.T) { checkAlternatingNodes(t, nodes) })
+	t.Run("concurrent claims", func(t *testing.T) { checkConcurrentClaims(t, nodes) })
 	t.Run("failover at the commit", func(t *testing.T) { cutAtCommit(t, map[string]any{"url": serverURL(first)}, second.Addr()) })
 }
 
-// atOnce: of claims for one run on all nodes one is granted, whether or not the job has a row.
-func atOnce(t *testing.T, nodes []storekit.Backend) {
+// checkConcurrentClaims checks that exactly one of the concurrent claims for a run on all nodes is
+// granted, whether or not the job has a row.
+func checkConcurrentClaims(t *testing.T, nodes []storekit.Backend) {
 	const runs = 600
 	wrong := 0
 	for i := range runs {
@@ -141,7 +143,7 @@ func atOnce(t *testing.T, nodes []storekit.Backend) {
 			all.Go(func() {
 				q := q
 				q.ID = store.NewClaimID()
-				time.Sleep(time.Duration(n*(i%10)) * 100 * time.Microsecond) // so that they meet in each part of a step
+				time.Sleep(time.Duration(n*(i%10)) * 100 * time.Microsecond) // vary the phase of the step in which the claims collide
 				a, err := nodes[n%len(nodes)].Claim(t.Context(), q)
 				if err != nil {
 					t.Errorf("run %d: %v", i, err)
@@ -158,13 +160,14 @@ func atOnce(t *testing.T, nodes []storekit.Backend) {
 		finish(t, nodes[i%len(nodes)], q, <-won)
 	}
 	if wrong > 0 {
-		t.Errorf("%d of %d runs had not one winner", wrong, runs)
+		t.Errorf("%d of %d runs did not have exactly one winner", wrong, runs)
 	}
 }
 
-// inTurn: what one node has written the next one knows, as after a failover.
-func inTurn(t *testing.T, nodes []storekit.Backend) {
-	for i := range 200 { // each call goes to another node than the one before
+// checkAlternatingNodes checks that each node sees the previous node's writes, as it must after a
+// failover.
+func checkAlternatingNodes(t *testing.T, nodes []storekit.Backend) {
+	for i := range 200 { // consecutive calls go to different nodes
 		q := claimOf(fmt.Sprint("job ", i%20))
 		q.Slot += int64(i)
 		won, err := nodes[i%2].Claim(t.Context(), q)

@@ -57,23 +57,24 @@ func newPool(c *connector) *sql.DB {
 	return db
 }
 
-// leave closes the idle connections of a pool if an error says that their server no longer
-// writes. It keeps them open, and only a new one looks for the server that does.
-func leave(db *sql.DB, err error) {
+// dropIdleIfDemoted closes the pool's idle connections if err shows that the server no longer
+// accepts writes. A demoted server keeps its connections open, and only a new connection searches
+// for the new primary.
+func dropIdleIfDemoted(db *sql.DB, err error) {
 	if demoted(err) {
 		db.SetMaxIdleConns(0)
 		db.SetMaxIdleConns(db.Stats().MaxOpenConnections)
 	}
 }
 
-// Driver is for package sql.
+// Driver implements [driver.Connector].
 func (c *connector) Driver() driver.Driver { return mysql.MySQLDriver{} }
 
 // Connect connects to the url's only host, or to the primary among several hosts.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	all, err := servers(c.cfg)
 	if err != nil {
-		return nil, errors.New(err.Error()) // of no class: it is not the call that is invalid
+		return nil, errors.New(err.Error()) // drop ErrInvalid: the configuration is invalid, not the request
 	}
 	if len(all) == 1 {
 		h := c.dial(ctx, all[0], false)

@@ -11,9 +11,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestSilentServer: a server that is gone without a word does not keep the next one of the url
-// from being asked, however short the calls are.
-func TestSilentServer(t *testing.T) {
+// TestUnresponsiveServer checks that an unresponsive host does not prevent connecting to the next
+// host of the url, even if calls have short deadlines.
+func TestUnresponsiveServer(t *testing.T) {
 	listen := func() net.Listener {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -23,11 +23,11 @@ func TestSilentServer(t *testing.T) {
 		return l
 	}
 	silent, next := listen(), listen()
-	asked := make(chan bool)
+	contacted := make(chan bool)
 	go func() {
 		if conn, err := next.Accept(); err == nil {
 			conn.Close()
-			close(asked)
+			close(contacted)
 		}
 	}()
 	cfg, err := storekit.ReadConfig(Info().Options, map[string]any{"url": fmt.Sprintf("mysql://app@%s,%s/jobs", silent.Addr(), next.Addr())})
@@ -39,14 +39,14 @@ func TestSilentServer(t *testing.T) {
 	for range 100 {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		if _, err := c.Connect(ctx); err == nil {
-			t.Fatal("no server, and connected")
+			t.Fatal("connected although no server is available")
 		}
 		cancel()
 		select {
-		case <-asked:
+		case <-contacted:
 			return
 		default:
 		}
 	}
-	t.Error("the next server was never asked")
+	t.Error("the next server was never contacted")
 }

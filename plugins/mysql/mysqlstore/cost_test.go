@@ -9,11 +9,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestCost measures what docs/stores/mysql.md says of the log and of the table. Run it with -budget -v.
+// TestCost measures the redo log and table sizes that docs/mysql.md states. Run it with -budget -v.
 func TestCost(t *testing.T) {
 	budget.Only(t)
 	const n = 1000
-	o := on(t)
+	o := freshOptions(t)
 	a, b := newAdmin(t, o["url"].(string)), mustStart(t, o)
 	get := func(query string) (n int64) {
 		t.Helper()

@@ -1,15 +1,19 @@
-// Package mysqlstore is the backend of the plugin mysql: a table of records in MySQL or
-// MariaDB, for package [record], which keeps the protocol's rules.
+// Package mysqlstore is the backend of the mysql plugin. It stores records in one MySQL or
+// MariaDB table, and package [record] implements the protocol on top of that table.
 //
-//	options.go  what a user may set
-//	target.go   the url, in the forms that people paste, and login and TLS
-//	connect.go  connections, to a server that can write
-//	check.go    what is seen of a server, and whether it will do
-//	open.go     the start
-//	setup.go    the table, also for those who may not make it
-//	table.go    a step: lock and read, decide, write
-//	errors.go   what the server's errors mean
+//	options.go   the plugin's options
+//	target.go    parsing of the url, credentials and TLS settings
+//	connect.go   the connection pool and session settings
+//	host.go      the identity and replication state of one host
+//	primary.go   the rules for choosing the primary among several hosts
+//	failover.go  host checks, and switching to a new primary
+//	monitor.go   periodic checks in the background
+//	check.go     validation of the server's version and settings
+//	open.go      startup
+//	setup.go     SQL that creates the table and grants privileges
+//	table.go     reads and transactions
+//	errors.go    classification of errors, and hints for operators
 //
-// Most tests share a server, in a container, or the one that ANARCHON_TEST_MYSQL_URL names in
-// the Go driver's form: root:secret@tcp(127.0.0.1:3306)/test.
+// Most tests share one server. They start it in a container, unless ANARCHON_TEST_MYSQL_URL
+// holds a DSN of the Go driver, such as root:secret@tcp(127.0.0.1:3306)/test.
 package mysqlstore

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// TestPageListsOptions: the page's table of options is made of their schema, and it names
-// every setting of the server that the start looks at.
+// TestPageListsOptions checks that docs/mysql.md contains the generated table of options and
+// mentions every server setting in the store's description.
 func TestPageListsOptions(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/stores/mysql.md")
 	if err != nil {
@@ -27,13 +27,13 @@ func TestPageListsOptions(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the page's SQL: the history can be read, and a job is forgotten.
+// TestPageSQL runs the SQL in docs/mysql.md that reads the history and deletes a job.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/stores/mysql.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := on(t)
+	o := freshOptions(t)
 	a, b := newAdmin(t, o["url"].(string)), mustStart(t, o)
 	for _, job := range []string{"reports/old", "reports/new"} {
 		q := claimOf(job)

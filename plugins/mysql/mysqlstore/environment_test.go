@@ -15,15 +15,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
-// TestRotatedPassword changes a password while a job runs, in the file of the option password
-// and in that of the url.
+// TestRotatedPassword changes the password while a job runs. It covers both a password file and a
+// url file.
 func TestRotatedPassword(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	url, table := o["url"].(string), o["table"].(string)
 	a := newAdmin(t, url)
 	for option, write := range map[string]func(user, password string) string{
 		"password": func(_, password string) string { return password },
-		"url":      func(user, password string) string { return as(t, url, user, password) },
+		"url":      func(user, password string) string { return urlForUser(t, url, user, password) },
 	} {
 		t.Run(option, func(t *testing.T) {
 			user := "r" + option + table
@@ -33,19 +33,19 @@ func TestRotatedPassword(t *testing.T) {
 			file := rotationtest.NewSecret(t, write(user, "old"))
 			p := with(o, option, file.Option())
 			if option == "password" {
-				p["url"], p["username"] = as(t, url, "", ""), user
+				p["url"], p["username"] = urlForUser(t, url, "", ""), user
 			}
 			rotationtest.NoSlotIsLost(t, testplugin.Open(t, "mysql", p), func() {
 				a.exec("ALTER USER " + user + " IDENTIFIED BY 'new'")
 				file.Change(write(user, "new"))
-				a.hangUp(user)
+				a.killConnections(user)
 			})
 		})
 	}
 }
 
-// hangUp ends the connections of a user.
-func (a *admin) hangUp(user string) {
+// killConnections kills all connections of a user.
+func (a *admin) killConnections(user string) {
 	a.t.Helper()
 	rows, err := a.db.QueryContext(context.Background(), "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '"+user+"'")
 	if err != nil {
@@ -61,7 +61,7 @@ func (a *admin) hangUp(user string) {
 	}
 }
 
-// TestTLS: the server proves who it is, or is refused.
+// TestTLS checks that a server is accepted only if its certificate can be verified.
 func TestTLS(t *testing.T) {
 	cert, key := certtest.SelfSigned(t, "a test")
 	other, _ := certtest.SelfSigned(t, "a test")
@@ -82,7 +82,7 @@ func TestTLS(t *testing.T) {
 			refused(t, o, store.ErrNotApplied, "set tls")
 			refused(t, with(o, "tls", true), store.ErrNotApplied, "certificate")
 			refused(t, with(o, "caFile", write("other.pem", other)), store.ErrNotApplied, "certificate")
-			works(t, mustStart(t, with(o, "caFile", write("ca.pem", cert))))
+			checkWorks(t, mustStart(t, with(o, "caFile", write("ca.pem", cert))))
 			checkVerifyCA(t, c, write("ca.pem", cert))
 			b := mustStart(t, with(o, "url", "mysql://"+c.Addr()+"/jobs?ssl-mode=REQUIRED", "username", "root", "password", testPassword))
 			about, err := b.Describe(t.Context())

@@ -15,69 +15,86 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// undone are the errors by which a server says that a transaction was, or will be with its
-// connection, undone, and that it may work the next time.
-var undone = map[uint16]error{
-	1020: record.ErrAgain, // MariaDB: a record was changed since the transaction began
-	1062: record.ErrAgain, // another step wrote first what was missing
-	1205: record.ErrHeld,  // this undoes a statement only
-	1213: record.ErrAgain, // a deadlock; or, in a cluster, another node was faster
-	3101: record.ErrAgain, // the same in a group
+// retryable maps the server errors after which a transaction can be retried to the errors of
+// package record. The transaction has been rolled back, or will be before its connection is reused.
+var retryable = map[uint16]error{
+	1020: record.ErrAgain, // MariaDB: a row changed after the transaction began
+	1062: record.ErrAgain, // duplicate key: another transaction inserted the row first
+	1205: record.ErrHeld,  // lock wait timeout, which rolls back only the statement
+	1213: record.ErrAgain, // a deadlock, or a conflict with another Galera node
+	3101: record.ErrAgain, // a conflict with another member of a replication group
 }
 
-// remedies say what an error of the server means for the operator, and what to do. Each of
-// these errors comes before a transaction is committed.
+// remedies maps server error numbers to hints for the operator. Each of these errors occurs before
+// the commit, so the request was not applied.
 var remedies = map[uint16]string{
-	1021: "the server's disk is full; make room",
+	1021: "the server's disk is full; free disk space",
 	1040: "the server has no connection left; raise its max_connections, or lower poolSize",
-	1044: "the user may not use that database; grant it, or name another in url",
-	1045: "check user and password, and from which hosts the user may come",
+	1044: "the user may not use that database; grant access to it, or name another database in url",
+	1045: "check user and password, and the hosts from which the user may connect",
 	1049: "create the database, or name another in url",
-	1064: "a parameter in url is none of the Go driver, and no variable of the server; leave it out",
-	1114: "the server's disk is full, or the table has reached its limit; make room",
-	1129: "too many connections from this host broke off; run FLUSH HOSTS, and raise max_connect_errors",
-	1142: "grant the user SELECT, INSERT, UPDATE and DELETE on the table; anarchon store setup mysql prints how",
-	1146: "the table is gone; restore it, or restart the plugin to make it anew",
-	1193: "a parameter in url is none of the Go driver, and no variable of the server; leave it out",
+	1064: "a parameter in url is neither a Go driver parameter nor a server variable; remove it",
+	1114: "the server's disk is full, or the table has reached its limit; free disk space",
+	1129: "too many connections from this host were interrupted; run FLUSH HOSTS, and raise max_connect_errors",
+	1142: "grant the user SELECT, INSERT, UPDATE and DELETE on the table; \"anarchon store setup mysql\" prints the SQL",
+	1146: "the table is missing; restore it, or restart the plugin to create an empty table",
+	1193: "a parameter in url is neither a Go driver parameter nor a server variable; remove it",
 	1203: "the user has no connection left; raise its max_user_connections, or lower poolSize",
-	1205: "somebody held a job's row all the while; look for long transactions, and for backups that lock tables",
-	1226: "the user has reached a limit that the server has for it; raise it",
-	1290: "the server has become read-only; was there a failover? name all servers in url",
-	1792: "transactions are read-only; look at transaction_read_only",
-	1836: "the server has become read-only; was there a failover? name all servers in url",
-	1410: "create the user first; where it may come from is part of its name, as in app@10.0.0.%",
-	3159: "the server asks for TLS; set tls",
+	1205: "another session held the lock on a job's row until the timeout; check for long transactions, and for backups that lock tables",
+	1226: "the user has reached a resource limit of its account; raise the limit with ALTER USER",
+	1290: "the server has become read-only; to follow failovers, name all servers in url",
+	1792: "transactions are read-only; check transaction_read_only",
+	1836: "the server has become read-only; to follow failovers, name all servers in url",
+	1410: "create the user first; the client host is part of the account name, as in app@10.0.0.%",
+	3159: "the server requires TLS; set tls",
 }
 
-// explain says what was being done, and what an error means.
-func explain(doing string, err error) error {
+// explain prefixes err with the operation, appends a hint for the operator, and classifies it.
+func explain(operation string, err error) error {
 	if err == nil || backend.Classed(err) {
 		return err
 	}
-	n, hint := uint16(0), ""
-	if e := (*mysql.MySQLError)(nil); errors.As(err, &e) {
-		n, hint = e.Number, remedies[e.Number]
-		if n == 1180 && strings.Contains(e.Message, " 149 ") { // a deadlock as InnoDB tells it, when a group undid the transaction
+	var n uint16
+	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		n = e.Number
+		if n == 1180 && strings.Contains(e.Message, " 149 ") { // InnoDB's deadlock code, after a replication group rolled back the transaction
 			n = 1213
 		}
+	}
+	if _, hasHints := errors.AsType[hostErrors](err); !hasHints {
+		err = withHint(err)
+	}
+	err = fmt.Errorf("mysql: %s: %w", operation, err)
+	switch {
+	case retryable[n] != nil:
+		return fmt.Errorf("%w: %w", retryable[n], err)
+	case remedies[n] != "":
+		return fmt.Errorf("%w: %w", store.ErrNotApplied, err)
+	}
+	return err
+}
+
+// hostErrors joins one error per host. Each line already ends with the hint for its host.
+type hostErrors struct{ error }
+
+func (e hostErrors) Unwrap() error { return e.error }
+
+// withHint appends advice for the operator to err, if there is any.
+func withHint(err error) error {
+	var hint string
+	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
+		hint = remedies[e.Number]
 	} else if errors.Is(err, errReadOnly) {
-		hint = "it is a replica, or was made so; name the primary in url, or all servers"
+		hint = "it is a replica or a demoted primary; name the primary in url, or all servers"
 	} else if disconnected(err) {
 		hint = backend.Hint(io.EOF)
 	} else {
 		hint = backend.Hint(err)
 	}
-	if hint != "" {
-		hint = "; " + hint
+	if hint == "" {
+		return err
 	}
-	err = fmt.Errorf("mysql: %s: %w%s", doing, err, hint)
-	switch {
-	case undone[n] != nil:
-		return fmt.Errorf("%w: %w", undone[n], err)
-	case remedies[n] != "":
-		return fmt.Errorf("%w: %w", store.ErrNotApplied, err)
-	}
-	return err
+	return fmt.Errorf("%w; %s", err, hint)
 }
 
 // explainStart is [explain] for an error at the start. It marks conditions that can end without a
@@ -110,7 +127,7 @@ func hasNumber(err error, numbers ...uint16) bool {
 	return ok && slices.Contains(numbers, e.Number)
 }
 
-// demoted reports whether a server has become read-only, or is without its cluster.
+// demoted reports whether err shows that the server has become read-only or has lost its cluster.
 func demoted(err error) bool { return hasNumber(err, 1036, 1047, 1290, 1792, 1836) }
 
 // refusedLogin reports whether a running server refused a connection for lack of capacity or
@@ -122,5 +139,5 @@ func refusedLogin(err error) bool {
 // tableUnavailable reports whether the table is missing, or the user lacks a privilege on it.
 func tableUnavailable(err error) bool { return denied(err) || hasNumber(err, 1146) }
 
-// denied reports whether a right is missing.
+// denied reports whether err is caused by a missing privilege.
 func denied(err error) bool { return hasNumber(err, 1044, 1142) }

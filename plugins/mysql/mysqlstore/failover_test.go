@@ -123,7 +123,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 		t.Run(image, func(t *testing.T) {
 			p := startReplicatedPair(t, image)
 			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
-			works(t, mustStart(t, with(p.options, "url", "mysql://app:pw@"+p.toPrimary.Addr()+"/jobs")))
+			checkWorks(t, mustStart(t, with(p.options, "url", "mysql://app:pw@"+p.toPrimary.Addr()+"/jobs")))
 
 			t.Log("the primary restarts beside a replica that accepts writes")
 			p.toReplica.SetUnreachable(true)
@@ -181,7 +181,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 			checkNoWrite(t, tab, "read_only is on")
 			p.replica.exec("STOP REPLICA")
 			p.replica.exec("SET GLOBAL read_only = 0")
-			works(t, mustStart(t, p.options))
+			checkWorks(t, mustStart(t, p.options))
 			write("2", p.replica)
 			if n := log.count("the MySQL server changed"); n != 1 {
 				t.Errorf("%d changes of server were logged; want 1", n)

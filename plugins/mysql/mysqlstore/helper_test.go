@@ -21,16 +21,16 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// serverEnv names a running server for the tests that share one, as the Go driver has it
-// and with all rights, instead of a container.
+// serverEnv is the environment variable that replaces the shared container by a running server. Its
+// value is a DSN of the Go driver, for a user with all privileges.
 const serverEnv = "ANARCHON_TEST_MYSQL_URL"
 
-// testPassword must never be seen in an error.
+// testPassword must never appear in an error.
 const testPassword = "t0p/s3cret?#@:%'\\"
 
 func TestMain(m *testing.M) { os.Exit(shared.Run(m)) }
 
-// shared is the server of most tests; each has a table of its own in it.
+// shared is the server that most tests use, each with its own table.
 var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
 	containertest.Need(t, "mariadb-11.8")
 	c, err := startServer(context.Background(), containers.Spec{Image: "mariadb-11.8"})
@@ -40,7 +40,7 @@ var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string
 	return serverURL(c), c.Remove, err
 }}
 
-// startServer starts MariaDB, or MySQL if the image is one of those.
+// startServer starts a MariaDB or MySQL container, depending on the image.
 func startServer(ctx context.Context, s containers.Spec) (*containers.Container, error) {
 	program, prefix := "mariadbd", "MARIADB"
 	if strings.HasPrefix(s.Image, "mysql") {
@@ -72,8 +72,9 @@ func serverURL(c *containers.Container) string {
 	return "root:" + testPassword + "@tcp(" + c.Addr() + ")/jobs"
 }
 
-// on are the options for a fresh table on the shared server, dropped with the test.
-func on(t testing.TB) map[string]any {
+// freshOptions returns options for a new table on the shared server. The table is dropped when the
+// test ends.
+func freshOptions(t testing.TB) map[string]any {
 	t.Helper()
 	url := shared.URL(t)
 	name := "t" + strings.ToLower(rand.Text()[:12])
@@ -81,7 +82,7 @@ func on(t testing.TB) map[string]any {
 	return map[string]any{"url": url, "table": name}
 }
 
-// with are options with some others.
+// with returns a copy of options with the name and value pairs in more added.
 func with(options map[string]any, more ...any) map[string]any {
 	all := map[string]any{}
 	for k, v := range options {
@@ -93,7 +94,7 @@ func with(options map[string]any, more ...any) map[string]any {
 	return all
 }
 
-// start configures a backend, which is closed with the test.
+// start configures a backend, which is closed when the test ends.
 func start(t testing.TB, options map[string]any) (storekit.Backend, error) {
 	t.Helper()
 	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
@@ -124,7 +125,7 @@ func mustStart(t testing.TB, options map[string]any) storekit.Backend {
 	return b
 }
 
-// refused checks that a configuration is refused, for the reason given.
+// refused checks that Configure fails with an error that matches class and contains reason.
 func refused(t testing.TB, options map[string]any, class error, reason string) {
 	t.Helper()
 	if _, err := start(t, options); !errors.Is(err, class) || !strings.Contains(err.Error(), reason) {
@@ -132,7 +133,7 @@ func refused(t testing.TB, options map[string]any, class error, reason string) {
 	}
 }
 
-// admin is another program on the server.
+// admin is a direct connection to the server, independent of the backend.
 type admin struct {
 	t  testing.TB
 	db *sql.DB
@@ -155,7 +156,7 @@ func (a *admin) exec(query string) {
 	}
 }
 
-// value is the answer to a query that has one.
+// value runs a query and returns its single value.
 func (a *admin) value(query string) (v string) {
 	a.t.Helper()
 	if err := a.db.QueryRowContext(context.Background(), query).Scan(&v); err != nil {
@@ -164,8 +165,8 @@ func (a *admin) value(query string) (v string) {
 	return v
 }
 
-// as is a url for another user.
-func as(t testing.TB, url, user, password string) string {
+// urlForUser returns url with other credentials.
+func urlForUser(t testing.TB, url, user, password string) string {
 	t.Helper()
 	c, err := mysql.ParseDSN(url)
 	if err != nil {
@@ -183,8 +184,8 @@ func claimOf(job string) store.ClaimRequest {
 	}
 }
 
-// works has a backend do a day's work.
-func works(t testing.TB, b storekit.Backend) {
+// checkWorks checks that the backend serves ordinary requests.
+func checkWorks(t testing.TB, b storekit.Backend) {
 	t.Helper()
 	q := claimOf("it's a «job»")
 	won, err := b.Claim(t.Context(), q)

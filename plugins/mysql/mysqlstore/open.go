@@ -36,7 +36,7 @@ func openStore(ctx context.Context, cfg storekit.Config, log *slog.Logger) (reco
 	}
 	c := newConnector(cfg, log)
 	t := &table{db: newPool(c), connector: c, name: quote(cfg.String("table"))}
-	s, err := look(ctx, t.db, cfg)
+	s, err := inspectAndCreate(ctx, t.db, cfg)
 	if err == nil && s.engine == "" {
 		err = c.checkHosts(ctx) // records the primary in the new table
 	}
@@ -44,14 +44,14 @@ func openStore(ctx context.Context, cfg storekit.Config, log *slog.Logger) (reco
 		t.Close()
 		return nil, store.Description{}, explainStart(err)
 	}
-	t.singly = s.on("wsrep_on")
+	t.splitStatements = s.isOn("wsrep_on")
 	m := &monitor{connector: c, db: t.db, semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON"}
 	c.background.Go(func() { m.run(c.life) })
 	return t, s.describe(cfg), nil
 }
 
-// look inspects the server, and creates the table if it is missing.
-func look(ctx context.Context, pool *sql.DB, cfg storekit.Config) (*server, error) {
+// inspectAndCreate validates the server, and creates the table if it is missing.
+func inspectAndCreate(ctx context.Context, pool *sql.DB, cfg storekit.Config) (*server, error) {
 	name := cfg.String("table")
 	s, err := inspect(ctx, pool, name)
 	if err == nil {
@@ -62,17 +62,17 @@ func look(ctx context.Context, pool *sql.DB, cfg storekit.Config) (*server, erro
 	}
 	if !cfg.Bool("create") {
 		empty := &emptystore.Error{
-			Err:         backend.Invalid("there is no table %s in database %s; without create=false a service makes it at its first start", quote(name), quote(s.database)),
+			Err:         backend.Invalid("there is no table %s in database %s; without create=false a service creates it at its first start", quote(name), quote(s.database)),
 			Description: s.describe(cfg),
 		}
 		empty.ReadClock(func() (now int64, err error) {
-			err = pool.QueryRowContext(ctx, clock).Scan(&now)
+			err = pool.QueryRowContext(ctx, clockSQL).Scan(&now)
 			return now, err
 		})
 		return nil, empty
 	}
 	if _, err = pool.ExecContext(ctx, tableSQL(name)); denied(err) {
-		return nil, fmt.Errorf("%w; somebody who may must make the table: anarchon store setup mysql prints how", err)
+		return nil, fmt.Errorf("%w; missing CREATE privilege; ask an administrator to run the SQL from \"anarchon store setup mysql\"", err)
 	}
 	return s, err
 }

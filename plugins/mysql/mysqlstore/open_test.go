@@ -14,20 +14,20 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestRights: a user without the right to make the table is told how to have it made; with
-// what the set-up grants, and no more, a service works.
-func TestRights(t *testing.T) {
-	o := on(t)
+// TestPrivileges checks that a user without the CREATE privilege gets an error with instructions,
+// and that the privileges granted by Setup are enough for a service.
+func TestPrivileges(t *testing.T) {
+	o := freshOptions(t)
 	url, table := o["url"].(string), o["table"].(string)
 	a := newAdmin(t, url)
 	user := "u" + table
 	a.exec(fmt.Sprintf("CREATE USER %s IDENTIFIED BY 'pw'", user))
-	other := table + "_other" // which gives the user a reason to be in the database
+	other := table + "_other" // a grant on this table gives the user access to the database
 	a.exec("CREATE TABLE " + other + " (id int)")
 	t.Cleanup(func() { a.exec("DROP USER " + user); a.exec("DROP TABLE " + other) })
-	poor := with(o, "url", as(t, url, user, "pw"))
+	poor := with(o, "url", urlForUser(t, url, user, "pw"))
 
-	refused(t, poor, store.ErrNotApplied, "grant it")
+	refused(t, poor, store.ErrNotApplied, "grant access to it")
 	a.exec(fmt.Sprintf("GRANT SELECT ON %s TO %s", other, user))
 	refused(t, poor, store.ErrNotApplied, "anarchon store setup mysql")
 	refused(t, with(poor, "create", false), store.ErrInvalid, "there is no table")
@@ -39,25 +39,25 @@ func TestRights(t *testing.T) {
 	for statement := range strings.SplitSeq(strings.TrimSpace(script), ";\n") {
 		a.exec(statement)
 	}
-	works(t, mustStart(t, with(poor, "create", false)))
+	checkWorks(t, mustStart(t, with(poor, "create", false)))
 }
 
-// TestCharacterSet: a parameter in url can't make a quote in a text the end of it, as in GBK,
-// where the backslash before it belongs to the character before that.
+// TestCharacterSet checks that a charset parameter in the url cannot break the escaping of quotes.
+// In GBK, the escaping backslash can become part of the preceding character.
 func TestCharacterSet(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	b := mustStart(t, with(o, "url", o["url"].(string)+"?character_set_client=gbk&character_set_results=latin1"))
-	works(t, b)
+	checkWorks(t, b)
 	q := claimOf("运' , '')")
 	if a, err := b.Claim(t.Context(), q); err != nil || a.Verdict != store.VerdictWon {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
 
-// TestSessionDefaults: what a server has for people at a prompt hides no job from a batch, and
-// ends no connection.
+// TestSessionDefaults checks that server limits meant for interactive users neither hide jobs from
+// a batch nor close connections.
 func TestSessionDefaults(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	b := mustStart(t, with(o, "url", o["url"].(string)+"?sql_select_limit=1&sql_safe_updates=1&completion_type=2"))
 	qs := []store.ClaimRequest{claimOf("a"), claimOf("b")}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
@@ -71,13 +71,13 @@ func TestSessionDefaults(t *testing.T) {
 			t.Errorf("heartbeat: %+v", r)
 		}
 	}
-	works(t, b)
+	checkWorks(t, b)
 }
 
-// TestReadOnly: a server that can't write is refused, or another of the url's taken, also
-// when that changes.
+// TestReadOnly checks that a read-only server is rejected or skipped for another host of the url,
+// even if it becomes read-only later.
 func TestReadOnly(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	url := o["url"].(string)
 	c, err := mysql.ParseDSN(url)
 	if err != nil {
@@ -89,12 +89,12 @@ func TestReadOnly(t *testing.T) {
 	}
 	dead.Close()
 	several := fmt.Sprintf("mysql://%s,%s/%s", dead.Addr(), c.Addr, c.DBName)
-	works(t, mustStart(t, with(o, "url", several, "username", c.User, "password", c.Passwd)))
+	checkWorks(t, mustStart(t, with(o, "url", several, "username", c.User, "password", c.Passwd)))
 }
 
-// TestLookingWritesNothing: also not into a table that was set up, and that no service has used.
-func TestLookingWritesNothing(t *testing.T) {
-	o := on(t)
+// TestNoCreateWritesNothing checks that a reading backend leaves a new, unused table empty.
+func TestNoCreateWritesNothing(t *testing.T) {
+	o := freshOptions(t)
 	a, name := newAdmin(t, o["url"].(string)), o["table"].(string)
 	a.exec(tableSQL(name))
 	mustStart(t, with(o, "create", false))

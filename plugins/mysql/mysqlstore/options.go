@@ -20,28 +20,28 @@ var Plugin = record.Plugin{
 		[]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Required: true, Secret: true,
-				Help: "The database, as mysql://[user[:password]@]host[:port]/database, or as the Go driver has it, user:password@tcp(host:3306)/database. It must exist. Hosts with commas: the primary is used, and the others must be read-only or nodes of the same cluster.",
+				Help: "The database, as mysql://[user[:password]@]host[:port]/database, or as a DSN of the Go driver, user:password@tcp(host:3306)/database. The database must exist. If several hosts are separated by commas, the primary is used, and the others must be read-only or nodes of the same cluster.",
 			},
 			{Name: "username", Type: storekit.TypeString, Help: "The user, if not in url."},
-			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url; best as @file, which is read again for each connection."},
+			{Name: "password", Type: storekit.TypeString, Secret: true, Help: "The user's password, if not in url. Prefer @file, which is read again for each connection."},
 		},
 		backend.TLSOptions("mysqls"),
 		[]storekit.Option{
 			{
 				Name: "table", Type: storekit.TypeString, Default: defaultTable,
-				Help: "The table, made if missing and the user may; the default is good for one store per database.",
+				Help: "The table's name. A missing table is created if the user has the CREATE privilege. Change the name to keep several stores in one database.",
 			},
 			{
 				Name: "poolSize", Type: storekit.TypeInt, Default: "6", Min: new(int64(2)), Max: new(int64(1000)),
-				Help: "The most connections; calls go in batches, so that few are enough.",
+				Help: "The maximum number of connections. A few are enough, because requests are sent in batches.",
 			},
 			{
 				Name: "connectTimeout", Type: storekit.TypeDuration, Default: "4s", Min: new(int64(100)), Max: new(time.Minute.Milliseconds()),
-				Help: "How long each host of the url may take to let the plugin in.",
+				Help: "The timeout for connecting and logging in to each host of the url.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Make the table if it is not there; false refuses to, for programs that only look.",
+				Help: "Create the table if it is missing. Set to false in programs that only read.",
 			},
 		},
 	),
@@ -49,7 +49,7 @@ var Plugin = record.Plugin{
 
 const defaultTable = "anarchon"
 
-// New makes a backend that is not configured yet. It is a [storekit.Factory].
+// New returns an unconfigured backend. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend {
 	p := Plugin
 	if env.Logger != nil {
@@ -58,5 +58,5 @@ func New(env storekit.Env) storekit.Backend {
 	return p.New(env)
 }
 
-// Info says what the plugin is, with all of its options. It does no I/O.
+// Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info { return New(storekit.Env{}).Info() }

@@ -58,7 +58,7 @@ func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
 	var errs []error
 	for _, h := range hosts {
 		if err := h.writeError(); err != nil {
-			errs = append(errs, err)
+			errs = append(errs, withHint(err))
 		} else if reason := rejectPrimary(h, hosts, known); reason != "" {
 			errs = append(errs, fmt.Errorf("%s: %w: %s", h.addr, errNotPrimary, reason))
 		} else {
@@ -66,7 +66,7 @@ func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
 		}
 	}
 	if len(eligible) == 0 {
-		return nil, errors.Join(errs...)
+		return nil, hostErrors{errors.Join(errs...)}
 	}
 	// Follow a failover that another instance has recorded, and otherwise stay with the writer.
 	for _, h := range eligible {
@@ -91,11 +91,30 @@ func checkSingleWriter(hosts []*host) error {
 		case first == nil:
 			first = h
 		case h.writer() != first.writer():
-			return fmt.Errorf("%w: %s and %s; instances that use different hosts would run the same slots; "+
-				"set read_only = ON on every host but the primary, or name only the primary in url", errSeveralWriters, first.addr, h.addr)
+			return fmt.Errorf("%w: %s and %s; instances that use different hosts would run the same slots; %s",
+				errSeveralWriters, first.addr, h.addr, severalWritersRemedy(first, h))
 		}
 	}
 	return nil
+}
+
+// severalWritersRemedy returns advice for two hosts that both accept writes. It names the host to
+// make read-only only if the hosts' state shows which of them is not the primary.
+func severalWritersRemedy(a, b *host) string {
+	const ifUnrelated = "if the servers are unrelated, remove one of them from url"
+	if a.record.Lineage != "" && b.record.Lineage != "" && a.record.Lineage != b.record.Lineage {
+		return "their tables are not copies of each other, so remove from url the host that this service should not use"
+	}
+	for _, pair := range [][2]*host{{a, b}, {b, a}} {
+		h, other := pair[0], pair[1]
+		if h.record.Lineage != "" && h.record.Generation < other.record.Generation && other.isRecordedPrimary() {
+			return fmt.Sprintf("%s has missed a failover to %s: set read_only = ON on %[1]s", h.addr, other.addr)
+		}
+		if h.replication == replicationOn && other.replication == replicationOff && !h.isRecordedPrimary() {
+			return fmt.Sprintf("%s is a replica: set read_only = ON on %[1]s; %s", h.addr, ifUnrelated)
+		}
+	}
+	return "if one is a replica or a former primary of the other, set read_only = ON on that host; " + ifUnrelated
 }
 
 // rejectPrimary returns the reason why h, which accepts writes, must not be written to, or "".
@@ -113,7 +132,7 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	}
 	if h.writer() != known.Writer && h.cluster == "" && !h.inGroup {
 		if slices.Contains(known.unpromoted, h.id) && !h.noSource {
-			return "it accepted writes without replicating while the primary was in use; to promote it, set read_only = ON on it for 30 s, or restart all instances"
+			return "it accepted writes without replicating while the primary was in use; only if the primary is permanently gone, promote this host: set read_only = ON on it for 30 s, or restart all instances"
 		}
 		for _, other := range hosts {
 			if refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr) {
@@ -139,7 +158,7 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 		if h.record.Replicates && slices.Contains(h.record.Standbys, h.id) {
 			return "" // the passive server of a circular pair has been made writable
 		}
-		return "it is a replica; set read_only = ON on it, or stop its replication to promote it"
+		return "it is a replica; set read_only = ON on it, or, only if the primary is permanently gone, stop its replication to promote it"
 	}
 	switch {
 	case h.inGroup, h.cluster != "", slices.Contains(h.record.Standbys, h.id), h.record.Writer == "" && slices.Contains(known.Standbys, h.id): // elected or promoted

@@ -3,6 +3,7 @@ package mysqlstore
 import (
 	"errors"
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
@@ -61,5 +62,39 @@ func TestFailoverDecision(t *testing.T) {
 func TestGaleraStartsWithNodeDown(t *testing.T) {
 	if _, err := choosePrimary([]*host{{err: io.EOF}, {cluster: "c", replication: replicationUnknown}}, primaryRecord{}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestHintFollowsItsHost(t *testing.T) {
+	down := &host{addr: "a", err: io.EOF}
+	replica := &host{addr: "b", replication: replicationOn}
+	_, err := choosePrimary([]*host{down, replica}, primaryRecord{})
+	lines := strings.Split(explainStart(err).Error(), "\n")
+	if len(lines) != 2 || !strings.HasSuffix(lines[0], withHint(io.EOF).Error()) ||
+		!strings.HasSuffix(lines[1], "only if the primary is permanently gone, stop its replication to promote it") {
+		t.Errorf("got %q; want the network hint on the first line, and conditional promotion on the second", lines)
+	}
+}
+
+func TestSeveralWritersRemedy(t *testing.T) {
+	newHost := func(addr string, r replication, lineage string, generation int) *host {
+		h := &host{addr: addr, id: identity{ServerID: addr}, replication: r}
+		if lineage != "" {
+			h.record = primaryRecord{Lineage: lineage, Generation: generation, Writer: h.writer()}
+		}
+		return h
+	}
+	a := newHost("a", replicationOff, "x", 2)
+	for want, b := range map[string]*host{
+		"b is a replica: set read_only = ON on b":                   newHost("b", replicationOn, "", 0),
+		"b has missed a failover to a: set read_only = ON on b":     newHost("b", replicationOff, "x", 1),
+		"not copies of each other, so remove from url":              newHost("b", replicationOff, "y", 1),
+		"on that host; if the servers are unrelated, remove one of": newHost("b", replicationUnknown, "", 0),
+	} {
+		for _, hosts := range [][]*host{{a, b}, {b, a}} {
+			if err := checkSingleWriter(hosts); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v; want an error containing %q", err, want)
+			}
+		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
-// proxy stands before a server, and fails over to the next at a commit.
+// proxy forwards connections to a server, and fails over to the next server during a commit.
 type proxy struct {
 	url         string
 	first, next string
@@ -27,11 +27,12 @@ type proxy struct {
 
 // failure is how a commit fails.
 type failure struct {
-	arrives bool   // at the server
-	answer  string // of the proxy, a packet; empty: it hangs up
+	arrives bool   // the commit reaches the server
+	answer  string // the packet that the proxy responds with; if empty, it disconnects
 }
 
-// newProxy listens at an address for the server of a url. Without a next one it is the same again.
+// newProxy listens on address and forwards to the server in url. If next is empty, it keeps using
+// that server after a failure.
 func newProxy(t *testing.T, network, address, url, next string) *proxy {
 	t.Helper()
 	c, err := mysql.ParseDSN(url)
@@ -85,7 +86,8 @@ func (p *proxy) serve(conns *testproxy.Proxy, client net.Conn) {
 	}
 }
 
-// packet reads one of MySQL's protocol, with its header; nil at the end.
+// packet reads one MySQL protocol packet, including its header. It returns nil at the end of the
+// stream.
 func packet(from io.Reader) []byte {
 	b := make([]byte, 4)
 	if _, err := io.ReadFull(from, b); err != nil {
@@ -98,10 +100,10 @@ func packet(from io.Reader) []byte {
 	return b
 }
 
-func TestCutAtCommit(t *testing.T) { cutAtCommit(t, on(t), "") }
+func TestCutAtCommit(t *testing.T) { cutAtCommit(t, freshOptions(t), "") }
 
-// cutAtCommit: a claim whose commit is not answered by the server is unknown. If it arrived, the
-// run is the asker's and no other's; if not, it is free.
+// cutAtCommit checks that a claim has an unknown outcome if the response to its commit is lost. If
+// the commit reached the server, the claimant holds the run; otherwise the run is free.
 func cutAtCommit(t *testing.T, o map[string]any, next string) {
 	const lost = "\x0d\x00\x00\x01\xff\xdd\x07#HY000lost" // error 2013
 	for i, f := range []failure{{true, ""}, {false, ""}, {true, lost}, {false, lost}} {
@@ -125,7 +127,7 @@ func cutAtCommit(t *testing.T, o map[string]any, next string) {
 }
 
 func TestUnixSocket(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	p := newProxy(t, "unix", filepath.Join(t.TempDir(), "s"), o["url"].(string), "")
-	works(t, mustStart(t, with(o, "url", p.url)))
+	checkWorks(t, mustStart(t, with(o, "url", p.url)))
 }

@@ -50,7 +50,7 @@ func TestSessionSettingsAreOverridden(t *testing.T) {
 		"sql_safe_updates=1&max_join_size=1", "sql_mode=EMPTY_STRING_IS_NULL", "sql_mode=ORACLE", "sql_mode=NO_BACKSLASH_ESCAPES", "columnsWithAlias=true",
 	} {
 		t.Run(parameters, func(t *testing.T) {
-			o := on(t)
+			o := freshOptions(t)
 			b := mustStart(t, withParameters(o, parameters))
 			for i := range 3 { // with a history of one run, a finish deletes rows
 				q := claimOf("trimmed")
@@ -61,7 +61,7 @@ func TestSessionSettingsAreOverridden(t *testing.T) {
 				}
 				finish(t, b, q, won.Token)
 			}
-			works(t, b)
+			checkWorks(t, b)
 			if got, want := warningsOf(t, withParameters(o, parameters)), warningsOf(t, o); got != want {
 				t.Errorf("warnings = %q; want %q", got, want)
 			}
@@ -70,13 +70,13 @@ func TestSessionSettingsAreOverridden(t *testing.T) {
 }
 
 func TestDSNWithoutProtocol(t *testing.T) {
-	o := on(t)
-	works(t, mustStart(t, with(o, "url", strings.Replace(o["url"].(string), "@tcp(", "@(", 1))))
+	o := freshOptions(t)
+	checkWorks(t, mustStart(t, with(o, "url", strings.Replace(o["url"].(string), "@tcp(", "@(", 1))))
 }
 
 // TestIdleTimeoutsDoNotExtendLocks covers MariaDB's timeouts that take precedence over wait_timeout.
 func TestIdleTimeoutsDoNotExtendLocks(t *testing.T) {
-	tab := openTable(t, withParameters(on(t), "idle_transaction_timeout=60&idle_readonly_transaction_timeout=60&idle_write_transaction_timeout=60"))
+	tab := openTable(t, withParameters(freshOptions(t), "idle_transaction_timeout=60&idle_readonly_transaction_timeout=60&idle_write_transaction_timeout=60"))
 	if err := put(t, tab, `"first"`, func() {}); err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestIdleTimeoutsDoNotExtendLocks(t *testing.T) {
 }
 
 // TestCutOffDuringLargeResponse stops reading a response that is larger than the socket buffers.
-func TestCutOffDuringLargeResponse(t *testing.T) { cutOffDuringLargeResponse(t, on(t)) }
+func TestCutOffDuringLargeResponse(t *testing.T) { cutOffDuringLargeResponse(t, freshOptions(t)) }
 
 func cutOffDuringLargeResponse(t *testing.T, o map[string]any) {
 	tab := openTable(t, o)
@@ -125,7 +125,7 @@ func cutOffDuringLargeResponse(t *testing.T, o map[string]any) {
 
 // TestStartWaitsForServer checks the error class that makes StartWithoutStore wait.
 func TestStartWaitsForServer(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	t.Run("a proxy accepts and closes", func(t *testing.T) {
 		proxied, p := behindProxy(t, o, nil)
 		p.SetUnreachable(true)
@@ -146,7 +146,7 @@ func TestStartWaitsForServer(t *testing.T) {
 		refused(t, withParameters(o, "tx_read_only=1"), store.ErrAway, "transaction_read_only is on")
 	})
 	t.Run("a wrong password fails", func(t *testing.T) {
-		if _, err := start(t, with(o, "url", as(t, o["url"].(string), "root", "wrong"))); err == nil || errors.Is(err, store.ErrAway) {
+		if _, err := start(t, with(o, "url", urlForUser(t, o["url"].(string), "root", "wrong"))); err == nil || errors.Is(err, store.ErrAway) {
 			t.Errorf("got %v; want a permanent error", err)
 		}
 	})
@@ -169,7 +169,7 @@ func TestSemiSyncWarnings(t *testing.T) {
 	}
 	tab, log := openLoggedTable(t, o)
 	a.exec("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_COMMIT, GLOBAL rpl_semi_sync_master_timeout = 1")
-	works(t, mustStart(t, o)) // no replica responds
+	checkWorks(t, mustStart(t, o)) // no replica responds
 	a.exec("SET GLOBAL rpl_semi_sync_master_wait_no_slave = 0")
 	got := warningsOf(t, o)
 	for _, want := range []string{"wait_point is AFTER_COMMIT", "timeout is 1:", "wait_no_slave is OFF", "has fallen back"} {
@@ -189,7 +189,7 @@ func checkVerifyCA(t *testing.T, c *containers.Container, caFile string) {
 	_, port, _ := net.SplitHostPort(c.Addr())
 	url := "mysql://localhost:" + port + "/jobs?ssl-mode="
 	o := map[string]any{"url": url + "VERIFY_CA", "username": "root", "password": testPassword, "caFile": caFile}
-	works(t, mustStart(t, o))
+	checkWorks(t, mustStart(t, o))
 	refused(t, with(o, "url", url+"VERIFY_IDENTITY"), store.ErrNotApplied, "another name")
 	otherCA, _ := certtest.SelfSignedFiles(t, t.TempDir(), "other")
 	refused(t, with(o, "caFile", otherCA), store.ErrNotApplied, "unknown authority")

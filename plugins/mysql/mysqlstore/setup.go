@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// tableSQL makes the table. Keys are compared byte by byte, and both columns are text that
-// people can read.
+// tableSQL returns the CREATE TABLE statement. Keys are compared byte by byte. Both columns are
+// text, so that operators can read them.
 func tableSQL(name string) string {
 	return "CREATE TABLE IF NOT EXISTS " + quote(name) + ` (
   k varchar(250) CHARACTER SET ascii COLLATE ascii_bin NOT NULL PRIMARY KEY,
@@ -18,8 +18,9 @@ func tableSQL(name string) string {
 ) ENGINE = InnoDB`
 }
 
-// SetupSQL returns what makes a table for a service whose user must not, and, if a user is
-// named, as 'name'@'host' or name, grants what a service needs.
+// SetupSQL returns a script that creates the table, for a service whose user lacks the CREATE
+// privilege. If user is not empty, the script also grants that user the privileges that a service
+// needs. The user has the form name or 'name'@'host'.
 func SetupSQL(table, user string) (string, error) {
 	if err := checkTable(table); err != nil {
 		return "", err
@@ -31,7 +32,8 @@ func SetupSQL(table, user string) (string, error) {
 	return script, nil
 }
 
-// GrantSQL grants what a service needs of the table, and no more.
+// GrantSQL returns a statement that grants user the minimum privileges that a service needs on the
+// table.
 func GrantSQL(table, user string) string {
 	name, host := user, "%"
 	if i := strings.LastIndexByte(user, '@'); i >= 0 {
@@ -43,8 +45,7 @@ func GrantSQL(table, user string) string {
 	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s TO %s@%s", quote(table), literal(name), literal(host))
 }
 
-// Setup makes the table, as the user of the configuration, and grants another one what a
-// service needs of it.
+// Setup runs the script from [SetupSQL], logged in with the credentials in cfg.
 func Setup(ctx context.Context, cfg storekit.Config, user string) error {
 	script, err := SetupSQL(cfg.String("table"), user)
 	if err != nil {
@@ -55,5 +56,5 @@ func Setup(ctx context.Context, cfg storekit.Config, user string) error {
 	pool := newPool(c)
 	defer pool.Close()
 	_, err = pool.ExecContext(ctx, script)
-	return explain("set-up", err)
+	return explain("setup", err)
 }

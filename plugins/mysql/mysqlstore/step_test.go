@@ -30,7 +30,7 @@ func openTable(t testing.TB, options map[string]any) *table {
 	return tab
 }
 
-// put writes a record in a step, once go on is closed.
+// put writes a record in a step, and calls decided before the write.
 func put(t testing.TB, tab *table, data string, decided func()) error {
 	const key = "job.default.a"
 	return tab.Step(t.Context(), []string{key}, []record.Range{{From: key, To: key + "-", Limit: 1}}, func([]record.Record, int64) ([]record.Record, error) {
@@ -39,10 +39,10 @@ func put(t testing.TB, tab *table, data string, decided func()) error {
 	})
 }
 
-// TestFrozenStep: who stands still in the middle of a step loses its lock within seconds, and
-// can't write when it goes on.
+// TestFrozenStep checks that a client that stalls during a step loses its lock within seconds, and
+// cannot write when it resumes.
 func TestFrozenStep(t *testing.T) {
-	t.Run("no row yet", func(t *testing.T) { frozenStep(t, openTable(t, on(t))) })
+	t.Run("no row yet", func(t *testing.T) { frozenStep(t, openTable(t, freshOptions(t))) })
 	withRow := func(t *testing.T, options map[string]any) {
 		tab := openTable(t, options)
 		if err := put(t, tab, `"first"`, func() {}); err != nil {
@@ -50,7 +50,7 @@ func TestFrozenStep(t *testing.T) {
 		}
 		frozenStep(t, tab)
 	}
-	t.Run("a row", func(t *testing.T) { withRow(t, on(t)) })
+	t.Run("a row", func(t *testing.T) { withRow(t, freshOptions(t)) })
 	t.Run("a row of MySQL", func(t *testing.T) {
 		o := map[string]any{"url": serverURL(privateServer(t, containers.Spec{Image: "mysql-9.6"}))}
 		withRow(t, o)
@@ -72,7 +72,7 @@ func frozenStep(t *testing.T, tab *table) {
 	if err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(start); took > 10*time.Second { // 2 s, and what a busy machine adds
+	if took := time.Since(start); took > 10*time.Second { // 2 s, plus slack for a loaded machine
 		inconclusive.Errorf(t, "another waited %v for the lock", took)
 	}
 	close(goOn)
@@ -86,10 +86,11 @@ func frozenStep(t *testing.T, tab *table) {
 	}
 }
 
-// TestStepThatWaits: it is told the time when it had the lock, and not that of the session's zone,
-// where an hour may come twice. Of a job that was made meanwhile it sees all, not the runs alone.
+// TestStepThatWaits checks that a step that waits for a lock gets the time at which it acquired the
+// lock, independent of the session's time zone, where an hour can repeat. If a job was created
+// during the wait, the step must see the job as well as its runs.
 func TestStepThatWaits(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	a, tab := newAdmin(t, o["url"].(string)), openTable(t, with(o, "url", o["url"].(string)+"?time_zone=%27-05:00%27"))
 	if err := put(t, tab, `1`, func() {}); err != nil {
 		t.Fatal(err)
@@ -102,14 +103,14 @@ func TestStepThatWaits(t *testing.T) {
 	if _, err := tx.Exec("UPDATE " + tab.name + " SET data = '2' WHERE k = 'job.default.a'"); err != nil {
 		t.Fatal(err)
 	}
-	var told, free int64
+	var stepTime, free int64
 	done := make(chan error, 1)
 	go func() {
 		err := record.ErrHeld
 		lock, runs := []string{"job.default.0", "job.default.a"}, []record.Range{{From: "run.", To: "run/", Limit: 9}}
 		for errors.Is(err, record.ErrHeld) || errors.Is(err, record.ErrAgain) {
 			err = tab.Step(t.Context(), lock, runs, func(found []record.Record, now int64) ([]record.Record, error) {
-				if told = now; len(found) != 3 {
+				if stepTime = now; len(found) != 3 {
 					t.Errorf("found %s; want two jobs and a run", found)
 				}
 				return nil, nil
@@ -128,23 +129,23 @@ func TestStepThatWaits(t *testing.T) {
 	if err := errors.Join(tx.QueryRow("SELECT FLOOR(UNIX_TIMESTAMP(NOW(3)) * 1000)").Scan(&free), tx.Rollback(), <-done); err != nil {
 		t.Fatal(err)
 	}
-	if told < free || told > free+time.Minute.Milliseconds() {
-		t.Errorf("the step was told %d; the lock was free at %d", told, free)
+	if stepTime < free || stepTime > free+time.Minute.Milliseconds() {
+		t.Errorf("the step got time %d; the lock was free at %d", stepTime, free)
 	}
 }
 
-// TestCommitIsLast: a statement after it may be refused, as by a user's limit of queries, and
-// what was written would be told as not applied.
+// TestCommitIsLast checks that no statement follows COMMIT. Such a statement could fail, for
+// example on a user's query limit, and a committed write would be reported as not applied.
 func TestCommitIsLast(t *testing.T) {
-	text, _ := (&table{name: "t"}).writing(map[string]bool{"a": true, "b": true}, []record.Record{{Key: "a", Data: []byte("1")}, {Key: "c"}})
+	text, _ := (&table{name: "t"}).writeSQL(map[string]bool{"a": true, "b": true}, []record.Record{{Key: "a", Data: []byte("1")}, {Key: "c"}})
 	if !strings.HasSuffix(text, "; COMMIT") {
 		t.Error(text)
 	}
 }
 
-// TestPanic: a step that panics leaves no lock and no open transaction in the pool.
+// TestPanic checks that a step that panics leaves no lock and no open transaction in the pool.
 func TestPanic(t *testing.T) {
-	tab := openTable(t, with(on(t), "poolSize", 2))
+	tab := openTable(t, with(freshOptions(t), "poolSize", 2))
 	for range 4 {
 		func() {
 			defer func() { _ = recover() }()
@@ -159,9 +160,10 @@ func TestPanic(t *testing.T) {
 	}
 }
 
-// TestRefusalLeavesNothing: what was made to be locked is gone.
+// TestRefusalLeavesNothing checks that a refused step leaves no rows behind for the keys that it
+// locked.
 func TestRefusalLeavesNothing(t *testing.T) {
-	tab := openTable(t, on(t))
+	tab := openTable(t, freshOptions(t))
 	no := errors.New("no")
 	for _, err := range []error{nil, no} {
 		got := tab.Step(t.Context(), []string{"claim.a", "job.a"}, nil, func([]record.Record, int64) ([]record.Record, error) { return nil, err })
@@ -181,10 +183,10 @@ func TestRefusalLeavesNothing(t *testing.T) {
 	}
 }
 
-// TestHeldRow: a job that a stranger holds is given up, as surely not applied, and the others
-// of its batch go on.
+// TestHeldRow checks that a request for a job whose row another session has locked fails as not
+// applied, and that the rest of its batch succeeds.
 func TestHeldRow(t *testing.T) {
-	o := on(t)
+	o := freshOptions(t)
 	b := mustStart(t, o).(storekit.ClaimBatcher)
 	first := []store.ClaimRequest{claimOf("held"), claimOf("free")}
 	for _, r := range b.ClaimBatch(t.Context(), first) {
@@ -209,9 +211,9 @@ func TestHeldRow(t *testing.T) {
 	}
 }
 
-// TestGone: a table that somebody removed is told by name, with what to do.
-func TestGone(t *testing.T) {
-	o := on(t)
+// TestDroppedTable checks that the error for a dropped table names the table and a remedy.
+func TestDroppedTable(t *testing.T) {
+	o := freshOptions(t)
 	b := mustStart(t, o)
 	newAdmin(t, o["url"].(string)).exec("DROP TABLE " + o["table"].(string))
 	if _, err := b.Claim(t.Context(), claimOf("a")); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "restart the plugin") {

@@ -12,21 +12,21 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
-// table keeps the records. A step is two packets of statements: one locks and reads, the other
-// writes and commits.
+// table implements [record.Store]. A step normally takes two round trips, each a packet of several
+// statements: the first locks and reads, and the second writes and commits.
 type table struct {
-	db        *sql.DB
-	connector *connector
-	name      string // quoted
-	singly    bool   // each statement is a packet: see packets
+	db              *sql.DB
+	connector       *connector
+	name            string // quoted
+	splitStatements bool   // send each statement separately; see packets
 }
 
-// packets are those in which statements are sent: one, but for Galera. When it undoes a
-// transaction for that of another node, between two statements of a packet, it may not say so,
-// and two steps that read the same both succeed.
+// packets splits query into the packets to send: normally one, but one per statement on Galera. If
+// Galera aborts a transaction between two statements of a packet because of a conflict with another
+// node, it may not report an error, and two conflicting steps would both succeed.
 func (t *table) packets(query string, args []any) iter.Seq2[string, []any] {
 	return func(yield func(string, []any) bool) {
-		if !t.singly {
+		if !t.splitStatements {
 			yield(query, args)
 			return
 		}
@@ -40,46 +40,46 @@ func (t *table) packets(query string, args []any) iter.Seq2[string, []any] {
 	}
 }
 
-// Close ends the connections.
+// Close closes the connections and stops the background checks.
 func (t *table) Close() error {
 	defer t.connector.stop()
 	return t.db.Close()
 }
 
-// Read reads in one statement, which sees the table as it was at one moment.
+// Read reads all ranges in one statement, so the result is a consistent snapshot.
 func (t *table) Read(ctx context.Context, ranges []record.Range) ([]record.Record, int64, error) {
-	query, args := t.selection(ranges)
-	s, err := t.read(ctx, t.db, query+clock, args)
-	leave(t.db, err)
+	query, args := t.selectSQL(ranges)
+	s, err := t.read(ctx, t.db, query+clockSQL, args)
+	dropIdleIfDemoted(t.db, err)
 	return s.found, s.now, explain("read", err)
 }
 
-// seen is what statements answered.
-type seen struct {
+// readResult holds the records and the server time that a query returned.
+type readResult struct {
 	found []record.Record
 	now   int64
 }
 
-// read returns the records of all results, and the clock, which is the last.
+// read runs query, whose last statement must be [clockSQL], and collects all result sets.
 func (t *table) read(ctx context.Context, on interface {
 	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
-}, query string, args []any) (s seen, err error) {
+}, query string, args []any) (s readResult, err error) {
 	for query, args := range t.packets(query, args) {
 		rows, err := on.QueryContext(ctx, query, args...)
 		if err == nil {
 			err = s.scan(rows)
 		}
 		if err != nil {
-			return seen{}, err
+			return readResult{}, err
 		}
 	}
 	if s.now == 0 {
-		err = errors.New("the server did not tell the time")
+		err = errors.New("the server did not return its current time")
 	}
 	return s, err
 }
 
-func (s *seen) scan(rows *sql.Rows) error {
+func (s *readResult) scan(rows *sql.Rows) error {
 	defer rows.Close()
 	for more := true; more; more = rows.NextResultSet() {
 		columns, err := rows.Columns()
@@ -99,19 +99,22 @@ func (s *seen) scan(rows *sql.Rows) error {
 	return rows.Err()
 }
 
-// clock tells the time when it begins, which is when all before it is done.
-const clock = "SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000 AS clock"
+// clockSQL selects the server's time in Unix milliseconds. The server takes the time when this
+// statement starts, which is after the preceding statements have acquired their locks.
+const clockSQL = "SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(3)) DIV 1000 AS clock"
 
-// selection reads the ranges; the clock is to follow. Those of a single record go together: a
-// recall has two for each job, and as many selections of their own cost the server more than
-// all else. The last record of a range is such a one, though the others come along, since
-// package record asks so for the attempts of a slot, which are few.
-func (t *table) selection(ranges []record.Range) (string, []any) {
+// selectSQL returns a statement that reads the ranges, to which the caller appends [clockSQL].
+//
+// Ranges of a single record share one SELECT, because a recall has two of them per job and separate
+// SELECTs would dominate the server's CPU time. A request for the last record of a range joins that
+// SELECT too, although it then returns the whole range: package record uses such requests for the
+// attempts of one slot, which are few.
+func (t *table) selectSQL(ranges []record.Range) (string, []any) {
 	var keys, between, args []any
 	var parts []string
 	for _, r := range ranges {
 		switch {
-		case r.To == r.From+"-": // there is no other key between
+		case r.To == r.From+"-": // the range can contain only the key From
 			keys = append(keys, r.From)
 		case r.Last && r.Limit == 1:
 			between = append(between, r.From, r.To)
@@ -127,20 +130,21 @@ func (t *table) selection(ranges []record.Range) (string, []any) {
 	if len(ranges) == 0 {
 		return "", nil
 	}
-	query := "SELECT k, data FROM " + t.name + onlyByKey + "WHERE k IN (''" + strings.Repeat(",?", len(keys)) + ")" +
+	query := "SELECT k, data FROM " + t.name + forcePrimaryIndex + "WHERE k IN (''" + strings.Repeat(",?", len(keys)) + ")" +
 		strings.Repeat(" OR k >= ? AND k < ?", len(between)/2) + strings.Join(parts, "")
 	return query + "; ", slices.Concat(keys, between, args)
 }
 
-// A process that is frozen, or whose network is cut, keeps its locks until the server closes
-// its connection. Only then does that come so soon: between steps connections are to stay.
+// A stalled or disconnected process keeps its locks until the server closes its connection. These
+// statements therefore lower wait_timeout, but only during a transaction, so that idle connections
+// in the pool stay open.
 const (
 	begin    = "SET wait_timeout = 2; START TRANSACTION; "
-	commit   = "SET wait_timeout = DEFAULT; COMMIT" // last: an error must not come after it
+	commit   = "SET wait_timeout = DEFAULT; COMMIT" // COMMIT is last, so that no error can follow it
 	rollback = "ROLLBACK; SET wait_timeout = DEFAULT"
 )
 
-// Step locks, reads and decides, and then writes.
+// Step locks the keys, reads the ranges, calls decide and writes its result, in one transaction.
 func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) (err error) {
 	conn, err := t.db.Conn(ctx)
 	if err != nil {
@@ -149,27 +153,27 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 	committed := false
 	defer func() {
 		if !committed {
-			if _, err := conn.ExecContext(ctx, rollback); err != nil { // the server undoes what a closed connection leaves
+			if _, err := conn.ExecContext(ctx, rollback); err != nil { // discard the connection; the server rolls back when it closes
 				_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 			}
 		}
 		conn.Close()
-		leave(t.db, err)
+		dropIdleIfDemoted(t.db, err)
 	}()
-	query, args := t.locking(lock, ranges)
+	query, args := t.lockSQL(lock, ranges)
 	s, err := t.read(ctx, conn, query, args)
 	if err != nil {
 		return explain("lock and read", err)
 	}
-	unlocked := missing(lock, s.found)
-	if err := t.stillMissing(ctx, conn, unlocked); err != nil {
+	unlocked := missingKeys(lock, s.found)
+	if err := t.checkStillMissing(ctx, conn, unlocked); err != nil {
 		return err
 	}
 	write, err := decide(s.found, s.now)
 	if err != nil || len(write) == 0 {
 		return err
 	}
-	for query, args := range t.packets(t.writing(unlocked, write)) {
+	for query, args := range t.packets(t.writeSQL(unlocked, write)) {
 		if _, err := conn.ExecContext(ctx, query, args...); err != nil {
 			return explain("write", err)
 		}
@@ -178,33 +182,38 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 	return nil
 }
 
-// locking locks records, and reads them with the others.
-func (t *table) locking(lock []string, ranges []record.Range) (string, []any) {
+// lockSQL returns statements that start a transaction, lock and read the keys in lock, and then
+// read the remaining ranges and the server's time.
+func (t *table) lockSQL(lock []string, ranges []record.Range) (string, []any) {
 	others := slices.DeleteFunc(slices.Clone(ranges), func(r record.Range) bool {
 		_, locked := slices.BinarySearch(lock, r.From)
 		return locked && r.To == r.From+"-"
 	})
-	query, args := t.selection(others)
+	query, args := t.selectSQL(others)
 	keys := make([]any, len(lock))
 	for i, k := range lock {
 		keys[i] = k
 	}
-	return begin + "SELECT k, data" + t.byKeys(len(keys)) + " FOR UPDATE; " + query + clock, append(keys, args...)
+	return begin + "SELECT k, data" + t.fromKeysSQL(len(keys)) + " FOR UPDATE; " + query + clockSQL, append(keys, args...)
 }
 
-// byKeys is where a statement finds the records of n keys.
-func (t *table) byKeys(n int) string {
-	return " FROM " + t.name + " AS t" + onlyByKey + "WHERE k IN (?" + strings.Repeat(",?", n-1) + ")"
+// fromKeysSQL returns the FROM and WHERE clauses that match n keys.
+func (t *table) fromKeysSQL(n int) string {
+	return " FROM " + t.name + " AS t" + forcePrimaryIndex + "WHERE k IN (?" + strings.Repeat(",?", n-1) + ")"
 }
 
-// onlyByKey: for many keys at once a server may read the whole table, and wait for every lock in it.
-// It also spares MySQL a look into the index for each range, to choose a plan.
-const onlyByKey = " FORCE INDEX (PRIMARY) "
+// forcePrimaryIndex prevents a full table scan, which the server may choose for a long list of keys
+// and which would wait for every row lock. It also saves MySQL an index dive per range during
+// planning.
+const forcePrimaryIndex = " FORCE INDEX (PRIMARY) "
 
-// stillMissing looks again for jobs that had no record. That can't be locked, and another step may
-// have written it between two statements: this one would see runs without their job. Nothing hangs
-// on the record of a claim id, which is missing as a rule; for that, and for later, see writing.
-func (t *table) stillMissing(ctx context.Context, conn *sql.Conn, missing map[string]bool) error {
+// checkStillMissing returns [record.ErrAgain] if a job record that was missing has appeared. A
+// missing row cannot be locked, so another step may have inserted it between two statements, and
+// this step would then see runs without their job.
+//
+// Claim id records are not checked: they are usually missing, and no other record depends on them.
+// The INSERT in writeSQL detects conflicts on those, and rows that appear after this check.
+func (t *table) checkStillMissing(ctx context.Context, conn *sql.Conn, missing map[string]bool) error {
 	var jobs []any
 	for k := range missing {
 		if !strings.HasPrefix(k, "claim.") {
@@ -215,15 +224,15 @@ func (t *table) stillMissing(ctx context.Context, conn *sql.Conn, missing map[st
 		return nil
 	}
 	there := 0
-	err := conn.QueryRowContext(ctx, "SELECT COUNT(*)"+t.byKeys(len(jobs)), jobs...).Scan(&there)
+	err := conn.QueryRowContext(ctx, "SELECT COUNT(*)"+t.fromKeysSQL(len(jobs)), jobs...).Scan(&there)
 	if there > 0 {
 		return record.ErrAgain
 	}
 	return explain("lock and read", err)
 }
 
-// missing are the keys without a record.
-func missing(lock []string, found []record.Record) map[string]bool {
+// missingKeys returns the keys in lock that have no record in found.
+func missingKeys(lock []string, found []record.Record) map[string]bool {
 	keys := map[string]bool{}
 	for _, k := range lock {
 		keys[k] = true
@@ -234,9 +243,9 @@ func missing(lock []string, found []record.Record) map[string]bool {
 	return keys
 }
 
-// writing writes and commits. What was missing must still be: else another step was faster, which
-// is told by an error, and this one is done again.
-func (t *table) writing(missing map[string]bool, write []record.Record) (string, []any) {
+// writeSQL returns statements that write the records and commit. Records that were missing use a
+// plain INSERT, so that a concurrent insert causes a duplicate key error and the step is retried.
+func (t *table) writeSQL(missing map[string]bool, write []record.Record) (string, []any) {
 	var add, put, drop []any
 	for _, r := range write {
 		switch {
@@ -256,7 +265,7 @@ func (t *table) writing(missing map[string]bool, write []record.Record) (string,
 		}
 	}
 	if n := len(drop); n > 0 {
-		query += "DELETE t" + t.byKeys(n) + "; "
+		query += "DELETE t" + t.fromKeysSQL(n) + "; "
 	}
 	return query + commit, slices.Concat(add, put, drop)
 }

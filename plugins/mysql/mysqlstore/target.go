@@ -19,33 +19,34 @@ var form = backend.Form{
 	Path:  true,
 }
 
-// driverForm is what the driver's own form has and a url has not: protocol(address),
-// (address) or nothing before the database.
+// driverForm matches the part of a driver DSN that distinguishes it from a URL: the database is
+// preceded by protocol(address), (address) or nothing.
 var driverForm = regexp.MustCompile(`^(.*@)?([a-z0-9]*\([^)]*\))?/`)
 
-// scheme begins a url. Tools for migrations put the driver's tcp(host) into one.
+// scheme matches the start of a URL. tcpHost matches the driver's tcp(host) inside a URL, a form
+// that schema migration tools use.
 var (
 	scheme  = regexp.MustCompile(`^(jdbc:)?[A-Za-z][A-Za-z0-9+.-]*://`)
 	tcpHost = regexp.MustCompile(`(@|://)tcp\(([^)@]*)\)/`)
 )
 
-// login are parameters by which other programs take user and password. The driver would have
-// the server set them, which changes the user's password, or tells it in an error.
-var login = regexp.MustCompile(`(?i)^(user|username|password)$`)
+// credentialParam matches the URL parameters in which other clients take credentials. The driver
+// would send them in a SET statement, which changes the user's password or leaks it in an error.
+var credentialParam = regexp.MustCompile(`(?i)^(user|username|password)$`)
 
-// servers are the configurations of connections, one for each host that the url names, as
-// the options are at this moment: secrets and certificates change while a service runs.
+// servers returns a driver configuration for each host in the url. It uses the current values of
+// the options, because secrets and certificates change while a service runs.
 func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 	text, parameters, verifyCA := cutParameters(strings.TrimSpace(cfg.Current("url")))
 	if strings.Contains("&"+parameters, "&strict=") { // the driver panics on it
-		return nil, backend.Invalid("url has strict after ?, which the Go driver no longer supports; leave it out")
+		return nil, backend.Invalid("url has strict after ?, which the Go driver no longer supports; remove it")
 	}
 	secure := false
 	var all []*mysql.Config
 	if !scheme.MatchString(text) && driverForm.MatchString(text) {
 		c, err := mysql.ParseDSN(strings.TrimSuffix(text+"?"+parameters, "?"))
 		if err != nil {
-			return nil, backend.Invalid("url can't be read; it must be %s, or as the Go driver has it, user:password@tcp(host:3306)/database?name=value, with values escaped as in urls", form.Text)
+			return nil, backend.Invalid("url cannot be parsed; it must be %s, or a DSN of the Go driver, user:password@tcp(host:3306)/database?name=value, with values URL-encoded", form.Text)
 		}
 		all = append(all, c)
 	} else {
@@ -56,7 +57,7 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 		for _, u := range urls {
 			c, err := mysql.ParseDSN("tcp(" + u.Host + ")/?" + parameters)
 			if err != nil {
-				return nil, backend.Invalid("the part of url after ? can't be read; it has the parameters of the Go driver, such as tls=true, or ssl-mode")
+				return nil, backend.Invalid("the part of url after ? cannot be parsed; it may contain parameters of the Go driver, such as tls=true, or ssl-mode")
 			}
 			c.DBName, c.User = strings.Trim(u.Path, "/"), u.User.Username()
 			c.Passwd, _ = u.User.Password()
@@ -68,9 +69,9 @@ func servers(cfg storekit.Config) ([]*mysql.Config, error) {
 		if c.DBName == "" {
 			return nil, backend.Invalid("url names no database; it must be %s", form.Text)
 		}
-		for name := range c.Params { // what the driver does not know it sets as variables
-			if login.MatchString(name) {
-				return nil, backend.Invalid("url has %s after ?; user and password stand before the host, or are options of their own: %s", strings.ToLower(name), form.Text)
+		for name := range c.Params { // the driver sets unknown parameters as session variables
+			if credentialParam.MatchString(name) {
+				return nil, backend.Invalid("url has %s after ?; put user and password before the host, or use the options username and password: %s", strings.ToLower(name), form.Text)
 			}
 		}
 		t, err := backend.TLS(cfg, secure)
@@ -107,13 +108,14 @@ func verifyChainOnly(t *tls.Config) {
 	}
 }
 
-// modes are MySQL's words for TLS in the driver's.
-var modes = map[string]string{
+// tlsModes maps the values of MySQL's ssl-mode to those of the driver's tls parameter.
+var tlsModes = map[string]string{
 	"disabled": "false", "preferred": "preferred", "required": "skip-verify", "verify_ca": "true", "verify_identity": "true",
 }
 
-// cutParameters cuts what follows a ? after the host. Other programs call TLS by other names.
-// The result verifyCA is true for ssl-mode=VERIFY_CA, for which the driver has no equivalent.
+// cutParameters splits the url at the first ? after the host, and translates ssl-mode into the
+// driver's tls parameter. The result verifyCA is true for ssl-mode=VERIFY_CA, for which the driver
+// has no equivalent.
 func cutParameters(text string) (server, parameters string, verifyCA bool) {
 	begin := strings.LastIndexByte(text, '@') + 1
 	host, parameters, _ := strings.Cut(text[begin:], "?")
@@ -123,7 +125,7 @@ func cutParameters(text string) (server, parameters string, verifyCA bool) {
 		switch strings.ToLower(name) {
 		case "ssl-mode", "sslmode", "ssl_mode":
 			value = strings.ReplaceAll(strings.ToLower(value), "-", "_")
-			if mode, known := modes[value]; known {
+			if mode, known := tlsModes[value]; known {
 				p, verifyCA = "tls="+mode, value == "verify_ca"
 			}
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestURLs: what people paste names the server that they mean, or is refused without a word
-// of what may be a password.
+// TestURLs checks that common URL forms are parsed correctly, and that errors for invalid URLs
+// never contain a possible password.
 func TestURLs(t *testing.T) {
 	for url, want := range map[string]string{
 		"mysql://app:pw@db/jobs":                         "app:pw tcp(db:3306) jobs",
