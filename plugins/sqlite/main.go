@@ -1,5 +1,5 @@
-// Command sqlite is the plugin that keeps a service's jobs in a SQLite file.
-// Run it by hand to learn its options.
+// Command sqlite is the plugin that stores a service's jobs in a SQLite file. Run it from a shell
+// to list its options.
 package main
 
 import (

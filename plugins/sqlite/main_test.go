@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestByHand builds the plugin, with cgo and without, and runs it as an operator would.
-func TestByHand(t *testing.T) {
+// TestRunFromShell builds the plugin with and without cgo, and runs it as an operator would.
+func TestRunFromShell(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds two programs")
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// firstRelease makes a file as the first release left it: a run that succeeded, and one of
-// another job that goes on.
+// firstRelease creates a file in the schema of the first release, with one successful run and one
+// unfinished run of another job.
 func firstRelease(t *testing.T) settings {
 	set := testSettings(t)
 	db := raw(t, set.path)
@@ -30,9 +30,10 @@ func firstRelease(t *testing.T) settings {
 	return set
 }
 
-// TestLookAtFirstRelease: who only looks reads a file of the first release without changing
-// a byte of it, sees what another instance adds meanwhile, and adds it when it writes.
-func TestLookAtFirstRelease(t *testing.T) {
+// TestReadFirstRelease checks that a backend with create=false reads a file of the first release
+// without modifying it, notices when another instance migrates the file, and migrates the file
+// itself when it writes.
+func TestReadFirstRelease(t *testing.T) {
 	set := firstRelease(t)
 	before := contents(t, filepath.Dir(set.path))
 	set.noCreate = true
@@ -49,7 +50,7 @@ func TestLookAtFirstRelease(t *testing.T) {
 		t.Helper()
 		all, err := b.Jobs(t.Context(), store.JobsRequest{Limit: 10})
 		if err != nil || len(all.Jobs) != 2 || !reflect.DeepEqual(all.Jobs[0], ended) || !all.Jobs[1].Unfinished {
-			t.Fatalf("all jobs: %+v, %v\nwant %+v, and one that goes on", all.Jobs, err, ended)
+			t.Fatalf("all jobs: %+v, %v\nwant %+v, and one unfinished run", all.Jobs, err, ended)
 		}
 		named, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"ended", "held", "never heard of"}})
 		if err != nil || !reflect.DeepEqual(named.Jobs, all.Jobs) {
@@ -89,8 +90,8 @@ func TestLookAtFirstRelease(t *testing.T) {
 	look(looking, ended)
 }
 
-// TestWriteToFirstRelease: an instance that must not make a file adds what is missing to
-// the tables when it first writes.
+// TestWriteToFirstRelease checks that a backend with create=false migrates the tables on its first
+// write.
 func TestWriteToFirstRelease(t *testing.T) {
 	set := firstRelease(t)
 	set.noCreate = true
@@ -104,14 +105,14 @@ func TestWriteToFirstRelease(t *testing.T) {
 	}
 }
 
-// TestTwoGaps: a file of a version that knows two gaps is read as it is and grows with the
-// first write, and that version's writes beside it lose no gap.
+// TestTwoGaps checks that a file from a version that stores only two gaps can be read, is migrated
+// by the first write, and loses no gap when that version writes to it afterwards.
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	set := firstRelease(t)
 	db := raw(t, set.path)
 	mustExec(t, db, sqlText("additions", ""))
-	// The clock was ahead by eight hours, and is right again.
+	// The clock was eight hours ahead and has been corrected.
 	now := time.Now().UnixMilli()
 	then := now + 8*hour
 	mustExec(t, db, "UPDATE anarchon_job SET newest = ?1, last_token = ?1, gap1_from = ?2, gap1_to = ?3, gap2_from = ?3, gap2_to = ?1 WHERE id = 1", then, now-40*hour, now-hour)
@@ -135,7 +136,7 @@ func TestTwoGaps(t *testing.T) {
 	run(now) // three gaps
 	newest(now)
 
-	// What that version writes when it grants a newer slot.
+	// Simulate the older version granting a newer slot.
 	mustExec(t, db, "UPDATE anarchon_job SET newest = ?1, last_token = ?1, gap1_from = ?2, gap1_to = ?3, gap2_from = ?3, gap2_to = ?1 WHERE id = 1", then+hour, now, then)
 	newest(now)
 	run(now + 1)

@@ -12,16 +12,16 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Backend is a lease backend on one SQLite file. Its verbs are safe for
-// concurrent use; their errors are classed as package store says.
+// Backend is a lease backend on one SQLite file. Its methods are safe for concurrent use, and their
+// errors are classified as described in package store.
 type Backend struct {
 	storekit.Unimplemented
 
 	source
-	fsType func(dir string) (filesystem, error) // tells the file system
-	write  *writer
-	read   *reader
-	about  store.Description
+	fsType      func(dir string) (filesystem, error) // detects the file system; replaced in tests
+	write       *writer
+	read        *reader
+	description store.Description
 
 	renewals renewalMonitor
 }
@@ -36,35 +36,34 @@ var (
 	_ store.Pauser              = (*Backend)(nil)
 )
 
-// New makes a backend that is not configured yet. It is a [storekit.Factory].
+// New returns an unconfigured backend. It is a [storekit.Factory].
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
 func newBackend(env storekit.Env) *Backend {
 	return &Backend{source: source{now: storeNow}, fsType: statFilesystem, renewals: renewalMonitor{logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler))}}
 }
 
-// Info says what the plugin is.
+// Info returns the plugin's name, version and options.
 func (b *Backend) Info() storekit.Info { return Info() }
 
-// source is what writer and reader have in common. It is fixed once the backend is configured.
+// source is the configuration shared by writer and reader. It does not change after Configure.
 type source struct {
 	settings
 	location location
-	now      string // SQL of the store's clock
+	now      string // SQL expression for the store's current time
 }
 
-// settings are the options, checked.
+// settings holds the validated options.
 type settings struct {
 	path      string
 	namespace string
 	busy      time.Duration
-	noCreate  bool // the file is not made, and nothing in it is changed before the first transaction
+	noCreate  bool // do not create the file, or modify it before the first transaction
 }
 
-// Configure opens the file, and makes it and its tables if they are not there.
-// It waits for locks at most busyTimeout. A newer format is
-// [store.ErrStoreFormat]; a path that can't do is [store.ErrInvalid]; the rest
-// is [store.ErrNotApplied].
+// Configure opens the file, and creates the file and its tables if they are missing. It waits at
+// most busyTimeout for locks. The error matches [store.ErrStoreFormat] if the file has a newer
+// format, [store.ErrInvalid] if the path is unusable, and [store.ErrNotApplied] otherwise.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	set := settings{
 		path:      cfg.String("path"),
@@ -83,36 +82,36 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	if b.location, err = locate(set.path, b.fsType); err != nil {
 		return err
 	}
-	l, w, r := &b.location, &writer{source: &b.source, turn: make(chan struct{}, 1)}, &reader{source: &b.source}
-	err = whileBusy(ctx, set.busy, func() error {
+	l, w, r := &b.location, &writer{source: &b.source, lock: make(chan struct{}, 1)}, &reader{source: &b.source}
+	err = retryWhileBusy(ctx, set.busy, func() error {
 		// The first connection would reset shared memory that another library has mapped.
 		if err := w.guardIfOpen(); err != nil {
 			return err
 		}
-		if err := peek(l, !set.noCreate); err != nil {
+		if err := precheckFormat(l, !set.noCreate); err != nil {
 			return err
 		}
-		if err := checkCompanions(l); err != nil {
+		if err := checkOpenUnderOtherName(l); err != nil {
 			return err
 		}
 		return w.connect()
 	})
 	if err == nil {
-		err = whileBusy(ctx, set.busy, w.guardIfOpen)
+		err = retryWhileBusy(ctx, set.busy, w.guardIfOpen)
 	}
 	if err == nil {
 		err = checkOneLibrary(l.path)
 	}
 	if !set.noCreate && err == nil {
-		err = whileBusy(ctx, set.busy, w.ready)
+		err = retryWhileBusy(ctx, set.busy, w.ensureReady)
 	} else if set.noCreate && l.freeze(err) {
 		err = w.connect()
 	}
 	if err == nil {
-		err = whileBusy(ctx, set.busy, r.open)
+		err = retryWhileBusy(ctx, set.busy, r.open)
 	}
 	if err == nil {
-		b.about, err = describe(w.conn, l, set)
+		b.description, err = describe(w.conn, l, set)
 	}
 	if err != nil {
 		err, busy := errs.NotApplied("open "+l.path, errors.Join(err, r.close(), w.close(ctx))), isBusy(err)
@@ -125,20 +124,19 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	return nil
 }
 
-// Describe says what the store can do, as observed at the start.
-func (b *Backend) Describe(context.Context) (store.Description, error) { return b.about, nil }
+// Describe returns the store's capabilities and settings, as read by Configure.
+func (b *Backend) Describe(context.Context) (store.Description, error) { return b.description, nil }
 
-// Close gives the file back. The last one to close it folds the write-ahead log
-// into it.
+// Close closes the file. The last process to close it checkpoints the write-ahead log.
 func (b *Backend) Close(ctx context.Context) error {
 	if b.write == nil {
 		return nil
 	}
-	// The reader first: a read-only connection can't fold the log.
+	// Close the reader first, because a read-only connection cannot checkpoint the log.
 	return errors.Join(b.read.close(), b.write.close(ctx))
 }
 
-// Remove deletes the jobs of the namespace and their attempts; the file stays. It is for
+// Remove deletes the namespace's jobs, attempts and pauses, but not the file. It implements
 // [storekit.Remover].
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
@@ -151,7 +149,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 			"DELETE FROM anarchon_pause WHERE namespace = ?",
 		} {
 			if _, err := b.write.conn.ExecContext(ctx, statement, []byte(b.namespace)); err != nil {
-				return fmt.Errorf("left is the namespace %q in %s: %w", b.namespace, b.path, err)
+				return fmt.Errorf("namespace %q was not removed from %s: %w", b.namespace, b.path, err)
 			}
 		}
 		return nil

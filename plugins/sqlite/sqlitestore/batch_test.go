@@ -21,8 +21,8 @@ func claims(n int, slot int64) []store.ClaimRequest {
 	return qs
 }
 
-// TestBadItem: an item that fails half way through its writes leaves nothing
-// and fails nobody else.
+// TestBadItem checks that a request that fails partway through its writes leaves no changes and
+// does not fail the rest of its batch.
 func TestBadItem(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -41,13 +41,13 @@ func TestBadItem(t *testing.T) {
 		}
 	}
 	if n := query[int](t, db, "SELECT count(*) FROM anarchon_job"); n != 5 {
-		t.Errorf("%d jobs are kept; want 5: the disturbed one's row was written before it failed", n)
+		t.Errorf("%d jobs are kept; want 5: the failing request's row was written before it failed", n)
 	}
 	mustExec(t, db, "DROP TRIGGER bad")
 	mustClaim(t, b, qs[2], store.VerdictWon)
 }
 
-// TestBadRow: a row that no version writes concerns its job only.
+// TestBadRow checks that an invalid row affects only its own job.
 func TestBadRow(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -59,7 +59,7 @@ func TestBadRow(t *testing.T) {
 	} {
 		mustExec(t, db, "UPDATE anarchon_attempt SET "+damage+" WHERE job = 2")
 		for i, r := range b.ClaimBatch(t.Context(), claims(3, now+1)) {
-			if bad := i == 1; bad != errors.Is(r.Err, store.ErrNotApplied) || bad && !strings.Contains(r.Err.Error(), "none of this plugin's") {
+			if bad := i == 1; bad != errors.Is(r.Err, store.ErrNotApplied) || bad && !strings.Contains(r.Err.Error(), "is invalid") {
 				t.Errorf("%s: item %d: %+v, %v", damage, i, r.Answer, r.Err)
 			}
 		}
@@ -67,8 +67,8 @@ func TestBadRow(t *testing.T) {
 	}
 }
 
-// TestLostTransaction: an item with which SQLite gives the whole transaction up fails
-// alone, too.
+// TestLostTransaction checks that a request that makes SQLite abort the transaction does not fail
+// the rest of its batch.
 func TestLostTransaction(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -90,8 +90,8 @@ func TestLostTransaction(t *testing.T) {
 	mustClaim(t, b, qs[2], store.VerdictWon)
 }
 
-// TestCommitFails: a failed COMMIT is unknown for every item that has no error
-// of its own, and the same claim ids ask again.
+// TestCommitFails checks that a failed COMMIT gives an unknown outcome for every request without an
+// error of its own, and that the claims can be retried with the same ids.
 func TestCommitFails(t *testing.T) {
 	b := open(t, testSettings(t))
 	var refuse atomic.Int32
@@ -108,7 +108,7 @@ func TestCommitFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	qs := claims(3, time.Now().UnixMilli())
-	qs[1].ID = qs[0].ID // its own answer stays
+	qs[1].ID = qs[0].ID // this request keeps its own error
 	refuse.Store(1)
 	for i, r := range b.ClaimBatch(t.Context(), qs) {
 		want := store.ErrUnknown
@@ -125,9 +125,8 @@ func TestCommitFails(t *testing.T) {
 	mustClaim(t, b, qs[2], store.VerdictWon)
 }
 
-// TestBatchesAtOnce: batches of one process that meet are judged one after the
-// other.
-func TestBatchesAtOnce(t *testing.T) {
+// TestConcurrentBatches checks that concurrent batches in one process are serialized.
+func TestConcurrentBatches(t *testing.T) {
 	b := open(t, testSettings(t))
 	now := time.Now().UnixMilli()
 	var wins [20]atomic.Int32
@@ -154,7 +153,7 @@ func TestBatchesAtOnce(t *testing.T) {
 	}
 }
 
-// TestEmptyBatch: no items, no answers, no error.
+// TestEmptyBatch checks that an empty batch returns no results.
 func TestEmptyBatch(t *testing.T) {
 	b := open(t, testSettings(t))
 	if r := b.ClaimBatch(t.Context(), nil); len(r) != 0 {
@@ -162,7 +161,7 @@ func TestEmptyBatch(t *testing.T) {
 	}
 }
 
-// TestSameJobInBatch: a later item sees what an earlier one did.
+// TestSameJobInBatch checks that a request sees the changes of earlier requests in its batch.
 func TestSameJobInBatch(t *testing.T) {
 	b := open(t, testSettings(t))
 	now := time.Now().UnixMilli()

@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// BenchmarkClaim measures granted claims of many jobs, by how many of them share
-// a transaction; ns/op is per batch. Their finishes are not measured.
+// BenchmarkClaim measures granted claims of many jobs at several batch sizes. ns/op is per batch,
+// and excludes finishing the runs.
 func BenchmarkClaim(b *testing.B) {
 	for _, size := range []int{1, 16, 64, 256} {
 		b.Run(fmt.Sprint("batch=", size), func(b *testing.B) {
@@ -25,8 +25,8 @@ func BenchmarkClaim(b *testing.B) {
 	}
 }
 
-// BenchmarkBatchGain measures both in turn on the same file, so that whatever
-// else the machine does hits both: a transaction per claim, and one per 64.
+// BenchmarkBatchGain compares one transaction per claim with one per 64 claims. It alternates
+// between them on one file, so that other load on the machine affects both equally.
 func BenchmarkBatchGain(b *testing.B) {
 	const size = 64
 	l := newLoad(b)
@@ -49,8 +49,8 @@ func BenchmarkBatchGain(b *testing.B) {
 	b.ReportMetric(single.Seconds()/batch.Seconds(), "gain")
 }
 
-// BenchmarkRefused measures claims that are told that the run is held: what all
-// instances but one get.
+// BenchmarkRefused measures claims for a run that is already held, which is the case for all
+// instances but one.
 func BenchmarkRefused(b *testing.B) {
 	backend := open(b, testSettings(b))
 	qs := claims(64, time.Now().UnixMilli())
@@ -90,8 +90,8 @@ func BenchmarkHeartbeat(b *testing.B) {
 type load struct {
 	*Backend
 	jobs []string
-	next int   // job
-	slot int64 // of the round
+	next int   // index of the next job
+	slot int64 // slot of the current round
 }
 
 func newLoad(b testing.TB) *load {
@@ -105,7 +105,7 @@ func newLoad(b testing.TB) *load {
 	return l
 }
 
-// claim has the next runs of the jobs granted.
+// claim claims the next runs of the jobs.
 func (l *load) claim(b testing.TB, size int) []store.FinishRequest {
 	b.Helper()
 	var qs []store.ClaimRequest

@@ -9,10 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// TestBudget: claims in batches, each a transaction, reach five times as many as claims
-// with a transaction each, on the same file and disk. The two are measured in turn. The
-// gain is that of the disk's sync, so it depends on the disk, and on a file system in
-// memory there is next to none.
+// TestBudget checks that batching gives five times the claim rate of one transaction per claim. It
+// measures both alternately on one file. The gain comes from fewer disk syncs, so it depends on the
+// disk and nearly vanishes on an in-memory file system.
 func TestBudget(t *testing.T) {
 	budget.Only(t)
 	const size, turns = 64, 15

@@ -12,22 +12,22 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
-// walLimit bounds the -wal file that lies around after a checkpoint, in bytes.
-// A checkpoint is made every 1000 pages (4 MiB), SQLite's default.
+// walLimit is the size in bytes to which the -wal file is truncated after a checkpoint. By default
+// SQLite checkpoints every 1000 pages (4 MiB).
 const walLimit = 8 << 20
 
-// noBusyTimeout turns off SQLite's busy handler; see whileBusy. It has both spellings, because
+// noBusyTimeout turns off SQLite's busy handler; see retryWhileBusy. It has both spellings, because
 // each driver ignores the parameters that it does not know.
 const noBusyTimeout = "&_busy_timeout=0&_pragma=busy_timeout(0)"
 
-// connection is one of its own, outside of any pool. Its statements run without a deadline:
-// interrupting one could interrupt a commit.
+// connection is a dedicated connection that is not shared through a pool. Its statements run
+// without a deadline, because cancellation could interrupt a commit.
 type connection struct {
 	*sql.Conn
 	db *sql.DB
 }
 
-// connect changes nothing in the file. SQLITE_BUSY is the caller's to wait for.
+// connect opens a connection without modifying the file. The caller must retry on SQLITE_BUSY.
 func connect(l *location, params string) (*connection, error) {
 	db, err := sql.Open(driver.Name(), l.uri(params+noBusyTimeout))
 	if err != nil {
@@ -47,30 +47,30 @@ func (c *connection) exec(text string, args ...any) error {
 
 func (c *connection) close() error { return errors.Join(c.Close(), c.db.Close()) }
 
-// prepareFile makes the file what the promises rest on, and our tables if they are not
-// there.
+// prepareFile verifies that the file is writable, switches it to WAL mode and creates missing
+// tables.
 func prepareFile(conn *connection) error {
-	// First of all: a newer format must not be touched, and the journal mode is
-	// in the file.
+	// Check the format first: a file with a newer format must not be modified, and the journal mode
+	// is stored in the file.
 	format, err := readFormat(conn)
 	if err != nil {
 		return err
 	}
 	if format != noFormat {
-		// SQLite opens a file that can't be written for reading, without a word, and even BEGIN
-		// IMMEDIATE does then. No row has that key, so nothing is written.
+		// SQLite silently opens an unwritable file read-only, and even BEGIN IMMEDIATE then
+		// succeeds. This UPDATE detects that. It matches no row, so it writes nothing.
 		if err := conn.exec("UPDATE anarchon_meta SET value = value WHERE key = ''"); err != nil {
 			return wrap("write", err)
 		}
 	}
 	// With a write-ahead log readers and the writer don't wait for each other.
-	if err := expect(conn, "journal_mode = WAL", "wal"); err != nil {
+	if err := expectPragma(conn, "journal_mode = WAL", "wal"); err != nil {
 		return err
 	}
-	return setUp(conn)
+	return migrate(conn)
 }
 
-// makeDurable asserts that a commit of the connection is on the disk before it is told.
+// makeDurable configures the connection so that COMMIT returns only after the data is on disk.
 func makeDurable(conn *connection) error {
 	for _, p := range []string{
 		"synchronous = FULL", // mattn/go-sqlite3 defaults to NORMAL
@@ -82,20 +82,20 @@ func makeDurable(conn *connection) error {
 			return err
 		}
 	}
-	// With NORMAL the last commits may be undone by a power loss, and their slots
-	// granted again.
-	return expect(conn, "synchronous", "2")
+	// With NORMAL, a power loss could undo the last commits, and their slots would be granted
+	// again.
+	return expectPragma(conn, "synchronous", "2")
 }
 
-func expect(conn *connection, name, want string) error {
+func expectPragma(conn *connection, name, want string) error {
 	got, err := pragma(conn, name)
 	if err == nil && got != want {
-		err = fmt.Errorf("PRAGMA %s answered %q; it must be %q: is the file on a disk where SQLite can share memory?", name, got, want)
+		err = fmt.Errorf("PRAGMA %s returned %q; it must be %q: put the file on a local disk that supports shared memory", name, got, want)
 	}
 	return err
 }
 
-// pragma runs a PRAGMA and returns its answer, empty if it gives none.
+// pragma runs a PRAGMA and returns its result, or "" if it has none.
 func pragma(conn *connection, text string) (string, error) {
 	var value string
 	err := conn.QueryRowContext(context.Background(), "PRAGMA "+text).Scan(&value)
@@ -105,25 +105,25 @@ func pragma(conn *connection, text string) (string, error) {
 	return value, nil
 }
 
-// checkCompanions refuses a file that somebody has open under another name: a hard
-// link, or a mount of the file alone. SQLite names the write-ahead log and the
-// shared memory after the file, so each name has its own, and both would grant the
-// same slots. It shows in the file's locks, which all names share: whoever has a
-// file with a write-ahead log open holds one, and the log then lies beside the name
-// that it was opened by.
-func checkCompanions(l *location) error {
+// checkOpenUnderOtherName returns an error if the file is open under another name, through a hard
+// link or a bind mount of the file alone. SQLite names the -wal and -shm files after the database,
+// so each name would have its own log, and the same slots would be granted twice.
+//
+// File locks reveal this case, because all names share them. Every connection in WAL mode holds a
+// lock, so a locked file without a -wal file next to it is open under another name.
+func checkOpenUnderOtherName(l *location) error {
 	if !l.exists || l.hasWAL() {
 		return nil
 	}
-	// In this mode the first read takes the whole file, or finds it busy.
+	// In exclusive locking mode, the first read locks the whole file or fails with SQLITE_BUSY.
 	conn, err := connect(l, "mode=rw&_pragma=locking_mode(EXCLUSIVE)&_locking_mode=EXCLUSIVE")
 	if err == nil {
 		err = errors.Join(conn.exec(haveMeta), conn.close())
 	}
 	if !isBusy(err) || l.hasWAL() {
-		return nil // whoever opens it for good tells of other errors
+		return nil // the writer reports other errors when it connects
 	}
-	return fmt.Errorf("no write-ahead log lies beside it; if an instance has it open by another name (a hard link, or a mount of the file alone), both would be granted the same slots: let all use one name, and mount the folder, not the file: %w", err)
+	return fmt.Errorf("the file is locked but has no write-ahead log next to it; if an instance has it open under another name (a hard link, or a mount of the file alone), both would be granted the same slots: use the same name in all instances, and mount the directory, not the file: %w", err)
 }
 
 // checkVersion returns the version of the SQLite library. Both drivers bundle a recent one, but
@@ -145,8 +145,8 @@ func checkVersion(conn *connection) (version string, warnings []string, err erro
 	return version, warnings, err
 }
 
-// describe reads the settings that safety rests on from the connection that
-// writes.
+// describe builds the store's description. It reads the settings that affect durability from conn,
+// which must be the writer's connection.
 func describe(conn *connection, l *location, set settings) (store.Description, error) {
 	version, warnings, err := checkVersion(conn)
 	if err != nil {

@@ -8,8 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestNoCreate: with create=false what is not there is not made, and what is there
-// is opened.
+// TestNoCreate checks that create=false opens an existing store but does not create a missing one.
 func TestNoCreate(t *testing.T) {
 	set := testSettings(t)
 	set.noCreate = true
@@ -21,14 +20,14 @@ func TestNoCreate(t *testing.T) {
 	}
 	refused("there is no such file")
 	if _, err := os.Stat(set.path); !os.IsNotExist(err) {
-		t.Errorf("it made the file: %v", err)
+		t.Errorf("the backend created the file: %v", err)
 	}
 	if err := os.WriteFile(set.path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	refused("no anarchon service has used this file")
 	if info, err := os.Stat(set.path); err != nil || info.Size() != 0 {
-		t.Errorf("it wrote into the file: %v, %v", info, err)
+		t.Errorf("the backend wrote to the file: %v, %v", info, err)
 	}
 	set.noCreate = false
 	if err := tryOpen(t, set); err != nil {

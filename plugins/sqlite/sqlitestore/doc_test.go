@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// TestPageListsOptions: the page's table of options is made of their schema.
+// TestPageListsOptions checks that docs/sqlite.md contains the generated table of options.
 func TestPageListsOptions(t *testing.T) {
 	b, err := os.ReadFile("../../../docs/stores/sqlite.md")
 	if err != nil {

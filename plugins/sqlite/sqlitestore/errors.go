@@ -10,11 +10,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// errs makes the errors of calls. Only a failed COMMIT is unknown: its record may have
-// reached the disk before the failure was told.
+// errs classifies and annotates errors. Only a failed COMMIT has an unknown outcome, because the
+// data may have reached the disk before the failure.
 var errs = backend.Errors{Backend: "sqlite", Hint: remedy}
 
-// remedy says what a result code means for the operator, and what to do.
+// remedy returns a hint for the operator that explains the SQLite result code of err.
 func remedy(err error) string {
 	code := driver.Code(err)
 	if code == 0 {
@@ -26,33 +26,33 @@ func remedy(err error) string {
 		driver.Full:     "the disk or a quota is full; free space",
 		driver.ReadOnly: unwritable,
 		driver.Perm:     unwritable,
-		driver.CantOpen: "the file, or the -wal or -shm beside it, could not be opened or made, maybe on a read-only file system; instances must be able to write the file and its directory",
+		driver.CantOpen: "the file, or its -wal or -shm file, could not be opened or created, possibly because the file system is read-only; instances must be able to write the file and its directory",
 		driver.IOErr:    "the disk failed a read or a write; see the kernel's log, and free space if it is full",
 		driver.Corrupt:  "the file is damaged; stop all instances, keep a copy, and restore a backup",
-		driver.NotADB:   "the file holds something that is no SQLite database, or an encrypted one; name another file",
+		driver.NotADB:   "the file is not a SQLite database, or is encrypted; set path to another file",
 		driver.NoMem:    "out of memory",
 	}[codeOf(err)]
 	return strings.TrimSuffix(fmt.Sprintf("SQLite code %d: %s", code, text), ": ")
 }
 
 const (
-	locked     = "another connection held the lock all the while; look for a stuck transaction, a backup or an sqlite3 shell on the file, or raise busyTimeout"
-	unwritable = "the file or its file system is read-only for this user; instances must be able to write the file and to make files beside it"
+	locked     = "another connection held the lock until the timeout; check for a stuck transaction, a backup or an sqlite3 shell on the file, or raise busyTimeout"
+	unwritable = "the file or its file system is read-only for this user; instances must be able to write the file and to create files in its directory"
 )
 
-// isBusy reports whether somebody else holds the lock, so that asking again
-// soon is right.
+// isBusy reports whether err is SQLITE_BUSY: another connection holds the lock, and a retry may
+// succeed.
 func isBusy(err error) bool {
 	return codeOf(err) == driver.Busy
 }
 
-// overdue classes a call that was given up before anything was written.
-func overdue(ctx context.Context) error {
-	return fmt.Errorf("%w: sqlite: given up before the commit: %w", store.ErrNotApplied, context.Cause(ctx))
+// canceledError returns the error for a request whose context ended before anything was written.
+func canceledError(ctx context.Context) error {
+	return fmt.Errorf("%w: sqlite: canceled before the commit: %w", store.ErrNotApplied, context.Cause(ctx))
 }
 
-// codeOf is the result code of SQLite (sqlite.org/rescode.html) without its extension; 0 for
-// an error that is none of SQLite's.
+// codeOf returns the primary SQLite result code of err (sqlite.org/rescode.html), or 0 if err does
+// not come from SQLite.
 func codeOf(err error) int {
 	return driver.Code(err) & 0xff
 }
@@ -64,7 +64,7 @@ func wrap(doing string, err error) error {
 	return fmt.Errorf("%s: %w", doing, err)
 }
 
-// ErrNoCgo was why a backend of a build without cgo can't be configured.
+// ErrNoCgo was returned by Configure in builds without cgo.
 //
-// Deprecated: it can, and nothing returns this error.
+// Deprecated: The backend now works without cgo, and nothing returns this error.
 var ErrNoCgo = fmt.Errorf("%w: sqlite: built without cgo", store.ErrNotApplied)

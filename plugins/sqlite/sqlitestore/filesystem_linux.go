@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// known lists the magic numbers of statfs(2) that matter here.
-var known = map[int64]filesystem{
+// filesystemsByMagic maps the magic numbers of statfs(2) to file systems.
+var filesystemsByMagic = map[int64]filesystem{
 	0x6969:     {"NFS", fitNetwork},
 	0x517b:     {"SMB", fitNetwork},
 	0xfe534d42: {"SMB", fitNetwork},
@@ -41,7 +41,7 @@ var known = map[int64]filesystem{
 	0xca451a4e: {"bcachefs", fitGood},
 }
 
-// statFilesystem tells the kind of file system that dir lies on.
+// statFilesystem returns the file system that contains dir.
 func statFilesystem(dir string) (filesystem, error) {
 	var st syscall.Statfs_t
 	if err := syscall.Statfs(dir, &st); err != nil {
@@ -50,10 +50,11 @@ func statFilesystem(dir string) (filesystem, error) {
 	return byMagic(int64(st.Type)), nil
 }
 
-// byMagic judges what it does not know as good: most are local disks.
+// byMagic returns the file system with a magic number. Unknown file systems are accepted, because
+// most of them are local disks.
 func byMagic(magic int64) filesystem {
 	magic &= 0xffffffff // the kernel's word is signed on some architectures
-	if f, ok := known[magic]; ok {
+	if f, ok := filesystemsByMagic[magic]; ok {
 		return f
 	}
 	return filesystem{fmt.Sprintf("type %#x", magic), fitGood}
@@ -66,13 +67,13 @@ func hardLinks(info fs.FileInfo) uint64 {
 	return 1
 }
 
-// readable returns why this user can't read a file. It does not open it.
+// readable returns an error if this user cannot read the file. It does not open the file.
 func readable(path string) error {
 	return unix.Faccessat(unix.AT_FDCWD, path, unix.R_OK, unix.AT_EACCESS)
 }
 
-// isMountPoint reports whether a file is a mount of its own. Linux before 5.8 can't
-// tell.
+// isMountPoint reports whether the file itself is a mount point. It always returns false before
+// Linux 5.8.
 func isMountPoint(path string) bool {
 	var st unix.Statx_t
 	err := unix.Statx(unix.AT_FDCWD, path, 0, 0, &st)

@@ -8,13 +8,13 @@ import (
 	"runtime"
 )
 
-// statFilesystem can't tell on this system; the caller warns.
+// statFilesystem is not implemented on this system. The caller turns the error into a warning.
 func statFilesystem(string) (filesystem, error) {
 	return filesystem{}, errors.New("not checked on " + runtime.GOOS)
 }
 
 func hardLinks(fs.FileInfo) uint64 { return 1 }
 
-func readable(string) error { return nil } // SQLite tells
+func readable(string) error { return nil } // SQLite reports the error when it opens the file
 
 func isMountPoint(string) bool { return false }

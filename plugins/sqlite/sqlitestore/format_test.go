@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// tryOpen opens and, if that works, closes.
+// tryOpen opens a backend and closes it again.
 func tryOpen(t testing.TB, set settings, change ...func(*Backend)) error {
 	t.Helper()
 	b := newBackend(testEnv(t))
@@ -28,8 +28,8 @@ func tryOpen(t testing.TB, set settings, change ...func(*Backend)) error {
 	return err
 }
 
-// contents are the files of a directory. Of -shm only that it is there: it is
-// the memory that the processes share, and every reader signs in.
+// contents returns the contents of the files in a directory. For the -shm file it records only
+// existence, because even readers modify that file.
 func contents(t testing.TB, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
@@ -50,8 +50,8 @@ func contents(t testing.TB, dir string) map[string]string {
 	return files
 }
 
-// TestNewerFormat: a newer format is refused by name, and not a byte changes,
-// whether the file is at rest or in use.
+// TestNewerFormat checks that a file with a newer format is rejected and left unchanged, whether or
+// not it is in use.
 func TestNewerFormat(t *testing.T) {
 	set := testSettings(t)
 	if err := tryOpen(t, set); err != nil {
@@ -75,8 +75,7 @@ func TestNewerFormat(t *testing.T) {
 	}
 	t.Run("at rest", refused)
 
-	// A file of the service that was never ours, in the old journal mode, with
-	// only the table that says so.
+	// A service's own file, in rollback journal mode, with no anarchon table but anarchon_meta.
 	set = testSettings(t)
 	db = raw(t, set.path)
 	mustExec(t, db, "CREATE TABLE anarchon_meta (key TEXT, value TEXT)")
@@ -92,14 +91,14 @@ func sizes(files map[string]string) map[string]int {
 	return n
 }
 
-// TestDamagedFormat: what no version writes is refused, with a remedy.
+// TestDamagedFormat checks that an invalid format or schema is rejected with a remedy.
 func TestDamagedFormat(t *testing.T) {
 	tests := map[string]struct{ sql, want string }{
 		"no row":        {"DELETE FROM anarchon_meta", "records no format"},
 		"no number":     {"UPDATE anarchon_meta SET value = 'one'", `format "one"`},
 		"zero":          {"UPDATE anarchon_meta SET value = '0'", `format "0"`},
-		"no meta table": {"DROP TABLE anarchon_meta", "in the way"},
-		"no job table":  {"DROP TABLE anarchon_job", "not those of format 1"},
+		"no meta table": {"DROP TABLE anarchon_meta", "conflicting tables"},
+		"no job table":  {"DROP TABLE anarchon_job", "do not match format 1"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -117,8 +116,8 @@ func TestDamagedFormat(t *testing.T) {
 	}
 }
 
-// TestServicesOwnFile: the tables lie beside those of the service, and nothing
-// of the service's is touched but the journal mode.
+// TestServicesOwnFile checks that the backend can share a service's database file, and changes
+// nothing of the service's but the journal mode.
 func TestServicesOwnFile(t *testing.T) {
 	for _, encoding := range []string{"UTF-8", "UTF-16"} {
 		t.Run(encoding, func(t *testing.T) {
@@ -149,8 +148,8 @@ func TestServicesOwnFile(t *testing.T) {
 	}
 }
 
-// TestUnknownFieldsAreKept: a later version may add columns, tables and rows of
-// meta; every verb of this one leaves them as they are.
+// TestUnknownFieldsAreKept checks that every request preserves the columns, tables and
+// anarchon_meta rows that a later version may add.
 func TestUnknownFieldsAreKept(t *testing.T) {
 	set := testSettings(t)
 	c := newClock(t, set.path, noon)
@@ -200,12 +199,12 @@ func TestUnknownFieldsAreKept(t *testing.T) {
 		mustFinish(t, b, store.FinishRequest{Job: "j", Slot: noon, Token: a.Token, Outcome: store.OutcomeReleased}, true)
 		check(b, "recalls")
 	}
-	verbs(b, first.Token, 1) // a version that was running when the fields came
+	verbs(b, first.Token, 1) // a backend that was open when the columns were added
 	second := open(t, set, c.use)
 	q := claimOf("j", noon)
 	q.After = 2
 	a := mustClaim(t, second, q, store.VerdictWon)
-	verbs(second, a.Token, 3) // and one that starts with them
+	verbs(second, a.Token, 3) // a backend that was opened afterwards
 	q.After = 4
 	a = mustClaim(t, b, q, store.VerdictWon)
 	mustFinish(t, b, store.FinishRequest{Job: "j", Slot: noon, Token: a.Token, Outcome: store.OutcomeSuccess}, true)

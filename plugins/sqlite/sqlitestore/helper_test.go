@@ -15,13 +15,13 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// testSettings are those of a fresh file.
+// testSettings returns settings for a new file.
 func testSettings(t testing.TB) settings {
 	return settings{path: filepath.Join(t.TempDir(), "jobs.db"), namespace: defaultNamespace, busy: defaultBusy}
 }
 
-// fastSettings are those of a fresh file in memory, where there is such a place:
-// for tests of what is decided, not of what is kept.
+// fastSettings returns settings for a new file on an in-memory file system, if there is one. It
+// suits tests that do not depend on durability.
 func fastSettings(t testing.TB) settings {
 	set := testSettings(t)
 	if dir, err := os.MkdirTemp("/dev/shm", "sqlitestore"); err == nil {
@@ -31,7 +31,8 @@ func fastSettings(t testing.TB) settings {
 	return set
 }
 
-// open opens a backend that is closed with the test; change bends it before.
+// open opens a backend, which is closed when the test ends. The change functions modify the backend
+// before it is opened.
 func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	t.Helper()
 	b := newBackend(testEnv(t))
@@ -67,7 +68,7 @@ func config(t testing.TB, options map[string]any) storekit.Config {
 	return cfg
 }
 
-// raw opens the file beside the backend, as another program would.
+// raw opens the file directly, as another program would.
 func raw(t testing.TB, path string) *sql.DB {
 	t.Helper()
 	db, err := sql.Open(driver.Name(), (&location{path: path}).uri("_busy_timeout=5000"))
@@ -95,7 +96,7 @@ func query[T any](t testing.TB, db *sql.DB, text string, args ...any) T {
 	return v
 }
 
-// clock is a store's clock that a test sets. It lies in a table of the file.
+// clock is a fake store clock that a test can set. Its value is stored in a table of the file.
 type clock struct {
 	t   testing.TB
 	db  *sql.DB
@@ -121,9 +122,9 @@ func (c *clock) add(d time.Duration) { c.t.Helper(); c.set(c.now + d.Millisecond
 
 func (c *clock) use(b *Backend) { b.now = "(SELECT ms FROM test_clock)" }
 
-const noon = 1_790_000_000_000 // some noon, Unix milliseconds
+const noon = 1_790_000_000_000 // an arbitrary time, in Unix milliseconds
 
-// claimOf is a claim that wins on a fresh store whose clock shows the slot.
+// claimOf returns a claim that wins on an empty store whose clock is at the slot.
 func claimOf(job string, slot int64) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,

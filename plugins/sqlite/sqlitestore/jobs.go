@@ -12,21 +12,21 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// Jobs recalls what is known of jobs: a read beside the writer.
+// Jobs returns the stored state of jobs. It reads concurrently with the writer.
 func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
-	question, args := "names_page", []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
+	query, args := "names_page", []any{[]byte(b.namespace), []byte(q.Page), q.Limit + 1}
 	if len(q.Jobs) > 0 {
-		question, args = "names_given", []any{[]byte(b.namespace), list(q.Jobs)}
+		query, args = "names_given", []any{[]byte(b.namespace), encodeNames(q.Jobs)}
 	}
 	var answer store.JobsAnswer
 	var tooLong []string
 	var ahead []aheadJob
 	var r stateRow
 	columns := r.columns(&answer.Now)
-	err := b.read.each(ctx, question, args, func(rows *sql.Rows) error {
+	err := b.read.each(ctx, query, args, func(rows *sql.Rows) error {
 		r = stateRow{}
 		if err := rows.Scan(columns...); err != nil || r.id == 0 && r.job.Pause == (store.Pause{}) {
-			return err // not known
+			return err // err is nil for an unknown job, which is skipped
 		}
 		r.job.Granted = r.id != 0
 		state := r.state(&r.last, answer.Now)
@@ -47,7 +47,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 		err = b.readAhead(ctx, ahead, &answer)
 	}
 	if err == nil {
-		err = b.cutLeases(ctx, tooLong)
+		err = b.clampLeases(ctx, tooLong)
 	}
 	if err != nil {
 		return store.JobsAnswer{}, err
@@ -72,7 +72,7 @@ func (r *stateRow) columns(now *int64) []any {
 	return slices.Concat([]any{now, &r.name, &r.begun, &r.id}, jobColumns(&r.job), pauseColumns(&r.job.Pause), attemptColumns(&r.last))
 }
 
-// state is what the rules say of the job; last is all zero if there is no record.
+// state computes the job's state. The attempt last is zero if none is stored.
 func (r *stateRow) state(last *rules.Attempt, now int64) store.JobState {
 	if last.Attempt == 0 {
 		last = nil
@@ -85,15 +85,15 @@ func (r *stateRow) state(last *rules.Attempt, now int64) store.JobState {
 	return s
 }
 
-// aheadJob is one whose newest slot was granted while the store's clock was ahead: people
-// see an older one.
+// aheadJob is a job whose newest slot was granted while the store's clock was ahead. Jobs reports
+// an older slot as the latest for such a job.
 type aheadJob struct {
 	stateRow
-	at int // in the answer
+	at int // index in JobsAnswer.Jobs
 }
 
-// readAhead puts the last attempt of that older slot into the answer. It is read later
-// than the rest: what became of the run meanwhile is told, too.
+// readAhead updates the answer with the last attempt of each job's older slot. It uses separate
+// queries, so these attempts may be more recent than the rest of the answer.
 func (b *Backend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.JobsAnswer) error {
 	row := newAttemptRow()
 	for i := range jobs {
@@ -112,8 +112,9 @@ func (b *Backend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.
 	return nil
 }
 
-// list writes names as JSON, each once, and in hexadecimal: JSON has no bytes.
-func list(names []string) string {
+// encodeNames returns the distinct names as a JSON array. The names are hex-encoded, because JSON
+// strings cannot hold arbitrary bytes.
+func encodeNames(names []string) string {
 	once := slices.Compact(slices.Sorted(slices.Values(names)))
 	for i, name := range once {
 		once[i] = `"` + hex.EncodeToString([]byte(name)) + `"`

@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// BenchmarkJobs recalls what the store knows of all of 10 000 jobs, and of one of them.
+// BenchmarkJobs measures reading the state of all of 10,000 jobs, and of one of them.
 func BenchmarkJobs(b *testing.B) {
 	backend := open(b, testSettings(b))
 	const jobs = 10_000

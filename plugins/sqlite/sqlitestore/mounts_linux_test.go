@@ -17,9 +17,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestMounts fills a real file system and makes one read-only: tiny ones, in
-// the memory of a child with its own mount table. Mode bits alone would not stop
-// root.
+// TestMounts tests full and read-only file systems, using small in-memory mounts in a child process
+// with its own mount namespace. File permissions would not stop root.
 func TestMounts(t *testing.T) {
 	c := spawn(t, "mounts", t.TempDir(), "m", func(cmd *exec.Cmd) {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS}
@@ -50,8 +49,8 @@ func mountsRole(me part, _ func()) error {
 	return errors.Join(wrap("mounted file", mountedFile(me)), wrap("full disk", fullDisk(me)), wrap("read-only", readOnly(me)))
 }
 
-// mountedFile mounts only the database file into another folder, as `docker run
-// -v jobs.db:/data/jobs.db` does, and then the folder.
+// mountedFile bind-mounts first the database file alone, as `docker run -v jobs.db:/data/jobs.db`
+// does, and then its directory.
 func mountedFile(me part) error {
 	source, target := filepath.Join(me.path, "source"), filepath.Join(me.path, "target")
 	file, link := filepath.Join(target, "jobs.db"), filepath.Join(me.path, "link.db")
@@ -65,7 +64,7 @@ func mountedFile(me part) error {
 		return err
 	}
 	for _, path := range []string{file, link} {
-		if err := tryOpenQuietly(path); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "mount the folder") {
+		if err := tryOpenQuietly(path); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "mount the directory") {
 			return fmt.Errorf("%s: %w; want it refused as a mount point", path, err)
 		}
 	}
@@ -84,7 +83,7 @@ func mountedFile(me part) error {
 	return errors.Join(syscall.Unmount(target, 0), os.RemoveAll(source), os.RemoveAll(target), os.Remove(link))
 }
 
-// fullDisk claims until the disk is full, makes room, and goes on.
+// fullDisk claims until the disk is full, frees space, and claims again.
 func fullDisk(me part) error {
 	b, err := openAs(filepath.Join(me.path, "jobs.db"))
 	if err != nil {
@@ -111,7 +110,7 @@ func fullDisk(me part) error {
 		case err == nil:
 			return fmt.Errorf("claim %d: %v", i, a.Verdict)
 		case !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied):
-			return fmt.Errorf("claim %d: %w: of no right class", i, err)
+			return fmt.Errorf("claim %d: %w: wrong error class", i, err)
 		case !strings.Contains(err.Error(), "free space"):
 			return fmt.Errorf("claim %d: %w: names no remedy", i, err)
 		default:
@@ -134,11 +133,11 @@ func fullDisk(me part) error {
 	if err := os.Remove(ballast); err != nil {
 		return err
 	}
-	if err := lookFromOutside(me, len(granted)); err != nil {
+	if err := readThroughReadOnlyMount(me, len(granted)); err != nil {
 		return err
 	}
 	if a, err := b.Claim(ctx, refused); err != nil || a.Verdict != store.VerdictWon {
-		return fmt.Errorf("with room again: %+v, %w", a, err)
+		return fmt.Errorf("after freeing space: %+v, %w", a, err)
 	}
 	for job, token := range granted {
 		f, err := b.Finish(ctx, store.FinishRequest{Job: job, Slot: me.slot, Token: token, Outcome: store.OutcomeSuccess})
@@ -149,9 +148,9 @@ func fullDisk(me part) error {
 	return nil
 }
 
-// lookFromOutside reads the database while it is in use, in a folder that is mounted for
-// reading only, as `docker run -v /srv/jobs:/data:ro` does.
-func lookFromOutside(me part, n int) error {
+// readThroughReadOnlyMount reads a database that is in use through a read-only mount of its
+// directory, as with `docker run -v /srv/jobs:/data:ro`.
+func readThroughReadOnlyMount(me part, n int) error {
 	dir, err := os.MkdirTemp("", "")
 	if err != nil {
 		return err
@@ -159,13 +158,12 @@ func lookFromOutside(me part, n int) error {
 	defer os.Remove(dir)
 	err = errors.Join(syscall.Mount(me.path, dir, "", syscall.MS_BIND, ""), syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_BIND|syscall.MS_RDONLY, ""))
 	if err == nil {
-		err = look(me, dir, n)
+		err = checkReadable(me, dir, n)
 	}
-	return errors.Join(wrap("looking from outside", err), syscall.Unmount(dir, syscall.MNT_DETACH)) // SQLite closes a file late
+	return errors.Join(wrap("read through a read-only mount", err), syscall.Unmount(dir, syscall.MNT_DETACH)) // SQLite closes a file late
 }
 
-// readOnly opens a whole database, and none, on a file system that can't be
-// written.
+// readOnly opens an existing and a missing database on a read-only file system.
 func readOnly(me part) error {
 	if err := syscall.Mount("", me.path, "", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""); err != nil {
 		return err
@@ -181,11 +179,12 @@ func readOnly(me part) error {
 		}
 		fmt.Println(name+":", err)
 	}
-	return wrap("looking", look(me, me.path, 1)) // the claim that a full disk refused
+	return wrap("read with create=false", checkReadable(me, me.path, 1)) // the claim that a full disk refused
 }
 
-// look reads a database of which n runs are unfinished, where it can't be written.
-func look(me part, dir string, n int) error {
+// checkReadable checks that a database on a read-only file system can be read and has n unfinished
+// runs.
+func checkReadable(me part, dir string, n int) error {
 	ctx := context.Background()
 	b := newBackend(storekit.Env{Logger: slog.New(slog.DiscardHandler)})
 	if err := b.open(ctx, settings{path: filepath.Join(dir, "jobs.db"), namespace: defaultNamespace, busy: time.Second, noCreate: true}); err != nil {
@@ -213,17 +212,17 @@ func tryOpenQuietly(path string) error {
 	return err
 }
 
-// TestNoPermission is for those whom mode bits stop.
+// TestNoPermission checks the errors for missing write permission, which do not apply to root.
 func TestNoPermission(t *testing.T) {
 	if os.Getuid() == 0 {
 		t.Skip("mode bits don't stop root; TestMounts has a read-only file system")
 	}
 	tests := map[string]struct {
-		path func(settings) string // whose write permission is taken
+		path func(settings) string // the path whose write permission is removed
 		want string
 	}{
 		"file":      {func(set settings) string { return set.path }, "able to write the file"},
-		"directory": {func(set settings) string { return filepath.Dir(set.path) }, "make files beside it"},
+		"directory": {func(set settings) string { return filepath.Dir(set.path) }, "create files in its directory"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -30,8 +30,8 @@ func openRole(me part, ready func()) error {
 	return b.Close(context.Background())
 }
 
-// TestConcurrentSetUp: any number of processes may make the file at once, and open
-// one that all had closed.
+// TestConcurrentSetUp checks that many processes can concurrently create the file, or reopen it
+// after all have closed it.
 func TestConcurrentSetUp(t *testing.T) {
 	set := testSettings(t)
 	for round := range 4 {
@@ -60,7 +60,7 @@ func raceClaim(job string, slot int64, name string) store.ClaimRequest {
 	return q
 }
 
-// slotsRole asks for the slots of one job, one after the other.
+// slotsRole claims the slots of one job in order.
 func slotsRole(me part, ready func()) error {
 	b, err := openAs(me.path)
 	if err != nil {
@@ -79,7 +79,7 @@ func slotsRole(me part, ready func()) error {
 	return b.Close(context.Background())
 }
 
-// batchRole asks for one slot of as many jobs, in small batches, two at a time.
+// batchRole claims one slot each of many jobs, in small batches with two in flight.
 func batchRole(me part, ready func()) error {
 	b, err := openAs(me.path)
 	if err != nil {
@@ -116,8 +116,7 @@ func claimInBatches(b *Backend, me part) error {
 	return nil
 }
 
-// TestOneWinner: of the claims of many processes for one run exactly one is
-// granted.
+// TestOneWinner checks that exactly one claim is granted when many processes claim the same run.
 func TestOneWinner(t *testing.T) {
 	for _, role := range []string{"slots", "batch"} {
 		t.Run(role, func(t *testing.T) {
@@ -154,8 +153,8 @@ func TestOneWinner(t *testing.T) {
 	}
 }
 
-// loadRole claims and finishes until it is killed, and prints what was granted
-// after it was told.
+// loadRole claims and finishes runs until it is killed, and prints each grant after the backend has
+// returned it.
 func loadRole(me part, ready func()) error {
 	b, err := openAs(me.path)
 	if err != nil {
@@ -186,12 +185,12 @@ func loadRole(me part, ready func()) error {
 	}
 }
 
-// TestKilled: a process killed in the middle of its writes leaves a file that is
-// whole, holds every grant that was told, and serves the others.
+// TestKilled checks that after a process is killed while writing, the file is intact, contains
+// every acknowledged grant, and remains usable by other processes.
 func TestKilled(t *testing.T) {
 	set := testSettings(t)
 	type grant struct{ slot, token int64 }
-	told := map[string]grant{} // newest by job
+	acknowledged := map[string]grant{} // newest by job
 	for round := range 4 {
 		name := fmt.Sprint("round", round)
 		c, neighbour := spawn(t, "load", set.path, name), spawn(t, "load", set.path, name+"n")
@@ -207,17 +206,17 @@ func TestKilled(t *testing.T) {
 				if _, err := fmt.Sscan(line, &job, &g.slot, &g.token); err != nil {
 					t.Fatalf("%q: %v", line, err)
 				}
-				told[job] = g
+				acknowledged[job] = g
 			}
 		}
 		read(c, 100+rand.N(100))
 		c.kill()
-		read(neighbour, 100) // goes on
+		read(neighbour, 100) // the other process still makes progress
 		neighbour.kill()
 	}
 
 	b := open(t, set)
-	for job, g := range told {
+	for job, g := range acknowledged {
 		attempts := history(t, b, job)
 		if len(attempts) == 0 || attempts[0].Slot < g.slot || int64(attempts[0].Token) < g.token {
 			t.Errorf("job %s: slot %d was granted with token %d; the store remembers %+v", job, g.slot, g.token, attempts)
@@ -229,7 +228,7 @@ func TestKilled(t *testing.T) {
 	checkFile(t, raw(t, set.path))
 }
 
-// checkFile compares what is stored twice.
+// checkFile checks that redundantly stored values are consistent.
 func checkFile(t testing.TB, db *sql.DB) {
 	t.Helper()
 	if s := query[string](t, db, "PRAGMA integrity_check"); s != "ok" {

@@ -16,8 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// TestConfigure goes the way that the SDK goes, with every option at its
-// default but the path.
+// TestConfigure configures the backend as the SDK does, with defaults for all options but path.
 func TestConfigure(t *testing.T) {
 	b := New(testEnv(t))
 	path := filepath.Join(t.TempDir(), "a b?c#d%20é.db")
@@ -26,7 +25,7 @@ func TestConfigure(t *testing.T) {
 	}
 	defer b.Close(context.Background())
 	if _, err := os.Stat(path); err != nil {
-		t.Errorf("the file is not where it was asked for: %v", err)
+		t.Errorf("the file is not at the configured path: %v", err)
 	}
 	d, err := b.Describe(t.Context())
 	if err != nil {
@@ -59,8 +58,8 @@ func TestNamespaceIsChecked(t *testing.T) {
 	}
 }
 
-// TestBadPath: what can't do is refused with its reason and a remedy, and
-// nothing is made.
+// TestBadPath checks that an unusable path is rejected with a reason and a remedy, and that no file
+// is created.
 func TestBadPath(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
@@ -69,11 +68,11 @@ func TestBadPath(t *testing.T) {
 		t.Fatal(err)
 	}
 	tests := map[string]struct{ path, want string }{
-		"directory missing":   {filepath.Join(dir, "missing", "jobs.db"), "does not exist; make it"},
+		"directory missing":   {filepath.Join(dir, "missing", "jobs.db"), "does not exist; create it"},
 		"directory is a file": {filepath.Join(file, "jobs.db"), "not a directory"},
 		"links in a circle":   {filepath.Join(dir, "circle"), "too many links"},
 		"is a directory":      {dir, "not a regular file"},
-		"dangling link":       {filepath.Join(dir, "dangling"), "does not exist; make it"},
+		"dangling link":       {filepath.Join(dir, "dangling"), "does not exist; create it"},
 		"is a pipe":           {fifo, "not a regular file"},
 		"is a device":         {"/dev/null", "not a regular file"},
 		"NUL":                 {"a\x00b", "NUL"},
@@ -93,8 +92,8 @@ func TestBadPath(t *testing.T) {
 	}
 }
 
-// TestLinks: a link to a file or a directory names the same database; a second
-// name of the file itself is warned of, and refused if it would be used.
+// TestLinks checks that a symlink to the file or its directory opens the same database. A hard link
+// causes a warning, or an error if the file is open under its other name.
 func TestLinks(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -107,27 +106,27 @@ func TestLinks(t *testing.T) {
 	for _, path := range []string{filepath.Join(dir, "link.db"), filepath.Join(dir, "d", filepath.Base(set.path))} {
 		other := open(t, settings{path: path, namespace: set.namespace, busy: set.busy})
 		mustClaim(t, other, claimOf("j", now), store.VerdictRunning)
-		if len(other.about.Warnings) > 0 && strings.Contains(other.about.Warnings[0], "hard links") {
-			t.Errorf("warned: %q", other.about.Warnings)
+		if len(other.description.Warnings) > 0 && strings.Contains(other.description.Warnings[0], "hard links") {
+			t.Errorf("warned: %q", other.description.Warnings)
 		}
 	}
 	second := filepath.Join(dir, "second.db")
 	if err := os.Link(set.path, second); err != nil {
 		t.Fatal(err)
 	}
-	d := open(t, set).about
+	d := open(t, set).description
 	if !slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "2 names") }) {
 		t.Errorf("warnings %q don't name the second name", d.Warnings)
 	}
-	// In use by its first name: its log and its shared memory are not beside the second.
+	// The file is open under its first name, so the second name has no -wal or -shm file.
 	err := tryOpen(t, settings{path: second, namespace: set.namespace, busy: 100 * time.Millisecond})
-	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "by another name") {
+	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "under another name") {
 		t.Errorf("by its second name: %v; want it refused while in use by its first", err)
 	}
 }
 
-// TestDanglingLink: a link to a file that is not there yet names the same database
-// as the file, and its target is judged, not the place of the link.
+// TestDanglingLink checks that a symlink to a missing file opens the target, and that the target's
+// location is validated, not the link's.
 func TestDanglingLink(t *testing.T) {
 	set := testSettings(t)
 	links := set
@@ -136,20 +135,20 @@ func TestDanglingLink(t *testing.T) {
 	if err := errors.Join(os.Symlink(between, links.path), os.Symlink(set.path, between)); err != nil {
 		t.Fatal(err)
 	}
-	var judged string
+	var validated string
 	b := open(t, links, func(b *Backend) {
-		b.fsType = func(dir string) (filesystem, error) { judged = dir; return filesystem{"ext", fitGood}, nil }
+		b.fsType = func(dir string) (filesystem, error) { validated = dir; return filesystem{"ext", fitGood}, nil }
 	})
-	if judged != filepath.Dir(set.path) {
-		t.Errorf("the file system of %s was judged; want that of %s", judged, filepath.Dir(set.path))
+	if validated != filepath.Dir(set.path) {
+		t.Errorf("the file system of %s was validated; want that of %s", validated, filepath.Dir(set.path))
 	}
 	now := time.Now().UnixMilli()
 	mustClaim(t, b, claimOf("j", now), store.VerdictWon)
 	mustClaim(t, open(t, set), claimOf("j", now), store.VerdictRunning)
 }
 
-// TestFileSystems: network file systems are refused, others warned of, and what
-// can't be told too.
+// TestFileSystems checks that network file systems are rejected, and that volatile or undetectable
+// ones cause warnings.
 func TestFileSystems(t *testing.T) {
 	pretend := func(kind filesystem, err error) func(*Backend) {
 		return func(b *Backend) { b.fsType = func(string) (filesystem, error) { return kind, err } }
@@ -164,23 +163,23 @@ func TestFileSystems(t *testing.T) {
 	}
 	for want, kind := range map[string]filesystem{
 		"restart of the machine empties": {"tmpfs", fitVolatile},
-		"gone with the container":        {"overlayfs", fitLayer},
+		"deleted with the container":     {"overlayfs", fitLayer},
 	} {
-		d := open(t, testSettings(t), pretend(kind, nil)).about
+		d := open(t, testSettings(t), pretend(kind, nil)).description
 		if len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0], want) {
 			t.Errorf("%s: warnings %q", kind.name, d.Warnings)
 		}
 	}
-	d := open(t, testSettings(t), pretend(filesystem{}, errors.New("no such call"))).about
+	d := open(t, testSettings(t), pretend(filesystem{}, errors.New("no such call"))).description
 	if len(d.Warnings) != 1 || !strings.Contains(d.Warnings[0], "no such call") {
 		t.Errorf("unknown: warnings %q", d.Warnings)
 	}
-	if d := open(t, testSettings(t), pretend(filesystem{"ext", fitGood}, nil)).about; len(d.Warnings) != 0 {
+	if d := open(t, testSettings(t), pretend(filesystem{"ext", fitGood}, nil)).description; len(d.Warnings) != 0 {
 		t.Errorf("ext: warnings %q", d.Warnings)
 	}
 }
 
-// TestDamagedFile: files that are no database, or a broken one.
+// TestDamagedFile checks the errors for a corrupt database and for files that are not databases.
 func TestDamagedFile(t *testing.T) {
 	whole := func(t *testing.T, path string) []byte {
 		if err := tryOpen(t, settings{path: path, namespace: "n", busy: time.Second}); err != nil {
@@ -196,8 +195,8 @@ func TestDamagedFile(t *testing.T) {
 		make func(t *testing.T, path string) []byte
 		want string
 	}{
-		"text":    {func(*testing.T, string) []byte { return bytes.Repeat([]byte("this is a diary\n"), 500) }, "no SQLite database"},
-		"encoded": {func(*testing.T, string) []byte { return bytes.Repeat([]byte{0xa5, 0x17, 0x99, 0x02}, 2048) }, "no SQLite database"},
+		"text":    {func(*testing.T, string) []byte { return bytes.Repeat([]byte("this is a diary\n"), 500) }, "not a SQLite database"},
+		"encoded": {func(*testing.T, string) []byte { return bytes.Repeat([]byte{0xa5, 0x17, 0x99, 0x02}, 2048) }, "not a SQLite database"},
 		"pages":   {func(t *testing.T, path string) []byte { b := whole(t, path); copyOver(b[4096:]); return b }, "damaged"},
 		"cut off": {func(t *testing.T, path string) []byte { return whole(t, path)[:5000] }, "damaged"},
 	}
@@ -225,7 +224,7 @@ func copyOver(b []byte) {
 	}
 }
 
-// TestEmptyFile: a file without a byte is an empty database.
+// TestEmptyFile checks that a zero-length file is treated as an empty database.
 func TestEmptyFile(t *testing.T) {
 	set := testSettings(t)
 	if err := os.WriteFile(set.path, nil, 0o600); err != nil {
@@ -236,8 +235,7 @@ func TestEmptyFile(t *testing.T) {
 	}
 }
 
-// TestLockedAtStart: somebody who keeps the file locked delays the start by the
-// busy timeout, and no longer.
+// TestLockedAtStart checks that a locked file delays the start by busyTimeout and no longer.
 func TestLockedAtStart(t *testing.T) {
 	for _, journal := range []string{"DELETE", "WAL"} {
 		t.Run(journal, func(t *testing.T) {

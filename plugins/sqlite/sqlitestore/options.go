@@ -9,8 +9,8 @@ import (
 // Version is the plugin's version.
 const Version = "0.2.0"
 
-// Format is the newest store format that this version reads and writes. Within
-// a major version a format only grows.
+// Format is the newest store format that this version reads and writes. Within a major version,
+// changes to a format are only additive.
 const Format = 1
 
 const (
@@ -18,7 +18,7 @@ const (
 	defaultBusy      = 5 * time.Second
 )
 
-// Info says what the plugin is. It does no I/O.
+// Info returns the plugin's name, version and options. It does no I/O.
 func Info() storekit.Info {
 	low, high := int64(1), int64(60_000)
 	return storekit.Info{
@@ -27,19 +27,19 @@ func Info() storekit.Info {
 		Options: []storekit.Option{
 			{
 				Name: "path", Type: storekit.TypeString, Required: true,
-				Help: "The database file, made if missing; a relative path counts from the working directory of the service. Its directory must exist, on a disk of this host.",
+				Help: "The database file, created if missing. A relative path is resolved against the service's working directory. The directory must exist and be on a local disk.",
 			},
 			{
 				Name: "namespace", Type: storekit.TypeString, Default: defaultNamespace,
-				Help: "Services that share a file don't see the jobs of another namespace; the default is good for one service per file.",
+				Help: "Separates the jobs of services that share a file. Keep the default if only one service uses the file.",
 			},
 			{
 				Name: "busyTimeout", Type: storekit.TypeDuration, Default: defaultBusy.String(), Min: &low, Max: &high,
-				Help: "How long a call waits for the file's write lock, at most the call's own deadline; the default outlasts a short stall of the disk.",
+				Help: "How long a call waits for the file's write lock, unless the call's deadline comes first. The default covers a short disk stall.",
 			},
 			{
 				Name: "create", Type: storekit.TypeBool, Default: "true",
-				Help: "Make the file and its tables if they are not there; false refuses to, for programs that only look.",
+				Help: "Create the file and its tables if they are missing. Set to false in programs that only read.",
 			},
 		},
 	}

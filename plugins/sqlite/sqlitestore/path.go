@@ -16,24 +16,24 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
-// location is where the database is, as found at the start.
+// location describes the database file as it was found at startup.
 type location struct {
-	path     string // absolute, links resolved: what SQLite names its side files after
+	path     string // absolute, with symlinks resolved; SQLite derives the -wal and -shm names from it
 	exists   bool
-	frozen   time.Time // not zero: it is read as a file that has not changed since; see freeze
+	frozen   time.Time // modification time if the file is opened as immutable, otherwise zero; see freeze
 	kind     filesystem
 	warnings []string
 }
 
-// locate checks the path before SQLite sees it, because SQLite says no more
-// than "unable to open database file". It never opens the file: on POSIX
-// systems closing it would drop the locks of every other handle of this process.
+// locate validates the path before SQLite opens it, because SQLite reports only "unable to open
+// database file". It never opens the file: on POSIX systems, closing a descriptor releases all of
+// the process's locks on that file.
 func locate(path string, fsType func(dir string) (filesystem, error)) (location, error) {
 	switch {
 	case strings.ContainsRune(path, 0):
-		return location{}, badPath(path, "holds a NUL byte", "name a file")
+		return location{}, badPath(path, "contains a NUL byte", "name a file")
 	case path == ":memory:" || strings.HasPrefix(path, "file:"):
-		return location{}, badPath(path, "is not the name of a file", "name a plain file: instances share it, and its settings are this plugin's to choose")
+		return location{}, badPath(path, "is not the name of a file", "name a plain file: instances must share the file, and the plugin sets the URI parameters itself")
 	}
 	abs, err := filepath.Abs(path)
 	if err != nil {
@@ -48,21 +48,21 @@ func locate(path string, fsType func(dir string) (filesystem, error)) (location,
 	}
 	l.kind, err = fsType(filepath.Dir(l.path))
 	if err != nil {
-		l.warnings = append(l.warnings, fmt.Sprintf("the file system under %s could not be told: %v; make sure that it is no network file system", l.path, err))
+		l.warnings = append(l.warnings, fmt.Sprintf("the file system under %s could not be detected: %v; make sure that it is not a network file system", l.path, err))
 		return l, nil
 	}
-	warning, err := l.kind.judge(l.path)
+	warning, err := l.kind.validate(l.path)
 	if warning != "" {
 		l.warnings = append(l.warnings, warning)
 	}
 	return l, err
 }
 
-// followLinks finds the file that SQLite will open and name its side files after,
-// also where it is not there yet.
+// followLinks resolves symlinks to find the file that SQLite will open, even if that file does not
+// exist yet.
 func followLinks(path string) (string, error) {
-	const most = 40 // as Linux
-	for range most {
+	const maxLinks = 40 // the limit of Linux
+	for range maxLinks {
 		dir, err := checkDir(filepath.Dir(path))
 		if err != nil {
 			return "", err
@@ -70,7 +70,7 @@ func followLinks(path string) (string, error) {
 		path = filepath.Join(dir, filepath.Base(path))
 		target, err := os.Readlink(path)
 		if err != nil {
-			return path, nil // no link
+			return path, nil // not a symlink
 		}
 		if !filepath.IsAbs(target) {
 			target = filepath.Join(dir, target)
@@ -88,7 +88,7 @@ func checkDir(dir string) (string, error) {
 	info, statErr := os.Stat(dir)
 	switch err = cmp.Or(err, statErr); {
 	case errors.Is(err, fs.ErrNotExist):
-		return bad("does not exist", "make it: a mistyped path must not become an empty database")
+		return bad("does not exist", "create it (the plugin does not, so that a mistyped path cannot become an empty database)")
 	case err != nil:
 		return bad("can't be entered: "+err.Error(), "name a file in a directory that this user can enter")
 	case !info.IsDir():
@@ -111,16 +111,16 @@ func (l *location) checkFile() error {
 		return badPath(l.path, "can't be read: "+err.Error(), "name a file that this user can read and write")
 	}
 	if isMountPoint(l.path) {
-		return badPath(l.path, "is mounted by itself, without the -wal and -shm files beside it: instances that use it elsewhere would be granted the same slots", "mount the folder that holds it")
+		return badPath(l.path, "is mounted by itself, without the -wal and -shm files beside it: instances that use it elsewhere would be granted the same slots", "mount the directory that contains it")
 	}
 	l.exists = true
 	if n := hardLinks(info); n > 1 {
-		l.warnings = append(l.warnings, fmt.Sprintf("%s has %d names (hard links); an instance that opens it by another one is granted the same slots, and damages it: remove the other names", l.path, n))
+		l.warnings = append(l.warnings, fmt.Sprintf("%s has %d names (hard links); an instance that opens it under another name is granted the same slots, and damages it: remove the other names", l.path, n))
 	}
 	return nil
 }
 
-// uri is the name that SQLite opens. Query parameters follow it.
+// uri returns the URI that SQLite opens, with params as its query.
 func (l *location) uri(params string) string {
 	u := url.URL{Scheme: "file", Path: filepath.ToSlash(l.path)}
 	if !strings.HasPrefix(u.Path, "/") {
@@ -132,8 +132,8 @@ func (l *location) uri(params string) string {
 	return u.String() + "?" + params
 }
 
-// hasWAL reports whether a write-ahead log lies beside the file: somebody has
-// it open, or crashed.
+// hasWAL reports whether the file has a write-ahead log, which means that a process has the file
+// open or crashed while it did.
 func (l *location) hasWAL() bool {
 	_, err := os.Stat(l.path + "-wal")
 	return err == nil
@@ -143,11 +143,9 @@ func badPath(path, what, remedy string) error {
 	return fmt.Errorf("%w: sqlite: path %q %s; %s", store.ErrInvalid, path, what, remedy)
 }
 
-// To read a file SQLite makes others beside it, for the locks. Where it can't, on a
-// read-only mount or in a folder of another user, a file that nobody has open can still be
-// read as one that does not change. Only who looks gets it so.
-
-// freeze prepares for that if err says so, and tells if it did.
+// freeze switches to opening the file as immutable if err shows that SQLite could not create its
+// -wal and -shm files, and reports whether it did. This lets a program with create=false read a
+// file on a read-only mount or in another user's directory, provided that no process has it open.
 func (l *location) freeze(err error) bool {
 	if !slices.Contains([]int{driver.CantOpen, driver.ReadOnly, driver.Perm}, codeOf(err)) || l.hasWAL() {
 		return false
@@ -159,8 +157,8 @@ func (l *location) freeze(err error) bool {
 	return err == nil
 }
 
-// checkFrozen refuses a recall of a file that changes after all: SQLite would mix old pages
-// with new ones.
+// checkFrozen returns an error if a file that was opened as immutable has changed, because SQLite
+// would mix cached pages with new ones.
 func (l *location) checkFrozen() error {
 	if l.frozen.IsZero() {
 		return nil
@@ -168,5 +166,5 @@ func (l *location) checkFrozen() error {
 	if info, err := os.Stat(l.path); err == nil && info.ModTime().Equal(l.frozen) && !l.hasWAL() {
 		return nil
 	}
-	return fmt.Errorf("%w: sqlite: %s is in use again, and was opened as a file that nobody writes; open it again", store.ErrNotApplied, l.path)
+	return fmt.Errorf("%w: sqlite: %s is in use again, but was opened as immutable; open it again", store.ErrNotApplied, l.path)
 }

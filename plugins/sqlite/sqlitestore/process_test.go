@@ -13,19 +13,19 @@ import (
 	"go.uber.org/goleak"
 )
 
-// roleEnv makes the test binary play a role in another process instead of
-// running tests; see roles.
+// roleEnv is the environment variable that makes the test binary run one of roles as a child
+// process, instead of the tests.
 const roleEnv = "SQLITESTORE_TEST_ROLE"
 
-// role is what a child does: it waits at ready until all children are there, and
-// prints lines.
+// role is the main function of a child process. It calls ready to wait for the other children, and
+// prints its results as lines.
 type role func(me part, ready func()) error
 
-// part is what a child is told.
+// part holds the parameters of a child process.
 type part struct {
 	path string // the file
-	name string // its own
-	slot int64  // the first one, near now
+	name string // the child's name
+	slot int64  // the first slot, close to the current time
 }
 
 var roles = map[string]role{
@@ -67,7 +67,7 @@ type child struct {
 // startSlot is the same in all processes of a run.
 var startSlot = time.Now().UnixMilli()
 
-// spawn starts a child, which is killed with the test.
+// spawn starts a child process, which is killed when the test ends.
 func spawn(t testing.TB, role, path, name string, change ...func(*exec.Cmd)) *child {
 	t.Helper()
 	c := &child{t: t, cmd: exec.Command(os.Args[0], path, name, fmt.Sprint(startSlot)), lines: make(chan string, 1024)}
@@ -99,7 +99,7 @@ func spawn(t testing.TB, role, path, name string, change ...func(*exec.Cmd)) *ch
 	return c
 }
 
-// spawnAll starts children and lets them go together.
+// spawnAll starts child processes and releases them simultaneously.
 func spawnAll(t testing.TB, n int, role, path string) []*child {
 	t.Helper()
 	var all []*child
@@ -122,7 +122,7 @@ func (c *child) expect(want string) {
 	}
 }
 
-// line is the next line, within a generous bound for a busy machine.
+// line returns the child's next line of output. Its timeout allows for a loaded machine.
 func (c *child) line() string {
 	c.t.Helper()
 	select {
@@ -132,12 +132,12 @@ func (c *child) line() string {
 		}
 		return line
 	case <-time.After(time.Minute):
-		c.t.Fatal("child is silent for a minute")
+		c.t.Fatal("child printed nothing for a minute")
 		return ""
 	}
 }
 
-// rest is all that it still prints; it must then end well.
+// rest returns the child's remaining output, and checks that the child exits successfully.
 func (c *child) rest() []string {
 	c.t.Helper()
 	var all []string
@@ -150,10 +150,10 @@ func (c *child) rest() []string {
 	return all
 }
 
-// kill is kill -9; what was printed before stays readable in lines.
+// kill sends SIGKILL. Output printed before that remains available in lines.
 func (c *child) kill() {
 	_ = c.cmd.Process.Kill()
-	go func() { // a child that blocks on its full pipe must not keep Wait
+	go func() { // drain the output, so that a full pipe cannot block Wait
 		for range c.lines {
 		}
 	}()

@@ -10,57 +10,57 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
-// readers is how many recalls are read at once; more wait.
-const readers = 4
+// maxReaders is the maximum number of concurrent read queries. Further queries wait.
+const maxReaders = 4
 
-// reader answers recalls on read-only connections of its own: in the
-// write-ahead log's mode readers and the writer don't wait for each other. It
-// is safe for concurrent use.
+// reader serves recalls from a pool of read-only connections. In WAL mode, readers and the writer
+// do not block each other. It is safe for concurrent use.
 type reader struct {
 	*source
 	db *sql.DB
 
-	mu      sync.Mutex
-	recalls statements
-	has     int // additions that they are for; see additions
+	mu            sync.Mutex
+	recalls       statements
+	additionCount int // number of additions that the statements were prepared for
 }
 
-// reading are the statements of recalls. Those of names stand inside jobs.sql.
-var reading = []string{"unfinished", "history", "names_page", "names_given", "last_attempt"}
+// readStatements names the read queries in sql/. The names_* queries are substituted into jobs.sql.
+var readStatements = []string{"unfinished", "history", "names_page", "names_given", "last_attempt"}
 
 func (r *reader) open() (err error) {
 	if r.db == nil {
 		if r.db, err = sql.Open(driver.Name(), r.location.uri("mode=ro&_query_only=1"+noBusyTimeout)); err != nil {
 			return err
 		}
-		r.db.SetMaxOpenConns(readers)
-		r.db.SetMaxIdleConns(readers)
+		r.db.SetMaxOpenConns(maxReaders)
+		r.db.SetMaxIdleConns(maxReaders)
 	}
 	_, err = r.statements()
 	return err
 }
 
-// statements returns those that suit the tables. As long as these lack additions, which
-// somebody else may make at any time, it looks at them first.
+// statements returns prepared statements that match the file's schema. While the file lacks
+// additions, every call checks the schema again, because another process may migrate it at any
+// time.
 func (r *reader) statements() (statements, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.has == len(additions) {
+	if r.additionCount == len(additions) {
 		return r.recalls, nil
 	}
 	has, err := countAdditions(r.db)
-	if err != nil || has == r.has && r.recalls != nil {
+	if err != nil || has == r.additionCount && r.recalls != nil {
 		return r.recalls, err
 	}
-	all, err := prepare(r.db, reading, func(name string) string {
+	all, err := prepare(r.db, readStatements, func(name string) string {
 		text := sqlText(name, r.now)
 		if strings.HasPrefix(name, "names_") {
 			text = strings.Replace(sqlText("jobs", r.now), "$NAMES", text, 1)
 		}
-		return without(has, text)
+		return adaptQuery(has, text)
 	})
 	if err == nil {
-		r.recalls, r.has = all, has // those before may be in use; close ends them
+		r.recalls, r.additionCount = all, has // the old statements may be in use; reader.close releases them
 	}
 	return all, err
 }
@@ -72,13 +72,13 @@ func (r *reader) close() error {
 	return r.db.Close()
 }
 
-// each calls row for every row of a recall. It waits for a locked file, which SQLite tells
-// before the first row. All errors are surely not applied.
+// each runs a read query and calls row for every row. It retries while the file is locked, which
+// SQLite reports before the first row. All errors match [store.ErrNotApplied].
 func (r *reader) each(ctx context.Context, query string, args []any, row func(*sql.Rows) error) error {
 	if ctx.Err() != nil {
-		return overdue(ctx)
+		return canceledError(ctx)
 	}
-	err := whileBusy(ctx, r.busy, func() error {
+	err := retryWhileBusy(ctx, r.busy, func() error {
 		if err := r.location.checkFrozen(); err != nil {
 			return err
 		}

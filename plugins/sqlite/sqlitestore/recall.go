@@ -12,11 +12,11 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// Unfinished recalls the unfinished runs of the jobs, or, without names, of all
-// jobs of the namespace.
+// Unfinished returns the unfinished runs of q.Jobs, or of all jobs in the namespace if q.Jobs is
+// empty.
 func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	var answer store.UnfinishedAnswer
-	var tooLong []string // jobs with a lease that has more left than its length
+	var tooLong []string // jobs with a lease whose remaining time exceeds its length
 	wanted := make(map[string]bool, len(q.Jobs))
 	for _, name := range q.Jobs {
 		wanted[name] = true
@@ -42,7 +42,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 		return nil
 	})
 	if err == nil {
-		err = b.cutLeases(ctx, tooLong)
+		err = b.clampLeases(ctx, tooLong)
 	}
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
@@ -53,10 +53,10 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	return answer, nil
 }
 
-// cutLeases writes down what a recall saw cut, as every call does: the store's clock went
-// back, and a lease must not protect a dead runner until it has caught up. Who only looks
-// leaves that to others.
-func (b *Backend) cutLeases(ctx context.Context, jobs []string) error {
+// clampLeases stores the shortened leases that a read has computed for the jobs. After the store's
+// clock steps back, the lease of a crashed instance must not last until the clock catches up. A
+// backend that was opened with create=false and has never written skips this.
+func (b *Backend) clampLeases(ctx context.Context, jobs []string) error {
 	if len(jobs) == 0 || !b.write.used.Load() {
 		return nil
 	}
@@ -74,8 +74,8 @@ func (b *Backend) cutLeases(ctx context.Context, jobs []string) error {
 	})
 }
 
-// History recalls a page of a job's attempts. A page begins after a place, not
-// after a count, so that runs which come and go don't shift it.
+// History returns a page of a job's attempts. The page token is a cursor, not an offset, so that
+// added and deleted runs do not shift the pages.
 func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	from, err := rules.ParsePlace(q.Page)
 	if err != nil {
@@ -88,7 +88,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	err = b.read.each(ctx, "history", args, func(rows *sql.Rows) error {
 		a = store.Attempt{}
 		err := rows.Scan(columns...)
-		if err == nil && a.Attempt != 0 { // else the row has the store's now only
+		if err == nil && a.Attempt != 0 { // a row without an attempt carries only the store's time
 			answer.Attempts = append(answer.Attempts, a)
 		}
 		return err

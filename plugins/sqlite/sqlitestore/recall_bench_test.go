@@ -7,8 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// BenchmarkFinish measures the ends of 64 runs in one transaction. Their claims are not
-// measured.
+// BenchmarkFinish measures finishing 64 runs in one transaction, excluding their claims.
 func BenchmarkFinish(b *testing.B) {
 	l := newLoad(b)
 	for b.Loop() {

@@ -14,9 +14,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// TestHistoryPagesUnderWrites: pages read while runs come go on where the page
-// before ended: no attempt twice, none left out that was there at the beginning
-// and still is.
+// TestHistoryPagesUnderWrites checks that paging through the history while runs are added neither
+// repeats an attempt nor skips one that existed throughout.
 func TestHistoryPagesUnderWrites(t *testing.T) {
 	set := testSettings(t)
 	c := newClock(t, set.path, noon)
@@ -50,7 +49,7 @@ func TestHistoryPagesUnderWrites(t *testing.T) {
 	if !slices.IsSortedFunc(got, func(a, b store.Attempt) int { return int(b.Slot - a.Slot) }) {
 		t.Error("not newest first")
 	}
-	// What the runs in between trimmed is gone; the rest must be there, once.
+	// Except for those that the new runs trimmed, all attempts must appear exactly once.
 	still := history(t, b, "j")
 	want := slices.DeleteFunc(before, func(a store.Attempt) bool { return a.Slot < still[len(still)-1].Slot })
 	if len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
@@ -58,8 +57,8 @@ func TestHistoryPagesUnderWrites(t *testing.T) {
 	}
 }
 
-// TestHistorySizes: the largest history and the largest page, and a size that
-// shrinks.
+// TestHistorySizes tests the maximum history size, the maximum page size, and shrinking the
+// history.
 func TestHistorySizes(t *testing.T) {
 	set := fastSettings(t)
 	c := newClock(t, set.path, noon)
@@ -90,7 +89,7 @@ func TestHistorySizes(t *testing.T) {
 			}
 		}
 	}
-	for i := 0; i < runs; i += 5 { // few unfinished at a time: each claim looks at all of them
+	for i := 0; i < runs; i += 5 { // keep few runs unfinished, because each claim reads them all
 		claim(i, 5, size)
 	}
 	h := history(t, b, "j")
@@ -99,12 +98,12 @@ func TestHistorySizes(t *testing.T) {
 	}
 	claim(runs, 1, 2)
 	if h := history(t, b, "j"); len(h) != 2 || h[0].Slot != noon+int64(runs) {
-		t.Errorf("after a claim that asked for 2: %d attempts", len(h))
+		t.Errorf("after a claim with history size 2: %d attempts", len(h))
 	}
 	checkFile(t, c.db)
 }
 
-// TestUnfinishedByName: asked for some of many jobs, those and no others.
+// TestUnfinishedByName checks that Unfinished returns runs of the requested jobs only.
 func TestUnfinishedByName(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -134,7 +133,7 @@ func TestUnfinishedByName(t *testing.T) {
 	mustClaim(t, other, claimOf("j0", now), store.VerdictWon)
 }
 
-// TestBadPage: a page that no answer named is refused.
+// TestBadPage checks that an invalid page token is rejected.
 func TestBadPage(t *testing.T) {
 	var invalid *store.InvalidError
 	_, err := open(t, testSettings(t)).History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1, Page: "1.1; DROP TABLE anarchon_job"})
@@ -143,7 +142,7 @@ func TestBadPage(t *testing.T) {
 	}
 }
 
-// TestRecallBesideLock: recalls don't wait for a write transaction.
+// TestRecallBesideLock checks that reads do not wait for a write transaction.
 func TestRecallBesideLock(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -160,8 +159,8 @@ func TestRecallBesideLock(t *testing.T) {
 	}
 }
 
-// TestLongReader: a program that reads for long delays no writer, and the log
-// that grows behind it shrinks to its bound afterwards.
+// TestLongReader checks that a long read transaction does not delay writers, and that the
+// write-ahead log shrinks to its limit afterwards.
 func TestLongReader(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -192,7 +191,7 @@ func TestLongReader(t *testing.T) {
 	}
 	mustExec(t, reader, "COMMIT")
 	round() // its commit copies the log into the file
-	round() // the next begins the log anew
+	round() // the next commit restarts the log
 	if size := wal(); size > walLimit {
 		t.Errorf("the log has %d bytes; want at most %d", size, walLimit)
 	}
@@ -209,7 +208,7 @@ func spread(slot int64) []store.ClaimRequest {
 	return qs
 }
 
-// TestClock: now is the host's clock in milliseconds.
+// TestClock checks that the store's time is the host's time in milliseconds.
 func TestClock(t *testing.T) {
 	b := open(t, testSettings(t))
 	last := int64(0)
@@ -224,7 +223,8 @@ func TestClock(t *testing.T) {
 	}
 }
 
-// TestClockIsExact: no millisecond is lost on the way through SQLite's float.
+// TestClockIsExact checks that the conversion from SQLite's floating-point seconds loses no
+// millisecond.
 func TestClockIsExact(t *testing.T) {
 	db := raw(t, testSettings(t).path)
 	expr := strings.Replace(storeNow, "'subsec'", "?, 'subsec'", 1)
@@ -238,7 +238,8 @@ func TestClockIsExact(t *testing.T) {
 	}
 }
 
-// TestParametersAreCast: see sqlFiles for why.
+// TestParametersAreCast checks that compared parameters are wrapped in a CAST; sqlFiles explains
+// why.
 func TestParametersAreCast(t *testing.T) {
 	files, err := sqlFiles.ReadDir("sql")
 	if err != nil {

@@ -11,27 +11,27 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// These say where the columns of a row go, in the order in which the files in sql/ name
-// them. A null leaves its place as it is.
+// The following functions return scan destinations, in the column order of the files in sql/. A
+// NULL leaves its destination unchanged.
 
-// jobColumns: newest, last_token, history, fingerprint, and gapColumns.
+// jobColumns returns destinations for newest, last_token, history, fingerprint and gapColumns.
 func jobColumns(j *rules.Job) []any {
 	return append([]any{(*number)(&j.Newest), (*number)(&j.LastToken), (*count)(&j.HistorySize), (*text)(&j.Fingerprint)}, gapColumns(j)...)
 }
 
-// gapColumns: gap1_from, gap1_to, gap2_from, gap2_to, older_gaps.
+// gapColumns returns destinations for gap1_from, gap1_to, gap2_from, gap2_to and older_gaps.
 func gapColumns(j *rules.Job) []any {
 	g := &gaps{job: j}
 	return []any{(*number)(&g.last[0]), (*number)(&g.last[1]), (*number)(&g.last[2]), (*number)(&g.last[3]), g}
 }
 
-// pauseColumns: paused_at, until, paused_by, why.
+// pauseColumns returns destinations for paused_at, until, paused_by and why.
 func pauseColumns(p *store.Pause) []any {
 	return []any{(*number)(&p.From), (*number)(&p.Until), (*text)(&p.By), (*text)(&p.Why)}
 }
 
-// entryColumns: slot, attempt, token, instance, reason, status, handed_over, started_at,
-// ended_at, error, by_hand.
+// entryColumns returns destinations for slot, attempt, token, instance, reason, status,
+// handed_over, started_at, ended_at, error and by_hand.
 func entryColumns(e *store.Attempt) []any {
 	return []any{
 		(*number)(&e.Slot), (*count)(&e.Attempt), (*number)(&e.Token), (*text)(&e.Instance), word{&e.Reason}, word{&e.Status},
@@ -39,23 +39,24 @@ func entryColumns(e *store.Attempt) []any {
 	}
 }
 
-// attemptColumns: entryColumns, and overlap, lease, lease_end, max_attempts, counted,
-// unfinished, schedule.
+// attemptColumns returns entryColumns, followed by destinations for overlap, lease, lease_end,
+// max_attempts, counted, unfinished and schedule.
 func attemptColumns(a *rules.Attempt) []any {
 	return append(entryColumns(&a.Entry), word{&a.Overlap}, (*number)(&a.Lease), (*number)(&a.LeaseEnd),
 		(*count)(&a.Max), (*count)(&a.Counted), (*flag)(&a.Unfinished), (*text)(&a.Schedule))
 }
 
-// database/sql would take the way over reflection and text.
+// These types implement [sql.Scanner], which avoids the reflection and string conversions of
+// database/sql.
 type (
 	number  int64
 	count   int
 	flag    bool
-	text    string // of TEXT and BLOB
+	text    string // scans TEXT and BLOB
 	word    struct{ encoding.TextUnmarshaler }
 	claimID store.ClaimID
 
-	// gaps is older_gaps, and puts these and those of the columns before together.
+	// gaps scans older_gaps, and combines it with the four preceding gap columns.
 	gaps struct {
 		job  *rules.Job
 		last [4]int64
@@ -72,14 +73,14 @@ func (g *gaps) Scan(v any) error {
 	for word := range strings.FieldsSeq(string(words)) {
 		ms, err := strconv.ParseInt(word, 10, 64)
 		if err != nil {
-			return fmt.Errorf("it holds gaps with %.40q", word)
+			return fmt.Errorf("the list of gaps contains %.40q, which is not an integer", word)
 		}
 		older = append(older, ms)
 	}
 	return g.job.SetGaps(g.last, older)
 }
 
-// gapsText is the inverse.
+// gapsText formats edges for the column older_gaps.
 func gapsText(edges []int64) string {
 	var b []byte
 	for i, ms := range edges {
@@ -99,7 +100,7 @@ func scanInteger[T number | count](to *T, v any) error {
 	if i, ok := v.(int64); ok {
 		*to = T(i)
 	} else if v != nil {
-		return fmt.Errorf("it holds a %T, not a number", v)
+		return fmt.Errorf("the value has type %T; want an integer", v)
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (f *flag) Scan(v any) error {
 	var i number
 	err := i.Scan(v)
 	if err == nil && i != 0 && i != 1 {
-		err = fmt.Errorf("it holds %d, which is neither 0 nor 1", i)
+		err = fmt.Errorf("the value is %d; want 0 or 1", i)
 	}
 	*f = i == 1
 	return err
@@ -122,7 +123,7 @@ func (t *text) Scan(v any) error {
 	case []byte:
 		*t = text(v)
 	default:
-		return fmt.Errorf("it holds a %T, not a text", v)
+		return fmt.Errorf("the value has type %T; want text", v)
 	}
 	return nil
 }
@@ -137,7 +138,7 @@ func (w word) Scan(v any) error {
 
 func (c *claimID) Scan(v any) error {
 	if b, ok := v.([]byte); !ok || copy(c[:], b) != len(b) || len(b) != len(c) {
-		return fmt.Errorf("it holds a claim id of %d bytes", len(b))
+		return fmt.Errorf("the claim id has %d bytes; want 16", len(b))
 	}
 	return nil
 }
@@ -161,7 +162,7 @@ func (r *attemptRow) scan(rows *sql.Rows) (*rules.Attempt, error) {
 	}
 	a := r.a
 	if err != nil {
-		return nil, fmt.Errorf("row of slot %d, attempt %d, is none of this plugin's: %w; restore the file from a backup", a.Slot, a.Attempt, err)
+		return nil, fmt.Errorf("row of slot %d, attempt %d, is invalid: %w; restore the file from a backup", a.Slot, a.Attempt, err)
 	}
 	return &a, nil
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
-// In these files each parameter that a row is compared with stands in a CAST.
-// SQLite compiles a statement again when the value of a bare one changes, to see
-// if another plan is better, and the driver clears all values before each use:
-// every call would pay for it, several times what the call costs.
+// In these files, every parameter that is compared with a column is wrapped in a CAST. SQLite
+// recompiles a statement whenever the value of a bare parameter changes, in case another plan is
+// better, and the driver clears all values before each use. Recompiling would cost several times as
+// much as the call itself.
 //
 //go:embed sql/*.sql
 var sqlFiles embed.FS
 
-// storeNow is SQLite's clock in Unix milliseconds. A half is added because the
-// seconds are a float: cutting could lose a millisecond.
+// storeNow is an SQL expression for SQLite's clock in Unix milliseconds. It rounds because the
+// seconds are a float, and truncating could lose a millisecond.
 const storeNow = "CAST(unixepoch('subsec') * 1000 + 0.5 AS INTEGER)"
 
-// sqlText reads an embedded file; now takes the place of $NOW.
+// sqlText returns an embedded SQL file, with $NOW replaced by now.
 func sqlText(name, now string) string {
 	b, err := sqlFiles.ReadFile("sql/" + name + ".sql")
 	if err != nil {
@@ -38,15 +38,15 @@ type database interface {
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
 }
 
-// statements are prepared ones, by name.
+// statements holds prepared statements by name.
 type statements map[string]*sql.Stmt
 
 func prepare(db database, names []string, text func(name string) string) (statements, error) {
 	all := statements{}
 	for _, name := range names {
 		stmt, err := db.PrepareContext(context.Background(), text(name))
-		if codeOf(err) == driver.Error { // SQLite does not understand our SQL
-			err = fmt.Errorf("%w; the tables are not those of format %d, someone changed them: restore the file from a backup", err, Format)
+		if codeOf(err) == driver.Error { // the SQL does not match the schema
+			err = fmt.Errorf("%w; the tables do not match format %d and must have been altered: restore the file from a backup", err, Format)
 		}
 		if err != nil {
 			return nil, errors.Join(wrap("prepare "+name, err), all.close())
@@ -56,7 +56,8 @@ func prepare(db database, names []string, text func(name string) string) (statem
 	return all, nil
 }
 
-// close must come before that of a connection, which would keep the file open for them.
+// close closes the statements. Call it before closing their connection, because open statements
+// keep the file open.
 func (s statements) close() (err error) {
 	for _, stmt := range s {
 		err = errors.Join(err, stmt.Close())

@@ -12,29 +12,29 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// step is the I/O of atomic steps, one after the other, inside the writer's transaction: load
-// reads a job, the rules change it, save writes what they changed.
+// step executes requests one at a time inside the writer's transaction. For each request, load
+// reads the job, package rules modifies it, and save writes the changes.
 type step struct {
 	sql       statements
 	namespace []byte
-	columns   []any // where those of job.sql go
+	columns   []any // scan destinations for job.sql
 	attempt   *attemptRow
 
 	state
 }
 
-// state is one job in the middle of its step.
+// state holds the job that the current request operates on.
 type state struct {
 	rules.Job
 	name   []byte
-	id     int64 // of its row; 0 if there is none
+	id     int64 // the job's row id, or 0 if it has no row
 	now    int64 // the store's clock, read inside the step
-	owner  text  // another job that remembers the claim id
-	failed error // of the first write that did
+	owner  text  // another job that already uses the claim id, or ""
+	failed error // the first write error
 }
 
-// writing are the statements of steps.
-var writing = []string{
+// writeStatements names the statements that the writer prepares.
+var writeStatements = []string{
 	"BEGIN IMMEDIATE", "COMMIT", "job", "unfinished_of_job", "last_attempt", "by_token",
 	"insert_job", "update_job", "insert_attempt", "update_attempt", "trim", "trim_by_token", "save_pause",
 }
@@ -42,8 +42,8 @@ var writing = []string{
 func newStep(conn *connection, namespace, now string) (p *step, err error) {
 	p = &step{namespace: []byte(namespace), attempt: newAttemptRow()}
 	p.columns = slices.Concat(jobColumns(&p.Job), pauseColumns(&p.Pause), []any{(*number)(&p.now), (*number)(&p.id), (*count)(&p.Ended), &p.owner})
-	p.sql, err = prepare(conn, writing, func(name string) string {
-		if name == strings.ToUpper(name) { // it is no file's
+	p.sql, err = prepare(conn, writeStatements, func(name string) string {
+		if name == strings.ToUpper(name) { // an upper-case name is literal SQL, not a file name
 			return name
 		}
 		return sqlText(name, now)
@@ -59,7 +59,8 @@ func (p *step) claim(q *store.ClaimRequest) (answer store.ClaimAnswer, err error
 		return answer, rules.UsedID(q.ID, fmt.Sprintf("for job %q", p.owner))
 	}
 	var ended *rules.Attempt
-	// A slot after the newest granted one has no record: most claims that win.
+	// Skip the query for a slot after the newest granted slot, which has no row. That is the case
+	// for most successful claims.
 	if p.Run(q.Slot) == nil && q.Slot <= p.Newest {
 		if ended, err = p.find("last_attempt", p.id, q.Slot); err != nil {
 			return answer, err
@@ -97,8 +98,8 @@ func (p *step) pause(q *store.PauseRequest) (store.PauseAnswer, error) {
 	return p.SetPause(p.now, q), p.save()
 }
 
-// load reads the store's now, the job and its unfinished runs, and the owner of a claim id;
-// for none give nil.
+// load reads the store's time, the job and its unfinished runs. If claim is not nil, it also finds
+// any other job that uses this claim id.
 func (p *step) load(name string, claim []byte) error {
 	p.state = state{name: []byte(name)}
 	if err := p.sql["job"].QueryRow(p.namespace, p.name, claim).Scan(p.columns...); err != nil || p.id == 0 {
@@ -114,7 +115,7 @@ func (p *step) load(name string, claim []byte) error {
 	}))
 }
 
-// find returns the attempt that a query selects, nil if none is kept.
+// find returns the attempt that a query selects, or nil if there is none.
 func (p *step) find(query string, args ...any) (a *rules.Attempt, err error) {
 	err = p.sql.eachRow(context.Background(), query, args, func(rows *sql.Rows) (err error) {
 		a, err = p.attempt.scan(rows)
@@ -123,11 +124,11 @@ func (p *step) find(query string, args ...any) (a *rules.Attempt, err error) {
 	return a, wrap("read the attempt", err)
 }
 
-// errHalfWritten: what a decision changed is partly in the transaction, or SQLite gave the
-// transaction up (on a full disk, say). It must not be committed.
-var errHalfWritten = errors.New("half written")
+// errHalfWritten means that only some of a request's changes were written, or that SQLite aborted
+// the transaction, for example on a full disk. The transaction must not be committed.
+var errHalfWritten = errors.New("write failed")
 
-// save writes what a decision changed.
+// save writes the changes that package rules made to the job.
 func (p *step) save() error {
 	if p.Changes.Job || p.Settings {
 		last, older := p.KeptGaps()
@@ -161,7 +162,8 @@ func (p *step) save() error {
 	return p.failed
 }
 
-// write runs a statement, unless one failed before it, and returns the id of a new row.
+// write executes a statement and returns the id of the inserted row. It does nothing after a
+// previous write has failed.
 func (p *step) write(statement string, args ...any) (id int64) {
 	if p.failed != nil {
 		return 0

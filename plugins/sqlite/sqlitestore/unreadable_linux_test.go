@@ -22,7 +22,8 @@ func unreadableRole(me part, _ func()) error {
 	return nil
 }
 
-// TestUnreadable: mode bits don't stop root, so a child without rights tries.
+// TestUnreadable checks the error for an unreadable file. It uses an unprivileged child process,
+// because file permissions do not stop root.
 func TestUnreadable(t *testing.T) {
 	dir, err := os.MkdirTemp("", "unreadable")
 	if err != nil {
@@ -36,7 +37,7 @@ func TestUnreadable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	binary := filepath.Join(dir, "test") // where anybody may execute it
+	binary := filepath.Join(dir, "test") // a location that any user can execute from
 	if err := os.WriteFile(binary, self, 0o755); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Claim judges one claim in a transaction of its own.
+// Claim evaluates one claim in its own transaction.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
@@ -23,8 +23,7 @@ func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.Fini
 	return single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
 
-// ClaimBatch judges claims in order in one transaction: one wait for the disk
-// for all of them.
+// ClaimBatch evaluates claims in order in one transaction, so that they share one disk sync.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
 	return batch(ctx, b, qs, (*step).claim)
 }
@@ -51,21 +50,21 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 
 func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }
 
-// batch judges the items one after the other in one transaction. If the transaction
-// fails, all items without an error of their own share its fate; but if one of them could
-// not be written, which is rare, each gets a transaction of its own, so that a bad one does
-// not fail its neighbours.
-func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, judge func(*step, *Q) (A, error)) []store.Result[A] {
+// batch applies the requests in order in one transaction. If the transaction fails, its error is
+// returned for every request that has no error of its own. In the rare case that a request's write
+// fails, each request is retried in its own transaction, so that one bad request does not fail the
+// others.
+func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, apply func(*step, *Q) (A, error)) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
 	err := b.write.transact(ctx, func(p *step) error {
 		for i := range qs {
 			var err error
-			results[i].Answer, err = judge(p, &qs[i])
+			results[i].Answer, err = apply(p, &qs[i])
 			if errors.Is(err, errHalfWritten) {
 				return err
 			}
 			if err != nil {
-				results[i] = store.Result[A]{Err: errs.NotApplied("judge", err)}
+				results[i] = store.Result[A]{Err: errs.NotApplied("evaluate request", err)}
 			}
 		}
 		return nil
@@ -73,7 +72,7 @@ func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, judge func(*step, 
 	for i := range qs {
 		switch {
 		case errors.Is(err, errHalfWritten) && len(qs) > 1:
-			results[i] = batch(ctx, b, qs[i:i+1], judge)[0]
+			results[i] = batch(ctx, b, qs[i:i+1], apply)[0]
 		case err != nil:
 			results[i] = store.Result[A]{Err: cmp.Or(results[i].Err, err)}
 		}

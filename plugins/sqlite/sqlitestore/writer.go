@@ -14,30 +14,31 @@ import (
 // time on it. It is safe for concurrent use.
 type writer struct {
 	*source
-	turn chan struct{}
-	used atomic.Bool // it is ready for transactions, or was
+	// a mutex that can be acquired with a context
+	lock chan struct{}
+	used atomic.Bool // the writer has been prepared for transactions at least once
 
-	// Used by the holder of the turn only. conn is nil after a failure that
-	// leaves the connection's state in doubt; the next transaction reconnects.
+	// The following fields are guarded by lock. conn is nil after a failure that leaves the
+	// connection in an unknown state; the next transaction reconnects.
 	conn *connection
 	step *step
-	file os.FileInfo // as it was when the connection was made
+	file os.FileInfo // identifies the file that was first opened
 
 	guard guard // nil until the file is open in WAL mode; outlives reconnections
 }
 
-// transact runs judge inside one transaction that holds the write lock from its
-// first read on. An error of judge, or a ctx that is over by then, rolls all
-// back: surely not applied. A failed COMMIT is unknown.
-func (w *writer) transact(ctx context.Context, judge func(*step) error) (err error) {
+// transact calls apply in a transaction that holds the write lock from the start. If apply fails or
+// ctx ends before the commit, the transaction is rolled back and the error matches
+// [store.ErrNotApplied]. The outcome of a failed COMMIT is unknown.
+func (w *writer) transact(ctx context.Context, apply func(*step) error) (err error) {
 	if ctx.Err() != nil {
-		return overdue(ctx)
+		return canceledError(ctx)
 	}
 	select {
-	case w.turn <- struct{}{}:
-		defer func() { <-w.turn }()
+	case w.lock <- struct{}{}:
+		defer func() { <-w.lock }()
 	case <-ctx.Done():
-		return overdue(ctx)
+		return canceledError(ctx)
 	}
 	if err := w.begin(ctx); err != nil {
 		return errs.NotApplied("begin", err)
@@ -45,23 +46,23 @@ func (w *writer) transact(ctx context.Context, judge func(*step) error) (err err
 	defer w.guard.unlock()
 	committed := false
 	defer func() {
-		if !committed && w.conn.exec("ROLLBACK") != nil { // also when judge panics
-			_ = w.disconnect() // which ends the transaction too; the caller has an error to tell already
+		if !committed && w.conn.exec("ROLLBACK") != nil { // also runs if apply panics
+			_ = w.disconnect() // closing also rolls back; the caller already has an error to report
 		}
 	}()
 	if err := w.checkFile(); err != nil {
 		return err
 	}
-	if err := judge(w.step); err != nil {
+	if err := apply(w.step); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
 	if ctx.Err() != nil {
-		return overdue(ctx)
+		return canceledError(ctx)
 	}
 	if err := w.guard.check(); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
-	// From here on nothing may interrupt: a COMMIT is not told what became of it.
+	// COMMIT runs without ctx, because the outcome of an interrupted commit would be unknown.
 	if _, err := w.step.sql["COMMIT"].Exec(); err != nil {
 		return errs.Unknown("commit", err)
 	}
@@ -70,8 +71,8 @@ func (w *writer) transact(ctx context.Context, judge func(*step) error) (err err
 }
 
 func (w *writer) begin(ctx context.Context) error {
-	return whileBusy(ctx, w.busy, func() error {
-		if err := w.ready(); err != nil {
+	return retryWhileBusy(ctx, w.busy, func() error {
+		if err := w.ensureReady(); err != nil {
 			return err
 		}
 		if err := w.guard.lock(); err != nil {
@@ -85,8 +86,8 @@ func (w *writer) begin(ctx context.Context) error {
 	})
 }
 
-// checkFile refuses to write a file that has lost its name: other processes
-// would be using another one, and both would grant the same slots.
+// checkFile returns an error if the open file was deleted, renamed or replaced. Other processes
+// would then use a different file, and the same slots would be granted twice.
 func (w *writer) checkFile() error {
 	info, err := os.Stat(w.location.path)
 	if err == nil && os.SameFile(info, w.file) {
@@ -99,8 +100,8 @@ func (w *writer) checkFile() error {
 	return fmt.Errorf("%w: sqlite: %s %s, while in use; stop all instances, put the right file in its place, and start them again", store.ErrNotApplied, w.location.path, what)
 }
 
-// ready makes the connection, if there is none, and all that transactions need.
-func (w *writer) ready() error {
+// ensureReady connects if necessary, and prepares the file and the statements for transactions.
+func (w *writer) ensureReady() error {
 	if w.conn == nil {
 		if err := w.connect(); err != nil {
 			return err
@@ -134,7 +135,8 @@ func (w *writer) guardIfOpen() (err error) {
 	return err
 }
 
-// connect makes the connection, and at the start the file. It changes nothing: see prepareFile.
+// connect opens the connection. The first call creates the file, unless create is false. The
+// contents are not modified until prepareFile.
 func (w *writer) connect() (err error) {
 	mode := "rw"
 	if w.file != nil {
@@ -177,17 +179,17 @@ func (w *writer) shutDown() error {
 	return w.disconnect()
 }
 
-// close waits for the transaction under way, at most as long as ctx.
+// close waits for the current transaction, or until ctx ends, and closes the connection.
 func (w *writer) close(ctx context.Context) error {
 	select {
-	case w.turn <- struct{}{}:
-		return w.shutDown() // the turn is kept: nobody begins again
+	case w.lock <- struct{}{}:
+		return w.shutDown() // keep the lock, so that no further transaction starts
 	default:
 	}
 	select {
-	case w.turn <- struct{}{}:
+	case w.lock <- struct{}{}:
 		return w.shutDown()
 	case <-ctx.Done():
-		return fmt.Errorf("sqlite: close: a transaction is still under way: %w", context.Cause(ctx))
+		return fmt.Errorf("sqlite: close: a transaction is still in progress: %w", context.Cause(ctx))
 	}
 }

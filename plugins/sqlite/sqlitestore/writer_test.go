@@ -12,12 +12,11 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// margin is how much later than asked a busy machine may answer.
+// margin is the extra delay that the tests allow for a loaded machine.
 const margin = 10 * time.Second
 
-// TestLockedFile: a claim waits for another's write transaction as long as the
-// busy timeout, its own deadline or its caller allows, and then surely did
-// nothing.
+// TestLockedFile checks that a claim waits for another write transaction until busyTimeout, its
+// deadline or cancellation, and then fails as not applied.
 func TestLockedFile(t *testing.T) {
 	set := testSettings(t)
 	set.busy = 200 * time.Millisecond
@@ -33,7 +32,7 @@ func TestLockedFile(t *testing.T) {
 		begin := time.Now()
 		_, err := b.Claim(ctx, q)
 		if !errors.Is(err, store.ErrNotApplied) {
-			t.Fatalf("got %v; want surely not applied", err)
+			t.Fatalf("got %v; want ErrNotApplied", err)
 		}
 		if took := time.Since(begin); took < least {
 			t.Errorf("took %v; want at least %v", took, least)
@@ -51,7 +50,7 @@ func TestLockedFile(t *testing.T) {
 	t.Run("deadline", func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 		defer cancel()
-		refused(t, waiting, ctx, 300*time.Millisecond) // it answers a little before
+		refused(t, waiting, ctx, 300*time.Millisecond) // the call returns shortly before its deadline
 	})
 	t.Run("cancelled in the queue and at the lock", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -67,7 +66,7 @@ func TestLockedFile(t *testing.T) {
 			select {
 			case err := <-answers:
 				if !errors.Is(err, store.ErrNotApplied) {
-					t.Errorf("got %v; want surely not applied", err)
+					t.Errorf("got %v; want ErrNotApplied", err)
 				}
 			case <-time.After(margin):
 				t.Fatal("cancelled, and still waiting")
@@ -91,8 +90,8 @@ func TestLockedFile(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon)
 }
 
-// TestCallOverBefore: a call that is over before it begins does nothing.
-func TestCallOverBefore(t *testing.T) {
+// TestCanceledBeforeCall checks that a call with an ended context does nothing.
+func TestCanceledBeforeCall(t *testing.T) {
 	b := open(t, testSettings(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -102,7 +101,7 @@ func TestCallOverBefore(t *testing.T) {
 	_, err3 := b.History(ctx, store.HistoryRequest{Job: "j", Limit: 1})
 	for _, err := range []error{err1, err2, err3} {
 		if !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.Canceled) {
-			t.Errorf("got %v; want surely not applied, cancelled", err)
+			t.Errorf("got %v; want ErrNotApplied, cancelled", err)
 		}
 	}
 	if n := len(history(t, b, "j")); n != 0 {
@@ -110,9 +109,9 @@ func TestCallOverBefore(t *testing.T) {
 	}
 }
 
-// TestOverBeforeCommit: a caller that gave up while its claim was judged is
-// granted nothing.
-func TestOverBeforeCommit(t *testing.T) {
+// TestCanceledBeforeCommit checks that a claim is not granted if its context ends during the
+// transaction.
+func TestCanceledBeforeCommit(t *testing.T) {
 	b := open(t, testSettings(t))
 	ctx, cancel := context.WithCancel(t.Context())
 	err := b.write.transact(ctx, func(p *step) error {
@@ -122,15 +121,15 @@ func TestOverBeforeCommit(t *testing.T) {
 		return err
 	})
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("got %v; want surely not applied", err)
+		t.Errorf("got %v; want ErrNotApplied", err)
 	}
 	if n := len(history(t, b, "j")); n != 0 {
 		t.Errorf("%d attempts", n)
 	}
 }
 
-// TestPanicInStep: a panic, which the SDK turns into an error, leaves the
-// writer free and nothing behind.
+// TestPanicInStep checks that a panic, which the SDK turns into an error, rolls back the
+// transaction and releases the writer.
 func TestPanicInStep(t *testing.T) {
 	b := open(t, testSettings(t))
 	func() {
@@ -150,8 +149,8 @@ func TestPanicInStep(t *testing.T) {
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 }
 
-// TestReplacedFile: a file that was moved away, deleted or replaced under the
-// running plugin is not written: other instances would use the other one.
+// TestReplacedFile checks that the backend stops writing to a file that was moved, deleted or
+// replaced, because other instances would use a different file.
 func TestReplacedFile(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -168,7 +167,7 @@ func TestReplacedFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused("is gone")
-	// Also a connection that is made anew makes no file.
+	// Reconnecting must not create a new file either.
 	if err := b.write.disconnect(); err != nil {
 		t.Fatal(err)
 	}
@@ -183,12 +182,12 @@ func TestReplacedFile(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon) // the same attempt: the file is back
 }
 
-// TestReconnect: a connection in doubt is dropped, and the next call makes
-// another.
+// TestReconnect checks that a connection in an unknown state is closed, and that the next call
+// opens a new one.
 func TestReconnect(t *testing.T) {
 	b := open(t, testSettings(t))
 	q := claimOf("j", time.Now().UnixMilli())
-	// COMMIT inside of the step ends the transaction under the writer's feet.
+	// A COMMIT inside the step ends the transaction without the writer's knowledge.
 	err := b.write.transact(t.Context(), func(*step) error { return b.write.conn.exec("COMMIT") })
 	if !errors.Is(err, store.ErrUnknown) {
 		t.Errorf("got %v; want unknown", err)
@@ -199,7 +198,8 @@ func TestReconnect(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon)
 }
 
-// TestCloseWaits: Close waits for the step under way, within its own bound.
+// TestCloseWaits checks that Close waits for the current transaction, but only until its context
+// ends.
 func TestCloseWaits(t *testing.T) {
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), testSettings(t)); err != nil {
@@ -227,10 +227,10 @@ func TestCloseWaits(t *testing.T) {
 	}
 }
 
-// TestRestoredBackup: a backup taken while the store is in use is whole; what
-// happened after it is forgotten, and still no token comes twice. This is the
-// procedure of the README: all instances stopped, and no -wal of the old file
-// left, or SQLite would apply it to the new one.
+// TestRestoredBackup checks that a backup taken while the store is in use is consistent, and that
+// no fencing token repeats after a restore, although later runs are lost. It follows the documented
+// procedure: stop all instances and remove the old -wal file, which SQLite would otherwise apply to
+// the restored file.
 func TestRestoredBackup(t *testing.T) {
 	set := testSettings(t)
 	now := time.Now().UnixMilli()

@@ -1,5 +1,5 @@
-// Command tamper changes a store of plugin sqlite past the plugin, for the
-// conformance suite: see tamper in package conformance/subject.
+// Command tamper modifies a SQLite store directly, bypassing the plugin. The conformance suite uses
+// it; see tamper in package conformance/subject.
 package main
 
 import (
@@ -28,7 +28,7 @@ type file struct {
 	path, namespace string
 }
 
-// Drop removes the file and what lies beside it.
+// Drop removes the database file and its -wal and -shm files.
 func (f file) Drop(context.Context) error {
 	for _, suffix := range []string{"", "-wal", "-shm"} {
 		if err := os.Remove(f.path + suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -60,8 +60,8 @@ func (f file) Newer(ctx context.Context) error {
 	return err
 }
 
-// Damage makes of one attempt after the other what no version writes. That it is
-// unfinished is left, so that the plugin can't help reading it.
+// Damage writes an invalid value into every attempt row. It leaves the column unfinished unchanged,
+// so that the plugin still reads the row.
 func (f file) Damage(ctx context.Context) (lines []string, err error) {
 	const of = " FROM anarchon_attempt WHERE job IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
 	var n int
@@ -81,7 +81,8 @@ func (f file) Damage(ctx context.Context) (lines []string, err error) {
 	return lines, nil
 }
 
-// Unknown puts another value into each row: none may be lost.
+// Unknown adds a column with a random value per row to every table, as a later version might. The
+// plugin must preserve these values.
 func (f file) Unknown(ctx context.Context) (lines []string, err error) {
 	tables, err := f.tables(ctx)
 	for _, table := range tables {
@@ -97,7 +98,7 @@ func (f file) Unknown(ctx context.Context) (lines []string, err error) {
 	return lines, err
 }
 
-// Dump writes a line for the file, whoever made it, and one for each row of each table.
+// Dump returns one line for the file, if it exists, and one line for each row of each table.
 func (f file) Dump(ctx context.Context) (lines []string, err error) {
 	if _, err := os.Lstat(f.path); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

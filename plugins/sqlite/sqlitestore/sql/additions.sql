@@ -1,22 +1,21 @@
--- What later versions than the first added to the tables of schema.sql. Instances of the
--- first one go on using such a file: they name the columns that they write, so each of
--- these has a default, which stands for "not known".
+-- Additions to schema.sql since the first release. Instances of that release can still use
+-- the file: their statements name the columns that they write, and each new column has a
+-- default that means "unknown".
 
--- Gaps between slots that were granted one after the other: there a job goes on if the
--- store's clock was ahead and is right again. 0 0: none. The older one is first.
+-- Gaps between consecutively granted slots, the older gap first; 0, 0 means none. A job
+-- resumes inside a gap after a store clock that was ahead has been corrected.
 ALTER TABLE anarchon_job ADD COLUMN gap1_from INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE anarchon_job ADD COLUMN gap1_to   INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE anarchon_job ADD COLUMN gap2_from INTEGER NOT NULL DEFAULT 0;
 ALTER TABLE anarchon_job ADD COLUMN gap2_to   INTEGER NOT NULL DEFAULT 0;
 
--- The schedule that planned the slot, as people write it, and whether a person asked
--- for the run (0 or 1).
+-- The schedule expression that produced the slot, and whether the run was triggered
+-- manually (0 or 1).
 ALTER TABLE anarchon_attempt ADD COLUMN schedule TEXT    NOT NULL DEFAULT '';
 ALTER TABLE anarchon_attempt ADD COLUMN by_hand  INTEGER NOT NULL DEFAULT 0;
 
--- A job's pause, or the last one that was. It is a table of its own because a job may be
--- paused before anything was granted of it, and a row in anarchon_job says that something
--- was.
+-- A job's current or most recent pause. This is a separate table because a job can be
+-- paused before its first claim, whereas a row in anarchon_job implies a granted claim.
 CREATE TABLE anarchon_pause (
     namespace  BLOB    NOT NULL,
     name       BLOB    NOT NULL,  -- of the job

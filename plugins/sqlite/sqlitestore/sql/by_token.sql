@@ -1,4 +1,4 @@
--- The attempt of a run that a token was granted to.
+-- Selects the attempt of a run that has the given fencing token.
 SELECT slot, attempt, token, instance, reason, status, handed_over, started_at, ended_at, error, by_hand,
        overlap, lease, lease_end, max_attempts, counted, unfinished, schedule, claim
 FROM anarchon_attempt

@@ -1,5 +1,5 @@
--- The store's now, and a page of a job's attempts, newest first, after the
--- place (?3, ?4). One row without an attempt if there is none.
+-- Selects the store's time and a page of a job's attempts, newest first, after the cursor
+-- (?3, ?4). If there are no attempts, one row holds only the time.
 SELECT n.now, a.slot, a.attempt, a.token, a.instance, a.reason, a.status, a.handed_over, a.started_at, a.ended_at, a.error, a.by_hand
 FROM (SELECT $NOW AS now) AS n
 LEFT JOIN (

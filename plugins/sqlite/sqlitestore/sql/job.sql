@@ -1,5 +1,5 @@
--- The job if it is known, its pause, the store's now, and the other job of the namespace
--- in which an unfinished run holds a claim id. Always one row.
+-- Selects the job if it exists, its pause, the store's time, and any other job in the
+-- namespace whose unfinished run uses the claim id. Always returns one row.
 SELECT j.newest, j.last_token, j.history, j.fingerprint, j.gap1_from, j.gap1_to, j.gap2_from, j.gap2_to, j.older_gaps,
        p.paused_at, p.until, p.paused_by, p.why, n.now, j.id, j.ended, (
     SELECT o.name

@@ -1,7 +1,7 @@
--- The store's now, and what is known of some jobs: the job, its pause, the attempts of its
--- newest slot, a row for each, and the latest time at which the lease of an unfinished run
--- began; that is null if no run is unfinished. One row without a name if there is no job,
--- and rows with a name only for those that are not known.
+-- Selects the store's time and, for each requested job, the job, its pause, the attempts of
+-- its newest slot (one row each), and the latest lease start of its unfinished runs (NULL
+-- if there are none). An unknown job yields a row with only its name. If there are no jobs,
+-- one row holds only the time.
 SELECT n.now, w.name, (
            SELECT max(iif(u.status = 'running', u.lease_end - u.lease, 0))
            FROM anarchon_attempt AS u INDEXED BY anarchon_unfinished

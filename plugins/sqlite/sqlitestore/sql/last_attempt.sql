@@ -1,4 +1,4 @@
--- The last attempt of a run.
+-- Selects the last attempt of a run.
 SELECT slot, attempt, token, instance, reason, status, handed_over, started_at, ended_at, error, by_hand,
        overlap, lease, lease_end, max_attempts, counted, unfinished, schedule, claim
 FROM anarchon_attempt

@@ -1,15 +1,15 @@
--- Format 1. Names are blobs: every UTF-8 name, compared byte by byte, whatever
--- the file's encoding. Times are Unix milliseconds of the store's clock,
--- lengths milliseconds. Later versions may add columns and tables; a version
--- keeps what it does not know.
+-- Format 1. Names are blobs, so that they are compared byte by byte regardless of the
+-- file's encoding. Times are Unix milliseconds of the store's clock, and durations are
+-- milliseconds. Later versions may add columns and tables, which older versions preserve.
+-- SQLite stores CREATE statements verbatim, including the comments inside them.
 
 CREATE TABLE anarchon_meta (
     key   TEXT PRIMARY KEY,
     value TEXT NOT NULL
 ) STRICT, WITHOUT ROWID;
 
--- One row per job that something was granted of, kept for ever: newest is the
--- whole claim memory.
+-- One row per job that has been granted a claim. Rows are kept indefinitely, because the
+-- column newest is what prevents a slot from being granted twice.
 CREATE TABLE anarchon_job (
     id          INTEGER PRIMARY KEY,
     namespace   BLOB    NOT NULL,
@@ -22,8 +22,8 @@ CREATE TABLE anarchon_job (
     UNIQUE (namespace, name)
 ) STRICT;
 
--- One row per granted attempt. A run is its last attempt's row: unfinished = 1
--- there means that the run goes on, open (status running) or handed over.
+-- One row per granted attempt. The row of a run's last attempt holds the run's state:
+-- unfinished = 1 means that the run is running or has been handed over.
 CREATE TABLE anarchon_attempt (
     job          INTEGER NOT NULL REFERENCES anarchon_job (id),
     slot         INTEGER NOT NULL,
@@ -48,7 +48,7 @@ CREATE TABLE anarchon_attempt (
 
 CREATE INDEX anarchon_unfinished ON anarchon_attempt (job, slot) WHERE unfinished = 1;
 
--- A claim id is remembered with the last attempt of an unfinished run.
+-- Finds a claim id among the last attempts of unfinished runs.
 CREATE INDEX anarchon_claim ON anarchon_attempt (claim) WHERE unfinished = 1;
 
 INSERT INTO anarchon_meta (key, value) VALUES ('format', '1');

@@ -1,5 +1,5 @@
--- Drops the attempts of the oldest ended run of a job. Every run has an attempt
--- 1; one at a time needs no list in a temporary table.
+-- Deletes the attempts of a job's oldest ended run, which is found by its attempt 1.
+-- Deleting one run at a time avoids a temporary table.
 DELETE FROM anarchon_attempt
 WHERE job = CAST(?1 AS INTEGER) AND slot = (
     SELECT e.slot

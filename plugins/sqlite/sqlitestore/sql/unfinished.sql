@@ -1,6 +1,6 @@
--- The store's now, and the unfinished runs of all jobs of a namespace; of others a row
--- without a name, and one without a run if there is none. The unfinished runs of all
--- namespaces are few, so they are walked, and the job is looked up.
+-- Selects the store's time and the unfinished runs of a namespace. Runs of other namespaces
+-- yield rows without a name. If there are no runs, one row holds only the time. Unfinished
+-- runs are few, so the query scans them all and looks up each job.
 SELECT n.now, j.name, j.newest, j.last_token, j.gap1_from, j.gap1_to, j.gap2_from, j.gap2_to, j.older_gaps,
        a.slot, a.attempt, a.token, a.instance, a.status, a.ended_at, a.by_hand, a.lease, a.lease_end, a.counted
 FROM (SELECT $NOW AS now) AS n

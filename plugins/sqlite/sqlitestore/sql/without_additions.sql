@@ -1,5 +1,5 @@
--- Goes before a recall of a file without the tables and columns of additions.sql, which
--- may be read only.
+-- Prefix for read queries on a file that lacks the tables and columns of additions.sql. The
+-- file may be read-only, so it cannot be migrated.
 WITH anarchon_job AS (
     SELECT *, 0 AS gap1_from, 0 AS gap1_to, 0 AS gap2_from, 0 AS gap2_to, '' AS older_gaps FROM main.anarchon_job),
 anarchon_attempt AS (

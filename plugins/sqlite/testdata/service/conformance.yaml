@@ -1,4 +1,4 @@
-# As that of the plugin sqlite.
+# The same configuration as that of the sqlite plugin.
 variants:
   default:
     kind: lease

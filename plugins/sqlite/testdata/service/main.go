@@ -1,6 +1,6 @@
-// Command service is a plugin that is a service itself: its backend runs in its process, as
-// storekit.Plugin.InProcess has it. So the conformance suite judges that form, too, kills and
-// all. For another backend change the factory.
+// Command service is a plugin that runs its backend through storekit.Plugin.InProcess, as a service
+// that embeds the backend does. It lets the conformance suite test that mode, including process
+// kills. To test another backend, change the factory.
 package main
 
 import (
@@ -19,7 +19,7 @@ func main() {
 	storekit.Serve(func(env storekit.Env) storekit.Backend { return &service{env: env} })
 }
 
-// unimplemented lies deeper than the client, whose verbs so are the service's.
+// unimplemented adds a level of embedding, so that the client's methods take precedence.
 type unimplemented struct{ storekit.Unimplemented }
 
 type service struct {
@@ -37,7 +37,7 @@ func (s *service) Configure(ctx context.Context, cfg storekit.Config) (err error
 		case storekit.TypeString:
 			options[o.Name] = cfg.String(o.Name)
 			if strings.HasPrefix(cfg.String(o.Name), "@") {
-				options[o.Name] = "@" + cfg.String(o.Name) // it names no file
+				options[o.Name] = "@" + cfg.String(o.Name) // the value is literal, not a file name
 			}
 		case storekit.TypeInt:
 			options[o.Name] = cfg.Int(o.Name)
@@ -56,23 +56,23 @@ func (s *service) Configure(ctx context.Context, cfg storekit.Config) (err error
 func (s *service) Close(context.Context) error { return s.Client.Close() }
 
 func (s *service) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return atOnce(ctx, qs, s.Claim)
+	return sendConcurrently(ctx, qs, s.Claim)
 }
 
 func (s *service) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return atOnce(ctx, qs, s.Heartbeat)
+	return sendConcurrently(ctx, qs, s.Heartbeat)
 }
 
 func (s *service) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return atOnce(ctx, qs, s.Finish)
+	return sendConcurrently(ctx, qs, s.Finish)
 }
 
-// atOnce asks as a service does whose jobs are due together.
-func atOnce[Q, A any](ctx context.Context, qs []Q, ask func(context.Context, Q) (A, error)) []store.Result[A] {
+// sendConcurrently sends the requests concurrently, like a service whose jobs are due at the same time.
+func sendConcurrently[Q, A any](ctx context.Context, qs []Q, send func(context.Context, Q) (A, error)) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
 	var all sync.WaitGroup
 	for i, q := range qs {
-		all.Go(func() { results[i].Answer, results[i].Err = ask(ctx, q) })
+		all.Go(func() { results[i].Answer, results[i].Err = send(ctx, q) })
 	}
 	all.Wait()
 	return results
