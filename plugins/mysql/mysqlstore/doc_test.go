@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// TestPageListsOptions checks that docs/mysql.md contains the generated table of options and
+// TestPageListsOptions checks that docs/stores/mysql.md contains the generated table of options and
 // mentions every server setting in the store's description.
 func TestPageListsOptions(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/stores/mysql.md")
@@ -27,7 +27,7 @@ func TestPageListsOptions(t *testing.T) {
 	}
 }
 
-// TestPageSQL runs the SQL in docs/mysql.md that reads the history and deletes a job.
+// TestPageSQL runs the SQL in docs/stores/mysql.md that reads the history and deletes a job.
 func TestPageSQL(t *testing.T) {
 	text, err := os.ReadFile("../../../docs/stores/mysql.md")
 	if err != nil {

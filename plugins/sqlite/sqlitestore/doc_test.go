@@ -8,7 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
-// TestPageListsOptions checks that docs/sqlite.md contains the generated table of options.
+// TestPageListsOptions checks that docs/stores/sqlite.md contains the generated table of options.
 func TestPageListsOptions(t *testing.T) {
 	b, err := os.ReadFile("../../../docs/stores/sqlite.md")
 	if err != nil {
