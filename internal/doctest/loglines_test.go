@@ -95,7 +95,7 @@ func logLines(t *testing.T, roots ...string) map[string]string {
 			}
 			ast.Inspect(file, func(n ast.Node) bool {
 				text := lineOf(n)
-				if f, ok := n.(*ast.FuncDecl); ok && f.Name.Name == "line" && f.Recv == nil { // core's, of events
+				if f, ok := n.(*ast.FuncDecl); ok && f.Name.Name == "logLine" && f.Recv == nil { // core's, of events
 					ast.Inspect(f, func(n ast.Node) bool {
 						if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) == 2 {
 							if text := textOf(r.Results[0]); strings.Trim(text, "…") != "" {
