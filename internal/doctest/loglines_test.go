@@ -129,7 +129,7 @@ func lineOf(n ast.Node) string {
 	if !ok {
 		return ""
 	}
-	at, known := map[string]int{"Debug": 0, "Info": 0, "Warn": 0, "Error": 0, "warn": 0, "say": 1, "LogAttrs": 2}[f.Sel.Name]
+	at, known := map[string]int{"Debug": 0, "Info": 0, "Warn": 0, "Error": 0, "warn": 0, "logHost": 1, "LogAttrs": 2}[f.Sel.Name]
 	if !known || at >= len(call.Args) {
 		return ""
 	}
