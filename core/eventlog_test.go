@@ -101,14 +101,23 @@ func TestEveryEventHasALine(t *testing.T) {
 			t.Errorf("%s has no line of its own: %q", name, msg)
 		}
 	}
-	file, err := parser.ParseFile(token.NewFileSet(), "event.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "eventlog.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Every event type has a level method, because the Event interface requires it.
+	declared := 0
 	for _, d := range file.Decls {
 		f, ok := d.(*ast.FuncDecl)
-		if ok && f.Name.Name == "event" && !seen[f.Recv.List[0].Type.(*ast.Ident).Name] {
-			t.Errorf("allEvents lacks %s", f.Recv.List[0].Type.(*ast.Ident).Name)
+		if !ok || f.Recv == nil || f.Name.Name != "level" {
+			continue
 		}
+		declared++
+		if name := f.Recv.List[0].Type.(*ast.Ident).Name; !seen[name] {
+			t.Errorf("allEvents lacks %s", name)
+		}
+	}
+	if declared < len(seen) {
+		t.Errorf("found %d level methods in eventlog.go, but allEvents has %d event types", declared, len(seen))
 	}
 }
