@@ -85,16 +85,16 @@ func TestRunNowIsRefused(t *testing.T) {
 		refused(t, b.RunNow(t.Context(), "other", 0, kim), core.ErrUnknownJob, `job "other"`)
 		refused(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "by is empty")
 		refused(t, b.RunNow(t.Context(), "job", 1<<60, kim), store.ErrInvalid, "slot")
-		refused(t, b.RunNow(t.Context(), "job", time.Now().Add(-time.Hour).UnixMilli(), kim), core.ErrRefused, "asked for 1h ago", "ask anew")
+		refused(t, b.RunNow(t.Context(), "job", time.Now().Add(-time.Hour).UnixMilli(), kim), core.ErrRefused, "the request is 1h old", "send a new request")
 		refused(t, b.RunNow(t.Context(), "job", time.Now().Add(time.Hour).UnixMilli(), kim), core.ErrRefused, "ahead of the store's clock")
 
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		time.Sleep(10 * time.Second)
-		refused(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, `it runs already: "a, asked by kim: to see" holds its slot 2000-01-01T00:10:00`, "of the lease left; wait for its end, or stop it")
+		refused(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, `the job is already running: "a, asked by kim: to see" holds slot 2000-01-01T00:10:00`, "of the lease left; wait for that run to end, or stop it")
 		refused(t, a.RunNow(t.Context(), "other", 0, kim), core.ErrRefused, "MaxRuns is 1")
 		before := time.Now().Add(-20 * time.Second).UnixMilli()
 		time.Sleep(time.Minute)
-		refused(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused, "a newer slot of it was run since; ask anew")
+		refused(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused, "a newer slot of the job has run since the request was made; send a new request")
 
 		b.link.set(cut)
 		refused(t, b.RunNow(t.Context(), "job", 0, kim), store.ErrNotApplied, "cut")
@@ -130,7 +130,7 @@ func TestRunNowUnheard(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		err := a.RunNow(ctx, "job", slot, kim)
-		refused(t, err, store.ErrUnknown, "it may yet", "ask again with the same slot")
+		refused(t, err, store.ErrUnknown, "may still start", "retry with the same slot")
 		refused(t, a.RunNow(t.Context(), "job", slot, kim), store.ErrUnknown)
 		a.link.set(whole)
 		ok(t, a.RunNow(t.Context(), "job", slot, kim))
@@ -152,7 +152,7 @@ func TestRunNowWithWrongClocks(t *testing.T) {
 			if err := a.RunNow(t.Context(), "job", 0, kim); by.Abs() < time.Minute {
 				ok(t, err)
 			} else {
-				refused(t, err, core.ErrRefused, "this instance's clock is 1h", "set the clocks right")
+				refused(t, err, core.ErrRefused, "this instance's clock is 1h", "synchronize the clocks")
 			}
 			a.stop()
 			<-a.err

@@ -120,7 +120,7 @@ func (m *machine) startClaim(now instant, j *job, slot int64, reason store.Reaso
 func (m *machine) sendClaim(now instant, c *claim) {
 	if !c.reserved && m.atCapacity() {
 		if c.manual != nil && !c.maybeGranted { // fail fast, because the caller can try another instance
-			m.replyAll(c, refusedf("this instance runs as many handlers as it may (MaxRuns is %d); wait for one to end, or ask another instance", m.maxRuns))
+			m.replyAll(c, refusedf("this instance is at capacity (MaxRuns is %d); wait for a run to end, or send the request to another instance", m.maxRuns))
 			m.endRun(c)
 			return
 		}

@@ -167,7 +167,7 @@ func (e clockError) Error() string {
 	if by < 0 {
 		by, direction, refused = -by, "ahead of", "early"
 	}
-	return fmt.Sprintf("this instance's clock is %s %s the store's: its claims come too %s; set the clocks right", store.FormatDuration(by.Round(time.Second)), direction, refused)
+	return fmt.Sprintf("this instance's clock is %s %s the store's, so its claims are too %s; synchronize the clocks", store.FormatDuration(by.Round(time.Second)), direction, refused)
 }
 
 // healthError returns why this instance cannot run due jobs, or nil.

@@ -131,13 +131,13 @@ func (m *machine) reply(req *triggerRequest, err error) {
 func triggerError(s Skipped) error {
 	switch s.Reason {
 	case SkipLate:
-		return refusedf("it was asked for %s ago, and is too old to begin; ask anew", store.FormatDuration(s.By.Round(time.Second)))
+		return refusedf("the request is %s old, which is too late to start the run; send a new request", store.FormatDuration(s.By.Round(time.Second)))
 	case SkipEarly:
 		return refusedf("the requested slot is %s ahead of the store's clock", store.FormatDuration(s.By.Round(time.Second)))
 	case SkipPaused:
 		return refusedf("the job is %s, and this version of the store's plugin cannot run a paused job; resume it first", s.Holder)
 	case SkipSuperseded:
-		return refusedf("a newer slot of it was run since; ask anew")
+		return refusedf("a newer slot of the job has run since the request was made; send a new request")
 	case SkipStopped:
 		return ErrStopped
 	case SkipRemoved:
@@ -150,12 +150,12 @@ func triggerError(s Skipped) error {
 
 // overlapError returns the error for a manual run that was denied because another run is held.
 func overlapError(ans *store.ClaimAnswer) error {
-	return refusedf("it runs already: %q holds its slot %s, with %s of the lease left; wait for its end, or stop it", ans.Holder, slotText(ans.Slot), store.FormatDuration(ans.Left.Round(100*time.Millisecond)))
+	return refusedf("the job is already running: %q holds slot %s, with %s of the lease left; wait for that run to end, or stop it", ans.Holder, slotText(ans.Slot), store.FormatDuration(ans.Left.Round(100*time.Millisecond)))
 }
 
 var (
 	errSlotPending    = refusedf("the job's scheduled slot is being claimed right now; check the job's status and try again")
-	errOutcomeUnknown = fmt.Errorf("the store did not say whether the run may begin, and it may yet: ask again with the same slot: %w", store.ErrUnknown)
+	errOutcomeUnknown = fmt.Errorf("the store did not confirm or deny the claim, so the run may still start; retry with the same slot: %w", store.ErrUnknown)
 )
 
 func refusedf(format string, args ...any) error {

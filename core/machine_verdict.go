@@ -63,7 +63,7 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 		m.handleEarly(now, c, ans.By)
 	default:
 		// A verdict from a newer protocol version is not a grant, and retrying would not help.
-		c.lastErr = errors.New("the store answered a verdict that this version does not know: " + ans.Verdict.String())
+		c.lastErr = errors.New("the store returned a verdict that this version does not recognize: " + ans.Verdict.String())
 		m.handleInvalidClaim(now, c)
 	}
 }

@@ -25,7 +25,7 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	if c, err := Open(t.Context(), p); err == nil {
 		c.Close()
 		t.Fatal("Open succeeded without a store although StartWithoutStore is not set")
-	} else if !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, store.ErrNotApplied) || strings.Contains(err.Error(), "the store is away") {
+	} else if !errors.Is(err, store.ErrUnavailable) || !errors.Is(err, store.ErrNotApplied) || strings.Contains(err.Error(), "store unavailable") {
 		t.Errorf("%v; want the error class, but not its text", err)
 	}
 	p.StartWithoutStore = true
@@ -119,4 +119,13 @@ func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 			t.Errorf("%d warnings, %d of the password, %d events; want 4, 1, and one for each try", all, news, tries)
 		}
 	})
+}
+
+// The text of store.ErrUnavailable is stripped in its current form and in that of older plugins.
+func TestOpenErrorStripsUnavailableText(t *testing.T) {
+	for _, class := range []string{store.ErrUnavailable.Error(), "surely not applied: the store is away"} {
+		if got, want := openError(errors.New(class+": no route")).Error(), "configure: no route"; got != want {
+			t.Errorf("with the prefix %q: got %q, want %q", class, got, want)
+		}
+	}
 }

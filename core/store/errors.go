@@ -36,7 +36,7 @@ var (
 	// but may become available later. A backend returns it when it is opened. If
 	// [Store.Describe] returns it, the scheduler starts anyway and retries Describe. It
 	// matches [ErrNotApplied].
-	ErrUnavailable = fmt.Errorf("%w: the store is away", ErrNotApplied)
+	ErrUnavailable = fmt.Errorf("%w: store unavailable", ErrNotApplied)
 
 	// ErrAway is the same error value as [ErrUnavailable].
 	//
@@ -44,8 +44,8 @@ var (
 	ErrAway = ErrUnavailable
 )
 
-// The texts of the errors above must not change: the plugin host strips them from the
-// messages of plugins, which may be of another version.
+// The plugin host strips the texts of the errors above from the messages of plugins, which
+// may be of another version. If a text changes, the host must strip the old text too.
 
 // InvalidError reports a request field that violates a rule. It matches [ErrInvalid].
 type InvalidError struct {

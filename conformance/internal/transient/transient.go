@@ -22,7 +22,7 @@ var (
 	}
 	// unavailablePhrases apply to a [store.ErrNotApplied] only.
 	unavailablePhrases = []string{
-		"the store is away", "the call was over", "timeout", "context canceled", "busy", "locked",
+		"store unavailable", "the store is away", "the call was over", "timeout", "context canceled", "busy", "locked",
 		"connection", "no responders",
 	}
 	crashPhrases = []string{
