@@ -12,16 +12,16 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// absurd is an instance whose store answers anything: each number is at an edge of
-// its type or of the protocol.
+// absurd is an instance whose store returns extreme values: each number is at a limit of its type
+// or of the protocol.
 type absurd struct {
 	instant
 	m       *machine
 	rand    *rand.Rand
 	pending []func()
 	calls   int
-	replies map[*triggerRequest]int // to each
-	turned  chan struct{}           // takes one after a turn, if nobody has looked since the last
+	replies map[*triggerRequest]int // number of replies to each request
+	turned  chan struct{}           // signalled after a turn, without blocking
 }
 
 func oneNumber(r *rand.Rand) int64 {
@@ -31,7 +31,7 @@ func oneNumber(r *rand.Rand) int64 {
 
 func (a *absurd) number() int64 { return oneNumber(a.rand) }
 
-// slot is mostly one that the instance has to do with.
+// slot returns a slot for a response, usually one that the instance knows.
 func (a *absurd) slot() int64 {
 	if a.rand.IntN(4) == 0 {
 		return a.number()
@@ -46,7 +46,7 @@ func (a *absurd) err() error {
 	return oneOf(a.rand, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown, errors.New("of no class"))
 }
 
-// do answers what the machine asks, in the next millisecond.
+// do responds to an action of the machine in the next millisecond.
 func (a *absurd) do(act action) {
 	answer := func(f func()) {
 		a.calls++
@@ -100,8 +100,8 @@ func (a *absurd) do(act action) {
 	}
 }
 
-// live lets the instance live for so long. Each millisecond in which it does not
-// sleep is one turn.
+// live runs the instance for the given time. Each millisecond in which it does not sleep is one
+// turn.
 func (a *absurd) live(d time.Duration) error {
 	for end := a.mono + int64(d); a.mono < end; {
 		pending := a.pending
@@ -155,8 +155,8 @@ func sane(j *job) error {
 	return nil
 }
 
-// TestAbsurdAnswers: whatever a store says, a turn ends, the machine goes on, and it
-// asks no faster than it should.
+// TestAbsurdAnswers checks that, whatever a store returns, every turn ends, the machine keeps
+// working, and its rate of calls stays bounded.
 func TestAbsurdAnswers(t *testing.T) {
 	seeds := uint64(24)
 	if testing.Short() || RaceDetector {
@@ -192,7 +192,7 @@ func TestAbsurdAnswers(t *testing.T) {
 				t.Fatalf("seed %d: a turn does not end", seed)
 			}
 		}
-		// It may watch 1000 runs of each job, and ask for each again every 250 ms.
+		// The machine may be a standby for 1000 runs of each job and claim each one every 250 ms.
 		if most := 2 * maxWatchedRuns * int(lives/(250*time.Millisecond)); a.calls > most {
 			t.Errorf("seed %d: %d calls to the store in %v", seed, a.calls, lives)
 		}
@@ -216,7 +216,8 @@ func TestAbsurdAnswers(t *testing.T) {
 	}
 }
 
-// TestEarlyIsNoTightLoop: a store that says early by nothing, again and again.
+// TestEarlyIsNoTightLoop checks that the machine does not busy-loop when the store keeps returning
+// VerdictEarly with a zero duration.
 func TestEarlyIsNoTightLoop(t *testing.T) {
 	for _, by := range []time.Duration{math.MinInt64, -1, 0, 1} {
 		m, c := claiming(t)
@@ -250,8 +251,8 @@ func claiming(t *testing.T) (*machine, *claim) {
 	return nil, nil
 }
 
-// TestStoresClockAtTheEdge: a clock that is millennia off is told as far off, in its
-// direction.
+// TestExtremeStoreClock checks that a store clock that is millennia off is reported as a large skew
+// with the correct sign.
 func TestStoresClockAtTheEdge(t *testing.T) {
 	for _, storeNow := range []int64{store.MaxSlot, math.MaxInt64 - 1, math.MaxInt64} {
 		m := newMachine(machineConfig{})

@@ -17,7 +17,8 @@ import (
 
 type claimResults = []store.Result[store.ClaimAnswer]
 
-// batcher takes claims in batches. The results of its first one pass through bend.
+// batcher is a store that accepts batches of claims. Its bend function can alter the results of the
+// first batch.
 type batcher struct {
 	store.Store
 	bend    func(claimResults) claimResults
@@ -39,7 +40,8 @@ func (b *batcher) Batches() store.Batches {
 
 const dueTogether = 300 // two batches
 
-// runTogether has so many jobs fall due at once: each must run once, as its first attempt.
+// runTogether makes dueTogether jobs due at the same time and checks that each runs once, as a
+// first attempt.
 func runTogether(t *testing.T, on store.Store) {
 	s, err := core.New(on, core.Options{Logger: discard})
 	if err != nil {
@@ -87,7 +89,7 @@ func TestBatches(t *testing.T) {
 	}
 }
 
-// countsClaims has the method Batches without knowing it.
+// countsClaims is a store wrapper that gets the method Batches only through embedding.
 type countsClaims struct {
 	*batcher
 	claims atomic.Int32

@@ -9,8 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// benchMachine returns a machine with n jobs, each minute, whose first sweep was
-// answered.
+// benchMachine returns a machine with n jobs that are due every minute. Its first sweep has
+// completed.
 func benchMachine(tb testing.TB, n int) (*machine, instant) {
 	now := instant{wall: msToWall(1767225601000), mono: int64(time.Hour)}
 	id := uint64(0)
@@ -34,7 +34,7 @@ func benchMachine(tb testing.TB, n int) (*machine, instant) {
 	return m, now
 }
 
-// granted lets the first job's slot fall due and be granted.
+// granted makes the first job's slot fall due and grants its claim.
 func benchGrant(tb testing.TB, m *machine, now instant) (*attempt, instant) {
 	due, _ := m.slots.NextDue()
 	now.mono += due - now.wall
@@ -54,7 +54,7 @@ func benchGrant(tb testing.TB, m *machine, now instant) (*attempt, instant) {
 	return nil, now
 }
 
-// BenchmarkTick: the clock is looked at and nothing is due.
+// BenchmarkTick measures a tick when nothing is due.
 func BenchmarkTick(b *testing.B) {
 	for _, jobs := range []int{1, 100_000} {
 		b.Run(fmt.Sprint("jobs=", jobs), func(b *testing.B) {
@@ -69,7 +69,7 @@ func BenchmarkTick(b *testing.B) {
 	}
 }
 
-// BenchmarkHeartbeat: a heartbeat falls due, is sent, and answered.
+// BenchmarkHeartbeat measures sending a heartbeat and handling its response.
 func BenchmarkHeartbeat(b *testing.B) {
 	renew := renewing(b)
 	b.ReportAllocs()
@@ -79,12 +79,12 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 }
 
-// renewing returns a function that lets the heartbeat of a run fall due, sends it, and
-// answers it.
+// renewing returns a function that advances to a run's next heartbeat, sends it, and responds to
+// it.
 func renewing(tb testing.TB) func() {
 	m, now := benchMachine(tb, 1)
 	r, now := benchGrant(tb, m, now)
-	m.slots.Remove(r.job) // its next slots are another matter
+	m.slots.Remove(r.job) // keep the job's later slots out of the measurement
 	m.recall.sweepAt = never
 	return func() {
 		step := r.beatAt - now.mono
@@ -97,7 +97,7 @@ func renewing(tb testing.TB) func() {
 	}
 }
 
-// BenchmarkReschedule: a slot falls due, and its job is planned anew among others.
+// BenchmarkReschedule measures scheduling a job's next slot among many other jobs.
 func BenchmarkReschedule(b *testing.B) {
 	for _, jobs := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint("jobs=", jobs), func(b *testing.B) {
@@ -111,9 +111,8 @@ func BenchmarkReschedule(b *testing.B) {
 	}
 }
 
-// rescheduling returns a function that plans the job anew whose slot is due next. That
-// the slot is claimed is another matter: the instance has something to do with it
-// already.
+// rescheduling returns a function that reschedules the job that is due next. The instance already
+// tracks that slot, so no claim is included in the measurement.
 func rescheduling(tb testing.TB, jobs int) func() {
 	m, now := benchMachine(tb, jobs)
 	known := &standby{}
@@ -135,7 +134,7 @@ func rescheduling(tb testing.TB, jobs int) func() {
 	}
 }
 
-// BenchmarkRun: a slot falls due, is claimed, granted, run and finished.
+// BenchmarkRun measures a whole run: a slot falls due and is claimed, granted, run and finished.
 func BenchmarkRun(b *testing.B) {
 	m, now := benchMachine(b, 1)
 	m.recall.sweepAt = never
@@ -151,14 +150,14 @@ func BenchmarkRun(b *testing.B) {
 	}
 }
 
-// reportCPU adds the processor time of the whole loop, which a busy machine does
-// not stretch as it does the time on the wall.
+// reportCPU reports the CPU time of the loop, which depends less on the load of the host than wall
+// time does.
 func reportCPU(b *testing.B) func() {
 	before := cpuTime()
 	return func() { b.ReportMetric(float64(cpuTime()-before)/float64(b.N), "cpu-ns/op") }
 }
 
-// TestHotPathsDoNotAllocate holds in every test run what the benchmarks show.
+// TestHotPathsDoNotAllocate enforces the benchmarks' allocation counts in every test run.
 func TestHotPathsDoNotAllocate(t *testing.T) {
 	m, now := benchMachine(t, 100)
 	r, now := benchGrant(t, m, now)
@@ -181,7 +180,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 	j := r.job
 	m.scheduleSlot(j, r.slot)
 	reschedule := func() {
-		r.slot = j.slot // it has something to do with the slot already
+		r.slot = j.slot // the slot is already tracked, so it is not claimed
 		m.slotDue(now, j)
 		now.wall += int64(time.Minute)
 		now.mono += int64(time.Minute)
@@ -192,8 +191,8 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 	}
 }
 
-// BenchmarkJobStatus: what it takes from the leases' renewals to tell of all jobs; their next
-// slots are computed elsewhere.
+// BenchmarkJobStatus measures how long a status snapshot of all jobs blocks the machine, and with
+// it lease renewals. The jobs' next slots are computed outside the machine.
 func BenchmarkJobStatus(b *testing.B) {
 	m, now := benchMachine(b, 10_000)
 	for b.Loop() {

@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// obliging is a store that grants and records everything and takes no time.
+// obliging is a store that grants and records everything without delay.
 type obliging struct {
 	store.Store
 	token atomic.Int64
@@ -29,11 +29,11 @@ func (*obliging) Finish(context.Context, store.FinishRequest) (store.FinishAnswe
 	return store.FinishAnswer{Recorded: true}, nil
 }
 
-// burst is what many goroutines say that begin at one instant.
+// burst collects the start delays of many goroutines that are due at the same instant.
 type burst struct {
-	late  [1000]time.Duration // each has its own place, so that it needs no lock
+	late  [1000]time.Duration // one element per goroutine, so no lock is needed
 	begun sync.WaitGroup
-	end   chan struct{} // closed once all have begun: to finish is another matter
+	end   chan struct{} // closed when all have started, so that finishing does not delay the starts
 }
 
 func newBurst() *burst {
@@ -42,14 +42,14 @@ func newBurst() *burst {
 	return b
 }
 
-// begin is what each does.
+// begin records the start of one goroutine.
 func (b *burst) begin(i int, due time.Time) {
 	b.late[i] = time.Since(due)
 	b.begun.Done()
 	<-b.end
 }
 
-// over waits for all, and returns what 99 of 100 kept to, in milliseconds.
+// over waits for all goroutines and returns the 99th percentile of their delays, in milliseconds.
 func (b *burst) over() float64 {
 	b.begun.Wait()
 	close(b.end)
@@ -57,10 +57,10 @@ func (b *burst) over() float64 {
 	return b.late[len(b.late)*99/100].Seconds() * 1000
 }
 
-// TestBudgetStartPrecision: how long after their slot 1 000 jobs start that are due at
-// once, without jitter, in real time; the store takes none of it. What the system takes to
-// begin as many goroutines after a timer is measured between the slots. It is the first of
-// the budgets to run: a heap in which there were 100 000 jobs is another one.
+// TestBudgetStartPrecision measures, in real time, the start delay of 1,000 jobs that share a slot,
+// with no jitter and no store latency. Between the slots it measures a baseline: starting as many
+// plain goroutines from a timer. It must be the first budget test to run, because a heap that has
+// held 100,000 jobs behaves differently.
 func TestBudgetStartPrecision(t *testing.T) {
 	budget.Only(t)
 	s, err := New(&obliging{Store: model.New(model.Options{})}, Options{Logger: slog.New(slog.DiscardHandler)})
@@ -78,7 +78,7 @@ func TestBudgetStartPrecision(t *testing.T) {
 		}
 	}
 	next := func() time.Time { return time.Now().Truncate(time.Second).Add(time.Second) }
-	time.Sleep(time.Until(next())) // so that the first slot finds all jobs there
+	time.Sleep(time.Until(next())) // so that all jobs are added before the first slot
 	ctx, cancel := context.WithCancel(t.Context())
 	stopped := make(chan error, 1)
 	go func() { stopped <- s.Run(ctx) }()

@@ -8,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// leastCPU returns the least processor time that f took, per call, in rounds of so many
-// calls. A neighbour that slows them down for a few seconds does not count.
+// leastCPU returns the minimum CPU time per call of f over several rounds. Taking the minimum
+// filters out temporary load from other processes.
 func leastCPU(t *testing.T, calls int, f func()) (ns float64) {
 	t.Helper()
 	var rounds []float64
@@ -26,8 +26,8 @@ func leastCPU(t *testing.T, calls int, f func()) (ns float64) {
 	return ns
 }
 
-// TestBudgetMachine: what the machine needs to look at its timers, to renew a lease,
-// and to plan a job anew.
+// TestBudgetMachine measures the CPU time of a tick, a lease renewal, and the rescheduling of a
+// job.
 func TestBudgetMachine(t *testing.T) {
 	budget.Only(t)
 	row := func(what string, most float64, calls int, f func()) {
@@ -47,8 +47,8 @@ func TestBudgetMachine(t *testing.T) {
 	}
 }
 
-// TestBudgetHundredThousandJobs: heap, goroutines, time to add, and what they cost
-// while they wait.
+// TestBudgetHundredThousandJobs measures the heap, goroutines, time to add, and idle cost of
+// 100,000 jobs.
 func TestBudgetHundredThousandJobs(t *testing.T) {
 	budget.Only(t)
 	many := holdMany(t)

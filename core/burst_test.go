@@ -15,10 +15,10 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// moody is a store that treats each job's claims in the way that its name says.
+// moody is a store whose behaviour for a claim is selected by the job's name.
 type moody struct {
 	store.Store
-	mu   sync.Mutex // of the claims that wait for each other
+	mu   sync.Mutex // serializes the claims that must block each other
 	over chan struct{}
 }
 
@@ -50,9 +50,9 @@ func (m *moody) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimA
 	return m.Store.Claim(ctx, req)
 }
 
-// TestBurstOnAMoodyStore: in real time, of many jobs that are due at once those run that
-// the store answers about, whatever it does to the claims beside theirs; a stop in the
-// midst of it ends in time, and leaves no goroutine behind but those that the store keeps.
+// TestBurstOnAMisbehavingStore makes many jobs due together, in real time. The jobs whose claims
+// get a response must run, whatever the store does with the other claims. A stop during the burst
+// must end in time and leak only the goroutines that the store blocks.
 func TestBurstOnAMoodyStore(t *testing.T) {
 	const each = 40
 	st := &moody{Store: coretest.NewStore(store.KindLease), over: make(chan struct{})}

@@ -8,7 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// An outage tells each cause once: what began it must not hide what keeps it up.
+// Each cause of an outage is reported once, so that the first error does not hide a later one that
+// prolongs the outage.
 func TestCausesOfAnOutage(t *testing.T) {
 	var h healthState
 	for _, c := range []struct {

@@ -13,15 +13,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// clicked is a click, and what whoever made it was told.
+// clicked is a RunNow request and its result.
 type clicked struct {
 	slot int64
 	err  error
 }
 
-// TestClicksAreAnsweredTruly: people click on three instances while connections fail. Whoever
-// is told that a slot has its run finds it granted, whoever is refused finds no run, and no
-// attempt is begun twice.
+// TestRunNowResultsMatchTheStore calls RunNow on three instances while connections fail. A
+// successful request must have a granted run, a refused request must have none, and no attempt may
+// start twice.
 func TestClicksAreAnsweredTruly(t *testing.T) {
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestClicksAreAnsweredTruly(t *testing.T) {
 				all[rng.IntN(3)].link.set([]fault{whole, whole, whole, cut, mute}[rng.IntN(5)])
 				slot := time.Now().UnixMilli()
 				if len(slots) > 0 && rng.IntN(3) == 0 {
-					slot = slots[len(slots)-1] // the same click again
+					slot = slots[len(slots)-1] // repeat the previous request
 				}
 				slots = append(slots, slot)
 				in := all[rng.IntN(3)]
@@ -64,13 +64,13 @@ func TestClicksAreAnsweredTruly(t *testing.T) {
 				}
 				begun[a], has[r.Slot] = true, true
 			}
-			granted := map[int64]bool{} // perhaps to one that did not hear it before a newer slot was due
+			granted := map[int64]bool{} // includes grants whose response did not arrive before a newer slot was due
 			h, err := w.st.History(t.Context(), store.HistoryRequest{Job: "job", Limit: 1000})
 			ok(t, err)
 			for _, a := range h.Attempts {
 				granted[a.Slot] = true
 			}
-			maybe := map[int64]bool{} // of which somebody was told that they have a run, or may
+			maybe := map[int64]bool{} // slots for which RunNow returned success or an unknown outcome
 			var heard []clicked
 			for range clicks {
 				c := <-answers

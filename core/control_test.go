@@ -15,7 +15,7 @@ import (
 
 var kim = core.By{Who: "kim", Why: "to see"}
 
-// refused checks that an error is of its class, and says what it must.
+// refused checks that err matches the given class and contains the given texts.
 func refused(t *testing.T, err, class error, says ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
@@ -36,8 +36,9 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-// TestRunNow: a click runs the job once, here and at once, also if it comes twice, at the same
-// time, to another instance, or after its run has ended. Planned slots stay.
+// TestRunNow checks that a request runs the job once, immediately and on the calling instance, even
+// if it is repeated concurrently, on another instance, or after the run has ended. Scheduled slots
+// are unaffected.
 func TestRunNow(t *testing.T) {
 	for _, kind := range []model.Options{{}, {ClaimOnly: &model.ClaimOnly{}}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -74,7 +75,7 @@ func TestRunNow(t *testing.T) {
 	}
 }
 
-// TestRunNowIsRefused: it says why, and what to do, and runs nothing.
+// TestRunNowIsRefused checks that a refusal gives the reason and the remedy, and runs nothing.
 func TestRunNowIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -117,8 +118,8 @@ func named(j core.Job, name string) core.Job {
 	return j
 }
 
-// TestRunNowUnheard: the store grants the run, and its answer is lost. The click says that it
-// is not known, and the run is not left lying.
+// TestRunNowResponseLost loses the response to a granted claim. RunNow must report an unknown
+// outcome, and the run must not be abandoned.
 func TestRunNowUnheard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -141,7 +142,8 @@ func TestRunNowUnheard(t *testing.T) {
 	})
 }
 
-// TestRunNowWithWrongClocks: now is the store's; an instance that can run nothing says so.
+// TestRunNowWithWrongClocks checks that "now" is taken from the store's clock, and that an instance
+// whose clock is too far off to run anything reports it.
 func TestRunNowWithWrongClocks(t *testing.T) {
 	for _, by := range []time.Duration{-time.Hour, -20 * time.Second, 20 * time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -160,9 +162,9 @@ func TestRunNowWithWrongClocks(t *testing.T) {
 	}
 }
 
-// TestPause: a pause blocks new starts on all instances, and leaves what runs alone. A run by
-// hand passes it, also when its runner dies, and leaves it standing. Nothing that fell due in
-// it is caught up, also after a restart of all.
+// TestPause checks that a pause blocks new starts on all instances and does not affect running
+// handlers. A manual run and its takeover ignore the pause and do not end it. Slots that fall due
+// during the pause are not caught up, even after all instances restart.
 func TestPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -203,8 +205,8 @@ func TestPause(t *testing.T) {
 	})
 }
 
-// TestRunNowBesideACrashedRun: a newer run would close one that waits for the end of a pause.
-// It is closed only when somebody says so.
+// TestRunNowBesideACrashedRun checks that RunNow is refused while a crashed run waits for a pause
+// to end, because a newer run would close it. The crashed run must be stopped explicitly first.
 func TestRunNowBesideACrashedRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -228,8 +230,8 @@ func TestRunNowBesideACrashedRun(t *testing.T) {
 	})
 }
 
-// TestRunNowInTheJitter: a run by hand is newer than a planned slot that is due and not asked for
-// yet, and would take it away.
+// TestRunNowInTheJitter checks that a manual run does not supersede a scheduled slot that is due
+// but not claimed yet.
 func TestRunNowInTheJitter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -248,8 +250,8 @@ func TestRunNowInTheJitter(t *testing.T) {
 	})
 }
 
-// TestPauseInTheJitter: a slot that another instance was granted before the pause says nothing
-// against it; one that is granted later does.
+// TestPauseInTheJitter checks that a slot granted to another instance before the pause is not taken
+// as the end of the pause, whereas a slot granted later is.
 func TestPauseInTheJitter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -277,7 +279,7 @@ func TestPauseInTheJitter(t *testing.T) {
 	})
 }
 
-// TestPauseEnds: by itself, after so long.
+// TestPauseEnds checks that a pause with a length expires by itself.
 func TestPauseEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -294,7 +296,8 @@ func TestPauseEnds(t *testing.T) {
 	})
 }
 
-// TestPauseAll: what is paused by name stays so, whoever comes first.
+// TestPauseAll checks that a job paused individually stays paused after ResumeAll, whichever pause
+// came first.
 func TestPauseAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -318,8 +321,8 @@ func TestPauseAll(t *testing.T) {
 	})
 }
 
-// TestStop: a run is stopped from the instance that has it, and from another one. Nobody
-// takes it over.
+// TestStop stops a run from its holder and from another instance, and checks that it is not taken
+// over.
 func TestStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -345,7 +348,8 @@ func TestStop(t *testing.T) {
 	})
 }
 
-// TestStopBesideATakeover: what was taken over meanwhile runs on, and nobody is told otherwise.
+// TestStopBesideATakeover checks that a run that was taken over during the request keeps running
+// and is not reported as stopped.
 func TestStopBesideATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -359,7 +363,8 @@ func TestStopBesideATakeover(t *testing.T) {
 	})
 }
 
-// tokenOfBefore is a store whose runs are taken over just after it named them.
+// tokenOfBefore is a store that lists runs with stale tokens, as if they were taken over right
+// afterwards.
 type tokenOfBefore struct{ store.Store }
 
 func (s tokenOfBefore) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
@@ -370,7 +375,7 @@ func (s tokenOfBefore) Unfinished(ctx context.Context, req store.UnfinishedReque
 	return ans, err
 }
 
-// TestControlWhereItCant: a backend without leases says what it can't do.
+// TestControlOnClaimOnlyStore checks that the errors explain which operations need leases.
 func TestControlWhereItCant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{ClaimOnly: &model.ClaimOnly{}})
@@ -384,7 +389,7 @@ func TestControlWhereItCant(t *testing.T) {
 	})
 }
 
-// TestPauseBadInput: nothing is written for what is wrong.
+// TestPauseBadInput checks that invalid input writes nothing to the store.
 func TestPauseBadInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})

@@ -4,5 +4,5 @@ package core
 
 import "time"
 
-// cpuTime is not known here: what is measured by it is 0.
+// cpuTime returns 0, because CPU time is not available on this platform.
 func cpuTime() time.Duration { return 0 }

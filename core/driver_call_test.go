@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Jobs of two leases that are due in turn are two groups, not one for each change; each
-// call has the time of its own group, also one that never ends, and no timer is left.
+// Interleaved calls with two different timeouts form two groups. Each call, including one that
+// never returns, gets its group's timeout, and no timer is leaked.
 func TestCallsOfOneTimeGoTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &driver{Scheduler: new(Scheduler), pendingCalls: make(callGroups)}
@@ -20,7 +20,7 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 		var begin time.Time
 		var asked atomic.Int32
 		unknown := 0
-		answers := map[time.Duration]int{} // by the group's time
+		answers := map[time.Duration]int{} // by the group's timeout
 		hangs := make(chan struct{})
 		wait := storeMethod[time.Duration, time.Duration, int]{
 			invoke: func(_ store.Store, ctx context.Context, q time.Duration) (int, error) {
@@ -47,7 +47,7 @@ func TestCallsOfOneTimeGoTogether(t *testing.T) {
 		if len(d.pendingCalls) != 2 {
 			t.Errorf("%d groups of calls with two times", len(d.pendingCalls))
 		}
-		time.Sleep(5 * time.Second) // a long turn takes nothing from its calls
+		time.Sleep(5 * time.Second) // a slow turn does not shorten the timeouts of its calls
 		begin = time.Now()
 		d.pendingCalls.start(t.Context())
 		if len(d.pendingCalls) != 0 {

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 )
 
-// TestEventsAreDropped when the callback never keeps up, and it is said how many;
-// those that are told keep their order.
+// TestEventsAreDropped checks that events are dropped and counted when the callback cannot keep up,
+// and that the delivered events keep their order.
 func TestEventsAreDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		blocked := make(chan struct{})
@@ -18,7 +18,7 @@ func TestEventsAreDropped(t *testing.T) {
 		}})
 		go q.deliver()
 		q.put(Standby{Slot: -1})
-		synctest.Wait() // it blocks with this one
+		synctest.Wait() // the callback blocks on this event
 		for i := range int64(maxQueued + 3) {
 			q.put(Standby{Slot: i})
 		}
@@ -40,7 +40,7 @@ func TestEventsAreDropped(t *testing.T) {
 	})
 }
 
-// TestEventsBeforeRun: however many jobs are added before it begins, none of it is dropped.
+// TestEventsBeforeRun checks that no event is dropped, however many jobs are added before Run.
 func TestEventsBeforeRun(t *testing.T) {
 	got := 0
 	q := newEventQueue(Options{Logger: slog.New(slog.DiscardHandler), OnEvent: func(e Event) {

@@ -44,7 +44,7 @@ func TestHandlersThatEndBadly(t *testing.T) {
 				if f := told[core.Failed](in); len(f) != 1 || !strings.Contains(f[0].Err.Error(), tt.want) {
 					t.Errorf("events %+v", f)
 				}
-				at(2*time.Hour + time.Second) // the scheduler lives
+				at(2*time.Hour + time.Second) // the scheduler is still running
 				if n := len(told[core.Failed](in)); n != 2 {
 					t.Errorf("%d failed runs after two slots", n)
 				}
@@ -53,8 +53,8 @@ func TestHandlersThatEndBadly(t *testing.T) {
 	}
 }
 
-// TestHandlerThatIgnoresItsContext: Run does not wait for it longer than the stop
-// timeout, names it, and renews its lease until then and not longer.
+// TestHandlerThatIgnoresItsContext checks that Run waits for such a handler and renews its lease
+// for exactly StopTimeout, and then names it in the error.
 func TestHandlerThatIgnoresItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -78,13 +78,13 @@ func TestHandlerThatIgnoresItsContext(t *testing.T) {
 	})
 }
 
-// TestStartPrecision: a thousand jobs that are due at once start at their slot,
-// to the nanosecond, but for the time that the store takes.
+// TestStartPrecision checks that a thousand jobs that share a slot start exactly at the slot plus
+// the store's latency.
 func TestStartPrecision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		number := 1000
-		if core.RaceDetector { // with so many goroutines at once it ends now and then: "ThreadSanitizer: CHECK failed"
+		if core.RaceDetector { // the race detector sometimes crashes with this many goroutines: "ThreadSanitizer: CHECK failed"
 			number = 100
 		}
 		var jobs []core.Job
@@ -100,15 +100,15 @@ func TestStartPrecision(t *testing.T) {
 			t.Errorf("%d runs", len(runs))
 		}
 		for _, r := range runs {
-			if late := r.begin.Sub(r.ScheduledAt); late != time.Millisecond { // the call's
+			if late := r.begin.Sub(r.ScheduledAt); late != time.Millisecond { // the latency of the claim
 				t.Fatalf("%s started %v after its slot", r.Job, late)
 			}
 		}
 	})
 }
 
-// TestBlockingCallback: a callback that blocks delays later events, but no
-// renewal: with a lease of 6 s a run of a minute is not taken over.
+// TestBlockingCallback checks that a blocking callback delays later events but not renewals: a
+// one-minute run with a 6 s lease is not taken over.
 func TestBlockingCallback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -119,7 +119,7 @@ func TestBlockingCallback(t *testing.T) {
 			order = append(order, fmt.Sprintf("%T", e))
 			time.Sleep(45 * time.Second)
 		}}, job)
-		at(time.Hour + 3*time.Second) // it has the run
+		at(time.Hour + 3*time.Second) // the instance holds the run
 		other := w.start(core.Options{}, job)
 		at(time.Hour + 2*time.Minute)
 		if h := w.history("job"); len(h) != 1 || h[0] != "1h0m0s/1 success" {
@@ -132,14 +132,14 @@ func TestBlockingCallback(t *testing.T) {
 		if err := <-blocked.err; err != nil {
 			t.Error(err)
 		}
-		// Warnings of the store come first, then what happened, in order.
+		// The store's warnings come first, followed by the other events in order.
 		if got := strings.Join(order[len(order)-2:], " "); got != "core.Started core.Succeeded" {
 			t.Errorf("events %q", order)
 		}
 	})
 }
 
-// TestCallbackThatNeverReturns keeps Run from returning for a moment only.
+// TestCallbackThatNeverReturns checks that such a callback delays the return of Run only briefly.
 func TestCallbackThatNeverReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -155,7 +155,7 @@ func TestCallbackThatNeverReturns(t *testing.T) {
 	})
 }
 
-// TestCallbackThatEndsBadly loses that one event.
+// TestCallbackThatEndsBadly checks that a panic or Goexit in the callback loses only that event.
 func TestCallbackThatEndsBadly(t *testing.T) {
 	for name, end := range map[string]func(){
 		"panic":  func() { panic("a bug in the callback") },
@@ -179,8 +179,8 @@ func TestCallbackThatEndsBadly(t *testing.T) {
 	}
 }
 
-// TestStoresThatMisbehave: whatever a store does, the scheduler neither hangs nor
-// dies, and goes on when the store is well again.
+// TestStoresThatMisbehave checks that the scheduler neither hangs nor crashes, whatever a store
+// does, and that it continues when the store recovers.
 func TestStoresThatMisbehave(t *testing.T) {
 	for name, f := range map[string]fault{"cut": cut, "mute": mute, "hung": hung, "stuck": stuck, "panicking": panicking} {
 		t.Run(name, func(t *testing.T) {
@@ -211,7 +211,7 @@ func TestStoresThatMisbehave(t *testing.T) {
 				if err := in.Healthy(); err != nil || len(told[core.StoreBack](in)) != 1 {
 					t.Errorf("Healthy says %v, events %+v", err, told[core.StoreBack](in))
 				}
-				// A mute store granted the claim, and its lease had to end first.
+				// A mute store did grant the claim, so that lease had to expire first.
 				if runs := w.ran(); len(runs) != 1 || runs[0].Slot != midnight.Add(time.Hour).UnixMilli() {
 					t.Errorf("ran %+v", runs)
 				}
@@ -230,7 +230,8 @@ func TestStoresThatMisbehave(t *testing.T) {
 	}
 }
 
-// TestStopWithoutAStore: the handler returned, and nobody takes its outcome.
+// TestStopWithoutAStore stops an instance whose handler has returned but whose outcome cannot be
+// recorded.
 func TestStopWithoutAStore(t *testing.T) {
 	for name, f := range map[string]fault{"cut": cut, "hung": hung, "stuck": stuck} {
 		t.Run(name, func(t *testing.T) {
@@ -254,8 +255,8 @@ func TestStopWithoutAStore(t *testing.T) {
 	}
 }
 
-// TestValuesOfTheContext: a handler sees the values of the context given to Run,
-// and its own end.
+// TestValuesOfTheContext checks that a handler's context has the values of the context passed to
+// Run, but its own cancellation.
 func TestValuesOfTheContext(t *testing.T) {
 	type key struct{}
 	synctest.Test(t, func(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// allEvents has each event type at least once, with all fields, and with those
-// left out that may be.
+// allEvents returns each event type at least once, both with all fields set and with optional
+// fields omitted.
 func allEvents() []Event {
 	run := Run{Job: "invoices/nightly", Slot: 1767225600000, ScheduledAt: store.Time(1767225600000), Attempt: 2, Token: 77, Reason: store.ReasonTakeover, Instance: "a"}
 	err := errors.New("no space left")
@@ -62,7 +62,7 @@ func allEvents() []Event {
 	}
 }
 
-// TestEventLines: what operators read, and what their filters look for.
+// TestEventLines pins the log lines, because operators filter on them.
 func TestEventLines(t *testing.T) {
 	var got bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&got, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
@@ -89,8 +89,7 @@ func TestEventLines(t *testing.T) {
 	}
 }
 
-// TestEveryEventHasALine: an event type that is added must get a line, and a
-// place in allEvents.
+// TestEveryEventHasALine checks that every event type has a log line and an entry in allEvents.
 func TestEveryEventHasALine(t *testing.T) {
 	seen := map[string]bool{}
 	for _, e := range allEvents() {

@@ -40,8 +40,8 @@ func Example() {
 	// Output: attempt 1 of a slot at 0 ns after a full second
 }
 
-// Slots are multiples of the interval since the Unix epoch, so that all instances
-// agree whenever they start.
+// Slots are multiples of the interval since the Unix epoch, so all instances agree on them
+// regardless of when they start.
 func ExampleEvery() {
 	s := core.Every(90 * time.Minute)
 	t := time.Date(2026, 3, 1, 10, 7, 0, 0, time.UTC)
@@ -52,7 +52,7 @@ func ExampleEvery() {
 	// next:   2026-03-01 10:30:00
 }
 
-// All faults of a job come in one error, each rule with its values and the remedy.
+// Add reports all problems of a job in one error, each with the rule, the values and the remedy.
 func ExampleScheduler_Add() {
 	s, err := core.New(coretest.NewStore(store.KindLease), core.Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -77,7 +77,7 @@ func ExampleScheduler_Add() {
 	// first rule: 0 <= jitter < half the smallest gap between slots
 }
 
-// A handler that watches its context, and tells why it was cancelled.
+// A handler watches its context and can find out why it was cancelled.
 func ExampleHandler() {
 	handler := func(ctx context.Context, run core.Run) error {
 		select {
@@ -97,7 +97,7 @@ func ExampleHandler() {
 	// Output: failed true <nil>
 }
 
-// Events are typed values, given in order to one callback.
+// Events are typed values that are delivered in order to one callback.
 func ExampleOptions_onEvent() {
 	ctx, stop := context.WithCancel(context.Background())
 	s, err := core.New(coretest.NewStore(store.KindLease), core.Options{
@@ -133,7 +133,7 @@ func ExampleOptions_onEvent() {
 	// Output: import failed: no such file
 }
 
-// The attempts of a job, newest first, as the store remembers them.
+// History returns the attempts of a job that the store retains, newest first.
 func ExampleScheduler_History() {
 	st := coretest.NewStore(store.KindLease)
 	s, err := core.New(st, core.Options{Logger: slog.New(slog.DiscardHandler)})
@@ -149,7 +149,8 @@ func ExampleScheduler_History() {
 	// Output: 0 attempts <nil>
 }
 
-// A failed handler is called again within its run, unless it says that this is of no use.
+// Retry calls a failed handler again within the same run, unless the handler marks its error as
+// permanent.
 func ExampleRetry() {
 	refused := errors.New("no such account")
 	calls := 0
@@ -165,7 +166,7 @@ func ExampleRetry() {
 	// Output: 3 calls: no such account
 }
 
-// A person runs a job that is paused, and sees what it does.
+// An operator runs a paused job manually and checks its status.
 func ExampleScheduler_RunNow() {
 	s, err := core.New(coretest.NewStore(store.KindLease), core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
 	if err != nil {

@@ -40,9 +40,9 @@ func (l *locked) Unfinished(ctx context.Context, q store.UnfinishedRequest) (sto
 	return l.Store.Unfinished(ctx, q)
 }
 
-// TestHealthy: a store that answers reads and refuses writes, or the other way round,
-// is unhealthy all that time and told of once; a write that nobody asks for any more
-// does not make it unhealthy for ever.
+// TestHealthy checks that a store that refuses only reads or only writes is unhealthy for that
+// whole time and is reported once. A failed write that is no longer retried must not keep it
+// unhealthy.
 func TestHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var rec events
@@ -59,7 +59,7 @@ func TestHealthy(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan error)
 		go func() { ended <- s.Run(ctx) }()
-		// healthy checks each second for so long.
+		// healthy checks the result of Healthy every second for the given time.
 		healthy := func(what string, d time.Duration, want error) {
 			t.Helper()
 			for range int(d / time.Second) {
@@ -75,12 +75,12 @@ func TestHealthy(t *testing.T) {
 		healthy("locked, and nobody asks", 30*time.Minute-time.Second, nil)
 		time.Sleep(time.Second)
 		healthy("locked, and the slot is asked for", 59*time.Second, errNoWrites)
-		time.Sleep(31 * time.Second) // given up; the next recall is answered
+		time.Sleep(31 * time.Second) // the claim is abandoned, and the next recall succeeds
 		healthy("locked, and given up", 28*time.Minute, nil)
 		st.writes.Store(false)
 		st.reads.Store(true)
 		time.Sleep(31 * time.Second)
-		healthy("no reads", 40*time.Minute, errNoReads) // with the slot at 02:00, which is run
+		healthy("no reads", 40*time.Minute, errNoReads) // includes the slot at 02:00, which runs
 		st.reads.Store(false)
 		time.Sleep(6 * time.Second)
 		healthy("at last", 10*time.Minute, nil)

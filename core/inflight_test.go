@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// busyStore takes a tenth of a second for a claim or a history, and counts how many it has at once.
+// busyStore takes 100 ms for a claim or a history request, and counts concurrent calls.
 type busyStore struct {
 	store.Store
 	claims, histories tally
@@ -48,8 +48,9 @@ func (b *busyStore) History(context.Context, store.HistoryRequest) (store.Histor
 	return store.HistoryAnswer{}, nil
 }
 
-// TestBurst: however many jobs are due at once, or must be looked at after a start, the
-// store is asked in portions that it can answer in time, and for each of them once.
+// TestBurst checks that, however many jobs are due together or need a catch-up check after a start,
+// the calls in flight are limited to what the store can handle in time, and each job causes one
+// call.
 func TestBurst(t *testing.T) {
 	const jobs = 5_000
 	synctest.Test(t, func(t *testing.T) {
@@ -79,8 +80,8 @@ func TestBurst(t *testing.T) {
 	})
 }
 
-// pacedStore judges one claim after the other, in the order in which they come, and takes
-// its time for each, also for one that nobody waits for any more by then.
+// pacedStore processes claims one at a time, in arrival order, and spends the full time on each
+// even if its caller has timed out.
 type pacedStore struct {
 	store.Store
 	each         time.Duration
@@ -105,9 +106,9 @@ func (p *pacedStore) Claim(ctx context.Context, req store.ClaimRequest) (store.C
 	return ans, err
 }
 
-// TestBurstOnASlowStore: a burst that a store can take within the minute is taken, and
-// hardly any work of it is for nothing. With as many claims in flight as ever are, the
-// store would work on those that are about to be given up, for as long as others wait.
+// TestBurstOnASlowStore checks that a burst that the store can process within a minute completes
+// with little wasted work. Without a lower limit on claims in flight, the store would spend its
+// time on claims that are about to time out.
 func TestBurstOnASlowStore(t *testing.T) {
 	const jobs = 4_000
 	synctest.Test(t, func(t *testing.T) {
@@ -133,12 +134,12 @@ func TestBurstOnASlowStore(t *testing.T) {
 	})
 }
 
-// halfStore never answers the claims of some jobs, as one whose shard is away.
+// halfStore never responds to the claims of some jobs, like a store with an unavailable shard.
 type halfStore struct {
 	store.Store
 	mu    sync.Mutex
 	asked map[int64]int           // answered claims of each slot
-	late  map[int64]time.Duration // after the slot, the last of them
+	late  map[int64]time.Duration // delay of each slot's last answered claim
 	away  tally
 }
 
@@ -157,9 +158,8 @@ func (h *halfStore) Claim(ctx context.Context, req store.ClaimRequest) (store.Cl
 	return store.ClaimAnswer{Verdict: store.VerdictFinished}, nil
 }
 
-// TestBurstOnHalfAStore: thousands of claims that hang, minute after minute, are not taken
-// for a store that is behind, and keep those that are answered waiting at first only. They
-// are bounded themselves.
+// TestBurstOnHalfAStore makes thousands of claims hang every minute. They must not be mistaken for
+// an overloaded store, may delay the other claims only at first, and must be limited in number.
 func TestBurstOnHalfAStore(t *testing.T) {
 	const minutes, well, away = 4, 200, 3000
 	synctest.Test(t, func(t *testing.T) {
@@ -186,7 +186,7 @@ func TestBurstOnHalfAStore(t *testing.T) {
 		for i := range minutes {
 			slot := began.Add(time.Duration(i+1) * time.Minute).UnixMilli()
 			most := defaultJitter + time.Second
-			if i == 0 { // nobody knows yet who will not answer
+			if i == 0 { // the unresponsive jobs are not known yet
 				most = time.Minute
 			}
 			if n, late := st.asked[slot], st.late[slot]; n != well || late > most {
@@ -199,8 +199,9 @@ func TestBurstOnHalfAStore(t *testing.T) {
 	})
 }
 
-// TestManyDueAtOnce: one look at the clocks takes care of some of them, and the next comes
-// at once: the calls for the first begin meanwhile, and no heartbeat waits for all.
+// TestManyDueAtOnce checks that one tick handles only some of the due jobs and requests the next
+// tick immediately, so that the first calls can start and heartbeats do not wait for the whole
+// burst.
 func TestManyDueAtOnce(t *testing.T) {
 	const jobs = 3*maxSlotsPerTick + 1
 	m, now := benchMachine(t, jobs)

@@ -16,8 +16,8 @@ func jittered(instance string) (*machine, *job) {
 	return m, &job{spec: jobSpec{jobPolicy: &jobPolicy{Timing: Timing{Jitter: defaultJitter}}}}
 }
 
-// TestClaimsOfASlotGoTogether: of a thousand jobs that are due at once, in as many steps as
-// the jitter has, and no other instance claims at the same moments.
+// TestClaimsOfASlotGoTogether checks that the claims of a thousand jobs that share a slot are
+// grouped into the jitter's steps, and that another instance uses different times.
 func TestClaimsOfASlotGoTogether(t *testing.T) {
 	const slot = 1767225600000
 	moments := map[int64]string{}
@@ -40,7 +40,8 @@ func TestClaimsOfASlotGoTogether(t *testing.T) {
 	}
 }
 
-// TestDelaysAreUniform, though the steps differ in width. Six standard deviations are 185.
+// TestDelaysAreUniform checks that delays are uniform although the steps differ in width. The
+// tolerance of 185 is six standard deviations.
 func TestDelaysAreUniform(t *testing.T) {
 	const each = 1000
 	var drawn [20]int
@@ -53,9 +54,8 @@ func TestDelaysAreUniform(t *testing.T) {
 	}
 }
 
-// TestJobsOfASlotAreSharedOut: of a hundred jobs that are due at once three instances get a
-// third each, nearly, at each slot and in the long run. Six standard deviations are 28 and
-// 600 jobs.
+// TestJobsOfASlotAreSharedOut checks that three instances each win about a third of a hundred jobs
+// that share a slot, both per slot and in total. Six standard deviations are 28 and 600 jobs.
 func TestJobsOfASlotAreSharedOut(t *testing.T) {
 	const jobs, slots = 100, 300
 	var ms [3]*machine

@@ -14,7 +14,7 @@ import (
 
 func nop(context.Context, Run) error { return nil }
 
-// odd is a schedule that answers what it is told to.
+// odd is a schedule that returns preset values.
 type odd struct {
 	gap         time.Duration
 	text        string
@@ -42,7 +42,7 @@ func TestJobFaults(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		job  Job
-		want []string // all in the error; none: it is fine
+		want []string // substrings of the error; empty if the job is valid
 	}{
 		{"good", good, nil},
 		{"name of 200 bytes", with(func(j *Job) { j.Name = strings.Repeat("x", 200) }), nil},
@@ -79,7 +79,7 @@ func TestJobFaults(t *testing.T) {
 	}
 }
 
-// TestJobFaultsAreTyped: a program can ask which rule was broken.
+// TestJobErrorsAreTyped checks that a program can find out which rule was violated.
 func TestJobFaultsAreTyped(t *testing.T) {
 	_, _, err := Job{Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Jitter: time.Hour}}.validate(Timing{}, leaseStore)
 	var rule *RuleError
@@ -92,7 +92,8 @@ func TestJobFaultsAreTyped(t *testing.T) {
 }
 
 func TestFingerprint(t *testing.T) {
-	// A rolling upgrade compares it with that of instances which show durations otherwise.
+	// The fingerprint must not change, because a rolling upgrade compares it with those of versions
+	// that format durations differently.
 	if got := fingerprint(Every(5 * time.Minute)); got != "every 5m0s" {
 		t.Errorf("an interval has the fingerprint %q", got)
 	}

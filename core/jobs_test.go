@@ -123,9 +123,8 @@ func TestHistoryIsPaged(t *testing.T) {
 	})
 }
 
-// TestHowOftenTheStoreIsAsked: an idle instance sweeps each 10 s, a backup
-// recalls once a heartbeat, in one call for all jobs, and a runner renews once a
-// heartbeat.
+// TestStoreCallRates checks that an idle instance sweeps every 10 s, a standby recalls all jobs in
+// one call per heartbeat, and a holder renews once per heartbeat.
 func TestHowOftenTheStoreIsAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -160,7 +159,7 @@ func TestHowOftenTheStoreIsAsked(t *testing.T) {
 	})
 }
 
-// Who looks at jobs before Run, however often, changes nothing of them.
+// Reading the jobs' status before Run, however often, does not change the jobs.
 func TestLookBeforeRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := core.New(model.New(model.Options{}), core.Options{Logger: discard})

@@ -13,9 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestNothingIsLeftBehind: after Run has returned no goroutine of it is there any
-// more, in real time, whatever ran when it stopped. (In the tests that run in a
-// bubble the bubble sees to it.)
+// TestNothingIsLeftBehind checks, in real time, that no goroutine remains after Run returns,
+// whatever was running at the stop. In the other tests, synctest detects leaks.
 func TestNothingIsLeftBehind(t *testing.T) {
 	st := coretest.NewStore(store.KindLease)
 	started := make(chan struct{}, 100)
@@ -54,8 +53,8 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	noneLeft(t)
 }
 
-// noneLeft waits until no goroutine of package core is left: one that has done its last act
-// may still be about to end.
+// noneLeft waits until no goroutine of package core is left. It polls because a goroutine may not
+// have exited yet after its last action.
 func noneLeft(t *testing.T) {
 	t.Helper()
 	deadline := time.Now().Add(10 * time.Second)

@@ -10,26 +10,26 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// link is the way from an instance to its store, with faults.
+// link is the connection from an instance to its store. It can inject faults.
 type link struct {
 	store.Store
 	over <-chan struct{}
-	dead atomic.Bool // the process died: answers that are on their way arrive nowhere
+	dead atomic.Bool // the process was killed, so responses in flight are dropped
 
 	mu    sync.Mutex
 	fault fault
 	calls map[string]int
 }
 
-// fault is what happens to calls.
+// fault selects what a link does to calls.
 type fault uint8
 
 const (
 	whole     fault = iota
-	cut             // nothing reaches the store: surely not applied
-	mute            // calls reach the store, answers get lost
-	hung            // calls reach nobody and end when their context does
-	stuck           // calls reach nobody and never end
+	cut             // calls fail with ErrNotApplied
+	mute            // calls reach the store, but their responses are lost
+	hung            // calls are dropped and return when their context is done
+	stuck           // calls are dropped and never return
 	panicking       // calls panic
 )
 
@@ -45,7 +45,7 @@ func (l *link) called(verb string) int {
 	return l.calls[verb]
 }
 
-// total is how often the store was called.
+// total returns the number of calls to the store.
 func (l *link) total() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -73,7 +73,7 @@ func through[Q, A any](ctx context.Context, l *link, name string, verb func(cont
 	case mute:
 		verb(ctx, req)
 		<-ctx.Done()
-		return none, ctx.Err() // of no class: it counts as unknown
+		return none, ctx.Err() // matches no error class, so it counts as ErrUnknown
 	case hung:
 		<-ctx.Done()
 		return none, fmt.Errorf("hung: %w", store.ErrUnknown)

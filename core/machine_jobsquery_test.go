@@ -10,8 +10,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Many jobs are asked about in several calls. When a store that is away fails them all, that
-// is one failure: no job is judged without an answer yet.
+// A query for many jobs is split into several calls. If an outage fails them all, that counts as
+// one failure, so no job is evaluated without a response yet.
 func TestManyJobsFailOnce(t *testing.T) {
 	m := newMachine(machineConfig{
 		instance: "a", kind: store.KindLease, supportsJobsQuery: true,

@@ -7,7 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestIsUs: an instance knows its own runs by hand, however much of who asked the store keeps.
+// TestRecognizesOwnManualRuns checks that an instance recognizes its own manual runs even if the
+// store truncates the requester's name.
 func TestIsUs(t *testing.T) {
 	for n := 1; n <= store.MaxNameBytes; n++ {
 		m := &machine{machineConfig: machineConfig{instance: strings.Repeat("é", n/2) + strings.Repeat("a", n%2)}}

@@ -8,12 +8,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Beside a run with a shorter heartbeat a watched run is recalled about once in its own, and
-// never later: not when the other one ends, and not when the store is slow. A sweep judges it too.
+// A standby recalls a run about once per that run's heartbeat, even alongside a run with a shorter
+// heartbeat. The recall must not be late when the other run ends or the store is slow. A sweep
+// counts as a recall.
 func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 	const ever, tick = 100, 100 * time.Millisecond
 	for name, c := range map[string]struct {
-		takes, sweeps       int // ticks: until an answer, and between sweeps
+		takes, sweeps       int // response latency and sweep interval, in ticks
 		quickEnds, slowEnds int
 		want                []int
 	}{

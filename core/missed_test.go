@@ -13,8 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestMissedAfterACrash: all instances end half way through the run of 1:00, and are back
-// after 2:00. That slot was missed and runs, whatever the older run has left of attempts.
+// TestMissedAfterACrash kills all instances during the run of 1:00 and restarts them after 2:00.
+// The missed slot of 2:00 must run, however many attempts the older run has left.
 func TestMissedAfterACrash(t *testing.T) {
 	for _, attempts := range []int{1, 3} {
 		for _, end := range []string{"stop", "kill"} {
@@ -45,8 +45,8 @@ func TestMissedAfterACrash(t *testing.T) {
 	}
 }
 
-// TestCrashesEachTime: a job takes each instance that runs it down. It is tried three times,
-// and then its next slot is due.
+// TestCrashesEachTime checks that a job that crashes every instance that runs it gets three
+// attempts and then waits for its next slot.
 func TestCrashesEachTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -67,9 +67,8 @@ func TestCrashesEachTime(t *testing.T) {
 	})
 }
 
-// TestDeployDuringALongRun: a job takes longer than its interval, and the instances are
-// restarted one after the other. Its run is handed on, and not dropped for the slot that
-// overlap skipped.
+// TestDeployDuringALongRun does a rolling restart during a run that outlasts its interval. The run
+// must be handed over, and not superseded by the slot that was skipped for overlap.
 func TestDeployDuringALongRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -97,8 +96,8 @@ func TestDeployDuringALongRun(t *testing.T) {
 	})
 }
 
-// TestMovedByMinutes: a nightly job ran at 3:00, and is deployed at 3:04 to run at 3:02 from
-// then on: by default it waits for the next night.
+// TestScheduleMovedByMinutes deploys a nightly job at 3:04 that ran at 3:00 and is now scheduled
+// for 3:02. By default it must wait for the next night.
 func TestMovedByMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -116,9 +115,9 @@ func TestMovedByMinutes(t *testing.T) {
 	})
 }
 
-// TestChangedScheduleWaits: a nightly job ran at 2:30, and is deployed in the morning to run
-// at 7:00 from then on. That time is past, and waits for tomorrow; nobody warns of another
-// schedule. Then all are down for two nights, which leave a trace.
+// TestChangedScheduleWaits moves a nightly job from 2:30 to 7:00 in a deploy after 7:00. The job
+// must wait until the next day, without a ScheduleMismatch. Then all instances are down for two
+// nights, which must be reported as missed.
 func TestChangedScheduleWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -146,8 +145,8 @@ func TestChangedScheduleWaits(t *testing.T) {
 	})
 }
 
-// TestMissedBeforeAPause: all are down for two nights. Somebody pauses the job before they
-// are started again: the nights leave their trace all the same, and the one in the pause none.
+// TestMissedBeforeAPause keeps all instances down for two nights and pauses the job before they
+// restart. The two slots must be reported as missed, and the slot during the pause must not.
 func TestMissedBeforeAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})

@@ -1,6 +1,6 @@
 package core
 
-// The mutants of the machine, by what they are about.
+// The mutants of the machine, grouped by topic.
 var mutants = []mutant{
 	// Clocks and leases.
 	{"wall-clock-for-leases", "machine_clocks.go", "time.Duration(⟦max(t.mono-u.mono, t.wall-u.wall, 0)⟧)",
@@ -242,7 +242,7 @@ var mutants = []mutant{
 	{"unrecorded-names-the-heartbeat", "machine_finish.go", "Err: ⟦a.finishErr⟧})",
 		"error", "a.beatErr", "TestScripts/unrecorded-says-why"},
 
-	// Foreign code.
+	// User-supplied code.
 	{"broken-schedule-is-asked-again", "machine_slot.go", "if ⟦j.disabled()⟧ {\n\t\treturn time",
 		"bool", "false", "TestScripts/schedule-breaks"},
 

@@ -16,26 +16,25 @@ import (
 )
 
 var (
-	mutantNamed = flag.String("mutant", "", "TestMutants: try this one only, and show what its tests say")
-	mutantOn    = flag.Int("mutant.on", -1, "in a test binary that TestMutants built: switch this one on")
+	mutantNamed = flag.String("mutant", "", "TestMutants: run only this mutant and show the output of its tests")
+	mutantOn    = flag.Int("mutant.on", -1, "in a test binary that TestMutants built: index of the mutant to enable")
 )
 
-// mutant is a way to break the machine.
+// mutant is a deliberate bug in the machine.
 type mutant struct {
 	name string
 	file string
-	// place is a piece of the file's text that occurs once. What is between
-	// ⟦ and ⟧ is replaced: statements, or an expression of type typ.
+	// place is source text that occurs exactly once in the file. The part between ⟦ and ⟧ is
+	// replaced. It is either statements or an expression of type typ.
 	place string
 	typ   string
 	new   string
-	by    string // what must catch it: an invariant of the simulation, or a script
+	by    string // the simulation invariant, script or case that must catch the mutant
 }
 
-// TestMutants tests the tests: each mutant of the machine must fail the
-// simulation or the script or case that is named for it. They are built into one
-// test binary, from copies of the sources, as switches; the sources stay as they
-// are. With -v it prints what caught which.
+// TestMutants tests the tests: each mutant of the machine must violate the invariant, or fail the
+// script or case, that it names. All mutants are compiled into one test binary, from copies of the
+// sources, behind run-time switches. With -v it prints what caught each mutant.
 //
 //	go test ./core -run TestMutants -v -mutant=no-sweep
 func TestMutants(t *testing.T) {
@@ -79,7 +78,7 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// TestMutantsFit finds a mutant whose place was rewritten, without building any.
+// TestMutantsFit checks, without building anything, that each mutant's source text still exists.
 func TestMutantsFit(t *testing.T) {
 	for _, file := range mutatedFiles() {
 		source, err := os.ReadFile(file)
@@ -92,8 +91,7 @@ func TestMutantsFit(t *testing.T) {
 	}
 }
 
-// caught is what failed with a mutant switched on: rules of the simulation, and
-// scripts and cases.
+// caught lists the invariants, scripts and cases that failed with a mutant enabled.
 type caught struct {
 	failed       bool
 	rules, tests []string
@@ -119,8 +117,8 @@ var (
 	failedTest = regexp.MustCompile(`(?m)^ *--- FAIL: (Test(?:Scripts|SimulationCases)/\S+)`)
 )
 
-// mutantRule is the invariant that is to catch the mutant that is switched on. The seeds
-// are played until one breaks it; each stops at the first that it breaks.
+// mutantRule returns the invariant that must catch the enabled mutant. Seeds are simulated until
+// one violates it, and each seed stops at its first violation.
 func mutantRule() string {
 	if *mutantOn < len(mutants) {
 		return mutants[*mutantOn].by
@@ -128,10 +126,10 @@ func mutantRule() string {
 	return ""
 }
 
-// tryMutant runs what must catch a mutant, with the mutant switched on; all scripts, cases and the
-// simulation for one that is asked for by name, and for none.
+// tryMutant runs the test that must catch a mutant, with the mutant enabled. For a mutant selected
+// with -mutant, and for the unmutated baseline, it runs all scripts, all cases and the simulation.
 func tryMutant(t *testing.T, binary string, i int) *caught {
-	seeds, run := 128, "^TestSimulation$" // it stops at the first that breaks the rule
+	seeds, run := 128, "^TestSimulation$" // stops at the first seed that violates the rule
 	if i == len(mutants) {
 		seeds = 16
 	} else if by := mutants[i].by; strings.HasPrefix(by, "Test") {
@@ -142,7 +140,7 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=2m",
 		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i))
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // the seeds in their order: it is always the same ones that fail
+	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // run the seeds in order, so that the same ones fail every time
 	out, err := cmd.CombinedOutput()
 	if *mutantNamed != "" && i < len(mutants) {
 		t.Logf("%s", out)
@@ -211,8 +209,8 @@ type edit struct {
 	text     string
 }
 
-// withSwitches returns a file's source with its mutants as switches. Mutants of
-// the same place are put inside each other.
+// withSwitches returns a file's source with a switch for each of its mutants. Mutants of the same
+// place are nested.
 func withSwitches(source, file string) (string, error) {
 	var edits []edit
 	for i, m := range mutants {
@@ -243,7 +241,7 @@ func withSwitches(source, file string) (string, error) {
 	return source, nil
 }
 
-// with writes the switch between the mutant and what stands there.
+// with returns the code that selects between the mutant and the original.
 func (m *mutant) with(i int, old string) string {
 	if m.typ == "" {
 		return fmt.Sprintf("if *mutantOn == %d {\n%s\n} else {\n%s\n}", i, m.new, old)

@@ -2,5 +2,6 @@
 
 package core
 
-// RaceDetector says that this test binary is several times slower than the code.
+// RaceDetector reports whether the race detector is enabled, which makes tests several times
+// slower.
 const RaceDetector = false

@@ -16,7 +16,7 @@ func TestOptions(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		o    Options
-		want string // in the error; empty: fine
+		want string // substring of the error; empty if there is none
 	}{
 		{"zero", Options{}, ""},
 		{"instance of 200 bytes", Options{Instance: strings.Repeat("i", 200)}, ""},
@@ -40,14 +40,14 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// TestNewChecksTheDefaults: what no job can make good is told at once, and what a
-// schedule or a job's own timing can, is not.
+// TestNewChecksTheDefaults checks that New rejects defaults that are invalid for every job, and
+// accepts those that a job's schedule or timing could make valid.
 func TestNewChecksTheDefaults(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		t    Timing
 		kind store.Kind
-		want string // in the error; empty: fine
+		want string // substring of the error; empty if there is none
 	}{
 		{"zero", Timing{}, store.KindLease, ""},
 		{"long jitter, for jobs with long gaps", Timing{Jitter: 10 * time.Second, MaxLate: 20 * time.Second}, store.KindLease, ""},
@@ -62,7 +62,7 @@ func TestNewChecksTheDefaults(t *testing.T) {
 		{"two", Timing{MaxAttempts: -1, HistorySize: -1}, store.KindLease, "history size is -1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			// A memory that is too short for the defaults is the job's matter.
+			// A memory window that is too short for the defaults is reported per job, not by New.
 			d := store.Description{Kind: tt.kind, Memory: store.Memory{Window: 30 * time.Second}}
 			_, err := New(describing{d: d}, Options{Timing: tt.t})
 			var rule *RuleError

@@ -11,15 +11,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 )
 
-// TestMissedInAnOutage: the store goes away half way through the run of 1:00 and is back after
-// 2:00, within max late or within catch-up. The instances live, and have asked for the old run
-// all the time. The slot of 2:00 runs, and that of 1:00 is not done again in its place.
+// TestMissedInAnOutage makes the store unavailable from the middle of the run of 1:00 until after
+// 2:00, within MaxLate or within CatchUp. The instances keep trying to take over the old run
+// meanwhile. The slot of 2:00 must run, and the run of 1:00 must not be repeated in its place.
 func TestMissedInAnOutage(t *testing.T) {
 	for name, away := range map[string]fault{"refuses": cut, "hangs": hung} {
 		for _, back := range []time.Duration{20 * time.Second, 2 * time.Minute} {
 			for _, maxRuns := range []int{0, 1} {
 				t.Run(fmt.Sprintf("%s until %v after, MaxRuns %d", name, back, maxRuns), func(t *testing.T) {
-					for i := range 5 { // which call is the first to be answered is chance
+					for i := range 5 { // which call succeeds first is random
 						synctest.Test(t, func(t *testing.T) {
 							got := afterAnOutage(t, core.Options{MaxRuns: maxRuns}, away, back+time.Duration(i)*2*time.Second)
 							if got != "1h0m0s/1 interrupted, 2h0m0s/1 success" {
@@ -33,8 +33,8 @@ func TestMissedInAnOutage(t *testing.T) {
 	}
 }
 
-// afterAnOutage returns the history of an hourly job whose store is away from 1:55, during a
-// run, until so long after 2:00.
+// afterAnOutage returns the history of an hourly job whose store is unavailable from 1:55, during a
+// run, until the given time after 2:00.
 func afterAnOutage(t *testing.T, o core.Options, away fault, back time.Duration) string {
 	w := newWorld(t, model.Options{})
 	job := hourly(w.working(56 * time.Minute))

@@ -14,13 +14,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestRetry: how often a handler is called, and what the run's error is in the end.
+// TestRetry checks the number of handler calls and the run's final error.
 func TestRetry(t *testing.T) {
 	bad := errors.New("bad")
 	for _, test := range []struct {
 		name   string
 		times  int
-		fails  int // the first so many calls
+		fails  int // number of initial calls that fail
 		err    error
 		calls  int
 		failed bool
@@ -52,11 +52,11 @@ func TestRetry(t *testing.T) {
 	}
 }
 
-// TestRetryPauses: they double, up to a bound, and differ.
+// TestRetryDelays checks that the delays double up to a limit and are randomized.
 func TestRetryPauses(t *testing.T) {
 	for _, test := range []struct {
 		pause time.Duration
-		want  []time.Duration // at most; at least half of it
+		want  []time.Duration // upper bounds; each delay is at least half of its bound
 	}{
 		{0, []time.Duration{0, 0}},
 		{-time.Second, []time.Duration{0, 0}},
@@ -77,7 +77,8 @@ func TestRetryPauses(t *testing.T) {
 	}
 }
 
-// TestRetryInARun: all calls are one attempt, longer than its lease; a stop hands it over.
+// TestRetryInARun checks that all calls belong to one attempt, even beyond its first lease, and
+// that a stop releases the run.
 func TestRetryInARun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})

@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// counting is a store that says when the first sweep asked it.
+// counting is a store that signals when it receives the first sweep.
 type counting struct {
 	store.Store
 	swept chan struct{}
@@ -26,9 +26,9 @@ func (c *counting) Unfinished(ctx context.Context, q store.UnfinishedRequest) (s
 	return c.Store.Unfinished(ctx, q)
 }
 
-// TestHundredThousandJobs: in one process they take at most 30 MB of heap, no
-// goroutine while they wait, and two seconds of processor time to add: twice what the
-// budget allows on a machine that does nothing else (make bench).
+// TestHundredThousandJobs checks that 100,000 idle jobs take at most 30 MB of heap, no goroutines,
+// and two seconds of CPU time to add. That is twice the budget that make bench enforces on an idle
+// host.
 func TestHundredThousandJobs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a second")
@@ -47,9 +47,9 @@ func TestHundredThousandJobs(t *testing.T) {
 	}
 }
 
-// TestManyMissedAndManyUnfinished: the sweep after an outage is judged in no time, or the
-// leases of what runs here would end meanwhile. It takes some 20 ms; to search the whole
-// answer for each job took 2.6 s.
+// TestManyMissedAndManyUnfinished checks that a large sweep after an outage is processed quickly,
+// because the instance's own leases could expire meanwhile. It takes about 20 ms, whereas searching
+// the whole response for each job took 2.6 s.
 func TestManyMissedAndManyUnfinished(t *testing.T) {
 	const jobs = 20_000
 	name := func(i int) string { return fmt.Sprintf("customer %06d/report", i) }
@@ -62,7 +62,7 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 			t.Fatal(err)
 		}
 		m.add(now, newJob(j.Name), j)
-		ans.Runs = append(ans.Runs, store.UnfinishedRun{Job: name(jobs + i), Slot: now.ms(), Attempt: 1, Newest: now.ms()}) // another service's
+		ans.Runs = append(ans.Runs, store.UnfinishedRun{Job: name(jobs + i), Slot: now.ms(), Attempt: 1, Newest: now.ms()}) // a run of another service
 	}
 	m.tick(now)
 	before := cpuTime()
@@ -77,17 +77,17 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 
 const manyJobs = 100_000
 
-// held is what manyJobs waiting jobs take.
+// held is the resource usage of manyJobs idle jobs.
 type held struct {
 	heap       int64
-	added      time.Duration // processor time until the machine had them all
+	added      time.Duration // CPU time until the machine had received all jobs
 	goroutines int
 	stop       func()
 }
 
 // holdMany adds manyJobs jobs, none of which is due while the test runs.
 func holdMany(t *testing.T) held {
-	names := make([]string, manyJobs) // the caller's
+	names := make([]string, manyJobs) // the caller's memory, not the scheduler's
 	for i := range names {
 		names[i] = fmt.Sprintf("customer %06d/report", i)
 	}
@@ -125,7 +125,7 @@ func holdMany(t *testing.T) held {
 
 func heapInUse() int64 {
 	runtime.GC()
-	runtime.GC() // what finalizers of the first one let go
+	runtime.GC() // collect what the first collection's finalizers released
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)

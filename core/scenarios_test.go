@@ -15,9 +15,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestScenarios plays the seven stories of docs/operations/failure-scenarios.md in virtual
-// time, on a lease store and on a claim-only one. Each says what the store's
-// history must be in the end; what it must show besides, it checks itself.
+// TestScenarios runs the seven scenarios of docs/operations/failure-scenarios.md in virtual time, on a lease
+// store and on a claim-only store. Each scenario specifies the final history and makes any further
+// checks itself.
 func TestScenarios(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
@@ -108,7 +108,7 @@ func startThree(w *world, j core.Job) []*instance {
 	return all
 }
 
-// runner returns which instance has the latest run.
+// runner returns the instance that has the latest run.
 func runner(w *world, all []*instance) *instance {
 	runs := w.ran()
 	i := slices.IndexFunc(all, func(in *instance) bool { return in.Instance() == runs[len(runs)-1].Instance })
@@ -358,8 +358,9 @@ func allDown(t *testing.T, w *world, leases bool) {
 	}
 }
 
-// TestLastAttemptIsClosed: the runner of a run's last attempt is away for longer than its
-// lease. Nobody may go on, and the run is over; so its handler is stopped when it is back.
+// TestLastAttemptIsClosed disconnects the holder of a run's last attempt for longer than its lease.
+// No attempts are left, so the run is closed, and the handler must be cancelled when the holder
+// reconnects.
 func TestLastAttemptIsClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -381,8 +382,8 @@ func TestLastAttemptIsClosed(t *testing.T) {
 	})
 }
 
-// TestManyJobsFewPlaces: 40 jobs of half a minute are due at once, and one instance runs
-// five of them at a time. All run, one after the other.
+// TestMaxRunsQueuesJobs makes 40 jobs of 30 s due together on an instance with MaxRuns 5. All of
+// them must run.
 func TestManyJobsFewPlaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -402,8 +403,8 @@ func TestManyJobsFewPlaces(t *testing.T) {
 	})
 }
 
-// TestHandOversDoNotCount: a run is handed over more often than it may be
-// attempted, and still ends.
+// TestHandOversDoNotCount checks that a run that is released more than MaxAttempts times still
+// completes.
 func TestHandOversDoNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})

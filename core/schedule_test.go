@@ -26,9 +26,9 @@ func TestEvery(t *testing.T) {
 		{time.Minute, "2026-01-01T10:00:00Z", "2026-01-01T10:01:00Z", "2026-01-01T10:00:00Z"},
 		{time.Minute, "2026-01-01T09:59:59.999999999Z", "2026-01-01T10:00:00Z", "2026-01-01T09:59:00Z"},
 		{time.Minute, "2026-01-01T10:00:00.000000001Z", "2026-01-01T10:01:00Z", "2026-01-01T10:00:00Z"},
-		// Aligned to the epoch, where time.Truncate aligns to the year 1.
+		// Slots are aligned to the Unix epoch, whereas time.Truncate aligns to the year 1.
 		{7 * time.Minute, "1970-01-01T00:00:01Z", "1970-01-01T00:07:00Z", "1970-01-01T00:00:00Z"},
-		{168 * time.Hour, "2026-01-01T00:00:00Z", "2026-01-01T00:00:00Z", ""}, // a Thursday, as the epoch
+		{168 * time.Hour, "2026-01-01T00:00:00Z", "2026-01-01T00:00:00Z", ""}, // a Thursday, like the epoch
 		{11 * time.Second, "2026-01-01T00:00:00Z", "2026-01-01T00:00:03Z", "2025-12-31T23:59:52Z"},
 		{1500 * time.Millisecond, "1970-01-01T00:00:02Z", "1970-01-01T00:00:03Z", "1970-01-01T00:00:01.5Z"},
 		// Before 1970.
@@ -40,7 +40,7 @@ func TestEvery(t *testing.T) {
 		{24 * time.Hour, "2026-01-01T01:00:00+02:00", "2026-01-01T00:00:00Z", "2025-12-31T00:00:00Z"},
 	} {
 		s := Every(tt.every)
-		if tt.prev == "" { // Next of a slot is the one after it, and Prev itself
+		if tt.prev == "" { // for a slot, Next returns the following slot and Prev returns the slot itself
 			slot := at(tt.t)
 			if got := s.Next(slot); !got.Equal(slot.Add(tt.every)) {
 				t.Errorf("every %v: next after the slot %v is %v", tt.every, slot, got)
@@ -85,8 +85,8 @@ const half = 500 * time.Microsecond
 func (f fractional) Next(t time.Time) time.Time { return f.every.Next(t.Add(-half)).Add(half) }
 func (f fractional) Prev(t time.Time) time.Time { return f.every.Prev(t.Add(-half)).Add(half) }
 
-// TestSlotsOfForeignSchedules: a schedule may answer anything; slots are whole
-// milliseconds and move forward, or there are none.
+// TestSlotsOfCustomSchedules checks that, whatever a schedule returns, slots are whole milliseconds
+// and increase, or the schedule ends.
 func TestSlotsOfForeignSchedules(t *testing.T) {
 	start := store.Time(1_000_000)
 	for _, tt := range []struct {

@@ -18,7 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// late is a store that does not describe itself before it is there.
+// late is a store whose Describe fails until the store becomes available.
 type late struct {
 	store.Store
 	there  atomic.Bool
@@ -34,9 +34,9 @@ func (l *late) Describe(ctx context.Context) (store.Description, error) {
 	return d, err
 }
 
-// TestStoreComesLate: a service starts while its store is down, says so, and runs its jobs
-// when the store is there; the slot that was missed is caught up. Virtual time begins at
-// midnight.
+// TestStartsWhileStoreIsUnavailable checks that a scheduler starts while its store is down, reports
+// that, and runs its jobs when the store is back, including a catch-up of the missed slot. Virtual
+// time starts at midnight.
 func TestStoreComesLate(t *testing.T) {
 	for name, memory := range map[string]store.Memory{"for ever": {Forever: true}, "short": {Window: 100 * time.Second}} {
 		t.Run(name, func(t *testing.T) {
@@ -72,13 +72,13 @@ func TestStoreComesLate(t *testing.T) {
 				go func() { ended <- s.Run(ctx) }()
 				time.Sleep(62 * time.Minute)
 				if err := s.Healthy(); err == nil || !strings.Contains(err.Error(), "connection refused") {
-					t.Errorf("while the store is away it is healthy: %v", err)
+					t.Errorf("Healthy while the store is unavailable: %v", err)
 				}
 				if err := s.Remove("removed"); err != nil {
 					t.Error(err)
 				}
 				if j := s.Jobs(); len(j) != 2 || j[0].Name != "a" || j[0].Schedule != "every 1h" || len(j[0].Next) != 3 || j[1].Name != "slow" {
-					t.Errorf("while the store is away its jobs are %+v", j)
+					t.Errorf("jobs while the store is unavailable: %+v", j)
 				}
 				refused(t, s.RunNow(ctx, "a", 0, kim), core.ErrRefused, "has not connected to the store yet")
 				st.there.Store(true)
@@ -121,7 +121,8 @@ func TestStoreComesLate(t *testing.T) {
 	}
 }
 
-// TestStoreNeverComes: a service that waits for its store can be stopped.
+// TestStopsWhileStoreIsUnavailable checks that a scheduler that is waiting for its store can be
+// stopped.
 func TestStoreNeverComes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := core.New(&late{}, core.Options{Logger: slog.New(slog.DiscardHandler)})

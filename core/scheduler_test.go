@@ -14,9 +14,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// The tests of the driver run in synctest's bubbles: the clock is virtual and
-// moves only when everybody waits, and a goroutine that is left behind fails the
-// test. Time begins at midnight of 2000-01-01, UTC.
+// The driver's tests run in synctest bubbles: the clock is virtual and advances only when all
+// goroutines are blocked, and a leaked goroutine fails the test. Time starts at midnight UTC on
+// 2000-01-01.
 
 // world is a store with its instances.
 type world struct {
@@ -24,17 +24,17 @@ type world struct {
 	st *model.Store
 	wg sync.WaitGroup
 
-	over chan struct{} // closed at the end of the test: whatever was dead or hung may end
+	over chan struct{} // closed at the end of the test, to unblock killed and hung goroutines
 
 	mu   sync.Mutex
 	runs []ran
 }
 
-// ran is an execution that a handler saw.
+// ran records one execution of a handler.
 type ran struct {
 	core.Run
-	begin, end time.Time // end is zero while it runs, and for ever if its process died
-	cause      error     // with which its context was cancelled
+	begin, end time.Time // end is zero while the handler runs, and stays zero if its process was killed
+	cause      error     // the cause of its context's cancellation
 }
 
 func newWorld(t *testing.T, o model.Options) *world {
@@ -79,7 +79,7 @@ func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 	ctx, cancel := context.WithCancel(context.Background())
 	in.stop = cancel
 	w.wg.Go(func() { in.err <- s.Run(ctx) })
-	w.wg.Go(func() { // nobody runs longer than the test
+	w.wg.Go(func() { // no instance outlives the test
 		<-w.over
 		cancel()
 	})
@@ -92,7 +92,7 @@ func (in *instance) note(e core.Event) {
 	in.events = append(in.events, e)
 }
 
-// told returns the events of a type so far.
+// told returns the events of one type that have been emitted so far.
 func told[T core.Event](in *instance) []T {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -105,14 +105,14 @@ func told[T core.Event](in *instance) []T {
 	return of
 }
 
-// kill ends the instance like kill -9: nothing that it does reaches the store any
-// more, and its handlers never return.
+// kill ends the instance like kill -9: its calls no longer reach the store, and its handlers never
+// return.
 func (in *instance) kill() {
 	in.link.set(cut)
 	in.link.dead.Store(true)
 }
 
-// working is a handler that works for so long, unless it is cancelled.
+// working returns a handler that runs for the given time unless it is cancelled.
 func (in *world) working(d time.Duration) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		i := in.began(run)
@@ -146,8 +146,8 @@ func (w *world) ran() []ran {
 	return append([]ran(nil), w.runs...)
 }
 
-// history returns what the store remembers of a job, oldest first, as text:
-// "0s/1 success" is the first attempt of the slot at midnight.
+// history returns a job's history as text, oldest first. For example, "0s/1 success" is the first
+// attempt of the slot at midnight.
 func (w *world) history(job string) []string {
 	w.t.Helper()
 	ans, err := w.st.History(context.Background(), store.HistoryRequest{Job: job, Limit: 10_000})
@@ -171,7 +171,7 @@ var midnight = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func since(t time.Time) time.Duration { return t.Sub(midnight) }
 
-// at waits for a time after midnight.
+// at sleeps until the given time after midnight.
 func at(d time.Duration) { time.Sleep(time.Until(midnight.Add(d))) }
 
 func TestThreeInstancesShareTheRuns(t *testing.T) {
@@ -224,7 +224,8 @@ func TestRunIsCalledOnce(t *testing.T) {
 	})
 }
 
-// TestStopBeforeStart: a context that is done already is a stop, not an error.
+// TestStopBeforeStart checks that Run treats an already cancelled context as a stop, not as an
+// error.
 func TestStopBeforeStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})

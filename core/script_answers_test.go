@@ -7,7 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// failures are the answers that are none.
+// failures maps the script words for failed calls to their errors.
 var failures = map[string]error{
 	"unknown":     fmt.Errorf("no answer: %w", store.ErrUnknown),
 	"not-applied": fmt.Errorf("not connected: %w", store.ErrNotApplied),

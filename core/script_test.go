@@ -16,9 +16,9 @@ import (
 
 var update = flag.Bool("update", false, "write what the machine does into the golden files under testdata")
 
-// TestScripts tells the machine the stories of testdata/*.txt. A story is a list
-// of inputs; below each stand, marked with >, the actions that it must give.
-// testdata/README.md has the words.
+// TestScripts runs the machine against the scripts in testdata/*.txt. A script is a list of inputs,
+// each followed by the expected actions on lines that start with ">". testdata/README.md describes
+// the syntax.
 func TestScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
@@ -47,9 +47,9 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// tellScript runs a script and returns it with the actions that the machine
-// gave. The error is about the script: a word that nobody knows, an answer that
-// nobody asked for, a question without an answer.
+// runScript runs a script and returns its text with the actions that the machine produced. An error
+// means that the script is malformed: it has an unknown word, a response without a call, or a call
+// without a response.
 func tellScript(text string) (string, error) {
 	s := &script{instant: instant{mono: int64(time.Hour)}, kind: store.KindLease, seed: 1}
 	var told []string
@@ -57,7 +57,7 @@ func tellScript(text string) (string, error) {
 	for i := 0; i < len(lines); i++ {
 		line := lines[i]
 		if strings.HasPrefix(line, ">") {
-			continue // what it gave when the script was written
+			continue // expected output, which is regenerated
 		}
 		told = append(told, line)
 		if line == "" || strings.HasPrefix(line, "#") {
@@ -99,8 +99,8 @@ func firstDifference(want, got string) string {
 	return "no difference"
 }
 
-// script is a machine with the world around it: two clocks, a driver's timer,
-// and the questions that wait for an answer.
+// script holds a machine and its environment: two clocks, the driver's timer, and the calls that
+// await a response.
 type script struct {
 	instant // now
 
@@ -119,21 +119,21 @@ type script struct {
 	ids   byte
 	skew  time.Duration // the store's clock − this instance's
 	clockless,
-	noRecalls, // recalls are answered at once: nothing is unfinished
-	renewAll, // heartbeats are answered at once: renewed
-	down, // connections are refused: every call fails at once, surely not applied
-	locked, // so do claims, heartbeats and finishes
+	noRecalls, // recalls immediately return no unfinished runs
+	renewAll, // heartbeats are renewed immediately
+	down, // every call fails immediately with ErrNotApplied
+	locked, // claims, heartbeats and finishes fail immediately with ErrNotApplied
 	idle bool
 
 	open []*openCall
 	out  []string
 }
 
-// openCall is a call to the store, or a handler, that has not come back.
+// openCall is a store call or a handler that has not returned.
 type openCall struct {
 	action
 	what string // "claim", "heartbeat", "finish", "recall", "history", "handler"
-	left bool   // the script says that it may stay open
+	left bool   // the script allows the call to stay open
 }
 
 // about returns the run that an action is about, or nil.
@@ -174,8 +174,8 @@ func (s *script) begin(at time.Time) {
 	s.turn()
 }
 
-// turn is what the driver does after each input: it lets the machine look at the
-// clocks, does the actions, and sets its timer.
+// turn does what the driver does after each input: it ticks the machine, executes the actions, and
+// sets the timer.
 func (s *script) turn() {
 	s.m.tick(s.instant)
 	for {
@@ -198,7 +198,7 @@ func (s *script) turn() {
 	s.timer = s.mono + int64(s.m.nextTimeout(s.instant))
 }
 
-// wait lets time pass, timer by timer.
+// wait advances time and fires each timer on the way.
 func (s *script) wait(d time.Duration) error {
 	until := s.mono + int64(d)
 	for spins := 0; s.timer <= until; spins++ {
@@ -214,7 +214,7 @@ func (s *script) wait(d time.Duration) error {
 	return nil
 }
 
-// act does an action: it is said, and what must be answered is kept.
+// act prints an action and, if it needs a response, records it as an open call.
 func (s *script) act(a action) {
 	c := &openCall{action: a}
 	switch a.kind {
@@ -284,7 +284,7 @@ func (s *script) act(a action) {
 	s.open = append(s.open, c)
 }
 
-// refuse answers a call to a store that is down.
+// refuse fails a call to a store that is down.
 func (s *script) refuse(a action) {
 	err := failures["not-applied"]
 	switch a.kind {
@@ -312,7 +312,7 @@ func (s *script) storeNow() int64 {
 	return s.ms() + s.skew.Milliseconds()
 }
 
-// end says what was left without an answer.
+// end reports the calls that never got a response.
 func (s *script) end() error {
 	if s.m == nil {
 		return fmt.Errorf("the script never starts")
@@ -329,7 +329,7 @@ func (s *script) end() error {
 	return s.checkCounts()
 }
 
-// checkCounts compares the machine's counters with what they count.
+// checkCounts recomputes the machine's counters and compares them.
 func (s *script) checkCounts() error {
 	var watched, waiting, occupied, repeated int
 	for _, j := range s.m.jobs {
@@ -367,8 +367,7 @@ func (s *script) checkCounts() error {
 	return nil
 }
 
-// TestScriptRunnerRefuses: a script that is not understood, or that leaves
-// something open, must not pass.
+// TestScriptRunnerRefuses checks that a malformed script, or one that leaves a call open, fails.
 func TestScriptRunnerRefuses(t *testing.T) {
 	const start = "nothing-unfinished\njob a every=10s jitter=0s catchup=off\nstart 2026-01-01T10:00:05\n"
 	for _, tt := range []struct{ name, script, want string }{

@@ -9,14 +9,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// say adds an action to what the machine gave, with the time on the wall.
+// say appends a line to the script's output, prefixed with the wall clock time.
 func (s *script) say(format string, args ...any) {
 	s.out = append(s.out, "> "+s.clock()+" "+fmt.Sprintf(format, args...))
 }
 
 func (s *script) clock() string { return s.withDate(s.time().UTC(), "15:04:05.000") }
 
-// slot spells a slot by its time, with the date if it is not the script's.
+// slot formats a slot as a time, with the date if it differs from the script's.
 func (s *script) slot(ms int64) string { return s.withDate(store.Time(ms), "15:04:05.999") }
 
 func (s *script) withDate(t time.Time, layout string) string {
@@ -30,7 +30,7 @@ func quoted(key, text string) string {
 	if text == "" {
 		return ""
 	}
-	text, _, more := strings.Cut(text, "\n") // of a panic, without the stack
+	text, _, more := strings.Cut(text, "\n") // drop a panic's stack
 	if more {
 		text += " …"
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// do understands one line of a script, with its indented lines.
+// do executes one line of a script, together with its indented lines.
 func (s *script) do(line string, more []string) error {
 	w, err := splitWords(line)
 	if err != nil {
@@ -113,7 +113,7 @@ func (s *script) doJob(w *words) error {
 	return nil
 }
 
-// listed is a schedule with the slots of a list.
+// listed is a schedule with an explicit list of slots.
 type listed struct {
 	slots  []int64
 	gap    time.Duration
@@ -163,7 +163,7 @@ func (s *script) flag(f *bool, to bool) func(*words) error {
 	}
 }
 
-// doStoreClock sets the store's clock, against this instance's.
+// doStoreClock sets the offset of the store's clock from this instance's.
 func (s *script) doStoreClock(w *words) error {
 	word := w.next()
 	if s.clockless = word == "none"; s.clockless {
@@ -188,20 +188,20 @@ func (s *script) doUntil(w *words) error {
 	return s.wait(d)
 }
 
-// doWall steps the wall clock. Nobody notices before the timer fires.
+// doWall steps the wall clock. The machine does not notice until the timer fires.
 func (s *script) doWall(w *words) error {
 	s.wall += int64(w.nextDuration())
 	return nil
 }
 
-// doSuspend suspends the machine: the monotonic clock stands still.
+// doSuspend suspends the host: the wall clock advances and the monotonic clock does not.
 func (s *script) doSuspend(w *words) error {
 	s.wall += int64(w.nextDuration())
 	s.turn()
 	return nil
 }
 
-// doFreeze stops the process: both clocks go on, no timer fires.
+// doFreeze stalls the process: both clocks advance and no timer fires.
 func (s *script) doFreeze(w *words) error {
 	d := int64(w.nextDuration())
 	s.wall, s.mono = s.wall+d, s.mono+d
@@ -215,7 +215,7 @@ func (s *script) doRemove(w *words) error {
 	return nil
 }
 
-// doRunNow is a person's click: run-now JOB SLOT by=kim, or "now" for the slot.
+// doRunNow sends a trigger request: run-now JOB SLOT by=kim. SLOT may be "now".
 func (s *script) doRunNow(w *words) error {
 	k := &triggerRequest{job: w.next(), holder: manualHolderName("A", By{Who: w.option("by", "kim")})}
 	if at := w.next(); at != "now" {
@@ -236,7 +236,7 @@ func (s *script) doStop(*words) error {
 	return nil
 }
 
-// doHealth shows what Healthy says.
+// doHealth prints the result of Healthy.
 func (s *script) doHealth(*words) error {
 	s.say("health: %v", s.m.healthError())
 	return nil
@@ -289,7 +289,7 @@ func (s *script) take(what string, w *words) (*openCall, error) {
 	return c, err
 }
 
-// parseTime reads a time of the script's day, or one with a date.
+// parseTime parses a time on the script's day, or a time with a date.
 func (s *script) parseTime(word string) (int64, error) {
 	if !strings.Contains(word, "T") {
 		word = s.day + "T" + word
@@ -298,7 +298,7 @@ func (s *script) parseTime(word string) (int64, error) {
 	return t.UnixMilli(), err
 }
 
-// words are the rest of a line: plain ones in order, and key=value ones.
+// words holds the arguments of a line: positional ones in order, and key=value pairs.
 type words struct {
 	plain   []string
 	options map[string]string
@@ -377,7 +377,7 @@ func (w *words) duration(key string) time.Duration {
 	return d
 }
 
-// disabled reads a duration where 0s or off turns something off.
+// disabled parses a duration for which 0s and off mean Disabled.
 func (w *words) disabled(key string) time.Duration {
 	switch value := w.option(key, ""); value {
 	case "":
@@ -401,7 +401,7 @@ func (w *words) int(key string) int {
 	return n
 }
 
-// rest complains about what was not understood.
+// rest returns an error if any argument was not consumed.
 func (w *words) rest() error {
 	switch {
 	case w.err != nil:

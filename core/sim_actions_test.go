@@ -7,8 +7,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// do does what the machine says. What a call needs of a run is read now, as the
-// driver does.
+// do executes an action of the machine. Like the driver, it reads the run's fields now and not when
+// the request arrives.
 func (p *simProcess) do(a action) {
 	w, r := p.w, a.attempt
 	switch a.kind {

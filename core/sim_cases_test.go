@@ -8,25 +8,24 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simCase is a story that is played as it is written: each clause of the
-// protocol, and some of core's rules, are there because of one.
+// simCase is a hand-written scenario. Each one shows why a clause of the protocol or a rule of core
+// is needed. The nodes are named a, b and c, and times such as 0:10 are hours and minutes.
 type simCase struct {
 	name   string
 	nodes  int
 	job    simJob
-	play   func(w *simWorld) // arranges what happens
-	length time.Duration     // 0: until 0:18, with the slot 0:10 only
-	starts int               // so many handlers start
+	play   func(w *simWorld) // schedules the scenario's faults
+	length time.Duration     // 0 means 18 minutes, which covers only the slot 0:10
+	starts int               // expected number of handler starts
 
-	// Without the clause the story ends badly: with this fault of the store the
-	// invariant is broken.
+	// fault makes the store ignore the clause. The scenario must then violate the invariant breaks.
 	fault     model.Fault
 	breaks    string
-	tolerates string // the invariant that is broken before, and is not what the story is about
+	tolerates string // an unrelated invariant that the fault violates first, and that is ignored
 }
 
-// TestSimulationCases plays each story with a right store, where nothing may be
-// broken, and with the faulty one.
+// TestSimulationCases runs each scenario with a correct store, where all invariants must hold, and
+// with the faulty store, where the expected invariant must be violated.
 func TestSimulationCases(t *testing.T) {
 	for _, c := range simCases {
 		t.Run(c.name, func(t *testing.T) {
@@ -35,7 +34,7 @@ func TestSimulationCases(t *testing.T) {
 				t.Fatal(w.story())
 			}
 			if started != c.starts {
-				t.Errorf("%d handlers started; in this story it is %d", started, c.starts)
+				t.Errorf("%d handlers started, want %d", started, c.starts)
 			}
 			if c.fault == model.NoFault {
 				return
@@ -55,7 +54,7 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	p := &simPlan{length: c.length, kind: store.KindLease, nodes: c.nodes, jobs: []simJob{c.job}, fault: f,
 		skews: make([]time.Duration, c.nodes), maxRuns: make([]int, c.nodes)}
 	for i := range p.skews {
-		p.skews[i] = time.Duration(-i) * time.Second // so a asks first, then b
+		p.skews[i] = time.Duration(-i) * time.Second // so that a claims first, then b
 	}
 	w = newSimWorld(p, &simCoverage{})
 	if f != model.NoFault {
@@ -71,7 +70,7 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	return w, started
 }
 
-// caseJob is due every 10 minutes and works for a while.
+// caseJob returns a job that is due every 10 minutes and whose handler runs for the given time.
 func caseJob(works time.Duration, first, second Timing) simJob {
 	for _, t := range []*Timing{&first, &second} {
 		t.Jitter, t.CatchUp = Disabled, Disabled
@@ -81,12 +80,12 @@ func caseJob(works time.Duration, first, second Timing) simJob {
 
 func sameTiming(works time.Duration, t Timing) simJob { return caseJob(works, t, t) }
 
-// clock is a time of the story.
+// clock converts minutes and seconds since the start of a scenario to true time.
 func clock(minutes, seconds float64) int64 {
 	return int64((minutes*60 + seconds) * float64(time.Second))
 }
 
-// fates decides what becomes of a node's next calls of a verb, in order.
+// scriptFates sets the fates of a node's calls of the given verb, in order, starting at 0:09.
 func (w *simWorld) fates(node, verb string, fates ...simFate) {
 	before := w.net.scripted
 	w.net.scripted = func(c *simCall) (simFate, bool) {
@@ -112,10 +111,9 @@ var (
 
 var simCases = []simCase{
 	{
-		// A copy of a's claim arrives when its attempt, and b's after it, are
-		// long dead. Granted again, it would be held by an owner who does not
-		// know, and use an attempt up: in the end the run would be exhausted
-		// though hardly any handler started.
+		// A duplicate of a's claim arrives long after a's attempt and b's takeover have expired.
+		// Granting it would use up an attempt that no process runs, so the run could be exhausted
+		// after very few handler starts.
 		name: "copy-of-a-claim", nodes: 2, job: sameTiming(time.Minute, Timing{MaxAttempts: 3}),
 		play: func(w *simWorld) {
 			w.fates("a", "claim", copied(90*time.Second))
@@ -126,15 +124,14 @@ var simCases = []simCase{
 		starts: 3, fault: model.FaultAfterIgnored, breaks: ruleOneWish,
 	},
 	{
-		// A copy of a's claim arrives when its run has ended: it is not won
-		// again.
+		// A duplicate of a's claim arrives after the run has ended. It must not be granted again.
 		name: "copy-of-a-claim-of-an-ended-run", nodes: 1, job: sameTiming(time.Second, Timing{}),
 		play:   func(w *simWorld) { w.fates("a", "claim", copied(90*time.Second)) },
 		starts: 1, fault: model.FaultRepeatWhenOver, breaks: ruleDead,
 	},
 	{
-		// a hands its run over. A copy of its heartbeat arrives then: the
-		// attempt is dead for ever.
+		// Node a releases its run, and then a duplicate of its heartbeat arrives. The heartbeat
+		// must not revive the attempt.
 		name: "copy-of-a-heartbeat-after-a-hand-over", nodes: 1, job: sameTiming(2*time.Minute, Timing{}),
 		play: func(w *simWorld) {
 			w.fates("a", "heartbeat", copied(20*time.Second))
@@ -144,9 +141,9 @@ var simCases = []simCase{
 		starts: 2, fault: model.FaultHeartbeatRevivesReleased, breaks: ruleDead,
 	},
 	{
-		// History keeps one run, and 0:10 ends after 0:20. What is dropped is
-		// the oldest slot, not what ended first; so b, which was frozen and asks
-		// for 0:20 only then, is told that it has ended.
+		// The history keeps one run, and the run of 0:10 ends after that of 0:20. The store must
+		// drop the oldest slot, not the run that ended first. Node b, which was frozen and claims
+		// 0:20 late, then learns that the run has ended.
 		name: "newest-slot-is-known-for-ever", nodes: 2, length: 28 * time.Minute,
 		job: func() simJob {
 			j := sameTiming(10*time.Minute+20*time.Second, Timing{Overlap: OverlapAllow, HistorySize: 1})
@@ -159,8 +156,8 @@ var simCases = []simCase{
 		starts: 2, fault: model.FaultMemoryIsHistory, breaks: ruleOneWinner,
 	},
 	{
-		// a dies, and its lease ends while b is frozen. On waking b runs the
-		// next slot first: the old run is closed with that grant.
+		// Node a crashes, and its lease expires while b is frozen. When b resumes it claims the
+		// next slot first, and that grant closes the old run.
 		name: "older-run-is-closed", nodes: 2, length: 28 * time.Minute, job: sameTiming(time.Minute, Timing{Lease: 10 * time.Minute, Heartbeat: 4 * time.Minute}),
 		play: func(w *simWorld) {
 			w.at(clock(10, 5), w.nodes[0].crash)
@@ -169,30 +166,30 @@ var simCases = []simCase{
 		starts: 2, fault: model.FaultOlderStayOpen, breaks: ruleRecall,
 	},
 	{
-		// a's run takes longer than the interval, and a newer one is granted
-		// beside it. Then a is frozen for longer than its lease. On waking its
-		// heartbeat is renewed: nobody has taken the run over.
+		// Node a's run outlasts the interval, and a newer run is granted alongside it. Then a is
+		// frozen for longer than its lease. Its next heartbeat must succeed, because no instance
+		// has taken the run over.
 		name: "heartbeat-beside-a-newer-slot", nodes: 1, length: 28 * time.Minute, job: sameTiming(12*time.Minute, Timing{Overlap: OverlapAllow}),
 		play:   func(w *simWorld) { w.at(clock(20, 30), func() { w.nodes[0].pause(time.Minute, false) }) },
 		starts: 2, fault: model.FaultHeartbeatNotWhenOlder, breaks: ruleDead,
 	},
 	{
-		// The answer to a's finish is lost; it is repeated, and recorded.
+		// The response to a's finish is lost. The retry must be reported as recorded.
 		name: "finish-is-repeated", nodes: 1, job: sameTiming(time.Second, Timing{}),
 		play:   func(w *simWorld) { w.fates("a", "finish", muted) },
 		starts: 1, fault: model.FaultFinishRepeatLost, breaks: ruleDead,
 	},
 	{
-		// a's finish does not reach the store for longer than its lease; its
-		// heartbeats do. So b does not run again what was done.
+		// Node a's finish is lost for longer than its lease, but its heartbeats arrive. They keep b
+		// from repeating the completed run.
 		name: "finish-does-not-get-through", nodes: 2, job: sameTiming(time.Second, Timing{Lease: 12 * time.Second}),
 		play:   func(w *simWorld) { w.fates("a", "finish", gone, gone, gone, gone, gone) },
 		starts: 1,
 	},
 	{
-		// History keeps one run. The answer to a's finish of 0:10 is lost, and
-		// 0:20 ends before it is repeated: the record is gone. That the repeat
-		// is refused proves nothing.
+		// The history keeps one run. The response to a's finish of 0:10 is lost, and the run of
+		// 0:20 ends before the retry, which trims the record. The refused retry therefore does not
+		// prove that the run was lost.
 		name: "finish-is-trimmed", nodes: 1, length: 28 * time.Minute,
 		job: func() simJob {
 			j := sameTiming(10*time.Minute+20*time.Second, Timing{Overlap: OverlapAllow, HistorySize: 1})
@@ -203,15 +200,16 @@ var simCases = []simCase{
 		starts: 2,
 	},
 	{
-		// a, of the old version, says skip and takes longer than the interval;
-		// b, of the new one, says allow. Either's skip counts.
+		// Node a has the old version with OverlapSkip, and its run outlasts the interval. Node b
+		// has the new version with OverlapAllow. OverlapSkip on either run must prevent the
+		// overlap.
 		name: "overlap-during-a-deploy", nodes: 2, length: 28 * time.Minute, job: caseJob(12*time.Minute, Timing{}, Timing{Overlap: OverlapAllow}),
 		play:   func(w *simWorld) { w.nodes[1].deployed = 1 },
 		starts: 1, fault: model.FaultOverlapHolderIgnored, breaks: ruleAlone,
 	},
 	{
-		// The answers to a's claim are lost for 25 s. When it is told Won at
-		// last, 5 s are left, not 30.
+		// The responses to a's claim are lost for 25 s. When the grant finally arrives, it must
+		// report 5 s of lease, not 30 s.
 		name: "lease-left-of-a-repeated-claim", nodes: 1, job: sameTiming(time.Minute, Timing{}),
 		play: func(w *simWorld) {
 			w.fates("a", "claim", muted, muted, simFate{there: 4 * time.Second, back: time.Second})
@@ -219,8 +217,8 @@ var simCases = []simCase{
 		starts: 1, fault: model.FaultRepeatFullLease, breaks: ruleBelief,
 	},
 	{
-		// a dies, and the store's clock is set back: the dead runner must not
-		// be protected until the clock has caught up.
+		// Node a crashes, and the store's clock is set back. The dead holder's lease must not last
+		// until the clock has caught up.
 		name: "store-clock-set-back", nodes: 2, job: sameTiming(time.Minute, Timing{}),
 		play: func(w *simWorld) {
 			w.at(clock(10, 10), w.nodes[0].crash)
@@ -229,8 +227,8 @@ var simCases = []simCase{
 		starts: 2, fault: model.FaultLeaseNotCut, breaks: ruleRecall,
 	},
 	{
-		// a asked for three attempts and dies; b, of the new version, would
-		// ask for one. The first claim decides.
+		// Node a claims with MaxAttempts 3 and crashes. Node b has the new version with MaxAttempts
+		// 1. The value in the first claim applies.
 		name: "max-attempts-of-the-first-claim", nodes: 2, job: caseJob(time.Minute, Timing{MaxAttempts: 3}, Timing{MaxAttempts: 1}),
 		play: func(w *simWorld) {
 			w.nodes[1].deployed = 1
@@ -239,9 +237,9 @@ var simCases = []simCase{
 		starts: 2, fault: model.FaultMaxAttemptsAskers, breaks: ruleVerdict,
 	},
 	{
-		// b's clock is 69 s ahead. If it could claim so early, no slot would be
-		// left to a, whose clock is right; and when b dies, the next slots are
-		// lost though a is up.
+		// Node b's clock is 69 s ahead. If the store granted such early claims, b would take every
+		// slot from a, whose clock is correct. After b crashes, the next slots would be lost
+		// although a is running.
 		name: "wild-clock", nodes: 2,
 		job: func() simJob {
 			j := sameTiming(100*time.Millisecond, Timing{})
@@ -256,8 +254,8 @@ var simCases = []simCase{
 		fault:  model.FaultEarlyAsLate, tolerates: ruleEarly, breaks: ruleStarve,
 	},
 	{
-		// a is frozen when its grant arrives, for longer than its lease. b
-		// takes the run over; a starts no handler.
+		// Node a is frozen for longer than its lease just as its grant arrives. Node b takes the
+		// run over, and a must not start a handler.
 		name: "frozen-at-its-grant", nodes: 2, job: sameTiming(5*time.Second, Timing{}),
 		play: func(w *simWorld) {
 			w.fates("a", "claim", simFate{there: time.Millisecond, back: 2 * time.Second})
@@ -266,8 +264,8 @@ var simCases = []simCase{
 		starts: 1,
 	},
 	{
-		// 0:20 is due while 0:10 still runs, and skipped. c, which starts when
-		// the run has ended, does not take it for missed.
+		// The slot 0:20 is skipped because 0:10 is still running. Node c starts after that run has
+		// ended and must not treat 0:20 as missed.
 		name: "skipped-is-not-missed", nodes: 3, length: 28 * time.Minute,
 		job: func() simJob {
 			j := sameTiming(12*time.Minute, Timing{})
@@ -278,6 +276,6 @@ var simCases = []simCase{
 			w.at(clock(0, 6), w.nodes[2].crash)
 			w.at(clock(23, 0), w.nodes[2].start)
 		},
-		starts: 2, // 0:00, which nobody had run when they started, and 0:10
+		starts: 2, // the catch-up of 0:00 at the start, and 0:10
 	},
 }

@@ -7,12 +7,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simNotices is how late a machine may notice what its timers, which run on the
-// monotonic clock, don't tell: a wall clock that ran ahead by less than what
-// counts as a jump.
+// simClockSlack is how late a machine may react to a wall clock that moved forward by less than
+// jumpBound. Timers use the monotonic clock, so they do not reflect such a step.
 const simNotices = jumpBound + 100*time.Millisecond
 
-// checkConduct judges a running handler after each step of its process.
+// checkRunning verifies a running handler after each step of its process.
 func (h *simHandler) checkConduct() {
 	p, now := h.p, h.p.w.now
 	spec := &h.r.job.spec
@@ -25,21 +24,21 @@ func (h *simHandler) checkConduct() {
 	h.checkBelief()
 	over := -h.leaseLeft()
 	if over > simNotices && !h.unconfirmed {
-		p.fail(ruleUnheard, h.r, "its lease has been over for %v on its own clock, and it said nothing", over)
+		p.fail(ruleUnheard, h.r, "did not emit Unconfirmed, although its lease expired %v ago on its own clock", over)
 	}
 	if over > simNotices && h.cause == nil && spec.OnUnconfirmed == CancelHandler {
-		p.fail(ruleUnheard, h.r, "its lease has been over for %v on its own clock, and its handler goes on", over)
+		p.fail(ruleUnheard, h.r, "did not cancel its handler, although its lease expired %v ago on its own clock", over)
 	}
 }
 
-// leaseLeft is what the runner may believe to have left of its lease: counted
-// from the sending of the last accepted renewal, on the clock that ran further.
+// leaseLeft returns the remaining lease as the holder computes it: from when the last accepted
+// renewal was sent, on whichever of its two clocks has advanced further.
 func (h *simHandler) leaseLeft() time.Duration {
 	r, now := h.r, h.p.instant()
 	return r.leaseLen - time.Duration(max(now.mono-r.leaseFrom.mono, now.wall-r.leaseFrom.wall, 0))
 }
 
-// believes is leaseLeft for a handler that may believe in it at all.
+// assumedLease returns leaseLeft, or 0 if the handler no longer relies on its lease.
 func (h *simHandler) believes() time.Duration {
 	if h.r.phase != phaseRunning || h.r.lease == leaseLost || h.done || h.p.dead {
 		return 0
@@ -47,15 +46,15 @@ func (h *simHandler) believes() time.Duration {
 	return h.leaseLeft()
 }
 
-// excused: the store's clock jumped forward since the last renewal, or the
-// node's clocks hid some of the time since.
+// exemptFromLeaseChecks reports whether clock faults since the last renewal prevent the holder from
+// knowing its lease: the store's clock jumped forward, or both of the node's clocks missed time.
 func (h *simHandler) excused() bool {
 	return h.grant.shaken || h.p.node.clocksHide(h.renewedAt)
 }
 
 const simGrain = 2 * time.Millisecond // the store counts whole milliseconds
 
-// checkBelief: a runner never believes in its lease longer than the store does.
+// checkAssumedLease verifies that the holder does not assume a longer lease than the store grants.
 func (h *simHandler) checkBelief() {
 	a := h.grant
 	left := h.believes()
@@ -64,12 +63,12 @@ func (h *simHandler) checkBelief() {
 	}
 	now := h.p.w.store.now()
 	if !a.live(now + int64((left-simGrain)/time.Millisecond) - 1) {
-		h.p.fail(ruleBelief, h.r, "believes to hold attempt %d for %v more, but %s", a.number, left, h.p.w.store.ledgerOf(h.run.Job).describe(a.run, now))
+		h.p.fail(ruleBelief, h.r, "assumes that it holds attempt %d for %v more, but %s", a.number, left, h.p.w.store.ledgerOf(h.run.Job).describe(a.run, now))
 	}
 }
 
-// checkUnconfirmed: the lease of a runner that was healthy all its length does not
-// run out.
+// checkUnconfirmed verifies that a lease did not expire while its holder was healthy for the whole
+// length of the lease.
 func (h *simHandler) checkUnconfirmed() {
 	since, ok := h.p.healthySince()
 	if ok && since < h.p.w.now-h.grant.length*int64(time.Millisecond)-int64(time.Second) {
@@ -77,10 +76,10 @@ func (h *simHandler) checkUnconfirmed() {
 	}
 }
 
-// returned notes how a handler ended: what its run's outcome must be.
+// recordReturn records the outcome that the process must report for a handler that has returned.
 func (p *simProcess) returned(h *simHandler) {
 	if _, finished := p.watch.ended[h.r]; finished {
-		return // while it ignored its timeout
+		return // the attempt was already finished because the handler ignored its timeout
 	}
 	var panicked *PanicError
 	out := store.OutcomeFailed
@@ -89,7 +88,7 @@ func (p *simProcess) returned(h *simHandler) {
 	case h.result == nil:
 		out = store.OutcomeSuccess
 	case h.cause != nil && p.w.plan.kind == store.KindLease && h.r.job.spec.Timing.MaxAttempts == 1:
-		return // ruleBegunOnce judges what comes of it
+		return // ruleBegunOnce covers this case
 	case h.cause != nil && p.w.plan.kind == store.KindLease:
 		out = store.OutcomeReleased
 	case h.cause != nil:
@@ -98,11 +97,11 @@ func (p *simProcess) returned(h *simHandler) {
 	p.watch.ended[h.r] = simEnded{out, p.node.mono(), h.stuck && p.stopping}
 }
 
-// simEnded is a run whose handler returned, or never started.
+// simEnded holds the expected outcome of an attempt whose handler returned or never started.
 type simEnded struct {
 	outcome store.Outcome
-	at      int64 // monotonic, of its first finish
-	once    bool  // a stop had given its handler up: the finish is not repeated
+	at      int64 // monotonic time of the first finish
+	once    bool  // shutdown had abandoned the handler, so the finish is not retried
 }
 
 func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
@@ -110,7 +109,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 		p.fail(ruleReturned, r, "finishes it as %v while its handler runs", req.Outcome)
 	}
 	if p.watch.lost[r] {
-		p.fail(ruleLost, r, "reports %v though it was told that the run is lost", req.Outcome)
+		p.fail(ruleLost, r, "reports %v after the store reported the run as lost", req.Outcome)
 	}
 	e, ok := p.watch.ended[r]
 	if !ok { // its handler never started
@@ -120,7 +119,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	}
 }
 
-// unrecorded judges a finish that was given up.
+// checkUnrecorded verifies that a finish was retried for StopTimeout before it was abandoned.
 func (p *simProcess) unrecorded(e *Unrecorded) {
 	if a := p.w.store.ledgerOf(e.Run.Job).runs[e.Run.Slot].attempt(e.Run.Token); a != nil {
 		a.givenUp = true
@@ -128,16 +127,16 @@ func (p *simProcess) unrecorded(e *Unrecorded) {
 	for r, ended := range p.watch.ended {
 		if r.slot == e.Run.Slot && r.job.spec.Name == e.Run.Job && r.number == e.Run.Attempt {
 			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout && !ended.once {
-				p.fail(ruleRepeat, r, "gives its finish up after %v; the stop timeout is %v", tried, r.job.spec.Timing.StopTimeout)
+				p.fail(ruleRepeat, r, "abandons its finish after %v; the stop timeout is %v", tried, r.job.spec.Timing.StopTimeout)
 			}
 		}
 	}
 }
 
-// lost judges what an instance calls lost.
+// checkLost verifies that an attempt reported as lost has no recorded outcome in the store.
 func (p *simProcess) lost(e *Lost) {
 	l := p.w.store.ledgerOf(e.Run.Job)
 	if a := l.runs[e.Run.Slot].attempt(e.Run.Token); a != nil && a.outcome != 0 && !l.forgotten(a) {
-		l.fail(ruleUnproven, e.Run.Slot, "%s calls attempt %d lost, and the store has recorded its %v", p.name, a.number, a.outcome)
+		l.fail(ruleUnproven, e.Run.Slot, "%s reports attempt %d as lost, but the store has recorded its %v", p.name, a.number, a.outcome)
 	}
 }

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// simCoverage counts what happened: a simulation in which nothing goes wrong
-// proves nothing.
+// simCoverage counts the situations that occurred. TestSimulation fails if a counter stays at zero,
+// because the invariants were then never checked in that situation.
 type simCoverage struct {
-	Events, Steps, Calls int // how much was simulated
+	Events, Steps, Calls int // size of the simulation
 
-	// Accidents.
+	// Injected faults.
 	RequestsLost, AnswersLost, AppliedAfterDeadline, Copies, StoreJumps int
 
-	// What the store decided.
+	// Decisions of the store.
 	Grants, GrantedUnasked, SettledByID, Takeovers, HandOvers, CatchUps int
 	Overlaps, Exhausted, Early                                          int
 
-	// What the instances said.
+	// Events emitted by the instances.
 	Started, Succeeded, Failed, Interrupted, HandedOver, Unproven                                        int
 	LostByHeartbeat, LostByFinish, Unconfirmed, UnconfirmedCancelled, ConfirmedAgain                     int
 	Unrecorded, Stuck, Backups, ClockJumps, ClockSkews, StoreClockBacks, Paused, StoreErrors, StoreBacks int
@@ -34,7 +34,7 @@ func (c *simCoverage) add(o *simCoverage) {
 	}
 }
 
-// missing names what never happened.
+// missing returns the names of the counters that are zero.
 func (c *simCoverage) missing() []string {
 	var names []string
 	v := reflect.ValueOf(c).Elem()

@@ -6,7 +6,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// event notes and judges what an instance says.
+// event records and verifies an event that the process emitted.
 func (p *simProcess) event(e Event) {
 	w, seen := p.w, p.w.seen
 	note := func(r Run, what string, err error) {

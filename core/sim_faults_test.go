@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// simFaults lets faults happen as often as the plan says, each kind with a
-// randomness of its own. A fault that strikes a node does so at once, or lies in
-// wait until an instance claims or starts a handler: most of the time nothing
-// runs, and little can go wrong.
+// simFaults injects faults at the rates in the plan, with a separate random source for each kind. A
+// node fault is either injected immediately or deferred until an instance sends a claim or starts a
+// handler. Deferring matters because instances are idle most of the time, and a fault then has
+// little effect.
 type simFaults struct {
 	w                    *simWorld
 	atClaims, atHandlers []simAmbush
@@ -52,7 +52,7 @@ func (f *simFaults) strikeSomewhere(strike func(*simNode, *rand.Rand), r *rand.R
 	}
 }
 
-// claiming and working let what lies in wait strike.
+// onClaim and onHandlerStart inject the next deferred fault into n, if there is one.
 func (f *simFaults) claiming(n *simNode) {
 	if len(f.atClaims) > 0 {
 		f.spring(&f.atClaims, n, 3*time.Millisecond)
@@ -75,13 +75,13 @@ func (f *simFaults) spring(from *[]simAmbush, n *simNode, within time.Duration) 
 	})
 }
 
-// few draws a time up to most, short ones more often.
+// shortBiased returns a random duration up to limit, biased towards short ones.
 func few(r *rand.Rand, most time.Duration) time.Duration {
 	x := r.Float64()
 	return time.Duration(x * x * float64(most))
 }
 
-// simNodeFaults strike one node.
+// simNodeFaults are the faults that affect one node.
 var simNodeFaults = map[string]func(*simNode, *rand.Rand){
 	"crash": func(n *simNode, r *rand.Rand) {
 		n.crash()
@@ -105,7 +105,7 @@ var simNodeFaults = map[string]func(*simNode, *rand.Rand){
 	},
 }
 
-// simWorldFaults strike the fleet, the network or the store.
+// simWorldFaults are the faults that affect the whole fleet, the network or the store.
 var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	"deploy": func(w *simWorld, r *rand.Rand) {
 		w.note(simEntry{who: "fleet", what: "is deployed, node by node"})
@@ -137,9 +137,9 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	"jump": func(w *simWorld, r *rand.Rand) {
 		w.store.jump(oneOf(r, between(r, -3*time.Second, 3*time.Second), between(r, -2*time.Minute, 2*time.Minute), -time.Duration(w.store.offset)))
 	},
-	"ahead": func(w *simWorld, r *rand.Rand) { // all clocks at once, as on one host, and right again
+	"ahead": func(w *simWorld, r *rand.Rand) { // all clocks jump forward together, as on a single host, and are corrected later
 		if w.ahead != 0 && w.now-w.ahead < int64(48*time.Hour) {
-			return // when clocks are further ahead than the last time, a job forgets what is left of that gap
+			return // a second, larger jump would make a job forget the rest of the gap left by the first
 		}
 		w.ahead = w.now
 		by, during := time.Hour+few(r, 10*time.Hour), time.Minute+few(r, 40*time.Minute)
@@ -147,7 +147,7 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 		for _, n := range w.nodes {
 			n.step(by)
 		}
-		w.after(during, func() { // those that were not set right meanwhile
+		w.after(during, func() { // correct the clocks that are still ahead
 			if w.store.offset > int64(by)/2 {
 				w.store.jump(-by)
 			}
@@ -160,8 +160,8 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	},
 }
 
-// restart stops a node's process gracefully and starts another a while after it
-// is gone; one that does not go is killed, as a service manager would.
+// restart stops the node's process gracefully and starts a new one some time after it exits. Like a
+// service manager, it kills a process that does not exit within two minutes.
 func (n *simNode) restart(after time.Duration) {
 	p := n.proc
 	if p == nil || n.paused {
@@ -186,7 +186,7 @@ func (n *simNode) startWhenGone(p *simProcess, kill int64, after time.Duration) 
 	})
 }
 
-// swap removes a job and adds it again after a while.
+// swap removes a job from the process and adds it again after the given time.
 func (p *simProcess) swap(no int, after time.Duration) {
 	v := p.jobs[no]
 	if p.stopping || v.absent {

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simProcess is one process start: a machine and what the driver is to it.
+// simProcess is one lifetime of a process. It holds a machine and takes the place of the driver.
 type simProcess struct {
 	w    *simWorld
 	node *simNode
@@ -20,18 +20,18 @@ type simProcess struct {
 	rand *rand.Rand
 
 	started  int64 // true time
-	origin   int64 // of its monotonic readings
+	origin   int64 // the node's monotonic time that the process sees as zero
 	stopping bool
 	dead     bool
 	maxRuns  int
-	version  int // of the settings
+	version  int // version of the job timings
 
 	timer   int64 // monotonic: when the timer is to fire
-	armed   int64 // true time of the earliest event that will look at it; 0 none
-	idleAt  int64 // true time of the last timer steps, to notice a machine that spins
+	armed   int64 // true time of the earliest event that checks the timer; 0 if there is none
+	idleAt  int64 // true time when the current window of checkNotSpinning began
 	idle    int
 	calls   []*simCall
-	unclean int // calls under way that met with an accident
+	unclean int // number of in-flight calls affected by a fault
 
 	handlers []*simHandler
 	jobs     []*simJobView // by job
@@ -72,7 +72,7 @@ func (p *simProcess) begin() {
 	p.audits()
 }
 
-// stop is what a cancelled context does.
+// stop starts a graceful shutdown, as cancelling the context of Run does.
 func (p *simProcess) stop() {
 	if p.dead || p.stopping {
 		return
@@ -81,21 +81,21 @@ func (p *simProcess) stop() {
 		return
 	}
 	p.audit()
-	p.w.note(simEntry{who: p.name, what: "is told to stop"})
+	p.w.note(simEntry{who: p.name, what: "starts to shut down"})
 	p.stopping = true
 	p.watch.stoppedAt = p.w.now
 	p.expectStop()
 	p.step(func(m *machine, now instant) { m.stop(now) })
 }
 
-// die forgets everything at once.
+// die ends the process immediately and discards its calls and handlers.
 func (p *simProcess) die() {
 	p.dead = true
 	p.node.proc = nil
 	p.calls, p.handlers = nil, nil
 }
 
-// step gives inputs to the machine and does what it says, as the driver does.
+// step feeds inputs to the machine and executes the resulting actions, as the driver does.
 func (p *simProcess) step(inputs ...func(*machine, instant)) {
 	if p.dead || p.w.broken != nil {
 		return
@@ -130,9 +130,9 @@ func (p *simProcess) setTimer(d time.Duration) {
 	p.arm()
 }
 
-// arm makes sure that an event looks at the timer when it is due.
+// arm makes sure that an event is scheduled for the time when the timer is due.
 func (p *simProcess) arm() {
-	late := int64(20+p.rand.IntN(300)) * int64(time.Microsecond) // the system's own
+	late := int64(20+p.rand.IntN(300)) * int64(time.Microsecond) // timer latency of the operating system
 	at := p.w.now + p.timer - p.node.mono() + late
 	if p.armed > p.w.now && p.armed <= at {
 		return
@@ -154,7 +154,7 @@ func (p *simProcess) timerFires(at int64) {
 	p.step()
 }
 
-// noticeSpin: a machine that is always due burns a processor.
+// checkNotSpinning fails if the timer fires so often that the machine would busy-loop.
 func (p *simProcess) noticeSpin() {
 	if p.w.now-p.idleAt > int64(10*time.Millisecond) {
 		p.idleAt, p.idle = p.w.now, 0
@@ -164,8 +164,8 @@ func (p *simProcess) noticeSpin() {
 	}
 }
 
-// wake: the process runs again after a pause. Answers that arrived meanwhile
-// and deadlines that passed are both ready: either may be seen first.
+// wake resumes the process after a pause of length d. If a call's response arrived and its deadline
+// also passed during the pause, the process may see either.
 func (p *simProcess) wake(d int64) {
 	for _, h := range p.handlers {
 		h.endAt += d
@@ -201,18 +201,18 @@ type simHandler struct {
 
 	beganAt     int64 // true time
 	renewedAt   int64 // true time when the last accepted renewal, or the claim, was sent
-	pausedFor   int64 // since then
+	pausedFor   int64 // total time paused since the handler started
 	cancelledAt int64 // monotonic
-	stuck       bool  // the machine said so
-	unconfirmed bool  // the same
+	stuck       bool  // the machine emitted Stuck
+	unconfirmed bool  // the machine emitted Unconfirmed
 }
 
 type simObedience uint8
 
 const (
 	obeysWithError simObedience = iota // returns soon after its context is cancelled, with an error
-	obeysWithNil                       // finishes its work quickly
-	ignores                            // goes on as if nothing had happened
+	obeysWithNil                       // returns nil soon after its context is cancelled
+	ignores                            // ignores the cancellation
 )
 
 var (
@@ -269,8 +269,8 @@ func (p *simProcess) handler(r *attempt) *simHandler {
 	return nil
 }
 
-// runs reports whether a handler of the run still runs in the process, perhaps against its
-// will.
+// hasHandler reports whether a handler of the run is still executing in the process, even if it was
+// cancelled.
 func (p *simProcess) runs(job string, slot int64) bool {
 	return slices.ContainsFunc(p.handlers, func(h *simHandler) bool { return h.run.Job == job && h.run.Slot == slot })
 }

@@ -8,14 +8,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simWatch is what the simulation remembers of one process to judge it.
+// simCheckState is the state that the invariant checks keep for one process.
 type simWatch struct {
 	stoppedAt  int64
-	lost       map[*attempt]bool // told so by the store
+	lost       map[*attempt]bool // attempts that the store reported as lost
 	ended      map[*attempt]simEnded
 	sent       map[store.ClaimID]int64 // true time of the last claim or heartbeat
-	mustCancel []*simHandler           // to be cancelled before the step ends
-	recalls    int                     // in the current minute
+	mustCancel []*simHandler           // handlers that must be cancelled before the step ends
+	recalls    int                     // number of recalls in the current minute
 	recallsAt  int64
 	skewTold   bool
 }
@@ -28,7 +28,7 @@ func (p *simProcess) fail(rule string, x runState, format string, args ...any) {
 	p.w.fail(rule, from, r.job.spec.Name, r.slot, p.name+" "+format, args...)
 }
 
-// checkClaim judges a claim as it is sent.
+// checkClaim verifies a claim when the process sends it.
 func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 	p.watch.sent[r.id] = p.w.now
 	v, ms := p.view(req.Job), p.instant().ms()
@@ -49,12 +49,12 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 		}
 	}
 	if x := v.l.runs[req.Slot]; r.fromStandby() && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
-		return // the store named it as the holder: perhaps it was granted this, and did not hear it
+		return // the process may be reclaiming its own grant, whose response was lost
 	}
 	switch req.Reason {
 	case store.ReasonScheduled:
-		again := v.wishes[req.Slot] == req.ID                          // it was due when it was first asked for, on a clock that was ahead
-		if by < 0 && !again && !p.node.wentBack() && !r.maybeGranted { // else it may have been granted then
+		again := v.wishes[req.Slot] == req.ID                          // a resend: the slot was due when it was first claimed, on a clock that was ahead
+		if by < 0 && !again && !p.node.wentBack() && !r.maybeGranted { // a claim that may have been granted must be resent even if it is early now
 			p.fail(ruleEarly, r, "claims %v before the slot", -by)
 		}
 		if by > t.MaxLate {
@@ -70,7 +70,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 	}
 	if req.Reason != store.ReasonTakeover {
 		if id := v.wishes[req.Slot]; id != req.ID && id != (store.ClaimID{}) {
-			p.fail(ruleOneWish, r, "asks again with another claim id")
+			p.fail(ruleOneWish, r, "resends the claim with a different claim id")
 		}
 		v.wishes[req.Slot] = req.ID
 	}
@@ -85,19 +85,19 @@ func (p *simProcess) checkCatchUp(v *simJobView, r *claim, req *store.ClaimReque
 		p.fail(ruleOnce, r, "catches it up after %v; catch-up is %v", by, v.spec.Timing.CatchUp)
 	}
 	if v.caughtUp == req.Slot {
-		return // asked again
+		return // a resend of the same catch-up
 	}
 	v.caughtUp = req.Slot
 	if newest > req.Slot || newest < req.Slot && !p.node.wentBack() {
 		p.fail(ruleOnce, r, "catches it up; the newest past slot is %s", simSlot(newest))
 	}
-	if v.catchUps++; v.catchUps > v.recoveries && p.maxRuns == 0 { // else it may have waited for a place
-		p.fail(ruleOnce, r, "catches up for the %d. time, with %d reasons", v.catchUps, v.recoveries)
+	if v.catchUps++; v.catchUps > v.recoveries && p.maxRuns == 0 { // with MaxRuns, waiting for capacity can also lead to a catch-up
+		p.fail(ruleOnce, r, "has started %d catch-ups, but only %d starts and outages justify one", v.catchUps, v.recoveries)
 	}
 }
 
-// checkNewerFirst: before a takeover, a newer slot that fell due, and that this
-// process can still claim or catch up, was asked for.
+// checkNewerFirst verifies that, before a takeover, the process has claimed any newer slot that is
+// due and that it can still claim or catch up.
 func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 	if p.w.plan.kind != store.KindLease {
 		p.fail(ruleClaimOnly, r, "takes over")
@@ -105,7 +105,7 @@ func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 	newest := v.prev(ms)
 	missed := newest > v.l.newest && newest == v.settled && v.unanswered(newest) && v.caughtUp != newest
 	if missed && v.agrees() && !p.node.wentBack() && elapsed(ms, newest) < v.spec.Timing.CatchUp {
-		p.fail(ruleNewer, r, "claims a takeover while the newer slot %s, which it missed for want of the store, can be caught up", simSlot(newest))
+		p.fail(ruleNewer, r, "claims a takeover while the newer slot %s, which it missed because the store was unavailable, can be caught up", simSlot(newest))
 	}
 	if newest <= r.slot || newest <= v.since || newest <= v.settled || v.unanswered(newest) || elapsed(ms, newest) > v.spec.Timing.MaxLate {
 		return
@@ -128,7 +128,7 @@ func (r *simRun) awareSince(p *simProcess) int64 {
 	return 0
 }
 
-// knownTo reports whether a process knows who has a run, or had it: another, or itself.
+// knownTo reports whether p knows the run's current or former holder, which may be p itself.
 func (r *simRun) knownTo(p *simProcess) bool {
 	return r != nil && (r.awareSince(p) != 0 || slices.ContainsFunc(r.attempts, func(a *simAttempt) bool { return a.proc == p && a.told }))
 }
@@ -143,7 +143,7 @@ func (p *simProcess) noteClaimAnswer(r *claim, req *store.ClaimRequest, ans *sto
 	v := p.view(req.Job)
 	if err != nil {
 		if errors.Is(err, store.ErrNotApplied) && !r.maybeGranted && req.Reason != store.ReasonTakeover {
-			v.wishes[req.Slot] = store.ClaimID{} // the store never saw it: any other will do
+			v.wishes[req.Slot] = store.ClaimID{} // the store never saw the id, so the next claim may use a new one
 		}
 		return
 	}
@@ -195,15 +195,15 @@ func (p *simProcess) checkBeat(r *attempt) {
 		p.fail(ruleClaimOnly, r, "sends a heartbeat")
 	}
 	if p.watch.lost[r] {
-		p.fail(ruleLost, r, "sends a heartbeat though it was told that the run is lost")
+		p.fail(ruleLost, r, "sends a heartbeat after the store reported the run as lost")
 	}
 	if h := p.handler(r); h != nil && r.phase == phaseRunning && h.cause != nil && p.node.mono()-h.cancelledAt > int64(r.job.spec.Timing.StopTimeout+simNotices) {
 		p.fail(ruleStuck, r, "still renews, %v after its handler was cancelled", time.Duration(p.node.mono()-h.cancelledAt))
 	}
 }
 
-// checkRecall: a recall a heartbeat and a sweep a lease; twice that, and some, is
-// too many even with retries.
+// checkRecall limits the rate of recalls. A process needs one per heartbeat and one sweep per
+// lease, and the limit leaves room for retries.
 func (p *simProcess) checkRecall() {
 	if p.w.plan.kind != store.KindLease {
 		p.w.fail(ruleClaimOnly, p.w.now, "", 0, "%s recalls", p.name)
@@ -217,7 +217,7 @@ func (p *simProcess) checkRecall() {
 	}
 }
 
-// checkStart judges a handler as it starts.
+// checkStart verifies that a handler is allowed to start.
 func (p *simProcess) checkStart(h *simHandler) {
 	r, w := h.r, p.w
 	l := w.store.ledgerOf(h.run.Job)
@@ -225,7 +225,7 @@ func (p *simProcess) checkStart(h *simHandler) {
 	if a := x.attempt(h.run.Token); w.plan.kind == store.KindLease || a != nil {
 		h.grant = a
 	} else if x != nil {
-		h.grant = x.last() // without tokens
+		h.grant = x.last() // a claim-only store may not issue tokens
 	}
 	a := h.grant
 	switch {
@@ -237,7 +237,7 @@ func (p *simProcess) checkStart(h *simHandler) {
 	case p.stopping:
 		p.fail(ruleStopped, r, "starts a handler")
 	case p.runs(h.run.Job, h.run.Slot):
-		p.fail(ruleBeside, r, "begins attempt %d beside its own handler of an attempt before", a.number)
+		p.fail(ruleBeside, r, "starts attempt %d while its own handler of an earlier attempt still runs", a.number)
 	case p.maxRuns > 0 && len(p.handlers) >= p.maxRuns:
 		p.fail(ruleCapacity, r, "starts handler %d of at most %d", len(p.handlers)+1, p.maxRuns)
 	}
@@ -265,11 +265,11 @@ func (p *simProcess) checkStart(h *simHandler) {
 	}
 }
 
-// checkAfterStep judges a process after it did what its machine said.
+// checkAfterStep verifies a process after it has executed its machine's actions.
 func (p *simProcess) checkAfterStep() {
 	for _, h := range p.watch.mustCancel {
 		if h.cause == nil && !h.done {
-			p.fail(ruleLost, h.r, "was told that the run is lost and lets the handler go on")
+			p.fail(ruleLost, h.r, "did not cancel the handler after the store reported the run as lost")
 		}
 	}
 	p.watch.mustCancel = p.watch.mustCancel[:0]
@@ -278,8 +278,9 @@ func (p *simProcess) checkAfterStep() {
 	}
 }
 
-// expectStop: Run returns within the grace, the stop timeout for the handlers
-// and again for unanswered finishes, and a call's timeout; pauses don't count.
+// expectStop verifies that the process exits within the sum of the grace period, one StopTimeout
+// for the handlers, another for unconfirmed finishes, and a call timeout. A pause restarts the
+// wait.
 func (p *simProcess) expectStop() {
 	bound := p.w.plan.grace + 2*p.w.plan.longestStop() + 15*time.Second
 	p.w.after(bound, func() {
@@ -288,14 +289,13 @@ func (p *simProcess) expectStop() {
 		case p.node.paused || p.node.resumed > p.w.now-int64(bound):
 			p.expectStop()
 		default:
-			p.w.fail(ruleStops, p.watch.stoppedAt, "", 0, "%s was told to stop %v ago and still runs", p.name, time.Duration(p.w.now-p.watch.stoppedAt))
+			p.w.fail(ruleStops, p.watch.stoppedAt, "", 0, "%s was stopped %v ago and still runs", p.name, time.Duration(p.w.now-p.watch.stoppedAt))
 		}
 	})
 }
 
-// checkExit: what a process was granted and told is finished or handed over when
-// it has stopped, unless its handler ignores its context or the store could not
-// be reached.
+// checkExit verifies that a stopped process has finished or released every grant that it received,
+// unless the handler ignores its context or the store was unreachable.
 func (p *simProcess) checkExit() {
 	n := p.node
 	if p.w.plan.kind != store.KindLease || max(n.disturbed, p.w.store.disturbed) > p.watch.stoppedAt-int64(30*time.Second) || p.w.store.down() || n.cut != 0 {

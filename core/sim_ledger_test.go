@@ -7,31 +7,32 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simLedger keeps a job's books beside the store: which attempts were granted,
-// to whom, and until when their leases last on the store's clock. It is written
-// from requests and answers alone, and judges every answer.
+// simLedger is an independent record of one job's state in the store: which attempts were granted,
+// to which process, and when their leases expire on the store's clock. It is built only from
+// requests and responses, and it verifies every response of the store.
 type simLedger struct {
 	w         *simWorld
 	no        int
 	job       string
 	granted   bool
-	first     int64 // slot that was granted
-	oldest    int64 // of the slots that were granted, as newest
+	first     int64 // the slot that was granted first
+	oldest    int64 // the oldest granted slot; newest is the newest
 	newest    int64
-	mixed     bool     // an older slot was granted after a newer one: the store's clock went back
+	mixed     bool     // an older slot was granted after a newer one, because the store's clock went back
 	ahead     [2]int64 // first and last slot that was granted while all clocks were ahead
 	lastToken store.Token
 	runs      map[int64]*simRun
 	open      []*simRun // unfinished, in the order of their first grants
 	ids       map[store.ClaimID]*simAttempt
-	lastEnd   int64 // true time when a run last ended, or a handler
+	lastEnd   int64 // true time when a run last ended or a handler last returned
 	tooEarly  map[simAsker]bool
 
-	historySize int // as the last claim asked
+	historySize int // HistorySize of the most recent claim
 }
 
-// simAsker asked for a slot as a catch-up, which in truth it is not: the store's clock
-// had not reached it. Perhaps it did not hear so.
+// simEarlyCatchUp identifies a catch-up claim that a process sent before the store's clock had
+// reached the slot, so the slot was not really missed. The process may not have received the
+// response.
 type simAsker struct {
 	p    *simProcess
 	slot int64
@@ -42,12 +43,12 @@ type simRun struct {
 	attempts     []*simAttempt
 	max, counted int
 	ended        bool
-	firstAt      int64 // the store's clock at the first grant, and when it ended
+	firstAt      int64 // firstAt and endedAt are on the store's clock
 	endedAt      int64
 	aware        []simAware
 }
 
-// simAware: a process was told of a run that another one has.
+// simAware records when a process learned of a run that another process holds.
 type simAware struct {
 	p  *simProcess
 	at int64 // true time
@@ -64,20 +65,20 @@ type simAttempt struct {
 
 	// On the store's clock, in milliseconds.
 	startedAt, endedAt int64
-	end, length        int64 // of the lease
-	lapsed, resumed    int64 // the last time that it was over, and renewed all the same
+	end, length        int64 // expiry and length of the lease
+	lapsed, resumed    int64 // when the lease last expired, and when it was then renewed
 
 	isOpen    bool
 	released  bool
-	outcome   store.Outcome // 0: not finished by its runner
-	text      string        // the error that it was finished with
+	outcome   store.Outcome // 0 if the holder did not finish the attempt
+	text      string        // the error text of the finish
 	begun     bool          // its handler was started
-	told      bool          // its process was told Won
+	told      bool          // its process received VerdictWon
 	confirmed bool          // a heartbeat was accepted
-	givenUp   bool          // its process gave the finish up
+	givenUp   bool          // its process abandoned the finish
 	shaken    bool          // the store's clock jumped forward since the last renewal
 
-	at, closedAt int64 // true times of the grant, and when it ceased to be open
+	at, closedAt int64 // true times when the attempt was granted and closed
 }
 
 func newSimLedger(w *simWorld, no int) *simLedger {
@@ -109,7 +110,8 @@ func (l *simLedger) fail(rule string, slot int64, format string, args ...any) {
 	l.w.fail(rule, min(from, l.w.now-int64(time.Minute)), l.job, slot, format, args...)
 }
 
-// cut is what a store whose clock went back does to leases.
+// clampLeases limits each lease to its length from now, as the store does after its clock went
+// back.
 func (l *simLedger) cut(now int64) {
 	for _, r := range l.open {
 		a := r.last()
@@ -117,8 +119,8 @@ func (l *simLedger) cut(now int64) {
 	}
 }
 
-// wentBack reports whether the store's clock stands well before the last grant. What was
-// granted while it was ahead then bars nothing.
+// wentBack reports whether the store's clock is well behind the time of the last grant. Slots that
+// were granted while the clock was ahead then do not supersede older slots.
 func (l *simLedger) wentBack(now int64) bool { return int64(l.lastToken) > now+60_000 }
 
 func (l *simLedger) shake() {
@@ -127,7 +129,7 @@ func (l *simLedger) shake() {
 	}
 }
 
-// claimed judges the answer to a claim.
+// checkClaimResponse verifies the store's response to a claim and updates the ledger.
 func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, err error) {
 	if err != nil {
 		l.fail(ruleValid, req.Slot, "%s's claim: %v", p.name, err)
@@ -136,7 +138,7 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 	now := l.w.store.now()
 	l.cut(now)
 	if sent := now - (l.w.now-c.sent)/int64(time.Millisecond); req.Reason == store.ReasonCatchUp && sent < req.Slot {
-		l.tooEarly[simAsker{p, req.Slot}] = true // also if its answer is lost and a copy comes much later
+		l.tooEarly[simAsker{p, req.Slot}] = true // set even if this response is lost and a duplicate arrives much later
 	}
 	r := l.runs[req.Slot]
 	live := r.live(now)
@@ -163,7 +165,7 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 		if unfinished {
 			l.close(r, now)
 			if r.last().released {
-				r.endedAt = r.last().endedAt // history does not show when what was handed over was closed so
+				r.endedAt = r.last().endedAt // history does not record when a released run was superseded
 			}
 		}
 	case store.VerdictExhausted:
@@ -179,15 +181,15 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 		l.w.seen.Early++
 	}
 	if a := l.ids[req.ID]; a != nil && a.isOpen && !l.forgotten(a) {
-		justified = false // its answer was lost, or this is a copy: it is Won again
+		justified = false // a repeated claim for an open attempt must return VerdictWon again
 	}
 	l.historySize = req.HistorySize
 	if !justified {
-		l.fail(ruleVerdict, req.Slot, "%s is told %v, but %s", p.name, ans.Verdict, l.describe(r, now))
+		l.fail(ruleVerdict, req.Slot, "%s received the verdict %v, but %s", p.name, ans.Verdict, l.describe(r, now))
 	}
 }
 
-// again: the store repeats a grant.
+// checkRepeatedGrant verifies a grant for a claim id that was granted before.
 func (l *simLedger) again(a *simAttempt, p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, now int64) {
 	switch {
 	case a.token != ans.Token || a.number != ans.Attempt || a.run.slot != req.Slot:
@@ -195,14 +197,14 @@ func (l *simLedger) again(a *simAttempt, p *simProcess, c *simCall, req *store.C
 	case !a.isOpen && l.w.plan.kind == store.KindLease:
 		l.fail(ruleDead, req.Slot, "attempt %d of %s, which is over, is granted again", a.number, p.name)
 	case l.w.plan.kind == store.KindLease && ans.Left.Milliseconds() > max(0, a.end-now):
-		l.fail(ruleBelief, req.Slot, "%s is told that %v are left; %d ms are", p.name, ans.Left, a.end-now)
+		l.fail(ruleBelief, req.Slot, "the store reports to %s that %v of the lease are left, but %d ms are left", p.name, ans.Left, a.end-now)
 	}
 	if !c.copy {
 		l.w.seen.SettledByID++
 	}
 }
 
-// grant judges a new attempt and enters it.
+// recordGrant verifies a new attempt and adds it to the ledger.
 func (l *simLedger) grant(p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, now int64) {
 	r := l.runs[req.Slot]
 	var before *simAttempt
@@ -259,7 +261,7 @@ func (l *simLedger) grant(p *simProcess, c *simCall, req *store.ClaimRequest, an
 	l.oldest, l.newest = min(l.oldest, r.slot), max(l.newest, r.slot)
 	if r.slot > l.w.trueTime()+simHour/2 {
 		if l.ahead[1] < l.w.trueTime() {
-			l.ahead[0] = r.slot // the ones before are history
+			l.ahead[0] = r.slot // the previous period with clocks ahead is in the past
 		}
 		l.ahead = [2]int64{min(l.ahead[0], r.slot), max(l.ahead[1], r.slot)}
 	}
@@ -277,7 +279,8 @@ func (l *simLedger) grant(p *simProcess, c *simCall, req *store.ClaimRequest, an
 
 func (a *simAttempt) wasLive(now int64) bool { return a != nil && a.live(now) }
 
-// checkAlone: never two live leases of a skip job.
+// checkNoOverlap verifies that no other run of the job holds a live lease if either run uses
+// OverlapSkip.
 func (l *simLedger) checkAlone(r *simRun, a *simAttempt, now int64) {
 	for _, o := range l.open {
 		if o != r && o.live(now) && (a.skip || o.last().skip) {
@@ -294,7 +297,7 @@ func (l *simLedger) closeOthers(slot, now int64) {
 	}
 }
 
-// close: the run ended without its runner's saying so.
+// close records that the store ended a run without a finish from its holder.
 func (l *simLedger) close(r *simRun, now int64) {
 	if r.last().isOpen {
 		l.shut(r.last())
@@ -314,7 +317,7 @@ func (l *simLedger) endRun(r *simRun, now int64) {
 	}
 }
 
-// beaten judges the answer to a heartbeat.
+// checkHeartbeatResponse verifies the store's response to a heartbeat and updates the ledger.
 func (l *simLedger) beaten(c *simCall, req *store.HeartbeatRequest, ans *store.HeartbeatAnswer, err error) {
 	if err != nil {
 		l.fail(ruleValid, req.Slot, "%s's heartbeat: %v", c.p.name, err)
@@ -345,7 +348,7 @@ func (l *simLedger) beaten(c *simCall, req *store.HeartbeatRequest, ans *store.H
 	}
 }
 
-// finished judges the answer to a finish.
+// checkFinishResponse verifies the store's response to a finish and updates the ledger.
 func (l *simLedger) finished(c *simCall, req *store.FinishRequest, ans *store.FinishAnswer, err error) {
 	if err != nil {
 		l.fail(ruleValid, req.Slot, "%s's finish: %v", c.p.name, err)
@@ -377,12 +380,12 @@ func (l *simLedger) finished(c *simCall, req *store.FinishRequest, ans *store.Fi
 	}
 }
 
-// endedAs reports whether an attempt that is over reads like an outcome.
+// endedAs reports whether the history of a closed attempt is consistent with outcome o.
 func (a *simAttempt) endedAs(o store.Outcome) bool {
 	return a.status() == o.Status() && a.released == (o == store.OutcomeReleased)
 }
 
-// status is what history says of an attempt.
+// status returns the status that the history must show for the attempt.
 func (a *simAttempt) status() store.Status {
 	switch {
 	case a.isOpen:
@@ -393,7 +396,7 @@ func (a *simAttempt) status() store.Status {
 	return store.StatusInterrupted // taken over, or closed
 }
 
-// forgotten: a claim-only store may remember a run for a bounded time.
+// forgotten reports whether the attempt is older than a claim-only store's memory window.
 func (l *simLedger) forgotten(a *simAttempt) bool {
 	window := l.w.plan.claimOnly.Memory.Window
 	return l.w.plan.kind == store.KindClaimOnly && window > 0 && l.w.now-a.at >= int64(window)
@@ -401,14 +404,14 @@ func (l *simLedger) forgotten(a *simAttempt) bool {
 
 func (l *simLedger) describe(r *simRun, now int64) string {
 	if r == nil {
-		return "nothing was granted of it"
+		return "the run was never granted"
 	}
 	a := r.last()
 	switch {
 	case r.ended:
-		return "it has ended"
+		return "the run has ended"
 	case a.released:
-		return "it was handed over"
+		return "the run was released"
 	}
 	return a.proc.name + " has attempt " + simItoa(a.number) + " for " + (time.Duration(a.end-now) * time.Millisecond).String() + " more"
 }

@@ -7,14 +7,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// names reports whether an answer names a run's holder and what is left of its
-// lease.
+// matchesHolder reports whether a response has the run's holder and remaining lease.
 func (l *simLedger) names(ans *store.ClaimAnswer, r *simRun, now int64) bool {
 	a := r.last()
 	return ans.Holder == a.proc.name && ans.Left == a.left(now)
 }
 
-// left is how long an attempt is still protected, as the store says it.
+// left returns the attempt's remaining lease as the store must report it.
 func (a *simAttempt) left(now int64) time.Duration {
 	if !a.isOpen {
 		return 0
@@ -22,7 +21,7 @@ func (a *simAttempt) left(now int64) time.Duration {
 	return time.Duration(max(0, a.end-now)) * time.Millisecond
 }
 
-// recalled compares what the store says is unfinished with the books.
+// checkRecallResponse compares the unfinished runs that the store returned with the ledger.
 func (l *simLedger) recalled(runs []store.UnfinishedRun) {
 	now := l.w.store.now()
 	l.cut(now)
@@ -49,15 +48,15 @@ func (l *simLedger) recalled(runs []store.UnfinishedRun) {
 	}
 }
 
-// isNewest reports whether the store may call this slot the newest granted one.
+// isNewest reports whether the store may return slot as the newest granted slot.
 func (l *simLedger) isNewest(slot, now int64) bool {
-	const beforeFirst = 24*3600_000 + 1 // so long before its first slot a job may say that it had one
+	const beforeFirst = 24*3600_000 + 1 // the store may report a placeholder this long before the job's first slot
 	known := l.runs[slot] != nil || slot == l.first-beforeFirst
 	return slot == l.newest || slot < l.newest && l.wentBack(now) && known
 }
 
-// remembers reports whether the store still knows a run: unfinished ones always,
-// and the newest ended ones.
+// remembers reports whether the store must still know the run. A lease store retains all unfinished
+// runs and the newest ended ones.
 func (l *simLedger) remembers(r *simRun) bool {
 	if l.w.plan.kind == store.KindClaimOnly {
 		return !l.forgotten(r.last())
@@ -65,7 +64,7 @@ func (l *simLedger) remembers(r *simRun) bool {
 	return !r.ended || !l.mixed && slices.Contains(l.kept(), r)
 }
 
-// kept returns the runs that history holds, newest first.
+// retainedRuns returns the runs that the history holds, newest first.
 func (l *simLedger) kept() []*simRun {
 	var runs []*simRun
 	ended := 0
@@ -90,9 +89,9 @@ func (l *simLedger) slotsDescending() []int64 {
 	return slots
 }
 
-// remembered compares what the store tells of the past with the books.
+// checkHistoryResponse compares the history that the store returned with the ledger.
 func (l *simLedger) remembered(told []store.Attempt, limit int) {
-	if l.w.plan.kind != store.KindLease || l.mixed { // then the runs ahead are dropped first
+	if l.w.plan.kind != store.KindLease || l.mixed { // with mixed slots, the store first drops the runs that lie in the future
 		return
 	}
 	var want []store.Attempt
@@ -109,13 +108,13 @@ func (l *simLedger) remembered(told []store.Attempt, limit int) {
 	}
 	for i := range want {
 		if told[i] != want[i] {
-			l.fail(ruleHistory, want[i].Slot, "history says %+v; it was %+v", told[i], want[i])
+			l.fail(ruleHistory, want[i].Slot, "history has %+v, want %+v", told[i], want[i])
 			return
 		}
 	}
 }
 
-// checkHistories reads all that the store remembers at the end.
+// checkHistories verifies the full history of every job at the end of the simulation.
 func (w *simWorld) checkHistories() {
 	for _, l := range w.ledger {
 		if w.broken != nil {
@@ -129,17 +128,17 @@ func (w *simWorld) checkHistories() {
 	}
 }
 
-// checkSkew: a difference of the clocks that lasts is told, once, until it was
-// surely small again.
+// checkSkew verifies that a healthy process reports lasting clock skew. After the skew has clearly
+// become small, the process must report the next skew again.
 func (p *simProcess) checkSkew() {
 	since, ok := p.healthySince()
 	if !ok || p.w.now-since < int64(2*time.Minute) || p.w.plan.kind == store.KindClaimOnly {
-		return // without recalls there may be no answer to see it from
+		return // a claim-only instance sends no recalls, so it may not see the store's clock
 	}
 	switch by := p.node.skew().Abs(); {
 	case by < skewBound/2-100*time.Millisecond:
 		p.watch.skewTold = false
 	case by > skewBound+100*time.Millisecond && !p.watch.skewTold:
-		p.w.fail(ruleSkew, since, "", 0, "%s, healthy since %s, has not said that the store's clock differs by %v", p.name, simClock(since), p.node.skew())
+		p.w.fail(ruleSkew, since, "", 0, "%s, healthy since %s, has not reported that the store's clock differs by %v", p.name, simClock(since), p.node.skew())
 	}
 }

@@ -10,12 +10,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simReply hands a call's answer to the machine.
+// simReply delivers the result of a call to the machine.
 type simReply = func(*machine, instant)
 
-// simCall is one call of a process: a request that is applied at the store when
-// it arrives, perhaps never, perhaps again, and exactly one answer to the
-// process, perhaps an error.
+// simCall is one call from a process to the store. The request is applied when it arrives, which
+// may be never or more than once. The process receives exactly one result, which may be an error.
 type simCall struct {
 	p        *simProcess
 	verb     string
@@ -24,16 +23,16 @@ type simCall struct {
 	deadline int64  // monotonic
 	apply    func(*simCall) simReply
 	fail     func(error) simReply
-	arrived  simReply // while the process is paused
+	arrived  simReply // a result that arrived while the process was paused
 	unclean  bool
 	applied  bool
-	copy     bool // what is being applied is a late copy
-	refused  bool // the caller was told that it surely is not applied
+	copy     bool // the request being applied is a delayed duplicate
+	refused  bool // the caller received ErrNotApplied, so no duplicate may be applied
 	done     bool
 }
 
-// What a caller hears when there is no answer. The last is of no class: it must
-// be taken as unknown.
+// The errors that a caller receives in place of a response. errSimUnclassified matches no error
+// class, so the machine must treat it as ErrUnknown.
 var (
 	errSimTimeout = fmt.Errorf("%w: no answer in time", store.ErrUnknown)
 	errSimReset   = fmt.Errorf("%w: connection reset", store.ErrUnknown)
@@ -42,26 +41,27 @@ var (
 	errSimOdd     = fmt.Errorf("an error of another kind")
 )
 
-// simNet carries calls, with accidents.
+// simNet is the network between the processes and the store. It loses, delays and duplicates
+// messages.
 type simNet struct {
 	w     *simWorld
 	rand  *rand.Rand
-	storm int64 // until then everything is worse
+	storm int64 // true time until which the plan's stormRates apply
 
-	// scripted is asked first, in directed cases; ok false leaves it to chance.
+	// scripted lets a simCase decide the fate of a call. If ok is false, the fate is random.
 	scripted func(c *simCall) (f simFate, ok bool)
 }
 
-// simFate is what becomes of one request.
+// simFate describes what the network does to one call.
 type simFate struct {
 	there, back time.Duration
 	lost        bool            // the request never arrives
-	mute        bool            // the answer never arrives
-	heard       error           // lost or mute: what the caller hears at once; nil: nothing until its deadline
-	copies      []time.Duration // the request arrives again, so much later
+	mute        bool            // the response never arrives
+	heard       error           // the error that the caller receives after a loss; nil means that the call times out
+	copies      []time.Duration // delays after which duplicates of the request arrive
 }
 
-// simRates are the odds of accidents, per call.
+// simRates holds the probability of each network fault, per call.
 type simRates struct {
 	lost, mute, slow, copies float64
 }
@@ -108,7 +108,7 @@ func (n *simNet) travel() time.Duration {
 	return time.Duration(100+n.rand.IntN(2000)) * time.Microsecond
 }
 
-// long draws a time up to most, mostly short ones.
+// randomDelay returns a random duration up to limit, biased towards short ones.
 func (n *simNet) long(most time.Duration) time.Duration {
 	x := n.rand.Float64()
 	return time.Duration(float64(most) * x * x * x)
@@ -118,7 +118,7 @@ func (f *simFate) clean() bool {
 	return !f.lost && !f.mute && f.there+f.back < 100*time.Millisecond
 }
 
-// call sends a request.
+// call sends a request to the store through the simulated network.
 func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*simCall) simReply, fail func(error) simReply) {
 	w := p.w
 	c := &simCall{p: p, verb: verb, job: job, sent: w.now, deadline: p.node.mono() + int64(timeout), apply: apply, fail: fail}
@@ -148,7 +148,8 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 	}
 }
 
-// spoil notes that the call met with an accident: its process is not healthy until it is over.
+// markFaulty records that a fault affected the call. The process does not count as healthy until
+// the call has ended.
 func (c *simCall) spoil() {
 	if !c.unclean && !c.done {
 		c.unclean = true
@@ -157,13 +158,13 @@ func (c *simCall) spoil() {
 	}
 }
 
-// awaitDeadline makes sure that the call ends at its deadline. A call whose
-// answer is on its way does without: most do, and a world has many.
+// awaitDeadline schedules the call's timeout. Calls whose response will arrive in time skip it,
+// which saves an event for most calls.
 func (c *simCall) awaitDeadline() {
 	c.p.w.after(time.Duration(max(0, c.deadline-c.p.node.mono())), c.expire)
 }
 
-// answerWith applies the request and sends the answer back.
+// applyAndRespond applies the request to the store and sends the response.
 func (c *simCall) answerWith(f simFate) {
 	w := c.p.w
 	c.applied, c.copy = true, false
@@ -196,13 +197,12 @@ func (c *simCall) copyArrives() {
 		return
 	}
 	w.seen.Copies++
-	w.note(simEntry{who: "net", what: "brings the store another copy of a {text} of " + c.p.name, job: c.job, text: c.verb, aside: c.job == ""})
+	w.note(simEntry{who: "net", what: "delivers a duplicate {text} of " + c.p.name, job: c.job, text: c.verb, aside: c.job == ""})
 	c.copy = true
 	c.apply(c)
 }
 
-// resolve gives the call its one answer, or keeps it while the process is
-// paused.
+// resolve delivers the call's only result, or holds it while the process is paused.
 func (c *simCall) resolve(reply simReply) {
 	switch {
 	case c.done || c.p.dead:
@@ -221,15 +221,16 @@ func (c *simCall) expire() {
 		return
 	}
 	if c.deadline > c.p.node.mono() {
-		c.awaitDeadline() // it was suspended meanwhile
+		c.awaitDeadline() // the node was suspended, so its monotonic clock has not reached the deadline
 		return
 	}
-	c.spoil() // also if it was cut off while the answer was on its way
+	c.spoil() // covers a partition that began while the response was in flight
 	c.close()
 	c.p.step(c.fail(errSimTimeout))
 }
 
-// afterPause returns the call's answer if it has one now.
+// afterPause returns the call's result when its process resumes, or nil if the call is still
+// pending.
 func (c *simCall) afterPause() simReply {
 	over := c.p.node.mono() >= c.deadline
 	reply := c.arrived
@@ -256,17 +257,17 @@ func (c *simCall) close() {
 	}
 }
 
-// simCut is a way to be cut off from the store.
+// simPartition is a kind of network partition between a node and the store.
 type simCut uint8
 
 const (
-	cutSilent  simCut = iota + 1 // nothing arrives, nothing is heard
-	cutRefused                   // the caller hears at once that nothing arrived
-	cutOneWay                    // requests arrive, answers don't
+	cutSilent  simCut = iota + 1 // requests are dropped and calls time out
+	cutRefused                   // calls fail immediately with ErrNotApplied
+	cutOneWay                    // requests arrive, but responses are dropped
 )
 
 func (c simCut) String() string {
-	return [...]string{"", "silence", "refused at once", "its requests arrive, answers do not"}[c]
+	return [...]string{"", "requests are dropped", "connections are refused", "responses are dropped"}[c]
 }
 
 func (c simCut) spoil(f *simFate) {

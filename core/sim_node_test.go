@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// simNode is a machine with its two clocks. At most one process runs on it.
+// simNode is a host with a wall clock and a monotonic clock. At most one process runs on it.
 type simNode struct {
 	w    *simWorld
 	no   int
@@ -13,21 +13,21 @@ type simNode struct {
 	proc *simProcess
 
 	offset int64 // wall clock − true time
-	lag    int64 // how long the monotonic clock stood still
+	lag    int64 // total time that the monotonic clock was stopped by suspends
 
-	paused    bool // frozen or suspended: nothing of it runs
+	paused    bool // frozen or suspended: nothing runs on the node
 	suspended bool
 	pausedAt  int64
-	pauses    int   // so many so far
-	resumed   int64 // true time when the last one ended
+	pauses    int   // number of pauses so far
+	resumed   int64 // true time when the last pause ended
 
-	cut     simCut // from the store
+	cut     simCut // the current partition from the store; 0 if there is none
 	cutEnds int64
 
 	starts    int
-	deployed  int   // the version of the settings that its next process has
-	disturbed int64 // true time of the last thing that was not as it should be
-	settled   int64 // true time when what a pause or a step of its clock did is over
+	deployed  int   // the version of the job timings that the next process uses
+	disturbed int64 // true time of the last fault that affected the node
+	settled   int64 // true time when the effects of the last pause or clock step end
 	back      int64 // true time when its wall clock last went back
 	woke      int64 // true time when it last woke from a suspend
 }
@@ -41,18 +41,18 @@ func newSimNode(w *simWorld, no int) *simNode {
 func (n *simNode) wall() int64 { return simEpoch + n.w.now + n.offset }
 func (n *simNode) mono() int64 { return n.w.now - n.lag }
 
-// disturb notes that something is not as it should be: what is promised of a
-// healthy instance is not asked of this one for a while.
+// disturb records a fault on the node, which exempts it for a while from the invariants that apply
+// only to healthy instances.
 func (n *simNode) disturb() { n.disturbed = max(n.disturbed, n.w.now) }
 
-// disturbClocks: a process looks at its wall clock once in the longest timer, and
-// may notice only then what happened.
+// disturbClocks records a clock fault. The exemption lasts for maxSleep, because a process may not
+// notice the change until its timer next fires.
 func (n *simNode) disturbClocks() {
 	n.disturbed = n.w.now + int64(maxSleep+time.Second)
 	n.settled = n.disturbed
 }
 
-// start starts a process, if none runs.
+// start starts a process unless one is running.
 func (n *simNode) start() {
 	if n.proc != nil || n.paused || n.w.broken != nil {
 		return
@@ -63,8 +63,8 @@ func (n *simNode) start() {
 	n.proc.begin()
 }
 
-// startIn starts a process after a while, unless the end of the simulation comes first: then
-// it is said who starts.
+// startIn starts a process after d, unless fault injection has ended by then. From that point on,
+// only simWorld.finish starts processes.
 func (n *simNode) startIn(d time.Duration) {
 	n.w.after(d, func() {
 		if !n.w.healed {
@@ -82,7 +82,7 @@ func (n *simNode) crash() {
 	n.proc.die()
 }
 
-// pause stops everything on the node; a suspend stops its monotonic clock too.
+// pause freezes the node for d. A suspend also stops its monotonic clock.
 func (n *simNode) pause(d time.Duration, suspend bool) {
 	if n.paused {
 		return
@@ -106,13 +106,13 @@ func (n *simNode) pause(d time.Duration, suspend bool) {
 func (n *simNode) wake() {
 	d := n.w.now - n.pausedAt
 	if n.back >= n.pausedAt {
-		n.back = n.w.now // nobody could notice before
+		n.back = n.w.now // the process could not notice the step during the pause
 	}
 	if n.suspended {
 		n.lag += d
 		n.woke = n.w.now
 		n.disturbClocks()
-		// A wait for the store's clock went on only now.
+		// A claim that was waiting for the store's clock resumes its wait only now.
 		n.settled += int64(n.w.plan.longest(func(t *Timing) time.Duration { return t.MaxLate }))
 	}
 	n.paused, n.suspended, n.resumed = false, false, n.w.now
@@ -124,7 +124,7 @@ func (n *simNode) wake() {
 	}
 }
 
-// step moves the wall clock.
+// stepClock moves the wall clock by the given amount.
 func (n *simNode) step(by time.Duration) {
 	n.offset += int64(by)
 	n.disturbClocks()
@@ -134,16 +134,16 @@ func (n *simNode) step(by time.Duration) {
 	n.w.note(simEntry{who: n.name, what: "has its wall clock stepped by {d}", d: by})
 }
 
-// clocksHide reports whether both clocks may have missed some of the given time:
-// one stood still in a suspend, and the other was set back meanwhile. Nobody can
-// count a lease then, and nothing is promised.
+// clocksMissedTime reports whether both clocks may have missed time since the given true time: a
+// suspend stopped the monotonic clock, and the wall clock was set back. A process cannot measure
+// its lease in that case, so the lease invariants do not apply.
 func (n *simNode) clocksHide(since int64) bool { return n.back >= since && n.woke >= since }
 
-// wentBack reports whether a slot may have been due before the wall clock went
-// back, and is not due now.
+// wentBack reports whether the wall clock was set back recently, so that a slot that was due may no
+// longer be due.
 func (n *simNode) wentBack() bool { return n.w.now-n.back < int64(15*time.Minute) }
 
-// cutOff takes the node off the network for a while.
+// cutOff partitions the node from the store for d.
 func (n *simNode) cutOff(how simCut, d time.Duration) {
 	n.cut, n.cutEnds = how, n.w.now+int64(d)
 	n.disturb()
@@ -173,8 +173,8 @@ func (n *simNode) heal() {
 	}
 }
 
-// healthySince returns since when a process and everything it needs has been
-// as it should be; ok is false if something is wrong now.
+// healthySince returns the true time since which the process, its node, its calls and the store
+// have been free of faults. ok is false if a fault is active now.
 func (p *simProcess) healthySince() (since int64, ok bool) {
 	n := p.node
 	if p.dead || p.stopping || n.paused || n.cut != 0 || n.w.store.down() || p.unclean > 0 {
@@ -184,5 +184,5 @@ func (p *simProcess) healthySince() (since int64, ok bool) {
 	return since, since <= n.w.now
 }
 
-// skew is how far the store's clock is ahead of the node's.
+// skew returns how far the store's clock is ahead of the node's wall clock.
 func (n *simNode) skew() time.Duration { return time.Duration(n.w.store.offset - n.offset) }

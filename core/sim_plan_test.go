@@ -12,32 +12,32 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simPlan is everything that is decided before a simulation begins. It follows
-// from its seed, unless a directed case writes its own.
+// simPlan holds every parameter that is fixed before a simulation starts. It is derived from the
+// seed, unless a simCase builds it directly.
 type simPlan struct {
 	seed   uint64
 	length time.Duration
 	kind   store.Kind
 	nodes  int
 	jobs   []simJob
-	specs  [][2]*Job // of the jobs, in both versions
+	specs  [][2]*Job // cache for spec, indexed by job and version
 	grace  time.Duration
 
 	claimOnly model.ClaimOnly
 	fault     model.Fault
 
-	skews      []time.Duration // of the nodes' wall clocks
-	maxRuns    []int           // of the nodes
-	atOnce     int             // claims in flight on each; 0: the default
+	skews      []time.Duration // wall clock offset of each node
+	maxRuns    []int           // MaxRuns of each node
+	atOnce     int             // limit on claims in flight per node; 0 means the default
 	storeSkew  time.Duration
-	rates      simRates // always
-	stormRates simRates // during a storm
+	rates      simRates // network fault rates outside a storm
+	stormRates simRates // network fault rates during a storm
 	faults     []simFaultRate
-	leftOut    map[string]bool // kinds of faults that a shrunk plan does without
+	leftOut    map[string]bool // fault kinds that are disabled in a shrunk plan
 }
 
-// simJob is a job of the fleet. Its settings come in two versions: a deploy
-// brings the second, node by node.
+// simJob is a job of the fleet. It has two versions of its timing, and a deploy switches the nodes
+// from one version to the other, one node at a time.
 type simJob struct {
 	name        string
 	schedule    Schedule
@@ -47,7 +47,7 @@ type simJob struct {
 	work        simWorkload
 }
 
-// spec returns a job as core.Add would have it, checked and complete.
+// spec returns a job as [Scheduler.Add] would store it: validated, with defaults filled in.
 func (p *simPlan) spec(no, version int) *Job {
 	for len(p.specs) < len(p.jobs) {
 		p.specs = append(p.specs, [2]*Job{})
@@ -95,15 +95,15 @@ func (p *simPlan) longestStop() time.Duration {
 	return p.longest(func(t *Timing) time.Duration { return t.StopTimeout })
 }
 
-// simWorkload is how long a job's handlers work, and how they behave.
+// simWorkload describes how long a job's handlers run and how they behave.
 type simWorkload struct {
 	typical                  time.Duration
-	fails, panics            float64 // odds
+	fails, panics            float64 // probabilities, as are the next four fields
 	disobeys, finishesAnyway float64
 	hangs                    float64
-	takesLong                float64 // ten times as long
+	takesLong                float64 // the handler runs ten times as long
 	alwaysSame               bool
-	shorter                  map[int]time.Duration // for the slots at these minutes
+	shorter                  map[int]time.Duration // overrides typical for the slots at these minutes of the hour
 }
 
 type simWork struct {
@@ -112,8 +112,8 @@ type simWork struct {
 	obeys  simObedience
 }
 
-// of draws the work of one attempt. It depends on nothing but the attempt, so
-// that it stays the same when other things are left out.
+// draw returns the duration and behaviour of one attempt's handler. The result depends only on the
+// seed and the attempt, so it does not change when a plan is shrunk.
 func (l *simWorkload) of(w *simWorld, run *Run) simWork {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s %d %d", run.Job, run.Slot, run.Attempt)
@@ -146,9 +146,8 @@ func (l *simWorkload) of(w *simWorld, run *Run) simWork {
 	return work
 }
 
-// uneven is a schedule with gaps of different lengths: some seconds past each
-// hour. Its nominal smallest gap is larger than the smallest real one, as with a
-// change of the clocks.
+// unevenSchedule is a schedule with gaps of different lengths. Its elements are seconds past each
+// hour. MinGap is larger than the smallest real gap, as it can be at a daylight saving transition.
 type uneven []int64
 
 var _ Schedule = uneven(nil)
@@ -180,7 +179,7 @@ func (u uneven) Prev(at time.Time) time.Time {
 func (u uneven) MinGap() time.Duration { return time.Minute }
 func (u uneven) String() string        { return "uneven " + strings.Trim(fmt.Sprint([]int64(u)), "[]") }
 
-// describe names the plan in a few lines, with the job that matters.
+// describe summarizes the plan in a few lines. If job is not empty, other jobs are omitted.
 func (p *simPlan) describe(job string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d, %v store, %d nodes, clocks off by %v, store by %v", p.seed, p.kind, p.nodes, p.skews, p.storeSkew)

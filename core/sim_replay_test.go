@@ -10,15 +10,15 @@ import (
 	"time"
 )
 
-// simReplay names a simulation: a seed, how long, and what to leave out of it. It
-// is written as a line, such as
+// simReplay identifies a simulation by its seed, its length, and the parts that are disabled. Its
+// text form is a line such as
 //
 //	seed=17 for=3h12m0s without=crash,skews jobs=job1
 type simReplay struct {
 	seed    uint64
 	length  time.Duration
-	without []string // kinds of faults; rates: of the network; skews: of the clocks
-	jobs    []string // these only; nil: all
+	without []string // fault kinds, "rates" for network faults, or "skews" for clock offsets
+	jobs    []string // the jobs to keep; nil keeps all
 }
 
 func (r simReplay) String() string {
@@ -71,12 +71,12 @@ func (r simReplay) plan() *simPlan {
 	return p
 }
 
-// shrink leaves out of a simulation that breaks an invariant whatever it breaks
-// the same one without, so that its story gets short. It returns the story too.
+// shrink minimizes a failing simulation. It removes jobs and fault kinds and shortens the length as
+// long as the same invariant is still violated. It returns the result and its report.
 func (r simReplay) shrink() (simReplay, string) {
 	w := simulate(r.plan())
 	if w.broken == nil {
-		return r, "nothing is broken"
+		return r, "no invariant was violated"
 	}
 	rule := w.broken.rule
 	try := func(s simReplay) {
@@ -100,12 +100,12 @@ func (r simReplay) shrink() (simReplay, string) {
 		s.without = append(slices.Clone(r.without), part)
 		try(s)
 	}
-	try(r) // only as long as it takes
+	try(r) // end right after the violation
 	return r, w.story()
 }
 
-// TestSimulationKept plays the simulations that once showed something. Their
-// meaning changes with the simulation's use of chance; what must stay for ever is
+// TestSimulationRegressions replays the simulations that once failed. A replay changes its meaning
+// whenever the simulation's use of random numbers changes, so a permanent regression test should be
 // a script.
 func TestSimulationKept(t *testing.T) {
 	text, err := os.ReadFile("testdata/simulations")
@@ -128,7 +128,7 @@ func TestSimulationKept(t *testing.T) {
 		played++
 	}
 	if played == 0 {
-		t.Error("no simulation is kept")
+		t.Error("testdata/simulations has no replay lines")
 	}
 }
 
@@ -139,6 +139,6 @@ func TestReplayIsReadAsWritten(t *testing.T) {
 		t.Errorf("%v is read as %v, %v", want, got, err)
 	}
 	if _, err := parseReplay("seed=1 hours=3"); err == nil {
-		t.Error("an unknown word is read")
+		t.Error("parseReplay accepted an unknown key")
 	}
 }

@@ -5,79 +5,80 @@ import (
 	"strconv"
 )
 
-// The invariants of the simulation, by name. Each is what docs/reference/guarantees.md promises, no more.
+// The names of the simulation's invariants. They check what docs/reference/guarantees.md promises, and no
+// more.
 const (
 	ruleOneWinner = "one winner per attempt"
-	ruleOneWish   = "one claim id, one wish, one attempt"
-	ruleTokens    = "tokens rise"
+	ruleOneWish   = "one claim id per claim and per attempt"
+	ruleTokens    = "tokens increase"
 	ruleHeld      = "no second attempt while the first is held"
 	ruleAlone     = "never two live leases of a skip job"
 	ruleOver      = "a run that ended is not run again"
 	ruleAttempts  = "no more than max attempts"
-	ruleBegunOnce = "with one attempt a handler is begun once"
+	ruleBegunOnce = "with MaxAttempts 1, a handler starts at most once"
 	ruleNewest    = "no slot is run after a newer one"
 	ruleLate      = "no first attempt later than max late"
 	ruleEarly     = "no first attempt before its slot"
-	ruleDead      = "what a stale attempt sends changes nothing"
-	ruleVerdict   = "every verdict has its reason"
-	ruleRecall    = "recall lists what is unfinished"
-	ruleHistory   = "history tells what happened"
+	ruleDead      = "requests of a stale attempt have no effect"
+	ruleVerdict   = "every verdict matches the ledger"
+	ruleRecall    = "recall lists exactly the unfinished runs"
+	ruleHistory   = "history matches the ledger"
 	ruleValid     = "no request is invalid"
 
 	ruleGranted   = "a handler starts only on a grant of its own, once"
-	ruleBeside    = "no instance begins a run beside its own handler of it"
+	ruleBeside    = "no instance runs two handlers for the same run"
 	ruleStartDead = "no handler starts on a dead attempt"
-	ruleBelief    = "nobody believes in a lease longer than the store does"
+	ruleBelief    = "no holder assumes a longer lease than the store grants"
 	ruleLost      = "a lost run is cancelled and not reported"
 	ruleReturned  = "a run is finished only when its handler has returned"
-	ruleStuck     = "a handler that ignores its context is not renewed for ever"
+	ruleStuck     = "a handler that ignores its context is not renewed indefinitely"
 	ruleOutcome   = "a run ends as its handler returned"
 	ruleRepeat    = "a finish is repeated until it is recorded, lost or the stop timeout is over"
-	ruleUnproven  = "what was recorded is not called lost"
+	ruleUnproven  = "a recorded attempt is not reported as lost"
 	ruleTimeout   = "a handler that runs longer than its timeout is cancelled"
-	ruleUnheard   = "a runner whose lease is over says so, and is cancelled if the job asks for it"
+	ruleUnheard   = "an expired lease is reported, and cancels the handler under CancelHandler"
 	ruleStopped   = "a stopping instance claims and starts nothing"
 	ruleStops     = "a stopping instance stops in time"
 	ruleHandsOver = "a stopped instance leaves nothing open"
 	ruleCapacity  = "no more than MaxRuns"
-	ruleNewer     = "a newer slot that is due goes before a takeover"
+	ruleNewer     = "a newer slot that is due is claimed before a takeover"
 	ruleTakesReal = "a takeover is of a run that was granted"
 	ruleClaimOnly = "claim-only: claims and finishes only"
 	ruleRates     = "recalls once a heartbeat and once a lease"
 	ruleSpin      = "no spinning"
 	ruleTimer     = "the longest timer is a minute"
 
-	ruleNamed    = "every due slot ends as a run or as a named skip"
-	ruleSkew     = "an instance says when the store's clock differs"
-	ruleAsks     = "a healthy instance asks for every slot, in time"
-	ruleReached  = "what was too early is asked again when the store's clock reaches it"
+	ruleNamed    = "every due slot ends as a run or as a Skipped event"
+	ruleSkew     = "an instance reports clock skew"
+	ruleAsks     = "a healthy instance claims every slot in time"
+	ruleReached  = "an early claim is resent when the store's clock reaches the slot"
 	ruleStarve   = "no slot is lost while a healthy instance is up"
 	ruleTakeover = "a run is taken over in time"
-	ruleHealthy  = "a healthy runner is never replaced"
+	ruleHealthy  = "a healthy holder is never replaced"
 	ruleCatchUp  = "a missed slot is caught up"
 	ruleOnce     = "catch-up runs the newest missed slot, once"
 	ruleSkipped  = "catch-up does not run what overlap skipped"
 	ruleTidy     = "nothing stays running once all have stopped and one has started again"
 )
 
-// simViolation is a broken invariant.
+// simViolation describes a violated invariant.
 type simViolation struct {
 	rule string
 	text string
 	job  string
 	slot int64
-	from int64 // true time from which on it is worth telling
+	from int64 // true time at which the report starts
 }
 
 func (v *simViolation) String() string {
 	if v == nil {
-		return "nothing is broken"
+		return "no invariant was violated"
 	}
 	return v.rule + ": " + v.text
 }
 
-// fail ends the simulation: the first broken invariant is the one to look at. A
-// case may tolerate one, to see what comes of it.
+// fail records a violation, which ends the simulation. Only the first violation is kept. A simCase
+// may tolerate one invariant in order to observe its consequences.
 func (w *simWorld) fail(rule string, from int64, job string, slot int64, format string, args ...any) {
 	if w.broken != nil || w.tolerated == rule {
 		return

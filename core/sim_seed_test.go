@@ -9,9 +9,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// planOf makes the plan of a seed: calm ones, ones with a single sort of
-// trouble, ones with all of it, and hard ones: more of it, and jobs that are
-// always in each other's way.
+// planForSeed derives a plan from a seed. seed%8 selects the fault profile: 0 has no faults, 1 to 4
+// each have one family of faults, and 5 and 6 have all of them. 7 is the hard profile, with more
+// frequent faults and with jobs whose runs overlap constantly.
 func planOf(seed uint64, length time.Duration) *simPlan {
 	r := rand.New(rand.NewPCG(seed, 0x5EED))
 	p := &simPlan{seed: seed, length: length, kind: store.KindLease, nodes: 3 + r.IntN(3)}
@@ -20,7 +20,7 @@ func planOf(seed uint64, length time.Duration) *simPlan {
 		p.claimOnly = oneOf(r, model.ClaimOnly{}, model.ClaimOnly{NoFence: true}, model.ClaimOnly{Memory: store.Memory{Window: 4 * time.Minute}})
 	}
 	if seed%3 == 1 {
-		p.atOnce = 2 // fewer than there are jobs
+		p.atOnce = 2 // low enough that claims have to queue
 	}
 	p.grace = oneOf(r, 0, 0, 5*time.Second)
 	for range p.nodes {
@@ -42,11 +42,10 @@ func between(r *rand.Rand, low, high time.Duration) time.Duration {
 	return low + time.Duration(r.Int64N(int64(high-low)+1))
 }
 
-// addJobs draws jobs of all sorts until it has some that can be afforded: what
-// costs is how often instances ask the store, and most ask most while they watch
-// somebody's run.
+// addJobs draws random sets of jobs until one is cheap enough to simulate. The cost is the number
+// of store calls, most of which are recalls by standby instances.
 func (p *simPlan) addJobs(r *rand.Rand) {
-	affordable := oneOf(r, 10_000, 20_000, 20_000, 60_000) // calls in a day
+	affordable := oneOf(r, 10_000, 20_000, 20_000, 60_000) // calls per day
 	for {
 		p.jobs, p.specs = nil, nil
 		for i := range 2 + r.IntN(4) {
@@ -58,8 +57,8 @@ func (p *simPlan) addJobs(r *rand.Rand) {
 	}
 }
 
-// addHardJobs adds jobs that take longer than their interval and whose overlap
-// changes with each deploy.
+// addHardJobs adds jobs that often outlast their interval and whose overlap policy can change with
+// each deploy.
 func (p *simPlan) addHardJobs(r *rand.Rand) {
 	for i := range 2 {
 		gap := oneOf(r, time.Minute, 90*time.Second, 2*time.Minute)
@@ -136,13 +135,13 @@ func (p *simPlan) job(r *rand.Rand, name string) simJob {
 	return j
 }
 
-// simFaultRate is how often a kind of fault happens, on average.
+// simFaultRate is the mean interval between faults of one kind.
 type simFaultRate struct {
 	kind  string
 	every time.Duration
 }
 
-// addTrouble adds the faults of one of eight sorts of seeds.
+// addFaults adds the faults of one of the eight profiles described at planForSeed.
 func (p *simPlan) addTrouble(r *rand.Rand, sort uint64) {
 	all, hard := sort >= 5, sort == 7
 	add := func(is bool, faults ...simFaultRate) {
@@ -161,7 +160,7 @@ func (p *simPlan) addTrouble(r *rand.Rand, sort uint64) {
 	add(sort == 3, simFaultRate{"storm", time.Hour}, simFaultRate{"cut", 30 * time.Minute}, simFaultRate{"swap", time.Hour})
 	jumps := simFaultRate{"jump", 3 * time.Hour}
 	add(sort == 4, simFaultRate{"outage", time.Hour})
-	if p.kind == store.KindLease { // a claim-only store's memory is as good as its clock
+	if p.kind == store.KindLease { // a clock jump would invalidate a claim-only store's memory window
 		add(sort == 4, jumps)
 	}
 	if sort == 2 || all {

@@ -9,31 +9,31 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simStore is the model behind a clock and a door that can be shut.
+// simStore wraps the reference store with a clock that can jump and with outages.
 type simStore struct {
 	w         *simWorld
 	model     *model.Store
 	offset    int64 // its clock − true time
-	disturbed int64 // true time of the last thing that was not as it should be
+	disturbed int64 // true time of the last fault that affected the store
 
 	outage simOutage
 	until  int64    // true time when the outage ends
 	held   []func() // requests that wait for a stalled store
 }
 
-// simOutage is a way for a store not to be there.
+// simOutage is a kind of store outage.
 type simOutage uint8
 
 const (
-	outageRefuses simOutage = iota + 1 // callers hear at once that nothing was done
-	outageSilent                       // requests vanish
-	outageMute                         // requests are applied, answers vanish
-	outageStalled                      // requests are applied when it is over
-	outageLocked                       // it answers reads, and refuses writes
+	outageRefuses simOutage = iota + 1 // calls fail immediately with ErrNotApplied
+	outageSilent                       // requests are dropped
+	outageMute                         // requests are applied, but responses are dropped
+	outageStalled                      // requests are applied when the outage ends
+	outageLocked                       // reads succeed and writes are refused
 )
 
 func (o simOutage) String() string {
-	return [...]string{"", "refuses connections", "swallows requests", "applies requests, answers nothing", "stalls", "is locked against writes"}[o]
+	return [...]string{"", "refuses connections", "drops requests", "applies requests but drops responses", "stalls", "is locked against writes"}[o]
 }
 
 func newSimStore(w *simWorld) *simStore {
@@ -47,16 +47,16 @@ func newSimStore(w *simWorld) *simStore {
 	return s
 }
 
-// trueTime is what a right clock shows, in Unix milliseconds.
+// trueTime returns the true time in Unix milliseconds.
 func (w *simWorld) trueTime() int64 { return (simEpoch + w.now) / int64(time.Millisecond) }
 
-// now is the store's clock in Unix milliseconds.
+// now returns the store's clock in Unix milliseconds.
 func (s *simStore) now() int64 { return (simEpoch + s.w.now + s.offset) / int64(time.Millisecond) }
 
 func (s *simStore) down() bool { return s.outage != 0 }
 
 func (s *simStore) fail(how simOutage, d time.Duration) {
-	s.w.note(simEntry{who: "store", what: "is not there for {d}: it {text}", d: d, text: how.String()})
+	s.w.note(simEntry{who: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
 	s.outage, s.until = how, s.w.now+int64(d)
 	s.disturbed = s.w.now
 	s.w.after(d, func() {
@@ -76,8 +76,8 @@ func (s *simStore) restore() {
 	}
 }
 
-// jump moves the store's clock. A jump forward ends leases early: what a runner
-// believes of its lease is then no promise any more, until it renews.
+// jump moves the store's clock. A forward jump expires leases early, so their holders are exempt
+// from the lease invariants until they next renew.
 func (s *simStore) jump(by time.Duration) {
 	s.w.note(simEntry{who: "store", what: "has its clock moved by {d}", d: by})
 	s.offset += int64(by)
@@ -99,7 +99,7 @@ func (s *simStore) heal() {
 	}
 }
 
-// receive takes a request that arrived.
+// receive handles a request that has reached the store, according to the current outage.
 func (s *simStore) receive(c *simCall, f simFate) {
 	switch s.outage {
 	case outageRefuses:

@@ -12,8 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// unseenFaults are the faults of a store that a simulation of instances cannot
-// show, and why. They are the conformance suite's.
+// undetectableFaults lists the store faults that the simulation cannot detect, with the reason. The
+// conformance suite covers them.
 var unseenFaults = map[model.Fault]string{
 	model.FaultClaimNotAtomic:    "the simulation makes one call at a time",
 	model.FaultOverlapNotAtomic:  "the simulation makes one call at a time",
@@ -50,9 +50,8 @@ var unseenFaults = map[model.Fault]string{
 	model.FaultRecallEndAsAsked:      "nobody looks at the end of a lease here",
 }
 
-// TestSimulationStoreFaults simulates with each fault of the model switched on:
-// the simulation must see that the store is wrong. So a story for each rule of
-// the protocol is among its cases.
+// TestSimulationStoreFaults verifies that the simulation detects each fault of the reference store,
+// which shows that the seeds exercise every rule of the protocol.
 func TestSimulationStoreFaults(t *testing.T) {
 	if testing.Short() || RaceDetector {
 		t.Skip("simulates days for each fault")
@@ -71,18 +70,18 @@ func TestSimulationStoreFaults(t *testing.T) {
 	var table strings.Builder
 	for i, f := range faults {
 		if caught[i] == "" {
-			t.Errorf("fault %v is not seen: %s", f, f.Doc())
+			t.Errorf("fault %v was not detected: %s", f, f.Doc())
 		}
 		fmt.Fprintf(&table, "%-28v %s\n", f, caught[i])
 	}
 	for _, f := range slices.Sorted(maps.Keys(unseenFaults)) {
-		fmt.Fprintf(&table, "%-28v not seen: %s\n", f, unseenFaults[f])
+		fmt.Fprintf(&table, "%-28v undetectable: %s\n", f, unseenFaults[f])
 	}
 	t.Logf("\n%s", &table)
 }
 
-// catches returns the invariant that a store with the fault breaks first, with
-// the seed. Hard seeds come first.
+// detectFault returns the first invariant that a store with fault f violates, and the seed, or ""
+// if there is none. It tries the seeds of the hard profile first.
 func catches(f model.Fault) string {
 	const hard, others = 40, 30
 	for k := range uint64(hard + others) {

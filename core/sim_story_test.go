@@ -8,8 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simEntry is something that happened. It is written down as it is and put into
-// words only if somebody wants to read it.
+// simEntry is one entry of the trace. It is formatted only when a failure is reported.
 type simEntry struct {
 	at   int64
 	who  string
@@ -22,10 +21,10 @@ type simEntry struct {
 	text string
 	err  error
 
-	aside bool // seldom worth telling
+	aside bool // omitted from a report unless -sim.long is set
 }
 
-// simTrace remembers the latest entries and a hash of all.
+// simTrace holds the latest entries and a hash of all entries.
 type simTrace struct {
 	ring [1 << 13]simEntry
 	n    uint64
@@ -45,7 +44,8 @@ func (w *simWorld) note(e simEntry) {
 	t.hash = h
 }
 
-// hashText mixes a text's length and ends: enough to tell apart what is noted.
+// hashText hashes a string's length and a few of its bytes, which is enough to distinguish trace
+// entries.
 func hashText(s string) uint64 {
 	h := uint64(len(s))
 	for i := 0; i < len(s); i += 1 + len(s)/4 {
@@ -54,9 +54,9 @@ func hashText(s string) uint64 {
 	return h
 }
 
-// story tells what led to the broken invariant: what concerns its run in the
-// time that matters, what the store decided of other slots of the job, and what
-// befell the machines and the store.
+// report formats the part of the trace that led to the violation: the recent entries of the
+// affected run, the store's decisions about the job's other slots, and the faults of the nodes and
+// the store.
 func (w *simWorld) story() string {
 	v := w.broken
 	from := v.from - int64(5*time.Second)
@@ -76,7 +76,7 @@ func (w *simWorld) story() string {
 	var lines []string
 	shown := map[simEntry]int{}
 	for _, e := range told {
-		// What is done again and again is told twice, and for the last time.
+		// Of a repeated entry, show the first two occurrences and the last.
 		k := e.kind()
 		shown[k]++
 		switch n := seen[k]; {
@@ -96,8 +96,8 @@ func (w *simWorld) story() string {
 	return fmt.Sprintf("%s\n%s\n=> %s: %s", w.plan.describe(v.job), strings.Join(lines, "\n"), v.rule, v.text)
 }
 
-// concerns reports whether an entry belongs to a violation's story, which is told
-// from the given time on.
+// concerns reports whether an entry belongs in the violation's report, which starts at true time
+// from.
 func (v *simViolation) concerns(e *simEntry, now, from int64) bool {
 	switch {
 	case e.aside:
@@ -112,12 +112,12 @@ func (v *simViolation) concerns(e *simEntry, now, from int64) bool {
 	return e.at >= now-int64(10*time.Second) || e.who == "store" && e.at >= now-int64(2*time.Minute)
 }
 
-// kind is what an entry has in common with its repetitions.
+// kind returns the fields that an entry shares with its repetitions.
 func (e *simEntry) kind() simEntry {
 	return simEntry{who: e.who, what: e.what, job: e.job, slot: e.slot, id: e.id, text: e.text, d: e.d}
 }
 
-// String puts an entry into words.
+// String formats the entry as a line of the report.
 func (e *simEntry) String() string {
 	what := strings.NewReplacer("{d}", e.d.Round(time.Millisecond).String(), "{n}", fmt.Sprint(e.n),
 		"{id}", e.id.String()[:6], "{text}", e.text, "{err}", fmt.Sprint(e.err)).Replace(e.what)
@@ -131,7 +131,7 @@ func (e *simEntry) String() string {
 	return line + what
 }
 
-// simClock prints a true time; simSlot prints a slot the same way.
+// simClock formats a true time. simSlot formats a slot the same way.
 func simClock(at int64) string {
 	d := time.Duration(at)
 	return fmt.Sprintf("%d:%02d:%06.3f", int(d.Hours()), int(d.Minutes())%60, (d % time.Minute).Seconds())

@@ -6,8 +6,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// checkGrant judges a grant by what others believe, and begins to watch the run
-// with it. The attempt before is nil for a first one.
+// checkGrant verifies a grant against the leases that running handlers assume, and starts to watch
+// the run if this is its first attempt. before is the previous attempt, or nil.
 func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) {
 	if a.reason == store.ReasonCatchUp {
 		l.w.seen.CatchUps++
@@ -30,7 +30,7 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 			}
 			if h.run.Slot == a.run.slot || a.skip || h.grant.skip {
 				if left := h.believes(); left > simGrain {
-					l.fail(ruleBelief, a.run.slot, "%s is granted it while %s believes to hold %s for %v more", p.name, n.proc.name, simSlot(h.run.Slot), left)
+					l.fail(ruleBelief, a.run.slot, "%s is granted the run while %s assumes that it holds %s for %v more", p.name, n.proc.name, simSlot(h.run.Slot), left)
 				}
 			}
 		}
@@ -43,7 +43,8 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 	}
 }
 
-// checkReplaced: a runner that was healthy during its last lease renewed it.
+// checkReplaced verifies that a takeover did not replace a holder that was healthy for its whole
+// last lease.
 func (l *simLedger) checkReplaced(a, before *simAttempt) {
 	q := before.proc
 	if q.dead {
@@ -59,9 +60,8 @@ func (l *simLedger) checkReplaced(a, before *simAttempt) {
 	}
 }
 
-// watch looks at a run until it ends: when its lease is over, or it was handed
-// over, a healthy instance must take it over, or close it, within two
-// heartbeats.
+// watch polls a run until it ends. After its lease expires or it is released, a healthy instance
+// must take it over or close it within two heartbeats.
 func (l *simLedger) watch(r *simRun) {
 	left := r.last().left(l.w.store.now())
 	l.w.after(left+500*time.Millisecond, func() {
@@ -72,7 +72,7 @@ func (l *simLedger) watch(r *simRun) {
 	})
 }
 
-// watchHandOver looks at a run that was handed over until somebody has it.
+// watchHandOver polls a released run until it is granted again or ends.
 func (l *simLedger) watchHandOver(r *simRun) {
 	a := r.last()
 	l.w.after(500*time.Millisecond, func() {
@@ -109,11 +109,11 @@ func (l *simLedger) checkTakeover(r *simRun, q *simProcess) {
 			continue
 		}
 		if o.live(w.store.now()) {
-			return // in the way
+			return // another live run blocks the takeover
 		}
 		over = max(over, min(o.last().endTrue(w), w.now))
 	}
-	over = max(over, l.lastEnd) // another run may have been in the way until then
+	over = max(over, l.lastEnd) // another run may have blocked the takeover until then
 	beat := q.shortestBeat()
 	known := max(a.at, since) + int64(q.sweepPeriod()+beat)
 	if at := r.awareSince(q); at != 0 && at < known {
@@ -121,10 +121,10 @@ func (l *simLedger) checkTakeover(r *simRun, q *simProcess) {
 	}
 	deadline := max(over, known) + int64(2*t.Heartbeat+500*time.Millisecond)
 	if newest := v.prev(q.instant().ms()); newest > r.slot {
-		// A newer slot that fell due meanwhile goes first, also one that is caught up.
+		// A newer slot that has fallen due has priority, even if it is a catch-up.
 		due := newest*int64(time.Millisecond) - simEpoch - q.node.offset
 		if due > over-int64(time.Minute) {
-			if due < since { // it is caught up
+			if due < since { // the slot is a catch-up
 				due = known
 			}
 			deadline = max(deadline, due+int64(t.Jitter+t.Heartbeat+time.Second))
@@ -146,8 +146,7 @@ func (a *simAttempt) endTrue(w *simWorld) int64 {
 	return w.now - (w.store.now()-a.end)*int64(time.Millisecond)
 }
 
-// checkOnlyHeldBy: of all that is unfinished, the only instance that is up runs
-// it.
+// checkOnlyHeldBy verifies that p, the only running process, holds every unfinished run.
 func (w *simWorld) checkOnlyHeldBy(p *simProcess) {
 	if w.broken != nil {
 		return

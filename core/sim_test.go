@@ -10,31 +10,31 @@ import (
 	"time"
 )
 
-// The simulation: many seeds, each a fleet of three to five instances over a
-// simulated day, with everything that can go wrong. simWorld is how it works,
-// sim_rules_test.go what must hold, planOf what a seed means, simCases the
-// stories that are played as written.
+// The simulation runs many seeds. Each seed describes a fleet of three to five instances that runs
+// for a simulated day under injected faults. See simWorld for the mechanism, sim_rules_test.go for
+// the invariants, planForSeed for the meaning of a seed, and simCases for the hand-written
+// scenarios.
 //
-//	go test ./core -run TestSimulation$ -v              what happened, counted
+//	go test ./core -run TestSimulation$ -v              print the coverage counters
 //	go test ./core -run TestSimulation$ -sim.seeds=1000 -sim.first=200
 //	go test ./core -run TestSimulation$ -sim.hours=168
-//	go test ./core -run TestSimulation$ -sim.seed=17    one seed: its story, if it fails
+//	go test ./core -run TestSimulation$ -sim.seed=17    run one seed, with a trace if it fails
 //	go test ./core -run TestSimulation$ -sim.replay="seed=17 for=3h without=crash jobs=job1"
 //	go test ./core -run TestSimulation$ -sim.seed=17 -sim.long
 //
-// A seed that fails is made short, and told; the line that it ends with can be
-// kept in testdata/simulations. TestSimulationStoreFaults and TestMutants show
-// what the simulation would see.
+// A failing seed is shrunk and its trace is printed, together with a -sim.replay line that can be
+// added to testdata/simulations as a regression test. TestSimulationStoreFaults and TestMutants
+// verify that the simulation detects bugs in the store and in the machine.
 var (
-	simSeeds = flag.Int("sim.seeds", 200, "simulate so many seeds")
-	simFirst = flag.Uint64("sim.first", 0, "the first of these seeds")
-	simHours = flag.Float64("sim.hours", 24, "so many simulated hours each")
+	simSeeds = flag.Int("sim.seeds", 200, "number of seeds to simulate")
+	simFirst = flag.Uint64("sim.first", 0, "first seed to simulate")
+	simHours = flag.Float64("sim.hours", 24, "simulated hours per seed")
 	simSeed  = flag.Int64("sim.seed", -1, "simulate this seed only")
-	simAgain = flag.String("sim.replay", "", "simulate what a failed seed was made short to")
-	simLong  = flag.Bool("sim.long", false, "tell all of a story")
+	simAgain = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
+	simLong  = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
 )
 
-// TestSimulation plays the seeds and says what happened in them.
+// TestSimulation checks the invariants for each seed and logs the coverage counters.
 func TestSimulation(t *testing.T) {
 	length := time.Duration(*simHours * float64(time.Hour))
 	if *simSeed >= 0 || *simAgain != "" {
@@ -47,14 +47,14 @@ func TestSimulation(t *testing.T) {
 		}
 		w := simulate(r.plan())
 		if w.broken == nil {
-			t.Logf("nothing is broken\n%v", w.seen)
+			t.Logf("no invariant was violated\n%v", w.seen)
 			return
 		}
 		if *simLong {
 			t.Fatal(w.story())
 		}
 		r, story := r.shrink()
-		t.Fatalf("made short: -sim.replay=%q\n%s", r, story)
+		t.Fatalf("shrunk to -sim.replay=%q\n%s", r, story)
 	}
 	seeds := *simSeeds
 	if testing.Short() || RaceDetector {
@@ -78,7 +78,7 @@ func TestSimulation(t *testing.T) {
 			return w.broken.rule != mutantRule()
 		}
 		r, story := r.shrink()
-		t.Errorf("seed %d, made short: -sim.replay=%q\n%s", seed, r, story)
+		t.Errorf("seed %d, shrunk to -sim.replay=%q\n%s", seed, r, story)
 		return false
 	})
 	if t.Failed() {
@@ -86,12 +86,12 @@ func TestSimulation(t *testing.T) {
 	}
 	t.Logf("%d seeds of %v in %v\n%v", seeds, length, time.Since(began).Round(time.Millisecond), &total)
 	if missing := total.missing(); len(missing) > 0 && seeds >= 100 {
-		t.Errorf("never happened, so nothing is known about it: %v", missing)
+		t.Errorf("no seed covered these situations: %v", missing)
 	}
 }
 
-// TestSimulationIsDeterministic plays each seed twice: a story must be the same
-// when it is told again, and the machine must not depend on the order of a map.
+// TestSimulationIsDeterministic runs each seed twice and compares the traces. Failures must be
+// reproducible, so the machine must not depend on map iteration order.
 func TestSimulationIsDeterministic(t *testing.T) {
 	seeds := *simSeeds
 	if testing.Short() || RaceDetector {
@@ -100,17 +100,16 @@ func TestSimulationIsDeterministic(t *testing.T) {
 	forEachSeed(seeds, func(seed uint64) bool {
 		first, second := simulate(planOf(seed, 2*time.Hour)), simulate(planOf(seed, 2*time.Hour))
 		if first.trace.hash != second.trace.hash || *first.seen != *second.seen {
-			t.Errorf("seed %d is not the same twice: %d and %d events", seed, first.seen.Events, second.seen.Events)
+			t.Errorf("seed %d produced two different traces, with %d and %d events", seed, first.seen.Events, second.seen.Events)
 			return false
 		}
 		return true
 	})
 }
 
-// forEachSeed calls do for the seeds from 0 on, on all processors, until one
-// says no.
+// forEachSeed calls do for the seeds 0 to n-1, on all CPUs, until a call returns false.
 func forEachSeed(n int, do func(seed uint64) bool) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a world makes much garbage and is small
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a simulation allocates a lot but has a small live heap
 	var next atomic.Int64
 	var stop atomic.Bool
 	var wg sync.WaitGroup

@@ -7,28 +7,28 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simJobView is what the simulation notes about one job in one process.
+// simJobView is the state that the invariant checks keep for one job in one process.
 type simJobView struct {
 	p      *simProcess
 	l      *simLedger
 	spec   Job
 	gap    time.Duration
-	cursor int64 // slots up to this one were audited; at first the process's beginning
-	asked  int64 // the same, for whether it asked in time
-	since  int64 // Unix milliseconds of its wall clock when the job was added
+	cursor int64 // auditSlots has checked the slots up to here; initially when the job was added
+	asked  int64 // the same cursor for auditClaims
+	since  int64 // when the job was added, in Unix milliseconds on the process's wall clock
 
 	skips      []simSkip
-	wishes     map[int64]store.ClaimID // first attempts asked for and not settled; a zero id: the store surely saw none
+	wishes     map[int64]store.ClaimID // unresolved claims for first attempts, by slot; a zero id means that none was applied
 	early      map[int64]bool          // slots that the store's clock had not reached
-	settled    int64                   // the newest slot that was answered or skipped
-	catchUps   int                     // slots that it tried to catch up
-	caughtUp   int64                   // the last of them
-	recoveries int                     // reasons for a catch-up: the start, and slots skipped for want of the store
-	overlapped int64                   // the last slot that the store refused for another run
-	absent     bool                    // the job is removed at present
+	settled    int64                   // the newest slot that got a verdict or was skipped
+	catchUps   int                     // number of slots that the process tried to catch up
+	caughtUp   int64                   // the last slot that the process tried to catch up
+	recoveries int                     // number of justified catch-ups: one for the start and one per skip caused by an outage
+	overlapped int64                   // the last slot that got VerdictOverlap
+	absent     bool                    // the job is currently removed
 }
 
-// simSkip is a Skipped event; again says that the slot may still be caught up.
+// simSkip records a Skipped event. mayCatchUp is true if the slot may still be caught up.
 type simSkip struct {
 	from, to int64
 	again    bool
@@ -52,16 +52,15 @@ func (v *simJobView) prev(at int64) int64 {
 
 func (p *simProcess) view(job string) *simJobView { return p.jobs[p.w.jobNo[job]] }
 
-// agrees reports whether the node's clock and the store's agree so well that
-// neither Late, Early nor a newer slot granted early can keep the process from a
-// slot that it claims in time.
+// clocksAgree reports whether the node's clock is so close to the store's that a timely claim
+// cannot be denied as late, as early, or as superseded by a newer slot that was granted early.
 func (v *simJobView) agrees() bool {
 	skew := v.p.node.skew().Abs()
 	return skew+v.spec.Timing.Jitter+250*time.Millisecond < maxEarly(v.gap)
 }
 
-// skipped notes that slots were skipped by name, and says if a healthy instance
-// lost one that way.
+// checkSkipped records a Skipped event and verifies that the skip was justified. In particular, a
+// healthy instance must not skip a slot that no other instance runs.
 func (v *simJobView) skipped(e *Skipped) {
 	p := v.p
 	again := e.Reason == SkipUnreachable || e.Reason == SkipUnknown
@@ -73,7 +72,7 @@ func (v *simJobView) skipped(e *Skipped) {
 	delete(v.wishes, e.Slot)
 	p.w.note(simEntry{who: p.name, what: "skips it: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
 	if v.absent {
-		return // removed here: it is the others' now
+		return // the job was removed here, so the other instances are responsible for it
 	}
 	switch e.Reason {
 	case SkipUnreachable, SkipUnknown:
@@ -81,18 +80,18 @@ func (v *simJobView) skipped(e *Skipped) {
 		v.expectCaughtUp(e.Last)
 	case SkipOverlap:
 		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.passedOver(e.Last) == nil {
-			p.w.fail(ruleCatchUp, p.w.now-int64(time.Minute), e.Job, e.Last, "%s says that overlap skipped it, and no run was unfinished at its time", p.name)
+			p.w.fail(ruleCatchUp, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot for overlap, but no run was unfinished at the slot's time", p.name)
 		}
 		return
 	case SkipStopped, SkipRemoved:
 		return
 	case SkipEarly:
 		if latest := e.Last + v.spec.Timing.MaxLate.Milliseconds(); e.By > 0 && !p.stopping && e.Slot > v.since && p.instant().ms()+e.By.Milliseconds() <= latest {
-			p.w.fail(ruleReached, p.w.now, e.Job, e.Last, "%s gives it up as %v early; max late is %v", p.name, e.By, v.spec.Timing.MaxLate)
+			p.w.fail(ruleReached, p.w.now, e.Job, e.Last, "%s skips the slot as %v early; max late is %v", p.name, e.By, v.spec.Timing.MaxLate)
 		}
 	case SkipCapacity:
 		if p.maxRuns == 0 {
-			p.w.fail(ruleCapacity, p.w.now, e.Job, e.Slot, "%s skips it for capacity and has no bound", p.name)
+			p.w.fail(ruleCapacity, p.w.now, e.Job, e.Slot, "%s skips the slot for capacity, but MaxRuns is not set", p.name)
 		}
 		return
 	}
@@ -100,17 +99,17 @@ func (v *simJobView) skipped(e *Skipped) {
 	since, ok := p.healthySince()
 	if newer := v.l.runs[v.l.newest]; e.Reason == SkipSuperseded && newer != nil && newer.attempts[0].at < since &&
 		(!v.l.wentBack(p.w.store.now()) || v.l.ahead[0] <= e.Last && e.Last <= v.l.ahead[1]) {
-		return // granted early, while the store's clock was ahead: by a little, or in those very minutes
+		return // the newer slot was granted early, while the store's clock was ahead
 	}
 	if p.maxRuns > 0 {
-		return // it may have waited for a handler to end, while the others saw that run in the way
+		return // the process may have waited for capacity, while the others skipped the slot for overlap
 	}
 	if ok && since < due-int64(2*time.Second) && v.agrees() && v.l.runs[e.Last] == nil {
-		p.w.fail(ruleStarve, due, e.Job, e.Last, "%s, healthy since %s, skips it (%s) and nobody runs it", p.name, simClock(since), e.Reason)
+		p.w.fail(ruleStarve, due, e.Job, e.Last, "%s, healthy since %s, skips the slot (%s), and no instance runs it", p.name, simClock(since), e.Reason)
 	}
 }
 
-// skip returns the last skip of a slot, or nil.
+// lastSkip returns the most recent skip that covers the slot, or nil.
 func (v *simJobView) skip(slot int64) *simSkip {
 	for i := len(v.skips) - 1; i >= 0; i-- {
 		if s := &v.skips[i]; s.from <= slot && slot <= s.to {
@@ -120,8 +119,8 @@ func (v *simJobView) skip(slot int64) *simSkip {
 	return nil
 }
 
-// unanswered: it was asked for and given up for want of an answer; what became of
-// the claim is still to be found out.
+// unanswered reports whether the slot was skipped because its claim got no response, so that it may
+// still be caught up.
 func (v *simJobView) unanswered(slot int64) bool {
 	s := v.skip(slot)
 	return s != nil && s.again
@@ -129,7 +128,7 @@ func (v *simJobView) unanswered(slot int64) bool {
 
 const simAuditEvery = time.Minute
 
-// audits looks every minute whether all slots that fell due were run or skipped.
+// scheduleAudits calls auditSlots once a minute until the process stops.
 func (p *simProcess) audits() {
 	p.w.after(simAuditEvery, func() {
 		if !p.dead && !p.stopping {
@@ -139,9 +138,9 @@ func (p *simProcess) audits() {
 	})
 }
 
-// audit: of each slot that fell due on this process's clock while it was up, and
-// that can't be claimed any more, somebody was granted a run, or this process
-// named why it skips it.
+// auditSlots checks each slot that fell due on the process's clock while it was running and that
+// can no longer be claimed. The slot must have been granted to some instance, or this process must
+// have emitted a Skipped event for it.
 func (p *simProcess) audit() {
 	n := p.node
 	if n.paused || p.w.now-n.settled < int64(15*time.Second) {
@@ -154,14 +153,14 @@ func (p *simProcess) audit() {
 			continue
 		}
 		bound := v.spec.Timing.MaxLate
-		if p.maxRuns > 0 { // it may wait for a place
+		if p.maxRuns > 0 { // the claim may be waiting for capacity
 			bound = max(bound, v.spec.Timing.CatchUp)
 		}
 		limit := p.instant().ms() - (bound + callTimeout(p.m.jobs[v.spec.Name]) + 2*time.Second).Milliseconds()
 		for slot := v.next(v.cursor); slot <= limit; slot = v.next(slot) {
 			v.cursor = slot
 			if v.l.runs[slot] == nil && v.skip(slot) == nil {
-				p.w.fail(ruleNamed, p.w.now-int64(2*bound), v.spec.Name, slot, "%s was up, and the slot was neither granted nor skipped by name", p.name)
+				p.w.fail(ruleNamed, p.w.now-int64(2*bound), v.spec.Name, slot, "%s was running, but the slot was neither granted nor reported as skipped", p.name)
 				return
 			}
 		}
@@ -171,8 +170,8 @@ func (p *simProcess) audit() {
 	}
 }
 
-// auditAsked: of each slot that fell due while the process was healthy, it asked
-// when the jitter was over, unless it knew already who has the run.
+// auditClaims checks each slot that fell due while the process was healthy. The process must have
+// claimed it by the end of the jitter, unless it already knew the run's holder.
 func (p *simProcess) auditAsked() {
 	since, ok := p.healthySince()
 	if !ok || p.maxRuns > 0 {
@@ -192,13 +191,13 @@ func (p *simProcess) auditAsked() {
 			if r := v.l.runs[slot]; slot <= v.settled || asking || waits || v.unanswered(slot) || r.knownTo(p) {
 				continue
 			}
-			p.w.fail(ruleAsks, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not asked for it", p.name, simClock(since))
+			p.w.fail(ruleAsks, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not claimed the slot", p.name, simClock(since))
 		}
 	}
 }
 
-// expectCatchUp: after a start, the newest past slot of each job is run if nobody
-// has run it.
+// expectCatchUp verifies that, after a start, the newest past slot of each job is run if it was
+// missed.
 func (p *simProcess) expectCatchUp() {
 	for _, v := range p.jobs {
 		if slot := v.prev(p.instant().ms()); v.spec.Timing.CatchUp > 0 {
@@ -207,8 +206,9 @@ func (p *simProcess) expectCatchUp() {
 	}
 }
 
-// expectCaughtUp looks from time to time whether a missed slot is run, or skipped by name, as
-// long as it is the newest and young enough, and something could be expected.
+// expectCaughtUp polls until a missed slot is granted or reported as skipped, and fails if a
+// healthy process takes too long. It stops when the slot is no longer the newest or is too old to
+// catch up.
 func (v *simJobView) expectCaughtUp(slot int64) {
 	p := v.p
 	w, t := p.w, &v.spec.Timing
@@ -221,12 +221,12 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 			return
 		}
 		if skip := v.skip(slot); skip != nil && !skip.again {
-			return // it stays skipped
+			return // the skip is final
 		}
 		since, ok := p.healthySince()
 		need := t.Jitter + 3*time.Second
 		atStart := w.store.now() - (w.now-p.started)/int64(time.Millisecond)
-		if since != p.started || atStart <= slot+1000 { // the first sweep said nothing about the slot
+		if since != p.started || atStart <= slot+1000 { // the first sweep was not conclusive for this slot
 			need += p.sweepPeriod() + p.shortestBeat()
 		}
 		if ok && v.agrees() && w.now-since > int64(need) && p.maxRuns == 0 && !v.early[slot] {
@@ -237,8 +237,9 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 	})
 }
 
-// passedOver returns an older run because of which a slot is no missed one: it was unfinished
-// at the slot's time, and has ended since, or was held then or later.
+// overlappingRun returns an older run that makes the slot count as skipped for overlap and not as
+// missed, or nil. Such a run was unfinished at the slot's time and either has ended since or was
+// held at or after that time.
 func (l *simLedger) passedOver(slot int64) *simRun {
 	return l.older(slot, func(r *simRun) bool {
 		a := r.last()
@@ -246,8 +247,9 @@ func (l *simLedger) passedOver(slot int64) *simRun {
 	})
 }
 
-// heldAt returns an older run that somebody held at a slot's time: on the store's clock,
-// and truly. An attempt that saw that clock jump seems to have lasted for hours.
+// heldAt returns an older run that was held at the slot's time, or nil. The run must have been held
+// both on the store's clock and in true time, because an attempt that spans a jump of the store's
+// clock appears to have lasted for hours.
 func (l *simLedger) heldAt(slot int64) *simRun {
 	due := slot*int64(time.Millisecond) - simEpoch
 	return l.older(slot, func(r *simRun) bool {
@@ -258,8 +260,8 @@ func (l *simLedger) heldAt(slot int64) *simRun {
 	})
 }
 
-// older returns a run of an older slot that is such a one, as far as the store remembers:
-// all that are unfinished, and the newest that ended.
+// findOlderRun returns a run of an older slot that satisfies match, or nil. It searches the runs
+// that the store retains: all unfinished runs and the newest HistorySize ended ones.
 func (l *simLedger) older(slot int64, such func(*simRun) bool) *simRun {
 	for _, r := range l.open {
 		if r.slot < slot && such(r) {
@@ -280,8 +282,8 @@ func (l *simLedger) older(slot int64, such func(*simRun) bool) *simRun {
 	return nil
 }
 
-// sweepPeriod and shortestBeat are how often a process looks for unfinished
-// runs: once a lease, and once a heartbeat while it watches.
+// sweepPeriod returns how often the process recalls all jobs: once per shortest lease. As a standby
+// it also recalls once per shortestBeat.
 func (p *simProcess) sweepPeriod() time.Duration {
 	d := p.jobs[0].spec.Timing.Lease
 	for _, v := range p.jobs {

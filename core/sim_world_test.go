@@ -8,12 +8,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// simWorld is a fleet of simulated instances around one store: a queue of events
-// in virtual time, and nothing else that moves. Everything that happens follows
-// from the plan, and the plan from its seed.
+// simWorld is a discrete-event simulation of a fleet of instances that share one store. It is
+// driven only by a queue of events in virtual time, so the plan, and therefore the seed, determines
+// everything that happens.
+//
+// "True time" is the simulation's own clock. The clocks of the nodes and of the store can deviate
+// from it.
 type simWorld struct {
 	plan *simPlan
-	now  int64 // true time, nanoseconds since the world began
+	now  int64 // true time, in nanoseconds since the start of the simulation
 
 	queue []simEvent
 	seq   uint64
@@ -29,12 +32,12 @@ type simWorld struct {
 	seen   *simCoverage
 	broken *simViolation
 
-	tolerated string // a rule that a case lets pass
-	ahead     int64  // true time when all clocks were last hours ahead
-	healed    bool   // no more faults; what is still under way by accident is dropped
+	tolerated string // an invariant whose violations a simCase ignores
+	ahead     int64  // true time when the "ahead" fault last moved all clocks forward
+	healed    bool   // fault injection has ended; pending faults and duplicate requests are dropped
 }
 
-// simEpoch is the true time's beginning as Unix nanoseconds: 2026-01-01.
+// simEpoch is the start of the simulation, 2026-01-01, in Unix nanoseconds.
 const simEpoch = 1_767_225_600 * int64(time.Second)
 
 type simEvent struct {
@@ -59,8 +62,8 @@ func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
 	return w
 }
 
-// random returns a source of its own for each purpose: leaving one kind of fault
-// out does not change the others.
+// random returns a separate random source for each purpose, so that disabling one kind of fault
+// does not change the others.
 func (w *simWorld) random(purpose string) *rand.Rand {
 	h := fnv.New64a()
 	h.Write([]byte(purpose))
@@ -111,7 +114,7 @@ func (w *simWorld) pop() simEvent {
 	return first
 }
 
-// run lets time pass until the given moment, or until an invariant is broken.
+// run processes events until the given true time, or until an invariant is violated.
 func (w *simWorld) run(until int64) {
 	for w.broken == nil && len(w.queue) > 0 && w.queue[0].at <= until {
 		e := w.pop()
@@ -124,8 +127,8 @@ func (w *simWorld) run(until int64) {
 	}
 }
 
-// simulate plays a whole plan: all nodes start, faults happen, then everything
-// is healed and stopped, and one instance starts again.
+// simulate runs a whole plan: it starts all nodes, injects faults for the plan's length, and then
+// runs the final checks of [simWorld.finish].
 func simulate(plan *simPlan) *simWorld {
 	w := newSimWorld(plan, &simCoverage{})
 	w.begin()
@@ -142,8 +145,8 @@ func (w *simWorld) begin() {
 	w.faults.begin()
 }
 
-// end heals the world, stops all instances, starts a single one, and lets it
-// tidy up: nothing may stay unfinished.
+// finish removes all faults, stops all instances, and starts a single instance again. That instance
+// must take over or close every run that is still unfinished.
 func (w *simWorld) end() {
 	if w.broken != nil {
 		return
@@ -158,7 +161,7 @@ func (w *simWorld) end() {
 	w.run(w.now + int64(3*time.Minute))
 	for _, n := range w.nodes {
 		if n.proc != nil {
-			n.crash() // a handler that never returns keeps it
+			n.crash() // a handler that never returns has kept the process alive
 		}
 	}
 	w.checkHistories()

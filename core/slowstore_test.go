@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// busy is a store that does one call after the other, and each takes a while.
+// busy is a slow store that processes one call at a time.
 type busy struct {
 	store.Store
 	mu   sync.Mutex
@@ -51,7 +51,7 @@ func (b *busy) Finish(ctx context.Context, q store.FinishRequest) (store.FinishA
 	return inTurn(ctx, b, b.Store.Finish, q)
 }
 
-// inTurn does a call also if nobody waits for its answer any more, as servers do.
+// inTurn processes a call even if its caller has timed out, as real servers do.
 func inTurn[Q, A any](ctx context.Context, b *busy, verb func(context.Context, Q) (A, error), q Q) (A, error) {
 	late := b.turn(ctx)
 	ans, err := verb(context.WithoutCancel(ctx), q)
@@ -62,11 +62,11 @@ func inTurn[Q, A any](ctx context.Context, b *busy, verb func(context.Context, Q
 	return ans, err
 }
 
-// TestFastJobsOnASlowStore: the defaults ask no more of a store than it can do. Heartbeats and
-// repeated calls of short leases would keep it from granting anything.
+// TestFastJobsOnASlowStore checks that the default timing does not overload a slow store. With
+// short leases, heartbeats and retries would crowd out the claims.
 func TestFastJobsOnASlowStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const jobs, slots = 300, 5 // that of the start, too
+		const jobs, slots = 300, 5 // including the slot at the start
 		st := &busy{Store: coretest.NewStore(store.KindLease), cost: 5 * time.Millisecond}
 		var ran atomic.Int32
 		ctx, stop := context.WithCancel(t.Context())

@@ -10,7 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 )
 
-// asking is a schedule that asks the scheduler.
+// asking is a schedule that calls back into the scheduler.
 type asking struct {
 	core.Schedule
 	s *core.Scheduler
@@ -22,8 +22,8 @@ func (a asking) Next(after time.Time) time.Time {
 	return a.Schedule.Next(after)
 }
 
-// TestJobsOfForeignSchedules: a schedule may ask the scheduler, or end the goroutine that
-// asks it.
+// TestJobsWithCustomSchedules checks that a schedule may call the scheduler or exit the calling
+// goroutine.
 func TestJobsOfForeignSchedules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -51,7 +51,7 @@ type leaving struct{ core.Schedule }
 
 func (leaving) MinGap() time.Duration { runtime.Goexit(); return 0 }
 
-// TestJobs: what an instance tells of its jobs, before Run, while it runs, and after it.
+// TestJobs checks the status of an instance's jobs before, during and after Run.
 func TestJobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})

@@ -12,9 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// TestShortHeartbeats: the promise of the timing page holds for them too. The worst of
-// twenty runs that are handed over goes on within two heartbeats, and the worst of twenty
-// whose runners are killed within the lease and two heartbeats.
+// TestShortHeartbeats checks that the documented takeover times also hold for short heartbeats.
+// Each of twenty released runs must restart within two heartbeats, and each of twenty runs whose
+// holder is killed within the lease plus two heartbeats.
 func TestShortHeartbeats(t *testing.T) {
 	for _, timing := range []core.Timing{{Lease: 2 * time.Second, Heartbeat: 200 * time.Millisecond}, {Lease: 10 * time.Second, Heartbeat: 100 * time.Millisecond}, {}} {
 		beat, lease := timing.Heartbeat, timing.Lease
@@ -35,7 +35,7 @@ func TestShortHeartbeats(t *testing.T) {
 	}
 }
 
-// goesOnAfter returns how long after the end of its runner a run is begun again.
+// takeoverDelay returns the time from the end of a run's holder to the start of the next attempt.
 func goesOnAfter(t *testing.T, timing core.Timing, end string, i int) time.Duration {
 	w := newWorld(t, model.Options{})
 	job := hourly(func(ctx context.Context, run core.Run) error {
@@ -62,8 +62,8 @@ func goesOnAfter(t *testing.T, timing core.Timing, end string, i int) time.Durat
 	return runs[n].begin.Sub(from)
 }
 
-// TestBackupAsksAtItsJobsPace: another job with a short heartbeat does not make the backup of a
-// long run ask for it that often.
+// TestStandbyRecallsAtItsJobsHeartbeat checks that another job's short heartbeat does not make a
+// standby recall a long run more often.
 func TestBackupAsksAtItsJobsPace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -74,15 +74,16 @@ func TestBackupAsksAtItsJobsPace(t *testing.T) {
 		at(time.Hour + time.Minute)
 		before := a.link.called("recall") + b.link.called("recall")
 		time.Sleep(10 * time.Minute)
-		// A sweep each 10 s on both, and each 5 s the backup's look.
+		// Both instances sweep every 10 s, and the standby recalls every 5 s.
 		if asked := a.link.called("recall") + b.link.called("recall") - before; asked < 120 || asked > 260 {
 			t.Errorf("two instances asked %d times in 10 min", asked)
 		}
 	})
 }
 
-// TestHandedOverFromOutside: an idle instance takes a run that a tool began within 10 s,
-// whatever the lease. That costs six calls in a minute, however many jobs there are.
+// TestHandedOverFromOutside checks that an idle instance takes over a run that an external tool
+// released within 10 s, whatever the lease. That costs six calls per minute, however many jobs
+// there are.
 func TestHandedOverFromOutside(t *testing.T) {
 	for _, jobs := range []int{1, 10_000} {
 		synctest.Test(t, func(t *testing.T) {

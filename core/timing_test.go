@@ -19,7 +19,7 @@ func window(d time.Duration, runs int) store.Description {
 	return store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: d, Runs: runs}}
 }
 
-// TestTimingRules has, for each rule, values just inside and just outside.
+// TestTimingRules checks each rule with values just inside and just outside its limit.
 func TestTimingRules(t *testing.T) {
 	const minute = time.Minute
 	for _, tt := range []struct {
@@ -27,7 +27,7 @@ func TestTimingRules(t *testing.T) {
 		timing Timing
 		gap    time.Duration
 		store  store.Description
-		broken []string // beginnings of the rules, in order; none: it is fine
+		broken []string // prefixes of the violated rules, in order; empty if the timing is valid
 	}{
 		{"defaults, each minute", Timing{}, minute, leaseStore, nil},
 		{"defaults, each second", Timing{}, time.Second, leaseStore, nil},
@@ -100,8 +100,8 @@ func TestTimingRules(t *testing.T) {
 	}
 }
 
-// TestMemoryOptionIsNamed: who is refused for the store's memory learns which of its
-// options would help.
+// TestMemoryOptionIsNamed checks that the error for a too short memory window names the plugin
+// option that extends it.
 func TestMemoryOptionIsNamed(t *testing.T) {
 	d := window(time.Minute, 30)
 	d.Settings = []store.Setting{{Name: "server", Value: "here"}, {Name: "duplicateWindow", Value: "1m0s"}, {Name: "maxSize", Value: "30"}}
@@ -117,7 +117,7 @@ func TestMemoryOptionIsNamed(t *testing.T) {
 	}
 }
 
-// rulesOf takes a joined error apart.
+// rulesOf returns the rules in a joined error.
 func rulesOf(err error) []string {
 	joined, _ := err.(interface{ Unwrap() []error })
 	if joined == nil {
@@ -193,7 +193,7 @@ func TestTimingWarnings(t *testing.T) {
 	}
 }
 
-// TestDefaultsOfTheScheduler: a job's zero fields take the scheduler's.
+// TestDefaultsOfTheScheduler checks that a job's zero fields take the scheduler's defaults.
 func TestDefaultsOfTheScheduler(t *testing.T) {
 	defaults := Timing{Jitter: Disabled, Lease: 12 * time.Second, Overlap: OverlapAllow}
 	j, _, err := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Lease: 60 * time.Second, Jitter: time.Second}}.validate(defaults, leaseStore)

@@ -18,7 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// events collects what an instance tells.
+// events collects the events of an instance.
 type events struct {
 	mu  sync.Mutex
 	all []core.Event
@@ -35,12 +35,12 @@ type nilError struct{ text string }
 
 func (e *nilError) Error() string { return e.text }
 
-// slowError takes its time to say what it is.
+// slowError is an error whose Error method is slow.
 type slowError struct{ delay time.Duration }
 
 func (e slowError) Error() string { time.Sleep(e.delay); return "slow" }
 
-// askedError panics, or takes its time, when it is asked.
+// askedError is an error whose methods panic or are slow.
 type askedError struct {
 	what  string
 	delay time.Duration
@@ -59,7 +59,7 @@ func (e askedError) Error() string        { e.asked("Error"); return "no answer"
 func (e askedError) Is(target error) bool { e.asked("Is"); return target == store.ErrNotApplied }
 func (e askedError) Unwrap() error        { e.asked("Unwrap"); return nil }
 
-// storeOfErrors answers about the job bad with an error.
+// storeOfErrors returns an error for the job named "bad".
 type storeOfErrors struct {
 	store.Store
 	err error
@@ -79,8 +79,8 @@ func (s storeOfErrors) History(ctx context.Context, q store.HistoryRequest) (sto
 	return s.Store.History(ctx, q)
 }
 
-// TestStoresErrorIsForeignCode: what the methods of a store's error do happens on the
-// call's goroutine.
+// TestStoreErrorMethodsAreIsolated checks that the methods of a store's error run on the call's
+// goroutine.
 func TestStoresErrorIsForeignCode(t *testing.T) {
 	for name, err := range map[string]error{
 		"nil pointer": (*nilError)(nil), "Error panics": askedError{"Error", 0}, "Is panics": askedError{"Is", 0}, "Unwrap panics": askedError{"Unwrap", 0},
@@ -124,8 +124,8 @@ func TestStoresErrorIsForeignCode(t *testing.T) {
 	}
 }
 
-// TestHandlersErrorIsForeignCode: what an error's methods do happens on the
-// handler's goroutine, and never where leases are renewed.
+// TestHandlerErrorMethodsAreIsolated checks that the methods of a handler's error run on the
+// handler's goroutine, never on the goroutine that renews leases.
 func TestHandlersErrorIsForeignCode(t *testing.T) {
 	for name, c := range map[string]struct {
 		err  error
@@ -187,7 +187,7 @@ func TestHandlersErrorIsForeignCode(t *testing.T) {
 	}
 }
 
-// breaking is a schedule with a mistake that shows only later.
+// breaking is a schedule that works at first and panics later.
 type breaking struct {
 	core.Schedule
 	method string
@@ -208,7 +208,8 @@ func (b breaking) Prev(at time.Time) time.Time {
 	return b.Schedule.Prev(at)
 }
 
-// TestScheduleThatPanics: its job is planned no more, by name, and the others go on.
+// TestScheduleThatPanics checks that the job is reported and no longer scheduled, and that other
+// jobs continue.
 func TestScheduleThatPanics(t *testing.T) {
 	for _, method := range []string{"Next", "Prev"} {
 		t.Run(method, func(t *testing.T) {
@@ -234,7 +235,8 @@ func TestScheduleThatPanics(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				// Prev is asked at start, and when slots were passed over: after this.
+				// Prev is called at the start, and again after slots were skipped, as they are
+				// here.
 				go func() {
 					time.Sleep(20 * time.Second)
 					if err := s.Add(core.Job{Name: "late", Schedule: breaking{core.Every(time.Second), method, time.Now().Add(-time.Hour)}, Handler: count}); err != nil {
@@ -330,7 +332,7 @@ func TestAddAfterTheEndIsRefused(t *testing.T) {
 	})
 }
 
-// TestNilsAreErrors: an error that was not looked at leaves a nil behind.
+// TestNilsAreErrors checks that the nil values left by an ignored error are rejected with an error.
 func TestNilsAreErrors(t *testing.T) {
 	var nilStore *coretest.Store
 	if _, err := core.New(nilStore, core.Options{}); err == nil {
@@ -347,7 +349,7 @@ func TestNilsAreErrors(t *testing.T) {
 	}
 }
 
-// awkward is a store that does something else than to answer.
+// awkward is a store whose calls do something other than return normally.
 type awkward struct {
 	store.Store
 	instead func() error
@@ -361,13 +363,13 @@ func (s awkward) History(context.Context, store.HistoryRequest) (store.HistoryAn
 	return store.HistoryAnswer{}, s.instead()
 }
 
-// selfish is a panic's value that panics when it is printed, again and again.
+// selfish is a panic value that panics every time it is printed.
 type selfish struct{}
 
 func (s selfish) Error() string { panic(s) }
 
-// TestStoreThatDoesNotAnswerItsCaller: who calls New or History gets an error in time,
-// whatever the store does instead of heeding its context.
+// TestStoreThatDoesNotAnswerItsCaller checks that New and History return an error in time, even if
+// the store ignores its context.
 func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 	for name, tt := range map[string]struct {
 		instead func(over <-chan struct{}) error
@@ -383,7 +385,7 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				defer time.Sleep(time.Hour) // until the errors that hang are told, too
+				defer time.Sleep(time.Hour) // let the blocked error methods return
 				over := make(chan struct{})
 				defer close(over)
 				st := awkward{coretest.NewStore(store.KindLease), func() error { return tt.instead(over) }}

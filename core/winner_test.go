@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// wins lets three instances, whose clocks are ahead by these, share 3000 slots,
-// and counts how many each one won.
+// wins runs three instances with the given clock offsets for 3000 slots and counts the slots that
+// each one wins.
 func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
@@ -44,8 +44,8 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 	return n
 }
 
-// TestWinnerIsNearlyRandom: chi-square over three instances with equal clocks. Of
-// random winners one in a million gives more than 27.6 (2 degrees of freedom).
+// TestWinnerIsNearlyRandom runs a chi-square test over three instances with equal clocks. With
+// random winners, the statistic exceeds 27.6 once in a million runs (2 degrees of freedom).
 func TestWinnerIsNearlyRandom(t *testing.T) {
 	n, chi := chiSquare(t)
 	t.Logf("wins %v, chi-square %.2f", n, chi)
@@ -64,17 +64,17 @@ func chiSquare(t *testing.T) (n [3]int, chi float64) {
 	return n, chi
 }
 
-// TestBudgetWinner puts the same figure into the table of make bench.
+// TestBudgetWinner reports the same statistic in the table of make bench.
 func TestBudgetWinner(t *testing.T) {
 	budget.Only(t)
 	n, chi := chiSquare(t)
 	budget.Row(t, "core", "random winner, 3 instances, 3 000 slots: chi-square", chi, "", budget.AtMost(mostChi), fmt.Sprintf("wins %v; random winners pass it once in a million", n))
 }
 
-// TestClockAheadWinsMoreOften, and no slot is lost or run twice: with a jitter of
-// 2 s, half a second ahead of two others wins 57.8 % (the integral over its own
-// delay of the chance that both others draw a later one). Six standard
-// deviations are 5.4 %.
+// TestClockAheadWinsMoreOften checks the advantage of a fast clock, and that no slot is lost or run
+// twice. With a jitter of 2 s, an instance that is 0.5 s ahead of two others wins 57.8% (the
+// integral, over its own delay, of the probability that both others draw a later one). Six standard
+// deviations are 5.4%.
 func TestClockAheadWinsMoreOften(t *testing.T) {
 	n := wins(t, [3]time.Duration{500 * time.Millisecond, 0, 0})
 	t.Logf("wins %v", n)
@@ -83,14 +83,13 @@ func TestClockAheadWinsMoreOften(t *testing.T) {
 	}
 }
 
-// TestSkewedClocks: far apart they still run each slot once. What is too early for
-// the store is asked again, and so one fast clock does not take the slots away
-// from all the others.
+// TestSkewedClocks checks that instances with very different clocks still run each slot once. An
+// early claim is denied and resent, so one fast clock does not take all slots.
 func TestSkewedClocks(t *testing.T) {
 	n := wins(t, [3]time.Duration{-8 * time.Second, 0, 13 * time.Second})
 	t.Logf("wins %v", n)
-	// The one behind comes after all the others. The one ahead is as good as any:
-	// half of 3000 within six standard deviations.
+	// The instance that is behind always claims last. The one that is ahead has no advantage: it
+	// wins half of the 3000 slots, within six standard deviations.
 	if n[0] > 1 || n[2] < 1336 || n[2] > 1664 {
 		t.Errorf("wins %v", n)
 	}

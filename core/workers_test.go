@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 )
 
-// callFunc is a call that does something.
+// callFunc adapts a function to a call.
 type callFunc func()
 
 func (f callFunc) run()   { f() }
 func (callFunc) abandon() {}
 
-// Each call is made once, whether the others return, block or end their goroutine.
+// Each call is made exactly once, whether the other calls return, block or exit their goroutine.
 func TestWorkers(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -74,7 +74,7 @@ func TestWorkersAreFew(t *testing.T) {
 	}
 	go w.work()
 	done.Wait()
-	if got := most.Load(); got > calls/10 { // a few; more only if the system takes the processor away
+	if got := most.Load(); got > calls/10 { // usually a few; more only if the operating system deschedules a worker
 		t.Errorf("%d goroutines for %d calls that do not block", got, calls)
 	}
 }
