@@ -30,7 +30,7 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := tellScript(string(text))
+			got, err := runScript(string(text))
 			if err != nil {
 				t.Fatalf("%s: %v", file, err)
 			}
@@ -50,7 +50,7 @@ func TestScripts(t *testing.T) {
 // runScript runs a script and returns its text with the actions that the machine produced. An error
 // means that the script is malformed: it has an unknown word, a response without a call, or a call
 // without a response.
-func tellScript(text string) (string, error) {
+func runScript(text string) (string, error) {
 	s := &script{instant: instant{mono: int64(time.Hour)}, kind: store.KindLease, seed: 1}
 	var told []string
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")
@@ -386,7 +386,7 @@ func TestScriptRunnerRefuses(t *testing.T) {
 		{"bad job", "job a every=10s jitter=9s\n", "jitter"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := tellScript(tt.script)
+			_, err := runScript(tt.script)
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("error is %v, want one with %q", err, tt.want)
 			}

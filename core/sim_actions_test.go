@@ -16,8 +16,8 @@ func (p *simProcess) do(a action) {
 		r := a.claim
 		req := p.m.claimRequest(r)
 		p.checkClaim(r, &req)
-		w.faults.claiming(p.node)
-		w.note(simEntry{who: p.name, what: "claims as {text} after attempt {n} (id {id})", job: req.Job, slot: req.Slot, n: int64(req.After), id: req.ID, text: req.Reason.String()})
+		w.faults.onClaim(p.node)
+		w.record(simEntry{actor: p.name, what: "claims as {text} after attempt {n} (id {id})", job: req.Job, slot: req.Slot, n: int64(req.After), id: req.ID, text: req.Reason.String()})
 		p.call("claim", req.Job, a.timeout, func(c *simCall) simReply {
 			ans, err := w.store.claim(p, c, req)
 			return func(m *machine, now instant) { p.claimAnswered(m, now, r, &req, ans, err) }
@@ -36,7 +36,7 @@ func (p *simProcess) do(a action) {
 	case doFinish:
 		req := p.m.finishRequest(r)
 		p.checkFinish(r, &req)
-		w.note(simEntry{who: p.name, what: "finishes it as {text}", job: req.Job, slot: req.Slot, text: req.Outcome.String()})
+		w.record(simEntry{actor: p.name, what: "finishes it as {text}", job: req.Job, slot: req.Slot, text: req.Outcome.String()})
 		p.call("finish", req.Job, a.timeout, func(c *simCall) simReply {
 			ans, err := w.store.finish(c, req)
 			return func(m *machine, now instant) { p.finishAnswered(m, now, r, ans, err) }
@@ -87,26 +87,26 @@ func (p *simProcess) do(a action) {
 
 func (p *simProcess) startHandler(r *attempt) {
 	d := p.m.publicRun(r)
-	h := &simHandler{p: p, r: r, run: d, beganAt: p.w.now, renewedAt: p.watch.sent[r.id]}
-	work := p.w.plan.jobs[p.w.jobNo[d.Job]].work.of(p.w, &d)
+	h := &simHandler{p: p, r: r, run: d, beganAt: p.w.now, renewedAt: p.checks.sent[r.id]}
+	work := p.w.plan.jobs[p.w.jobNo[d.Job]].work.draw(p.w, &d)
 	if p.w.healed {
 		work = simWork{takes: work.takes % time.Second, obeys: obeysWithNil}
 	}
 	h.endAt, h.result, h.obeys = p.w.now+int64(work.takes), work.result, work.obeys
-	p.w.note(simEntry{who: p.name, what: "starts the handler of attempt {n}; its work takes {d}", job: d.Job, slot: d.Slot, n: int64(d.Attempt), d: work.takes})
+	p.w.record(simEntry{actor: p.name, what: "starts the handler of attempt {n}; its work takes {d}", job: d.Job, slot: d.Slot, n: int64(d.Attempt), d: work.takes})
 	p.checkStart(h)
 	p.handlers = append(p.handlers, h)
 	h.schedule()
-	p.w.faults.working(p.node, work.takes)
+	p.w.faults.onHandlerStart(p.node, work.takes)
 }
 
 func (p *simProcess) claimAnswered(m *machine, now instant, r *claim, req *store.ClaimRequest, ans store.ClaimAnswer, err error) {
 	if err != nil {
-		p.w.note(simEntry{who: p.name, what: "gets no answer to its claim: {err}", job: req.Job, slot: req.Slot, err: err})
+		p.w.record(simEntry{actor: p.name, what: "gets no answer to its claim: {err}", job: req.Job, slot: req.Slot, err: err})
 	} else {
-		p.w.note(simEntry{who: p.name, what: "is told {text} (attempt {n}, {d} left)", job: req.Job, slot: req.Slot, text: ans.Verdict.String(), n: int64(ans.Attempt), d: ans.Left})
+		p.w.record(simEntry{actor: p.name, what: "is told {text} (attempt {n}, {d} left)", job: req.Job, slot: req.Slot, text: ans.Verdict.String(), n: int64(ans.Attempt), d: ans.Left})
 	}
-	p.noteClaimAnswer(r, req, &ans, err)
+	p.recordClaimResponse(r, req, &ans, err)
 	m.claimAnswered(now, r, ans, err)
 }
 
@@ -116,12 +116,12 @@ func (p *simProcess) beatAnswered(m *machine, now instant, r *attempt, ans store
 		if err != nil {
 			text = "gets no answer to its heartbeat: {err}"
 		}
-		p.w.note(simEntry{who: p.name, what: text, job: r.job.spec.Name, slot: r.slot, err: err})
+		p.w.record(simEntry{actor: p.name, what: text, job: r.job.spec.Name, slot: r.slot, err: err})
 	}
-	if took := time.Duration(p.w.now - p.watch.sent[r.id]); err == nil && ans.Renewed && took > 100*time.Millisecond {
-		p.w.note(simEntry{who: p.name, what: "its heartbeat is renewed, {d} after it was sent", job: r.job.spec.Name, slot: r.slot, d: took})
+	if took := time.Duration(p.w.now - p.checks.sent[r.id]); err == nil && ans.Renewed && took > 100*time.Millisecond {
+		p.w.record(simEntry{actor: p.name, what: "its heartbeat is renewed, {d} after it was sent", job: r.job.spec.Name, slot: r.slot, d: took})
 	}
-	p.noteBeatAnswer(r, &ans, err)
+	p.recordHeartbeatResponse(r, &ans, err)
 	m.heartbeatAnswered(now, r, ans, err)
 }
 
@@ -133,23 +133,23 @@ func (p *simProcess) finishAnswered(m *machine, now instant, r *attempt, ans sto
 	case !ans.Recorded:
 		text = "is told that the run was lost"
 	}
-	p.w.note(simEntry{who: p.name, what: text, job: r.job.spec.Name, slot: r.slot, err: err})
+	p.w.record(simEntry{actor: p.name, what: text, job: r.job.spec.Name, slot: r.slot, err: err})
 	m.finishAnswered(now, r, ans, err)
 }
 
 func (p *simProcess) recallAnswered(m *machine, now instant, ans store.UnfinishedAnswer, err error) {
 	if err != nil {
-		p.w.note(simEntry{who: p.name, what: "gets no answer to its recall: {err}", err: err, aside: true})
+		p.w.record(simEntry{actor: p.name, what: "gets no answer to its recall: {err}", err: err, verboseOnly: true})
 	}
-	p.noteRecallAnswer(&ans, err)
+	p.recordRecallResponse(&ans, err)
 	m.recallAnswered(now, ans, err)
 }
 
 func (p *simProcess) historyAnswered(m *machine, now instant, j *job, ans store.HistoryAnswer, err error) {
 	if err != nil {
-		p.w.note(simEntry{who: p.name, what: "gets no answer about the history: {err}", job: j.spec.Name, err: err, aside: true})
+		p.w.record(simEntry{actor: p.name, what: "gets no answer about the history: {err}", job: j.spec.Name, err: err, verboseOnly: true})
 	} else {
-		p.w.note(simEntry{who: p.name, what: "is told the history: {n} attempts, the newest {text}", job: j.spec.Name, n: int64(len(ans.Attempts)), text: simNewest(ans.Attempts)})
+		p.w.record(simEntry{actor: p.name, what: "is told the history: {n} attempts, the newest {text}", job: j.spec.Name, n: int64(len(ans.Attempts)), text: simNewest(ans.Attempts)})
 	}
 	m.historyAnswered(now, j, ans, err)
 }

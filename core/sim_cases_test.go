@@ -14,7 +14,7 @@ type simCase struct {
 	name   string
 	nodes  int
 	job    simJob
-	play   func(w *simWorld) // schedules the scenario's faults
+	setup  func(w *simWorld) // schedules the scenario's faults
 	length time.Duration     // 0 means 18 minutes, which covers only the slot 0:10
 	starts int               // expected number of handler starts
 
@@ -30,8 +30,8 @@ func TestSimulationCases(t *testing.T) {
 	for _, c := range simCases {
 		t.Run(c.name, func(t *testing.T) {
 			w, started := c.run(model.NoFault)
-			if w.broken != nil {
-				t.Fatal(w.story())
+			if w.violation != nil {
+				t.Fatal(w.report())
 			}
 			if started != c.starts {
 				t.Errorf("%d handlers started, want %d", started, c.starts)
@@ -39,8 +39,8 @@ func TestSimulationCases(t *testing.T) {
 			if c.fault == model.NoFault {
 				return
 			}
-			if w, _ := c.run(c.fault); w.broken == nil || w.broken.rule != c.breaks {
-				t.Errorf("with the fault %v: %v; want: %s", c.fault, w.broken, c.breaks)
+			if w, _ := c.run(c.fault); w.violation == nil || w.violation.rule != c.breaks {
+				t.Errorf("with the fault %v: %v; want: %s", c.fault, w.violation, c.breaks)
 			}
 		})
 	}
@@ -63,10 +63,10 @@ func (c *simCase) run(f model.Fault) (w *simWorld, started int) {
 	for _, n := range w.nodes {
 		w.at(clock(0, 5), n.start)
 	}
-	c.play(w)
+	c.setup(w)
 	w.run(int64(p.length))
-	started = w.seen.Started
-	w.end()
+	started = w.coverage.Started
+	w.finish()
 	return w, started
 }
 
@@ -75,7 +75,7 @@ func caseJob(works time.Duration, first, second Timing) simJob {
 	for _, t := range []*Timing{&first, &second} {
 		t.Jitter, t.CatchUp = Disabled, Disabled
 	}
-	return simJob{schedule: Every(10 * time.Minute), timings: [2]Timing{first, second}, work: simWorkload{typical: works, alwaysSame: true}}
+	return simJob{schedule: Every(10 * time.Minute), timings: [2]Timing{first, second}, work: simWorkload{typical: works, fixedDuration: true}}
 }
 
 func sameTiming(works time.Duration, t Timing) simJob { return caseJob(works, t, t) }
@@ -86,7 +86,7 @@ func clock(minutes, seconds float64) int64 {
 }
 
 // scriptFates sets the fates of a node's calls of the given verb, in order, starting at 0:09.
-func (w *simWorld) fates(node, verb string, fates ...simFate) {
+func (w *simWorld) scriptFates(node, verb string, fates ...simFate) {
 	before := w.net.scripted
 	w.net.scripted = func(c *simCall) (simFate, bool) {
 		if c.p.node.name == node && c.verb == verb && len(fates) > 0 && w.now > clock(9, 0) {
@@ -97,15 +97,15 @@ func (w *simWorld) fates(node, verb string, fates ...simFate) {
 		if before != nil {
 			return before(c)
 		}
-		return simFate{there: time.Millisecond, back: time.Millisecond}, true
+		return simFate{requestDelay: time.Millisecond, responseDelay: time.Millisecond}, true
 	}
 }
 
 var (
-	gone   = simFate{lost: true}
-	muted  = simFate{there: time.Millisecond, mute: true}
-	copied = func(later time.Duration) simFate {
-		return simFate{there: time.Millisecond, back: time.Millisecond, copies: []time.Duration{later}}
+	fateRequestLost  = simFate{requestLost: true}
+	fateResponseLost = simFate{requestDelay: time.Millisecond, responseLost: true}
+	fateDuplicated   = func(later time.Duration) simFate {
+		return simFate{requestDelay: time.Millisecond, responseDelay: time.Millisecond, duplicates: []time.Duration{later}}
 	}
 )
 
@@ -115,26 +115,26 @@ var simCases = []simCase{
 		// Granting it would use up an attempt that no process runs, so the run could be exhausted
 		// after very few handler starts.
 		name: "copy-of-a-claim", nodes: 2, job: sameTiming(time.Minute, Timing{MaxAttempts: 3}),
-		play: func(w *simWorld) {
-			w.fates("a", "claim", copied(90*time.Second))
+		setup: func(w *simWorld) {
+			w.scriptFates("a", "claim", fateDuplicated(90*time.Second))
 			w.at(clock(10, 5), w.nodes[0].crash)
 			w.at(clock(10, 40), w.nodes[1].crash)
 			w.at(clock(13, 0), w.nodes[0].start)
 		},
-		starts: 3, fault: model.FaultAfterIgnored, breaks: ruleOneWish,
+		starts: 3, fault: model.FaultAfterIgnored, breaks: ruleOneClaimID,
 	},
 	{
 		// A duplicate of a's claim arrives after the run has ended. It must not be granted again.
 		name: "copy-of-a-claim-of-an-ended-run", nodes: 1, job: sameTiming(time.Second, Timing{}),
-		play:   func(w *simWorld) { w.fates("a", "claim", copied(90*time.Second)) },
+		setup:  func(w *simWorld) { w.scriptFates("a", "claim", fateDuplicated(90*time.Second)) },
 		starts: 1, fault: model.FaultRepeatWhenOver, breaks: ruleDead,
 	},
 	{
 		// Node a releases its run, and then a duplicate of its heartbeat arrives. The heartbeat
 		// must not revive the attempt.
 		name: "copy-of-a-heartbeat-after-a-hand-over", nodes: 1, job: sameTiming(2*time.Minute, Timing{}),
-		play: func(w *simWorld) {
-			w.fates("a", "heartbeat", copied(20*time.Second))
+		setup: func(w *simWorld) {
+			w.scriptFates("a", "heartbeat", fateDuplicated(20*time.Second))
 			w.at(clock(10, 8), func() { w.nodes[0].proc.stop() })
 			w.at(clock(11, 0), w.nodes[0].start)
 		},
@@ -150,7 +150,7 @@ var simCases = []simCase{
 			j.work.shorter = map[int]time.Duration{20: 10 * time.Second}
 			return j
 		}(),
-		play: func(w *simWorld) {
+		setup: func(w *simWorld) {
 			w.at(clock(19, 50), func() { w.nodes[1].pause(45*time.Second, false) })
 		},
 		starts: 2, fault: model.FaultMemoryIsHistory, breaks: ruleOneWinner,
@@ -159,7 +159,7 @@ var simCases = []simCase{
 		// Node a crashes, and its lease expires while b is frozen. When b resumes it claims the
 		// next slot first, and that grant closes the old run.
 		name: "older-run-is-closed", nodes: 2, length: 28 * time.Minute, job: sameTiming(time.Minute, Timing{Lease: 10 * time.Minute, Heartbeat: 4 * time.Minute}),
-		play: func(w *simWorld) {
+		setup: func(w *simWorld) {
 			w.at(clock(10, 5), w.nodes[0].crash)
 			w.at(clock(19, 50), func() { w.nodes[1].pause(20*time.Second, false) })
 		},
@@ -170,20 +170,22 @@ var simCases = []simCase{
 		// frozen for longer than its lease. Its next heartbeat must succeed, because no instance
 		// has taken the run over.
 		name: "heartbeat-beside-a-newer-slot", nodes: 1, length: 28 * time.Minute, job: sameTiming(12*time.Minute, Timing{Overlap: OverlapAllow}),
-		play:   func(w *simWorld) { w.at(clock(20, 30), func() { w.nodes[0].pause(time.Minute, false) }) },
+		setup:  func(w *simWorld) { w.at(clock(20, 30), func() { w.nodes[0].pause(time.Minute, false) }) },
 		starts: 2, fault: model.FaultHeartbeatNotWhenOlder, breaks: ruleDead,
 	},
 	{
 		// The response to a's finish is lost. The retry must be reported as recorded.
 		name: "finish-is-repeated", nodes: 1, job: sameTiming(time.Second, Timing{}),
-		play:   func(w *simWorld) { w.fates("a", "finish", muted) },
+		setup:  func(w *simWorld) { w.scriptFates("a", "finish", fateResponseLost) },
 		starts: 1, fault: model.FaultFinishRepeatLost, breaks: ruleDead,
 	},
 	{
 		// Node a's finish is lost for longer than its lease, but its heartbeats arrive. They keep b
 		// from repeating the completed run.
 		name: "finish-does-not-get-through", nodes: 2, job: sameTiming(time.Second, Timing{Lease: 12 * time.Second}),
-		play:   func(w *simWorld) { w.fates("a", "finish", gone, gone, gone, gone, gone) },
+		setup: func(w *simWorld) {
+			w.scriptFates("a", "finish", fateRequestLost, fateRequestLost, fateRequestLost, fateRequestLost, fateRequestLost)
+		},
 		starts: 1,
 	},
 	{
@@ -196,7 +198,7 @@ var simCases = []simCase{
 			j.work.shorter = map[int]time.Duration{20: 21 * time.Second}
 			return j
 		}(),
-		play:   func(w *simWorld) { w.fates("a", "finish", muted) },
+		setup:  func(w *simWorld) { w.scriptFates("a", "finish", fateResponseLost) },
 		starts: 2,
 	},
 	{
@@ -204,23 +206,23 @@ var simCases = []simCase{
 		// has the new version with OverlapAllow. OverlapSkip on either run must prevent the
 		// overlap.
 		name: "overlap-during-a-deploy", nodes: 2, length: 28 * time.Minute, job: caseJob(12*time.Minute, Timing{}, Timing{Overlap: OverlapAllow}),
-		play:   func(w *simWorld) { w.nodes[1].deployed = 1 },
-		starts: 1, fault: model.FaultOverlapHolderIgnored, breaks: ruleAlone,
+		setup:  func(w *simWorld) { w.nodes[1].deployed = 1 },
+		starts: 1, fault: model.FaultOverlapHolderIgnored, breaks: ruleNoOverlap,
 	},
 	{
 		// The responses to a's claim are lost for 25 s. When the grant finally arrives, it must
 		// report 5 s of lease, not 30 s.
 		name: "lease-left-of-a-repeated-claim", nodes: 1, job: sameTiming(time.Minute, Timing{}),
-		play: func(w *simWorld) {
-			w.fates("a", "claim", muted, muted, simFate{there: 4 * time.Second, back: time.Second})
+		setup: func(w *simWorld) {
+			w.scriptFates("a", "claim", fateResponseLost, fateResponseLost, simFate{requestDelay: 4 * time.Second, responseDelay: time.Second})
 		},
-		starts: 1, fault: model.FaultRepeatFullLease, breaks: ruleBelief,
+		starts: 1, fault: model.FaultRepeatFullLease, breaks: ruleAssumedLease,
 	},
 	{
 		// Node a crashes, and the store's clock is set back. The dead holder's lease must not last
 		// until the clock has caught up.
 		name: "store-clock-set-back", nodes: 2, job: sameTiming(time.Minute, Timing{}),
-		play: func(w *simWorld) {
+		setup: func(w *simWorld) {
 			w.at(clock(10, 10), w.nodes[0].crash)
 			w.at(clock(10, 11), func() { w.store.jump(-5 * time.Minute) })
 		},
@@ -230,7 +232,7 @@ var simCases = []simCase{
 		// Node a claims with MaxAttempts 3 and crashes. Node b has the new version with MaxAttempts
 		// 1. The value in the first claim applies.
 		name: "max-attempts-of-the-first-claim", nodes: 2, job: caseJob(time.Minute, Timing{MaxAttempts: 3}, Timing{MaxAttempts: 1}),
-		play: func(w *simWorld) {
+		setup: func(w *simWorld) {
 			w.nodes[1].deployed = 1
 			w.at(clock(10, 10), w.nodes[0].crash)
 		},
@@ -246,7 +248,7 @@ var simCases = []simCase{
 			j.schedule = Every(20 * time.Second)
 			return j
 		}(),
-		play: func(w *simWorld) {
+		setup: func(w *simWorld) {
 			w.nodes[1].offset = int64(69 * time.Second)
 			w.at(clock(15, 0), w.nodes[1].crash)
 		},
@@ -257,8 +259,8 @@ var simCases = []simCase{
 		// Node a is frozen for longer than its lease just as its grant arrives. Node b takes the
 		// run over, and a must not start a handler.
 		name: "frozen-at-its-grant", nodes: 2, job: sameTiming(5*time.Second, Timing{}),
-		play: func(w *simWorld) {
-			w.fates("a", "claim", simFate{there: time.Millisecond, back: 2 * time.Second})
+		setup: func(w *simWorld) {
+			w.scriptFates("a", "claim", simFate{requestDelay: time.Millisecond, responseDelay: 2 * time.Second})
 			w.at(clock(10, 1), func() { w.nodes[0].pause(40*time.Second, false) })
 		},
 		starts: 1,
@@ -272,7 +274,7 @@ var simCases = []simCase{
 			j.timings[0].CatchUp, j.timings[1].CatchUp = 9*time.Minute, 9*time.Minute
 			return j
 		}(),
-		play: func(w *simWorld) {
+		setup: func(w *simWorld) {
 			w.at(clock(0, 6), w.nodes[2].crash)
 			w.at(clock(23, 0), w.nodes[2].start)
 		},

@@ -9,25 +9,25 @@ import (
 
 // simClockSlack is how late a machine may react to a wall clock that moved forward by less than
 // jumpBound. Timers use the monotonic clock, so they do not reflect such a step.
-const simNotices = jumpBound + 100*time.Millisecond
+const simClockSlack = jumpBound + 100*time.Millisecond
 
 // checkRunning verifies a running handler after each step of its process.
-func (h *simHandler) checkConduct() {
+func (h *simHandler) checkRunning() {
 	p, now := h.p, h.p.w.now
 	spec := &h.r.job.spec
-	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simNotices) {
+	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simClockSlack) {
 		p.fail(ruleTimeout, h.r, "runs for %v; its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
 	}
 	if p.w.plan.kind != store.KindLease || h.r.lease == leaseLost || h.stuck || h.r.phase != phaseRunning {
 		return
 	}
-	h.checkBelief()
+	h.checkAssumedLease()
 	over := -h.leaseLeft()
-	if over > simNotices && !h.unconfirmed {
-		p.fail(ruleUnheard, h.r, "did not emit Unconfirmed, although its lease expired %v ago on its own clock", over)
+	if over > simClockSlack && !h.unconfirmed {
+		p.fail(ruleUnconfirmed, h.r, "did not emit Unconfirmed, although its lease expired %v ago on its own clock", over)
 	}
-	if over > simNotices && h.cause == nil && spec.OnUnconfirmed == CancelHandler {
-		p.fail(ruleUnheard, h.r, "did not cancel its handler, although its lease expired %v ago on its own clock", over)
+	if over > simClockSlack && h.cause == nil && spec.OnUnconfirmed == CancelHandler {
+		p.fail(ruleUnconfirmed, h.r, "did not cancel its handler, although its lease expired %v ago on its own clock", over)
 	}
 }
 
@@ -39,7 +39,7 @@ func (h *simHandler) leaseLeft() time.Duration {
 }
 
 // assumedLease returns leaseLeft, or 0 if the handler no longer relies on its lease.
-func (h *simHandler) believes() time.Duration {
+func (h *simHandler) assumedLease() time.Duration {
 	if h.r.phase != phaseRunning || h.r.lease == leaseLost || h.done || h.p.dead {
 		return 0
 	}
@@ -48,22 +48,22 @@ func (h *simHandler) believes() time.Duration {
 
 // exemptFromLeaseChecks reports whether clock faults since the last renewal prevent the holder from
 // knowing its lease: the store's clock jumped forward, or both of the node's clocks missed time.
-func (h *simHandler) excused() bool {
-	return h.grant.shaken || h.p.node.clocksHide(h.renewedAt)
+func (h *simHandler) exemptFromLeaseChecks() bool {
+	return h.grant.storeClockJumped || h.p.node.clocksMissedTime(h.renewedAt)
 }
 
 const simGrain = 2 * time.Millisecond // the store counts whole milliseconds
 
 // checkAssumedLease verifies that the holder does not assume a longer lease than the store grants.
-func (h *simHandler) checkBelief() {
+func (h *simHandler) checkAssumedLease() {
 	a := h.grant
-	left := h.believes()
-	if left <= simGrain || h.excused() {
+	left := h.assumedLease()
+	if left <= simGrain || h.exemptFromLeaseChecks() {
 		return
 	}
 	now := h.p.w.store.now()
 	if !a.live(now + int64((left-simGrain)/time.Millisecond) - 1) {
-		h.p.fail(ruleBelief, h.r, "assumes that it holds attempt %d for %v more, but %s", a.number, left, h.p.w.store.ledgerOf(h.run.Job).describe(a.run, now))
+		h.p.fail(ruleAssumedLease, h.r, "assumes that it holds attempt %d for %v more, but %s", a.number, left, h.p.w.store.ledgerOf(h.run.Job).describe(a.run, now))
 	}
 }
 
@@ -77,8 +77,8 @@ func (h *simHandler) checkUnconfirmed() {
 }
 
 // recordReturn records the outcome that the process must report for a handler that has returned.
-func (p *simProcess) returned(h *simHandler) {
-	if _, finished := p.watch.ended[h.r]; finished {
+func (p *simProcess) recordReturn(h *simHandler) {
+	if _, finished := p.checks.ended[h.r]; finished {
 		return // the attempt was already finished because the handler ignored its timeout
 	}
 	var panicked *PanicError
@@ -94,7 +94,7 @@ func (p *simProcess) returned(h *simHandler) {
 	case h.cause != nil:
 		out = store.OutcomeInterrupted
 	}
-	p.watch.ended[h.r] = simEnded{out, p.node.mono(), h.stuck && p.stopping}
+	p.checks.ended[h.r] = simEnded{out, p.node.mono(), h.stuck && p.stopping}
 }
 
 // simEnded holds the expected outcome of an attempt whose handler returned or never started.
@@ -108,23 +108,23 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	if h := p.handler(r); h != nil && !(h.stuck && errors.Is(h.cause, ErrTimeout)) {
 		p.fail(ruleReturned, r, "finishes it as %v while its handler runs", req.Outcome)
 	}
-	if p.watch.lost[r] {
+	if p.checks.lost[r] {
 		p.fail(ruleLost, r, "reports %v after the store reported the run as lost", req.Outcome)
 	}
-	e, ok := p.watch.ended[r]
+	e, ok := p.checks.ended[r]
 	if !ok { // its handler never started
-		p.watch.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.renewalStopped}
+		p.checks.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.renewalStopped}
 	} else if e.outcome != req.Outcome {
 		p.fail(ruleOutcome, r, "finishes it as %v; its handler's return means %v", req.Outcome, e.outcome)
 	}
 }
 
 // checkUnrecorded verifies that a finish was retried for StopTimeout before it was abandoned.
-func (p *simProcess) unrecorded(e *Unrecorded) {
+func (p *simProcess) checkUnrecorded(e *Unrecorded) {
 	if a := p.w.store.ledgerOf(e.Run.Job).runs[e.Run.Slot].attempt(e.Run.Token); a != nil {
-		a.givenUp = true
+		a.finishAbandoned = true
 	}
-	for r, ended := range p.watch.ended {
+	for r, ended := range p.checks.ended {
 		if r.slot == e.Run.Slot && r.job.spec.Name == e.Run.Job && r.number == e.Run.Attempt {
 			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout && !ended.once {
 				p.fail(ruleRepeat, r, "abandons its finish after %v; the stop timeout is %v", tried, r.job.spec.Timing.StopTimeout)
@@ -134,7 +134,7 @@ func (p *simProcess) unrecorded(e *Unrecorded) {
 }
 
 // checkLost verifies that an attempt reported as lost has no recorded outcome in the store.
-func (p *simProcess) lost(e *Lost) {
+func (p *simProcess) checkLost(e *Lost) {
 	l := p.w.store.ledgerOf(e.Run.Job)
 	if a := l.runs[e.Run.Slot].attempt(e.Run.Token); a != nil && a.outcome != 0 && !l.forgotten(a) {
 		l.fail(ruleUnproven, e.Run.Slot, "%s reports attempt %d as lost, but the store has recorded its %v", p.name, a.number, a.outcome)

@@ -8,9 +8,9 @@ import (
 
 // event records and verifies an event that the process emitted.
 func (p *simProcess) event(e Event) {
-	w, seen := p.w, p.w.seen
+	w, seen := p.w, p.w.coverage
 	note := func(r Run, what string, err error) {
-		w.note(simEntry{who: p.name, what: what, job: r.Job, slot: r.Slot, n: int64(r.Attempt), err: err})
+		w.record(simEntry{actor: p.name, what: what, job: r.Job, slot: r.Slot, n: int64(r.Attempt), err: err})
 	}
 	switch e := e.(type) {
 	case Started:
@@ -47,7 +47,7 @@ func (p *simProcess) event(e Event) {
 			seen.LostByHeartbeat++
 		}
 		note(e.Run, "says: attempt {n} lost", nil)
-		p.lost(&e)
+		p.checkLost(&e)
 	case Unconfirmed:
 		seen.Unconfirmed++
 		if e.Cancelled {
@@ -61,7 +61,7 @@ func (p *simProcess) event(e Event) {
 		note(e.Run, "says: attempt {n} confirmed again", nil)
 	case Unrecorded:
 		seen.Unrecorded++
-		p.unrecorded(&e)
+		p.checkUnrecorded(&e)
 		note(e.Run, "says: outcome of attempt {n} not recorded: {err}", e.Err)
 	case Stuck:
 		seen.Stuck++
@@ -71,30 +71,30 @@ func (p *simProcess) event(e Event) {
 		seen.Backups++
 	case Skipped:
 		p.countSkip(&e)
-		p.view(e.Job).skipped(&e)
+		p.view(e.Job).checkSkipped(&e)
 	case ClockJump:
 		seen.ClockJumps++
 		if e.By < 0 && w.plan.kind == store.KindLease {
 			for _, v := range p.jobs { // slots that were due before are due again
-				v.settled, v.asked = min(v.settled, p.instant().ms()), min(v.asked, p.instant().ms())
+				v.settled, v.claimCursor = min(v.settled, p.instant().ms()), min(v.claimCursor, p.instant().ms())
 			}
 		}
-		w.note(simEntry{who: p.name, what: "says: the wall clock jumped by {d}", d: e.By})
+		w.record(simEntry{actor: p.name, what: "says: the wall clock jumped by {d}", d: e.By})
 	case ClockSkew:
 		seen.ClockSkews++
-		p.watch.skewTold = true
-		w.note(simEntry{who: p.name, what: "says: the store's clock differs by {d}", d: e.By, aside: true})
+		p.checks.skewReported = true
+		w.record(simEntry{actor: p.name, what: "says: the store's clock differs by {d}", d: e.By, verboseOnly: true})
 	case StoreClockBack:
 		seen.StoreClockBacks++
-		w.note(simEntry{who: p.name, what: "says: the store's clock went back by {d}", d: e.By, aside: true})
+		w.record(simEntry{actor: p.name, what: "says: the store's clock went back by {d}", d: e.By, verboseOnly: true})
 	case ProcessStalled:
 		seen.Paused++
 	case StoreFailed:
 		seen.StoreErrors++
-		w.note(simEntry{who: p.name, what: "says: the store fails during {text}: {err}", text: e.During, err: e.Err, aside: true})
+		w.record(simEntry{actor: p.name, what: "says: the store fails during {text}: {err}", text: e.During, err: e.Err, verboseOnly: true})
 	case StoreBack:
 		seen.StoreBacks++
-		w.note(simEntry{who: p.name, what: "says: the store is back after {d}", d: e.Down, aside: true})
+		w.record(simEntry{actor: p.name, what: "says: the store is back after {d}", d: e.Down, verboseOnly: true})
 	}
 }
 
@@ -108,12 +108,12 @@ func (p *simProcess) handlerSaid(r Run, note func(*simHandler)) {
 
 func (p *simProcess) unproven(is bool) {
 	if is {
-		p.w.seen.Unproven++
+		p.w.coverage.Unproven++
 	}
 }
 
 func (p *simProcess) countSkip(e *Skipped) {
-	s := p.w.seen
+	s := p.w.coverage
 	*map[SkipReason]*int{
 		SkipLate: &s.SkippedLate, SkipEarly: &s.SkippedEarly, SkipOverlap: &s.SkippedOverlap, SkipSuperseded: &s.SkippedSuperseded,
 		SkipExhausted: &s.SkippedExhausted, SkipCapacity: &s.SkippedCapacity, SkipUnreachable: &s.SkippedUnreachable,

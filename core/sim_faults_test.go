@@ -11,17 +11,17 @@ import (
 // little effect.
 type simFaults struct {
 	w                    *simWorld
-	atClaims, atHandlers []simAmbush
+	atClaims, atHandlers []simDeferredFault
 }
 
-type simAmbush struct {
+type simDeferredFault struct {
 	rand   *rand.Rand
-	strike func(*simNode, *rand.Rand)
+	inject func(*simNode, *rand.Rand)
 }
 
 func (f *simFaults) begin() {
 	for _, rate := range f.w.plan.faults {
-		if !f.w.plan.leftOut[rate.kind] {
+		if !f.w.plan.disabledFaults[rate.kind] {
 			f.next(rate, f.w.random("fault "+rate.kind))
 		}
 	}
@@ -33,7 +33,7 @@ func (f *simFaults) next(rate simFaultRate, r *rand.Rand) {
 			return
 		}
 		if strike := simNodeFaults[rate.kind]; strike != nil {
-			f.strikeSomewhere(strike, r)
+			f.injectOrDefer(strike, r)
 		} else {
 			simWorldFaults[rate.kind](f.w, r)
 		}
@@ -41,66 +41,66 @@ func (f *simFaults) next(rate simFaultRate, r *rand.Rand) {
 	})
 }
 
-func (f *simFaults) strikeSomewhere(strike func(*simNode, *rand.Rand), r *rand.Rand) {
+func (f *simFaults) injectOrDefer(strike func(*simNode, *rand.Rand), r *rand.Rand) {
 	switch r.IntN(4) {
 	case 0:
 		strike(oneOf(r, f.w.nodes...), r)
 	case 1:
-		f.atClaims = append(f.atClaims, simAmbush{r, strike})
+		f.atClaims = append(f.atClaims, simDeferredFault{r, strike})
 	default:
-		f.atHandlers = append(f.atHandlers, simAmbush{r, strike})
+		f.atHandlers = append(f.atHandlers, simDeferredFault{r, strike})
 	}
 }
 
 // onClaim and onHandlerStart inject the next deferred fault into n, if there is one.
-func (f *simFaults) claiming(n *simNode) {
+func (f *simFaults) onClaim(n *simNode) {
 	if len(f.atClaims) > 0 {
-		f.spring(&f.atClaims, n, 3*time.Millisecond)
+		f.injectDeferred(&f.atClaims, n, 3*time.Millisecond)
 	}
 }
 
-func (f *simFaults) working(n *simNode, lasts time.Duration) {
+func (f *simFaults) onHandlerStart(n *simNode, lasts time.Duration) {
 	if len(f.atHandlers) > 0 {
-		f.spring(&f.atHandlers, n, min(lasts+lasts/8, time.Minute))
+		f.injectDeferred(&f.atHandlers, n, min(lasts+lasts/8, time.Minute))
 	}
 }
 
-func (f *simFaults) spring(from *[]simAmbush, n *simNode, within time.Duration) {
+func (f *simFaults) injectDeferred(from *[]simDeferredFault, n *simNode, within time.Duration) {
 	a := (*from)[0]
 	*from = (*from)[1:]
 	f.w.after(time.Duration(a.rand.Int64N(int64(within)+1)), func() {
 		if !f.w.healed {
-			a.strike(n, a.rand)
+			a.inject(n, a.rand)
 		}
 	})
 }
 
 // shortBiased returns a random duration up to limit, biased towards short ones.
-func few(r *rand.Rand, most time.Duration) time.Duration {
+func shortBiased(r *rand.Rand, limit time.Duration) time.Duration {
 	x := r.Float64()
-	return time.Duration(x * x * float64(most))
+	return time.Duration(x * x * float64(limit))
 }
 
 // simNodeFaults are the faults that affect one node.
 var simNodeFaults = map[string]func(*simNode, *rand.Rand){
 	"crash": func(n *simNode, r *rand.Rand) {
 		n.crash()
-		n.startIn(few(r, 15*time.Minute))
+		n.startIn(shortBiased(r, 15*time.Minute))
 	},
-	"stop": func(n *simNode, r *rand.Rand) { n.restart(few(r, 10*time.Minute)) },
+	"stop": func(n *simNode, r *rand.Rand) { n.restart(shortBiased(r, 10*time.Minute)) },
 	"freeze": func(n *simNode, r *rand.Rand) {
-		n.pause(oneOf(r, few(r, 2*time.Second), few(r, time.Minute), few(r, 6*time.Minute)), false)
+		n.pause(oneOf(r, shortBiased(r, 2*time.Second), shortBiased(r, time.Minute), shortBiased(r, 6*time.Minute)), false)
 	},
-	"suspend": func(n *simNode, r *rand.Rand) { n.pause(few(r, 40*time.Minute), true) },
+	"suspend": func(n *simNode, r *rand.Rand) { n.pause(shortBiased(r, 40*time.Minute), true) },
 	"step": func(n *simNode, r *rand.Rand) {
-		n.step(oneOf(r, between(r, -2*time.Second, 2*time.Second), between(r, -90*time.Second, 90*time.Second), -time.Duration(n.offset)))
+		n.stepClock(oneOf(r, between(r, -2*time.Second, 2*time.Second), between(r, -90*time.Second, 90*time.Second), -time.Duration(n.offset)))
 	},
 	"cut": func(n *simNode, r *rand.Rand) {
-		n.cutOff(oneOf(r, cutSilent, cutRefused, cutOneWay), few(r, 10*time.Minute))
+		n.cutOff(oneOf(r, partitionSilent, partitionRefused, partitionOneWay), shortBiased(r, 10*time.Minute))
 	},
 	"swap": func(n *simNode, r *rand.Rand) { // a job is removed from an instance and added again
 		if n.proc != nil && !n.paused {
-			n.proc.swap(r.IntN(len(n.w.plan.jobs)), few(r, time.Minute))
+			n.proc.swap(r.IntN(len(n.w.plan.jobs)), shortBiased(r, time.Minute))
 		}
 	},
 }
@@ -108,44 +108,44 @@ var simNodeFaults = map[string]func(*simNode, *rand.Rand){
 // simWorldFaults are the faults that affect the whole fleet, the network or the store.
 var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	"deploy": func(w *simWorld, r *rand.Rand) {
-		w.note(simEntry{who: "fleet", what: "is deployed, node by node"})
+		w.record(simEntry{actor: "fleet", what: "is deployed, node by node"})
 		step := oneOf(r, time.Minute, 10*time.Minute)
 		for i, n := range w.nodes {
-			w.after(time.Duration(i)*few(r, step), func() {
+			w.after(time.Duration(i)*shortBiased(r, step), func() {
 				n.deployed = 1 - n.deployed
-				n.restart(few(r, 30*time.Second))
+				n.restart(shortBiased(r, 30*time.Second))
 			})
 		}
 	},
 	"power": func(w *simWorld, r *rand.Rand) {
-		w.note(simEntry{who: "fleet", what: "loses its power"})
+		w.record(simEntry{actor: "fleet", what: "loses its power"})
 		for _, n := range w.nodes {
 			n.crash()
-			n.startIn(time.Second + few(r, oneOf(r, time.Minute, 20*time.Minute)))
+			n.startIn(time.Second + shortBiased(r, oneOf(r, time.Minute, 20*time.Minute)))
 		}
 	},
 	"storm": func(w *simWorld, r *rand.Rand) {
-		d := few(r, 10*time.Minute)
-		w.note(simEntry{who: "net", what: "turns bad for {d}", d: d})
+		d := shortBiased(r, 10*time.Minute)
+		w.record(simEntry{actor: "net", what: "turns bad for {d}", d: d})
 		w.net.storm = w.now + int64(d)
 	},
 	"outage": func(w *simWorld, r *rand.Rand) {
 		if !w.store.down() {
-			w.store.fail(oneOf(r, outageRefuses, outageSilent, outageMute, outageStalled, outageLocked), oneOf(r, few(r, 10*time.Second), few(r, 3*time.Minute), few(r, 20*time.Minute)))
+			w.store.fail(oneOf(r, outageRefuses, outageSilent, outageMute, outageStalled, outageLocked), oneOf(r, shortBiased(r, 10*time.Second), shortBiased(r, 3*time.Minute), shortBiased(r, 20*time.Minute)))
 		}
 	},
 	"jump": func(w *simWorld, r *rand.Rand) {
 		w.store.jump(oneOf(r, between(r, -3*time.Second, 3*time.Second), between(r, -2*time.Minute, 2*time.Minute), -time.Duration(w.store.offset)))
 	},
 	"ahead": func(w *simWorld, r *rand.Rand) { // all clocks jump forward together, as on a single host, and are corrected later
-		if w.ahead != 0 && w.now-w.ahead < int64(48*time.Hour) {
+		if w.clocksAheadAt != 0 && w.now-w.clocksAheadAt < int64(48*time.Hour) {
 			return // a second, larger jump would make a job forget the rest of the gap left by the first
 		}
-		w.ahead = w.now
-		by, during := time.Hour+few(r, 10*time.Hour), time.Minute+few(r, 40*time.Minute)
+		w.clocksAheadAt = w.now
+		by, during := time.Hour+shortBiased(r, 10*time.Hour), time.Minute+shortBiased(r, 40*time.Minute)
 		w.store.jump(by)
 		for _, n := range w.nodes {
-			n.step(by)
+			n.stepClock(by)
 		}
 		w.after(during, func() { // correct the clocks that are still ahead
 			if w.store.offset > int64(by)/2 {
@@ -153,7 +153,7 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 			}
 			for _, n := range w.nodes {
 				if n.offset > int64(by)/2 {
-					n.step(-by)
+					n.stepClock(-by)
 				}
 			}
 		})
@@ -192,10 +192,10 @@ func (p *simProcess) swap(no int, after time.Duration) {
 	if p.stopping || v.absent {
 		return
 	}
-	p.audit()
+	p.auditSlots()
 	p.node.disturb()
 	v.absent = true
-	p.w.note(simEntry{who: p.name, what: "removes the job", job: v.spec.Name})
+	p.w.record(simEntry{actor: p.name, what: "removes the job", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.remove(now, v.spec.Name) })
 	p.w.after(after, func() { p.addAgain(no) })
 }
@@ -211,7 +211,7 @@ func (p *simProcess) addAgain(no int) {
 	p.node.disturb()
 	p.jobs[no] = newSimJobView(p, no)
 	v := p.jobs[no]
-	p.w.note(simEntry{who: p.name, what: "adds the job again", job: v.spec.Name})
+	p.w.record(simEntry{actor: p.name, what: "adds the job again", job: v.spec.Name})
 	p.step(func(m *machine, now instant) { m.add(now, newJob(v.spec.Name), v.spec) })
 	v.expectCaughtUp(v.prev(p.instant().ms()))
 }

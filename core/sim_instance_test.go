@@ -26,24 +26,24 @@ type simProcess struct {
 	maxRuns  int
 	version  int // version of the job timings
 
-	timer   int64 // monotonic: when the timer is to fire
-	armed   int64 // true time of the earliest event that checks the timer; 0 if there is none
-	idleAt  int64 // true time when the current window of checkNotSpinning began
-	idle    int
-	calls   []*simCall
-	unclean int // number of in-flight calls affected by a fault
+	timer       int64 // monotonic: when the timer is to fire
+	armed       int64 // true time of the earliest event that checks the timer; 0 if there is none
+	idleAt      int64 // true time when the current window of checkNotSpinning began
+	idle        int
+	calls       []*simCall
+	faultyCalls int // number of in-flight calls affected by a fault
 
 	handlers []*simHandler
 	jobs     []*simJobView // by job
-	watch    simWatch
+	checks   simCheckState
 }
 
 func newSimProcess(n *simNode, name string) *simProcess {
 	w := n.w
 	p := &simProcess{w: w, node: n, name: name, started: w.now, origin: n.mono() - int64(time.Second), rand: w.random(name), maxRuns: w.plan.maxRuns[n.no], version: n.deployed}
-	p.watch.lost, p.watch.ended, p.watch.sent = map[*attempt]bool{}, map[*attempt]simEnded{}, map[store.ClaimID]int64{}
+	p.checks.lost, p.checks.ended, p.checks.sent = map[*attempt]bool{}, map[*attempt]simEnded{}, map[store.ClaimID]int64{}
 	p.m = newMachine(machineConfig{
-		instance: name, kind: w.plan.kind, supportsJobsQuery: w.plan.seed%2 == 0, maxRuns: p.maxRuns, maxInFlight: w.plan.atOnce, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
+		instance: name, kind: w.plan.kind, supportsJobsQuery: w.plan.seed%2 == 0, maxRuns: p.maxRuns, maxInFlight: w.plan.maxInFlight, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
 		rand: w.random(name + " machine"), seed: fnv64(name), newID: p.newID,
 	})
 	return p
@@ -69,7 +69,7 @@ func (p *simProcess) begin() {
 		}
 	})
 	p.expectCatchUp()
-	p.audits()
+	p.scheduleAudits()
 }
 
 // stop starts a graceful shutdown, as cancelling the context of Run does.
@@ -80,10 +80,10 @@ func (p *simProcess) stop() {
 	if p.node.paused {
 		return
 	}
-	p.audit()
-	p.w.note(simEntry{who: p.name, what: "starts to shut down"})
+	p.auditSlots()
+	p.w.record(simEntry{actor: p.name, what: "starts to shut down"})
 	p.stopping = true
-	p.watch.stoppedAt = p.w.now
+	p.checks.stoppedAt = p.w.now
 	p.expectStop()
 	p.step(func(m *machine, now instant) { m.stop(now) })
 }
@@ -97,14 +97,14 @@ func (p *simProcess) die() {
 
 // step feeds inputs to the machine and executes the resulting actions, as the driver does.
 func (p *simProcess) step(inputs ...func(*machine, instant)) {
-	if p.dead || p.w.broken != nil {
+	if p.dead || p.w.violation != nil {
 		return
 	}
 	for _, in := range inputs {
 		in(p.m, p.instant())
 	}
 	p.m.tick(p.instant())
-	p.w.seen.Steps++
+	p.w.coverage.Steps++
 	for _, a := range p.m.drainActions() {
 		p.do(a)
 	}
@@ -117,7 +117,7 @@ func (p *simProcess) step(inputs ...func(*machine, instant)) {
 }
 
 func (p *simProcess) exit() {
-	p.w.note(simEntry{who: p.name, what: "has stopped"})
+	p.w.record(simEntry{actor: p.name, what: "has stopped"})
 	p.checkExit()
 	p.die()
 }
@@ -150,12 +150,12 @@ func (p *simProcess) timerFires(at int64) {
 		p.arm()
 		return
 	}
-	p.noticeSpin()
+	p.checkNotSpinning()
 	p.step()
 }
 
 // checkNotSpinning fails if the timer fires so often that the machine would busy-loop.
-func (p *simProcess) noticeSpin() {
+func (p *simProcess) checkNotSpinning() {
 	if p.w.now-p.idleAt > int64(10*time.Millisecond) {
 		p.idleAt, p.idle = p.w.now, 0
 	}
@@ -195,7 +195,7 @@ type simHandler struct {
 	endAt   int64 // true time
 	version int
 	result  error
-	obeys   simObedience
+	obeys   simCancelBehavior
 	cause   error
 	done    bool
 
@@ -207,12 +207,12 @@ type simHandler struct {
 	unconfirmed bool  // the machine emitted Unconfirmed
 }
 
-type simObedience uint8
+type simCancelBehavior uint8
 
 const (
-	obeysWithError simObedience = iota // returns soon after its context is cancelled, with an error
-	obeysWithNil                       // returns nil soon after its context is cancelled
-	ignores                            // ignores the cancellation
+	obeysWithError simCancelBehavior = iota // returns soon after its context is cancelled, with an error
+	obeysWithNil                            // returns nil soon after its context is cancelled
+	ignores                                 // ignores the cancellation
 )
 
 var (
@@ -234,8 +234,8 @@ func (h *simHandler) returns() {
 	h.done = true
 	i := slices.Index(h.p.handlers, h)
 	h.p.handlers = slices.Delete(h.p.handlers, i, i+1)
-	h.p.w.note(simEntry{who: h.p.name, what: "handler returns: {err}", job: h.run.Job, slot: h.run.Slot, err: h.result})
-	h.p.returned(h)
+	h.p.w.record(simEntry{actor: h.p.name, what: "handler returns: {err}", job: h.run.Job, slot: h.run.Slot, err: h.result})
+	h.p.recordReturn(h)
 	h.p.w.store.ledgerOf(h.run.Job).lastEnd = h.p.w.now // it may have kept its own instance from taking the run over
 	h.p.step(func(m *machine, now instant) { m.handlerReturned(now, h.r, h.result) })
 }
@@ -245,7 +245,7 @@ func (h *simHandler) cancel(cause error) {
 		return
 	}
 	h.cause, h.cancelledAt = cause, h.p.node.mono()
-	h.p.w.note(simEntry{who: h.p.name, what: "handler is cancelled: {err}", job: h.run.Job, slot: h.run.Slot, err: cause})
+	h.p.w.record(simEntry{actor: h.p.name, what: "handler is cancelled: {err}", job: h.run.Job, slot: h.run.Slot, err: cause})
 	if h.obeys == ignores && !h.p.w.healed {
 		return
 	}
@@ -271,6 +271,6 @@ func (p *simProcess) handler(r *attempt) *simHandler {
 
 // hasHandler reports whether a handler of the run is still executing in the process, even if it was
 // cancelled.
-func (p *simProcess) runs(job string, slot int64) bool {
+func (p *simProcess) hasHandler(job string, slot int64) bool {
 	return slices.ContainsFunc(p.handlers, func(h *simHandler) bool { return h.run.Job == job && h.run.Slot == slot })
 }

@@ -9,15 +9,15 @@ import (
 )
 
 // simCheckState is the state that the invariant checks keep for one process.
-type simWatch struct {
-	stoppedAt  int64
-	lost       map[*attempt]bool // attempts that the store reported as lost
-	ended      map[*attempt]simEnded
-	sent       map[store.ClaimID]int64 // true time of the last claim or heartbeat
-	mustCancel []*simHandler           // handlers that must be cancelled before the step ends
-	recalls    int                     // number of recalls in the current minute
-	recallsAt  int64
-	skewTold   bool
+type simCheckState struct {
+	stoppedAt    int64
+	lost         map[*attempt]bool // attempts that the store reported as lost
+	ended        map[*attempt]simEnded
+	sent         map[store.ClaimID]int64 // true time of the last claim or heartbeat
+	mustCancel   []*simHandler           // handlers that must be cancelled before the step ends
+	recalls      int                     // number of recalls in the current minute
+	recallsAt    int64
+	skewReported bool
 }
 
 func (p *simProcess) fail(rule string, x runState, format string, args ...any) {
@@ -30,7 +30,7 @@ func (p *simProcess) fail(rule string, x runState, format string, args ...any) {
 
 // checkClaim verifies a claim when the process sends it.
 func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
-	p.watch.sent[r.id] = p.w.now
+	p.checks.sent[r.id] = p.w.now
 	v, ms := p.view(req.Job), p.instant().ms()
 	t := &v.spec.Timing
 	by := elapsed(ms, req.Slot)
@@ -53,7 +53,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 	}
 	switch req.Reason {
 	case store.ReasonScheduled:
-		again := v.wishes[req.Slot] == req.ID                          // a resend: the slot was due when it was first claimed, on a clock that was ahead
+		again := v.pendingClaims[req.Slot] == req.ID                   // a resend: the slot was due when it was first claimed, on a clock that was ahead
 		if by < 0 && !again && !p.node.wentBack() && !r.maybeGranted { // a claim that may have been granted must be resent even if it is early now
 			p.fail(ruleEarly, r, "claims %v before the slot", -by)
 		}
@@ -69,10 +69,10 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 		p.checkNewerFirst(v, r, ms)
 	}
 	if req.Reason != store.ReasonTakeover {
-		if id := v.wishes[req.Slot]; id != req.ID && id != (store.ClaimID{}) {
-			p.fail(ruleOneWish, r, "resends the claim with a different claim id")
+		if id := v.pendingClaims[req.Slot]; id != req.ID && id != (store.ClaimID{}) {
+			p.fail(ruleOneClaimID, r, "resends the claim with a different claim id")
 		}
-		v.wishes[req.Slot] = req.ID
+		v.pendingClaims[req.Slot] = req.ID
 	}
 }
 
@@ -104,7 +104,7 @@ func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 	}
 	newest := v.prev(ms)
 	missed := newest > v.l.newest && newest == v.settled && v.unanswered(newest) && v.caughtUp != newest
-	if missed && v.agrees() && !p.node.wentBack() && elapsed(ms, newest) < v.spec.Timing.CatchUp {
+	if missed && v.clocksAgree() && !p.node.wentBack() && elapsed(ms, newest) < v.spec.Timing.CatchUp {
 		p.fail(ruleNewer, r, "claims a takeover while the newer slot %s, which it missed because the store was unavailable, can be caught up", simSlot(newest))
 	}
 	if newest <= r.slot || newest <= v.since || newest <= v.settled || v.unanswered(newest) || elapsed(ms, newest) > v.spec.Timing.MaxLate {
@@ -130,74 +130,74 @@ func (r *simRun) awareSince(p *simProcess) int64 {
 
 // knownTo reports whether p knows the run's current or former holder, which may be p itself.
 func (r *simRun) knownTo(p *simProcess) bool {
-	return r != nil && (r.awareSince(p) != 0 || slices.ContainsFunc(r.attempts, func(a *simAttempt) bool { return a.proc == p && a.told }))
+	return r != nil && (r.awareSince(p) != 0 || slices.ContainsFunc(r.attempts, func(a *simAttempt) bool { return a.proc == p && a.grantReceived }))
 }
 
-func (l *simLedger) aware(p *simProcess, slot int64) {
+func (l *simLedger) markAware(p *simProcess, slot int64) {
 	if r := l.runs[slot]; r != nil && r.awareSince(p) == 0 {
 		r.aware = append(r.aware, simAware{p, l.w.now})
 	}
 }
 
-func (p *simProcess) noteClaimAnswer(r *claim, req *store.ClaimRequest, ans *store.ClaimAnswer, err error) {
+func (p *simProcess) recordClaimResponse(r *claim, req *store.ClaimRequest, ans *store.ClaimAnswer, err error) {
 	v := p.view(req.Job)
 	if err != nil {
 		if errors.Is(err, store.ErrNotApplied) && !r.maybeGranted && req.Reason != store.ReasonTakeover {
-			v.wishes[req.Slot] = store.ClaimID{} // the store never saw the id, so the next claim may use a new one
+			v.pendingClaims[req.Slot] = store.ClaimID{} // the store never saw the id, so the next claim may use a new one
 		}
 		return
 	}
 	switch ans.Verdict {
 	case store.VerdictWon:
 		if a := v.l.ids[req.ID]; a != nil {
-			a.told = true
+			a.grantReceived = true
 		}
 	case store.VerdictRunning:
-		v.l.aware(p, req.Slot)
+		v.l.markAware(p, req.Slot)
 	case store.VerdictOverlap:
-		v.l.aware(p, ans.Slot)
+		v.l.markAware(p, ans.Slot)
 		v.overlapped = req.Slot
 	case store.VerdictEarly:
 		v.early[req.Slot] = true
 	}
 	if req.Reason != store.ReasonTakeover {
-		delete(v.wishes, req.Slot)
+		delete(v.pendingClaims, req.Slot)
 		v.settled = max(v.settled, req.Slot)
 	}
 }
 
-func (p *simProcess) noteRecallAnswer(ans *store.UnfinishedAnswer, err error) {
+func (p *simProcess) recordRecallResponse(ans *store.UnfinishedAnswer, err error) {
 	if err != nil {
 		return
 	}
 	for i := range ans.Runs {
 		u := &ans.Runs[i]
-		p.w.store.ledgerOf(u.Job).aware(p, u.Slot)
+		p.w.store.ledgerOf(u.Job).markAware(p, u.Slot)
 	}
 }
 
-func (p *simProcess) noteBeatAnswer(r *attempt, ans *store.HeartbeatAnswer, err error) {
+func (p *simProcess) recordHeartbeatResponse(r *attempt, ans *store.HeartbeatAnswer, err error) {
 	h := p.handler(r)
 	if h == nil || err != nil {
 		return
 	}
 	if ans.Renewed {
-		h.renewedAt = p.watch.sent[r.id]
+		h.renewedAt = p.checks.sent[r.id]
 	} else if r.phase == phaseRunning {
-		p.watch.lost[r] = true
-		p.watch.mustCancel = append(p.watch.mustCancel, h)
+		p.checks.lost[r] = true
+		p.checks.mustCancel = append(p.checks.mustCancel, h)
 	}
 }
 
 func (p *simProcess) checkBeat(r *attempt) {
-	p.watch.sent[r.id] = p.w.now
+	p.checks.sent[r.id] = p.w.now
 	if p.w.plan.kind != store.KindLease {
 		p.fail(ruleClaimOnly, r, "sends a heartbeat")
 	}
-	if p.watch.lost[r] {
+	if p.checks.lost[r] {
 		p.fail(ruleLost, r, "sends a heartbeat after the store reported the run as lost")
 	}
-	if h := p.handler(r); h != nil && r.phase == phaseRunning && h.cause != nil && p.node.mono()-h.cancelledAt > int64(r.job.spec.Timing.StopTimeout+simNotices) {
+	if h := p.handler(r); h != nil && r.phase == phaseRunning && h.cause != nil && p.node.mono()-h.cancelledAt > int64(r.job.spec.Timing.StopTimeout+simClockSlack) {
 		p.fail(ruleStuck, r, "still renews, %v after its handler was cancelled", time.Duration(p.node.mono()-h.cancelledAt))
 	}
 }
@@ -208,11 +208,11 @@ func (p *simProcess) checkRecall() {
 	if p.w.plan.kind != store.KindLease {
 		p.w.fail(ruleClaimOnly, p.w.now, "", 0, "%s recalls", p.name)
 	}
-	if p.w.now-p.watch.recallsAt > int64(time.Minute) {
-		p.watch.recallsAt, p.watch.recalls = p.w.now, 0
+	if p.w.now-p.checks.recallsAt > int64(time.Minute) {
+		p.checks.recallsAt, p.checks.recalls = p.w.now, 0
 	}
-	p.watch.recalls++
-	if most := 20 + 3*int(time.Minute/p.shortestBeat()); p.watch.recalls > most {
+	p.checks.recalls++
+	if most := 20 + 3*int(time.Minute/p.shortestBeat()); p.checks.recalls > most {
 		p.w.fail(ruleRates, p.w.now-int64(time.Minute), "", 0, "%s recalls more than %d times a minute", p.name, most)
 	}
 }
@@ -232,23 +232,23 @@ func (p *simProcess) checkStart(h *simHandler) {
 	case a == nil || a.proc != p || a.number != h.run.Attempt || a.reason != h.run.Reason:
 		p.fail(ruleGranted, r, "starts a handler of attempt %d, token %d, which was not granted to it", h.run.Attempt, h.run.Token)
 		return
-	case a.begun:
+	case a.handlerStarted:
 		p.fail(ruleGranted, r, "starts a handler of attempt %d again", h.run.Attempt)
 	case p.stopping:
 		p.fail(ruleStopped, r, "starts a handler")
-	case p.runs(h.run.Job, h.run.Slot):
-		p.fail(ruleBeside, r, "starts attempt %d while its own handler of an earlier attempt still runs", a.number)
+	case p.hasHandler(h.run.Job, h.run.Slot):
+		p.fail(ruleOneHandler, r, "starts attempt %d while its own handler of an earlier attempt still runs", a.number)
 	case p.maxRuns > 0 && len(p.handlers) >= p.maxRuns:
 		p.fail(ruleCapacity, r, "starts handler %d of at most %d", len(p.handlers)+1, p.maxRuns)
 	}
 	for _, o := range x.attempts {
-		if o.begun && x.max == 1 && o.proc.jobs[l.no].spec.Timing.MaxAttempts == 1 {
+		if o.handlerStarted && x.max == 1 && o.proc.jobs[l.no].spec.Timing.MaxAttempts == 1 {
 			p.fail(ruleBegunOnce, r, "begins attempt %d; %s has begun attempt %d", a.number, o.proc.name, o.number)
 		}
 	}
-	a.begun = true
+	a.handlerStarted = true
 	if a.confirmed {
-		w.seen.StartsConfirmedFirst++
+		w.coverage.StartsConfirmedFirst++
 	}
 	v := p.view(h.run.Job)
 	if a.reason == store.ReasonScheduled && a.number == 1 {
@@ -260,21 +260,21 @@ func (p *simProcess) checkStart(h *simHandler) {
 		return
 	}
 	now := w.store.now()
-	if !a.live(now) && !h.excused() {
+	if !a.live(now) && !h.exemptFromLeaseChecks() {
 		p.fail(ruleStartDead, r, "starts attempt %d; %s", a.number, l.describe(x, now))
 	}
 }
 
 // checkAfterStep verifies a process after it has executed its machine's actions.
 func (p *simProcess) checkAfterStep() {
-	for _, h := range p.watch.mustCancel {
+	for _, h := range p.checks.mustCancel {
 		if h.cause == nil && !h.done {
 			p.fail(ruleLost, h.r, "did not cancel the handler after the store reported the run as lost")
 		}
 	}
-	p.watch.mustCancel = p.watch.mustCancel[:0]
+	p.checks.mustCancel = p.checks.mustCancel[:0]
 	for _, h := range p.handlers {
-		h.checkConduct()
+		h.checkRunning()
 	}
 }
 
@@ -282,14 +282,14 @@ func (p *simProcess) checkAfterStep() {
 // for the handlers, another for unconfirmed finishes, and a call timeout. A pause restarts the
 // wait.
 func (p *simProcess) expectStop() {
-	bound := p.w.plan.grace + 2*p.w.plan.longestStop() + 15*time.Second
+	bound := p.w.plan.grace + 2*p.w.plan.maxStopTimeout() + 15*time.Second
 	p.w.after(bound, func() {
 		switch {
 		case p.dead:
 		case p.node.paused || p.node.resumed > p.w.now-int64(bound):
 			p.expectStop()
 		default:
-			p.w.fail(ruleStops, p.watch.stoppedAt, "", 0, "%s was stopped %v ago and still runs", p.name, time.Duration(p.w.now-p.watch.stoppedAt))
+			p.w.fail(ruleStops, p.checks.stoppedAt, "", 0, "%s was stopped %v ago and still runs", p.name, time.Duration(p.w.now-p.checks.stoppedAt))
 		}
 	})
 }
@@ -298,17 +298,17 @@ func (p *simProcess) expectStop() {
 // unless the handler ignores its context or the store was unreachable.
 func (p *simProcess) checkExit() {
 	n := p.node
-	if p.w.plan.kind != store.KindLease || max(n.disturbed, p.w.store.disturbed) > p.watch.stoppedAt-int64(30*time.Second) || p.w.store.down() || n.cut != 0 {
+	if p.w.plan.kind != store.KindLease || max(n.disturbedAt, p.w.store.disturbedAt) > p.checks.stoppedAt-int64(30*time.Second) || p.w.store.down() || n.partition != 0 {
 		return
 	}
 	for _, l := range p.w.ledger {
 		for _, r := range l.open {
 			a := r.last()
-			if a.proc != p || !a.isOpen || !a.told || a.givenUp {
+			if a.proc != p || !a.isOpen || !a.grantReceived || a.finishAbandoned {
 				continue
 			}
 			if h := p.handlerOf(a); h == nil || !h.stuck {
-				p.w.fail(ruleHandsOver, min(a.at, p.watch.stoppedAt), l.job, r.slot, "%s has stopped and attempt %d is still open", p.name, a.number)
+				p.w.fail(ruleHandsOver, min(a.at, p.checks.stoppedAt), l.job, r.slot, "%s has stopped and attempt %d is still open", p.name, a.number)
 			}
 		}
 	}

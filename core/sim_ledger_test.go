@@ -25,7 +25,7 @@ type simLedger struct {
 	open      []*simRun // unfinished, in the order of their first grants
 	ids       map[store.ClaimID]*simAttempt
 	lastEnd   int64 // true time when a run last ended or a handler last returned
-	tooEarly  map[simAsker]bool
+	tooEarly  map[simEarlyCatchUp]bool
 
 	historySize int // HistorySize of the most recent claim
 }
@@ -33,7 +33,7 @@ type simLedger struct {
 // simEarlyCatchUp identifies a catch-up claim that a process sent before the store's clock had
 // reached the slot, so the slot was not really missed. The process may not have received the
 // response.
-type simAsker struct {
+type simEarlyCatchUp struct {
 	p    *simProcess
 	slot int64
 }
@@ -68,21 +68,21 @@ type simAttempt struct {
 	end, length        int64 // expiry and length of the lease
 	lapsed, resumed    int64 // when the lease last expired, and when it was then renewed
 
-	isOpen    bool
-	released  bool
-	outcome   store.Outcome // 0 if the holder did not finish the attempt
-	text      string        // the error text of the finish
-	begun     bool          // its handler was started
-	told      bool          // its process received VerdictWon
-	confirmed bool          // a heartbeat was accepted
-	givenUp   bool          // its process abandoned the finish
-	shaken    bool          // the store's clock jumped forward since the last renewal
+	isOpen           bool
+	released         bool
+	outcome          store.Outcome // 0 if the holder did not finish the attempt
+	text             string        // the error text of the finish
+	handlerStarted   bool          // its handler was started
+	grantReceived    bool          // its process received VerdictWon
+	confirmed        bool          // a heartbeat was accepted
+	finishAbandoned  bool          // its process abandoned the finish
+	storeClockJumped bool          // the store's clock jumped forward since the last renewal
 
 	at, closedAt int64 // true times when the attempt was granted and closed
 }
 
 func newSimLedger(w *simWorld, no int) *simLedger {
-	return &simLedger{w: w, no: no, job: w.plan.jobs[no].name, runs: map[int64]*simRun{}, ids: map[store.ClaimID]*simAttempt{}, tooEarly: map[simAsker]bool{}}
+	return &simLedger{w: w, no: no, job: w.plan.jobs[no].name, runs: map[int64]*simRun{}, ids: map[store.ClaimID]*simAttempt{}, tooEarly: map[simEarlyCatchUp]bool{}}
 }
 
 func (a *simAttempt) live(now int64) bool { return a.isOpen && now < a.end }
@@ -112,7 +112,7 @@ func (l *simLedger) fail(rule string, slot int64, format string, args ...any) {
 
 // clampLeases limits each lease to its length from now, as the store does after its clock went
 // back.
-func (l *simLedger) cut(now int64) {
+func (l *simLedger) clampLeases(now int64) {
 	for _, r := range l.open {
 		a := r.last()
 		a.end = min(a.end, now+a.length)
@@ -123,22 +123,22 @@ func (l *simLedger) cut(now int64) {
 // were granted while the clock was ahead then do not supersede older slots.
 func (l *simLedger) wentBack(now int64) bool { return int64(l.lastToken) > now+60_000 }
 
-func (l *simLedger) shake() {
+func (l *simLedger) markClockJump() {
 	for _, r := range l.open {
-		r.last().shaken = true
+		r.last().storeClockJumped = true
 	}
 }
 
 // checkClaimResponse verifies the store's response to a claim and updates the ledger.
-func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, err error) {
+func (l *simLedger) checkClaimResponse(p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, err error) {
 	if err != nil {
 		l.fail(ruleValid, req.Slot, "%s's claim: %v", p.name, err)
 		return
 	}
 	now := l.w.store.now()
-	l.cut(now)
+	l.clampLeases(now)
 	if sent := now - (l.w.now-c.sent)/int64(time.Millisecond); req.Reason == store.ReasonCatchUp && sent < req.Slot {
-		l.tooEarly[simAsker{p, req.Slot}] = true // set even if this response is lost and a duplicate arrives much later
+		l.tooEarly[simEarlyCatchUp{p, req.Slot}] = true // set even if this response is lost and a duplicate arrives much later
 	}
 	r := l.runs[req.Slot]
 	live := r.live(now)
@@ -147,17 +147,17 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 	switch ans.Verdict {
 	case store.VerdictWon:
 		if a := l.ids[req.ID]; a != nil {
-			l.again(a, p, c, req, ans, now)
+			l.checkRepeatedGrant(a, p, c, req, ans, now)
 		} else {
-			l.grant(p, c, req, ans, now)
+			l.recordGrant(p, c, req, ans, now)
 		}
 		return
 	case store.VerdictRunning:
-		justified = (live || unfinished && req.After != r.last().number) && l.names(ans, r, now) && ans.Attempt == r.last().number
+		justified = (live || unfinished && req.After != r.last().number) && l.matchesHolder(ans, r, now) && ans.Attempt == r.last().number
 	case store.VerdictOverlap:
 		way := l.runs[ans.Slot]
-		justified = ans.Slot != req.Slot && way.live(now) && (way.last().skip || req.Overlap == store.OverlapSkip) && l.names(ans, way, now)
-		l.w.seen.Overlaps++
+		justified = ans.Slot != req.Slot && way.live(now) && (way.last().skip || req.Overlap == store.OverlapSkip) && l.matchesHolder(ans, way, now)
+		l.w.coverage.Overlaps++
 	case store.VerdictFinished:
 		justified = r != nil && (r.ended || l.w.plan.kind == store.KindClaimOnly) && (ans.Status == 0 || ans.Status == r.last().status())
 	case store.VerdictSuperseded:
@@ -170,7 +170,7 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 		}
 	case store.VerdictExhausted:
 		justified = unfinished && !live && r.counted >= r.max
-		l.w.seen.Exhausted++
+		l.w.coverage.Exhausted++
 		if unfinished {
 			l.close(r, now)
 		}
@@ -178,7 +178,7 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 		justified = (r == nil || l.forgotten(r.last())) && now-req.Slot > (req.MaxLate+store.LateTolerance).Milliseconds()
 	case store.VerdictEarly:
 		justified = (r == nil || l.forgotten(r.last())) && req.Slot-now > req.MaxEarly.Milliseconds()
-		l.w.seen.Early++
+		l.w.coverage.Early++
 	}
 	if a := l.ids[req.ID]; a != nil && a.isOpen && !l.forgotten(a) {
 		justified = false // a repeated claim for an open attempt must return VerdictWon again
@@ -190,22 +190,22 @@ func (l *simLedger) claimed(p *simProcess, c *simCall, req *store.ClaimRequest, 
 }
 
 // checkRepeatedGrant verifies a grant for a claim id that was granted before.
-func (l *simLedger) again(a *simAttempt, p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, now int64) {
+func (l *simLedger) checkRepeatedGrant(a *simAttempt, p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, now int64) {
 	switch {
 	case a.token != ans.Token || a.number != ans.Attempt || a.run.slot != req.Slot:
-		l.fail(ruleOneWish, req.Slot, "the claim that was granted as attempt %d with token %d is granted again as attempt %d with token %d", a.number, a.token, ans.Attempt, ans.Token)
+		l.fail(ruleOneClaimID, req.Slot, "the claim that was granted as attempt %d with token %d is granted again as attempt %d with token %d", a.number, a.token, ans.Attempt, ans.Token)
 	case !a.isOpen && l.w.plan.kind == store.KindLease:
 		l.fail(ruleDead, req.Slot, "attempt %d of %s, which is over, is granted again", a.number, p.name)
 	case l.w.plan.kind == store.KindLease && ans.Left.Milliseconds() > max(0, a.end-now):
-		l.fail(ruleBelief, req.Slot, "the store reports to %s that %v of the lease are left, but %d ms are left", p.name, ans.Left, a.end-now)
+		l.fail(ruleAssumedLease, req.Slot, "the store reports to %s that %v of the lease are left, but %d ms are left", p.name, ans.Left, a.end-now)
 	}
-	if !c.copy {
-		l.w.seen.SettledByID++
+	if !c.isDuplicate {
+		l.w.coverage.SettledByID++
 	}
 }
 
 // recordGrant verifies a new attempt and adds it to the ledger.
-func (l *simLedger) grant(p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, now int64) {
+func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimRequest, ans *store.ClaimAnswer, now int64) {
 	r := l.runs[req.Slot]
 	var before *simAttempt
 	number := 1
@@ -244,10 +244,10 @@ func (l *simLedger) grant(p *simProcess, c *simCall, req *store.ClaimRequest, an
 	a := &simAttempt{run: r, number: number, token: ans.Token, id: req.ID, proc: p, reason: req.Reason,
 		skip: req.Overlap == store.OverlapSkip, end: now + length, length: length, isOpen: true, at: l.w.now, startedAt: now}
 	if before != nil && before.isOpen {
-		l.shut(before)
-		l.w.seen.Takeovers++
+		l.closeAttempt(before)
+		l.w.coverage.Takeovers++
 	} else if before != nil {
-		l.w.seen.HandOvers++
+		l.w.coverage.HandOvers++
 	}
 	r.attempts = append(r.attempts, a)
 	r.counted++
@@ -266,14 +266,14 @@ func (l *simLedger) grant(p *simProcess, c *simCall, req *store.ClaimRequest, an
 		l.ahead = [2]int64{min(l.ahead[0], r.slot), max(l.ahead[1], r.slot)}
 	}
 	if lease {
-		l.checkAlone(r, a, now)
+		l.checkNoOverlap(r, a, now)
 		l.closeOthers(r.slot, now)
 	}
-	l.w.seen.Grants++
-	if c.copy || c.done || p.dead {
-		l.w.seen.GrantedUnasked++
+	l.w.coverage.Grants++
+	if c.isDuplicate || c.done || p.dead {
+		l.w.coverage.GrantedUnasked++
 	}
-	l.w.note(simEntry{who: "store", what: "grants attempt {n} to " + p.name + " for {d}", job: l.job, slot: r.slot, n: int64(number), d: req.Lease})
+	l.w.record(simEntry{actor: "store", what: "grants attempt {n} to " + p.name + " for {d}", job: l.job, slot: r.slot, n: int64(number), d: req.Lease})
 	l.checkGrant(a, before, p, now)
 }
 
@@ -281,10 +281,10 @@ func (a *simAttempt) wasLive(now int64) bool { return a != nil && a.live(now) }
 
 // checkNoOverlap verifies that no other run of the job holds a live lease if either run uses
 // OverlapSkip.
-func (l *simLedger) checkAlone(r *simRun, a *simAttempt, now int64) {
+func (l *simLedger) checkNoOverlap(r *simRun, a *simAttempt, now int64) {
 	for _, o := range l.open {
 		if o != r && o.live(now) && (a.skip || o.last().skip) {
-			l.fail(ruleAlone, r.slot, "%s holds it while %s holds slot %s for %d ms more", a.proc.name, o.last().proc.name, simSlot(o.slot), o.last().end-now)
+			l.fail(ruleNoOverlap, r.slot, "%s holds it while %s holds slot %s for %d ms more", a.proc.name, o.last().proc.name, simSlot(o.slot), o.last().end-now)
 		}
 	}
 }
@@ -300,12 +300,12 @@ func (l *simLedger) closeOthers(slot, now int64) {
 // close records that the store ended a run without a finish from its holder.
 func (l *simLedger) close(r *simRun, now int64) {
 	if r.last().isOpen {
-		l.shut(r.last())
+		l.closeAttempt(r.last())
 	}
 	l.endRun(r, now)
 }
 
-func (l *simLedger) shut(a *simAttempt) {
+func (l *simLedger) closeAttempt(a *simAttempt) {
 	a.isOpen, a.closedAt, a.endedAt = false, l.w.now, l.w.store.now()
 }
 
@@ -318,13 +318,13 @@ func (l *simLedger) endRun(r *simRun, now int64) {
 }
 
 // checkHeartbeatResponse verifies the store's response to a heartbeat and updates the ledger.
-func (l *simLedger) beaten(c *simCall, req *store.HeartbeatRequest, ans *store.HeartbeatAnswer, err error) {
+func (l *simLedger) checkHeartbeatResponse(c *simCall, req *store.HeartbeatRequest, ans *store.HeartbeatAnswer, err error) {
 	if err != nil {
 		l.fail(ruleValid, req.Slot, "%s's heartbeat: %v", c.p.name, err)
 		return
 	}
 	now := l.w.store.now()
-	l.cut(now)
+	l.clampLeases(now)
 	a := l.runs[req.Slot].attempt(req.Token)
 	open := a != nil && a.isOpen
 	if open != ans.Renewed {
@@ -341,33 +341,33 @@ func (l *simLedger) beaten(c *simCall, req *store.HeartbeatRequest, ans *store.H
 	}
 	a.end = max(a.end, now+length)
 	a.length = max(length, a.end-now)
-	a.shaken = false
+	a.storeClockJumped = false
 	a.confirmed = true
 	if dead {
-		l.checkAlone(a.run, a, now)
+		l.checkNoOverlap(a.run, a, now)
 	}
 }
 
 // checkFinishResponse verifies the store's response to a finish and updates the ledger.
-func (l *simLedger) finished(c *simCall, req *store.FinishRequest, ans *store.FinishAnswer, err error) {
+func (l *simLedger) checkFinishResponse(c *simCall, req *store.FinishRequest, ans *store.FinishAnswer, err error) {
 	if err != nil {
 		l.fail(ruleValid, req.Slot, "%s's finish: %v", c.p.name, err)
 		return
 	}
 	now := l.w.store.now()
-	l.cut(now)
+	l.clampLeases(now)
 	a := l.runs[req.Slot].attempt(req.Token)
 	switch {
 	case a == nil:
 		l.fail(ruleDead, req.Slot, "%s finishes an attempt that was never granted", c.p.name)
 	case a.isOpen && !ans.Recorded && l.forgotten(a):
-		l.shut(a)
+		l.closeAttempt(a)
 	case a.isOpen && !ans.Recorded:
 		l.fail(ruleDead, req.Slot, "%s's finish of an open attempt is refused", c.p.name)
 	case a.isOpen:
 		a.outcome, a.text = req.Outcome, store.CutError(req.Error)
-		l.shut(a)
-		l.w.note(simEntry{who: "store", what: "records {text} of " + a.proc.name, job: l.job, slot: req.Slot, text: req.Outcome.String()})
+		l.closeAttempt(a)
+		l.w.record(simEntry{actor: "store", what: "records {text} of " + a.proc.name, job: l.job, slot: req.Slot, text: req.Outcome.String()})
 		if req.Outcome == store.OutcomeReleased {
 			a.released = true
 			a.run.counted--

@@ -8,7 +8,7 @@ import (
 )
 
 // matchesHolder reports whether a response has the run's holder and remaining lease.
-func (l *simLedger) names(ans *store.ClaimAnswer, r *simRun, now int64) bool {
+func (l *simLedger) matchesHolder(ans *store.ClaimAnswer, r *simRun, now int64) bool {
 	a := r.last()
 	return ans.Holder == a.proc.name && ans.Left == a.left(now)
 }
@@ -22,9 +22,9 @@ func (a *simAttempt) left(now int64) time.Duration {
 }
 
 // checkRecallResponse compares the unfinished runs that the store returned with the ledger.
-func (l *simLedger) recalled(runs []store.UnfinishedRun) {
+func (l *simLedger) checkRecallResponse(runs []store.UnfinishedRun) {
 	now := l.w.store.now()
-	l.cut(now)
+	l.clampLeases(now)
 	listed := 0
 	for i := range runs {
 		u := &runs[i]
@@ -61,11 +61,11 @@ func (l *simLedger) remembers(r *simRun) bool {
 	if l.w.plan.kind == store.KindClaimOnly {
 		return !l.forgotten(r.last())
 	}
-	return !r.ended || !l.mixed && slices.Contains(l.kept(), r)
+	return !r.ended || !l.mixed && slices.Contains(l.retainedRuns(), r)
 }
 
 // retainedRuns returns the runs that the history holds, newest first.
-func (l *simLedger) kept() []*simRun {
+func (l *simLedger) retainedRuns() []*simRun {
 	var runs []*simRun
 	ended := 0
 	for _, slot := range l.slotsDescending() {
@@ -90,25 +90,25 @@ func (l *simLedger) slotsDescending() []int64 {
 }
 
 // checkHistoryResponse compares the history that the store returned with the ledger.
-func (l *simLedger) remembered(told []store.Attempt, limit int) {
+func (l *simLedger) checkHistoryResponse(got []store.Attempt, limit int) {
 	if l.w.plan.kind != store.KindLease || l.mixed { // with mixed slots, the store first drops the runs that lie in the future
 		return
 	}
 	var want []store.Attempt
-	for _, r := range l.kept() {
+	for _, r := range l.retainedRuns() {
 		for i := len(r.attempts) - 1; i >= 0 && len(want) < limit; i-- {
 			a := r.attempts[i]
 			want = append(want, store.Attempt{Slot: r.slot, Attempt: a.number, Token: a.token, Instance: a.proc.name, Reason: a.reason,
 				Status: a.status(), HandedOver: a.released, StartedAt: a.startedAt, EndedAt: a.endedAt, Error: a.text})
 		}
 	}
-	if len(told) != len(want) {
-		l.fail(ruleHistory, 0, "history has %d attempts; it should have %d", len(told), len(want))
+	if len(got) != len(want) {
+		l.fail(ruleHistory, 0, "history has %d attempts; it should have %d", len(got), len(want))
 		return
 	}
 	for i := range want {
-		if told[i] != want[i] {
-			l.fail(ruleHistory, want[i].Slot, "history has %+v, want %+v", told[i], want[i])
+		if got[i] != want[i] {
+			l.fail(ruleHistory, want[i].Slot, "history has %+v, want %+v", got[i], want[i])
 			return
 		}
 	}
@@ -117,14 +117,14 @@ func (l *simLedger) remembered(told []store.Attempt, limit int) {
 // checkHistories verifies the full history of every job at the end of the simulation.
 func (w *simWorld) checkHistories() {
 	for _, l := range w.ledger {
-		if w.broken != nil {
+		if w.violation != nil {
 			return
 		}
 		ans, err := w.store.model.History(simContext, store.HistoryRequest{Job: l.job, Limit: store.MaxHistory})
 		if err != nil {
 			l.fail(ruleValid, 0, "history: %v", err)
 		}
-		l.remembered(ans.Attempts, store.MaxHistory)
+		l.checkHistoryResponse(ans.Attempts, store.MaxHistory)
 	}
 }
 
@@ -137,8 +137,8 @@ func (p *simProcess) checkSkew() {
 	}
 	switch by := p.node.skew().Abs(); {
 	case by < skewBound/2-100*time.Millisecond:
-		p.watch.skewTold = false
-	case by > skewBound+100*time.Millisecond && !p.watch.skewTold:
+		p.checks.skewReported = false
+	case by > skewBound+100*time.Millisecond && !p.checks.skewReported:
 		p.w.fail(ruleSkew, since, "", 0, "%s, healthy since %s, has not reported that the store's clock differs by %v", p.name, simClock(since), p.node.skew())
 	}
 }

@@ -16,29 +16,29 @@ type simReply = func(*machine, instant)
 // simCall is one call from a process to the store. The request is applied when it arrives, which
 // may be never or more than once. The process receives exactly one result, which may be an error.
 type simCall struct {
-	p        *simProcess
-	verb     string
-	job      string // empty for a recall
-	sent     int64  // true time
-	deadline int64  // monotonic
-	apply    func(*simCall) simReply
-	fail     func(error) simReply
-	arrived  simReply // a result that arrived while the process was paused
-	unclean  bool
-	applied  bool
-	copy     bool // the request being applied is a delayed duplicate
-	refused  bool // the caller received ErrNotApplied, so no duplicate may be applied
-	done     bool
+	p           *simProcess
+	verb        string
+	job         string // empty for a recall
+	sent        int64  // true time
+	deadline    int64  // monotonic
+	apply       func(*simCall) simReply
+	fail        func(error) simReply
+	arrived     simReply // a result that arrived while the process was paused
+	faulty      bool
+	applied     bool
+	isDuplicate bool // the request being applied is a delayed duplicate
+	refused     bool // the caller received ErrNotApplied, so no duplicate may be applied
+	done        bool
 }
 
 // The errors that a caller receives in place of a response. errSimUnclassified matches no error
 // class, so the machine must treat it as ErrUnknown.
 var (
-	errSimTimeout = fmt.Errorf("%w: no answer in time", store.ErrUnknown)
-	errSimReset   = fmt.Errorf("%w: connection reset", store.ErrUnknown)
-	errSimRefused = fmt.Errorf("%w: connection refused", store.ErrNotApplied)
-	errSimLocked  = fmt.Errorf("%w: locked", store.ErrNotApplied)
-	errSimOdd     = fmt.Errorf("an error of another kind")
+	errSimTimeout      = fmt.Errorf("%w: no answer in time", store.ErrUnknown)
+	errSimReset        = fmt.Errorf("%w: connection reset", store.ErrUnknown)
+	errSimRefused      = fmt.Errorf("%w: connection refused", store.ErrNotApplied)
+	errSimLocked       = fmt.Errorf("%w: locked", store.ErrNotApplied)
+	errSimUnclassified = fmt.Errorf("an error of another kind")
 )
 
 // simNet is the network between the processes and the store. It loses, delays and duplicates
@@ -54,20 +54,20 @@ type simNet struct {
 
 // simFate describes what the network does to one call.
 type simFate struct {
-	there, back time.Duration
-	lost        bool            // the request never arrives
-	mute        bool            // the response never arrives
-	heard       error           // the error that the caller receives after a loss; nil means that the call times out
-	copies      []time.Duration // delays after which duplicates of the request arrive
+	requestDelay, responseDelay time.Duration
+	requestLost                 bool            // the request never arrives
+	responseLost                bool            // the response never arrives
+	callerErr                   error           // the error that the caller receives after a loss; nil means that the call times out
+	duplicates                  []time.Duration // delays after which duplicates of the request arrive
 }
 
 // simRates holds the probability of each network fault, per call.
 type simRates struct {
-	lost, mute, slow, copies float64
+	requestLost, responseLost, slow, duplicated float64
 }
 
 func (n *simNet) fate(c *simCall) simFate {
-	f := simFate{there: n.travel(), back: n.travel()}
+	f := simFate{requestDelay: n.latency(), responseDelay: n.latency()}
 	if n.w.healed {
 		return f
 	}
@@ -85,37 +85,37 @@ func (n *simNet) fate(c *simCall) simFate {
 	}
 	r := n.rand
 	switch x := r.Float64(); {
-	case x < rates.lost:
-		f.lost = true
-		f.heard = []error{nil, errSimReset, errSimRefused, errSimOdd}[r.IntN(4)]
-	case x < rates.lost+rates.mute:
-		f.mute = true
-		f.heard = []error{nil, errSimReset, nil, errSimOdd}[r.IntN(4)]
+	case x < rates.requestLost:
+		f.requestLost = true
+		f.callerErr = []error{nil, errSimReset, errSimRefused, errSimUnclassified}[r.IntN(4)]
+	case x < rates.requestLost+rates.responseLost:
+		f.responseLost = true
+		f.callerErr = []error{nil, errSimReset, nil, errSimUnclassified}[r.IntN(4)]
 	}
 	if r.Float64() < rates.slow {
-		f.there += n.long(20 * time.Second)
+		f.requestDelay += n.randomDelay(20 * time.Second)
 	}
 	if r.Float64() < rates.slow {
-		f.back += n.long(20 * time.Second)
+		f.responseDelay += n.randomDelay(20 * time.Second)
 	}
-	for r.Float64() < rates.copies {
-		f.copies = append(f.copies, n.long(20*time.Minute))
+	for r.Float64() < rates.duplicated {
+		f.duplicates = append(f.duplicates, n.randomDelay(20*time.Minute))
 	}
 	return f
 }
 
-func (n *simNet) travel() time.Duration {
+func (n *simNet) latency() time.Duration {
 	return time.Duration(100+n.rand.IntN(2000)) * time.Microsecond
 }
 
 // randomDelay returns a random duration up to limit, biased towards short ones.
-func (n *simNet) long(most time.Duration) time.Duration {
+func (n *simNet) randomDelay(limit time.Duration) time.Duration {
 	x := n.rand.Float64()
-	return time.Duration(float64(most) * x * x * x)
+	return time.Duration(float64(limit) * x * x * x)
 }
 
 func (f *simFate) clean() bool {
-	return !f.lost && !f.mute && f.there+f.back < 100*time.Millisecond
+	return !f.requestLost && !f.responseLost && f.requestDelay+f.responseDelay < 100*time.Millisecond
 }
 
 // call sends a request to the store through the simulated network.
@@ -123,37 +123,37 @@ func (p *simProcess) call(verb, job string, timeout time.Duration, apply func(*s
 	w := p.w
 	c := &simCall{p: p, verb: verb, job: job, sent: w.now, deadline: p.node.mono() + int64(timeout), apply: apply, fail: fail}
 	p.calls = append(p.calls, c)
-	w.seen.Calls++
+	w.coverage.Calls++
 	f := w.net.fate(c)
-	if cut := p.node.cut; cut != 0 && !w.healed {
-		cut.spoil(&f)
+	if cut := p.node.partition; cut != 0 && !w.healed {
+		cut.applyTo(&f)
 	}
 	if !f.clean() {
-		c.spoil()
+		c.markFaulty()
 	}
-	for _, later := range f.copies {
-		w.after(f.there+later, func() { c.copyArrives() })
+	for _, later := range f.duplicates {
+		w.after(f.requestDelay+later, func() { c.deliverDuplicate() })
 	}
-	if f.lost {
-		w.seen.RequestsLost++
-		c.refused = errors.Is(f.heard, store.ErrNotApplied)
-		if f.heard != nil {
-			w.after(f.there, func() { c.resolve(c.fail(f.heard)) })
+	if f.requestLost {
+		w.coverage.RequestsLost++
+		c.refused = errors.Is(f.callerErr, store.ErrNotApplied)
+		if f.callerErr != nil {
+			w.after(f.requestDelay, func() { c.resolve(c.fail(f.callerErr)) })
 		}
 	} else {
-		w.after(f.there, func() { w.store.receive(c, f) })
+		w.after(f.requestDelay, func() { w.store.receive(c, f) })
 	}
-	if f.lost || f.mute || f.there+f.back > timeout/2 {
+	if f.requestLost || f.responseLost || f.requestDelay+f.responseDelay > timeout/2 {
 		c.awaitDeadline()
 	}
 }
 
 // markFaulty records that a fault affected the call. The process does not count as healthy until
 // the call has ended.
-func (c *simCall) spoil() {
-	if !c.unclean && !c.done {
-		c.unclean = true
-		c.p.unclean++
+func (c *simCall) markFaulty() {
+	if !c.faulty && !c.done {
+		c.faulty = true
+		c.p.faultyCalls++
 		c.p.node.disturb()
 	}
 }
@@ -165,40 +165,40 @@ func (c *simCall) awaitDeadline() {
 }
 
 // applyAndRespond applies the request to the store and sends the response.
-func (c *simCall) answerWith(f simFate) {
+func (c *simCall) applyAndRespond(f simFate) {
 	w := c.p.w
-	c.applied, c.copy = true, false
+	c.applied, c.isDuplicate = true, false
 	if c.done || c.p.dead {
-		w.seen.AppliedAfterDeadline++
+		w.coverage.AppliedAfterDeadline++
 	}
 	reply := c.apply(c)
-	if f.mute {
-		w.seen.AnswersLost++
-		if f.heard != nil {
-			w.after(f.back, func() { c.resolve(c.fail(f.heard)) })
+	if f.responseLost {
+		w.coverage.AnswersLost++
+		if f.callerErr != nil {
+			w.after(f.responseDelay, func() { c.resolve(c.fail(f.callerErr)) })
 		} else {
 			c.awaitDeadline()
 		}
 		return
 	}
-	w.after(f.back, func() {
-		if c.p.node.cut == 0 {
+	w.after(f.responseDelay, func() {
+		if c.p.node.partition == 0 {
 			c.resolve(reply)
 		} else if !c.done {
-			w.seen.AnswersLost++
+			w.coverage.AnswersLost++
 			c.awaitDeadline()
 		}
 	})
 }
 
-func (c *simCall) copyArrives() {
+func (c *simCall) deliverDuplicate() {
 	w := c.p.w
 	if w.healed || w.store.down() || c.refused {
 		return
 	}
-	w.seen.Copies++
-	w.note(simEntry{who: "net", what: "delivers a duplicate {text} of " + c.p.name, job: c.job, text: c.verb, aside: c.job == ""})
-	c.copy = true
+	w.coverage.Copies++
+	w.record(simEntry{actor: "net", what: "delivers a duplicate {text} of " + c.p.name, job: c.job, text: c.verb, verboseOnly: c.job == ""})
+	c.isDuplicate = true
 	c.apply(c)
 }
 
@@ -224,7 +224,7 @@ func (c *simCall) expire() {
 		c.awaitDeadline() // the node was suspended, so its monotonic clock has not reached the deadline
 		return
 	}
-	c.spoil() // covers a partition that began while the response was in flight
+	c.markFaulty() // covers a partition that began while the response was in flight
 	c.close()
 	c.p.step(c.fail(errSimTimeout))
 }
@@ -251,32 +251,32 @@ func (c *simCall) close() {
 	if i := slices.Index(p.calls, c); i >= 0 {
 		p.calls = slices.Delete(p.calls, i, i+1)
 	}
-	if c.unclean {
-		p.unclean--
+	if c.faulty {
+		p.faultyCalls--
 		p.node.disturb()
 	}
 }
 
 // simPartition is a kind of network partition between a node and the store.
-type simCut uint8
+type simPartition uint8
 
 const (
-	cutSilent  simCut = iota + 1 // requests are dropped and calls time out
-	cutRefused                   // calls fail immediately with ErrNotApplied
-	cutOneWay                    // requests arrive, but responses are dropped
+	partitionSilent  simPartition = iota + 1 // requests are dropped and calls time out
+	partitionRefused                         // calls fail immediately with ErrNotApplied
+	partitionOneWay                          // requests arrive, but responses are dropped
 )
 
-func (c simCut) String() string {
+func (c simPartition) String() string {
 	return [...]string{"", "requests are dropped", "connections are refused", "responses are dropped"}[c]
 }
 
-func (c simCut) spoil(f *simFate) {
+func (c simPartition) applyTo(f *simFate) {
 	switch c {
-	case cutSilent:
-		f.lost, f.heard = true, nil
-	case cutRefused:
-		f.lost, f.heard = true, errSimRefused
-	case cutOneWay:
-		f.mute, f.heard = true, nil
+	case partitionSilent:
+		f.requestLost, f.callerErr = true, nil
+	case partitionRefused:
+		f.requestLost, f.callerErr = true, errSimRefused
+	case partitionOneWay:
+		f.responseLost, f.callerErr = true, nil
 	}
 }

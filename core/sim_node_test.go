@@ -21,19 +21,19 @@ type simNode struct {
 	pauses    int   // number of pauses so far
 	resumed   int64 // true time when the last pause ended
 
-	cut     simCut // the current partition from the store; 0 if there is none
-	cutEnds int64
+	partition     simPartition // the current partition from the store; 0 if there is none
+	partitionEnds int64
 
-	starts    int
-	deployed  int   // the version of the job timings that the next process uses
-	disturbed int64 // true time of the last fault that affected the node
-	settled   int64 // true time when the effects of the last pause or clock step end
-	back      int64 // true time when its wall clock last went back
-	woke      int64 // true time when it last woke from a suspend
+	starts         int
+	deployed       int   // the version of the job timings that the next process uses
+	disturbedAt    int64 // true time of the last fault that affected the node
+	settledAt      int64 // true time when the effects of the last pause or clock step end
+	clockSetBackAt int64 // true time when its wall clock last went back
+	wokeAt         int64 // true time when it last woke from a suspend
 }
 
 func newSimNode(w *simWorld, no int) *simNode {
-	n := &simNode{w: w, no: no, name: string(rune('a' + no)), back: -1 << 62, woke: -1 << 62}
+	n := &simNode{w: w, no: no, name: string(rune('a' + no)), clockSetBackAt: -1 << 62, wokeAt: -1 << 62}
 	n.offset = int64(w.plan.skews[no])
 	return n
 }
@@ -43,23 +43,23 @@ func (n *simNode) mono() int64 { return n.w.now - n.lag }
 
 // disturb records a fault on the node, which exempts it for a while from the invariants that apply
 // only to healthy instances.
-func (n *simNode) disturb() { n.disturbed = max(n.disturbed, n.w.now) }
+func (n *simNode) disturb() { n.disturbedAt = max(n.disturbedAt, n.w.now) }
 
 // disturbClocks records a clock fault. The exemption lasts for maxSleep, because a process may not
 // notice the change until its timer next fires.
 func (n *simNode) disturbClocks() {
-	n.disturbed = n.w.now + int64(maxSleep+time.Second)
-	n.settled = n.disturbed
+	n.disturbedAt = n.w.now + int64(maxSleep+time.Second)
+	n.settledAt = n.disturbedAt
 }
 
 // start starts a process unless one is running.
 func (n *simNode) start() {
-	if n.proc != nil || n.paused || n.w.broken != nil {
+	if n.proc != nil || n.paused || n.w.violation != nil {
 		return
 	}
 	n.starts++
 	n.proc = newSimProcess(n, fmt.Sprintf("%s%d", n.name, n.starts))
-	n.w.note(simEntry{who: n.proc.name, what: "starts"})
+	n.w.record(simEntry{actor: n.proc.name, what: "starts"})
 	n.proc.begin()
 }
 
@@ -78,7 +78,7 @@ func (n *simNode) crash() {
 	if n.proc == nil {
 		return
 	}
-	n.w.note(simEntry{who: n.proc.name, what: "crashes"})
+	n.w.record(simEntry{actor: n.proc.name, what: "crashes"})
 	n.proc.die()
 }
 
@@ -94,7 +94,7 @@ func (n *simNode) pause(d time.Duration, suspend bool) {
 	if suspend {
 		what = "is suspended for {d}"
 	}
-	n.w.note(simEntry{who: n.name, what: what, d: d})
+	n.w.record(simEntry{actor: n.name, what: what, d: d})
 	pause := n.pauses
 	n.w.after(d, func() {
 		if n.paused && n.pauses == pause {
@@ -105,61 +105,63 @@ func (n *simNode) pause(d time.Duration, suspend bool) {
 
 func (n *simNode) wake() {
 	d := n.w.now - n.pausedAt
-	if n.back >= n.pausedAt {
-		n.back = n.w.now // the process could not notice the step during the pause
+	if n.clockSetBackAt >= n.pausedAt {
+		n.clockSetBackAt = n.w.now // the process could not notice the step during the pause
 	}
 	if n.suspended {
 		n.lag += d
-		n.woke = n.w.now
+		n.wokeAt = n.w.now
 		n.disturbClocks()
 		// A claim that was waiting for the store's clock resumes its wait only now.
-		n.settled += int64(n.w.plan.longest(func(t *Timing) time.Duration { return t.MaxLate }))
+		n.settledAt += int64(n.w.plan.maxTiming(func(t *Timing) time.Duration { return t.MaxLate }))
 	}
 	n.paused, n.suspended, n.resumed = false, false, n.w.now
 	n.disturb()
-	n.settled = max(n.settled, n.w.now)
-	n.w.note(simEntry{who: n.name, what: "wakes"})
+	n.settledAt = max(n.settledAt, n.w.now)
+	n.w.record(simEntry{actor: n.name, what: "wakes"})
 	if n.proc != nil {
 		n.proc.wake(d)
 	}
 }
 
 // stepClock moves the wall clock by the given amount.
-func (n *simNode) step(by time.Duration) {
+func (n *simNode) stepClock(by time.Duration) {
 	n.offset += int64(by)
 	n.disturbClocks()
 	if by < 0 {
-		n.back = n.w.now
+		n.clockSetBackAt = n.w.now
 	}
-	n.w.note(simEntry{who: n.name, what: "has its wall clock stepped by {d}", d: by})
+	n.w.record(simEntry{actor: n.name, what: "has its wall clock stepped by {d}", d: by})
 }
 
 // clocksMissedTime reports whether both clocks may have missed time since the given true time: a
 // suspend stopped the monotonic clock, and the wall clock was set back. A process cannot measure
 // its lease in that case, so the lease invariants do not apply.
-func (n *simNode) clocksHide(since int64) bool { return n.back >= since && n.woke >= since }
+func (n *simNode) clocksMissedTime(since int64) bool {
+	return n.clockSetBackAt >= since && n.wokeAt >= since
+}
 
 // wentBack reports whether the wall clock was set back recently, so that a slot that was due may no
 // longer be due.
-func (n *simNode) wentBack() bool { return n.w.now-n.back < int64(15*time.Minute) }
+func (n *simNode) wentBack() bool { return n.w.now-n.clockSetBackAt < int64(15*time.Minute) }
 
 // cutOff partitions the node from the store for d.
-func (n *simNode) cutOff(how simCut, d time.Duration) {
-	n.cut, n.cutEnds = how, n.w.now+int64(d)
+func (n *simNode) cutOff(how simPartition, d time.Duration) {
+	n.partition, n.partitionEnds = how, n.w.now+int64(d)
 	n.disturb()
-	n.w.note(simEntry{who: n.name, what: "is cut off from the store for {d}: {text}", d: d, text: how.String()})
+	n.w.record(simEntry{actor: n.name, what: "is cut off from the store for {d}: {text}", d: d, text: how.String()})
 	n.w.after(d, func() {
-		if n.cut != 0 && n.w.now >= n.cutEnds {
+		if n.partition != 0 && n.w.now >= n.partitionEnds {
 			n.reconnect()
 		}
 	})
 }
 
 func (n *simNode) reconnect() {
-	if n.cut != 0 {
-		n.cut = 0
+	if n.partition != 0 {
+		n.partition = 0
 		n.disturb()
-		n.w.note(simEntry{who: n.name, what: "reaches the store again"})
+		n.w.record(simEntry{actor: n.name, what: "reaches the store again"})
 	}
 }
 
@@ -169,7 +171,7 @@ func (n *simNode) heal() {
 	}
 	n.reconnect()
 	if off := time.Duration(n.offset); off.Abs() > time.Second {
-		n.step(-off)
+		n.stepClock(-off)
 	}
 }
 
@@ -177,10 +179,10 @@ func (n *simNode) heal() {
 // have been free of faults. ok is false if a fault is active now.
 func (p *simProcess) healthySince() (since int64, ok bool) {
 	n := p.node
-	if p.dead || p.stopping || n.paused || n.cut != 0 || n.w.store.down() || p.unclean > 0 {
+	if p.dead || p.stopping || n.paused || n.partition != 0 || n.w.store.down() || p.faultyCalls > 0 {
 		return 0, false
 	}
-	since = max(p.started, n.disturbed, n.w.store.disturbed)
+	since = max(p.started, n.disturbedAt, n.w.store.disturbedAt)
 	return since, since <= n.w.now
 }
 

@@ -26,14 +26,14 @@ type simPlan struct {
 	claimOnly model.ClaimOnly
 	fault     model.Fault
 
-	skews      []time.Duration // wall clock offset of each node
-	maxRuns    []int           // MaxRuns of each node
-	atOnce     int             // limit on claims in flight per node; 0 means the default
-	storeSkew  time.Duration
-	rates      simRates // network fault rates outside a storm
-	stormRates simRates // network fault rates during a storm
-	faults     []simFaultRate
-	leftOut    map[string]bool // fault kinds that are disabled in a shrunk plan
+	skews          []time.Duration // wall clock offset of each node
+	maxRuns        []int           // MaxRuns of each node
+	maxInFlight    int             // limit on claims in flight per node; 0 means the default
+	storeSkew      time.Duration
+	rates          simRates // network fault rates outside a storm
+	stormRates     simRates // network fault rates during a storm
+	faults         []simFaultRate
+	disabledFaults map[string]bool // fault kinds that are disabled in a shrunk plan
 }
 
 // simJob is a job of the fleet. It has two versions of its timing, and a deploy switches the nodes
@@ -73,7 +73,7 @@ func (p *simPlan) describeStore() store.Description {
 	return d
 }
 
-func (p *simPlan) longest(of func(*Timing) time.Duration) time.Duration {
+func (p *simPlan) maxTiming(of func(*Timing) time.Duration) time.Duration {
 	var d time.Duration
 	for i := range p.jobs {
 		for version := range 2 {
@@ -83,38 +83,38 @@ func (p *simPlan) longest(of func(*Timing) time.Duration) time.Duration {
 	return d
 }
 
-func (p *simPlan) longestLease() time.Duration {
-	return p.longest(func(t *Timing) time.Duration { return t.Lease })
+func (p *simPlan) maxLease() time.Duration {
+	return p.maxTiming(func(t *Timing) time.Duration { return t.Lease })
 }
 
-func (p *simPlan) longestHeartbeat() time.Duration {
-	return p.longest(func(t *Timing) time.Duration { return t.Heartbeat })
+func (p *simPlan) maxHeartbeat() time.Duration {
+	return p.maxTiming(func(t *Timing) time.Duration { return t.Heartbeat })
 }
 
-func (p *simPlan) longestStop() time.Duration {
-	return p.longest(func(t *Timing) time.Duration { return t.StopTimeout })
+func (p *simPlan) maxStopTimeout() time.Duration {
+	return p.maxTiming(func(t *Timing) time.Duration { return t.StopTimeout })
 }
 
 // simWorkload describes how long a job's handlers run and how they behave.
 type simWorkload struct {
-	typical                  time.Duration
-	fails, panics            float64 // probabilities, as are the next four fields
-	disobeys, finishesAnyway float64
-	hangs                    float64
-	takesLong                float64 // the handler runs ten times as long
-	alwaysSame               bool
-	shorter                  map[int]time.Duration // overrides typical for the slots at these minutes of the hour
+	typical                       time.Duration
+	fails, panics                 float64 // probabilities, as are the next four fields
+	ignoresCancel, finishesAnyway float64
+	hangs                         float64
+	takesLong                     float64 // the handler runs ten times as long
+	fixedDuration                 bool
+	shorter                       map[int]time.Duration // overrides typical for the slots at these minutes of the hour
 }
 
 type simWork struct {
 	takes  time.Duration
 	result error
-	obeys  simObedience
+	obeys  simCancelBehavior
 }
 
 // draw returns the duration and behaviour of one attempt's handler. The result depends only on the
 // seed and the attempt, so it does not change when a plan is shrunk.
-func (l *simWorkload) of(w *simWorld, run *Run) simWork {
+func (l *simWorkload) draw(w *simWorld, run *Run) simWork {
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s %d %d", run.Job, run.Slot, run.Attempt)
 	r := rand.New(rand.NewPCG(w.plan.seed, h.Sum64()))
@@ -122,7 +122,7 @@ func (l *simWorkload) of(w *simWorld, run *Run) simWork {
 	if takes, ok := l.shorter[run.ScheduledAt.Minute()]; ok {
 		work.takes = takes
 	}
-	if !l.alwaysSame {
+	if !l.fixedDuration {
 		work.takes = time.Duration(float64(l.typical) * (0.3 + 1.4*r.Float64()))
 	}
 	if r.Float64() < l.takesLong {
@@ -135,9 +135,9 @@ func (l *simWorkload) of(w *simWorld, run *Run) simWork {
 		work.result = errSimBoom
 	}
 	switch x := r.Float64(); {
-	case x < l.disobeys:
+	case x < l.ignoresCancel:
 		work.obeys = ignores
-	case x < l.disobeys+l.finishesAnyway:
+	case x < l.ignoresCancel+l.finishesAnyway:
 		work.obeys = obeysWithNil
 	}
 	if r.Float64() < l.hangs {
@@ -148,13 +148,13 @@ func (l *simWorkload) of(w *simWorld, run *Run) simWork {
 
 // unevenSchedule is a schedule with gaps of different lengths. Its elements are seconds past each
 // hour. MinGap is larger than the smallest real gap, as it can be at a daylight saving transition.
-type uneven []int64
+type unevenSchedule []int64
 
-var _ Schedule = uneven(nil)
+var _ Schedule = unevenSchedule(nil)
 
 const simHour = int64(time.Hour / time.Millisecond)
 
-func (u uneven) Next(after time.Time) time.Time {
+func (u unevenSchedule) Next(after time.Time) time.Time {
 	ms := after.UnixMilli()
 	for hour := floorDiv(ms, simHour) * simHour; ; hour += simHour {
 		for _, s := range u {
@@ -165,7 +165,7 @@ func (u uneven) Next(after time.Time) time.Time {
 	}
 }
 
-func (u uneven) Prev(at time.Time) time.Time {
+func (u unevenSchedule) Prev(at time.Time) time.Time {
 	ms := at.UnixMilli()
 	for hour := floorDiv(ms, simHour) * simHour; ; hour -= simHour {
 		for i := len(u) - 1; i >= 0; i-- {
@@ -176,8 +176,10 @@ func (u uneven) Prev(at time.Time) time.Time {
 	}
 }
 
-func (u uneven) MinGap() time.Duration { return time.Minute }
-func (u uneven) String() string        { return "uneven " + strings.Trim(fmt.Sprint([]int64(u)), "[]") }
+func (u unevenSchedule) MinGap() time.Duration { return time.Minute }
+func (u unevenSchedule) String() string {
+	return "uneven " + strings.Trim(fmt.Sprint([]int64(u)), "[]")
+}
 
 // describe summarizes the plan in a few lines. If job is not empty, other jobs are omitted.
 func (p *simPlan) describe(job string) string {

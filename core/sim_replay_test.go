@@ -55,7 +55,7 @@ func parseReplay(line string) (r simReplay, err error) {
 }
 
 func (r simReplay) plan() *simPlan {
-	p := planOf(r.seed, r.length)
+	p := planForSeed(r.seed, r.length)
 	p.faults = slices.DeleteFunc(p.faults, func(f simFaultRate) bool { return slices.Contains(r.without, f.kind) })
 	if slices.Contains(r.without, "rates") {
 		p.rates = simRates{}
@@ -75,18 +75,18 @@ func (r simReplay) plan() *simPlan {
 // long as the same invariant is still violated. It returns the result and its report.
 func (r simReplay) shrink() (simReplay, string) {
 	w := simulate(r.plan())
-	if w.broken == nil {
+	if w.violation == nil {
 		return r, "no invariant was violated"
 	}
-	rule := w.broken.rule
+	rule := w.violation.rule
 	try := func(s simReplay) {
 		s.length = min(r.length, (time.Duration(w.now) + time.Minute).Round(time.Second))
-		if x := simulate(s.plan()); x.broken != nil && x.broken.rule == rule {
+		if x := simulate(s.plan()); x.violation != nil && x.violation.rule == rule {
 			r, w = s, x
 		}
 	}
 	try(r)
-	if j := w.broken.job; j != "" {
+	if j := w.violation.job; j != "" {
 		s := r
 		s.jobs = []string{j}
 		try(s)
@@ -101,7 +101,7 @@ func (r simReplay) shrink() (simReplay, string) {
 		try(s)
 	}
 	try(r) // end right after the violation
-	return r, w.story()
+	return r, w.report()
 }
 
 // TestSimulationRegressions replays the simulations that once failed. A replay changes its meaning
@@ -122,8 +122,8 @@ func TestSimulationKept(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}
-		if w := simulate(r.plan()); w.broken != nil {
-			t.Errorf("%v\n%s", r, w.story())
+		if w := simulate(r.plan()); w.violation != nil {
+			t.Errorf("%v\n%s", r, w.report())
 		}
 		played++
 	}

@@ -8,57 +8,57 @@ import (
 // The names of the simulation's invariants. They check what docs/reference/guarantees.md promises, and no
 // more.
 const (
-	ruleOneWinner = "one winner per attempt"
-	ruleOneWish   = "one claim id per claim and per attempt"
-	ruleTokens    = "tokens increase"
-	ruleHeld      = "no second attempt while the first is held"
-	ruleAlone     = "never two live leases of a skip job"
-	ruleOver      = "a run that ended is not run again"
-	ruleAttempts  = "no more than max attempts"
-	ruleBegunOnce = "with MaxAttempts 1, a handler starts at most once"
-	ruleNewest    = "no slot is run after a newer one"
-	ruleLate      = "no first attempt later than max late"
-	ruleEarly     = "no first attempt before its slot"
-	ruleDead      = "requests of a stale attempt have no effect"
-	ruleVerdict   = "every verdict matches the ledger"
-	ruleRecall    = "recall lists exactly the unfinished runs"
-	ruleHistory   = "history matches the ledger"
-	ruleValid     = "no request is invalid"
+	ruleOneWinner  = "one winner per attempt"
+	ruleOneClaimID = "one claim id per claim and per attempt"
+	ruleTokens     = "tokens increase"
+	ruleHeld       = "no second attempt while the first is held"
+	ruleNoOverlap  = "never two live leases of a skip job"
+	ruleOver       = "a run that ended is not run again"
+	ruleAttempts   = "no more than max attempts"
+	ruleBegunOnce  = "with MaxAttempts 1, a handler starts at most once"
+	ruleNewest     = "no slot is run after a newer one"
+	ruleLate       = "no first attempt later than max late"
+	ruleEarly      = "no first attempt before its slot"
+	ruleDead       = "requests of a stale attempt have no effect"
+	ruleVerdict    = "every verdict matches the ledger"
+	ruleRecall     = "recall lists exactly the unfinished runs"
+	ruleHistory    = "history matches the ledger"
+	ruleValid      = "no request is invalid"
 
-	ruleGranted   = "a handler starts only on a grant of its own, once"
-	ruleBeside    = "no instance runs two handlers for the same run"
-	ruleStartDead = "no handler starts on a dead attempt"
-	ruleBelief    = "no holder assumes a longer lease than the store grants"
-	ruleLost      = "a lost run is cancelled and not reported"
-	ruleReturned  = "a run is finished only when its handler has returned"
-	ruleStuck     = "a handler that ignores its context is not renewed indefinitely"
-	ruleOutcome   = "a run ends as its handler returned"
-	ruleRepeat    = "a finish is repeated until it is recorded, lost or the stop timeout is over"
-	ruleUnproven  = "a recorded attempt is not reported as lost"
-	ruleTimeout   = "a handler that runs longer than its timeout is cancelled"
-	ruleUnheard   = "an expired lease is reported, and cancels the handler under CancelHandler"
-	ruleStopped   = "a stopping instance claims and starts nothing"
-	ruleStops     = "a stopping instance stops in time"
-	ruleHandsOver = "a stopped instance leaves nothing open"
-	ruleCapacity  = "no more than MaxRuns"
-	ruleNewer     = "a newer slot that is due is claimed before a takeover"
-	ruleTakesReal = "a takeover is of a run that was granted"
-	ruleClaimOnly = "claim-only: claims and finishes only"
-	ruleRates     = "recalls once a heartbeat and once a lease"
-	ruleSpin      = "no spinning"
-	ruleTimer     = "the longest timer is a minute"
+	ruleGranted      = "a handler starts only on a grant of its own, once"
+	ruleOneHandler   = "no instance runs two handlers for the same run"
+	ruleStartDead    = "no handler starts on a dead attempt"
+	ruleAssumedLease = "no holder assumes a longer lease than the store grants"
+	ruleLost         = "a lost run is cancelled and not reported"
+	ruleReturned     = "a run is finished only when its handler has returned"
+	ruleStuck        = "a handler that ignores its context is not renewed indefinitely"
+	ruleOutcome      = "a run ends as its handler returned"
+	ruleRepeat       = "a finish is repeated until it is recorded, lost or the stop timeout is over"
+	ruleUnproven     = "a recorded attempt is not reported as lost"
+	ruleTimeout      = "a handler that runs longer than its timeout is cancelled"
+	ruleUnconfirmed  = "an expired lease is reported, and cancels the handler under CancelHandler"
+	ruleStopped      = "a stopping instance claims and starts nothing"
+	ruleStops        = "a stopping instance stops in time"
+	ruleHandsOver    = "a stopped instance leaves nothing open"
+	ruleCapacity     = "no more than MaxRuns"
+	ruleNewer        = "a newer slot that is due is claimed before a takeover"
+	ruleTakesReal    = "a takeover is of a run that was granted"
+	ruleClaimOnly    = "claim-only: claims and finishes only"
+	ruleRates        = "recalls once a heartbeat and once a lease"
+	ruleSpin         = "no spinning"
+	ruleTimer        = "the longest timer is a minute"
 
-	ruleNamed    = "every due slot ends as a run or as a Skipped event"
-	ruleSkew     = "an instance reports clock skew"
-	ruleAsks     = "a healthy instance claims every slot in time"
-	ruleReached  = "an early claim is resent when the store's clock reaches the slot"
-	ruleStarve   = "no slot is lost while a healthy instance is up"
-	ruleTakeover = "a run is taken over in time"
-	ruleHealthy  = "a healthy holder is never replaced"
-	ruleCatchUp  = "a missed slot is caught up"
-	ruleOnce     = "catch-up runs the newest missed slot, once"
-	ruleSkipped  = "catch-up does not run what overlap skipped"
-	ruleTidy     = "nothing stays running once all have stopped and one has started again"
+	ruleAccounted   = "every due slot ends as a run or as a Skipped event"
+	ruleSkew        = "an instance reports clock skew"
+	ruleClaims      = "a healthy instance claims every slot in time"
+	ruleReached     = "an early claim is resent when the store's clock reaches the slot"
+	ruleStarve      = "no slot is lost while a healthy instance is up"
+	ruleTakeover    = "a run is taken over in time"
+	ruleHealthy     = "a healthy holder is never replaced"
+	ruleCatchUp     = "a missed slot is caught up"
+	ruleOnce        = "catch-up runs the newest missed slot, once"
+	ruleSkipped     = "catch-up does not run what overlap skipped"
+	ruleNothingLeft = "nothing stays running once all have stopped and one has started again"
 )
 
 // simViolation describes a violated invariant.
@@ -80,7 +80,7 @@ func (v *simViolation) String() string {
 // fail records a violation, which ends the simulation. Only the first violation is kept. A simCase
 // may tolerate one invariant in order to observe its consequences.
 func (w *simWorld) fail(rule string, from int64, job string, slot int64, format string, args ...any) {
-	if w.broken != nil || w.tolerated == rule {
+	if w.violation != nil || w.tolerated == rule {
 		return
 	}
 	text := fmt.Sprintf(format, args...)
@@ -91,7 +91,7 @@ func (w *simWorld) fail(rule string, from int64, job string, slot int64, format 
 		}
 		text = where + ": " + text
 	}
-	w.broken = &simViolation{rule: rule, text: text, job: job, slot: slot, from: from}
+	w.violation = &simViolation{rule: rule, text: text, job: job, slot: slot, from: from}
 }
 
 func simItoa(n int) string { return strconv.Itoa(n) }

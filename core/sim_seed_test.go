@@ -12,7 +12,7 @@ import (
 // planForSeed derives a plan from a seed. seed%8 selects the fault profile: 0 has no faults, 1 to 4
 // each have one family of faults, and 5 and 6 have all of them. 7 is the hard profile, with more
 // frequent faults and with jobs whose runs overlap constantly.
-func planOf(seed uint64, length time.Duration) *simPlan {
+func planForSeed(seed uint64, length time.Duration) *simPlan {
 	r := rand.New(rand.NewPCG(seed, 0x5EED))
 	p := &simPlan{seed: seed, length: length, kind: store.KindLease, nodes: 3 + r.IntN(3)}
 	if seed%10 == 9 {
@@ -20,7 +20,7 @@ func planOf(seed uint64, length time.Duration) *simPlan {
 		p.claimOnly = oneOf(r, model.ClaimOnly{}, model.ClaimOnly{NoFence: true}, model.ClaimOnly{Memory: store.Memory{Window: 4 * time.Minute}})
 	}
 	if seed%3 == 1 {
-		p.atOnce = 2 // low enough that claims have to queue
+		p.maxInFlight = 2 // low enough that claims have to queue
 	}
 	p.grace = oneOf(r, 0, 0, 5*time.Second)
 	for range p.nodes {
@@ -32,7 +32,7 @@ func planOf(seed uint64, length time.Duration) *simPlan {
 	} else {
 		p.addJobs(r)
 	}
-	p.addTrouble(r, seed%8)
+	p.addFaults(r, seed%8)
 	return p
 }
 
@@ -92,7 +92,7 @@ func (p *simPlan) callsPerDay() int {
 
 func (p *simPlan) job(r *rand.Rand, name string) simJob {
 	s := oneOf[Schedule](r, Every(5*time.Second), Every(15*time.Second), Every(30*time.Second), Every(time.Minute), Every(61_500*time.Millisecond), Every(2*time.Minute),
-		Every(5*time.Minute), Every(5*time.Minute), Every(10*time.Minute), Every(30*time.Minute), Every(time.Hour), uneven{0, 420, 1800, 1815, 3000})
+		Every(5*time.Minute), Every(5*time.Minute), Every(10*time.Minute), Every(30*time.Minute), Every(time.Hour), unevenSchedule{0, 420, 1800, 1815, 3000})
 	gap := s.MinGap()
 	j := simJob{name: name, schedule: s}
 	t := Timing{Overlap: oneOf(r, OverlapSkip, OverlapSkip, OverlapSkip, OverlapAllow)}
@@ -123,7 +123,7 @@ func (p *simPlan) job(r *rand.Rand, name string) simJob {
 		typical:        oneOf(r, 50*time.Millisecond, time.Second, gap/10, gap/4, gap, 2*gap+gap/3),
 		fails:          0.05,
 		panics:         0.02,
-		disobeys:       oneOf(r, 0, 0.2),
+		ignoresCancel:  oneOf(r, 0, 0.2),
 		finishesAnyway: 0.2,
 		takesLong:      oneOf(r, 0, 0.02),
 		hangs:          oneOf(r, 0, 0, 0.002),
@@ -142,7 +142,7 @@ type simFaultRate struct {
 }
 
 // addFaults adds the faults of one of the eight profiles described at planForSeed.
-func (p *simPlan) addTrouble(r *rand.Rand, sort uint64) {
+func (p *simPlan) addFaults(r *rand.Rand, sort uint64) {
 	all, hard := sort >= 5, sort == 7
 	add := func(is bool, faults ...simFaultRate) {
 		for _, f := range faults {
@@ -170,8 +170,8 @@ func (p *simPlan) addTrouble(r *rand.Rand, sort uint64) {
 		p.storeSkew = oneOf(r, 0, between(r, -3*time.Second, 3*time.Second))
 	}
 	if sort == 3 || all {
-		p.rates = simRates{lost: oneOf(r, 0, 0.002, 0.01), mute: oneOf(r, 0, 0.002, 0.01), slow: oneOf(r, 0, 0.005), copies: oneOf(r, 0, 0.005, 0.02)}
-		p.stormRates = simRates{lost: 0.15, mute: 0.15, slow: 0.2, copies: 0.2}
+		p.rates = simRates{requestLost: oneOf(r, 0, 0.002, 0.01), responseLost: oneOf(r, 0, 0.002, 0.01), slow: oneOf(r, 0, 0.005), duplicated: oneOf(r, 0, 0.005, 0.02)}
+		p.stormRates = simRates{requestLost: 0.15, responseLost: 0.15, slow: 0.2, duplicated: 0.2}
 	}
 	if all && r.IntN(2) == 0 {
 		p.maxRuns[r.IntN(p.nodes)] = 1 + r.IntN(2)

@@ -11,10 +11,10 @@ import (
 
 // simStore wraps the reference store with a clock that can jump and with outages.
 type simStore struct {
-	w         *simWorld
-	model     *model.Store
-	offset    int64 // its clock − true time
-	disturbed int64 // true time of the last fault that affected the store
+	w           *simWorld
+	model       *model.Store
+	offset      int64 // its clock − true time
+	disturbedAt int64 // true time of the last fault that affected the store
 
 	outage simOutage
 	until  int64    // true time when the outage ends
@@ -56,9 +56,9 @@ func (s *simStore) now() int64 { return (simEpoch + s.w.now + s.offset) / int64(
 func (s *simStore) down() bool { return s.outage != 0 }
 
 func (s *simStore) fail(how simOutage, d time.Duration) {
-	s.w.note(simEntry{who: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
+	s.w.record(simEntry{actor: "store", what: "is unavailable for {d}: it {text}", d: d, text: how.String()})
 	s.outage, s.until = how, s.w.now+int64(d)
-	s.disturbed = s.w.now
+	s.disturbedAt = s.w.now
 	s.w.after(d, func() {
 		if s.outage != 0 && s.w.now >= s.until {
 			s.restore()
@@ -67,8 +67,8 @@ func (s *simStore) fail(how simOutage, d time.Duration) {
 }
 
 func (s *simStore) restore() {
-	s.outage, s.disturbed = 0, s.w.now
-	s.w.note(simEntry{who: "store", what: "is back"})
+	s.outage, s.disturbedAt = 0, s.w.now
+	s.w.record(simEntry{actor: "store", what: "is back"})
 	held := s.held
 	s.held = nil
 	for _, apply := range held {
@@ -79,13 +79,13 @@ func (s *simStore) restore() {
 // jump moves the store's clock. A forward jump expires leases early, so their holders are exempt
 // from the lease invariants until they next renew.
 func (s *simStore) jump(by time.Duration) {
-	s.w.note(simEntry{who: "store", what: "has its clock moved by {d}", d: by})
+	s.w.record(simEntry{actor: "store", what: "has its clock moved by {d}", d: by})
 	s.offset += int64(by)
-	s.disturbed = s.w.now
-	s.w.seen.StoreJumps++
+	s.disturbedAt = s.w.now
+	s.w.coverage.StoreJumps++
 	if by > 0 {
 		for _, l := range s.w.ledger {
-			l.shake()
+			l.markClockJump()
 		}
 	}
 }
@@ -104,47 +104,47 @@ func (s *simStore) receive(c *simCall, f simFate) {
 	switch s.outage {
 	case outageRefuses:
 		c.refused = true
-		s.w.after(f.back, func() { c.resolve(c.fail(errSimRefused)) })
+		s.w.after(f.responseDelay, func() { c.resolve(c.fail(errSimRefused)) })
 		return
 	case outageSilent:
-		c.spoil()
+		c.markFaulty()
 		c.awaitDeadline()
 		return
 	case outageMute:
-		c.spoil()
-		f.mute, f.heard = true, nil
+		c.markFaulty()
+		f.responseLost, f.callerErr = true, nil
 	case outageStalled:
-		c.spoil()
-		s.held = append(s.held, func() { c.answerWith(f) })
+		c.markFaulty()
+		s.held = append(s.held, func() { c.applyAndRespond(f) })
 		c.awaitDeadline()
 		return
 	case outageLocked:
 		if c.verb != "recall" && c.verb != "history" && c.verb != "jobs" {
 			c.refused = true
-			s.w.after(f.back, func() { c.resolve(c.fail(errSimLocked)) })
+			s.w.after(f.responseDelay, func() { c.resolve(c.fail(errSimLocked)) })
 			return
 		}
 	}
-	c.answerWith(f)
+	c.applyAndRespond(f)
 }
 
 var simContext = context.Background()
 
 func (s *simStore) claim(p *simProcess, c *simCall, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	ans, err := s.model.Claim(simContext, req)
-	s.ledgerOf(req.Job).claimed(p, c, &req, &ans, err)
+	s.ledgerOf(req.Job).checkClaimResponse(p, c, &req, &ans, err)
 	return ans, err
 }
 
 func (s *simStore) heartbeat(c *simCall, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
 	ans, err := s.model.Heartbeat(simContext, req)
-	s.ledgerOf(req.Job).beaten(c, &req, &ans, err)
+	s.ledgerOf(req.Job).checkHeartbeatResponse(c, &req, &ans, err)
 	return ans, err
 }
 
 func (s *simStore) finish(c *simCall, req store.FinishRequest) (store.FinishAnswer, error) {
 	ans, err := s.model.Finish(simContext, req)
-	s.ledgerOf(req.Job).finished(c, &req, &ans, err)
+	s.ledgerOf(req.Job).checkFinishResponse(c, &req, &ans, err)
 	return ans, err
 }
 
@@ -155,7 +155,7 @@ func (s *simStore) unfinished(names []string) (store.UnfinishedAnswer, error) {
 	}
 	for _, l := range s.w.ledger {
 		if names == nil || slices.Contains(names, l.job) {
-			l.recalled(ans.Runs)
+			l.checkRecallResponse(ans.Runs)
 		}
 	}
 	return ans, err
@@ -166,7 +166,7 @@ func (s *simStore) history(job string, limit int) (store.HistoryAnswer, error) {
 	if err != nil {
 		s.w.fail(ruleValid, s.w.now, job, 0, "history: %v", err)
 	}
-	s.ledgerOf(job).remembered(ans.Attempts, limit)
+	s.ledgerOf(job).checkHistoryResponse(ans.Attempts, limit)
 	return ans, err
 }
 

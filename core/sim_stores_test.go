@@ -14,7 +14,7 @@ import (
 
 // undetectableFaults lists the store faults that the simulation cannot detect, with the reason. The
 // conformance suite covers them.
-var unseenFaults = map[model.Fault]string{
+var undetectableFaults = map[model.Fault]string{
 	model.FaultClaimNotAtomic:    "the simulation makes one call at a time",
 	model.FaultOverlapNotAtomic:  "the simulation makes one call at a time",
 	model.FaultIDAnyInstance:     "core never uses a claim id twice",
@@ -58,13 +58,13 @@ func TestSimulationStoreFaults(t *testing.T) {
 	}
 	var faults []model.Fault
 	for _, f := range model.Faults(store.KindLease) {
-		if unseenFaults[f] == "" {
+		if undetectableFaults[f] == "" {
 			faults = append(faults, f)
 		}
 	}
 	caught := make([]string, len(faults))
 	forEachSeed(len(faults), func(i uint64) bool {
-		caught[i] = catches(faults[i])
+		caught[i] = detectFault(faults[i])
 		return true
 	})
 	var table strings.Builder
@@ -74,28 +74,28 @@ func TestSimulationStoreFaults(t *testing.T) {
 		}
 		fmt.Fprintf(&table, "%-28v %s\n", f, caught[i])
 	}
-	for _, f := range slices.Sorted(maps.Keys(unseenFaults)) {
-		fmt.Fprintf(&table, "%-28v undetectable: %s\n", f, unseenFaults[f])
+	for _, f := range slices.Sorted(maps.Keys(undetectableFaults)) {
+		fmt.Fprintf(&table, "%-28v undetectable: %s\n", f, undetectableFaults[f])
 	}
 	t.Logf("\n%s", &table)
 }
 
 // detectFault returns the first invariant that a store with fault f violates, and the seed, or ""
 // if there is none. It tries the seeds of the hard profile first.
-func catches(f model.Fault) string {
+func detectFault(f model.Fault) string {
 	const hard, others = 40, 30
 	for k := range uint64(hard + others) {
 		seed := 8*k + 7
 		if k >= hard {
 			seed = k - hard
 		}
-		plan := planOf(seed, 6*time.Hour)
+		plan := planForSeed(seed, 6*time.Hour)
 		if plan.kind != store.KindLease {
 			continue
 		}
 		plan.fault = f
-		if w := simulate(plan); w.broken != nil {
-			return fmt.Sprintf("%s (seed %d)", w.broken.rule, seed)
+		if w := simulate(plan); w.violation != nil {
+			return fmt.Sprintf("%s (seed %d)", w.violation.rule, seed)
 		}
 	}
 	return ""

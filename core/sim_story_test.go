@@ -10,18 +10,18 @@ import (
 
 // simEntry is one entry of the trace. It is formatted only when a failure is reported.
 type simEntry struct {
-	at   int64
-	who  string
-	what string // {d}, {n}, {id}, {text} and {err} stand for the fields
-	job  string
-	slot int64
-	n    int64
-	d    time.Duration
-	id   store.ClaimID
-	text string
-	err  error
+	at    int64
+	actor string
+	what  string // {d}, {n}, {id}, {text} and {err} stand for the fields
+	job   string
+	slot  int64
+	n     int64
+	d     time.Duration
+	id    store.ClaimID
+	text  string
+	err   error
 
-	aside bool // omitted from a report unless -sim.long is set
+	verboseOnly bool // omitted from a report unless -sim.long is set
 }
 
 // simTrace holds the latest entries and a hash of all entries.
@@ -31,13 +31,13 @@ type simTrace struct {
 	hash uint64
 }
 
-func (w *simWorld) note(e simEntry) {
+func (w *simWorld) record(e simEntry) {
 	e.at = w.now
 	t := &w.trace
 	t.ring[t.n%uint64(len(t.ring))] = e
 	t.n++
 	h := t.hash
-	for _, x := range [...]uint64{uint64(e.at), uint64(e.slot), uint64(e.n), uint64(e.d), uint64(e.id[0])<<8 | uint64(e.id[15]), hashText(e.who), hashText(e.what)} {
+	for _, x := range [...]uint64{uint64(e.at), uint64(e.slot), uint64(e.n), uint64(e.d), uint64(e.id[0])<<8 | uint64(e.id[15]), hashText(e.actor), hashText(e.what)} {
 		h = (h ^ x) * 0x9E3779B97F4A7C15
 		h ^= h >> 29
 	}
@@ -57,8 +57,8 @@ func hashText(s string) uint64 {
 // report formats the part of the trace that led to the violation: the recent entries of the
 // affected run, the store's decisions about the job's other slots, and the faults of the nodes and
 // the store.
-func (w *simWorld) story() string {
-	v := w.broken
+func (w *simWorld) report() string {
+	v := w.violation
 	from := v.from - int64(5*time.Second)
 	if *simLong {
 		from -= int64(time.Hour)
@@ -100,7 +100,7 @@ func (w *simWorld) story() string {
 // from.
 func (v *simViolation) concerns(e *simEntry, now, from int64) bool {
 	switch {
-	case e.aside:
+	case e.verboseOnly:
 		return false
 	case e.job == "":
 		return e.at >= from-int64(10*time.Minute)
@@ -109,19 +109,19 @@ func (v *simViolation) concerns(e *simEntry, now, from int64) bool {
 	case e.slot == v.slot || v.slot == 0:
 		return true
 	}
-	return e.at >= now-int64(10*time.Second) || e.who == "store" && e.at >= now-int64(2*time.Minute)
+	return e.at >= now-int64(10*time.Second) || e.actor == "store" && e.at >= now-int64(2*time.Minute)
 }
 
 // kind returns the fields that an entry shares with its repetitions.
 func (e *simEntry) kind() simEntry {
-	return simEntry{who: e.who, what: e.what, job: e.job, slot: e.slot, id: e.id, text: e.text, d: e.d}
+	return simEntry{actor: e.actor, what: e.what, job: e.job, slot: e.slot, id: e.id, text: e.text, d: e.d}
 }
 
 // String formats the entry as a line of the report.
 func (e *simEntry) String() string {
 	what := strings.NewReplacer("{d}", e.d.Round(time.Millisecond).String(), "{n}", fmt.Sprint(e.n),
 		"{id}", e.id.String()[:6], "{text}", e.text, "{err}", fmt.Sprint(e.err)).Replace(e.what)
-	line := fmt.Sprintf("%s %-6s ", simClock(e.at), e.who)
+	line := fmt.Sprintf("%s %-6s ", simClock(e.at), e.actor)
 	if e.job != "" {
 		line += e.job + " "
 	}

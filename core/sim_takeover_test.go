@@ -10,9 +10,9 @@ import (
 // the run if this is its first attempt. before is the previous attempt, or nil.
 func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) {
 	if a.reason == store.ReasonCatchUp {
-		l.w.seen.CatchUps++
+		l.w.coverage.CatchUps++
 	}
-	if a.reason == store.ReasonCatchUp && !l.tooEarly[simAsker{p, a.run.slot}] {
+	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] {
 		if o := l.heldAt(a.run.slot); o != nil && a.skip {
 			l.fail(ruleSkipped, a.run.slot, "%s catches it up, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
 		}
@@ -25,12 +25,12 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 			continue
 		}
 		for _, h := range n.proc.handlers {
-			if h.run.Job != l.job || h.excused() || h.grant == a {
+			if h.run.Job != l.job || h.exemptFromLeaseChecks() || h.grant == a {
 				continue
 			}
 			if h.run.Slot == a.run.slot || a.skip || h.grant.skip {
-				if left := h.believes(); left > simGrain {
-					l.fail(ruleBelief, a.run.slot, "%s is granted the run while %s assumes that it holds %s for %v more", p.name, n.proc.name, simSlot(h.run.Slot), left)
+				if left := h.assumedLease(); left > simGrain {
+					l.fail(ruleAssumedLease, a.run.slot, "%s is granted the run while %s assumes that it holds %s for %v more", p.name, n.proc.name, simSlot(h.run.Slot), left)
 				}
 			}
 		}
@@ -94,7 +94,7 @@ func (l *simLedger) checkTakeovers(r *simRun) {
 func (l *simLedger) checkTakeover(r *simRun, q *simProcess) {
 	w, a := l.w, r.last()
 	since, ok := q.healthySince()
-	if !ok || q.maxRuns > 0 || q.jobs[l.no].absent || a.live(w.store.now()) || q.runs(l.job, r.slot) {
+	if !ok || q.maxRuns > 0 || q.jobs[l.no].absent || a.live(w.store.now()) || q.hasHandler(l.job, r.slot) {
 		return
 	}
 	v := q.jobs[l.no]
@@ -148,25 +148,25 @@ func (a *simAttempt) endTrue(w *simWorld) int64 {
 
 // checkOnlyHeldBy verifies that p, the only running process, holds every unfinished run.
 func (w *simWorld) checkOnlyHeldBy(p *simProcess) {
-	if w.broken != nil {
+	if w.violation != nil {
 		return
 	}
 	ans, _ := w.store.unfinished(nil)
 	for i := range ans.Runs {
 		u := &ans.Runs[i]
 		if u.Holder != p.name || !u.Open || u.Left == 0 {
-			w.fail(ruleTidy, w.now-int64(5*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, %v left, and %s has been up for %v", u.Attempt, u.Holder, u.Left, p.name, time.Duration(w.now-p.started).Round(time.Second))
+			w.fail(ruleNothingLeft, w.now-int64(5*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, %v left, and %s has been up for %v", u.Attempt, u.Holder, u.Left, p.name, time.Duration(w.now-p.started).Round(time.Second))
 		}
 	}
 }
 
 func (w *simWorld) checkNothingUnfinished() {
-	if w.broken != nil {
+	if w.violation != nil {
 		return
 	}
 	ans, _ := w.store.unfinished(nil)
 	for i := range ans.Runs {
 		u := &ans.Runs[i]
-		w.fail(ruleTidy, w.now-int64(2*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, and all have stopped", u.Attempt, u.Holder)
+		w.fail(ruleNothingLeft, w.now-int64(2*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, and all have stopped", u.Attempt, u.Holder)
 	}
 }

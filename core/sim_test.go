@@ -26,32 +26,32 @@ import (
 // added to testdata/simulations as a regression test. TestSimulationStoreFaults and TestMutants
 // verify that the simulation detects bugs in the store and in the machine.
 var (
-	simSeeds = flag.Int("sim.seeds", 200, "number of seeds to simulate")
-	simFirst = flag.Uint64("sim.first", 0, "first seed to simulate")
-	simHours = flag.Float64("sim.hours", 24, "simulated hours per seed")
-	simSeed  = flag.Int64("sim.seed", -1, "simulate this seed only")
-	simAgain = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
-	simLong  = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
+	simSeeds      = flag.Int("sim.seeds", 200, "number of seeds to simulate")
+	simFirst      = flag.Uint64("sim.first", 0, "first seed to simulate")
+	simHours      = flag.Float64("sim.hours", 24, "simulated hours per seed")
+	simSeed       = flag.Int64("sim.seed", -1, "simulate this seed only")
+	simReplayLine = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
+	simLong       = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
 )
 
 // TestSimulation checks the invariants for each seed and logs the coverage counters.
 func TestSimulation(t *testing.T) {
 	length := time.Duration(*simHours * float64(time.Hour))
-	if *simSeed >= 0 || *simAgain != "" {
+	if *simSeed >= 0 || *simReplayLine != "" {
 		r, err := simReplay{seed: uint64(*simSeed), length: length}, error(nil)
-		if *simAgain != "" {
-			r, err = parseReplay(*simAgain)
+		if *simReplayLine != "" {
+			r, err = parseReplay(*simReplayLine)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		w := simulate(r.plan())
-		if w.broken == nil {
-			t.Logf("no invariant was violated\n%v", w.seen)
+		if w.violation == nil {
+			t.Logf("no invariant was violated\n%v", w.coverage)
 			return
 		}
 		if *simLong {
-			t.Fatal(w.story())
+			t.Fatal(w.report())
 		}
 		r, story := r.shrink()
 		t.Fatalf("shrunk to -sim.replay=%q\n%s", r, story)
@@ -69,13 +69,13 @@ func TestSimulation(t *testing.T) {
 		w := simulate(r.plan())
 		mu.Lock()
 		defer mu.Unlock()
-		total.add(w.seen)
-		if w.broken == nil {
+		total.add(w.coverage)
+		if w.violation == nil {
 			return true
 		}
 		if *mutantOn >= 0 {
-			t.Errorf("seed %d breaks %q", seed, w.broken.rule)
-			return w.broken.rule != mutantRule()
+			t.Errorf("seed %d breaks %q", seed, w.violation.rule)
+			return w.violation.rule != mutantRule()
 		}
 		r, story := r.shrink()
 		t.Errorf("seed %d, shrunk to -sim.replay=%q\n%s", seed, r, story)
@@ -98,9 +98,9 @@ func TestSimulationIsDeterministic(t *testing.T) {
 		seeds = min(seeds, 16)
 	}
 	forEachSeed(seeds, func(seed uint64) bool {
-		first, second := simulate(planOf(seed, 2*time.Hour)), simulate(planOf(seed, 2*time.Hour))
-		if first.trace.hash != second.trace.hash || *first.seen != *second.seen {
-			t.Errorf("seed %d produced two different traces, with %d and %d events", seed, first.seen.Events, second.seen.Events)
+		first, second := simulate(planForSeed(seed, 2*time.Hour)), simulate(planForSeed(seed, 2*time.Hour))
+		if first.trace.hash != second.trace.hash || *first.coverage != *second.coverage {
+			t.Errorf("seed %d produced two different traces, with %d and %d events", seed, first.coverage.Events, second.coverage.Events)
 			return false
 		}
 		return true

@@ -9,37 +9,37 @@ import (
 
 // simJobView is the state that the invariant checks keep for one job in one process.
 type simJobView struct {
-	p      *simProcess
-	l      *simLedger
-	spec   Job
-	gap    time.Duration
-	cursor int64 // auditSlots has checked the slots up to here; initially when the job was added
-	asked  int64 // the same cursor for auditClaims
-	since  int64 // when the job was added, in Unix milliseconds on the process's wall clock
+	p           *simProcess
+	l           *simLedger
+	spec        Job
+	gap         time.Duration
+	cursor      int64 // auditSlots has checked the slots up to here; initially when the job was added
+	claimCursor int64 // the same cursor for auditClaims
+	since       int64 // when the job was added, in Unix milliseconds on the process's wall clock
 
-	skips      []simSkip
-	wishes     map[int64]store.ClaimID // unresolved claims for first attempts, by slot; a zero id means that none was applied
-	early      map[int64]bool          // slots that the store's clock had not reached
-	settled    int64                   // the newest slot that got a verdict or was skipped
-	catchUps   int                     // number of slots that the process tried to catch up
-	caughtUp   int64                   // the last slot that the process tried to catch up
-	recoveries int                     // number of justified catch-ups: one for the start and one per skip caused by an outage
-	overlapped int64                   // the last slot that got VerdictOverlap
-	absent     bool                    // the job is currently removed
+	skips         []simSkip
+	pendingClaims map[int64]store.ClaimID // unresolved claims for first attempts, by slot; a zero id means that none was applied
+	early         map[int64]bool          // slots that the store's clock had not reached
+	settled       int64                   // the newest slot that got a verdict or was skipped
+	catchUps      int                     // number of slots that the process tried to catch up
+	caughtUp      int64                   // the last slot that the process tried to catch up
+	recoveries    int                     // number of justified catch-ups: one for the start and one per skip caused by an outage
+	overlapped    int64                   // the last slot that got VerdictOverlap
+	absent        bool                    // the job is currently removed
 }
 
 // simSkip records a Skipped event. mayCatchUp is true if the slot may still be caught up.
 type simSkip struct {
-	from, to int64
-	again    bool
-	overlap  bool
+	from, to   int64
+	mayCatchUp bool
+	overlap    bool
 }
 
 func newSimJobView(p *simProcess, no int) *simJobView {
 	plan := p.w.plan
 	spec := *plan.spec(no, p.version)
 	at := p.instant().ms()
-	return &simJobView{p: p, l: p.w.ledger[no], spec: spec, gap: spec.Schedule.MinGap(), cursor: at, asked: at, since: at, settled: noSlot, caughtUp: noSlot, wishes: map[int64]store.ClaimID{}, early: map[int64]bool{}, recoveries: 1}
+	return &simJobView{p: p, l: p.w.ledger[no], spec: spec, gap: spec.Schedule.MinGap(), cursor: at, claimCursor: at, since: at, settled: noSlot, caughtUp: noSlot, pendingClaims: map[int64]store.ClaimID{}, early: map[int64]bool{}, recoveries: 1}
 }
 
 func (v *simJobView) next(after int64) int64 {
@@ -54,23 +54,23 @@ func (p *simProcess) view(job string) *simJobView { return p.jobs[p.w.jobNo[job]
 
 // clocksAgree reports whether the node's clock is so close to the store's that a timely claim
 // cannot be denied as late, as early, or as superseded by a newer slot that was granted early.
-func (v *simJobView) agrees() bool {
+func (v *simJobView) clocksAgree() bool {
 	skew := v.p.node.skew().Abs()
 	return skew+v.spec.Timing.Jitter+250*time.Millisecond < maxEarly(v.gap)
 }
 
 // checkSkipped records a Skipped event and verifies that the skip was justified. In particular, a
 // healthy instance must not skip a slot that no other instance runs.
-func (v *simJobView) skipped(e *Skipped) {
+func (v *simJobView) checkSkipped(e *Skipped) {
 	p := v.p
 	again := e.Reason == SkipUnreachable || e.Reason == SkipUnknown
-	if before := v.skip(e.Last); before != nil && before.overlap {
+	if before := v.lastSkip(e.Last); before != nil && before.overlap {
 		again = false // the claim is from before the job was removed and added again
 	}
 	v.skips = append(v.skips, simSkip{e.Slot, e.Last, again, e.Reason == SkipOverlap})
 	v.settled = max(v.settled, e.Last)
-	delete(v.wishes, e.Slot)
-	p.w.note(simEntry{who: p.name, what: "skips it: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
+	delete(v.pendingClaims, e.Slot)
+	p.w.record(simEntry{actor: p.name, what: "skips it: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
 	if v.absent {
 		return // the job was removed here, so the other instances are responsible for it
 	}
@@ -79,7 +79,7 @@ func (v *simJobView) skipped(e *Skipped) {
 		v.recoveries++
 		v.expectCaughtUp(e.Last)
 	case SkipOverlap:
-		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.passedOver(e.Last) == nil {
+		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.overlappingRun(e.Last) == nil {
 			p.w.fail(ruleCatchUp, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot for overlap, but no run was unfinished at the slot's time", p.name)
 		}
 		return
@@ -104,13 +104,13 @@ func (v *simJobView) skipped(e *Skipped) {
 	if p.maxRuns > 0 {
 		return // the process may have waited for capacity, while the others skipped the slot for overlap
 	}
-	if ok && since < due-int64(2*time.Second) && v.agrees() && v.l.runs[e.Last] == nil {
+	if ok && since < due-int64(2*time.Second) && v.clocksAgree() && v.l.runs[e.Last] == nil {
 		p.w.fail(ruleStarve, due, e.Job, e.Last, "%s, healthy since %s, skips the slot (%s), and no instance runs it", p.name, simClock(since), e.Reason)
 	}
 }
 
 // lastSkip returns the most recent skip that covers the slot, or nil.
-func (v *simJobView) skip(slot int64) *simSkip {
+func (v *simJobView) lastSkip(slot int64) *simSkip {
 	for i := len(v.skips) - 1; i >= 0; i-- {
 		if s := &v.skips[i]; s.from <= slot && slot <= s.to {
 			return s
@@ -122,18 +122,18 @@ func (v *simJobView) skip(slot int64) *simSkip {
 // unanswered reports whether the slot was skipped because its claim got no response, so that it may
 // still be caught up.
 func (v *simJobView) unanswered(slot int64) bool {
-	s := v.skip(slot)
-	return s != nil && s.again
+	s := v.lastSkip(slot)
+	return s != nil && s.mayCatchUp
 }
 
 const simAuditEvery = time.Minute
 
 // scheduleAudits calls auditSlots once a minute until the process stops.
-func (p *simProcess) audits() {
+func (p *simProcess) scheduleAudits() {
 	p.w.after(simAuditEvery, func() {
 		if !p.dead && !p.stopping {
-			p.audit()
-			p.audits()
+			p.auditSlots()
+			p.scheduleAudits()
 		}
 	})
 }
@@ -141,12 +141,12 @@ func (p *simProcess) audits() {
 // auditSlots checks each slot that fell due on the process's clock while it was running and that
 // can no longer be claimed. The slot must have been granted to some instance, or this process must
 // have emitted a Skipped event for it.
-func (p *simProcess) audit() {
+func (p *simProcess) auditSlots() {
 	n := p.node
-	if n.paused || p.w.now-n.settled < int64(15*time.Second) {
+	if n.paused || p.w.now-n.settledAt < int64(15*time.Second) {
 		return
 	}
-	p.auditAsked()
+	p.auditClaims()
 	p.checkSkew()
 	for _, v := range p.jobs {
 		if v.absent {
@@ -159,8 +159,8 @@ func (p *simProcess) audit() {
 		limit := p.instant().ms() - (bound + callTimeout(p.m.jobs[v.spec.Name]) + 2*time.Second).Milliseconds()
 		for slot := v.next(v.cursor); slot <= limit; slot = v.next(slot) {
 			v.cursor = slot
-			if v.l.runs[slot] == nil && v.skip(slot) == nil {
-				p.w.fail(ruleNamed, p.w.now-int64(2*bound), v.spec.Name, slot, "%s was running, but the slot was neither granted nor reported as skipped", p.name)
+			if v.l.runs[slot] == nil && v.lastSkip(slot) == nil {
+				p.w.fail(ruleAccounted, p.w.now-int64(2*bound), v.spec.Name, slot, "%s was running, but the slot was neither granted nor reported as skipped", p.name)
 				return
 			}
 		}
@@ -172,7 +172,7 @@ func (p *simProcess) audit() {
 
 // auditClaims checks each slot that fell due while the process was healthy. The process must have
 // claimed it by the end of the jitter, unless it already knew the run's holder.
-func (p *simProcess) auditAsked() {
+func (p *simProcess) auditClaims() {
 	since, ok := p.healthySince()
 	if !ok || p.maxRuns > 0 {
 		return
@@ -184,14 +184,14 @@ func (p *simProcess) auditAsked() {
 			continue
 		}
 		limit := wall - (v.spec.Timing.Jitter + time.Second).Milliseconds()
-		for slot := v.next(max(v.asked, from)); slot <= limit; slot = v.next(slot) {
-			v.asked = slot
-			_, asking := v.wishes[slot]
+		for slot := v.next(max(v.claimCursor, from)); slot <= limit; slot = v.next(slot) {
+			v.claimCursor = slot
+			_, asking := v.pendingClaims[slot]
 			_, waits := v.early[slot]
 			if r := v.l.runs[slot]; slot <= v.settled || asking || waits || v.unanswered(slot) || r.knownTo(p) {
 				continue
 			}
-			p.w.fail(ruleAsks, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not claimed the slot", p.name, simClock(since))
+			p.w.fail(ruleClaims, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not claimed the slot", p.name, simClock(since))
 		}
 	}
 }
@@ -220,7 +220,7 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 		if p.dead || p.stopping || v.absent || p.jobs[v.l.no] != v || v.prev(ms) != slot || ms-slot >= (t.CatchUp-15*time.Second).Milliseconds() || v.l.granted && v.l.newest >= slot {
 			return
 		}
-		if skip := v.skip(slot); skip != nil && !skip.again {
+		if skip := v.lastSkip(slot); skip != nil && !skip.mayCatchUp {
 			return // the skip is final
 		}
 		since, ok := p.healthySince()
@@ -229,7 +229,7 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 		if since != p.started || atStart <= slot+1000 { // the first sweep was not conclusive for this slot
 			need += p.sweepPeriod() + p.shortestBeat()
 		}
-		if ok && v.agrees() && w.now-since > int64(need) && p.maxRuns == 0 && !v.early[slot] {
+		if ok && v.clocksAgree() && w.now-since > int64(need) && p.maxRuns == 0 && !v.early[slot] {
 			w.fail(ruleCatchUp, since, v.spec.Name, slot, "%s, healthy since %s, does not catch it up", p.name, simClock(since))
 			return
 		}
@@ -240,8 +240,8 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 // overlappingRun returns an older run that makes the slot count as skipped for overlap and not as
 // missed, or nil. Such a run was unfinished at the slot's time and either has ended since or was
 // held at or after that time.
-func (l *simLedger) passedOver(slot int64) *simRun {
-	return l.older(slot, func(r *simRun) bool {
+func (l *simLedger) overlappingRun(slot int64) *simRun {
+	return l.findOlderRun(slot, func(r *simRun) bool {
 		a := r.last()
 		return r.ended && r.firstAt <= slot && r.endedAt > slot || !r.ended && a.end > slot && (a.isOpen || a.endedAt > slot)
 	})
@@ -252,7 +252,7 @@ func (l *simLedger) passedOver(slot int64) *simRun {
 // clock appears to have lasted for hours.
 func (l *simLedger) heldAt(slot int64) *simRun {
 	due := slot*int64(time.Millisecond) - simEpoch
-	return l.older(slot, func(r *simRun) bool {
+	return l.findOlderRun(slot, func(r *simRun) bool {
 		return slices.ContainsFunc(r.attempts, func(a *simAttempt) bool {
 			held := a.end > slot && (slot < a.lapsed || slot >= a.resumed)
 			return a.startedAt <= slot && held && (a.isOpen || a.endedAt > slot) && a.at <= due && (a.isOpen || a.closedAt > due)
@@ -262,9 +262,9 @@ func (l *simLedger) heldAt(slot int64) *simRun {
 
 // findOlderRun returns a run of an older slot that satisfies match, or nil. It searches the runs
 // that the store retains: all unfinished runs and the newest HistorySize ended ones.
-func (l *simLedger) older(slot int64, such func(*simRun) bool) *simRun {
+func (l *simLedger) findOlderRun(slot int64, match func(*simRun) bool) *simRun {
 	for _, r := range l.open {
-		if r.slot < slot && such(r) {
+		if r.slot < slot && match(r) {
 			return r
 		}
 	}
@@ -273,7 +273,7 @@ func (l *simLedger) older(slot int64, such func(*simRun) bool) *simRun {
 	prev := func(slot int64) int64 { return job.Schedule.Prev(time.UnixMilli(slot - 1)).UnixMilli() }
 	for older := prev(slot); l.granted && kept > 0 && older >= l.oldest; older = prev(older) { // a handler may run for hours
 		if r := l.runs[older]; r != nil && r.ended {
-			if such(r) {
+			if match(r) {
 				return r
 			}
 			kept--

@@ -28,13 +28,13 @@ type simWorld struct {
 	ledger []*simLedger // by job
 	jobNo  map[string]int
 
-	trace  simTrace
-	seen   *simCoverage
-	broken *simViolation
+	trace     simTrace
+	coverage  *simCoverage
+	violation *simViolation
 
-	tolerated string // an invariant whose violations a simCase ignores
-	ahead     int64  // true time when the "ahead" fault last moved all clocks forward
-	healed    bool   // fault injection has ended; pending faults and duplicate requests are dropped
+	tolerated     string // an invariant whose violations a simCase ignores
+	clocksAheadAt int64  // true time when the "ahead" fault last moved all clocks forward
+	healed        bool   // fault injection has ended; pending faults and duplicate requests are dropped
 }
 
 // simEpoch is the start of the simulation, 2026-01-01, in Unix nanoseconds.
@@ -47,7 +47,7 @@ type simEvent struct {
 }
 
 func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
-	w := &simWorld{plan: plan, seen: seen, jobNo: map[string]int{}}
+	w := &simWorld{plan: plan, coverage: seen, jobNo: map[string]int{}}
 	w.store = newSimStore(w)
 	w.net = &simNet{w: w, rand: w.random("net")}
 	for i := range plan.jobs {
@@ -116,13 +116,13 @@ func (w *simWorld) pop() simEvent {
 
 // run processes events until the given true time, or until an invariant is violated.
 func (w *simWorld) run(until int64) {
-	for w.broken == nil && len(w.queue) > 0 && w.queue[0].at <= until {
+	for w.violation == nil && len(w.queue) > 0 && w.queue[0].at <= until {
 		e := w.pop()
 		w.now = e.at
-		w.seen.Events++
+		w.coverage.Events++
 		e.do()
 	}
-	if w.broken == nil {
+	if w.violation == nil {
 		w.now = until
 	}
 }
@@ -131,13 +131,13 @@ func (w *simWorld) run(until int64) {
 // runs the final checks of [simWorld.finish].
 func simulate(plan *simPlan) *simWorld {
 	w := newSimWorld(plan, &simCoverage{})
-	w.begin()
+	w.start()
 	w.run(int64(plan.length))
-	w.end()
+	w.finish()
 	return w
 }
 
-func (w *simWorld) begin() {
+func (w *simWorld) start() {
 	stagger := w.random("stagger")
 	for _, n := range w.nodes {
 		w.at(stagger.Int64N(int64(20*time.Second)), n.start)
@@ -147,8 +147,8 @@ func (w *simWorld) begin() {
 
 // finish removes all faults, stops all instances, and starts a single instance again. That instance
 // must take over or close every run that is still unfinished.
-func (w *simWorld) end() {
-	if w.broken != nil {
+func (w *simWorld) finish() {
+	if w.violation != nil {
 		return
 	}
 	w.heal()
@@ -165,12 +165,12 @@ func (w *simWorld) end() {
 		}
 	}
 	w.checkHistories()
-	if w.broken != nil || w.plan.kind != store.KindLease {
+	if w.violation != nil || w.plan.kind != store.KindLease {
 		return
 	}
 	last := w.nodes[0]
 	last.start()
-	w.run(w.now + int64(w.plan.longestLease()+w.plan.longestHeartbeat()*2+time.Minute))
+	w.run(w.now + int64(w.plan.maxLease()+w.plan.maxHeartbeat()*2+time.Minute))
 	w.checkOnlyHeldBy(last.proc)
 	last.proc.stop()
 	w.run(w.now + int64(time.Minute))
