@@ -253,7 +253,7 @@ func claiming(t *testing.T) (*machine, *claim) {
 
 // TestExtremeStoreClock checks that a store clock that is millennia off is reported as a large skew
 // with the correct sign.
-func TestStoresClockAtTheEdge(t *testing.T) {
+func TestExtremeStoreClock(t *testing.T) {
 	for _, storeNow := range []int64{store.MaxSlot, math.MaxInt64 - 1, math.MaxInt64} {
 		m := newMachine(machineConfig{})
 		now := instant{wall: int64(time.Hour), mono: 1}

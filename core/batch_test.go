@@ -17,11 +17,11 @@ import (
 
 type claimResults = []store.Result[store.ClaimAnswer]
 
-// batcher is a store that accepts batches of claims. Its bend function can alter the results of the
+// batcher is a store that accepts batches of claims. Its alter function can alter the results of the
 // first batch.
 type batcher struct {
 	store.Store
-	bend    func(claimResults) claimResults
+	alter   func(claimResults) claimResults
 	batches atomic.Int32
 }
 
@@ -31,8 +31,8 @@ func (b *batcher) Batches() store.Batches {
 		for i, req := range reqs {
 			results[i].Answer, results[i].Err = b.Claim(ctx, req)
 		}
-		if b.batches.Add(1) == 1 && b.bend != nil {
-			return b.bend(results)
+		if b.batches.Add(1) == 1 && b.alter != nil {
+			return b.alter(results)
 		}
 		return results
 	}}
@@ -68,7 +68,7 @@ func runTogether(t *testing.T, on store.Store) {
 }
 
 func TestBatches(t *testing.T) {
-	for name, bend := range map[string]func(claimResults) claimResults{
+	for name, alter := range map[string]func(claimResults) claimResults{
 		"answers":          nil,
 		"loses one":        func(r claimResults) claimResults { r[3].Err = errors.New("lost"); return r },
 		"answers too few":  func(r claimResults) claimResults { return r[1:] },
@@ -79,9 +79,9 @@ func TestBatches(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := &batcher{Store: model.New(model.Options{}), bend: bend}
+				b := &batcher{Store: model.New(model.Options{}), alter: alter}
 				runTogether(t, b)
-				if n := b.batches.Load(); n < 2 || (n == 2) != (bend == nil) {
+				if n := b.batches.Load(); n < 2 || (n == 2) != (alter == nil) {
 					t.Errorf("%d batches; want 2, and more for what is asked again", n)
 				}
 			})
@@ -100,7 +100,7 @@ func (c *countsClaims) Claim(ctx context.Context, req store.ClaimRequest) (store
 	return c.batcher.Claim(ctx, req)
 }
 
-func TestBatchesPassNoWrapperBy(t *testing.T) {
+func TestBatchesDoNotBypassAWrapper(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &countsClaims{batcher: &batcher{Store: model.New(model.Options{})}}
 		runTogether(t, c)

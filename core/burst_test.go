@@ -53,7 +53,7 @@ func (m *moody) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimA
 // TestBurstOnAMisbehavingStore makes many jobs due together, in real time. The jobs whose claims
 // get a response must run, whatever the store does with the other claims. A stop during the burst
 // must end in time and leak only the goroutines that the store blocks.
-func TestBurstOnAMoodyStore(t *testing.T) {
+func TestBurstOnAMisbehavingStore(t *testing.T) {
 	const each = 40
 	st := &moody{Store: coretest.NewStore(store.KindLease), over: make(chan struct{})}
 	s, err := core.New(st, core.Options{Logger: discard})

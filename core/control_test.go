@@ -120,7 +120,7 @@ func named(j core.Job, name string) core.Job {
 
 // TestRunNowResponseLost loses the response to a granted claim. RunNow must report an unknown
 // outcome, and the run must not be abandoned.
-func TestRunNowUnheard(t *testing.T) {
+func TestRunNowResponseLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(6 * time.Minute)
@@ -376,7 +376,7 @@ func (s tokenOfBefore) Unfinished(ctx context.Context, req store.UnfinishedReque
 }
 
 // TestControlOnClaimOnlyStore checks that the errors explain which operations need leases.
-func TestControlWhereItCant(t *testing.T) {
+func TestControlOnClaimOnlyStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{ClaimOnly: &model.ClaimOnly{}})
 		at(6 * time.Minute)

@@ -12,7 +12,7 @@ import (
 
 // Interleaved calls with two different timeouts form two groups. Each call, including one that
 // never returns, gets its group's timeout, and no timer is leaked.
-func TestCallsOfOneTimeGoTogether(t *testing.T) {
+func TestCallsAreGroupedByTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &driver{Scheduler: new(Scheduler), pendingCalls: make(callGroups)}
 		d.inbox.init()

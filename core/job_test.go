@@ -36,7 +36,7 @@ type fingerprinted struct{ odd }
 
 func (f fingerprinted) Fingerprint() string { return f.fingerprint }
 
-func TestJobFaults(t *testing.T) {
+func TestJobValidation(t *testing.T) {
 	good := Job{Name: "a", Schedule: Every(time.Minute), Handler: nop}
 	with := func(change func(*Job)) Job { j := good; change(&j); return j }
 	for _, tt := range []struct {
@@ -80,7 +80,7 @@ func TestJobFaults(t *testing.T) {
 }
 
 // TestJobErrorsAreTyped checks that a program can find out which rule was violated.
-func TestJobFaultsAreTyped(t *testing.T) {
+func TestJobErrorsAreTyped(t *testing.T) {
 	_, _, err := Job{Schedule: Every(time.Minute), Handler: nop, Timing: Timing{Jitter: time.Hour}}.validate(Timing{}, leaseStore)
 	var rule *RuleError
 	if !errors.As(err, &rule) || !strings.Contains(rule.Rule, "jitter") {

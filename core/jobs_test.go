@@ -125,7 +125,7 @@ func TestHistoryIsPaged(t *testing.T) {
 
 // TestStoreCallRates checks that an idle instance sweeps every 10 s, a standby recalls all jobs in
 // one call per heartbeat, and a holder renews once per heartbeat.
-func TestHowOftenTheStoreIsAsked(t *testing.T) {
+func TestStoreCallRates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		var jobs []core.Job
@@ -160,7 +160,7 @@ func TestHowOftenTheStoreIsAsked(t *testing.T) {
 }
 
 // Reading the jobs' status before Run, however often, does not change the jobs.
-func TestLookBeforeRun(t *testing.T) {
+func TestStatusBeforeRunChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := core.New(model.New(model.Options{}), core.Options{Logger: discard})
 		if err != nil {

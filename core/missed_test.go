@@ -98,7 +98,7 @@ func TestDeployDuringALongRun(t *testing.T) {
 
 // TestScheduleMovedByMinutes deploys a nightly job at 3:04 that ran at 3:00 and is now scheduled
 // for 3:02. By default it must wait for the next night.
-func TestMovedByMinutes(t *testing.T) {
+func TestScheduleMovedByMinutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		job := core.Job{Name: "job", Schedule: cron.MustParse("0 3 * * *", time.UTC), Handler: w.working(time.Second)}

@@ -53,7 +53,7 @@ func TestRetry(t *testing.T) {
 }
 
 // TestRetryDelays checks that the delays double up to a limit and are randomized.
-func TestRetryPauses(t *testing.T) {
+func TestRetryDelays(t *testing.T) {
 	for _, test := range []struct {
 		pause time.Duration
 		want  []time.Duration // upper bounds; each delay is at least half of its bound

@@ -384,7 +384,7 @@ func TestLastAttemptIsClosed(t *testing.T) {
 
 // TestMaxRunsQueuesJobs makes 40 jobs of 30 s due together on an instance with MaxRuns 5. All of
 // them must run.
-func TestManyJobsFewPlaces(t *testing.T) {
+func TestMaxRunsQueuesJobs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		var jobs []core.Job

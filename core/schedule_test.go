@@ -87,7 +87,7 @@ func (f fractional) Prev(t time.Time) time.Time { return f.every.Prev(t.Add(-hal
 
 // TestSlotsOfCustomSchedules checks that, whatever a schedule returns, slots are whole milliseconds
 // and increase, or the schedule ends.
-func TestSlotsOfForeignSchedules(t *testing.T) {
+func TestSlotsOfCustomSchedules(t *testing.T) {
 	start := store.Time(1_000_000)
 	for _, tt := range []struct {
 		name string

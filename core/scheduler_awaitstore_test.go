@@ -37,7 +37,7 @@ func (l *late) Describe(ctx context.Context) (store.Description, error) {
 // TestStartsWhileStoreIsUnavailable checks that a scheduler starts while its store is down, reports
 // that, and runs its jobs when the store is back, including a catch-up of the missed slot. Virtual
 // time starts at midnight.
-func TestStoreComesLate(t *testing.T) {
+func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 	for name, memory := range map[string]store.Memory{"for ever": {Forever: true}, "short": {Window: 100 * time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestStoreComesLate(t *testing.T) {
 
 // TestStopsWhileStoreIsUnavailable checks that a scheduler that is waiting for its store can be
 // stopped.
-func TestStoreNeverComes(t *testing.T) {
+func TestStopsWhileStoreIsUnavailable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := core.New(&late{}, core.Options{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {

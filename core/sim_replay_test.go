@@ -107,7 +107,7 @@ func (r simReplay) shrink() (simReplay, string) {
 // TestSimulationRegressions replays the simulations that once failed. A replay changes its meaning
 // whenever the simulation's use of random numbers changes, so a permanent regression test should be
 // a script.
-func TestSimulationKept(t *testing.T) {
+func TestSimulationRegressions(t *testing.T) {
 	text, err := os.ReadFile("testdata/simulations")
 	if err != nil {
 		t.Fatal(err)
@@ -132,7 +132,7 @@ func TestSimulationKept(t *testing.T) {
 	}
 }
 
-func TestReplayIsReadAsWritten(t *testing.T) {
+func TestReplayRoundTrips(t *testing.T) {
 	want := simReplay{seed: 17, length: 3*time.Hour + 12*time.Minute, without: []string{"crash", "rates"}, jobs: []string{"job2"}}
 	got, err := parseReplay(want.String())
 	if err != nil || got.String() != want.String() {

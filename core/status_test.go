@@ -24,7 +24,7 @@ func (a asking) Next(after time.Time) time.Time {
 
 // TestJobsWithCustomSchedules checks that a schedule may call the scheduler or exit the calling
 // goroutine.
-func TestJobsOfForeignSchedules(t *testing.T) {
+func TestJobsWithCustomSchedules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		s, err := core.New(w.st, core.Options{Logger: discard})

@@ -25,7 +25,7 @@ func TestShortHeartbeats(t *testing.T) {
 			t.Run(fmt.Sprint(beat, " ", end), func(t *testing.T) {
 				var worst time.Duration
 				for i := range 20 {
-					synctest.Test(t, func(t *testing.T) { worst = max(worst, goesOnAfter(t, timing, end, i)) })
+					synctest.Test(t, func(t *testing.T) { worst = max(worst, takeoverDelay(t, timing, end, i)) })
 				}
 				if t.Logf("at worst after %v", worst); worst > bound {
 					t.Errorf("after %v, want at most %v", worst, bound)
@@ -36,7 +36,7 @@ func TestShortHeartbeats(t *testing.T) {
 }
 
 // takeoverDelay returns the time from the end of a run's holder to the start of the next attempt.
-func goesOnAfter(t *testing.T, timing core.Timing, end string, i int) time.Duration {
+func takeoverDelay(t *testing.T, timing core.Timing, end string, i int) time.Duration {
 	w := newWorld(t, model.Options{})
 	job := hourly(func(ctx context.Context, run core.Run) error {
 		w.began(run)
@@ -64,7 +64,7 @@ func goesOnAfter(t *testing.T, timing core.Timing, end string, i int) time.Durat
 
 // TestStandbyRecallsAtItsJobsHeartbeat checks that another job's short heartbeat does not make a
 // standby recall a long run more often.
-func TestBackupAsksAtItsJobsPace(t *testing.T) {
+func TestStandbyRecallsAtItsJobsHeartbeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(50 * time.Minute)

@@ -81,7 +81,7 @@ func (s storeOfErrors) History(ctx context.Context, q store.HistoryRequest) (sto
 
 // TestStoreErrorMethodsAreIsolated checks that the methods of a store's error run on the call's
 // goroutine.
-func TestStoresErrorIsForeignCode(t *testing.T) {
+func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 	for name, err := range map[string]error{
 		"nil pointer": (*nilError)(nil), "Error panics": askedError{"Error", 0}, "Is panics": askedError{"Is", 0}, "Unwrap panics": askedError{"Unwrap", 0},
 		"Error is slow": askedError{"Error", 3 * time.Second}, "Is is slow": askedError{"Is", time.Second}, "Unwrap is slow": askedError{"Unwrap", 2 * time.Second},
@@ -126,7 +126,7 @@ func TestStoresErrorIsForeignCode(t *testing.T) {
 
 // TestHandlerErrorMethodsAreIsolated checks that the methods of a handler's error run on the
 // handler's goroutine, never on the goroutine that renews leases.
-func TestHandlersErrorIsForeignCode(t *testing.T) {
+func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 	for name, c := range map[string]struct {
 		err  error
 		want string

@@ -10,7 +10,7 @@ import (
 
 // Each cause of an outage is reported once, so that the first error does not hide a later one that
 // prolongs the outage.
-func TestCausesOfAnOutage(t *testing.T) {
+func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 	var h healthState
 	for _, c := range []struct {
 		err  string

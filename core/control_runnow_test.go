@@ -22,7 +22,7 @@ type clicked struct {
 // TestRunNowResultsMatchTheStore calls RunNow on three instances while connections fail. A
 // successful request must have a granted run, a refused request must have none, and no attempt may
 // start twice.
-func TestClicksAreAnsweredTruly(t *testing.T) {
+func TestRunNowResultsMatchTheStore(t *testing.T) {
 	for seed := range uint64(40) {
 		synctest.Test(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
