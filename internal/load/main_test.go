@@ -5,7 +5,7 @@
 //   - Idle: an instance that only watches; one with 100 000 jobs that wait.
 //   - Soak: a constant load for a long time, after which nothing may have grown.
 //
-// Measurements are asked for by flags; docs/internals/load.md has the commands and what
+// Measurements are asked for by flags; docs/reference/benchmarks.md has the commands and what
 // they gave.
 package load
 
