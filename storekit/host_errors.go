@@ -148,4 +148,6 @@ func isStarting(err error) bool {
 }
 
 // unavailableError returns an error with the text of err that also matches store.ErrUnavailable.
-func unavailableError(err error) error { return wire.WithMessage(err.Error(), store.ErrUnavailable, err) }
+func unavailableError(err error) error {
+	return wire.WithMessage(err.Error(), store.ErrUnavailable, err)
+}

@@ -98,7 +98,7 @@ func withHint(err error) error {
 }
 
 // explainStart is [explain] for an error at the start. It marks conditions that can end without a
-// change of configuration as [store.ErrAway], so that StartWithoutStore waits for the server.
+// change of configuration as [store.ErrUnavailable], so that StartWithoutStore waits for the server.
 func explainStart(err error) error {
 	switch {
 	case backend.Classed(err):
@@ -109,7 +109,7 @@ func explainStart(err error) error {
 	case disconnected(err), demoted(err), hasNumber(err, 1053), // 1053: the server is shutting down
 		errors.Is(err, errReadOnly), errors.Is(err, errNotPrimary), errors.Is(err, errRecordChanged):
 		text := strings.TrimPrefix(explain("start", err).Error(), store.ErrNotApplied.Error()+": ")
-		return fmt.Errorf("%w: %s", store.ErrAway, text)
+		return fmt.Errorf("%w: %s", store.ErrUnavailable, text)
 	}
 	return explain("start", err)
 }

@@ -128,7 +128,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 			t.Log("the primary restarts beside a replica that accepts writes")
 			p.toReplica.SetUnreachable(true)
 			if image == "mysql-8.0" {
-				refused(t, p.options, store.ErrAway, "REPLICATION CLIENT")
+				refused(t, p.options, store.ErrUnavailable, "REPLICATION CLIENT")
 				p.toReplica.SetUnreachable(false)
 				p.replica.exec("SET GLOBAL read_only = 1")
 			}
@@ -157,7 +157,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 			p.awaitReplica(t)
 			p.toPrimary.SetUnreachable(true)
 			checkNoWrite(t, tab, replicaReason)
-			refused(t, p.options, store.ErrAway, replicaReason)
+			refused(t, p.options, store.ErrUnavailable, replicaReason)
 			p.primary.exec("GRANT REPLICATION CLIENT ON *.* TO app")
 			p.awaitReplica(t)
 			checkNoWrite(t, tab, "it is a replica")
@@ -167,7 +167,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 
 			t.Log("the replica is promoted")
 			p.replica.exec("SET GLOBAL read_only = 1")
-			refused(t, with(p.options, "url", "mysql://app:pw@"+p.toReplica.Addr()+"/jobs"), store.ErrAway, "name the primary")
+			refused(t, with(p.options, "url", "mysql://app:pw@"+p.toReplica.Addr()+"/jobs"), store.ErrUnavailable, "name the primary")
 			bystander, _ := openLoggedTable(t, p.options)
 			p.awaitReplica(t)
 			waiting := newConnector(tab.connector.cfg, tab.connector.log) // has no periodic check

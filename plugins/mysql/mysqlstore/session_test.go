@@ -129,7 +129,7 @@ func TestStartWaitsForServer(t *testing.T) {
 	t.Run("a proxy accepts and closes", func(t *testing.T) {
 		proxied, p := behindProxy(t, o, nil)
 		p.SetUnreachable(true)
-		refused(t, proxied, store.ErrAway, "closed the connection")
+		refused(t, proxied, store.ErrUnavailable, "closed the connection")
 	})
 	t.Run("the connection closes after the login", func(t *testing.T) {
 		proxied, _ := behindProxy(t, o, func() (requests, _ testproxy.Filter) {
@@ -140,13 +140,13 @@ func TestStartWaitsForServer(t *testing.T) {
 				return data, false
 			}, nil
 		})
-		refused(t, proxied, store.ErrAway, "closed the connection")
+		refused(t, proxied, store.ErrUnavailable, "closed the connection")
 	})
 	t.Run("transactions are read-only", func(t *testing.T) {
-		refused(t, withParameters(o, "tx_read_only=1"), store.ErrAway, "transaction_read_only is on")
+		refused(t, withParameters(o, "tx_read_only=1"), store.ErrUnavailable, "transaction_read_only is on")
 	})
 	t.Run("a wrong password fails", func(t *testing.T) {
-		if _, err := start(t, with(o, "url", urlForUser(t, o["url"].(string), "root", "wrong"))); err == nil || errors.Is(err, store.ErrAway) {
+		if _, err := start(t, with(o, "url", urlForUser(t, o["url"].(string), "root", "wrong"))); err == nil || errors.Is(err, store.ErrUnavailable) {
 			t.Errorf("got %v; want a permanent error", err)
 		}
 	})
@@ -154,7 +154,7 @@ func TestStartWaitsForServer(t *testing.T) {
 
 func TestInnoDBReadOnly(t *testing.T) {
 	c := privateServer(t, containers.Spec{Image: "mariadb-11.8", Command: []string{"--innodb-read-only"}})
-	refused(t, map[string]any{"url": serverURL(c)}, store.ErrAway, "innodb_read_only is on")
+	refused(t, map[string]any{"url": serverURL(c)}, store.ErrUnavailable, "innodb_read_only is on")
 }
 
 func TestSemiSyncWarnings(t *testing.T) {

@@ -116,7 +116,7 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	if err != nil {
 		err, busy := errs.NotApplied("open "+l.path, errors.Join(err, r.close(), w.close(ctx))), isBusy(err)
 		if busy {
-			return fmt.Errorf("%w: %w", store.ErrAway, err)
+			return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 		}
 		return err
 	}
