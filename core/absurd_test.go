@@ -202,7 +202,7 @@ func TestAbsurdAnswers(t *testing.T) {
 				open++
 			}
 			if n > 1 {
-				t.Errorf("seed %d: a click has %d answers", seed, n)
+				t.Errorf("seed %d: a trigger request got %d replies", seed, n)
 			}
 		}
 		if open > 10 || len(a.replies) == 0 {

@@ -82,7 +82,7 @@ func TestBatches(t *testing.T) {
 				b := &batcher{Store: model.New(model.Options{}), alter: alter}
 				runTogether(t, b)
 				if n := b.batches.Load(); n < 2 || (n == 2) != (alter == nil) {
-					t.Errorf("%d batches; want 2, and more for what is asked again", n)
+					t.Errorf("%d batches; want 2, plus any for retries", n)
 				}
 			})
 		})

@@ -79,10 +79,10 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 			}
 			for _, c := range heard {
 				if c.err == nil && !granted[c.slot] {
-					t.Errorf("seed %d: slot %d has no run, and somebody was told that it has", seed, c.slot)
+					t.Errorf("seed %d: slot %d has no run, but RunNow succeeded", seed, c.slot)
 				}
 				if !maybe[c.slot] && has[c.slot] {
-					t.Errorf("seed %d: slot %d has a run, and all were told %v", seed, c.slot, c.err)
+					t.Errorf("seed %d: slot %d has a run, but every RunNow returned %v", seed, c.slot, c.err)
 				}
 			}
 		})

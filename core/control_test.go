@@ -107,8 +107,8 @@ func TestRunNowIsRefused(t *testing.T) {
 		if runs := w.ran(); len(runs) != 1 {
 			t.Errorf("%+v", runs)
 		}
-		if s := append(told[core.Skipped](a), told[core.Skipped](b)...); len(s) > 0 {
-			t.Errorf("what was refused is told as skipped slots: %+v", s)
+		if s := append(eventsOf[core.Skipped](a), eventsOf[core.Skipped](b)...); len(s) > 0 {
+			t.Errorf("refused requests were reported as skipped slots: %+v", s)
 		}
 	})
 }
@@ -217,7 +217,7 @@ func TestRunNowBesideACrashedRun(t *testing.T) {
 		ok(t, a.Stop(t.Context(), "job", kim))
 		at(time.Hour + time.Minute)
 		runner, other := a, b
-		if len(told[core.Started](b)) > 0 {
+		if len(eventsOf[core.Started](b)) > 0 {
 			runner, other = b, a
 		}
 		ok(t, other.Pause(t.Context(), "job", 0, kim))
@@ -263,7 +263,7 @@ func TestPauseInTheJitter(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		runner, other := both[0], both[1]
-		if len(told[core.Started](other)) > 0 {
+		if len(eventsOf[core.Started](other)) > 0 {
 			runner, other = other, runner
 		}
 		ok(t, other.Pause(t.Context(), "job", 0, kim))

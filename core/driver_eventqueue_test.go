@@ -27,7 +27,7 @@ func TestEventsAreDropped(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(got) != maxQueued+2 {
-			t.Fatalf("%d events were told", len(got))
+			t.Fatalf("%d events were delivered", len(got))
 		}
 		for i, e := range got[:maxQueued+1] {
 			if b, ok := e.(Standby); !ok || b.Slot != int64(i-1) {
@@ -53,6 +53,6 @@ func TestEventsBeforeRun(t *testing.T) {
 	}
 	go q.deliver()
 	if err := q.close(); err != nil || got != maxQueued+3 {
-		t.Errorf("%d events were told, %v; want %d", got, err, maxQueued+3)
+		t.Errorf("%d events were delivered, %v; want %d", got, err, maxQueued+3)
 	}
 }

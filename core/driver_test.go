@@ -41,11 +41,11 @@ func TestHandlersThatEndBadly(t *testing.T) {
 				if err != nil || len(ans.Attempts) != 1 || ans.Attempts[0].Status != store.StatusFailed || !strings.Contains(ans.Attempts[0].Error, tt.want) {
 					t.Errorf("history is %+v, %v", ans.Attempts, err)
 				}
-				if f := told[core.Failed](in); len(f) != 1 || !strings.Contains(f[0].Err.Error(), tt.want) {
+				if f := eventsOf[core.Failed](in); len(f) != 1 || !strings.Contains(f[0].Err.Error(), tt.want) {
 					t.Errorf("events %+v", f)
 				}
 				at(2*time.Hour + time.Second) // the scheduler is still running
-				if n := len(told[core.Failed](in)); n != 2 {
+				if n := len(eventsOf[core.Failed](in)); n != 2 {
 					t.Errorf("%d failed runs after two slots", n)
 				}
 			})
@@ -125,7 +125,7 @@ func TestBlockingCallback(t *testing.T) {
 		if h := w.history("job"); len(h) != 1 || h[0] != "1h0m0s/1 success" {
 			t.Errorf("history is %q", h)
 		}
-		if n := len(told[core.Standby](other)); n != 1 {
+		if n := len(eventsOf[core.Standby](other)); n != 1 {
 			t.Errorf("the other instance was a backup %d times", n)
 		}
 		blocked.stop()
@@ -199,17 +199,17 @@ func TestStoresThatMisbehave(t *testing.T) {
 				if in.Healthy() == nil {
 					t.Error("Healthy says nothing")
 				}
-				if n := len(told[core.StoreFailed](in)); n != 1 {
+				if n := len(eventsOf[core.StoreFailed](in)); n != 1 {
 					t.Errorf("%d StoreFailed events", n)
 				}
-				s := told[core.Skipped](in)
+				s := eventsOf[core.Skipped](in)
 				if len(s) != 1 || s[0].Reason != core.SkipUnreachable && s[0].Reason != core.SkipUnknown {
 					t.Errorf("skipped %+v", s)
 				}
 				in.link.set(whole)
 				at(time.Hour + 4*time.Minute)
-				if err := in.Healthy(); err != nil || len(told[core.StoreBack](in)) != 1 {
-					t.Errorf("Healthy says %v, events %+v", err, told[core.StoreBack](in))
+				if err := in.Healthy(); err != nil || len(eventsOf[core.StoreBack](in)) != 1 {
+					t.Errorf("Healthy says %v, events %+v", err, eventsOf[core.StoreBack](in))
 				}
 				// A mute store did grant the claim, so that lease had to expire first.
 				if runs := w.ran(); len(runs) != 1 || runs[0].Slot != midnight.Add(time.Hour).UnixMilli() {
@@ -247,7 +247,7 @@ func TestStopWithoutAStore(t *testing.T) {
 				if took := since(time.Now()) - time.Hour - time.Minute; took < 30*time.Second || took > 45*time.Second {
 					t.Errorf("the stop took %v, want about the stop timeout", took)
 				}
-				if n := len(told[core.Unrecorded](in)); n != 1 {
+				if n := len(eventsOf[core.Unrecorded](in)); n != 1 {
 					t.Errorf("%d Unrecorded events", n)
 				}
 			})

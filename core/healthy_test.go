@@ -100,7 +100,7 @@ func TestHealthy(t *testing.T) {
 			}
 		}
 		if want := "claim fails, back, recall fails, run, back, "; told != want {
-			t.Errorf("told: %s; want: %s", told, want)
+			t.Errorf("events: %s; want: %s", told, want)
 		}
 	})
 }

@@ -72,7 +72,7 @@ func TestBurst(t *testing.T) {
 		}
 		check := func(what string, of *tally, most, all int64) {
 			if of.most.Load() != most || of.all.Load() != all {
-				t.Errorf("%d %s, %d at once; want %d, %d at once", of.all.Load(), what, of.most.Load(), all, most)
+				t.Errorf("%d %s, %d concurrently; want %d, %d concurrently", of.all.Load(), what, of.most.Load(), all, most)
 			}
 		}
 		check("histories", &st.histories, maxInflightHistories, jobs)
@@ -129,7 +129,7 @@ func TestBurstOnASlowStore(t *testing.T) {
 		}
 		t.Logf("%d runs won, %d claims judged for nobody", st.won.Load(), st.forNone.Load())
 		if st.won.Load() != jobs || st.forNone.Load() > jobs/10 {
-			t.Errorf("%d runs of %d were won, and %d claims judged for nobody", st.won.Load(), jobs, st.forNone.Load())
+			t.Errorf("%d runs of %d were won, and %d claims were processed after their caller had timed out", st.won.Load(), jobs, st.forNone.Load())
 		}
 	})
 }
@@ -194,7 +194,7 @@ func TestBurstOnHalfAStore(t *testing.T) {
 			}
 		}
 		if n := st.away.most.Load(); n > 2*maxInflightClaims {
-			t.Errorf("%d claims hung at once, want at most %d", n, 2*maxInflightClaims)
+			t.Errorf("%d claims hung concurrently, want at most %d", n, 2*maxInflightClaims)
 		}
 	})
 }

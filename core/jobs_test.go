@@ -118,7 +118,7 @@ func TestHistoryIsPaged(t *testing.T) {
 			}
 		}
 		if got, err := s.History(t.Context(), "nobody", 10); err != nil || len(got) != 0 {
-			t.Errorf("of a job that nobody knows: %v, %v", got, err)
+			t.Errorf("history of an unknown job: %v, %v", got, err)
 		}
 	})
 }
@@ -143,12 +143,12 @@ func TestStoreCallRates(t *testing.T) {
 			return in.link.called(verb) - before
 		}
 		if n := during(10*time.Minute+15*time.Second, 15*time.Minute+15*time.Second, runner, "recall"); n != 30 {
-			t.Errorf("idle for 5 minutes it asked for unfinished runs %d times, want each 10 s", n)
+			t.Errorf("an idle instance sent %d recalls in 5 minutes, want one every 10 s", n)
 		}
 		at(time.Hour + time.Second)
 		backup := w.start(core.Options{}, jobs...)
 		if n := during(time.Hour+time.Minute+4*time.Second, time.Hour+3*time.Minute+4*time.Second, backup, "recall"); n != 24 {
-			t.Errorf("in 2 minutes the backup of 20 runs asked for unfinished runs %d times, want once a heartbeat of 5 s", n)
+			t.Errorf("the standby of 20 runs sent %d recalls in 2 minutes, want one per heartbeat of 5 s", n)
 		}
 		if n := during(time.Hour+4*time.Minute+2*time.Second, time.Hour+6*time.Minute+2*time.Second, runner, "heartbeat"); n != 20*24 {
 			t.Errorf("in 2 minutes 20 runs were renewed %d times, want once a heartbeat of 5 s each", n)

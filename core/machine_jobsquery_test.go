@@ -41,7 +41,7 @@ func TestManyJobsFailOnce(t *testing.T) {
 			}
 		}
 		if len(asked) != maxJobsQueryFailures+1 {
-			t.Fatalf("asked in %d calls", len(asked))
+			t.Fatalf("the query was split into %d calls", len(asked))
 		}
 		for _, l := range asked {
 			m.jobsAnswered(now, l, store.JobsAnswer{}, store.ErrNotApplied)

@@ -133,13 +133,13 @@ func TestChangedScheduleWaits(t *testing.T) {
 		if got := strings.Join(w.history("job"), ", "); got != "2h30m0s/1 success, 31h0m0s/1 success" {
 			t.Errorf("history is %s", got)
 		}
-		if n := len(told[core.ScheduleMismatch](in)); n > 0 {
+		if n := len(eventsOf[core.ScheduleMismatch](in)); n > 0 {
 			t.Errorf("%d warnings of another schedule", n)
 		}
 		at((3*24 + 20) * time.Hour)
 		in = w.start(core.Options{}, job)
 		time.Sleep(time.Minute)
-		if m := told[core.Missed](in); len(m) != 1 || since(store.Time(m[0].First)) != 55*time.Hour || since(store.Time(m[0].Last)) != 79*time.Hour {
+		if m := eventsOf[core.Missed](in); len(m) != 1 || since(store.Time(m[0].First)) != 55*time.Hour || since(store.Time(m[0].Last)) != 79*time.Hour {
 			t.Errorf("missed %+v", m)
 		}
 	})
@@ -162,7 +162,7 @@ func TestMissedBeforeAPause(t *testing.T) {
 		at(80 * time.Hour)
 		in := w.start(core.Options{}, job)
 		time.Sleep(time.Minute)
-		if m := told[core.Missed](in); len(m) != 1 || since(store.Time(m[0].First)) != 27*time.Hour || since(store.Time(m[0].Last)) != 51*time.Hour {
+		if m := eventsOf[core.Missed](in); len(m) != 1 || since(store.Time(m[0].First)) != 27*time.Hour || since(store.Time(m[0].Last)) != 51*time.Hour {
 			t.Errorf("missed %+v", m)
 		}
 	})

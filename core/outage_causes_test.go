@@ -23,7 +23,7 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 		{"password authentication failed", false},
 	} {
 		if told := h.recordCause(fmt.Errorf("%w: %s", store.ErrNotApplied, c.err)); told != c.told {
-			t.Errorf("%q is told: %v", c.err, told)
+			t.Errorf("%q reported: %v", c.err, told)
 		}
 	}
 	told := len(h.causes)
@@ -33,6 +33,6 @@ func TestEachOutageCauseIsReportedOnce(t *testing.T) {
 		}
 	}
 	if told != maxCauses {
-		t.Errorf("%d causes were told of one outage", told)
+		t.Errorf("%d causes were reported for one outage", told)
 	}
 }

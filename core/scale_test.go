@@ -71,7 +71,7 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 		t.Errorf("it took %v of processor time, at most 1 s is allowed", took)
 	}
 	if n := m.histories.InFlight(); n != maxInflightHistories {
-		t.Errorf("%d histories are asked for at once, want %d", n, maxInflightHistories)
+		t.Errorf("%d history requests are in flight, want %d", n, maxInflightHistories)
 	}
 }
 

@@ -140,7 +140,7 @@ func longerThanItsInterval(t *testing.T, w *world, leases bool) {
 	}
 	for i, in := range all {
 		var skipped []string
-		for _, s := range told[core.Skipped](in) {
+		for _, s := range eventsOf[core.Skipped](in) {
 			if s.Reason != core.SkipOverlap {
 				t.Errorf("instance %d skipped %+v", i, s)
 			}
@@ -177,7 +177,7 @@ func overlapAllowed(t *testing.T, w *world, leases bool) {
 		most = max(most, n)
 	}
 	if most != 3 {
-		t.Errorf("at most %d copies ran at once, want 3", most)
+		t.Errorf("at most %d copies ran concurrently, want 3", most)
 	}
 }
 
@@ -223,14 +223,14 @@ func runnerKilledAlways(t *testing.T, w *world, leases bool) {
 	}
 	exhausted := 0
 	for _, in := range all {
-		for _, s := range told[core.Skipped](in) {
+		for _, s := range eventsOf[core.Skipped](in) {
 			if s.Reason == core.SkipExhausted {
 				exhausted++
 			}
 		}
 	}
 	if exhausted != isLease(leases, 1, 0) {
-		t.Errorf("exhausted was told %d times", exhausted)
+		t.Errorf("exhausted was reported %d times", exhausted)
 	}
 }
 
@@ -252,9 +252,9 @@ func runnerCutOff(t *testing.T, w *world, leases bool) {
 	if len(runs) != 2 {
 		t.Fatalf("ran %+v", runs)
 	}
-	lost := told[core.Lost](in)
-	if len(lost) != 1 || lost[0].During != "heartbeat" || len(told[core.Unconfirmed](in)) != 1 {
-		t.Errorf("events %+v, %+v", lost, told[core.Unconfirmed](in))
+	lost := eventsOf[core.Lost](in)
+	if len(lost) != 1 || lost[0].During != "heartbeat" || len(eventsOf[core.Unconfirmed](in)) != 1 {
+		t.Errorf("events %+v, %+v", lost, eventsOf[core.Unconfirmed](in))
 	}
 	if !errors.Is(runs[0].cause, core.ErrLost) {
 		t.Errorf("the old runner's context was cancelled with %v", runs[0].cause)
@@ -262,7 +262,7 @@ func runnerCutOff(t *testing.T, w *world, leases bool) {
 	if late := runs[0].end.Sub(midnight.Add(time.Hour + time.Minute)); late > theBeat {
 		t.Errorf("it learned of its loss %v after it was back; a heartbeat is %v", late, theBeat)
 	}
-	if n := len(told[core.Succeeded](in)) + len(told[core.Failed](in)); n != 0 {
+	if n := len(eventsOf[core.Succeeded](in)) + len(eventsOf[core.Failed](in)); n != 0 {
 		t.Errorf("it reports %d outcomes of a run that it lost", n)
 	}
 }
@@ -276,7 +276,7 @@ func anotherRestarts(t *testing.T, w *world, leases bool) {
 	stopQuietly(all[0])
 	again := w.start(core.Options{}, job)
 	at(time.Hour + 2*time.Minute)
-	if n := len(told[core.Standby](again)); n != isLease(leases, 1, 0) {
+	if n := len(eventsOf[core.Standby](again)); n != isLease(leases, 1, 0) {
 		t.Errorf("the restarted instance became a backup %d times", n)
 	}
 	at(time.Hour + 10*time.Minute)
@@ -295,7 +295,7 @@ func runnerStops(t *testing.T, w *world, leases bool) {
 	}
 	stopped := time.Now()
 	at(time.Hour + 10*time.Minute)
-	if i := told[core.Interrupted](in); len(i) != 1 || i[0].HandedOver != leases {
+	if i := eventsOf[core.Interrupted](in); len(i) != 1 || i[0].HandedOver != leases {
 		t.Errorf("events %+v", i)
 	}
 	runs := w.ran()
@@ -397,7 +397,7 @@ func TestMaxRunsQueuesJobs(t *testing.T) {
 		if n := len(w.ran()); n != len(jobs) {
 			t.Errorf("%d of %d jobs ran", n, len(jobs))
 		}
-		if s := told[core.Skipped](in); len(s) > 0 {
+		if s := eventsOf[core.Skipped](in); len(s) > 0 {
 			t.Errorf("skipped %+v", s)
 		}
 	})

@@ -65,7 +65,7 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				add("slow", 90*time.Second)
 				add("removed", 0)
 				if err := s.Add(core.Job{Name: "b"}); err == nil {
-					t.Error("a job without a handler was added: that needs no store to be told")
+					t.Error("Add accepted a job without a handler, although that check needs no store")
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				ended := make(chan error)
@@ -114,7 +114,7 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 					}
 				}
 				if away != 1 || back != 1 || (bad == 1) == memory.Forever {
-					t.Errorf("%d times away, %d times back, %d jobs refused", away, back, bad)
+					t.Errorf("%d StoreFailed events, %d StoreBack events, %d jobs refused", away, back, bad)
 				}
 			})
 		})

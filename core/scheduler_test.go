@@ -92,8 +92,8 @@ func (in *instance) note(e core.Event) {
 	in.events = append(in.events, e)
 }
 
-// told returns the events of one type that have been emitted so far.
-func told[T core.Event](in *instance) []T {
+// eventsOf returns the events of one type that have been emitted so far.
+func eventsOf[T core.Event](in *instance) []T {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	var of []T
@@ -196,10 +196,10 @@ func TestThreeInstancesShareTheRuns(t *testing.T) {
 			t.Errorf("%d slots ran, want 60", len(ran))
 		}
 		for i, in := range all {
-			if len(told[core.Started](in)) == 0 {
+			if len(eventsOf[core.Started](in)) == 0 {
 				t.Errorf("instance %d won nothing in 60 slots", i)
 			}
-			if s := told[core.Skipped](in); len(s) > 0 {
+			if s := eventsOf[core.Skipped](in); len(s) > 0 {
 				t.Errorf("instance %d skipped %+v", i, s)
 			}
 		}

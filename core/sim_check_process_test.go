@@ -64,7 +64,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 		p.checkCatchUp(v, r, req, ms)
 	case store.ReasonTakeover:
 		if v.l.runs[req.Slot] == nil {
-			p.fail(ruleTakesReal, r, "claims a takeover of a run that nobody was granted")
+			p.fail(ruleTakesReal, r, "claims a takeover of a run that was never granted")
 		}
 		p.checkNewerFirst(v, r, ms)
 	}

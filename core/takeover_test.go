@@ -76,7 +76,7 @@ func TestStandbyRecallsAtItsJobsHeartbeat(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		// Both instances sweep every 10 s, and the standby recalls every 5 s.
 		if asked := a.link.called("recall") + b.link.called("recall") - before; asked < 120 || asked > 260 {
-			t.Errorf("two instances asked %d times in 10 min", asked)
+			t.Errorf("two instances sent %d recalls in 10 min", asked)
 		}
 	})
 }

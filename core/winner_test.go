@@ -35,8 +35,8 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 			}
 		}
 		for i, in := range all {
-			n[i] = len(told[core.Succeeded](in))
-			if s := told[core.Skipped](in); len(s) > 0 {
+			n[i] = len(eventsOf[core.Succeeded](in))
+			if s := eventsOf[core.Skipped](in); len(s) > 0 {
 				t.Errorf("instance %d skipped %+v", i, s[0])
 			}
 		}
