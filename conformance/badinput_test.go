@@ -36,7 +36,7 @@ func TestSetupErrorsNameTheirCause(t *testing.T) {
 		name, settings string
 		env            map[string]string
 		engine         bool // needs a container engine
-		says           string
+		wantText       string
 	}{
 		{"misspelled key", "variants: {default: {konfig: {}}}", nil, false, `unknown key "konfig"`},
 		{"misspelled fault", "variants: {default: {faults: {lnik: no server}}}", nil, false, `unknown key "lnik"`},
@@ -63,7 +63,7 @@ func TestSetupErrorsNameTheirCause(t *testing.T) {
 			if exit != 1 {
 				t.Errorf("exit status %d; want 1", exit)
 			}
-			wantOutput(t, out, "error: ", tc.says, "conformance: FAILED anarchon-plugin-islands/default: no check: error: ")
+			wantOutput(t, out, "error: ", tc.wantText, "conformance: FAILED anarchon-plugin-islands/default: no check: error: ")
 		})
 	}
 }

@@ -114,10 +114,10 @@ func TestCommandLine(t *testing.T) {
 	}
 	report := filepath.Join(t.TempDir(), "report")
 	for _, tc := range []struct {
-		name string
-		args []string
-		exit int
-		says []string
+		name      string
+		args      []string
+		exit      int
+		wantTexts []string
 	}{
 		{
 			"a single passing check gives a partial verdict",
@@ -145,7 +145,7 @@ func TestCommandLine(t *testing.T) {
 			[]string{"-plugin", plugin, "-variant", "exit", "-test.run", "TestConformance/claim/running$"}, 1,
 			[]string{"fail     claim/running", "want a response, got an error"},
 		}, {
-			"a plugin of another kind than its settings say fails",
+			"a plugin fails if its kind differs from its settings",
 			[]string{"-plugin", plugin, "-variant", "wrong-kind", "-test.run", "TestConformance/describe/tokens$"}, 1,
 			[]string{"specifies kind claim-only, but the plugin declares lease"},
 		}, {
@@ -181,16 +181,16 @@ func TestCommandLine(t *testing.T) {
 			[]string{"-test.run", "TestConformance$", "-test.v"}, 0,
 			[]string{"SKIP: TestConformance", "-plugin=DIR_OR_BINARY"},
 		}, {
-			"flags that would do nothing",
+			"flags that need -plugin are rejected without it",
 			[]string{"-variant", "x"}, 2, []string{"need -plugin=DIR_OR_BINARY"},
 		}, {
 			"positional arguments are rejected",
 			[]string{"plugin=x"}, 2, []string{`unexpected arguments ["plugin=x"]`},
 		}, {
-			"an option without a value",
+			"an option without a value is rejected",
 			[]string{"-config", "x"}, 2, []string{`"x" is not of the form key=value`},
 		}, {
-			"an option given twice",
+			"an option given twice is rejected",
 			[]string{"-config", "x=1", "-config", "x=2"}, 2, []string{`option "x" is given twice`},
 		},
 	} {
@@ -205,7 +205,7 @@ func TestCommandLine(t *testing.T) {
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}
-			wantOutput(t, out, tc.says...)
+			wantOutput(t, out, tc.wantTexts...)
 			if !slices.Contains(tc.args, "-report") {
 				return
 			}

@@ -98,7 +98,7 @@ func run(t *testing.T, o Options, settings testSettings) {
 		must(err)
 		must(report.Ready(path))
 	}
-	out, began := openConsole(t), time.Now()
+	out, startTime := openConsole(t), time.Now()
 	out.Printf("conformance of %s, seed %d: finding, building and opening the plugin", o.Plugin, o.Seed)
 	t.Attr("subject", label(o.Plugin, o.Variant)) // identifies the run in the output of go test -json
 	warnings := &tail.Buffer{Keep: 16 << 10}
@@ -116,7 +116,7 @@ func run(t *testing.T, o Options, settings testSettings) {
 	}
 	s, err := session.Open(ctx, &kit.Suite{Subject: p, Seed: o.Seed}, p.Kind())
 	must(err)
-	out.Printf("built and opened after %.1f s", time.Since(began).Seconds())
+	out.Printf("built and opened after %.1f s", time.Since(startTime).Seconds())
 	t.Cleanup(func() {
 		passed = finish(t, s, label(o.Plugin, o.Variant), o.Report, out)
 		if text := warnings.String(); !passed && text != "" {
@@ -198,15 +198,15 @@ func failureLine(label, what string) string {
 // failureLines returns one failureLine for each problem of a run.
 func failureLines(r *report.Report, label string) string {
 	var b strings.Builder
-	said := map[string]bool{}
+	reported := map[string]bool{}
 	for _, res := range r.Results {
 		if res.Outcome.Bad() {
-			said[problem(res)] = true
+			reported[problem(res)] = true
 			fmt.Fprintln(&b, failureLine(label, fmt.Sprintf("%s: %v: %s", res.Check.ID, res.Outcome, res.Reason)))
 		}
 	}
 	for _, p := range r.Verdict.Problems {
-		if !said[p] {
+		if !reported[p] {
 			fmt.Fprintln(&b, failureLine(label, p))
 		}
 	}

@@ -18,12 +18,12 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 		t.Skip("starts servers")
 	}
 	for _, tc := range []struct {
-		plugin  string
-		spec    containers.Spec
-		url     string     // * stands for the server's address
-		before  [][]string // commands that create existing data
-		list    []string   // command that lists the server's contents
-		holding string     // expected in that listing
+		plugin     string
+		spec       containers.Spec
+		url        string     // * stands for the server's address
+		before     [][]string // commands that create existing data
+		list       []string   // command that lists the server's contents
+		wantListed string     // expected in that listing
 	}{
 		{
 			"redis", containers.Spec{Image: "redis-8.6", Port: 6379, Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes"}, Ready: "Ready to accept connections"},
@@ -57,13 +57,13 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 				exec(command...)
 			}
 			before := exec(tc.list...)
-			if !strings.Contains(before, tc.holding) {
-				t.Fatalf("the listing of the server's contents lacks %q: %s", tc.holding, before)
+			if !strings.Contains(before, tc.wantListed) {
+				t.Fatalf("the listing of the server's contents lacks %q: %s", tc.wantListed, before)
 			}
 			url := strings.Replace(tc.url, "*", c.Addr(), 1)
 			onForeign(t, tc.plugin, "url="+url)
 			if after := exec(tc.list...); after != before {
-				t.Errorf("the server held\n%s\nand after the suite holds\n%s", before, after)
+				t.Errorf("the server's contents changed; before the suite:\n%s\nafter the suite:\n%s", before, after)
 			}
 		})
 	}
@@ -119,7 +119,7 @@ func TestForeignStoreIsNotDropped(t *testing.T) {
 		psql("CREATE SCHEMA theirs CREATE TABLE nothing_yet (x int)")
 		runOnForeign(t, "plugins/postgres", checks, "url=postgres://postgres:x@"+c.Addr()+"/postgres", "schema=theirs")
 		if left := psql("SELECT to_regclass('theirs.nothing_yet')"); left != "theirs.nothing_yet\n" {
-			t.Errorf("a table in the schema that the user named is gone: %q", left)
+			t.Errorf("the suite dropped an existing table in the user's schema; to_regclass returned: %q", left)
 		}
 	})
 }

@@ -23,7 +23,7 @@ type stalling struct {
 	store.Store
 	claims   *atomic.Int32 // counts the claims of all processes
 	stallAt  int32         // the number of the claim that stalls
-	grantAll bool          // plants double grants: every other claim wins
+	grantAll bool          // injects double grants: all claims except the stalled one win
 }
 
 func (s stalling) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -89,17 +89,18 @@ func TestVerdictWithAnyOtherProblemIsFinal(t *testing.T) {
 	}
 	r := reportOf(timedOut)
 	if !onlyInconclusive(r) {
-		t.Error("a timeout is final")
+		t.Error("a report with only a timeout is treated as a final failure; want inconclusive")
 	}
 	if r.Verdict.Add("the plugin flooded its log"); onlyInconclusive(r) {
-		t.Error("a timeout hides a problem that belongs to no check")
+		t.Error("a report with a timeout and a problem outside any check is inconclusive; want a final failure")
 	}
 	if onlyInconclusive(reportOf(timedOut, violated)) {
-		t.Error("a timeout hides the violation of another check")
+		t.Error("a report with a timeout and a violation in another check is inconclusive; want a final failure")
 	}
 }
 
-// The test runner sees a timeout as a record and a double grant as a failed test.
+// A timeout reaches the test runner as an inconclusive record, whereas a double grant fails the
+// test.
 func TestRunnerReceivesOnlyInconclusiveResults(t *testing.T) {
 	kitTest(t)
 	plugin, err := islands()

@@ -34,9 +34,9 @@ func buildOnce(name string) func() (string, error) {
 }
 
 var (
-	islands = buildOnce("islands") // its processes share no state
-	liars   = buildOnce("liar")    // breaks one rule at a time
-	orphan  = buildOnce("orphan")  // outlives its host
+	islands      = buildOnce("islands") // its processes share no state
+	faultyPlugin = buildOnce("liar")    // breaks one rule at a time
+	orphan       = buildOnce("orphan")  // outlives its host
 )
 
 // Real plugin processes that break one rule each fail the corresponding check, and the summary line
@@ -44,17 +44,17 @@ var (
 func TestFaultyPluginsAreCaught(t *testing.T) {
 	kitTest(t)
 	if testing.Short() {
-		t.Skip("builds and starts some dozens of plugins")
+		t.Skip("builds and starts dozens of plugins")
 	}
 	t.Parallel()
-	plugin, err := liars()
+	plugin, err := faultyPlugin()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, tc := range []struct {
-		mood, check string
-		exit        int
-		says        []string
+		variant, check string
+		exit           int
+		wantTexts      []string
 	}{
 		{"honest", "claim/running", 0, []string{"pass     claim/running"}},
 		{"flood", "claim/superseded-closes", 1, []string{"lines of the plugin's log were dropped"}},
@@ -68,9 +68,9 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 		{"renews", "lease/idle-host", 1, []string{"lease/idle-host: fail: "}},
 		{"own-clock", "late/bound", 1, []string{"late/bound: fail: "}},
 	} {
-		t.Run(tc.mood, func(t *testing.T) {
+		t.Run(tc.variant, func(t *testing.T) {
 			t.Parallel()
-			out, exit := execSuite(t, "-plugin", plugin, "-variant", tc.mood, "-test.run", "TestConformance/"+tc.check+"$")
+			out, exit := execSuite(t, "-plugin", plugin, "-variant", tc.variant, "-test.run", "TestConformance/"+tc.check+"$")
 			if exit != tc.exit {
 				t.Errorf("exit status %d; want %d", exit, tc.exit)
 			}
@@ -78,9 +78,9 @@ func TestFaultyPluginsAreCaught(t *testing.T) {
 				t.Fatalf("the output has %d bytes; want at most 1 MiB", len(out))
 			}
 			if exit != 0 {
-				tc.says = append(tc.says, "conformance: FAILED "+filepath.Base(plugin)+"/"+tc.mood+": ")
+				tc.wantTexts = append(tc.wantTexts, "conformance: FAILED "+filepath.Base(plugin)+"/"+tc.variant+": ")
 			}
-			wantOutput(t, out, tc.says...)
+			wantOutput(t, out, tc.wantTexts...)
 		})
 	}
 }

@@ -126,7 +126,7 @@ func TestUncoveredFaults(t *testing.T) {
 	}
 }
 
-// Without a mutant, nothing shows that a check can fail.
+// Every check needs a mutant, because only a mutant proves that the check can fail.
 func TestEveryCheckHasAMutant(t *testing.T) {
 	kitTest(t)
 	for _, c := range checks.All() {
@@ -190,7 +190,7 @@ func TestCorrectStoresPass(t *testing.T) {
 						res := runCheck(t, seed, c, func() kit.Subject {
 							return mutants.Model(correctStore.kind, model.NoFault, setting)
 						})
-						if res.Disturbed { // the random lags kept the check from creating its situation
+						if res.Disturbed { // the random latency prevented the check from setting up its preconditions
 							inconclusive.Fatalf(t, "seed %d: %s", seed, res.Text())
 						}
 						if res.Outcome != kit.Pass {

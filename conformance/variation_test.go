@@ -31,7 +31,7 @@ func TestClaimOnlyWinsAttemptOne(t *testing.T) {
 		req.After = 1
 		r.Open(1)[0].Win(req)
 	}}
-	passes(t, c, store.KindClaimOnly, func(m *subject.Memory) {
+	wantPass(t, c, store.KindClaimOnly, func(m *subject.Memory) {
 		m.Front = func(s store.Store) store.Store { return ignoresAfter{s} }
 	})
 }
@@ -53,7 +53,7 @@ func (f renewOnTamper) Tamper(name string, what kit.Tampering) ([]string, error)
 func TestTamperingMayMoveALease(t *testing.T) {
 	kitTest(t)
 	c, _ := checks.Get("format/unknown-kept")
-	passes(t, c, store.KindLease, func(m *subject.Memory) { m.Fresh = renewOnTamper{m.Fresh} })
+	wantPass(t, c, store.KindLease, func(m *subject.Memory) { m.Fresh = renewOnTamper{m.Fresh} })
 }
 
 func TestWindowMayPassAmongOtherJobs(t *testing.T) {
@@ -69,7 +69,7 @@ func TestWindowMayPassAmongOtherJobs(t *testing.T) {
 	}
 }
 
-func passes(t *testing.T, c kit.Check, kind store.Kind, change func(*subject.Memory)) {
+func wantPass(t *testing.T, c kit.Check, kind store.Kind, change func(*subject.Memory)) {
 	t.Helper()
 	res := runCheck(t, 1, c, func() kit.Subject {
 		m := mutants.Model(kind, model.NoFault, mutants.Setting{}).(*subject.Memory)
