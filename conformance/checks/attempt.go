@@ -35,21 +35,21 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
 		job := r.Job("j")
-		ask := with(r.Ask(job, 0, "a"), maxAttempts(100))
+		req := with(r.Ask(job, 0, "a"), maxAttempts(100))
 		var grants []kit.Grant
 		released := map[int]bool{1: true, 3: true, 4: true, 7: true, 8: true, 9: true, 10: true, 11: true}
 		for n := range 12 {
-			ask.Lease = r.Lease() / 4
-			g := p[n%2].Win(ask)
+			req.Lease = r.Lease() / 4
+			g := p[n%2].Win(req)
 			grants = append(grants, g)
 			if released[n] {
 				p[n%2].Record(g, store.OutcomeReleased, "")
 			} else {
 				r.SleepUntil(g.OverBy())
 			}
-			ask = g.Next(fmt.Sprintf("i%d", n))
+			req = g.Next(fmt.Sprintf("i%d", n))
 		}
-		last := p[0].Win(ask)
+		last := p[0].Win(req)
 		p[1].Record(last, store.OutcomeSuccess, "")
 		for n, g := range grants {
 			a := wantAttempt(r, p[n%2], g, store.StatusInterrupted, released[n])
@@ -87,12 +87,12 @@ var attemptChecks = only(promise.Lease, []kit.Check{{
 	Causes:   "handovers count as attempts; a handover resets the count",
 	Do: func(r *kit.Run) {
 		p := r.Open(2)
-		ask := with(r.Ask(r.Job("j"), 0, "a"), maxAttempts(1))
+		req := with(r.Ask(r.Job("j"), 0, "a"), maxAttempts(1))
 		for n := range 5 {
-			g := handOver(p[n%2], ask)
-			ask = g.Next(fmt.Sprintf("i%d", n))
+			g := handOver(p[n%2], req)
+			req = g.Next(fmt.Sprintf("i%d", n))
 		}
-		g := crash(r, p[0], ask, 1)
+		g := crash(r, p[0], req, 1)
 		wantExhausted(r, p[1], g, 1)
 
 		g = crash(r, p[0], with(r.Ask(r.Job("crashed-before"), 0, "a"), maxAttempts(2)), 1)

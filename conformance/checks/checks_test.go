@@ -37,7 +37,7 @@ func TestChecksAreWellFormed(t *testing.T) {
 			t.Errorf("%s: none of its promises %q applies to all backends that it tests", c.ID, c.Promises)
 		}
 		if got, ok := Get(c.ID); !ok || got.Says != c.Says {
-			t.Errorf("%s is not found", c.ID)
+			t.Errorf("Get(%q) did not return that check", c.ID)
 		}
 	}
 	if _, ok := Get("no/such-check"); ok {
@@ -52,7 +52,7 @@ func TestCheckFilesAreNamedAfterFamilies(t *testing.T) {
 		file, _ := do.FileLine(do.Entry())
 		family, _, _ := strings.Cut(c.ID, "/")
 		if name := strings.TrimSuffix(path.Base(file), ".go"); name != family && !strings.HasPrefix(name, family+"_") {
-			t.Errorf("%s is in %s.go; it belongs into %s.go, or a file whose name begins with %s_", c.ID, name, family, family)
+			t.Errorf("%s is in %s.go; it belongs in %s.go, or a file whose name begins with %s_", c.ID, name, family, family)
 		}
 	}
 }
@@ -76,10 +76,10 @@ func TestNastyNamesDiffer(t *testing.T) {
 	slices.Sort(names)
 	for i, n := range names {
 		if i > 0 && n == names[i-1] {
-			t.Errorf("%+q is there twice", n)
+			t.Errorf("the name %+q is listed twice", n)
 		}
 		if len(n) == 0 || len(n) > 200 {
-			t.Errorf("%+q has %d bytes", n, len(n))
+			t.Errorf("the name %+q has an invalid length of %d bytes", n, len(n))
 		}
 	}
 }

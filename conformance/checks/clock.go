@@ -36,10 +36,10 @@ var clockChecks = only(promise.Lease, []kit.Check{{
 		if off := (here.By - r.Skew().Abs()).Abs(); off > 30*time.Second {
 			r.Fatalf("the store's clock is %v ahead of the local clock, so a slot at the local time must be off by that much; got %v by %v", r.Skew(), here.Verdict, here.By)
 		}
-		asked := time.Now()
-		there := newClaim("there", asked.Add(r.Skew()))
+		sentAt := time.Now()
+		there := newClaim("there", sentAt.Add(r.Skew()))
 		a := c.Claim(there)
-		if took := a.Returned.Sub(asked); a.Verdict == store.VerdictLate && took > bound/2 {
+		if took := a.Returned.Sub(sentAt); a.Verdict == store.VerdictLate && took > bound/2 {
 			r.Inconclusive("the claim took %v, so it may really have been more than %v late", kit.Wait(took), bound)
 		}
 		c.Want(there, a, store.VerdictWon)

@@ -109,10 +109,10 @@ var describeChecks = []kit.Check{{
 		p := r.Open(2)
 		clock := r.Description().Clock == store.ClockStore
 		var last int64
-		said, whole := 0, true
-		see := func(what string, now int64) {
-			said++
-			if whole = whole && now%1000 == 0; clock && whole && said == 10 {
+		responses, wholeSeconds := 0, true
+		checkNow := func(what string, now int64) {
+			responses++
+			if wholeSeconds = wholeSeconds && now%1000 == 0; clock && wholeSeconds && responses == 10 {
 				r.Blame("the store's clock is read in whole seconds; milliseconds are needed")
 			}
 			switch {
@@ -128,34 +128,34 @@ var describeChecks = []kit.Check{{
 		round := func(i int, job string) {
 			c := p[i%2]
 			g := c.Win(r.Ask(job, 1, "a"))
-			see("a claim that won", g.Now)
-			see("the same claim again", c.Claim(g.Req).Now)
+			checkNow("a claim that won", g.Now)
+			checkNow("the same claim again", c.Claim(g.Req).Now)
 			if r.Leases() {
-				see("a claim that met a running run", p[(i+1)%2].Refused(g.Next("b"), store.VerdictRunning).Now)
-				see("a claim that met an overlap", p[(i+1)%2].Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
-				see("a claim that was superseded", p[(i+1)%2].Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded).Now)
+				checkNow("a claim that met a running run", p[(i+1)%2].Refused(g.Next("b"), store.VerdictRunning).Now)
+				checkNow("a claim that met an overlap", p[(i+1)%2].Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
+				checkNow("a claim that was superseded", p[(i+1)%2].Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded).Now)
 				late, early := r.Ask(job+" late", 0, "b"), r.Ask(job+" early", 0, "b")
 				late.MaxLate, early.MaxEarly = 0, 0
 				early.Slot = g.Now + 3_600_000
-				see("a claim that was late", c.Refused(late, store.VerdictLate).Now)
-				see("a claim that was early", c.Refused(early, store.VerdictEarly).Now)
-				see("a heartbeat", c.Heartbeat(g.Beat(kit.Long)).Now)
+				checkNow("a claim that was late", c.Refused(late, store.VerdictLate).Now)
+				checkNow("a claim that was early", c.Refused(early, store.VerdictEarly).Now)
+				checkNow("a heartbeat", c.Heartbeat(g.Beat(kit.Long)).Now)
 				wrong := g.Beat(kit.Long)
 				wrong.Token++
-				see("a heartbeat that was lost", c.Heartbeat(wrong).Now)
+				checkNow("a heartbeat that was lost", c.Heartbeat(wrong).Now)
 				wrong.Job += " unknown"
-				see("a heartbeat of an unknown job", c.Heartbeat(wrong).Now)
-				see("a recall of unfinished runs", c.Unfinished(job).Now)
-				see("a recall of unfinished runs of an unknown job", c.Unfinished(job+" unknown").Now)
+				checkNow("a heartbeat of an unknown job", c.Heartbeat(wrong).Now)
+				checkNow("a recall of unfinished runs", c.Unfinished(job).Now)
+				checkNow("a recall of unfinished runs of an unknown job", c.Unfinished(job+" unknown").Now)
 				wrongEnd := g.End(store.OutcomeSuccess, "")
 				wrongEnd.Token++
-				see("a finish that was lost", c.Finish(wrongEnd).Now)
+				checkNow("a finish that was lost", c.Finish(wrongEnd).Now)
 			}
 			if r.Description().History {
-				see("a history", c.HistoryPage(store.HistoryRequest{Job: job, Limit: 1}).Now)
+				checkNow("a history", c.HistoryPage(store.HistoryRequest{Job: job, Limit: 1}).Now)
 			}
-			see("a finish", c.Record(g, store.OutcomeSuccess, "").Now)
-			see("a claim that met a finished run", p[(i+1)%2].Refused(g.Next("b"), store.VerdictFinished).Now)
+			checkNow("a finish", c.Record(g, store.OutcomeSuccess, "").Now)
+			checkNow("a claim that met a finished run", p[(i+1)%2].Refused(g.Next("b"), store.VerdictFinished).Now)
 		}
 
 		called := time.Now()
@@ -164,7 +164,7 @@ var describeChecks = []kit.Check{{
 		r.Sleep(r.Lease() / 2)
 		again := time.Now()
 		g := p[1].Win(r.Ask(r.Job("pace"), 0, "a"))
-		see("a claim", g.Now)
+		checkNow("a claim", g.Now)
 		if low, high := again.Sub(returned)-kit.Slack, g.Returned.Sub(called)+kit.Slack; clock && (msSpan(last-first) < low || msSpan(last-first) > high) {
 			r.Fatalf("the store's time must advance like the local clock: want between %v and %v from one response to the next, got %d ms", kit.Wait(low), kit.Wait(high), last-first)
 		}

@@ -104,17 +104,17 @@ var finishChecks = []kit.Check{{
 
 // errorTexts returns texts near the length limit and texts that are difficult to store.
 func errorTexts() []string {
-	const most = store.MaxErrorLength
+	const maxLength = store.MaxErrorLength
 	texts := []string{
 		"", " ", "x", "NUL \x00 inside", "\x00", "not UTF-8: \xff\xfe", "cut character: \xe2\x82", "'; DROP TABLE runs; --", "{\"json\":\"\\u0000\"}",
 		"line\r\nline\u2028line", "\ufeffbom", "\ufffd", strings.Repeat("x", 100_000),
 	}
 	for _, char := range []string{"x", "é", "€", "😀", "\x00", "\xff"} {
-		for _, n := range []int{most - 1, most, most + 1} {
+		for _, n := range []int{maxLength - 1, maxLength, maxLength + 1} {
 			texts = append(texts, strings.Repeat(char, n))
 		}
 		// The byte count and the character count differ by one exactly at the limit.
-		texts = append(texts, "é"+strings.Repeat("x", most-2)+char+"tail", "x"+strings.Repeat(char, most+5))
+		texts = append(texts, "é"+strings.Repeat("x", maxLength-2)+char+"tail", "x"+strings.Repeat(char, maxLength+5))
 	}
 	return texts
 }

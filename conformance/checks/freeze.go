@@ -64,11 +64,11 @@ var freezeChecks = []kit.Check{{
 			}, func() {
 				r.Parallel(len(all), func(i int) { all[i] = tryFresh(r, c, frozenPluginLimits, when) })
 			})
-			began := time.Now()
+			startTime := time.Now()
 			for _, x := range all {
 				x.resend(r, other, when)
 			}
-			waited = max(waited, time.Since(began))
+			waited = max(waited, time.Since(startTime))
 			thaw()
 			r.Sleep(deliveryDelay)
 			for _, x := range all {

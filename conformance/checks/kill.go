@@ -141,9 +141,9 @@ func killHost(r *kit.Run, h kit.Host) {
 	if err := h.Kill(); err != nil {
 		r.Inconclusive("killing the host: %v", err)
 	}
-	began := time.Now()
+	startTime := time.Now()
 	if !eventually(r, func() bool { return !h.PluginLives() }) {
 		r.Overdue("the host was killed, and its plugin still runs 5 s later")
 	}
-	r.Figure("plugin ended after its host", "%v", kit.Wait(time.Since(began)))
+	r.Figure("plugin ended after its host", "%v", kit.Wait(time.Since(startTime)))
 }

@@ -56,7 +56,7 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 	}
 	for round := 1; ; round++ {
 		h := runWorkload(r, stores, cutOff, round)
-		began := time.Now()
+		startTime := time.Now()
 		j := history.Judge(h, 0)
 		if j.Verdict == history.Unknown && round < linearRounds {
 			wantNoDoubleGrant(r, h)
@@ -65,7 +65,7 @@ func linearCheck(r *kit.Run, cutOff time.Duration) {
 		}
 		stats := h.Stats()
 		r.Figure("calls", "%v", stats)
-		r.Figure("verified", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(began)))
+		r.Figure("verified", "%d jobs, in %v", j.Jobs, kit.Wait(time.Since(startTime)))
 		reportJudgement(r, h, j)
 		if lacks := stats.Lacks(kind); len(lacks) > 0 { // checked last, because even a short illegal history proves a violation
 			r.Inconclusive("the workload did not cover enough cases within %v; missing: %s", linearMaxDuration, strings.Join(lacks, ", "))
@@ -170,12 +170,12 @@ func reportJudgement(r *kit.Run, h *history.History, j history.Judgement) {
 		wantNoDoubleGrant(r, h)
 		r.Inconclusive("the call history could not be verified: %s", j.Reason)
 	case history.Illegal:
-		least, steps := history.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))
-		attachFile(r, "least.jsonl", least.Write)
-		attachFile(r, "least.html", func(w io.Writer) error { return history.HTML(w, least) })
+		minimal, steps := history.Minimise(j.Culprit, 0, time.Now().Add(15*time.Second))
+		attachFile(r, "least.jsonl", minimal.Write)
+		attachFile(r, "least.html", func(w io.Writer) error { return history.HTML(w, minimal) })
 		r.ShowsCalls()
 		r.Blame(history.Evidence(h, j.Job))
-		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(least)+history.Turn(least))
+		r.Fatalf("%s. The minimised history (%s) is also illegal:\n%s", j.Reason, strings.Join(steps, "; "), history.Ladder(minimal)+history.Turn(minimal))
 	}
 }
 

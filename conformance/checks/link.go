@@ -45,7 +45,7 @@ var linkChecks = []kit.Check{{
 			// The claim reached the store if another process sees the run as taken.
 			seen := answered && others[0].Refused(r.Ask(job, 0, "b"), store.VerdictWon, takenVerdict(r)).Verdict != store.VerdictWon
 			link.Mend()
-			if !seen { // the fate of the claim is unknown, so any later result would be legal
+			if !seen { // the outcome of the claim is unknown, so any later result would be legal
 				r.Sleep(responseTimeout)
 				continue
 			}

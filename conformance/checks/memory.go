@@ -26,24 +26,24 @@ var memoryChecks = []kit.Check{{
 		newClaim := func(slot int) store.ClaimRequest {
 			return with(r.Ask(r.Job("j"), slot, fmt.Sprintf("i%d", slot)), keeping(1))
 		}
-		began := time.Now()
+		startTime := time.Now()
 		for slot := range n {
 			g := p[slot%2].Win(newClaim(slot))
 			p[slot%2].Record(g, store.OutcomeFailed, strings.Repeat("x", store.MaxErrorLength))
 		}
 		if m := r.Description().Memory; !r.Leases() && m.Runs == 0 {
-			patience := time.Minute
+			timeLimit := time.Minute
 			if m.Window > 0 {
-				patience = min(patience, m.Window/4)
+				timeLimit = min(timeLimit, m.Window/4)
 			}
 			more := 0
-			for ; more < 1100 && time.Since(began) < patience; more++ { // sequentially, because some stores reject an older slot
+			for ; more < 1100 && time.Since(startTime) < timeLimit; more++ { // sequentially, because some stores reject an older slot
 				p[more%2].Win(newClaim(n + more))
 			}
 			for slot := range n {
 				req := newClaim(slot)
 				a := p[slot%2].Claim(req)
-				if a.Verdict == store.VerdictWon && m.Window > 0 && time.Since(began) > m.Window*9/10 {
+				if a.Verdict == store.VerdictWon && m.Window > 0 && time.Since(startTime) > m.Window*9/10 {
 					r.Inconclusive("the machine was too slow: most of the declared window of %v had passed before the runs could be claimed again", m.Window)
 				}
 				p[slot%2].Want(req, a, store.VerdictFinished)
@@ -54,7 +54,7 @@ var memoryChecks = []kit.Check{{
 		for slot := range n {
 			req := newClaim(slot)
 			a := p[slot%2].Claim(req)
-			endIfWindowPassed(r, a, began)
+			endIfWindowPassed(r, a, startTime)
 			p[slot%2].Want(req, a, store.VerdictFinished, store.VerdictSuperseded)
 			if slot == n-1 && a.Verdict != store.VerdictFinished {
 				r.Fatalf("claim of the newest run: got %v, want finished", a.Verdict)
@@ -96,7 +96,7 @@ var memoryChecks = []kit.Check{{
 		if m := r.Description().Memory; !m.Forever && m.Window > 0 {
 			wait = min(wait, m.Window*9/10)
 		}
-		var asks []store.ClaimRequest
+		var requests []store.ClaimRequest
 		var first, last time.Time
 		for i, end := range []bool{true, true, false} {
 			req := r.Ask(r.Job(fmt.Sprintf("j%d", i)), 0, "a")
@@ -112,10 +112,10 @@ var memoryChecks = []kit.Check{{
 				p[i%2].Record(g, store.OutcomeSuccess, "")
 			}
 			req.ID, req.Instance = store.NewClaimID(), "b"
-			asks = append(asks, req)
+			requests = append(requests, req)
 		}
 		r.SleepUntil(last.Add(wait))
-		for i, req := range asks {
+		for i, req := range requests {
 			wantRemembered(r, p[i%2], req, first)
 		}
 		r.Figure("remembered for at least", "%v", kit.Wait(wait))

@@ -171,8 +171,8 @@ var nameChecks = []kit.Check{{
 				r.Fatalf("claim of slot %d (%v) at the store's time %d: want %v, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Now, want, a.Verdict)
 			}
 			// time.Duration overflows at 292 years. Beyond that, the maximum is accepted.
-			const longest = math.MaxInt64 / int64(time.Millisecond)
-			if exact := a.By == msSpan(by); by <= longest && !exact || a.By < msSpan(min(by, longest)) {
+			const maxMillis = math.MaxInt64 / int64(time.Millisecond)
+			if exact := a.By == msSpan(by); by <= maxMillis && !exact || a.By < msSpan(min(by, maxMillis)) {
 				r.Fatalf("slot %d (%v) is %v: want By %d ms, got %v", slot, store.Time(slot).Format(time.DateOnly), a.Verdict, by, a.By)
 			}
 		}

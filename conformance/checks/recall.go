@@ -141,12 +141,12 @@ var recallChecks = []kit.Check{{
 			}
 		}
 		all("without names", c.Unfinished())
-		asked := slices.Clone(jobs)
+		queried := slices.Clone(jobs)
 		for i := range others {
-			asked = append(asked, as(fmt.Sprintf("idle %05d", i)))
+			queried = append(queried, as(fmt.Sprintf("idle %05d", i)))
 		}
-		slices.Reverse(asked) // put the running jobs last
-		all(fmt.Sprintf("by %d names", len(asked)), c.Unfinished(asked...))
+		slices.Reverse(queried) // put the running jobs last
+		all(fmt.Sprintf("by %d names", len(queried)), c.Unfinished(queried...))
 		r.Parallel(running, func(i int) { c.Record(grants[i], store.OutcomeSuccess, "") })
 		if left := c.Unfinished(jobs...).Runs; len(left) > 0 {
 			r.Fatalf("recall after all %d runs ended: want no runs, got %d", running, len(left))

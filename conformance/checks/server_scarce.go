@@ -46,10 +46,10 @@ var scarceChecks = []kit.Check{{
 			r.Inconclusive("could not exhaust the connections: %s, a process reconnected %d times although the server kept its old connections open", s.when, len(s.all)-s.refused)
 		}
 		opening, cancel := r.Within(5 * time.Second)
-		began := time.Now()
+		startTime := time.Now()
 		err := r.TryOpen(opening)
 		cancel()
-		took := time.Since(began)
+		took := time.Since(startTime)
 		if took > 15*time.Second {
 			r.Overdue("opening a process that cannot connect must respect its timeout, but took %v; the timeout was 5 s", kit.Wait(took))
 		}
@@ -89,9 +89,9 @@ const minConsecutiveFailures = 4
 // succeeded for two seconds. It stops after 600 claims; verifyRecovered still checks those that
 // succeeded. served is called after each successful claim.
 func (s *outage) claimUntilExhausted(r *kit.Run, p []*kit.Client, served func()) {
-	const most, least = 600, 2 * time.Second
+	const maxClaims, minOutage = 600, 2 * time.Second
 	since := time.Now()
-	for len(s.all) < most && (s.inARow < minConsecutiveFailures || time.Since(since) < least) {
+	for len(s.all) < maxClaims && (s.inARow < minConsecutiveFailures || time.Since(since) < minOutage) {
 		c := p[len(s.all)%len(p)]
 		if s.claim(r, c) {
 			if s.refused <= minConsecutiveFailures {

@@ -47,9 +47,9 @@ func freshClaim(r *kit.Run) store.ClaimRequest {
 // another instance and from the holder, as a first attempt and as the next attempt.
 func competingClaims(p []*kit.Client, g kit.Grant) iter.Seq2[*kit.Client, store.ClaimRequest] {
 	return func(yield func(*kit.Client, store.ClaimRequest) bool) {
-		for _, asker := range []string{"another", g.Req.Instance} {
+		for _, claimant := range []string{"another", g.Req.Instance} {
 			for _, c := range p {
-				if !yield(c, with(g.Next(asker), following(0))) || !yield(c, g.Next(asker)) {
+				if !yield(c, with(g.Next(claimant), following(0))) || !yield(c, g.Next(claimant)) {
 					return
 				}
 			}
@@ -97,9 +97,9 @@ func rivalClaim(r *kit.Run, g kit.Grant, instance string) store.ClaimRequest {
 }
 
 // crash wins n consecutive attempts of a run, lets each lease expire, and returns the last grant.
-func crash(r *kit.Run, c *kit.Client, ask store.ClaimRequest, n int) kit.Grant {
-	ask.Lease = r.Lease() / 4
-	g := c.Win(ask)
+func crash(r *kit.Run, c *kit.Client, request store.ClaimRequest, n int) kit.Grant {
+	request.Lease = r.Lease() / 4
+	g := c.Win(request)
 	for i := 1; ; i++ {
 		r.SleepUntil(g.OverBy())
 		if i == n {

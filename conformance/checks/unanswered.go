@@ -186,9 +186,9 @@ func awaitRecovery(r *kit.Run, p ...*kit.Client) {
 
 // measureRecovery calls awaitRecovery and records its duration as a figure.
 func measureRecovery(r *kit.Run, p ...*kit.Client) {
-	began := time.Now()
+	startTime := time.Now()
 	awaitRecovery(r, p...)
-	r.Figure("working again after", "%v", kit.Wait(time.Since(began)))
+	r.Figure("working again after", "%v", kit.Wait(time.Since(startTime)))
 }
 
 // awaitHeartbeat retries a heartbeat until it has succeeded the given number of times in a row, and
