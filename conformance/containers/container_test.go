@@ -45,13 +45,13 @@ func startIn(t *testing.T, n *Network) *Container {
 }
 
 // sendCommand sends a command and returns the first line of the response.
-func sendCommand(c *Container, command string, patience time.Duration) (string, error) {
-	conn, err := net.DialTimeout("tcp", c.Addr(), patience)
+func sendCommand(c *Container, command string, timeout time.Duration) (string, error) {
+	conn, err := net.DialTimeout("tcp", c.Addr(), timeout)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return "", err
 	}
 	if _, err := fmt.Fprintf(conn, "%s\r\n", command); err != nil {
@@ -64,23 +64,23 @@ func sendCommand(c *Container, command string, patience time.Duration) (string, 
 func TestServerKeepsItsAddressAndData(t *testing.T) {
 	c := start(t)
 	if got, err := sendCommand(c, "SET k v", 5*time.Second); err != nil || got != "+OK" {
-		t.Fatalf("SET answered %q, %v", got, err)
+		t.Fatalf("SET returned %q, %v; want +OK", got, err)
 	}
 	addr := c.Addr()
 	if err := c.Kill(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := sendCommand(c, "PING", time.Second); err == nil {
-		t.Errorf("a killed server answered %q", got)
+		t.Errorf("a killed server responded with %q", got)
 	}
 	if err := c.Again(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if c.Addr() != addr {
-		t.Errorf("the address was %s and is %s", addr, c.Addr())
+		t.Errorf("the restart changed the address from %s to %s", addr, c.Addr())
 	}
 	if got, err := sendCommand(c, "EXISTS k", 5*time.Second); err != nil || got != ":1" {
-		t.Errorf("after the restart EXISTS answered %q, %v", got, err)
+		t.Errorf("after the restart EXISTS returned %q, %v; want :1", got, err)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestOwnNetwork(t *testing.T) {
 	c := startIn(t, n)
 	before, err := c.IP(t.Context())
 	if err != nil || before == "" {
-		t.Fatalf("%q, %v", before, err)
+		t.Fatalf("IP() = %q, %v", before, err)
 	}
 	if err := c.Kill(t.Context()); err != nil {
 		t.Fatal(err)
@@ -110,17 +110,17 @@ func TestOwnNetwork(t *testing.T) {
 		t.Fatal(err)
 	}
 	if after, err := c.IP(t.Context()); err != nil || after != before {
-		t.Errorf("the restarted server's address was %s and is %s, %v", before, after, err)
+		t.Errorf("IP address before the restart %s, after it %s, error %v; want no change", before, after, err)
 	}
 }
 
 func TestExec(t *testing.T) {
 	c := start(t)
 	if got, err := c.Exec(t.Context(), "echo", "as it is"); err != nil || got != "as it is\n" {
-		t.Errorf("%q, %v", got, err)
+		t.Errorf("Exec(echo) = %q, %v; want the echoed text", got, err)
 	}
 	if got, err := c.Exec(t.Context(), "sh", "-c", "echo out; echo err >&2; exit 3"); err == nil || !strings.Contains(err.Error(), "exit code 3: out\nerr") {
-		t.Errorf("%q, %v; want the exit code and what it printed", got, err)
+		t.Errorf("Exec = %q, %v; want an error with the exit code and the output", got, err)
 	}
 }
 
@@ -130,13 +130,13 @@ func TestPausedServerDoesNotAnswer(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := sendCommand(c, "PING", 300*time.Millisecond); err == nil {
-		t.Errorf("a paused server answered %q", got)
+		t.Errorf("a paused server responded with %q", got)
 	}
 	if err := c.Resume(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := sendCommand(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
-		t.Errorf("a resumed server answered %q, %v", got, err)
+		t.Errorf("PING after Resume returned %q, %v; want +PONG", got, err)
 	}
 }
 
@@ -184,11 +184,11 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 			break
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the container of a dead owner is still there: %v", err)
+			t.Fatalf("Sweep did not remove the container of an exited process: %v", err)
 		}
 	}
 	if got, err := sendCommand(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
-		t.Errorf("the container of a living owner answered %q, %v", got, err)
+		t.Errorf("PING to the container of a live process returned %q, %v; want +PONG", got, err)
 	}
 }
 
@@ -199,20 +199,20 @@ func TestIsAbandoned(t *testing.T) {
 	if err := dead.Run(); err != nil {
 		t.Fatal(err)
 	}
-	gone := strconv.Itoa(dead.Process.Pid)
+	deadPID := strconv.Itoa(dead.Process.Pid)
 	for _, tt := range []struct {
 		what         string
-		owner, place string
+		owner, scope string
 		age          time.Duration
 		want         bool
 	}{
 		{"of this process", strconv.Itoa(os.Getpid()), pidScope(), time.Hour, false},
-		{"of a dead one", gone, pidScope(), time.Second, true},
-		{"of one in another pid namespace", gone, "boot pid:[1]", maxForeignAge, false},
-		{"of nobody's run", gone, "boot pid:[1]", maxForeignAge + 1, true},
-		{"of a version that wrote no place", gone, "", time.Hour, false},
+		{"of an exited process", deadPID, pidScope(), time.Second, true},
+		{"of a process in another PID namespace", deadPID, "boot pid:[1]", maxForeignAge, false},
+		{"in another PID namespace and older than maxForeignAge", deadPID, "boot pid:[1]", maxForeignAge + 1, true},
+		{"without a PID namespace label", deadPID, "", time.Hour, false},
 	} {
-		if got := isAbandoned(map[string]string{ownerLabel: tt.owner, placeLabel: tt.place}, tt.age); got != tt.want {
+		if got := isAbandoned(map[string]string{ownerLabel: tt.owner, scopeLabel: tt.scope}, tt.age); got != tt.want {
 			t.Errorf("container %s: isAbandoned = %t", tt.what, got)
 		}
 	}

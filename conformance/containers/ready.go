@@ -67,14 +67,14 @@ func (c *Container) checkReady(ctx context.Context, since time.Time) error {
 // not enough, because the engine accepts and then closes connections to a published port until the
 // server listens.
 func checkStaysOpen(ctx context.Context, addr string) error {
-	const patience = 100 * time.Millisecond
+	const timeout = 100 * time.Millisecond
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
 	_, err = conn.Read(make([]byte, 1))

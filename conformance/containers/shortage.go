@@ -59,14 +59,14 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 	dialed := make(chan error, n)
 	for range n {
 		all.Go(func() {
-			began := time.Now()
+			startTime := time.Now()
 			conn, err := c.dialIdle(life)
 			dialed <- err
 			for {
 				if err == nil {
 					holdConnection(life, conn)
 				}
-				if err != nil || time.Since(began) < rejectedWithin {
+				if err != nil || time.Since(startTime) < rejectedWithin {
 					select {
 					case <-life.Done():
 					case <-turns.C:
@@ -75,7 +75,7 @@ func (c *Container) holdIdleConnections(ctx context.Context, n int) (func(contex
 				if life.Err() != nil {
 					return
 				}
-				began = time.Now()
+				startTime = time.Now()
 				conn, err = c.dialIdle(life)
 			}
 		})

@@ -19,11 +19,11 @@ import (
 const (
 	label      = "com.github.anarchon-go.anarchon.conformance"
 	ownerLabel = label + ".owner" // id of the process that created the resource
-	placeLabel = label + ".place" // the PID namespace of that process id; see pidScope
+	scopeLabel = label + ".place" // the PID namespace of that process id; see pidScope
 )
 
 func ownLabels() map[string]string {
-	return map[string]string{label: "true", ownerLabel: strconv.Itoa(os.Getpid()), placeLabel: pidScope()}
+	return map[string]string{label: "true", ownerLabel: strconv.Itoa(os.Getpid()), scopeLabel: pidScope()}
 }
 
 // pidScope identifies this process's machine and PID namespace. Processes in other containers or on
@@ -43,7 +43,7 @@ const maxForeignAge = 7 * 24 * time.Hour
 // isAbandoned reports, from a resource's labels and age, whether the process that created it has
 // exited.
 func isAbandoned(labels map[string]string, age time.Duration) bool {
-	if labels[placeLabel] != pidScope() {
+	if labels[scopeLabel] != pidScope() {
 		return age > maxForeignAge
 	}
 	owner, err := strconv.Atoi(labels[ownerLabel])
