@@ -18,9 +18,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// story returns a history in which a lease lasts half as long as requested, so the run is taken
-// over while its holder renews it. The history also has a lost answer and a call in flight.
-func story() *history.History {
+// sampleHistory returns a history in which a lease lasts half as long as requested, so the run is
+// taken over while its holder renews it. The history also has a lost response and a call in flight.
+func sampleHistory() *history.History {
 	const begin = 1_893_456_000_000 // 2030-01-01T00:00:00Z
 	claim := func(after int, instance string, id byte) *store.ClaimRequest {
 		return &store.ClaimRequest{
@@ -64,32 +64,32 @@ func golden(t *testing.T, name string, got []byte) {
 	}
 }
 
-func TestLadder(t *testing.T) { golden(t, "ladder.txt", []byte(history.Ladder(story()))) }
+func TestLadder(t *testing.T) { golden(t, "ladder.txt", []byte(history.Ladder(sampleHistory()))) }
 
 func TestHTML(t *testing.T) {
 	var page bytes.Buffer
-	if err := history.HTML(&page, story()); err != nil {
+	if err := history.HTML(&page, sampleHistory()); err != nil {
 		t.Fatal(err)
 	}
 	golden(t, "page.html", page.Bytes())
 	// The page has no external resources and no scripts.
 	if found := regexp.MustCompile(`(?i)https?:|<script|<link|<img|url\(|@import`).FindString(page.String()); found != "" {
-		t.Errorf("the page has %q", found)
+		t.Errorf("the page contains %q; want no scripts or external resources", found)
 	}
 }
 
 // The legend explains exactly the marks that occur.
 func TestLegend(t *testing.T) {
-	h := story()
+	h := sampleHistory()
 	h.Ops = h.Ops[:1] // a claim that was won
 	if first, _, _ := strings.Cut(history.Ladder(h), "\n"); first != "C claim; + it changed the store" {
-		t.Errorf("unexpected text %q", first)
+		t.Errorf("the legend is %q; want only the marks of a won claim", first)
 	}
 }
 
 // Turn names the first answer that makes the history illegal.
 func TestTurn(t *testing.T) {
-	h := story()
+	h := sampleHistory()
 	if got, want := history.Turn(h), "Up to the answer that p2 got at 22.50 ms (C+, called at 21.00 ms) there is an order that follows the rules; with it there is none."; got != want {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
@@ -98,17 +98,17 @@ func TestTurn(t *testing.T) {
 	c.Call, c.Return = h.Ops[4].Return+time.Millisecond, h.Ops[4].Return+2*time.Millisecond
 	h.Ops = append(h.Ops, &c)
 	if got := history.Turn(h); got != "" {
-		t.Errorf("unexpected text %q", got)
+		t.Errorf("Turn = %q; want an empty string", got)
 	}
 	if got := history.Turn(&history.History{Kind: store.KindLease}); got != "" {
-		t.Errorf("for an empty history got %q", got)
+		t.Errorf("Turn of an empty history = %q; want an empty string", got)
 	}
 }
 
 func TestNothingToDraw(t *testing.T) {
 	h := &history.History{Kind: store.KindLease}
 	if got := history.Ladder(h); got != "no calls\n" {
-		t.Errorf("drawn as %q", got)
+		t.Errorf("Ladder of an empty history = %q", got)
 	}
 	if err := history.HTML(&bytes.Buffer{}, h); err != nil {
 		t.Error(err)
@@ -118,7 +118,7 @@ func TestNothingToDraw(t *testing.T) {
 // Other programs read history files, so the format must not change by accident.
 func TestFileFormat(t *testing.T) {
 	var file bytes.Buffer
-	if err := story().Write(&file); err != nil {
+	if err := sampleHistory().Write(&file); err != nil {
 		t.Fatal(err)
 	}
 	golden(t, "story.jsonl", file.Bytes())
@@ -131,15 +131,15 @@ func TestFileFormat(t *testing.T) {
 // A history that cannot be checked is Unknown, not Legal.
 func TestUnknown(t *testing.T) {
 	lost := func() *history.History {
-		h := story()
+		h := sampleHistory()
 		h.Ops[3].Maybe = nil
 		return h
 	}
-	noNow := story()
+	noNow := sampleHistory()
 	noNow.Ops[0].Claimed.Now = 0
 	tooMany := &history.History{Kind: store.KindLease}
 	for i := range 60 {
-		o := *story().Ops[0]
+		o := *sampleHistory().Ops[0]
 		c := *o.Claim
 		c.ID, c.Instance, c.Overlap, c.Slot = store.ClaimID{byte(i), 1}, fmt.Sprint("i", i), store.OverlapAllow, c.Slot+int64(i)
 		o.Claim, o.Claimed.Token = &c, o.Claimed.Token+store.Token((i*37)%60)
@@ -150,10 +150,10 @@ func TestUnknown(t *testing.T) {
 		steps int
 		why   string
 	}{
-		"a lost answer and no reading": {lost(), 0, "whole history was never read"},
-		"an answer without a now":      {noNow, 0, "has no Now"},
-		"too many orders":              {tooMany, 1000, "too many possible orders"},
-		"no kind":                      {&history.History{}, 0, "has no rules"},
+		"a lost response without a final history read": {lost(), 0, "whole history was never read"},
+		"a response without Now":                       {noNow, 0, "has no Now"},
+		"too many orders":                              {tooMany, 1000, "too many possible orders"},
+		"no kind":                                      {&history.History{}, 0, "has no rules"},
 	} {
 		if j := history.Judge(tc.h, tc.steps); j.Verdict != history.Unknown || !regexp.MustCompile(tc.why).MatchString(j.Reason) {
 			t.Errorf("%s: %v, %q; want unknown, %q", name, j.Verdict, j.Reason, tc.why)
@@ -163,24 +163,24 @@ func TestUnknown(t *testing.T) {
 
 func ExampleJudge() {
 	rec := history.NewRecorder("an example", store.KindLease)
-	s := rec.Store("p1", answers{})
-	ask := *story().Ops[0].Claim
-	s.Claim(context.Background(), ask)
-	ask.ID, ask.Instance = store.ClaimID{9}, "another"
-	s.Claim(context.Background(), ask)
+	s := rec.Store("p1", grantingStore{})
+	request := *sampleHistory().Ops[0].Claim
+	s.Claim(context.Background(), request)
+	request.ID, request.Instance = store.ClaimID{9}, "another"
+	s.Claim(context.Background(), request)
 
 	j := history.Judge(rec.History(), 0)
 	fmt.Println(j.Verdict)
-	least, _ := history.Minimise(j.Culprit, 0, time.Now().Add(time.Minute))
-	fmt.Println(len(least.Ops), "calls prove it")
+	minimal, _ := history.Minimise(j.Culprit, 0, time.Now().Add(time.Minute))
+	fmt.Println(len(minimal.Ops), "calls prove it")
 	// Output:
 	// illegal
 	// 2 calls prove it
 }
 
-// answers grants everything.
-type answers struct{ store.Store }
+// grantingStore grants every claim.
+type grantingStore struct{ store.Store }
 
-func (answers) Claim(_ context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+func (grantingStore) Claim(_ context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: 1_893_456_000_001, Left: req.Lease, Now: 1_893_456_000_001}, nil
 }

@@ -22,7 +22,7 @@ func TestEvidence(t *testing.T) {
 	running := func(now int64, holder string) store.ClaimAnswer {
 		return store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: holder, Left: time.Second, Now: now}
 	}
-	denied := func(o *history.Op) *history.Op {
+	notApplied := func(o *history.Op) *history.Op {
 		o.Class, o.Error = history.NotApplied, "the disk is full"
 		return o
 	}
@@ -30,27 +30,27 @@ func TestEvidence(t *testing.T) {
 	page := &history.Op{History: &store.HistoryRequest{Job: "j", Limit: 10}, Class: history.Answered, Page: store.HistoryAnswer{
 		Attempts: []store.Attempt{{Slot: 1000, Attempt: 1, Token: 5, Instance: "a", Status: store.StatusSuccess}},
 	}}
-	deniedEnd := *end
-	deniedEnd.Class = history.NotApplied
+	notAppliedEnd := *end
+	notAppliedEnd.Class = history.NotApplied
 	other := claim("b", won(50, time.Second))
 	other.Claim.Job = "another"
 	for _, tc := range []struct {
 		name string
 		ops  []*history.Op
-		says string
+		want string
 	}{
-		{"nothing", []*history.Op{claim("a", won(100, time.Second)), claim("b", running(100, "a")), end, page, other}, ""},
+		{"no violation", []*history.Op{claim("a", won(100, time.Second)), claim("b", running(100, "a")), end, page, other}, ""},
 		{"two winners", []*history.Op{claim("a", won(100, time.Second)), claim("b", won(100, time.Second))}, "not atomic: attempt 1 of a run was granted to a and to b"},
-		{"an old now", []*history.Op{claim("a", won(100, time.Second)), claim("b", running(90, "a"))}, "the clock is read before the lock"},
-		{"a repeat is later than its grant", []*history.Op{claim("a", won(100, 980*time.Millisecond)), claim("b", running(90, "a"))}, ""},
-		{"a denied grant", []*history.Op{denied(claim("a", won(0, 0))), claim("b", running(90, "a"))}, "an error after the write is reported as not applied: a claim by a returned such an error, but a holds the run: the disk is full"},
-		{"denied, then granted", []*history.Op{denied(claim("a", won(0, 0))), claim("a", won(80, time.Second)), claim("b", running(90, "a"))}, ""},
-		{"a denied finish", []*history.Op{claim("a", won(100, time.Second)), &deniedEnd, page}, "an error after the write is reported as not applied: a finish returned such an error"},
-		{"denied, then recorded", []*history.Op{claim("a", won(100, time.Second)), &deniedEnd, end, page}, ""},
+		{"a stale Now", []*history.Op{claim("a", won(100, time.Second)), claim("b", running(90, "a"))}, "the clock is read before the lock"},
+		{"a repeated claim has a later Now than its grant", []*history.Op{claim("a", won(100, 980*time.Millisecond)), claim("b", running(90, "a"))}, ""},
+		{"a grant reported as not applied", []*history.Op{notApplied(claim("a", won(0, 0))), claim("b", running(90, "a"))}, "an error after the write is reported as not applied: a claim by a returned such an error, but a holds the run: the disk is full"},
+		{"not applied, then granted", []*history.Op{notApplied(claim("a", won(0, 0))), claim("a", won(80, time.Second)), claim("b", running(90, "a"))}, ""},
+		{"a finish reported as not applied", []*history.Op{claim("a", won(100, time.Second)), &notAppliedEnd, page}, "an error after the write is reported as not applied: a finish returned such an error"},
+		{"not applied, then recorded", []*history.Op{claim("a", won(100, time.Second)), &notAppliedEnd, end, page}, ""},
 	} {
 		got := history.Evidence(&history.History{Kind: store.KindLease, Ops: tc.ops}, "j")
-		if !strings.Contains(got, tc.says) || (got == "") != (tc.says == "") {
-			t.Errorf("%s: %q; want %q", tc.name, got, tc.says)
+		if !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") {
+			t.Errorf("%s: %q; want %q", tc.name, got, tc.want)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestWriteReadRoundTrip(t *testing.T) {
 		}
 	}
 	if len(seen) < 3 {
-		t.Errorf("only the classes %v were tried", seen)
+		t.Errorf("the history covers only the classes %v", seen)
 	}
 	var again bytes.Buffer
 	if err := got.Write(&again); err != nil || !bytes.Equal(again.Bytes(), file.Bytes()) {
@@ -120,18 +120,18 @@ func FuzzRead(f *testing.F) {
 		}
 		var first, second, page bytes.Buffer
 		if err := h.Write(&first); err != nil {
-			t.Fatalf("what was read can't be written: %v", err)
+			t.Fatalf("Write failed on a history that Read accepted: %v", err)
 		}
 		again, err := history.Read(bytes.NewReader(first.Bytes()))
 		if err != nil {
-			t.Fatalf("what was written can't be read: %v", err)
+			t.Fatalf("Read rejected the output of Write: %v", err)
 		}
 		if err := again.Write(&second); err != nil || first.String() != second.String() {
 			t.Errorf("the output differs after a round trip, error %v", err)
 		}
 		if j := history.Judge(h, 2000); j.Verdict == history.Illegal {
-			least, _ := history.Minimise(j.Culprit, 2000, time.Now().Add(time.Second))
-			h = least
+			minimal, _ := history.Minimise(j.Culprit, 2000, time.Now().Add(time.Second))
+			h = minimal
 		}
 		history.Ladder(h)
 		if err := history.HTML(&page, h); err != nil {

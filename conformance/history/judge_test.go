@@ -59,13 +59,13 @@ type flaky struct {
 	store.Store
 	mu  sync.Mutex
 	rng *rand.Rand
-	// lies makes the store report some applied requests as not applied.
-	lies bool
-	slow bool // calls take as long as leases, so that they all overlap
+	// misreports makes the store report some applied requests as not applied.
+	misreports bool
+	slow       bool // calls take as long as leases, so that they all overlap
 }
 
-func newFlaky(s store.Store, seed uint64, lies bool) store.Store {
-	return &flaky{Store: s, rng: rand.New(rand.NewPCG(seed, 7)), lies: lies, slow: seed%5 == 4}
+func newFlaky(s store.Store, seed uint64, misreports bool) store.Store {
+	return &flaky{Store: s, rng: rand.New(rand.NewPCG(seed, 7)), misreports: misreports, slow: seed%5 == 4}
 }
 
 var errLost = fmt.Errorf("%w: the answer was lost", store.ErrUnknown)
@@ -77,14 +77,14 @@ func (f *flaky) draw(n int) int {
 }
 
 func (f *flaky) lag() {
-	most := 3000
+	maxMicros := 3000
 	if f.slow {
-		most = 100_000
+		maxMicros = 100_000
 	}
-	time.Sleep(time.Duration(f.draw(most)) * time.Microsecond)
+	time.Sleep(time.Duration(f.draw(maxMicros)) * time.Microsecond)
 }
 
-func lose[R, A any](ctx context.Context, f *flaky, req R, call func(context.Context, R) (A, error)) (A, error) {
+func callUnreliably[R, A any](ctx context.Context, f *flaky, req R, call func(context.Context, R) (A, error)) (A, error) {
 	f.lag()
 	var none A
 	switch f.draw(50) {
@@ -101,23 +101,23 @@ func lose[R, A any](ctx context.Context, f *flaky, req R, call func(context.Cont
 	}
 	a, err := call(ctx, req)
 	f.lag()
-	switch fate := f.draw(40); {
-	case fate < 2:
+	switch roll := f.draw(40); {
+	case roll < 2:
 		return none, errLost
-	case fate == 2 && f.lies:
+	case roll == 2 && f.misreports:
 		return none, fmt.Errorf("%w: a lie", store.ErrNotApplied)
 	}
 	return a, err
 }
 
 func (f *flaky) Claim(ctx context.Context, r store.ClaimRequest) (store.ClaimAnswer, error) {
-	return lose(ctx, f, r, f.Store.Claim)
+	return callUnreliably(ctx, f, r, f.Store.Claim)
 }
 func (f *flaky) Heartbeat(ctx context.Context, r store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return lose(ctx, f, r, f.Store.Heartbeat)
+	return callUnreliably(ctx, f, r, f.Store.Heartbeat)
 }
 func (f *flaky) Finish(ctx context.Context, r store.FinishRequest) (store.FinishAnswer, error) {
-	return lose(ctx, f, r, f.Store.Finish)
+	return callUnreliably(ctx, f, r, f.Store.Finish)
 }
 
 // claimOnly lists the variants of claim-only stores.
@@ -155,8 +155,8 @@ func requireLegal(t *testing.T, seed uint64, kind store.Kind, o model.Options) {
 		if j := history.Judge(h, steps); j.Verdict != history.Legal {
 			t.Errorf("a correct %v store got the verdict %v: %s\n%v", kind, j.Verdict, j.Reason, h.Stats())
 			if j.Culprit != nil {
-				least, left := history.Minimise(j.Culprit, 0, time.Now().Add(20*time.Second))
-				t.Logf("%q\n%s", left, history.Ladder(least))
+				minimal, left := history.Minimise(j.Culprit, 0, time.Now().Add(20*time.Second))
+				t.Logf("%q\n%s", left, history.Ladder(minimal))
 			}
 			return
 		}
@@ -200,28 +200,30 @@ func TestFaultsAreIllegal(t *testing.T) {
 				if kind == store.KindClaimOnly {
 					o.ClaimOnly = &model.ClaimOnly{}
 				}
-				convict(t, kind, func(seed uint64) store.Store { return newFlaky(model.New(o), seed, false) })
+				requireIllegal(t, kind, func(seed uint64) store.Store { return newFlaky(model.New(o), seed, false) })
 			})
 		}
 	}
-	t.Run("lies", func(t *testing.T) {
+	t.Run("applied requests reported as not applied", func(t *testing.T) {
 		t.Parallel()
-		convict(t, store.KindLease, func(seed uint64) store.Store { return newFlaky(model.New(model.Options{}), seed, true) })
+		requireIllegal(t, store.KindLease, func(seed uint64) store.Store { return newFlaky(model.New(model.Options{}), seed, true) })
 	})
 }
 
-func convict(t *testing.T, kind store.Kind, open func(seed uint64) store.Store) {
+// requireIllegal fails the test unless one of ten seeds produces an illegal history that can be
+// minimised.
+func requireIllegal(t *testing.T, kind store.Kind, open func(seed uint64) store.Store) {
 	t.Helper()
-	unknown := errors.New("all were legal")
+	unknown := errors.New("all histories were legal")
 	for seed := range uint64(10) {
 		s := open(seed)
 		h := record(t, seed, kind, 3*time.Second, func() store.Store { return s })
 		switch j := history.Judge(h, 300_000); j.Verdict {
 		case history.Illegal:
-			if small(t, h, j) {
+			if checkMinimises(t, h, j) {
 				return
 			}
-			unknown = errors.New("what was left was proof, and never small")
+			unknown = errors.New("the minimised history was illegal, but more than half of its calls remained")
 		case history.Unknown:
 			unknown = errors.New(j.Reason)
 		}
@@ -229,22 +231,22 @@ func convict(t *testing.T, kind store.Kind, open func(seed uint64) store.Store) 
 	t.Errorf("none of ten histories was illegal and could be minimised: %v", unknown)
 }
 
-// small minimises a history and verifies that the result is illegal on its own, also after saving
-// and loading. It reports whether the history shrank substantially, which is impossible if the
-// fault shows only in the final read.
-func small(t *testing.T, h *history.History, j history.Judgement) bool {
+// checkMinimises minimises a history and verifies that the result is illegal on its own, also after
+// saving and loading. It reports whether the history shrank substantially, which is impossible if
+// the fault shows only in the final read.
+func checkMinimises(t *testing.T, h *history.History, j history.Judgement) bool {
 	t.Helper()
-	least, steps := history.Minimise(j.Culprit, 50_000, time.Now().Add(20*time.Second))
-	t.Logf("%s; %d of %d calls are left: %q\n%s", j.Reason, len(least.Ops), len(h.Ops), steps, history.Ladder(least))
+	minimal, steps := history.Minimise(j.Culprit, 50_000, time.Now().Add(20*time.Second))
+	t.Logf("%s; %d of %d calls are left: %q\n%s", j.Reason, len(minimal.Ops), len(h.Ops), steps, history.Ladder(minimal))
 	var file bytes.Buffer
-	if err := least.Write(&file); err != nil {
+	if err := minimal.Write(&file); err != nil {
 		t.Fatal(err)
 	}
 	read, again, err := history.JudgeFile(&file)
-	if err != nil || again.Verdict != history.Illegal || len(read.Ops) != len(least.Ops) {
+	if err != nil || again.Verdict != history.Illegal || len(read.Ops) != len(minimal.Ops) {
 		t.Errorf("the minimised history is %v, error %v", again.Verdict, err)
 	}
-	return len(least.Ops) <= len(j.Culprit.Ops)/2
+	return len(minimal.Ops) <= len(j.Culprit.Ops)/2
 }
 
 // No reduction step turns a legal history into an illegal one.
@@ -257,16 +259,16 @@ func TestReductionsAreSound(t *testing.T) {
 		for _, h := range []*history.History{h, record(t, seed, store.KindClaimOnly, 2*time.Second, func() store.Store { return newFlaky(taken, seed, false) })} {
 			for step, list := range history.Reductions(h, 12) {
 				smaller := 0
-				for _, less := range list {
-					if j := history.Judge(less, 0); j.Verdict != history.Legal {
-						t.Errorf("seed %d, %v store: a legal history is %v after %q: %s\n%s", seed, h.Kind, j.Verdict, step, j.Reason, history.Ladder(less))
+				for _, reduced := range list {
+					if j := history.Judge(reduced, 0); j.Verdict != history.Legal {
+						t.Errorf("seed %d, %v store: a legal history is %v after %q: %s\n%s", seed, h.Kind, j.Verdict, step, j.Reason, history.Ladder(reduced))
 					}
-					if len(less.Ops) < len(h.Ops) {
+					if len(reduced.Ops) < len(h.Ops) {
 						smaller++
 					}
 				}
 				if smaller == 0 {
-					t.Errorf("seed %d: %q left nothing out", seed, step)
+					t.Errorf("seed %d: the reduction %q removed no calls", seed, step)
 				}
 			}
 		}

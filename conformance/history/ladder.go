@@ -83,13 +83,13 @@ func (o *Op) mark() string {
 // legend explains the marks that occur in ops.
 func legend(ops []*Op) string {
 	explain := func(all [][2]string) string {
-		var said []string
+		var entries []string
 		for _, x := range all {
 			if slices.ContainsFunc(ops, func(o *Op) bool { return strings.Contains(o.mark(), x[0]) }) {
-				said = append(said, x[0]+" "+x[1])
+				entries = append(entries, x[0]+" "+x[1])
 			}
 		}
-		return strings.Join(said, ", ")
+		return strings.Join(entries, ", ")
 	}
 	text := explain([][2]string{{"C", "claim"}, {"H", "heartbeat"}, {"F", "finish"}, {"R", "recall"}})
 	if signs := explain([][2]string{{"+", "it changed the store"}, {"?", "it may have changed it"}}); signs != "" {

@@ -102,9 +102,9 @@ func contended(claims []*Op) bool {
 // Lacks lists the events that occurred too rarely for the history to be meaningful for a store of
 // the given kind.
 func (s Stats) Lacks(kind store.Kind) (missing []string) {
-	need := func(what string, got, least int) {
-		if got < least {
-			missing = append(missing, fmt.Sprintf("%d %s (at least %d)", got, what, least))
+	need := func(what string, got, minimum int) {
+		if got < minimum {
+			missing = append(missing, fmt.Sprintf("%d %s (at least %d)", got, what, minimum))
 		}
 	}
 	need("calls", s.Calls, 200)

@@ -129,9 +129,9 @@ func untilText(gave bool, now int64, lease time.Duration) string {
 }
 
 func clip(s string) string {
-	const most = 24
-	if r := []rune(s); len(r) > most {
-		return string(r[:most]) + "…"
+	const maxLength = 24
+	if r := []rune(s); len(r) > maxLength {
+		return string(r[:maxLength]) + "…"
 	}
 	return s
 }
