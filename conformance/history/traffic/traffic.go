@@ -181,12 +181,12 @@ func (w *Worker) hold(ctx context.Context, req store.ClaimRequest, a store.Claim
 	}
 	_ = wait.For(ctx, time.Duration(w.rng.Int64N(int64(lease/2))))
 	end := store.FinishRequest{Job: req.Job, Slot: req.Slot, Token: a.Token, ID: req.ID, Outcome: store.OutcomeSuccess}
-	switch fate := w.rng.IntN(8); {
-	case fate == 0: // simulate a crash
+	switch roll := w.rng.IntN(8); {
+	case roll == 0: // simulate a crash
 		return nil
-	case fate == 1:
+	case roll == 1:
 		end.Outcome, end.Error = store.OutcomeFailed, "it went wrong"
-	case fate < 5 && w.t.Kind == store.KindLease:
+	case roll < 5 && w.t.Kind == store.KindLease:
 		end.Outcome = store.OutcomeReleased
 	}
 	_, err := callUntilAnswered(ctx, w, store.Store.Finish, end)
