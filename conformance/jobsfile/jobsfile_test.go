@@ -36,18 +36,18 @@ func TestRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(jobs) != 2 {
-		t.Fatalf("%d jobs", len(jobs))
+		t.Fatalf("Read returned an unexpected number of jobs: %d", len(jobs))
 	}
 	night, tick := jobs[0], jobs[1]
 	if night.Name != "invoices/nightly" || night.Line != 3 || night.Schedule.MinGap() != 24*time.Hour ||
 		night.Timing != (core.Timing{Jitter: core.Disabled, CatchUp: time.Hour, Lease: 12 * time.Second, Heartbeat: 3 * time.Second}) {
-		t.Errorf("read %+v", night)
+		t.Errorf("first job parsed incorrectly: %+v", night)
 	}
 	if tick.Schedule != core.Every(10*time.Second) || tick.Timing != (core.Timing{
 		MaxLate: 20 * time.Second, Lease: 12 * time.Second, Heartbeat: 2 * time.Second,
 		Overlap: core.OverlapAllow, MaxAttempts: 1, HistorySize: 7, StopTimeout: 3 * time.Second,
 	}) {
-		t.Errorf("read %+v", tick)
+		t.Errorf("second job parsed incorrectly: %+v", tick)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 	// The error reports every invalid job, not only the first.
 	_, err := Read(strings.NewReader("jobs:\n- name: a\n- name: b\n"))
 	if err == nil || !strings.Contains(err.Error(), `job "a"`) || !strings.Contains(err.Error(), `job "b"`) {
-		t.Errorf("got %v; want the faults of both jobs", err)
+		t.Errorf("got %v; want errors for both jobs", err)
 	}
 }
 
@@ -108,10 +108,10 @@ func TestReadToleratesInputVariants(t *testing.T) {
 		t.Fatal(err)
 	}
 	if a := jobs[0]; a.Schedule != core.Every(5*time.Minute) || a.Timing != (core.Timing{Overlap: core.OverlapAllow, Jitter: core.Disabled, Heartbeat: 3 * time.Second}) {
-		t.Errorf("read %+v", a)
+		t.Errorf("job a parsed incorrectly: %+v", a)
 	}
 	if b := jobs[1]; b.Schedule != core.Every(90*time.Minute) || b.Timing.Overlap != core.OverlapSkip {
-		t.Errorf("read %+v", b)
+		t.Errorf("job b parsed incorrectly: %+v", b)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestReadToleratesInputVariants(t *testing.T) {
 func TestZoneWithoutData(t *testing.T) {
 	none := func(name string) (*time.Location, error) { return nil, errors.New("unknown time zone " + name) }
 	if _, err := loadZone(none, "Europe/Berlin"); err == nil || !strings.Contains(err.Error(), "this machine has no time zone data") {
-		t.Errorf("got %v", err)
+		t.Errorf("loadZone returned %v; want an error about missing time zone data", err)
 	}
 }
 
@@ -137,7 +137,7 @@ jobs:
 	d := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: 5 * time.Minute, Runs: 50}}
 	got := Judge(jobs, d)
 	if !got[0].OK() || got[0].Need != 52*time.Second {
-		t.Errorf("safe: %+v", got[0])
+		t.Errorf("unexpected result for the job with safe timing: %+v", got[0])
 	}
 	for i, want := range map[int]string{
 		1: "runs remembered × smallest gap > jitter + max late + 20 s: 50 runs × 1s = 50s, but more than 51.25s is needed",
@@ -151,11 +151,11 @@ jobs:
 		_, _, err := core.CheckTiming(j.Job.Timing, j.Gap, d)
 		for _, f := range j.Faults {
 			if !errors.Is(err, f) && !strings.Contains(err.Error(), f.Error()) {
-				t.Errorf("%s: core says %v, not %v", j.Job.Name, err, f)
+				t.Errorf("%s: core.CheckTiming returned %v, which does not include %v", j.Job.Name, err, f)
 			}
 		}
 		if (err == nil) != j.OK() {
-			t.Errorf("%s: core says %v, Judge says OK %v", j.Job.Name, err, j.OK())
+			t.Errorf("%s: core.CheckTiming returned %v, but Judge reports OK = %v", j.Job.Name, err, j.OK())
 		}
 	}
 }
@@ -167,11 +167,11 @@ func FuzzRead(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		jobs, err := Read(strings.NewReader(text))
 		if err == nil && len(jobs) == 0 {
-			t.Error("no job and no error")
+			t.Error("Read returned neither a job nor an error")
 		}
 		for _, j := range jobs {
 			if j.Schedule == nil && err == nil {
-				t.Error("a job without schedule")
+				t.Error("Read returned a job without a schedule")
 			}
 		}
 	})

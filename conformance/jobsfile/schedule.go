@@ -37,11 +37,11 @@ func Schedule(text string, loc *time.Location) (core.Schedule, error) {
 // withFileHint rewrites the hint of a cron.ParseError to refer to the jobs file syntax instead of
 // the Go API.
 func withFileHint(err error) error {
-	var fault *cron.ParseError
-	if !errors.As(err, &fault) {
+	var parseErr *cron.ParseError
+	if !errors.As(err, &parseErr) {
 		return err
 	}
-	said := *fault
-	said.Hint = strings.ReplaceAll(said.Hint, "use core.Every", "write an interval as: every 90m")
-	return &said
+	hinted := *parseErr
+	hinted.Hint = strings.ReplaceAll(hinted.Hint, "use core.Every", "write an interval as: every 90m")
+	return &hinted
 }
