@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// late is a context whose deadline has passed but whose timer has not fired yet.
-type late struct {
+// expiredContext is a context whose deadline has passed but whose timer has not fired yet.
+type expiredContext struct {
 	context.Context
 	deadline time.Time
 }
 
-func (l late) Deadline() (time.Time, bool) { return l.deadline, true }
+func (l expiredContext) Deadline() (time.Time, bool) { return l.deadline, true }
 
 func TestIsDone(t *testing.T) {
 	cancelled, cancel := context.WithCancel(t.Context())
@@ -24,8 +24,8 @@ func TestIsDone(t *testing.T) {
 	}{
 		{"no deadline", t.Context(), false},
 		{"cancelled", cancelled, true},
-		{"a deadline to come", late{t.Context(), time.Now().Add(time.Hour)}, false},
-		{"a deadline that passed, before its timer fired", late{t.Context(), time.Now().Add(-time.Millisecond)}, true},
+		{"a future deadline", expiredContext{t.Context(), time.Now().Add(time.Hour)}, false},
+		{"a deadline that passed, before its timer fired", expiredContext{t.Context(), time.Now().Add(-time.Millisecond)}, true},
 	} {
 		if got := isDone(tt.ctx); got != tt.want {
 			t.Errorf("%s: isDone = %v; want %v", tt.name, got, tt.want)

@@ -13,12 +13,12 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// silent returns a subject that responds to its n-th claim, counted from 0, only if answers(n) is
-// true.
-func silent(answers func(n int) bool) *fake {
+// unresponsiveSubject returns a subject that responds to its n-th claim, counted from 0, only if
+// responds(n) is true.
+func unresponsiveSubject(responds func(n int) bool) *fake {
 	var n atomic.Int32
 	return &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
-		if answers(int(n.Add(1)) - 1) {
+		if responds(int(n.Add(1)) - 1) {
 			return good.Claim(ctx, req)
 		}
 		<-ctx.Done()
@@ -47,7 +47,7 @@ func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 		case res.Outcome == kit.Error && strings.Contains(res.Reason, "was not sent: the plugin no longer responds to claim calls: one timed out after 20s, and a later one after 20s"):
 			words = append(words, "spared")
 		default:
-			t.Errorf("got %v, %q", res.Outcome, res.Reason)
+			t.Errorf("unexpected outcome %v, reason %q", res.Outcome, res.Reason)
 		}
 	}
 	return strings.Join(words, " ")
@@ -56,12 +56,12 @@ func outcomes(t *testing.T, f *fake, c kit.Check, times int) string {
 // If a subject responds to no claim, the checks after the second one end immediately.
 func TestHungVerbIsNotCalledAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began := time.Now()
-		got := outcomes(t, silent(func(int) bool { return false }), winOnce, 5)
+		start := time.Now()
+		got := outcomes(t, unresponsiveSubject(func(int) bool { return false }), winOnce, 5)
 		if want := "waited waited spared spared spared"; got != want {
 			t.Errorf("got %s; want %s", got, want)
 		}
-		if took := time.Since(began); took != 2*kit.DefaultCallLimit {
+		if took := time.Since(start); took != 2*kit.DefaultCallLimit {
 			t.Errorf("five checks took %v; want twice the call limit", took)
 		}
 	})
@@ -70,7 +70,7 @@ func TestHungVerbIsNotCalledAgain(t *testing.T) {
 // The other verbs are still called.
 func TestHungVerbDoesNotAffectOtherVerbs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		suite := &kit.Suite{Subject: silent(func(int) bool { return false })}
+		suite := &kit.Suite{Subject: unresponsiveSubject(func(int) bool { return false })}
 		if _, err := suite.Start(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func TestHungVerbDoesNotAffectOtherVerbs(t *testing.T) {
 // A single timeout, or several concurrent ones, does not mark a verb as hung.
 func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		got := outcomes(t, silent(func(n int) bool { return n%2 == 1 }), winOnce, 5)
+		got := outcomes(t, unresponsiveSubject(func(n int) bool { return n%2 == 1 }), winOnce, 5)
 		if want := "waited pass waited pass waited"; got != want {
 			t.Errorf("got %s; want %s", got, want)
 		}
@@ -98,7 +98,7 @@ func TestIsolatedTimeoutsDoNotMarkVerbAsHung(t *testing.T) {
 			p := r.Open(1)[0]
 			r.Parallel(4, func(i int) { p.Win(r.Ask(r.Job(string(rune('a'+i))), 0, "a")) })
 		}
-		got := outcomes(t, silent(func(n int) bool { return n >= 4 }), c, 3)
+		got := outcomes(t, unresponsiveSubject(func(n int) bool { return n >= 4 }), c, 3)
 		if want := "waited pass pass"; got != want {
 			t.Errorf("got %s; want %s", got, want)
 		}

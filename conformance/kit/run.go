@@ -283,7 +283,7 @@ func (r *Run) atEnd(f func()) {
 }
 
 // close runs the cleanups, releases the check's processes and returns the final result.
-func (r *Run) close(began time.Time) Result {
+func (r *Run) close(startTime time.Time) Result {
 	r.mu.Lock()
 	undo := r.undo
 	r.mu.Unlock()
@@ -298,12 +298,12 @@ func (r *Run) close(began time.Time) Result {
 	res, shown, pooled, drop := r.result, r.shown, r.pooled, r.own
 	r.mu.Unlock()
 
-	res.Took, res.Disturbed = time.Since(began), res.Disturbed && res.Outcome == Error && res.Inconclusive
+	res.Took, res.Disturbed = time.Since(startTime), res.Disturbed && res.Outcome == Error && res.Inconclusive
 	if res.Outcome != Fail {
 		res.Cause = ""
 	}
 	if res.Outcome.Bad() && !shown {
-		res.Calls = r.trace.last(began)
+		res.Calls = r.trace.last(startTime)
 	}
 	if res.Outcome.Bad() {
 		drop = slices.Concat(drop, pooled)

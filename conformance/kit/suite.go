@@ -74,24 +74,24 @@ func (s *Suite) Start(ctx context.Context) (store.Description, error) {
 // ignored, because the checks will report them.
 func (s *Suite) probe(ctx context.Context, p Process) {
 	job := "conformance probe " + s.tag
-	asked := &wrap.Store{To: p, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
+	bounded := &wrap.Store{To: p, By: func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) {
 		return callBounded(ctx, func() (any, error) { return do(ctx) })
 	}}
 	s.lacking = map[Needs]string{NeedHistory: "", NeedSkew: "", NeedJobs: "", NeedPauses: ""}
 	if !s.description.History {
 		s.lacking[NeedHistory] = "the plugin declares no history"
 	} else if s.description.Clock == store.ClockStore {
-		if a, err := asked.History(ctx, store.HistoryRequest{Job: job, Limit: 1}); err == nil && a.Now > 0 {
+		if a, err := bounded.History(ctx, store.HistoryRequest{Job: job, Limit: 1}); err == nil && a.Now > 0 {
 			s.skew = time.Until(store.Time(a.Now)).Round(time.Second)
 		}
 	}
 	if s.skew.Abs() < minSkew {
 		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so the check cannot detect which clock the plugin uses", store.FormatDuration(minSkew))
 	}
-	if _, err := asked.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
+	if _, err := bounded.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
 		s.lacking[NeedJobs] = "the plugin does not implement recall of jobs, which is optional"
 	}
-	if _, err := asked.Pause(ctx, store.PauseRequest{Job: job, By: "conformance"}); errors.Is(err, store.ErrUnsupported) {
+	if _, err := bounded.Pause(ctx, store.PauseRequest{Job: job, By: "conformance"}); errors.Is(err, store.ErrUnsupported) {
 		s.lacking[NeedPauses] = "the plugin does not implement pausing jobs, which is optional"
 	}
 }
@@ -112,7 +112,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the check took longer than its limit of %v", limit))
 	defer cancel()
 
-	began, seed := time.Now(), s.Seed^hash(c.ID)
+	startTime, seed := time.Now(), s.Seed^hash(c.ID)
 	r := &Run{
 		ctx: ctx, suite: s, check: c,
 		trace:  trace{paces: map[string]*verbStats{}},
@@ -138,18 +138,18 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 			r.end(Error, transientFailure, "the check has not returned: "+context.Cause(ctx).Error())
 		}
 	}
-	return r.close(began)
+	return r.close(startTime)
 }
 
 // lacks returns the first need of c that the subject lacks, and the reason.
 func (s *Suite) lacks(c Check) (Needs, string) {
-	lacker, tells := s.Subject.(Lacker)
+	lacker, isLacker := s.Subject.(Lacker)
 	for i := range needNames {
 		need := c.Needs & (1 << i)
 		why, probed := s.lacking[need]
 		switch {
 		case need == 0 || probed:
-		case tells:
+		case isLacker:
 			why = lacker.Lacks(need)
 		default:
 			why = "not covered: the subject does not support this kind of fault injection"

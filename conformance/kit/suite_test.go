@@ -93,10 +93,10 @@ func TestPass(t *testing.T) {
 	res := runCheck(t, &fake{}, winOnce)
 	want(t, res, kit.Pass, "")
 	if len(res.Figures) != 1 || res.Figures[0] != (kit.Figure{Name: "attempt", Value: "1"}) {
-		t.Errorf("figures %v", res.Figures)
+		t.Errorf("figures = %v; want only attempt 1", res.Figures)
 	}
 	if res.Seed != 7 || len(res.Calls) != 0 {
-		t.Errorf("seed %d, calls %v", res.Seed, res.Calls)
+		t.Errorf("unexpected seed %d or calls %v in a passing result", res.Seed, res.Calls)
 	}
 }
 
@@ -132,7 +132,7 @@ func TestFailureThatShowsItsCalls(t *testing.T) {
 	res := runCheck(t, &fake{}, c)
 	want(t, res, kit.Fail, "a table of calls")
 	if len(res.Calls) > 0 || strings.Contains(res.Text(), "calls:") {
-		t.Errorf("the last calls are shown:\n%s", res.Text())
+		t.Errorf("the failure lists the most recent calls despite ShowsCalls:\n%s", res.Text())
 	}
 }
 
@@ -146,7 +146,7 @@ func TestUnimplementedVerbIsNamedAsCause(t *testing.T) {
 	}}, c)
 	want(t, res, kit.Fail, "not supported by this backend")
 	if text := res.Text(); !strings.Contains(text, "cause:  Claim is not implemented yet: ") || strings.Contains(text, "the moon") {
-		t.Errorf("the text is:\n%s", text)
+		t.Errorf("the failure must name the unimplemented verb instead of the usual causes:\n%s", text)
 	}
 
 	claimOnly := &fake{}
@@ -166,7 +166,7 @@ func TestUnimplementedVerbIsNamedAsCause(t *testing.T) {
 	res = runCheck(t, claimOnly, c)
 	want(t, res, kit.Fail, "on purpose")
 	if text := res.Text(); !strings.Contains(text, "usual causes: the moon") {
-		t.Errorf("the text is:\n%s", text)
+		t.Errorf("the failure does not list the usual causes:\n%s", text)
 	}
 }
 
@@ -301,21 +301,21 @@ func TestPreparingTakesNoneOfTheChecksTime(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer suite.Close()
-		began := time.Now()
+		startTime := time.Now()
 		c := winOnce
 		c.Limit, c.Needs = time.Minute, kit.NeedKill
 		want(t, suite.Run(t.Context(), c), kit.Skip, "not covered")
-		if took := time.Since(began); took > 0 {
+		if took := time.Since(startTime); took > 0 {
 			t.Errorf("preparing a skipped check took %v; want 0", took)
 		}
 		c.Needs = kit.NeedHistory
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
-		if took := time.Since(began); took != 3*time.Minute {
+		if took := time.Since(startTime); took != 3*time.Minute {
 			t.Errorf("elapsed time %v; want 3m for one Prepare", took)
 		}
 		c.Needs = 0
 		want(t, suite.Run(t.Context(), c), kit.Pass, "")
-		if took := time.Since(began); took != 6*time.Minute {
+		if took := time.Since(startTime); took != 6*time.Minute {
 			t.Errorf("elapsed time %v; want 6m, because Prepare also runs for a check without needs", took)
 		}
 	})
@@ -337,20 +337,20 @@ func TestOnlyAViolationCountsAfterTheLimit(t *testing.T) {
 
 func TestMalformedResponseIsAFailure(t *testing.T) {
 	for name, mutate := range map[string]func(*store.ClaimAnswer){
-		"no verdict":         func(a *store.ClaimAnswer) { a.Verdict = 0 },
-		"unknown verdict":    func(a *store.ClaimAnswer) { a.Verdict = 99 },
-		"attempt 0":          func(a *store.ClaimAnswer) { a.Attempt = 0 },
-		"negative token":     func(a *store.ClaimAnswer) { a.Token = -5 },
-		"negative left":      func(a *store.ClaimAnswer) { a.Left = -time.Second },
-		"left for centuries": func(a *store.ClaimAnswer) { a.Left = 1 << 62 },
-		"negative now":       func(a *store.ClaimAnswer) { a.Now = -1 },
+		"no verdict":        func(a *store.ClaimAnswer) { a.Verdict = 0 },
+		"unknown verdict":   func(a *store.ClaimAnswer) { a.Verdict = 99 },
+		"attempt 0":         func(a *store.ClaimAnswer) { a.Attempt = 0 },
+		"negative token":    func(a *store.ClaimAnswer) { a.Token = -5 },
+		"negative Left":     func(a *store.ClaimAnswer) { a.Left = -time.Second },
+		"Left of centuries": func(a *store.ClaimAnswer) { a.Left = 1 << 62 },
+		"negative Now":      func(a *store.ClaimAnswer) { a.Now = -1 },
 		"overlap with itself": func(a *store.ClaimAnswer) {
 			a.Verdict, a.Holder = store.VerdictOverlap, "x"
 		},
-		"superseded by nothing": func(a *store.ClaimAnswer) { a.Verdict = store.VerdictSuperseded },
-		"late by nothing":       func(a *store.ClaimAnswer) { a.Verdict = store.VerdictLate },
-		"finished and running":  func(a *store.ClaimAnswer) { a.Verdict, a.Status = store.VerdictFinished, store.StatusRunning },
-		"held by nobody":        func(a *store.ClaimAnswer) { a.Verdict = store.VerdictRunning },
+		"superseded without a newer slot": func(a *store.ClaimAnswer) { a.Verdict = store.VerdictSuperseded },
+		"late without a delay":            func(a *store.ClaimAnswer) { a.Verdict = store.VerdictLate },
+		"finished and running":            func(a *store.ClaimAnswer) { a.Verdict, a.Status = store.VerdictFinished, store.StatusRunning },
+		"running without a holder":        func(a *store.ClaimAnswer) { a.Verdict = store.VerdictRunning },
 	} {
 		t.Run(name, func(t *testing.T) {
 			res := runCheck(t, &fake{claim: func(ctx context.Context, good store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
@@ -415,12 +415,12 @@ func TestProcessesOfAFailedCheckAreNotLentAgain(t *testing.T) {
 	bad.Do = func(r *kit.Run) { r.Open(2); r.Fatalf("bad") }
 	suite.Run(t.Context(), winOnce)
 	if n := f.count.Load(); n != 1 {
-		t.Errorf("%d processes after a check that passed; want the first one", n)
+		t.Errorf("%d processes were opened after a passing check; want 1", n)
 	}
 	suite.Run(t.Context(), bad)
 	suite.Run(t.Context(), winOnce)
 	if n := f.count.Load(); n != 3 {
-		t.Errorf("%d processes were opened; want 3: one to begin with, one more for the bad check, a fresh one after it", n)
+		t.Errorf("%d processes were opened; want 3: one at the start, one more for the failing check, and a new one after it", n)
 	}
 	if err := suite.Close(); err != nil {
 		t.Error(err)
@@ -430,7 +430,7 @@ func TestProcessesOfAFailedCheckAreNotLentAgain(t *testing.T) {
 func TestStartErrors(t *testing.T) {
 	suite := &kit.Suite{Subject: &fake{open: func() error { return errors.New("no such server") }}}
 	if _, err := suite.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "no such server") {
-		t.Errorf("got %v", err)
+		t.Errorf("Start returned %v; want the error from Open", err)
 	}
 }
 
@@ -439,6 +439,6 @@ func TestAttachedFilesAreNamed(t *testing.T) {
 	c.Do = func(r *kit.Run) { r.Attach("story.txt", []byte("once")); r.Fatalf("seen") }
 	res := runCheck(t, &fake{}, c)
 	if len(res.Files) != 1 || res.Files[0].Name != "test.win.story.txt" || string(res.Files[0].Data) != "once" || !strings.Contains(res.Text(), "test.win.story.txt") {
-		t.Errorf("files %v\n%s", res.Files, res.Text())
+		t.Errorf("want the attachment test.win.story.txt in the result and its text, got files %v\n%s", res.Files, res.Text())
 	}
 }
