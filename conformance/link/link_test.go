@@ -61,7 +61,7 @@ func newServer(t *testing.T) *server {
 	return s
 }
 
-func (s *server) saw(line string) func() bool {
+func (s *server) received(line string) func() bool {
 	return func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -107,21 +107,21 @@ func dial(t *testing.T, p *link.Proxy) (net.Conn, *bufio.Reader) {
 	return c, bufio.NewReader(c)
 }
 
-func say(t *testing.T, c net.Conn, line string) {
+func sendLine(t *testing.T, c net.Conn, line string) {
 	t.Helper()
 	if _, err := fmt.Fprintln(c, line); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func hear(t *testing.T, r *bufio.Reader, want string) {
+func wantLine(t *testing.T, r *bufio.Reader, want string) {
 	t.Helper()
 	if got, err := r.ReadString('\n'); got != want+"\n" {
-		t.Fatalf("heard %q, %v; want %q", got, err, want)
+		t.Fatalf("received %q, %v; want %q", got, err, want)
 	}
 }
 
-func gone(t *testing.T, r *bufio.Reader) {
+func wantClosed(t *testing.T, r *bufio.Reader) {
 	t.Helper()
 	if got, err := r.ReadString('\n'); err == nil || len(got) > 0 {
 		t.Fatalf("read %q, %v; want a closed connection", got, err)
@@ -131,12 +131,12 @@ func gone(t *testing.T, r *bufio.Reader) {
 func TestForwardsWithAndWithoutDelay(t *testing.T) {
 	p, _ := newProxy(t)
 	c, r := dial(t, p)
-	say(t, c, "a")
-	hear(t, r, "re a")
+	sendLine(t, c, "a")
+	wantLine(t, r, "re a")
 	p.Delay(30 * time.Millisecond)
 	start := time.Now()
-	say(t, c, "b")
-	hear(t, r, "re b")
+	sendLine(t, c, "b")
+	wantLine(t, r, "re b")
 	if took := time.Since(start); took < 60*time.Millisecond {
 		t.Errorf("the round trip took %v; want 60 ms or more", took)
 	}
@@ -144,10 +144,10 @@ func TestForwardsWithAndWithoutDelay(t *testing.T) {
 		t.Errorf("traffic %+v, want %+v", got, want)
 	}
 	if n := p.Connections(); n != 1 {
-		t.Errorf("%d connections", n)
+		t.Errorf("the proxy has %d connections; want 1", n)
 	}
 	c.Close()
-	await(t, "without connections", func() bool { return p.Connections() == 0 })
+	await(t, "the proxy has no connections", func() bool { return p.Connections() == 0 })
 }
 
 // A check may need to drop a later response, such as the one to COMMIT.
@@ -156,89 +156,89 @@ func TestSwallowAfter(t *testing.T) {
 	c, r := dial(t, p)
 	p.SwallowAfter(2)
 	for _, line := range []string{"begin", "insert"} {
-		say(t, c, line)
-		hear(t, r, "re "+line)
+		sendLine(t, c, line)
+		wantLine(t, r, "re "+line)
 	}
-	say(t, c, "commit")
+	sendLine(t, c, "commit")
 	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == 10 })
-	if got := p.Traffic().Answers; got != 3 || !s.saw("commit")() {
-		t.Errorf("%d answers; want 3, the last one to a commit that arrived", got)
+	if got := p.Traffic().Answers; got != 3 || !s.received("commit")() {
+		t.Errorf("%d responses; want 3, and the server must have received the commit", got)
 	}
 	p.Mend()
-	gone(t, r)
+	wantClosed(t, r)
 }
 
 func TestSwallow(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
-	say(t, c, "a")
-	hear(t, r, "re a")
+	sendLine(t, c, "a")
+	wantLine(t, r, "re a")
 	p.Swallow()
-	say(t, c, "b")
+	sendLine(t, c, "b")
 	await(t, "swallowed", func() bool { return p.Traffic().Swallowed == 5 })
-	if !s.saw("b")() {
-		t.Error("the server did not see the request whose answer was swallowed")
+	if !s.received("b")() {
+		t.Error("the server did not receive the request whose response was dropped")
 	}
 	p.Mend() // part of the stream was dropped
-	gone(t, r)
+	wantClosed(t, r)
 	c, r = dial(t, p)
-	say(t, c, "c")
-	hear(t, r, "re c")
+	sendLine(t, c, "c")
+	wantLine(t, r, "re c")
 }
 
 // A held request is delivered even after its sender has disconnected.
 func TestHold(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
-	say(t, c, "a")
-	hear(t, r, "re a")
+	sendLine(t, c, "a")
+	wantLine(t, r, "re a")
 	p.Hold()
-	say(t, c, "b")
+	sendLine(t, c, "b")
 	await(t, "held", func() bool { return p.Traffic().Held == 2 })
 	c.Close()
 	time.Sleep(10 * time.Millisecond) // time for a wrongly forwarded request to arrive
-	if s.saw("b")() {
+	if s.received("b")() {
 		t.Fatal("the server received a held request")
 	}
 	p.Mend()
-	await(t, "delivered", s.saw("b"))
-	await(t, "without connections", func() bool { return p.Connections() == 0 })
+	await(t, "the server receives the held request", s.received("b"))
+	await(t, "the proxy has no connections", func() bool { return p.Connections() == 0 })
 }
 
 func TestCut(t *testing.T) {
 	p, _ := newProxy(t)
 	c, r := dial(t, p)
-	say(t, c, "a")
-	hear(t, r, "re a")
+	sendLine(t, c, "a")
+	wantLine(t, r, "re a")
 	p.Cut()
-	gone(t, r)
+	wantClosed(t, r)
 	c, r = dial(t, p)
-	gone(t, r)
+	wantClosed(t, r)
 	c.Close()
 	p.Mend()
 	c, r = dial(t, p)
-	say(t, c, "b")
-	hear(t, r, "re b")
+	sendLine(t, c, "b")
+	wantLine(t, r, "re b")
 }
 
 // The server does not see the client's disconnect until Mend.
 func TestStrand(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
-	say(t, c, "a")
-	hear(t, r, "re a")
+	sendLine(t, c, "a")
+	wantLine(t, r, "re a")
 	p.Strand()
-	gone(t, r)
+	wantClosed(t, r)
 	c, r = dial(t, p)
-	say(t, c, "b")
-	hear(t, r, "re b")
-	if n, places := p.Connections(), s.connections(); n != 1 || places != 2 {
-		t.Errorf("the client has %d connections, and the server %d; want 1 and 2", n, places)
+	sendLine(t, c, "b")
+	wantLine(t, r, "re b")
+	if n, serverConns := p.Connections(), s.connections(); n != 1 || serverConns != 2 {
+		t.Errorf("the client has %d connections, and the server %d; want 1 and 2", n, serverConns)
 	}
 	p.Mend()
-	await(t, "with one connection at the server", func() bool { return s.connections() == 1 })
-	say(t, c, "c")
-	hear(t, r, "re c")
+	await(t, "the server has one connection", func() bool { return s.connections() == 1 })
+	sendLine(t, c, "c")
+	wantLine(t, r, "re c")
 }
 
 // Data sent during a stall arrives after Mend, even if the sender has since disconnected, or
@@ -246,34 +246,34 @@ func TestStrand(t *testing.T) {
 func TestStall(t *testing.T) {
 	p, s := newProxy(t)
 	c, r := dial(t, p)
-	say(t, c, "one")
-	hear(t, r, "re one")
+	sendLine(t, c, "one")
+	wantLine(t, r, "re one")
 	p.Stall()
 	p.Stall() // Stall is idempotent
-	say(t, c, "two")
+	sendLine(t, c, "two")
 	left, _ := dial(t, p)
-	say(t, left, "left")
+	sendLine(t, left, "left")
 	left.Close()
 	_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond))
-	if got, err := r.ReadString('\n'); err == nil || s.saw("two")() || s.saw("left")() {
+	if got, err := r.ReadString('\n'); err == nil || s.received("two")() || s.received("left")() {
 		t.Errorf("traffic passed the stalled proxy; read %q", got)
 	}
 	_ = c.SetReadDeadline(time.Now().Add(10 * time.Second))
 	p.Mend()
-	hear(t, r, "re two")
-	await(t, "the line of the one who left arrived", s.saw("left"))
+	wantLine(t, r, "re two")
+	await(t, "the server receives the line from the disconnected client", s.received("left"))
 	p.Stall()
 	if err := p.Close(); err != nil {
 		t.Error(err)
 	}
-	gone(t, r)
+	wantClosed(t, r)
 }
 
 func TestServerGone(t *testing.T) {
 	p, s := newProxy(t)
 	s.l.Close()
 	_, r := dial(t, p)
-	gone(t, r)
+	wantClosed(t, r)
 	if err := p.Close(); err != nil {
 		t.Error(err)
 	}
