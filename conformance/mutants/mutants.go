@@ -55,7 +55,7 @@ func List() []Mutant {
 	for _, b := range slices.Concat(declarationMutants, claimMutants, recallMutants, batchMutants, processMutants, serverMutants) {
 		for _, kind := range b.kinds {
 			list = append(list, Mutant{
-				Name: b.name, Says: b.says, Kind: kind, Breaks: b.breaks, Check: b.check,
+				Name: b.name, Says: b.description, Kind: kind, Breaks: b.breaks, Check: b.check,
 				Open: func(s Setting) kit.Subject { return build(kind, s, b.mutate) },
 			})
 		}

@@ -17,10 +17,10 @@ import (
 
 // mutantSpec defines a mutant, for each of the listed kinds, that needs more than a model fault.
 type mutantSpec struct {
-	name, says    string
-	kinds         []store.Kind
-	breaks, check string
-	mutate        mutation
+	name, description string
+	kinds             []store.Kind
+	breaks, check     string
+	mutate            mutation
 }
 
 var (
@@ -62,8 +62,8 @@ func build(kind store.Kind, s Setting, b mutation) *subject.Memory {
 	return &r.Memory
 }
 
-func (r *rig) with(bends ...mutation) {
-	for _, b := range bends {
+func (r *rig) with(mutations ...mutation) {
+	for _, b := range mutations {
 		b(r)
 	}
 }

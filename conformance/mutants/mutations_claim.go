@@ -95,12 +95,12 @@ var claimMutants = []mutantSpec{
 		after(func(c *claim) { c.answer.Attempt = min(c.answer.Attempt, 10) })},
 	{"lease-32-bits", "a lease is counted in 32 bits of milliseconds, which are 24 days", lease, "R-LEASE-1", "errors/claim-bounds",
 		instead(func(c *claim) {
-			asked := c.req.Lease
-			if asked <= store.MaxLease && asked.Milliseconds() > math.MaxInt32 {
+			requested := c.req.Lease
+			if requested <= store.MaxLease && requested.Milliseconds() > math.MaxInt32 {
 				c.req.Lease = time.Millisecond // it ended long ago
 			}
-			if c.send(); c.answer.Verdict == store.VerdictWon && c.req.Lease != asked {
-				c.answer.Left = asked
+			if c.send(); c.answer.Verdict == store.VerdictWon && c.req.Lease != requested {
+				c.answer.Left = requested
 			}
 		})},
 	{"overlap-last-few", "only the last few runs are checked for overlap, so an older long-running one is missed", lease, "R-OVERLAP-1", "overlap/older-still-runs",

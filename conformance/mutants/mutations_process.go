@@ -110,9 +110,9 @@ var processMutants = []mutantSpec{
 // cutOffNotApplied applies a call, but reports it as not applied if the caller's context ends. It
 // models a plugin that assumes that a timeout cancels the write.
 func cutOffNotApplied[Q, A any](c *call[Q, A]) {
-	patience := c.ctx
-	c.ctx = context.WithoutCancel(patience)
-	if c.send(); c.err == nil && wait.For(patience, 3*time.Millisecond) != nil {
+	callerCtx := c.ctx
+	c.ctx = context.WithoutCancel(callerCtx)
+	if c.send(); c.err == nil && wait.For(callerCtx, 3*time.Millisecond) != nil {
 		c.fail(store.ErrNotApplied, "it was cut off")
 	}
 }
