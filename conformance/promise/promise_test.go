@@ -19,10 +19,10 @@ var (
 	formPattern    = regexp.MustCompile(`^R-[A-Z]+-([1-9][0-9]*)$`)
 )
 
-// section is what the document says of one promise.
+// section holds the protocol document's entry for one promise.
 type section struct{ id, sentence, binds string }
 
-// sections reads the promises of the document, in its order.
+// sections parses the promises in the document, in order of appearance.
 func sections(text string) []section {
 	var found []section
 	at := headingPattern.FindAllStringSubmatchIndex(text, -1)
@@ -52,7 +52,7 @@ var binds = map[promise.Applies]string{
 	promise.ClaimOnly: "claim-only backends",
 }
 
-// differences says how the document and the list disagree.
+// differences returns one message for each mismatch between the document and list.
 func differences(text string, list []promise.Promise) []string {
 	var diffs []string
 	diff := func(format string, args ...any) { diffs = append(diffs, fmt.Sprintf(format, args...)) }
@@ -105,13 +105,13 @@ func TestDifferences(t *testing.T) {
 	list := []promise.Promise{{ID: "R-A-1", Sentence: "One.", Applies: promise.All}, {ID: "R-A-2", Sentence: "Two.", Applies: promise.Lease}}
 	const one, two = "### R-A-1\n\n> One.\n\nBinds every backend. Why.\n\n", "### R-A-2\n\n> Two.\n\nBinds lease backends. Why.\n"
 	tests := []struct{ name, text, want string }{
-		{"in step", "See R-A-2.\n\n" + one + two, ""},
-		{"missing", one, "R-A-2 has no section"},
-		{"other sentence", one + strings.Replace(two, "Two.", "Too.", 1), `reads "Too."`},
-		{"other binding", one + strings.Replace(two, "lease backends", "every backend", 1), `binds "every backend"`},
-		{"unknown", one + two + "R-A-3", "R-A-3 is not in the code"},
-		{"twice", one + two + two, "in the order"},
-		{"other order", two + one, "in the order"},
+		{"matching", "See R-A-2.\n\n" + one + two, ""},
+		{"missing section", one, "R-A-2 has no section"},
+		{"different sentence", one + strings.Replace(two, "Two.", "Too.", 1), `reads "Too."`},
+		{"different backend kind", one + strings.Replace(two, "lease backends", "every backend", 1), `binds "every backend"`},
+		{"unknown id", one + two + "R-A-3", "R-A-3 is not in the code"},
+		{"duplicate section", one + two + two, "in the order"},
+		{"different order", two + one, "in the order"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -128,13 +128,13 @@ func TestListIsWellFormed(t *testing.T) {
 	for _, p := range promise.List() {
 		m := formPattern.FindStringSubmatch(p.ID)
 		if m == nil {
-			t.Errorf("id %q does not read R-FAMILY-n", p.ID)
+			t.Errorf("id %q does not have the form R-FAMILY-n", p.ID)
 			continue
 		}
 		family := strings.TrimSuffix(p.ID, m[1])
 		next[family]++
 		if want := fmt.Sprint(next[family]); m[1] != want {
-			t.Errorf("%s follows as number %s of its family", p.ID, want)
+			t.Errorf("%s is out of sequence; want number %s in its family", p.ID, want)
 		}
 		if !strings.HasSuffix(p.Sentence, ".") || strings.ContainsAny(p.Sentence, "\n`*_") {
 			t.Errorf("%s: %q must be one line of plain text that ends with a full stop", p.ID, p.Sentence)
