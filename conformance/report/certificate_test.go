@@ -26,7 +26,7 @@ func TestCertificateRoundTrip(t *testing.T) {
 		t.Errorf("read %+v\nwant %+v", got, want)
 	}
 	if n := len(got.NotCovered); n != len(neverCovered)+2 { // one skipped and one disabled check
-		t.Errorf("%d lines are not covered: %q", n, got.NotCovered)
+		t.Errorf("NotCovered has an unexpected length of %d: %q", n, got.NotCovered)
 	}
 }
 
@@ -43,7 +43,7 @@ func TestInvalidCertificatesAreRejected(t *testing.T) {
 		}
 	}
 	if _, err := ReadCertificate(filepath.Join(t.TempDir(), "none")); !os.IsNotExist(err) {
-		t.Errorf("got %v", err)
+		t.Errorf("reading a missing file returned %v; want a not-exist error", err)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestHTML(t *testing.T) {
 	}
 	for _, bad := range []string{"http://", "https://", "<script", "@import", "<at once>"} {
 		if bytes.Contains(got, []byte(bad)) {
-			t.Errorf("the page has %q", bad)
+			t.Errorf("the page must not contain %q", bad)
 		}
 	}
 }

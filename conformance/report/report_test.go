@@ -90,6 +90,6 @@ func TestWriteReportsUnusableDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := sample().Write(file); err == nil || !strings.Contains(err.Error(), file) {
-		t.Errorf("error %v", err)
+		t.Errorf("Write returned %v; want an error that names the path", err)
 	}
 }
