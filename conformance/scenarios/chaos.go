@@ -72,9 +72,9 @@ func (c *chaos) jobs(Timing) []hostprog.Job {
 	return jobs
 }
 
-// between returns a random duration in [least, most).
-func (c *chaos) between(least, most time.Duration) time.Duration {
-	return least + time.Duration(c.rng.Int64N(int64(most-least)))
+// between returns a random duration in [lower, upper).
+func (c *chaos) between(lower, upper time.Duration) time.Duration {
+	return lower + time.Duration(c.rng.Int64N(int64(upper-lower)))
 }
 
 // injectFaults starts the instances and injects random faults until c.length has elapsed.
@@ -158,7 +158,7 @@ func (c *chaos) recoverAndDrain() (late []store.UnfinishedRun, err error) {
 	if err := start("A").Do(c.Play); err != nil {
 		return nil, err
 	}
-	began := time.Now()
+	startTime := time.Now()
 	for until := time.Now().Add(2 * c.rec.Timing.Lease); ; until = time.Now().Add(200 * time.Millisecond) {
 		if err := c.sleep(until); err != nil || c.stage.Kind != store.KindLease {
 			return nil, err
@@ -166,7 +166,7 @@ func (c *chaos) recoverAndDrain() (late []store.UnfinishedRun, err error) {
 		if late, err = c.unfinished(); err != nil {
 			return nil, err
 		}
-		if len(late) == 0 || time.Since(began) > 2*c.rec.Timing.Lease+c.rec.Timing.Margin {
+		if len(late) == 0 || time.Since(startTime) > 2*c.rec.Timing.Lease+c.rec.Timing.Margin {
 			return late, nil
 		}
 	}

@@ -213,11 +213,11 @@ func (r *ChaosResult) tokensRise() {
 	if !r.Record.Store.Fenced {
 		return
 	}
-	type asking struct {
+	type claimKey struct {
 		instance, job string
 		slot          int64
 	}
-	first := map[asking]time.Time{} // first send time of each claim that has no response yet
+	first := map[claimKey]time.Time{} // first send time of each claim that has no response yet
 	type grant struct {
 		hostprog.Line
 		sent time.Time
@@ -230,20 +230,20 @@ func (r *ChaosResult) tokensRise() {
 		grantKey
 		token int64
 	}
-	told := map[answer]bool{}
+	seenGrants := map[answer]bool{}
 	for _, l := range r.Record.Lines {
 		if l.What != "claim" {
 			continue
 		}
-		k := asking{l.Instance, l.Job, l.Slot}
+		k := claimKey{l.Instance, l.Job, l.Slot}
 		if first[k].IsZero() {
 			first[k] = l.At.Add(-l.Took)
 		}
 		if l.Error != "" {
 			continue
 		}
-		if a := (answer{l.Instance, grantKey{l.Job, l.Slot, l.Attempt}, l.Token}); l.Answer == "won" && !told[a] {
-			told[a] = true
+		if a := (answer{l.Instance, grantKey{l.Job, l.Slot, l.Attempt}, l.Token}); l.Answer == "won" && !seenGrants[a] {
+			seenGrants[a] = true
 			grants = append(grants, grant{l, first[k]})
 		}
 		delete(first, k)
@@ -298,9 +298,9 @@ func (r *ChaosResult) neverTwoLeases(jobs []hostprog.Job, holds []hold) {
 // everySlot verifies that each due slot either ran or was reported as skipped, unless no instance
 // was up long enough to report it.
 func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostprog.Job, end time.Time) {
-	fate := map[runKey]string{}
+	outcomes := map[runKey]string{}
 	for k := range history {
-		fate[runKey{k.job, k.slot}] = "ran"
+		outcomes[runKey{k.job, k.slot}] = "ran"
 	}
 	every := map[string]int64{}
 	for _, j := range jobs {
@@ -311,8 +311,8 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 			continue
 		}
 		for slot := l.Slot; slot <= max(l.Last, l.Slot); slot += every[l.Job] {
-			if k := (runKey{l.Job, slot}); fate[k] == "" {
-				fate[k] = l.Reason
+			if k := (runKey{l.Job, slot}); outcomes[k] == "" {
+				outcomes[k] = l.Reason
 			}
 		}
 	}
@@ -325,7 +325,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 				break
 			}
 			r.Slots++
-			f := fate[runKey{j.Name, slot}]
+			f := outcomes[runKey{j.Name, slot}]
 			if f == "" {
 				// An instance reports a skipped slot by the time the next slot is due, plus the
 				// time for a store call.
@@ -367,19 +367,19 @@ func (r *Record) upTimes() []upTime {
 
 // endedByItself verifies that a ready instance exits only after it is killed or stopped.
 func (r *ChaosResult) endedByItself() {
-	asked := map[string]bool{}
+	signalled := map[string]bool{}
 	started := map[string]int{}
 	for _, a := range r.Record.Acts {
 		switch a.What {
 		case "start":
 			started[a.Lane]++
-			asked[a.Lane] = false
+			signalled[a.Lane] = false
 		case "kill -9", "SIGTERM":
-			asked[a.Lane] = true
+			signalled[a.Lane] = true
 		case "ended":
 			name := (&host{lane: a.Lane, starts: started[a.Lane]}).name()
 			wasUp := slices.ContainsFunc(r.Record.Lines, func(l hostprog.Line) bool { return l.What == "ready" && l.Instance == name })
-			if wasUp && !asked[a.Lane] {
+			if wasUp && !signalled[a.Lane] {
 				r.violation("%s exited unexpectedly at %s", name, r.Record.since(a.At))
 			}
 		}

@@ -13,14 +13,14 @@ import (
 
 var zero = time.UnixMilli(1_800_000_000_000)
 
-// ms is a time after time zero.
+// ms returns the time n milliseconds after time zero.
 func ms(n int64) time.Time { return zero.Add(time.Duration(n) * time.Millisecond) }
 
 // calmRecord returns a valid record in which A runs one slot and is killed during the next, which B
 // takes over.
 func calmRecord() *Record {
-	line := func(at int64, who, what string, slot int64, attempt int, token int64, more ...func(*hostprog.Line)) hostprog.Line {
-		l := hostprog.Line{At: ms(at), Instance: who, What: what, Job: "j", Slot: ms(slot).UnixMilli(), Attempt: attempt, Token: token}
+	line := func(at int64, instance, what string, slot int64, attempt int, token int64, more ...func(*hostprog.Line)) hostprog.Line {
+		l := hostprog.Line{At: ms(at), Instance: instance, What: what, Job: "j", Slot: ms(slot).UnixMilli(), Attempt: attempt, Token: token}
 		for _, f := range more {
 			f(&l)
 		}
@@ -30,8 +30,8 @@ func calmRecord() *Record {
 		l.Answer, l.Reason, l.Left, l.Took = "won", "scheduled", 4*time.Second, time.Millisecond
 	}
 	finish := func(l *hostprog.Line) { l.Answer, l.Reason, l.Took = "recorded", "success", time.Millisecond }
-	up := func(at int64, who string) hostprog.Line {
-		return hostprog.Line{At: ms(at), Instance: who, What: "ready"}
+	up := func(at int64, instance string) hostprog.Line {
+		return hostprog.Line{At: ms(at), Instance: instance, What: "ready"}
 	}
 	return &Record{
 		Store:  store.Description{Kind: store.KindLease, Fenced: true, Clock: store.ClockStore},
@@ -80,48 +80,48 @@ func TestChaosDetectsViolations(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name   string
-		bend   func(*Record)
+		mutate func(*Record)
 		late   []store.UnfinishedRun
 		want   string // substring of the expected violation; "" for none
 		timing bool   // a stall can explain the violation
 	}{
-		{name: "nothing is wrong", bend: func(*Record) {}},
-		{name: "two winners", want: "two winners", bend: func(r *Record) {
+		{name: "no violation", mutate: func(*Record) {}},
+		{name: "two winners", want: "two winners", mutate: func(r *Record) {
 			l := *line(r, 100, "claim")
 			l.At, l.Instance, l.Token = ms(200), "B", 11
 			r.Lines = append(r.Lines[:4], append([]hostprog.Line{l}, r.Lines[4:]...)...)
 		}},
-		{name: "history names another winner", want: "history says B-1", bend: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
-		{name: "an attempt that history has twice", want: "in the history twice", bend: func(r *Record) { r.History["j"] = append(r.History["j"], r.History["j"][0]) }},
-		{name: "a win that history lost", want: "is missing from the history", bend: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
-		{name: "a token that does not rise", want: "got token 10", bend: func(r *Record) {
+		{name: "history names another winner", want: "history says B-1", mutate: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
+		{name: "a duplicate attempt in the history", want: "in the history twice", mutate: func(r *Record) { r.History["j"] = append(r.History["j"], r.History["j"][0]) }},
+		{name: "a grant missing from the history", want: "is missing from the history", mutate: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
+		{name: "a token that does not increase", want: "got token 10", mutate: func(r *Record) {
 			line(r, 10_100, "claim").Token = 10
 		}},
-		{name: "a grant that was told twice", bend: func(r *Record) {
+		{name: "a grant that was reported twice", mutate: func(r *Record) {
 			l := *line(r, 10_100, "claim")
 			l.At = ms(10_200)
 			r.Lines = append(r.Lines, l)
 			sortLines(r)
 		}},
-		{name: "another instance's token", want: "got token 20", bend: func(r *Record) {
+		{name: "another instance's token", want: "got token 20", mutate: func(r *Record) {
 			line(r, 14_200, "claim").Token = 20
 		}},
-		{name: "a success that history does not know", want: "history shows failed", bend: func(r *Record) { r.History["j"][0].Status = store.StatusFailed }},
-		{name: "a takeover before the lease is over", want: "before the lease of attempt 1 was over", bend: func(r *Record) {
+		{name: "a success that the history does not record", want: "history shows failed", mutate: func(r *Record) { r.History["j"][0].Status = store.StatusFailed }},
+		{name: "a takeover before the lease expires", want: "before the lease of attempt 1 was over", mutate: func(r *Record) {
 			l := line(r, 14_200, "claim")
 			l.At = ms(13_000)
 		}},
-		{name: "two leases of a skip job", want: "while A held slot +0s", bend: func(r *Record) {
+		{name: "concurrent leases with overlap policy skip", want: "while A held slot +0s", mutate: func(r *Record) {
 			r.History["j"][0].EndedAt = ms(11_000).UnixMilli()
 			line(r, 100, "claim").Left = 20 * time.Second
 			line(r, 1100, "finish").At = ms(11_000)
 		}},
-		{name: "an answer that came late", bend: func(r *Record) {
+		{name: "a delayed response", mutate: func(r *Record) {
 			l := line(r, 10_100, "claim")
 			l.At, l.Took, l.Left = ms(14_500), 4500*time.Millisecond, 4*time.Second // the claim was sent at +10s
 			sortLines(r)
 		}},
-		{name: "a grant asked for again after another one", bend: func(r *Record) {
+		{name: "a retried claim that returns after a later grant", mutate: func(r *Record) {
 			lost := *line(r, 10_100, "claim")
 			lost.Answer, lost.Token, lost.Attempt, lost.Error = "", 0, 0, "outcome unknown"
 			l := line(r, 10_100, "claim")
@@ -129,21 +129,21 @@ func TestChaosDetectsViolations(t *testing.T) {
 			r.Lines = append(r.Lines, lost)
 			sortLines(r)
 		}},
-		{name: "an unproven success", bend: func(r *Record) {
+		{name: "an unproven success", mutate: func(r *Record) {
 			r.History["j"][2].Status = store.StatusInterrupted
 			line(r, 15_201, "succeeded").Unproven = true
 		}},
-		{name: "a slot that nobody speaks of", want: "slot +20s did not run, and no instance reported skipping it", timing: true, bend: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
-		{name: "a slot for which nobody was up", bend: func(r *Record) {
+		{name: "a slot that is neither run nor reported as skipped", want: "slot +20s did not run, and no instance reported skipping it", timing: true, mutate: func(r *Record) { r.Lines = r.Lines[:len(r.Lines)-1] }},
+		{name: "a slot during which no instance was running", mutate: func(r *Record) {
 			r.Lines = r.Lines[:len(r.Lines)-1]
 			r.Acts = append(r.Acts[:4], Act{ms(21_000), "B", "kill -9"}, Act{ms(21_000), "B", "ended"})
 		}},
-		{name: "a run that never ends", want: "still running two leases", timing: true, bend: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
-		{name: "an instance that dies by itself", want: "B exited unexpectedly", bend: func(r *Record) { r.Acts[4].What = "start-ish" }},
+		{name: "a run that never ends", want: "still running two leases", timing: true, mutate: func(*Record) {}, late: []store.UnfinishedRun{{Job: "j", Slot: ms(0).UnixMilli(), Holder: "A-1"}}},
+		{name: "an instance that exits unexpectedly", want: "B exited unexpectedly", mutate: func(r *Record) { r.Acts[4].What = "start-ish" }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := &ChaosResult{Record: calmRecord(), Length: 21 * time.Second}
-			c.bend(r.Record)
+			c.mutate(r.Record)
 			r.Record.Jobs = []hostprog.Job{{Name: "j", Every: 10 * time.Second, First: zero.UnixMilli(), Count: 10, Overlap: "skip"}}
 			r.evaluate(t.TempDir(), c.late)
 			got := strings.Join(r.Violations, "\n")

@@ -41,7 +41,7 @@ func TestChaos(t *testing.T) {
 					return
 				}
 			}
-			inconclusive.Errorf(t, "four times too little happened to prove anything")
+			inconclusive.Errorf(t, "none of four seeds produced both a run and a kill")
 		})
 	}
 }
@@ -54,12 +54,12 @@ func playChaos(t *testing.T, st *Stage, length time.Duration, seed uint64) bool 
 	}
 	var b strings.Builder
 	r.Tell(&b)
-	t.Logf("again with -seed %d\n%s", seed, b.String())
+	t.Logf("reproduce with -seed %d\n%s", seed, b.String())
 	if r.OK() && err == nil {
 		return r.Fates["ran"] > 0 && r.Acts["kill -9"] > 0
 	}
 	r.TellJobs(t.Output())
-	fault := "chaos broke a rule, see above"
+	fault := "the chaos run violated a rule; see the log above"
 	if err != nil {
 		fault = fmt.Sprintf("chaos ended early with %d violations: %v", len(r.Violations), err)
 	}

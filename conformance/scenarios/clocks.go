@@ -57,11 +57,11 @@ func checkSkewReported(r *Record) (string, error) {
 // clock offset.
 func checkStartTime(by time.Duration) func(*Record) (string, error) {
 	return func(r *Record) (string, error) {
-		began := r.events("started", job)
-		if len(began) == 0 {
+		startEvents := r.events("started", job)
+		if len(startEvents) == 0 {
 			return "", fmt.Errorf("the run never started")
 		}
-		at := began[0].At.Sub(r.Zero)
+		at := startEvents[0].At.Sub(r.Zero)
 		figure := fmt.Sprintf("at %+.1f s", at.Seconds())
 		from := -by // without a store clock, the runner's clock decides
 		if by > 0 && r.Store.Clock == store.ClockStore {

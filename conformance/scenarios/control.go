@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-func when(is bool, asked ...hostprog.Ask) []hostprog.Ask { return pick(is, asked, nil) }
+func when(is bool, requests ...hostprog.Ask) []hostprog.Ask { return pick(is, requests, nil) }
 
 // threeSlots returns a job with slots at +0s, +10s and +20s.
 func threeSlots(takes time.Duration) []hostprog.Job {
@@ -38,9 +38,9 @@ func pausedDuringRun() *Scenario {
 }
 
 // setPause returns a step that pauses the job until the given time, or resumes it if until is 0.
-func setPause(says string, until int64) Step {
-	return Step{Says: says + " the job", Do: func(p *Play) error {
-		p.recordAct("store", says)
+func setPause(description string, until int64) Step {
+	return Step{Says: description + " the job", Do: func(p *Play) error {
+		p.recordAct("store", description)
 		return p.retryCall(func(ctx context.Context) error {
 			_, err := store.SetPause(ctx, p.probe, store.PauseRequest{Job: job, Until: until, By: "operator", Why: "a play"})
 			return err
@@ -92,19 +92,19 @@ func runNowPaused() *Scenario {
 	}
 }
 
-func twoClicks() *Scenario {
+func twoTriggers() *Scenario {
 	expect := []Expectation{
 		{"both trigger requests succeed", func(r *Record) (string, error) {
-			asked := r.events("asked", job)
-			for _, l := range asked {
+			requests := r.events("asked", job)
+			for _, l := range requests {
 				if l.Error != "" {
 					return "", fmt.Errorf("the request on %s failed: %s", l.Instance, l.Error)
 				}
 			}
-			if len(asked) != 2 {
-				return "", fmt.Errorf("%d trigger requests returned; want 2", len(asked))
+			if len(requests) != 2 {
+				return "", fmt.Errorf("%d trigger requests returned; want 2", len(requests))
 			}
-			return fmt.Sprintf("%.2f s apart", asked[1].At.Sub(asked[0].At).Seconds()), nil
+			return fmt.Sprintf("%.2f s apart", requests[1].At.Sub(requests[0].At).Seconds()), nil
 		}},
 		starts(job, 1),
 		history(job, "+1s #1 scheduled success"),

@@ -65,8 +65,8 @@ func hundredJobs() *Scenario {
 				return "", fmt.Errorf("%w: the first run began %.2f s after the slot", errTooSlow, late.Seconds())
 			}
 			figure := fmt.Sprintf("A %d, B %d, C %d; the last began %.2f s after the slot", per["A"], per["B"], per["C"], last.Sub(r.Zero).Seconds())
-			if most := max(per["A"], per["B"], per["C"]); most > manyJobs*9/10 {
-				return figure, fmt.Errorf("one instance ran %d jobs", most)
+			if maxRuns := max(per["A"], per["B"], per["C"]); maxRuns > manyJobs*9/10 {
+				return figure, fmt.Errorf("one instance ran %d jobs", maxRuns)
 			}
 			return figure, nil
 		}},

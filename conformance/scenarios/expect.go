@@ -21,11 +21,11 @@ func forJob(job string, all ...Expectation) []Expectation {
 // history expects the job's history to consist of exactly these rows. A row has the format of
 // [Record.rows], and may begin with lastSlot.
 func history(job string, rows ...string) Expectation {
-	says := "history: " + strings.Join(rows, "; ")
+	description := "history: " + strings.Join(rows, "; ")
 	if len(rows) == 0 {
-		says = "history: nothing"
+		description = "history: nothing"
 	}
-	return Expectation{says, func(r *Record) (string, error) {
+	return Expectation{description, func(r *Record) (string, error) {
 		want := make([]string, len(rows))
 		for i, row := range rows {
 			want[i] = r.expandLastSlot(job, row)
@@ -72,11 +72,11 @@ func startedWithin(job string, attempt int, act string, bound func(Timing) time.
 		if err != nil {
 			return "", err
 		}
-		most := bound(r.Timing)
-		if took > most+r.Timing.Margin {
-			err = fmt.Errorf("the attempt started after %.2f s; the bound is %v, and the margin %v", took.Seconds(), most, r.Timing.Margin)
+		limit := bound(r.Timing)
+		if took > limit+r.Timing.Margin {
+			err = fmt.Errorf("the attempt started after %.2f s; the bound is %v, and the margin %v", took.Seconds(), limit, r.Timing.Margin)
 		}
-		return fmt.Sprintf("%.2f s, bound %v", took.Seconds(), most), err
+		return fmt.Sprintf("%.2f s, bound %v", took.Seconds(), limit), err
 	}}
 }
 
@@ -151,11 +151,11 @@ func oneAtATime(job string) Expectation {
 }
 
 // runsConcurrently expects at least the given number of the job's handlers to run at the same time.
-func runsConcurrently(job string, least int) Expectation {
-	return Expectation{fmt.Sprintf("at least %d copies run concurrently", least), func(r *Record) (string, error) {
+func runsConcurrently(job string, minRuns int) Expectation {
+	return Expectation{fmt.Sprintf("at least %d copies run concurrently", minRuns), func(r *Record) (string, error) {
 		n, _, _ := r.overlapping(job)
 		figure := fmt.Sprintf("%d concurrently", n)
-		if n < least {
+		if n < minRuns {
 			return figure, fmt.Errorf("at most %d handlers ran concurrently", n)
 		}
 		return figure, nil
@@ -164,20 +164,20 @@ func runsConcurrently(job string, least int) Expectation {
 
 // overlapping returns the largest number of the job's handlers that ran concurrently, and two of
 // those handlers.
-func (r *Record) overlapping(job string) (most int, a, b run) {
+func (r *Record) overlapping(job string) (peak int, a, b run) {
 	runs := r.runs(job)
 	for i, s := range runs {
 		n := 1
 		for j, o := range runs {
 			if i != j && !o.At.After(s.At) && (o.end.IsZero() || o.end.After(s.At)) {
-				if n++; n > most {
+				if n++; n > peak {
 					a, b = o, s
 				}
 			}
 		}
-		most = max(most, n)
+		peak = max(peak, n)
 	}
-	return most, a, b
+	return peak, a, b
 }
 
 // skips expects an instance to report that it skipped a slot, given as an offset from time zero,
@@ -199,8 +199,8 @@ func skips(job, slot, reason string) Expectation {
 
 // emits expects the instance with the role to emit the event what for the job. match, if not nil,
 // filters the events.
-func emits(role, what, job, says string, match func(hostprog.Line) bool) Expectation {
-	return Expectation{says, func(r *Record) (string, error) {
+func emits(role, what, job, description string, match func(hostprog.Line) bool) Expectation {
+	return Expectation{description, func(r *Record) (string, error) {
 		for _, l := range r.events(what, job) {
 			if (role == "" || l.Instance == r.Roles[role]) && (match == nil || match(l)) {
 				return "at " + r.since(l.At), nil
@@ -211,18 +211,18 @@ func emits(role, what, job, says string, match func(hostprog.Line) bool) Expecta
 }
 
 // neverEmits expects that no instance emits the event what for the job.
-func neverEmits(what, job, says string) Expectation {
-	return Expectation{says, func(r *Record) (string, error) {
-		if said := r.events(what, job); len(said) > 0 {
-			return "", fmt.Errorf("%s emitted %q at %s", said[0].Instance, what, r.since(said[0].At))
+func neverEmits(what, job, description string) Expectation {
+	return Expectation{description, func(r *Record) (string, error) {
+		if emitted := r.events(what, job); len(emitted) > 0 {
+			return "", fmt.Errorf("%s emitted %q at %s", emitted[0].Instance, what, r.since(emitted[0].At))
 		}
 		return "", nil
 	}}
 }
 
 // probed expects the script's direct store query with the given name to have returned want.
-func probed(name, want, says string) Expectation {
-	return Expectation{says, func(r *Record) (string, error) {
+func probed(name, want, description string) Expectation {
+	return Expectation{description, func(r *Record) (string, error) {
 		if got := r.Probes[name]; got != want {
 			return "", fmt.Errorf("the store returned %q; want %q", got, want)
 		}
@@ -231,9 +231,9 @@ func probed(name, want, says string) Expectation {
 }
 
 // staleFinishRefused verifies that the store did not record the finish that [staleFinish] sent.
-func staleFinishRefused(probe, says string) Expectation {
-	answered := probed(probe, "lost", says)
-	return Expectation{says, func(r *Record) (string, error) {
+func staleFinishRefused(probe, description string) Expectation {
+	answered := probed(probe, "lost", description)
+	return Expectation{description, func(r *Record) (string, error) {
 		if r.Probes[probe] == "recorded" {
 			return "", safetyErrorf("the store recorded a finish with the token of an attempt that was taken over")
 		}

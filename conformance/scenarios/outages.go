@@ -45,11 +45,11 @@ func cutOff(id int, name, title string, cancels bool) *Scenario {
 // before the new one starts. It allows 100 ms, because the two times are recorded in different
 // processes.
 func cancelledFirst(r *Record) (string, error) {
-	cancelled, began := r.events("cancelled", job), r.events("started", job)
-	if len(cancelled) == 0 || len(began) < 2 {
-		return "", fmt.Errorf("%d handlers were cancelled and %d started; want at least 1 and 2", len(cancelled), len(began))
+	cancelled, startEvents := r.events("cancelled", job), r.events("started", job)
+	if len(cancelled) == 0 || len(startEvents) < 2 {
+		return "", fmt.Errorf("%d handlers were cancelled and %d started; want at least 1 and 2", len(cancelled), len(startEvents))
 	}
-	by := began[1].At.Sub(cancelled[0].At)
+	by := startEvents[1].At.Sub(cancelled[0].At)
 	figure := fmt.Sprintf("%.2f s before", by.Seconds())
 	if by < -100*time.Millisecond {
 		return figure, fmt.Errorf("the old handler was cancelled %v after the new one started", -by)
@@ -79,12 +79,12 @@ func storeRestarts() *Scenario {
 }
 
 func survivesRestart(r *Record) (string, error) {
-	away := r.act("up", 1).At.Sub(r.act("down", 1).At)
-	figure := fmt.Sprintf("down for %.1f s, %d attempts", away.Seconds(), len(r.History[job]))
+	downtime := r.act("up", 1).At.Sub(r.act("down", 1).At)
+	figure := fmt.Sprintf("down for %.1f s, %d attempts", downtime.Seconds(), len(r.History[job]))
 	rows := r.rows(job)
 	switch {
 	case len(rows) == 1 && rows[0] == first+"success":
-	case len(rows) == 2 && rows[0] == first+"interrupted" && rows[1] == takenBy+"success" && away > r.Timing.Lease-2*r.Timing.Heartbeat:
+	case len(rows) == 2 && rows[0] == first+"interrupted" && rows[1] == takenBy+"success" && downtime > r.Timing.Lease-2*r.Timing.Heartbeat:
 	default:
 		return figure, fmt.Errorf("the history is %q", rows)
 	}
@@ -108,9 +108,9 @@ func storeDownOverSlot() *Scenario {
 func ranAfterOutage() Expectation {
 	return Expectation{"the slot runs soon after the store is back: claims are retried within a heartbeat", func(r *Record) (string, error) {
 		down, up := r.act("down", 1).At, r.act("up", 1).At
-		began := r.events("started", job)
-		if len(began) != 1 {
-			return "", fmt.Errorf("the run was started %d times", len(began))
+		startEvents := r.events("started", job)
+		if len(startEvents) != 1 {
+			return "", fmt.Errorf("the run was started %d times", len(startEvents))
 		}
 		if !down.Before(r.Zero) {
 			return "", fmt.Errorf("%w: the store went down %v after the slot", errTooSlow, down.Sub(r.Zero))
@@ -118,10 +118,10 @@ func ranAfterOutage() Expectation {
 		// took can be negative, because the server may accept calls before it logs that it is
 		// ready. The bound adds five seconds for the plugin to reconnect to the scheduler's retry
 		// delay.
-		took := began[0].At.Sub(up)
-		figure := fmt.Sprintf("at %s, %.2f s after it was back", r.since(began[0].At), took.Seconds())
-		if most := r.Timing.Heartbeat + 5*time.Second + r.Timing.Margin; took > most {
-			return figure, fmt.Errorf("the run started %v after the store was back; want at most %v", took, most)
+		took := startEvents[0].At.Sub(up)
+		figure := fmt.Sprintf("at %s, %.2f s after it was back", r.since(startEvents[0].At), took.Seconds())
+		if limit := r.Timing.Heartbeat + 5*time.Second + r.Timing.Margin; took > limit {
+			return figure, fmt.Errorf("the run started %v after the store was back; want at most %v", took, limit)
 		}
 		return figure, nil
 	}}

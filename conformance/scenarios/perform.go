@@ -11,25 +11,25 @@ import (
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// Perform runs every scenario on every stage, with at most most plays running concurrently. Plays
-// mostly wait, so most can be large. On each stage, scenarios that kill the store run last and
-// sequentially.
+// Perform runs every scenario on every stage, with at most maxConcurrent plays running
+// concurrently. Plays mostly wait, so maxConcurrent can be large. On each stage, scenarios that
+// kill the store run last and sequentially.
 //
 // A play that misses an expectation while the machine stalls is rerun alone after all others have
 // ended; see [Result.Again]. A play with a safety violation, such as two winners of a slot, is
 // never rerun. Perform calls done for each result, never concurrently.
-func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, most int, done func(*Result)) {
-	perform(ctx, stages, scenarios, most, func(st *Stage, s *Scenario) *Result { return st.Play(ctx, s, t) }, done)
+func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, maxConcurrent int, done func(*Result)) {
+	perform(ctx, stages, scenarios, maxConcurrent, func(st *Stage, s *Scenario) *Result { return st.Play(ctx, s, t) }, done)
 }
 
 // maxRetries is how many times a play is rerun because the machine was busy.
 const maxRetries = 2
 
 // perform implements Perform.
-func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, most int, play func(*Stage, *Scenario) *Result, done func(*Result)) {
+func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxConcurrent int, play func(*Stage, *Scenario) *Result, done func(*Result)) {
 	mayRetry := func(r *Result) bool { return r.inconclusive() && ctx.Err() == nil }
 	var mu sync.Mutex
-	slots := make(chan struct{}, most)
+	slots := make(chan struct{}, maxConcurrent)
 	var again []func()
 	one := func(st *Stage, s *Scenario) {
 		slots <- struct{}{}
@@ -81,15 +81,15 @@ const significantStall = 150 * time.Millisecond
 func watchStalls() (longest func() time.Duration) {
 	const tick = 20 * time.Millisecond
 	ctx, stop := context.WithCancel(context.Background())
-	most := make(chan time.Duration)
+	result := make(chan time.Duration)
 	go func() {
 		var worst time.Duration
 		for start := time.Now(); wait.For(ctx, tick) == nil; start = time.Now() {
 			worst = max(worst, time.Since(start)-tick)
 		}
-		most <- worst
+		result <- worst
 	}()
-	return func() time.Duration { stop(); return <-most }
+	return func() time.Duration { stop(); return <-result }
 }
 
 // OpenAll opens the stages concurrently, because servers are slow to start. If one fails to open,

@@ -14,13 +14,13 @@ import (
 
 // Dimensions of a diagram, in pixels.
 const (
-	picWidth  = 960.0
-	picLeft   = 64.0
-	picRight  = 24.0
-	picTop    = 66.0
-	laneSpace = 30.0 // below each lane
-	laneTall  = 26.0 // a lane with one row of runs
-	laneMost  = 150.0
+	picWidth      = 960.0
+	picLeft       = 64.0
+	picRight      = 24.0
+	picTop        = 66.0
+	laneSpace     = 30.0 // below each lane
+	laneRowHeight = 26.0 // height of one row of runs in a lane
+	maxLaneHeight = 150.0
 )
 
 // picture renders a record as a diagram with one lane per instance and one for the store. Time runs
@@ -112,7 +112,7 @@ func (p *picture) layout() []placed {
 	y := picTop
 	for _, lane := range p.lanes {
 		p.rows[lane] = max(len(ends[lane]), 1)
-		p.y[lane], p.tall[lane] = y, min(laneTall*float64(p.rows[lane]), laneMost)
+		p.y[lane], p.tall[lane] = y, min(laneRowHeight*float64(p.rows[lane]), maxLaneHeight)
 		y += p.tall[lane] + laneSpace
 	}
 	return all

@@ -116,8 +116,8 @@ func (p *Play) recordAct(lane, what string) {
 }
 
 // await returns the first matching event, waiting for it if necessary. It fails after the timeout
-// within, or when gone is closed. gone may be nil.
-func (p *Play) await(within time.Duration, gone <-chan struct{}, match func(hostprog.Line) bool) (l hostprog.Line, err error) {
+// within, or when exited is closed. exited may be nil.
+func (p *Play) await(within time.Duration, exited <-chan struct{}, match func(hostprog.Line) bool) (l hostprog.Line, err error) {
 	deadline := time.After(within)
 	for seen := 0; ; {
 		p.mu.Lock()
@@ -129,7 +129,7 @@ func (p *Play) await(within time.Duration, gone <-chan struct{}, match func(host
 		select {
 		case <-news:
 			seen += len(lines)
-		case <-gone:
+		case <-exited:
 			return l, errors.New("the process exited")
 		case <-p.ctx.Done():
 			return l, context.Cause(p.ctx)
@@ -158,11 +158,11 @@ func (p *Play) end() (*Record, error) {
 
 // retryCall retries a store call until it succeeds, is rejected as invalid or times out, because
 // the probe client may have to reconnect. The call must be idempotent.
-func (p *Play) retryCall(question func(context.Context) error) error {
+func (p *Play) retryCall(call func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.ctx), stepTimeout)
 	defer cancel()
 	for {
-		err := question(ctx)
+		err := call(ctx)
 		if err == nil || errors.Is(err, store.ErrInvalid) || wait.For(ctx, 100*time.Millisecond) != nil {
 			return err
 		}

@@ -14,15 +14,15 @@ func TestRecordRows(t *testing.T) {
 	r := calmRecord()
 	want := []string{"+0s #1 scheduled success", "+10s #1 scheduled interrupted", "+10s #2 takeover success"}
 	if got := r.rows("j"); !slices.Equal(got, want) {
-		t.Errorf("got %q", got)
+		t.Errorf("unexpected history rows %q", got)
 	}
 	runs := r.runs("j")
 	if len(runs) != 3 || runs[1].how != "kill -9" || !runs[1].end.Equal(ms(10_500)) || runs[2].how != "succeeded" {
-		t.Errorf("got %+v", runs)
+		t.Errorf("unexpected runs %+v", runs)
 	}
 	holds := r.holds()
 	if len(holds) != 3 || !holds[0].released || !holds[0].to.Equal(ms(1099)) || holds[1].released || !holds[1].to.Equal(ms(14_099)) {
-		t.Errorf("got %+v", holds)
+		t.Errorf("unexpected lease holds %+v", holds)
 	}
 }
 
@@ -31,9 +31,9 @@ func TestRecordRows(t *testing.T) {
 func TestExpectationsCanFail(t *testing.T) {
 	takeover := startedWithin("j", 2, "kill -9", Timing.takeover, "lease + 2 heartbeats")
 	for _, c := range []struct {
-		name string
-		e    Expectation
-		bend func(*Record)
+		name   string
+		e      Expectation
+		mutate func(*Record)
 	}{
 		{"history", history("j", calmRecord().rows("j")...), func(r *Record) { r.History["j"][2].Status = store.StatusRunning }},
 		{"log matches", logMatches("j"), func(r *Record) { r.History["j"][0].Instance = "B-1" }},
@@ -41,8 +41,8 @@ func TestExpectationsCanFail(t *testing.T) {
 		{"never early", neverEarly(), func(r *Record) { r.Lines[8].At = ms(13_000) }},
 		{"one at a time", oneAtATime("j"), func(r *Record) { r.Acts[2].At, r.Acts[3].At = ms(14_900), ms(14_900) }},
 		{"skips", skips("j", "+20s", "late"), func(r *Record) { r.Lines[12].Reason = "overlap" }},
-		{"tells", emits("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:5] }},
-		{"silent", neverEmits("lost", "j", "nobody loses"), func(r *Record) { r.Lines[12].What = "lost" }},
+		{"emits", emits("", "succeeded", "j", "it ends well", nil), func(r *Record) { r.Lines = r.Lines[:5] }},
+		{"never emits", neverEmits("lost", "j", "nobody loses"), func(r *Record) { r.Lines[12].What = "lost" }},
 		{"starts", starts("j", 3), func(r *Record) { r.Lines = r.Lines[:5] }},
 		{"nothing open", nothingOpen(), func(r *Record) { r.Open = []store.UnfinishedRun{{Job: "j"}} }},
 	} {
@@ -50,7 +50,7 @@ func TestExpectationsCanFail(t *testing.T) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 		r := calmRecord()
-		c.bend(r)
+		c.mutate(r)
 		if _, err := c.e.Check(r); err == nil {
 			t.Errorf("%s: the expectation passes on a record that violates it", c.name)
 		}
@@ -64,26 +64,26 @@ func TestExpectationsCanFail(t *testing.T) {
 // unless the machine was so late that the play is inconclusive.
 func TestUnevenSpreadFailsUnlessMachineWasSlow(t *testing.T) {
 	spread := hundredJobs().Lease[1]
-	record := func(late time.Duration, most int) *Record {
+	record := func(late time.Duration, maxRuns int) *Record {
 		r := &Record{Zero: ms(0)}
 		for i := range manyJobs {
-			who := "A"
-			if i >= most {
-				who = "B"
+			instance := "A"
+			if i >= maxRuns {
+				instance = "B"
 			}
-			r.Lines = append(r.Lines, hostprog.Line{What: "started", Instance: who, Job: "j", Slot: int64(i), At: ms(0).Add(late)})
+			r.Lines = append(r.Lines, hostprog.Line{What: "started", Instance: instance, Job: "j", Slot: int64(i), At: ms(0).Add(late)})
 		}
 		return r
 	}
 	for _, c := range []struct {
 		late        time.Duration
-		most        int
+		maxRuns     int
 		ok, tooSlow bool
 	}{{0, 90, true, false}, {0, 91, false, false}, {time.Second, 91, false, true}, {time.Second, 50, false, true}} {
-		res := &Result{Record: record(c.late, c.most)}
+		res := &Result{Record: record(c.late, c.maxRuns)}
 		res.evaluate([]Expectation{spread})
 		if err := res.Judged[0].Err; (err == nil) != c.ok || res.tooSlow() != c.tooSlow {
-			t.Errorf("%d runs of one instance, begun %v after the slot: %v", c.most, c.late, err)
+			t.Errorf("%d runs on one instance, started %v after the slot: unexpected result %v", c.maxRuns, c.late, err)
 		}
 	}
 }

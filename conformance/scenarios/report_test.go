@@ -77,7 +77,7 @@ func TestPageBeginsWithVerdicts(t *testing.T) {
 // TestDisturbedPlaysAreRepeated checks that a play that failed on a busy machine is retried and
 // each retry is listed, and that a failure on an idle machine is final.
 func TestDisturbedPlaysAreRepeated(t *testing.T) {
-	red, slow := errors.New("red"), fmt.Errorf("slow: %w", errTooSlow)
+	failed, slow := errors.New("red"), fmt.Errorf("slow: %w", errTooSlow)
 	type played struct {
 		err   error
 		stall time.Duration
@@ -88,20 +88,20 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 		again string // expected in the last result's Again
 		ok    bool
 	}{
-		{"good", []played{{nil, time.Second}}, "", true},
-		{"red", []played{{red, 0}}, "", false},
-		{"stalled, then good", []played{{red, time.Second}, {nil, 0}}, "stalled for 1000 ms", true},
-		{"stalled, then red", []played{{red, time.Second}, {red, 0}}, "stalled for 1000 ms", false},
-		{"too slow, then good", []played{{slow, 0}, {nil, 0}}, "the machine was busy", true},
-		{"busy for ever", []played{{red, time.Second}, {slow, 0}, {red, 2 * time.Second}}, "the machine was busy", false},
+		{"passes", []played{{nil, time.Second}}, "", true},
+		{"fails", []played{{failed, 0}}, "", false},
+		{"stalled, then passes", []played{{failed, time.Second}, {nil, 0}}, "stalled for 1000 ms", true},
+		{"stalled, then fails", []played{{failed, time.Second}, {failed, 0}}, "stalled for 1000 ms", false},
+		{"too slow, then passes", []played{{slow, 0}, {nil, 0}}, "the machine was busy", true},
+		{"always busy", []played{{failed, time.Second}, {slow, 0}, {failed, 2 * time.Second}}, "the machine was busy", false},
 	} {
-		n, told := 0, 0
+		n, reported := 0, 0
 		perform(t.Context(), []*Stage{{}}, Scenarios()[:1], 1, func(_ *Stage, s *Scenario) *Result {
 			p := tc.plays[n]
 			n++
 			return &Result{Scenario: s, Err: p.err, stall: p.stall}
 		}, func(r *Result) {
-			told++
+			reported++
 			var b strings.Builder
 			Tell(&b, r, false)
 			lines := slices.DeleteFunc(strings.Split(b.String(), "\n"), func(l string) bool { return !strings.Contains(l, "played again, alone: ") })
@@ -109,8 +109,8 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 				t.Errorf("%s: OK %v, output:\n%s", tc.name, r.OK(), b.String())
 			}
 		})
-		if n != len(tc.plays) || told != 1 {
-			t.Errorf("%s: played %d times, reported %d times", tc.name, n, told)
+		if n != len(tc.plays) || reported != 1 {
+			t.Errorf("%s: played %d times, reported %d times", tc.name, n, reported)
 		}
 	}
 }

@@ -98,7 +98,7 @@ func anotherRestarts() *Scenario {
 		Jobs: func(t Timing) []hostprog.Job { return once(t.Lease + 6*time.Second) },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), assignOther("other", "runner"),
-				after(t.Heartbeat), stop("other"), awaitGone("other"), restart("other"),
+				after(t.Heartbeat), stop("other"), awaitRoleExit("other"), restart("other"),
 				on(store.KindLease, awaitLine("other", "backup", job)),
 				awaitLine("runner", "succeeded", job))
 		},
@@ -244,7 +244,7 @@ func ignoresContext() *Scenario {
 			return jobs
 		},
 		Script: func(t Timing) []Step {
-			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(2*t.Heartbeat), stop("runner"), awaitGone("runner"),
+			return script(startBefore("A", "B", "C"), awaitRun(job, 1, "runner"), after(2*t.Heartbeat), stop("runner"), awaitRoleExit("runner"),
 				on(store.KindLease, awaitRun(job, 2, "backup"), awaitLine("", "succeeded", job)),
 				on(store.KindClaimOnly, after(t.takeoverWait())))
 		},

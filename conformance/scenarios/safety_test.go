@@ -12,8 +12,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-// plantDoubleGrant lets B win the first slot of a calmRecord, which A has already won.
-func plantDoubleGrant(r *Record) {
+// injectDoubleGrant lets B win the first slot of a calmRecord, which A has already won.
+func injectDoubleGrant(r *Record) {
 	r.Lines = append(r.Lines, hostprog.Line{At: ms(200), Instance: "B", What: "claim", Answer: "won", Job: "j", Slot: ms(0).UnixMilli(), Attempt: 1, Token: 11})
 	sortLines(r)
 }
@@ -27,7 +27,7 @@ func stalledPlay(change func(*Record), expect ...Expectation) *Result {
 }
 
 func TestOnlyTimingFailuresAreRetried(t *testing.T) {
-	const mostPlays = (1 + maxRetries) * (1 + maxRetries) // with more lead, and then alone
+	const maxPlays = (1 + maxRetries) * (1 + maxRetries) // retries with a longer lead, times retries in isolation
 	overlap := func(status store.Status) func(*Record) {
 		return func(r *Record) { // A's first handler is still running when B starts
 			r.Lines = r.Lines[:4:4]
@@ -41,18 +41,18 @@ func TestOnlyTimingFailuresAreRetried(t *testing.T) {
 		expect []Expectation
 		plays  int
 	}{
-		{"a double grant", plantDoubleGrant, nil, 1},
-		{"a double grant without a history", func(r *Record) { plantDoubleGrant(r); r.History = nil }, nil, 1},
+		{"a double grant", injectDoubleGrant, nil, 1},
+		{"a double grant without a history", func(r *Record) { injectDoubleGrant(r); r.History = nil }, nil, 1},
 		{"a start after a recorded success", func(r *Record) { r.History["j"][1].Status = store.StatusSuccess }, nil, 1},
-		{"a token that does not rise", func(r *Record) { r.Lines[6].Token = 10 }, nil, 1},
+		{"a token that does not increase", func(r *Record) { r.Lines[6].Token = 10 }, nil, 1},
 		{"a takeover during the lease", func(r *Record) { r.Lines[8].At = ms(13_000) }, nil, 1},
 		{"a stale finish that was recorded", func(r *Record) { r.Probes = map[string]string{"p": "recorded"} }, []Expectation{staleFinishRefused("p", "")}, 1},
 		{"an overlap of two successes", overlap(store.StatusSuccess), []Expectation{oneAtATime("j")}, 1},
 
-		{"an overlap after a lost lease", overlap(store.StatusInterrupted), []Expectation{oneAtATime("j")}, mostPlays},
-		{"a stale finish that was never sent", func(*Record) {}, []Expectation{staleFinishRefused("p", "")}, mostPlays},
-		{"a missed expectation", func(*Record) {}, []Expectation{starts("j", 1)}, mostPlays},
-		{"a history that could not be read", func(r *Record) { r.History = nil }, []Expectation{logMatches("j")}, mostPlays},
+		{"an overlap after a lost lease", overlap(store.StatusInterrupted), []Expectation{oneAtATime("j")}, maxPlays},
+		{"a stale finish that was never sent", func(*Record) {}, []Expectation{staleFinishRefused("p", "")}, maxPlays},
+		{"a missed expectation", func(*Record) {}, []Expectation{starts("j", 1)}, maxPlays},
+		{"a history that could not be read", func(r *Record) { r.History = nil }, []Expectation{logMatches("j")}, maxPlays},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			plays := 0
@@ -75,7 +75,7 @@ func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 	if r.evaluate(nil); !r.OK() {
 		t.Fatalf("a correct record fails: %v", r.joinedErrors())
 	}
-	plantDoubleGrant(r.Record)
+	injectDoubleGrant(r.Record)
 	if r.evaluate(nil); !r.violated() {
 		t.Errorf("got %v; want a safety violation", r.joinedErrors())
 	}
@@ -83,7 +83,7 @@ func TestDoubleGrantFailsAScenarioThatMeetsItsExpectations(t *testing.T) {
 
 func TestEverySafetyRuleAppliesToAScenarioThatMeetsItsExpectations(t *testing.T) {
 	r := &Result{Record: calmRecord()}
-	r.Record.Lines[6].Token = 10 // the token does not rise
+	r.Record.Lines[6].Token = 10 // the token does not increase
 	if r.evaluate(nil); !r.violated() {
 		t.Errorf("got %v; want a safety violation", r.joinedErrors())
 	}

@@ -94,6 +94,6 @@ func Scenarios() []*Scenario {
 		clockOff(14, "clock-behind", "The runner's clock is 20 s behind", -clockSkew),
 		dayMissed(), ignoresContext(), rollingDeploy(), hundredJobs(),
 		// Operator requests: pause, resume and manual runs.
-		pausedDuringRun(), twoPause(), runNowPaused(), twoClicks(),
+		pausedDuringRun(), twoPause(), runNowPaused(), twoTriggers(),
 	}
 }

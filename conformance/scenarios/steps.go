@@ -51,8 +51,8 @@ func startEarly(by time.Duration, lanes ...string) Step {
 
 // await waits for a matching event, which may already have happened. The timeout is generous and
 // only ends a play that hangs.
-func await(says string, match func(*Play, hostprog.Line) bool) Step {
-	return Step{Says: "wait until " + says, Do: func(p *Play) error {
+func await(description string, match func(*Play, hostprog.Line) bool) Step {
+	return Step{Says: "wait until " + description, Do: func(p *Play) error {
 		var longest time.Duration
 		for _, j := range p.rec.Jobs {
 			longest = max(longest, j.Takes)
@@ -64,8 +64,8 @@ func await(says string, match func(*Play, hostprog.Line) bool) Step {
 }
 
 // awaitTimes waits for n matching events.
-func awaitTimes(n int, says string, match func(hostprog.Line) bool) Step {
-	return await(says, func(_ *Play, l hostprog.Line) bool {
+func awaitTimes(n int, description string, match func(hostprog.Line) bool) Step {
+	return await(description, func(_ *Play, l hostprog.Line) bool {
 		if match(l) {
 			n--
 		}
@@ -163,8 +163,8 @@ func requireBefore(than time.Duration) Step {
 
 // onRole returns a step that applies do to the instance with the role. role may also be a lane
 // name.
-func onRole(says, role string, do func(*Play, *host) error) Step {
-	return Step{Says: says + " the " + role, Do: func(p *Play) error {
+func onRole(description, role string, do func(*Play, *host) error) Step {
+	return Step{Says: description + " the " + role, Do: func(p *Play) error {
 		h := p.hosts[laneOf(cmp.Or(p.rec.Roles[role], role))]
 		if h == nil {
 			return fmt.Errorf("there is no %s", role)
@@ -178,7 +178,7 @@ func freeze(role string) Step { return onRole("freeze (SIGSTOP)", role, (*Play).
 func thaw(role string) Step   { return onRole("thaw (SIGCONT)", role, (*Play).thaw) }
 func stop(role string) Step   { return onRole("stop (SIGTERM)", role, (*Play).stop) }
 
-func awaitGone(role string) Step {
+func awaitRoleExit(role string) Step {
 	return onRole("wait for the end of", role, func(p *Play, h *host) error { return awaitExit(p.rec.Timing.Stop+stepTimeout, h) })
 }
 

@@ -16,23 +16,23 @@ import (
 
 // Takeovers measures takeover times on a lease backend. It kills the given number of runners with
 // SIGKILL, each at a random point between heartbeats and with a standby instance present. It
-// returns the times from each kill to the start of the standby's handler, in ascending order. most
-// limits the number of concurrent plays.
-func (st *Stage) Takeovers(ctx context.Context, t Timing, kills, most int) ([]time.Duration, error) {
-	return st.measureRestarts(ctx, t, kill, "kill -9", kills, most)
+// returns the times from each kill to the start of the standby's handler, in ascending order.
+// maxConcurrent limits the number of concurrent plays.
+func (st *Stage) Takeovers(ctx context.Context, t Timing, kills, maxConcurrent int) ([]time.Duration, error) {
+	return st.measureRestarts(ctx, t, kill, "kill -9", kills, maxConcurrent)
 }
 
 // HandOvers is like Takeovers, but stops the runners with SIGTERM, as a deploy does.
-func (st *Stage) HandOvers(ctx context.Context, t Timing, stops, most int) ([]time.Duration, error) {
-	return st.measureRestarts(ctx, t, stop, "SIGTERM", stops, most)
+func (st *Stage) HandOvers(ctx context.Context, t Timing, stops, maxConcurrent int) ([]time.Duration, error) {
+	return st.measureRestarts(ctx, t, stop, "SIGTERM", stops, maxConcurrent)
 }
 
 // Pauses measures how well runs on a lease backend survive stalls. It freezes the given number of
 // healthy runners for the duration pause, each at a random point between heartbeats and with a
-// standby instance present. It returns how many kept their run. most limits the number of
+// standby instance present. It returns how many kept their run. maxConcurrent limits the number of
 // concurrent plays.
-func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, times, most int) (kept int, err error) {
-	records, err := st.repeat(ctx, t, times, most, &Scenario{
+func (st *Stage) Pauses(ctx context.Context, t Timing, pause time.Duration, times, maxConcurrent int) (kept int, err error) {
+	records, err := st.repeat(ctx, t, times, maxConcurrent, &Scenario{
 		Jobs: func(t Timing) []hostprog.Job { return once(pause + 6*t.Heartbeat) },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B"), awaitRun(job, 1, "runner"), betweenBeats(t), freeze("runner"), after(pause), thaw("runner"),
@@ -59,8 +59,8 @@ func betweenBeats(t Timing) Step { return after(t.Heartbeat + rand.N(2*t.Heartbe
 
 // measureRestarts returns the sorted times from ending each runner to the start of the run's next
 // attempt.
-func (st *Stage) measureRestarts(ctx context.Context, t Timing, end func(role string) Step, act string, times, most int) ([]time.Duration, error) {
-	records, err := st.repeat(ctx, t, times, most, &Scenario{
+func (st *Stage) measureRestarts(ctx context.Context, t Timing, end func(role string) Step, act string, times, maxConcurrent int) ([]time.Duration, error) {
+	records, err := st.repeat(ctx, t, times, maxConcurrent, &Scenario{
 		Jobs: func(t Timing) []hostprog.Job { return once(3 * t.Lease) },
 		Script: func(t Timing) []Step {
 			return script(startBefore("A", "B"), awaitRun(job, 1, "runner"), betweenBeats(t), end("runner"), awaitRun(job, 2, "backup"))
@@ -78,12 +78,12 @@ func (st *Stage) measureRestarts(ctx context.Context, t Timing, end func(role st
 
 // repeat plays a scenario the given number of times, and returns the records of the plays that
 // passed.
-func (st *Stage) repeat(ctx context.Context, t Timing, times, most int, s *Scenario) ([]*Record, error) {
+func (st *Stage) repeat(ctx context.Context, t Timing, times, maxConcurrent int, s *Scenario) ([]*Record, error) {
 	if st.Kind != store.KindLease {
 		return nil, fmt.Errorf("%s is a claim-only backend, which does not support takeovers", st.Name)
 	}
 	var plays errgroup.Group
-	plays.SetLimit(most)
+	plays.SetLimit(maxConcurrent)
 	records, faults := make([]*Record, times), make([]error, times)
 	for i := range times {
 		plays.Go(func() error {
