@@ -31,7 +31,7 @@ type Session struct {
 	description store.Description
 	expected    []verdict.Expected
 	checks      []kit.Check
-	began       time.Time
+	startTime   time.Time
 	maxRetries  int // how often a check with a [kit.Result.Disturbed] result is run again
 
 	exclusive sync.RWMutex // read-locked by every check, and write-locked by a retry so that it runs alone
@@ -46,7 +46,7 @@ const retryFigure = "retried alone"
 // Open opens the suite's subject and selects the checks for the kind that the subject declares. If
 // kind is not 0 and the subject declares a different kind, the verdict fails.
 func Open(ctx context.Context, suite *kit.Suite, kind store.Kind) (*Session, error) {
-	s := &Session{maxRetries: transient.MaxRetries(ctx), suite: suite, wantKind: kind, began: time.Now(), done: map[string]kit.Result{}}
+	s := &Session{maxRetries: transient.MaxRetries(ctx), suite: suite, wantKind: kind, startTime: time.Now(), done: map[string]kit.Result{}}
 	var err error
 	if s.description, err = suite.Start(ctx); err != nil {
 		return nil, err
@@ -151,7 +151,7 @@ func (s *Session) Close() (*report.Report, error) {
 	}
 	return &report.Report{
 		Subject: s.suite.Subject.About(), Description: s.description, Seed: s.suite.Seed,
-		Started: s.began, Took: time.Since(s.began), Results: results, Verdict: v,
+		Started: s.startTime, Took: time.Since(s.startTime), Results: results, Verdict: v,
 	}, err
 }
 

@@ -28,25 +28,25 @@ func TestSelectionIsPartial(t *testing.T) {
 	s := open(t, store.KindLease)
 	c, _ := checks.Get("claim/follows")
 	if res := s.Run(t.Context(), c); res.Outcome != kit.Pass || s.Done() != 1 {
-		t.Errorf("%v; %d done", res.Text(), s.Done())
+		t.Errorf("%v; Done() = %d; want a pass and 1", res.Text(), s.Done())
 	}
 	r, err := s.Close()
 	if err != nil || r.Verdict.Word() != "PARTIAL" || r.Verdict.Passed != 1 || len(r.Results) != len(s.Checks()) {
-		t.Errorf("error %v, %s, %d results", err, r.Line(), len(r.Results))
+		t.Errorf("Close: error %v, summary %s, %d results; want a partial verdict", err, r.Line(), len(r.Results))
 	}
 }
 
 func TestRunOfNothingIsPartial(t *testing.T) {
 	r, err := open(t, 0).Close()
 	if err != nil || r.Verdict.Word() != "PARTIAL" || r.Verdict.Passed != 0 {
-		t.Errorf("error %v, %s", err, r.Line())
+		t.Errorf("Close: error %v, summary %s; want a partial verdict", err, r.Line())
 	}
 }
 
 func TestKindMismatchFailsTheVerdict(t *testing.T) {
 	r, err := open(t, store.KindClaimOnly).Close()
 	if err != nil || r.Verdict.OK || !strings.Contains(r.Verdict.String(), "specifies kind claim-only, but the plugin declares lease") {
-		t.Errorf("error %v, %v", err, r.Verdict)
+		t.Errorf("Close: error %v, verdict %v; want a verdict that reports the kind mismatch", err, r.Verdict)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestUnknownKindIsRejected(t *testing.T) {
 	good := mutants.Model(store.KindLease, model.NoFault, mutants.Setting{})
 	_, err := session.Open(t.Context(), &kit.Suite{Subject: kindless{good}}, 0)
 	if err == nil || !strings.Contains(err.Error(), "unknown backend kind") {
-		t.Errorf("error %v", err)
+		t.Errorf("Open returned %v; want an error about the unknown backend kind", err)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestBasicChecksAreNamed(t *testing.T) {
 	}
 	defer s.Close()
 	if !s.Checks()[0].Basic || s.Checks()[len(s.Checks())-1].Basic {
-		t.Error("the basic checks are not the first")
+		t.Error("the basic checks are not listed first")
 	}
 	for _, id := range []string{"finish/recorded", "claim/finished"} {
 		c, _ := checks.Get(id)
