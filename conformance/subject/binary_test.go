@@ -22,8 +22,8 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if said, err := exec.CommandContext(t.Context(), binary).CombinedOutput(); err != nil || string(said) != word {
-			t.Fatalf("the program printed %q, error %v; want %q", said, err, word)
+		if output, err := exec.CommandContext(t.Context(), binary).CombinedOutput(); err != nil || string(output) != word {
+			t.Fatalf("the program printed %q, error %v; want %q", output, err, word)
 		}
 	}
 	if links, err := os.ReadFile(filepath.Join(dir, "links")); strings.Count(string(links), "\n") != 2 {

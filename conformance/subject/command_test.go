@@ -11,27 +11,27 @@ import (
 // runWithOptions must not hang on a leftover child process that keeps the command's output open.
 func TestCommandLeavesAProcess(t *testing.T) {
 	for name, tc := range map[string]struct {
-		script  string
-		patient bool // allow the command as much time as it needs
+		script      string
+		longTimeout bool // allow the command as much time as it needs
 	}{
-		"and ends":     {"cat; sleep 60 &", true},
-		"and is ended": {"sleep 60; echo", false},
+		"command exits":     {"cat; sleep 60 &", true},
+		"command times out": {"sleep 60; echo", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			if !tc.patient {
+			if !tc.longTimeout {
 				cancel()
 				ctx, cancel = context.WithTimeout(t.Context(), 100*time.Millisecond)
 			}
 			defer cancel()
-			began := time.Now()
+			start := time.Now()
 			lines, err := runWithOptions(exec.CommandContext(ctx, "sh", "-c", tc.script), map[string]any{"path": "x"})
-			if took := time.Since(began); took > waitDelay+20*time.Second {
+			if took := time.Since(start); took > waitDelay+20*time.Second {
 				t.Errorf("runWithOptions returned after %v", took)
 			}
 			if err == nil {
-				t.Errorf("no error, and %q", lines)
+				t.Errorf("runWithOptions returned %q and no error; want an error", lines)
 			}
 		})
 	}

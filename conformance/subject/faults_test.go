@@ -20,24 +20,24 @@ func TestTamperBuildDoesNotBlockPlugins(t *testing.T) {
 	t.Setenv("PATH", filepath.Join(dir, "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
 	p := &Plugin{dir: dir, tmp: dir, variant: Variant{Tamper: []string{"./tamper"}}}
 
-	built, heard := make(chan struct{}), make(chan struct{})
+	built, recorded := make(chan struct{}), make(chan struct{})
 	go func() { defer close(built); p.Prepare(t.Context(), kit.NeedTamper) }()
 	for !isFile(filepath.Join(dir, "began")) {
 		time.Sleep(time.Millisecond)
 	}
 	go func() {
-		defer close(heard)
+		defer close(recorded)
 		p.trackForCleanup(map[string]any{})
 		p.recordEvent(storekit.Ready{PID: 1})
 	}()
 	select {
-	case <-heard:
+	case <-recorded:
 	case <-time.After(10 * time.Second):
-		t.Error("a plugin can't be opened while the program is built")
+		t.Error("building the tamper program blocks opening a plugin")
 	}
 	write(t, dir, "go-on", "")
 	<-built
 	if len(p.tamper) != 1 {
-		t.Errorf("the program that was built is %q", p.tamper)
+		t.Errorf("unexpected tamper program after the build: %q", p.tamper)
 	}
 }

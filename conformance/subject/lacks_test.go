@@ -12,15 +12,15 @@ import (
 func TestLacksDamage(t *testing.T) {
 	for _, tc := range []struct {
 		variant Variant
-		says    string // substring of the reason; empty if nothing is missing
+		want    string // substring of the reason; empty if nothing is missing
 	}{
 		{Variant{}, "name no program"},
 		{Variant{Tamper: []string{"./tamper"}}, `set "damage: true"`},
 		{Variant{Tamper: []string{"./tamper"}, Damage: true}, ""},
 	} {
 		p := &Plugin{variant: tc.variant}
-		if got := p.Lacks(kit.NeedDamage); !strings.Contains(got, tc.says) || (got == "") != (tc.says == "") {
-			t.Errorf("%+v: %q; want it to contain %q", tc.variant, got, tc.says)
+		if got := p.Lacks(kit.NeedDamage); !strings.Contains(got, tc.want) || (got == "") != (tc.want == "") {
+			t.Errorf("%+v: %q; want it to contain %q", tc.variant, got, tc.want)
 		}
 	}
 }
@@ -29,7 +29,7 @@ func TestLacksDamage(t *testing.T) {
 func TestCannotClearReason(t *testing.T) {
 	for _, tc := range []struct {
 		variant Variant
-		says    string
+		want    string
 	}{
 		{Variant{}, "name no program"},
 		{Variant{Tamper: []string{"./tamper"}}, `set \"clear: true\"`},
@@ -37,8 +37,8 @@ func TestCannotClearReason(t *testing.T) {
 		var log strings.Builder
 		p := &Plugin{variant: tc.variant, userSupplied: true, logger: slog.New(slog.NewTextHandler(&log, nil))}
 		p.trackForCleanup(map[string]any{namespaceOption: "n"})
-		if complaints := p.clearOpened(); len(complaints) != 0 || !strings.Contains(log.String(), tc.says) {
-			t.Errorf("%+v: %q, and the log has %q; want it to contain %q", tc.variant, complaints, log.String(), tc.says)
+		if complaints := p.clearOpened(); len(complaints) != 0 || !strings.Contains(log.String(), tc.want) {
+			t.Errorf("%+v: %q, and the log has %q; want it to contain %q", tc.variant, complaints, log.String(), tc.want)
 		}
 	}
 }

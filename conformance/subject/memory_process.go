@@ -56,7 +56,7 @@ func (l *memoryProcess) Close(context.Context) error { return l.Kill() }
 
 // Freeze blocks the process's calls until Thaw.
 func (l *memoryProcess) Freeze() error {
-	if f, tell := l.store.(interface{ Frozen(bool) }); l.frozen.shut() && tell {
+	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); l.frozen.shut() && observesFreeze {
 		f.Frozen(true)
 	}
 	return nil
@@ -64,7 +64,7 @@ func (l *memoryProcess) Freeze() error {
 
 // Thaw resumes a frozen process.
 func (l *memoryProcess) Thaw() error {
-	if f, tell := l.store.(interface{ Frozen(bool) }); l.frozen.open() && tell {
+	if f, observesFreeze := l.store.(interface{ Frozen(bool) }); l.frozen.open() && observesFreeze {
 		f.Frozen(false)
 	}
 	return nil
@@ -134,12 +134,12 @@ func (l *memoryProcess) callUnlessFrozen(ctx context.Context, _ any, call func(c
 }
 
 // callOverLink sends a call through the simulated link to the simulated server.
-func (l *memoryProcess) callOverLink(asked context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
-	ctx, cancel := context.WithCancelCause(asked)
+func (l *memoryProcess) callOverLink(callerCtx context.Context, request any, call func(context.Context) (any, error)) (a any, err error) {
+	ctx, cancel := context.WithCancelCause(callerCtx)
 	defer cancel(nil)
 	defer context.AfterFunc(l.life, func() { cancel(errEnded) })()
 	// The server executes a delivered request even if the caller has stopped waiting.
-	delay, unanswered, err := l.send(func() { l.server.serve(context.WithoutCancel(asked), request, call) })
+	delay, unanswered, err := l.send(func() { l.server.serve(context.WithoutCancel(callerCtx), request, call) })
 	if unanswered != nil {
 		return nil, cmp.Or(waitClosed(ctx, unanswered), fmt.Errorf("%w: the connection ended", store.ErrUnknown))
 	}

@@ -43,7 +43,7 @@ func TestFind(t *testing.T) {
 	}
 	for _, tried := range []string{"plugins/q", "a/plugins/q", "a/b/plugins/q"} {
 		if !strings.Contains(err.Error(), filepath.Join(root, tried)+":") {
-			t.Errorf("the error does not say that %s was tried:\n%v", tried, err)
+			t.Errorf("the error does not list the path %s:\n%v", tried, err)
 		}
 	}
 	if strings.Contains(err.Error(), filepath.Join(filepath.Dir(root), "plugins/q")) {
@@ -53,7 +53,7 @@ func TestFind(t *testing.T) {
 		t.Error("Find succeeded for an empty path")
 	}
 	if _, err := Find("/no/such/plugin"); err == nil || strings.Count(err.Error(), "\n") != 2 {
-		t.Errorf("an absolute path is tried once: %v", err)
+		t.Errorf("Find returned %v; want an error that lists the absolute path once", err)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestOut(t *testing.T) {
 		t.Errorf("%s, %v; want %s", got, err, want)
 	}
 	if got, err := Out("/abs"); err != nil || got != "/abs" {
-		t.Errorf("%s, %v", got, err)
+		t.Errorf("Out(/abs) = %s, %v; want /abs", got, err)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestBuildIsCancelled(t *testing.T) {
 	write(t, dir, "go.mod", "module m\n")
 	write(t, dir, "x.go", "package main\n\nfunc main() {}\n")
 	if _, err := Build(ctx, dir, t.TempDir()); err == nil || !strings.Contains(err.Error(), "interrupted") {
-		t.Errorf("error %v", err)
+		t.Errorf("Build returned %v; want an error that reports the interruption", err)
 	}
 }
 
@@ -112,11 +112,11 @@ func TestLoadRejectsNonPlugin(t *testing.T) {
 	write(t, dir, "x.go", "package main\n\nfunc main() { println(\"i am no plugin\") }\n")
 	_, err := Load(t.Context(), Options{Path: dir})
 	if err == nil || !strings.Contains(err.Error(), "no plugin") {
-		t.Errorf("error %v", err)
+		t.Errorf("Load returned %v; want an error with the program's output", err)
 	}
 	left, _ := filepath.Glob(filepath.Join(tmp, "conformance*"))
 	if len(left) != 0 {
-		t.Errorf("left behind: %q", left)
+		t.Errorf("Load left temporary files behind: %q", left)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestLoadRunsTheProgram(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := Load(t.Context(), Options{Path: dir}); err == nil || !strings.Contains(err.Error(), "i am a script") {
-		t.Errorf("error %v", err)
+		t.Errorf("Load returned %v; want an error with the script's output", err)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestLoadRefusesUnknownVariant(t *testing.T) {
 	write(t, dir, SettingsFile, "variants: {a: {}, b: {}}")
 	for _, name := range []string{"", "c"} {
 		if _, err := Load(t.Context(), Options{Path: dir, Variant: name}); err == nil || !strings.Contains(err.Error(), `known are a, b`) {
-			t.Errorf("variant %q: error %v", name, err)
+			t.Errorf("variant %q: Load returned %v; want an error that lists the known variants", name, err)
 		}
 	}
 }

@@ -29,17 +29,17 @@ variants:
 	}
 	name, v, err := s.Pick("")
 	if err != nil || name != "default" || v.Kind != store.KindLease {
-		t.Errorf("%s, %+v, %v", name, v, err)
+		t.Errorf("Pick of the default variant = %s, %+v, %v", name, v, err)
 	}
 	want := map[string]any{"path": "/t/a//t", "size": 3, "fast": true, "hosts": []any{"/tx", "b"}}
 	if got := expand(v.Config, map[string]string{tmpName: "/t"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v; want %v", got, want)
 	}
 	if name, v, err = s.Pick("bare"); err != nil || name != "bare" || v.Kind != 0 || len(v.Config) != 0 {
-		t.Errorf("%s, %+v, %v", name, v, err)
+		t.Errorf("Pick(bare) = %s, %+v, %v; want an empty variant", name, v, err)
 	}
 	if _, _, err := s.Pick("other"); err == nil || !strings.Contains(err.Error(), `"other"; known are bare, default`) {
-		t.Errorf("error %v", err)
+		t.Errorf("Pick(other) returned %v; want an error that lists the known variants", err)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestServersThatNeedEachOther(t *testing.T) {
 		"b": {Image: "x", Port: 1, Env: map[string]string{"H": "${a.ip}"}},
 	}}
 	if _, err := s.startContainer(t.Context(), "a", nil); err == nil || !strings.Contains(err.Error(), "need each other") {
-		t.Errorf("error %v", err)
+		t.Errorf("startContainer returned %v; want an error about the dependency cycle", err)
 	}
 }
 
