@@ -30,11 +30,11 @@ func TestJudge(t *testing.T) {
 		{"one fails", []kit.Result{result("f/a", kit.Fail, 0), passB}, "FAIL", 1, []string{"f/a: fail"}},
 		{"one is an error", []kit.Result{result("f/a", kit.Error, 0), passB}, "FAIL", 1, []string{"f/a: error"}},
 		{"no outcome", []kit.Result{result("f/a", 0, 0), passB}, "FAIL", 1, []string{"f/a: outcome(0)"}},
-		{"one too many", []kit.Result{passA, passB, result("f/c", kit.Pass, 0)}, "FAIL", 2, []string{"f/c: ran, but is not on the list"}},
+		{"an unlisted check", []kit.Result{passA, passB, result("f/c", kit.Pass, 0)}, "FAIL", 2, []string{"f/c: ran, but is not on the list"}},
 		{"reported twice", []kit.Result{passA, passA, passB}, "FAIL", 2, []string{"f/a: reported twice"}},
 		{"a skip that the list allows", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedHistory)}, "PASS", 1, nil},
 		{"a skip for another need", []kit.Result{passA, result("f/b", kit.Skip, kit.NeedKill)}, "FAIL", 1, []string{"f/b: skipped for a reason that is not allowed: because"}},
-		{"a skip that the list does not know", []kit.Result{result("f/a", kit.Skip, kit.NeedHistory), passB}, "FAIL", 1, []string{"f/a: skipped"}},
+		{"a skip that the list does not allow", []kit.Result{result("f/a", kit.Skip, kit.NeedHistory), passB}, "FAIL", 1, []string{"f/a: skipped"}},
 		{"a selection", []kit.Result{passA, result("f/b", kit.Disabled, 0)}, "PARTIAL", 1, nil},
 		{"a selection that fails", []kit.Result{result("f/a", kit.Fail, 0), result("f/b", kit.Disabled, 0)}, "FAIL", 0, []string{"f/a: fail"}},
 	} {
