@@ -41,21 +41,21 @@ func TestCertify(t *testing.T) {
 	window := func(d time.Duration) store.Memory { return store.Memory{Window: d} }
 	count := func(n int) store.Memory { return store.Memory{Runs: n} }
 	for name, c := range map[string]struct {
-		store misdeclaringStore
-		lie   string // expected violation; "" if the store remembers as declared
+		store     misdeclaringStore
+		violation string // expected violation; "" if the store remembers as declared
 	}{
-		"for ever":             {misdeclaringStore{coretest.NewStore(store.KindLease), store.Memory{Forever: true}}, ""},
+		"unlimited memory":     {misdeclaringStore{coretest.NewStore(store.KindLease), store.Memory{Forever: true}}, ""},
 		"a window":             {claimOnly(window(time.Minute), window(time.Minute)), ""},
 		"longer than declared": {claimOnly(window(2*time.Minute), window(time.Minute)), ""},
 		"a count":              {claimOnly(count(50), count(50)), ""},
 		"both":                 {claimOnly(store.Memory{Window: time.Minute, Runs: 50}, store.Memory{Window: time.Minute, Runs: 50}), ""},
 
-		"shorter than declared": {claimOnly(window(50*time.Second), window(time.Minute)), "granted again after at most 54s, but the declared memory window is 1m"},
-		"fewer than declared":   {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
-		"one too few":           {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
-		"a count not told of":   {claimOnly(store.Memory{Window: time.Minute, Runs: 100}, window(time.Minute)), "granted again after 100 newer runs"},
-		"a window not told of":  {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after at most 2.5s"},
-		"not for ever":          {claimOnly(count(150), store.Memory{Forever: true}), "granted again after 200 newer runs"},
+		"shorter than declared":         {claimOnly(window(50*time.Second), window(time.Minute)), "granted again after at most 54s, but the declared memory window is 1m"},
+		"fewer than declared":           {claimOnly(count(25), count(50)), "granted again after 25 newer runs"},
+		"one too few":                   {claimOnly(count(49), count(50)), "granted again after 49 newer runs"},
+		"an undeclared run limit":       {claimOnly(store.Memory{Window: time.Minute, Runs: 100}, window(time.Minute)), "granted again after 100 newer runs"},
+		"an undeclared window":          {claimOnly(store.Memory{Window: 2 * time.Second, Runs: 50}, count(50)), "granted again after at most 2.5s"},
+		"falsely declared as unlimited": {claimOnly(count(150), store.Memory{Forever: true}), "granted again after 200 newer runs"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -64,10 +64,10 @@ func TestCertify(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got := strings.Join(r.Lies, "\n"); (c.lie == "") != (got == "") || !strings.Contains(got, c.lie) {
-					t.Errorf("found %q; want %q", got, c.lie)
+				if got := strings.Join(r.Lies, "\n"); (c.violation == "") != (got == "") || !strings.Contains(got, c.violation) {
+					t.Errorf("found %q; want %q", got, c.violation)
 				}
-				if r.OK() != (c.lie == "") || r.Scaled() {
+				if r.OK() != (c.violation == "") || r.Scaled() {
 					t.Errorf("OK %v, scaled %v", r.OK(), r.Scaled())
 				}
 			})
@@ -85,10 +85,10 @@ func TestBounds(t *testing.T) {
 			t.Fatal(err)
 		}
 		if b := AgeBounds(r.Ages); b.Remembered != 98 || b.Forgot != 110 {
-			t.Errorf("by age %+v", b)
+			t.Errorf("unexpected AgeBounds %+v", b)
 		}
 		if b := CountBounds(r.Counts); b.Remembered != 40 || b.Forgot != 45 {
-			t.Errorf("by count %+v", b)
+			t.Errorf("unexpected CountBounds %+v", b)
 		}
 	})
 }
@@ -137,30 +137,30 @@ func TestCertifyUsesFreshClients(t *testing.T) {
 	window := store.Memory{Window: time.Minute}
 	forgets := func() misdeclaringStore { return claimOnly(store.Memory{Window: 30 * time.Second}, window) }
 	certify := func(s misdeclaringStore, fresh func(context.Context) (Fresh, error)) string {
-		var lies string
+		var violations string
 		synctest.Test(t, func(t *testing.T) {
 			r, err := Certify(t.Context(), Probe{Store: cachingClient{s, new(sync.Map)}, Prefix: "p", Claimant: "c", Fresh: fresh}, s.describe(t), nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			lies = strings.Join(r.Lies, "\n")
+			violations = strings.Join(r.Lies, "\n")
 		})
-		return lies
+		return violations
 	}
-	if lies := certify(forgets(), nil); lies != "" {
-		t.Errorf("with the original client, got violations: %s", lies)
+	if violations := certify(forgets(), nil); violations != "" {
+		t.Errorf("with the original client, got violations: %s", violations)
 	}
 	s := forgets()
 	again := func(context.Context) (Fresh, error) { return cachingClient{s, new(sync.Map)}, nil }
-	if lies := certify(s, again); !strings.Contains(lies, "granted again") {
-		t.Errorf("with a fresh client, got violations %q", lies)
+	if violations := certify(s, again); !strings.Contains(violations, "granted again") {
+		t.Errorf("with a fresh client, got violations %q", violations)
 	}
 	none := func(context.Context) (Fresh, error) { return nil, errors.New("the log is cut") }
-	if lies := certify(claimOnly(window, window), none); lies != "no new instance can start: the log is cut" {
-		t.Errorf("got %q", lies)
+	if violations := certify(claimOnly(window, window), none); violations != "no new instance can start: the log is cut" {
+		t.Errorf("when a new client cannot open the store, got violations %q", violations)
 	}
-	if lies := certify(misdeclaringStore{&fullStore{Store: forgets()}, window}, nil); !strings.Contains(lies, "the store rejected further claims after ") {
-		t.Errorf("got %q", lies)
+	if violations := certify(misdeclaringStore{&fullStore{Store: forgets()}, window}, nil); !strings.Contains(violations, "the store rejected further claims after ") {
+		t.Errorf("with a full store, got violations %q", violations)
 	}
 }
 
@@ -182,10 +182,10 @@ func TestLoad(t *testing.T) {
 	}
 	d := store.Description{Kind: store.KindClaimOnly, Memory: store.Memory{Window: 5 * time.Minute}}
 	if got := fillerLoad(jobsfile.Judge(jobs, d), d.Memory.Window); !slices.Equal(got, []int{121, 1, 601}) {
-		t.Errorf("got %v", got)
+		t.Errorf("fillerLoad = %v; want [121 1 601]", got)
 	}
 	if got := fillerLoad(jobsfile.Judge(jobs, d), 24*time.Hour); got[0]+got[1]+got[2] > maxFillerRuns {
-		t.Errorf("got %v", got)
+		t.Errorf("fillerLoad for a 24h window = %v; want at most maxFillerRuns in total", got)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestLoad(t *testing.T) {
 func TestUndeclared(t *testing.T) {
 	s := claimOnly(store.Memory{}, store.Memory{})
 	if _, err := Certify(t.Context(), Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), nil, nil); err == nil {
-		t.Error("no error")
+		t.Error("Certify accepted a store without a declared memory window")
 	}
 	p := Probe{Store: s, Prefix: "p", Claimant: "c"}
 	slot := time.Now().UnixMilli()
@@ -202,7 +202,7 @@ func TestUndeclared(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := p.run(t.Context(), "j", slot); err == nil || !strings.Contains(err.Error(), "is the namespace in use?") {
-		t.Errorf("got %v", err)
+		t.Errorf("a second run of the same slot returned %v; want an error about a namespace in use", err)
 	}
 }
 
@@ -214,7 +214,7 @@ func TestCancelled(t *testing.T) {
 		s := claimOnly(store.Memory{Window: time.Hour}, store.Memory{Window: time.Hour})
 		begin := time.Now()
 		if _, err := Certify(ctx, Probe{Store: s, Prefix: "p", Claimant: "c"}, s.describe(t), nil, nil); err == nil || time.Since(begin) > time.Minute {
-			t.Errorf("got %v after %v", err, time.Since(begin))
+			t.Errorf("Certify returned %v after %v; want an error soon after the cancellation", err, time.Since(begin))
 		}
 	})
 }
