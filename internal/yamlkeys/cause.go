@@ -8,12 +8,12 @@ import (
 	"unicode/utf8"
 )
 
-// causeOf says what in the text made the parser fail, where it is one of the things that
-// editors, mail and web pages do to a file: the parser's own words name none of them.
-// Any other error is returned as it is.
-func causeOf(b []byte, err error) error {
+// explainSyntaxError adds a likely cause to a parser error, because the parser's messages do not
+// name common copy-and-paste damage: a wrong encoding, Markdown fences, tabs and non-ASCII spaces.
+// If it finds no such cause, it returns err unchanged.
+func explainSyntaxError(b []byte, err error) error {
 	if bytes.HasPrefix(b, []byte{0xff, 0xfe}) || bytes.HasPrefix(b, []byte{0xfe, 0xff}) {
-		return err // UTF-16, which the parser reads
+		return err // UTF-16, which the parser supports
 	}
 	n := 0
 	for line := range bytes.Lines(b) {
@@ -22,16 +22,16 @@ func causeOf(b []byte, err error) error {
 		indent := text[:len(text)-len(strings.TrimLeftFunc(text, unicode.IsSpace))]
 		switch {
 		case !utf8.Valid(line):
-			return fmt.Errorf("line %d: %s is not UTF-8; save the file as UTF-8 (%w)", n, invalidByte(line), err)
+			return fmt.Errorf("line %d: %s is not UTF-8; save the file as UTF-8 (%w)", n, describeInvalidByte(line), err)
 		case strings.HasPrefix(text[len(indent):], "```"):
-			return fmt.Errorf("line %d: ``` is Markdown's mark around the text, not part of it; remove it, and the other one (%w)", n, err)
+			return fmt.Errorf("line %d: ``` is a Markdown code fence, not YAML; remove the opening and closing fences (%w)", n, err)
 		case strings.HasPrefix(text[len(indent):], "#"):
 		case strings.Contains(indent, "\t"):
-			return fmt.Errorf("line %d: it is indented with a tab; YAML takes spaces only (%w)", n, err)
+			return fmt.Errorf("line %d: indented with a tab; YAML allows only spaces (%w)", n, err)
 		default:
 			if i := strings.IndexFunc(text, isOddSpace); i >= 0 {
 				r, _ := utf8.DecodeRuneInString(text[i:])
-				return fmt.Errorf("line %d: the space in column %d is %U; write a plain one (%w)", n, utf8.RuneCountInString(text[:i])+1, r, err)
+				return fmt.Errorf("line %d: the space in column %d is %U; replace it with an ASCII space (%w)", n, utf8.RuneCountInString(text[:i])+1, r, err)
 			}
 		}
 	}
@@ -40,8 +40,8 @@ func causeOf(b []byte, err error) error {
 
 func isOddSpace(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }
 
-// invalidByte is the first byte that is not UTF-8, with what stands before it.
-func invalidByte(line []byte) string {
+// describeInvalidByte describes the first invalid UTF-8 byte in line and the text before it.
+func describeInvalidByte(line []byte) string {
 	i := 0
 	for i < len(line) {
 		r, size := utf8.DecodeRune(line[i:])

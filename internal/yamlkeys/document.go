@@ -9,9 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Document parses a file of one document, and returns its content; nil if the file is
-// empty. A second document is refused: a reader that stopped at the first would
-// silently ignore what somebody appended after "---".
+// Document parses a YAML file and returns its root node, or nil if the file is empty. It rejects a
+// second document, because settings after "---" would otherwise be silently ignored.
 func Document(b []byte) (*yaml.Node, error) {
 	var first, second yaml.Node
 	d := yaml.NewDecoder(bytes.NewReader(b))
@@ -19,13 +18,13 @@ func Document(b []byte) (*yaml.Node, error) {
 	case errors.Is(err, io.EOF):
 		return nil, nil
 	case err != nil:
-		return nil, causeOf(b, err)
+		return nil, explainSyntaxError(b, err)
 	}
 	switch err := d.Decode(&second); {
 	case err == nil:
-		return nil, fmt.Errorf("line %d: a second document begins; put everything into one, without %q", second.Line, "---")
+		return nil, fmt.Errorf("line %d: a second document begins; only one YAML document is allowed, so remove the %q", second.Line, "---")
 	case !errors.Is(err, io.EOF):
-		return nil, causeOf(b, err)
+		return nil, explainSyntaxError(b, err)
 	}
 	if len(first.Content) == 0 {
 		return nil, nil

@@ -16,10 +16,10 @@ func TestDocument(t *testing.T) {
 		{"name: x\n---\n\t!", "yaml: line "},
 		{"name: [", "yaml: line 1"},
 		{"a: b\nname: caf\xe9 noir\n", `line 2: the byte 0xe9 after "name: caf" is not UTF-8; save the file as UTF-8`},
-		{"```yaml\nname: x\n```\n", "line 1: ``` is Markdown's mark"},
-		{"a:\n  b: 1\n\tc: 2\n", "line 3: it is indented with a tab; YAML takes spaces only"},
-		{"a: b\nname:\u00a0x\n", "line 2: the space in column 6 is U+00A0; write a plain one"},
-		{"a: 1\n# a\u00a0b\n\t# c\nname: [\n", "yaml: line "}, // not the comments' fault
+		{"```yaml\nname: x\n```\n", "line 1: ``` is a Markdown code fence"},
+		{"a:\n  b: 1\n\tc: 2\n", "line 3: indented with a tab; YAML allows only spaces"},
+		{"a: b\nname:\u00a0x\n", "line 2: the space in column 6 is U+00A0; replace it with an ASCII space"},
+		{"a: 1\n# a\u00a0b\n\t# c\nname: [\n", "yaml: line "}, // odd whitespace in comments is not the cause
 	} {
 		node, err := Document([]byte(c.text))
 		if c.fault == "" {

@@ -8,9 +8,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Into decodes a mapping into a struct. Its keys are the names of the fields in lower case,
-// but for those with the tag yaml:"-"; structs below are read likewise. What [Each] refuses
-// is refused everywhere. to is a pointer to the struct.
+// Into decodes a mapping into the struct that to points to. The keys are the lower-case field
+// names, except for fields tagged yaml:"-". Nested structs are decoded in the same way, and the
+// checks of [Each] apply to each of them.
 func Into(node *yaml.Node, to any) error { return into(node, reflect.ValueOf(to).Elem()) }
 
 func into(node *yaml.Node, to reflect.Value) error {

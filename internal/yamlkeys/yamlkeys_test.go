@@ -13,14 +13,14 @@ func TestEach(t *testing.T) {
 	for _, c := range []struct{ text, want, fault string }{
 		{"name: x\nport: 1", "name=x port=1", ""},
 		{"", "", ""},
-		{"? {a: 1}\n: x", "", "line 1: a key must be a word"},
-		{"'': x", "", "line 1: a key must be a word"},
+		{"? {a: 1}\n: x", "", "line 1: a key must be a non-empty string"},
+		{"'': x", "", "line 1: a key must be a non-empty string"},
 		{"a: ~", "", ""},                     // walked one level down
 		{"[&x {name: y}, *x]", "name=y", ""}, // the alias is walked
 		{"nmae: x", "", `line 1: unknown key "nmae"; did you mean "name"?`},
-		{"name: x\nquite-another: y", "name=x", `line 2: unknown key "quite-another"; known are name, port`},
-		{"name: x\nname: y", "name=x", `line 2: key "name" is there twice`},
-		{"- name", "", "line 1: there must be keys with values here"},
+		{"name: x\nquite-another: y", "name=x", `line 2: unknown key "quite-another"; valid keys are name, port`},
+		{"name: x\nname: y", "name=x", `line 2: duplicate key "name"`},
+		{"- name", "", "line 1: expected a mapping of keys to values"},
 		{"name: fault", "", "seen"},
 	} {
 		var doc yaml.Node
@@ -68,10 +68,10 @@ func TestInto(t *testing.T) {
 	for _, c := range []struct{ text, fault string }{
 		{"{name: x, boxes: {a: {size: 1}, b: }, own: {size: 2}, words: [c], any: {d: [1]}}", ""},
 		{"{naem: x}", `line 1: unknown key "naem"; did you mean "name"?`},
-		{"{secret: x}", `unknown key "secret"; known are name, boxes, own, words, any`},
+		{"{secret: x}", `unknown key "secret"; valid keys are name, boxes, own, words, any`},
 		{"boxes:\n  a: {siez: 1}", `boxes: a: line 2: unknown key "siez"; did you mean "size"?`},
 		{"boxes:\n  a: {size: large}", "boxes: a: size: line 2: "},
-		{"own: 3", "own: line 1: there must be keys"},
+		{"own: 3", "own: line 1: expected a mapping"},
 	} {
 		doc, err := Document([]byte(c.text))
 		if err != nil {
