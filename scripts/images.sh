@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Provides the images of the servers under test: those named, or all. With --remove, it removes
 # them. The source of an image is, in order of preference:
-#   - what the environment names: ANARCHON_IMAGE_REDIS_8_6=myregistry/redis:8.6.1
-#   - anarchon/NAME:local, if it was made before
-#   - the official one, where a registry answers
-#   - built from Debian packages: conformance/images/NAME/Dockerfile; of a server that Debian
-#     lacks from conda-forge's, if there is micromamba
+#   - an environment variable, such as ANARCHON_IMAGE_REDIS_8_6=myregistry/redis:8.6.1
+#   - anarchon/NAME:local, if it already exists
+#   - the official image, if a registry is reachable
+#   - a build of conformance/images/NAME/Dockerfile from Debian packages; a server that
+#     Debian lacks comes from conda-forge, which needs micromamba
 # The script prints a line for each image that is ready. If an image is unavailable, it
 # continues with the others and fails at the end.
 set -euo pipefail
@@ -21,22 +21,22 @@ header() { sed -n "s/^# $2: //p" "$dir/$1/Dockerfile"; }
 variable() { printf 'ANARCHON_IMAGE_%s' "$(printf '%s' "$1" | tr 'a-z.-' 'A-Z__')"; }
 have() { "$engine" image inspect "$1" >/dev/null 2>&1; }
 
-# Whether a registry answers is asked once, before the first image that is missing: where
-# none does, each pull would wait.
+# The registry is probed only once, before the first missing image. Otherwise every pull
+# would wait for a timeout when no registry is reachable.
 registry=
-registry_answers() { [ "$registry" = yes ]; }
-ask_registry() {
+registry_reachable() { [ "$registry" = yes ]; }
+probe_registry() {
   [ -z "$registry" ] || return 0
   registry=no
   if timeout 20 "$engine" pull -q hello-world >/dev/null 2>&1; then registry=yes; fi
 }
 
-# base SUITE makes a small Debian root file system, where no registry has it. The Release
-# files of a mirror's snapshot may have expired.
+# base SUITE pulls a minimal Debian image, or bootstraps one if no registry is reachable. It
+# accepts expired Release files, because the mirror may be a snapshot.
 base() {
   local suite=$1 tar
   have "anarchon/debian:$suite" && return
-  if registry_answers && "$engine" pull -q "debian:$suite-slim" >/dev/null; then
+  if registry_reachable && "$engine" pull -q "debian:$suite-slim" >/dev/null; then
     "$engine" tag "debian:$suite-slim" "anarchon/debian:$suite"
     return
   fi
@@ -47,7 +47,7 @@ base() {
   if ! mmdebstrap --quiet --variant=minbase --aptopt='Acquire::Check-Valid-Until "false"' \
     --include=ca-certificates "$suite" "$tar" 2>"$tar.log"; then
     cat "$tar.log" >&2
-    fail "Debian $suite can't be made"
+    fail "cannot create the base image for Debian $suite"
   fi
   "$engine" import "$tar" "anarchon/debian:$suite" >/dev/null
   rm -f "$tar" "$tar.log"
@@ -55,7 +55,7 @@ base() {
 
 image() {
   local name=$1 official suite override log packages like context
-  [ -f "$dir/$name/Dockerfile" ] || fail "no image $name; there are: $(cd "$dir" && echo *)"
+  [ -f "$dir/$name/Dockerfile" ] || fail "unknown image $name; available images: $(cd "$dir" && echo *)"
   override=$(variable "$name")
   if [ -n "${!override:-}" ]; then
     have "${!override}" || "$engine" pull -q "${!override}" >/dev/null || fail "$override is ${!override}, which can't be pulled"
@@ -63,13 +63,13 @@ image() {
   fi
   have "anarchon/$name:local" && return
   official=$(header "$name" official)
-  if [ -n "$official" ] && registry_answers && "$engine" pull -q "$official" >/dev/null; then
+  if [ -n "$official" ] && registry_reachable && "$engine" pull -q "$official" >/dev/null; then
     "$engine" tag "$official" "anarchon/$name:local"
     return
   fi
   packages=$(header "$name" conda)
   [ -z "$packages" ] || command -v micromamba >/dev/null ||
-    fail "$name: no registry answers, and there is no micromamba to get it from conda-forge; ${override}=IMAGE names another"
+    fail "$name: no registry is reachable, and building from conda-forge needs micromamba; install it, or set ${override}=IMAGE"
   suite=$(header "$name" base)
   like=$(header "$name" like)
   base "$suite"
@@ -84,8 +84,9 @@ image() {
   rm -rf "$log" "$context"
 }
 
-# build builds an image in a folder of its own, which has what the image lacks from one that
-# it is like. Packages from conda-forge are relocated to /opt/SERVER, such as /opt/mysql.
+# build DIR CONTEXT builds an image in the temporary directory CONTEXT. Files missing from DIR
+# come from the image named in the Dockerfile's "like" header. Packages from conda-forge are
+# relocated to /opt/SERVER, such as /opt/mysql.
 build() {
   { [ -z "$like" ] || cp -R "$dir/$like/." "$2"; } && cp -R "$1/." "$2" &&
     { [ -z "$packages" ] || micromamba create -q -y -p "$2/conda" --relocate-prefix "/opt/${name%%-*}" --override-channels -c conda-forge $packages; } &&
@@ -106,7 +107,7 @@ if [ $# -eq 0 ]; then
 fi
 bad=0
 for name in "$@"; do
-  have "anarchon/$name:local" || ask_registry
-  if (image "$name"); then echo "images: $name is there"; else bad=1; fi
+  have "anarchon/$name:local" || probe_registry
+  if (image "$name"); then echo "images: $name is ready"; else bad=1; fi
 done
 exit "$bad"

@@ -4,7 +4,7 @@
 #
 #   scripts/release.sh [SYSTEM/ARCH …]     default: Linux, macOS and Windows on amd64 and arm64
 #
-# None needs a C compiler, and those for Linux run on any, also in an image with nothing in it.
+# No C compiler is needed. The Linux binaries are static and also run in a scratch image.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -34,7 +34,7 @@ for target in "$@"; do
       [ ! -e "$file" ] || mv "$file" "$dir/anarchon-plugin-${file##*/}"
     done
   done
-  cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # messages name pages of docs
+  cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
   if [ "${target%/*}" = windows ]; then
     find "$dir" -exec touch -d "@$stamp" {} +
     (cd dist && find "$name" | LC_ALL=C sort | TZ=UTC zip -qX -@ "$name.zip")
@@ -44,17 +44,17 @@ for target in "$@"; do
   rm -rf "$dir"
 done
 
-# Unpacked in an empty folder and with an empty environment, it does its main job.
+# Smoke test: unpack the archive in an empty directory and run it with an empty environment.
 name=anarchon-$version-linux-$(go env GOHOSTARCH)
 if [ -e "dist/$name.tar.gz" ]; then
   empty=$(mktemp -d)
   trap 'rm -rf "$empty"' EXIT
   tar -C "$empty" -xzf "dist/$name.tar.gz"
   cd "$empty"
-  env -i "$name/anarchon" demo -for 10s >said 2>&1 && grep -q 'each by one instance only' said &&
-    env -i "$name/anarchon" conform "$name/anarchon-plugin-sqlite" -config path=jobs.db -run '^claim/one-winner$' >said 2>&1 ||
-    { cat said >&2; fail "$name does not work where there is nothing else"; }
+  env -i "$name/anarchon" demo -for 10s >output 2>&1 && grep -q 'each by one instance only' output &&
+    env -i "$name/anarchon" conform "$name/anarchon-plugin-sqlite" -config path=jobs.db -run '^claim/one-winner$' >output 2>&1 ||
+    { cat output >&2; fail "$name failed the smoke test in an empty environment"; }
   cd "$OLDPWD"
-  echo "release: $name runs the demo and the suite where there is nothing else"
+  echo "release: $name passed the smoke test in an empty environment"
 fi
 (cd dist && sha256sum -- anarchon-* >SHA256SUMS && cat SHA256SUMS)

@@ -1,6 +1,7 @@
-// Command budgets reads what go test -v says on standard input, passes on what fails,
-// and ends with a table of all budgets that were measured (package internal/budget).
-// The exit status is 1 if one was missed, a package failed, or none was measured.
+// Command budgets reads the output of go test -v from standard input and prints a table of the
+// performance budgets that were measured (see internal/budget). It copies all other lines to
+// standard error. The exit status is 1 if a budget was missed, a package failed, or no budget was
+// measured.
 package main
 
 import (
@@ -41,8 +42,8 @@ func main() {
 	}
 }
 
-// read collects the rows; all else goes to the log. It tells whether a package or a
-// test failed.
+// read parses the budget results and copies all other lines to log. It also reports whether a
+// package or a test failed.
 func read(in io.Reader, log io.Writer) (rows []budget.Result, failed bool, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
@@ -58,7 +59,7 @@ func read(in io.Reader, log io.Writer) (rows []budget.Result, failed bool, err e
 		}
 		var r budget.Result
 		if err := json.Unmarshal([]byte("{"+text), &r); err != nil {
-			return rows, failed, fmt.Errorf("a row that can't be read: %q: %w", line, err)
+			return rows, failed, fmt.Errorf("invalid budget result %q: %w", line, err)
 		}
 		rows = append(rows, r)
 	}

@@ -32,8 +32,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-func TestReadRefusesRubbish(t *testing.T) {
+func TestReadRejectsInvalidJSON(t *testing.T) {
 	if _, _, err := read(strings.NewReader("x: BUDGET {rubbish\n"), new(bytes.Buffer)); err == nil {
-		t.Error("a row that can't be read was taken")
+		t.Error("read accepted invalid JSON")
 	}
 }

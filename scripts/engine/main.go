@@ -1,5 +1,5 @@
-// Command engine prints the address of this machine's container engine, for DOCKER_HOST.
-// The exit status is 1 if none answers.
+// Command engine prints the address of the local container engine, for use as DOCKER_HOST. The exit
+// status is 1 if no engine is reachable.
 package main
 
 import (

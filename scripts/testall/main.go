@@ -74,7 +74,7 @@ func runTargets(ctx context.Context, targets []string, o options) error {
 		os.Setenv(inconclusive.SeedVariable, seed)
 		seedLine = fmt.Sprintf("seed: %s=%s\n", inconclusive.SeedVariable, seed)
 	}
-	go r.provider.provide(order(tasks), os.Stdout)
+	go r.provider.provide(sortedNeeds(tasks), os.Stdout)
 	results := r.run(ctx, tasks)
 	r.retryInconclusive(ctx, results)
 

@@ -8,52 +8,54 @@ import (
 	"time"
 )
 
-// pace says when one more task may begin. Most tests wait more than they compute, so many
-// run side by side; but they kill, freeze and time real servers, and a machine that has no
-// time left breaks them. So beyond the first few, a task begins only while the processors
-// have time to spare, whoever uses them, and no crowd waits for them: a task that gives way
-// still gets its share of a crowded machine, and that share looks like time to spare.
+// pace decides when another task may start. Most tests wait more than they compute, so many can run
+// in parallel. But they also measure the timing of real servers, which fails on an overloaded
+// machine. Beyond minJobs, a task therefore starts only if the CPUs have idle time and the load
+// average is moderate. Both checks are needed, because low-priority work counts as idle time but
+// still gets a share of an overloaded machine.
 type pace struct {
-	few, most   int
-	settle      time.Duration // how long a task shows its appetite before the next one
-	spare       float64       // of the processors' time
-	busy        func() (idle, total uint64)
-	crowded     func() bool
-	since       time.Time
-	idle, total uint64
+	minJobs, maxJobs int
+	settle           time.Duration // how long to observe CPU use before starting the next task
+	minIdle          float64       // fraction of CPU time that must be idle
+	cpuTimes         func() (idle, total uint64)
+	overloaded       func() bool
+	since            time.Time
+	idle, total      uint64
 }
 
-func newPace(most int) *pace {
-	few := min(max(2, runtime.NumCPU()), most)
-	return &pace{few: few, most: most, settle: 4 * time.Second, spare: 0.35, busy: processors, crowded: crowded}
+func newPace(maxJobs int) *pace {
+	minJobs := min(max(2, runtime.NumCPU()), maxJobs)
+	return &pace{minJobs: minJobs, maxJobs: maxJobs, settle: 4 * time.Second, minIdle: 0.35, cpuTimes: readCPUTimes, overloaded: isOverloaded}
 }
 
-// room is asked again and again; now is when.
-func (p *pace) room(running int, now time.Time) bool {
-	if running < p.few {
+// canStart reports whether another task may start, given the number of running tasks. The caller
+// polls it.
+func (p *pace) canStart(running int, now time.Time) bool {
+	if running < p.minJobs {
 		return true
 	}
-	if running >= p.most || now.Sub(p.since) < p.settle {
+	if running >= p.maxJobs || now.Sub(p.since) < p.settle {
 		return false
 	}
-	idle, total := p.busy()
-	spare := total > p.total && float64(idle-p.idle) >= p.spare*float64(total-p.total)
+	idle, total := p.cpuTimes()
+	spare := total > p.total && float64(idle-p.idle) >= p.minIdle*float64(total-p.total)
 	p.since, p.idle, p.total = now, idle, total
-	return spare && !p.crowded()
+	return spare && !p.overloaded()
 }
 
-// began begins the measure anew.
-func (p *pace) began(now time.Time) {
+// taskStarted starts a new measurement of CPU use.
+func (p *pace) taskStarted(now time.Time) {
 	p.since = now
-	p.idle, p.total = p.busy()
+	p.idle, p.total = p.cpuTimes()
 }
 
-// settled says that the task that began last has ended: its appetite is known.
-func (p *pace) settled() { p.since = time.Time{} }
+// latestTaskEnded ends the observation period early, because the most recently started task has
+// ended.
+func (p *pace) latestTaskEnded() { p.since = time.Time{} }
 
-// processors reads how long they were idle, or computed only what gives way to others, of how
-// long in all; where the system does not say it, they never were.
-func processors() (idle, total uint64) {
+// readCPUTimes returns the cumulative idle and total CPU time. Low-priority work counts as idle.
+// Without /proc/stat, it reports no idle time.
+func readCPUTimes() (idle, total uint64) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
 		return 0, uint64(time.Now().UnixMilli())
@@ -64,15 +66,15 @@ func processors() (idle, total uint64) {
 		if i == 2 || i == 4 || i == 5 { // nice, idle, and waiting for a disk
 			idle += n
 		}
-		if i <= 8 { // guests are counted as users already
+		if i <= 8 { // later fields are guest time, which user time already includes
 			total += n
 		}
 	}
 	return idle, total
 }
 
-// crowded reports whether more than five threads wanted each processor during the last minute.
-func crowded() bool {
+// isOverloaded reports whether the one-minute load average exceeds five per CPU.
+func isOverloaded() bool {
 	b, _ := os.ReadFile("/proc/loadavg")
 	minute, _, _ := strings.Cut(string(b), " ")
 	load, _ := strconv.ParseFloat(minute, 64)

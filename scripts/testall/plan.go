@@ -15,16 +15,16 @@ import (
 // task is a command with a result of its own: the tests of a package, or the conformance suite
 // on one variant of a plugin.
 type task struct {
-	name     string   // as in the output: a package's import path, or redis/valkey
-	dir      string   // working directory
-	command  []string // -json is added to a go test command
-	needs    []string // images, or "python", which must be available before the task starts
-	server   bool     // runs the conformance suite, which waits more than it computes
-	compiles bool     // fills the build cache; tasks that start together would each compile the same packages
-	early    bool     // does not wait for the task that compiles
-	spare    bool     // only computes, and runs at a low priority
-	noVet    bool     // go test must not vet, which would analyze all dependencies again
-	tags     string   // build tags, also for the programs that the task builds
+	name        string   // as in the output: a package's import path, or redis/valkey
+	dir         string   // working directory
+	command     []string // -json is added to a go test command
+	needs       []string // images, or "python", which must be available before the task starts
+	server      bool     // runs the conformance suite, which waits more than it computes
+	compiles    bool     // fills the build cache; tasks that start together would each compile the same packages
+	early       bool     // does not wait for the task that compiles
+	lowPriority bool     // only computes, and runs at a low priority
+	noVet       bool     // go test must not vet, which would analyze all dependencies again
+	tags        string   // build tags, also for the programs that the task builds
 	// only returns a command that runs only the named tests.
 	only func(tests []string) []string
 }
@@ -32,8 +32,8 @@ type task struct {
 // vet compiles all packages as a side effect.
 var vet = task{name: "go vet ./...", dir: ".", command: []string{"go", "vet", "./..."}, compiles: true, early: true}
 
-// typed is a command as a user types it at the module's root.
-func (t task) typed(command []string) string {
+// commandLine formats command as a shell command to run from the repository root.
+func (t task) commandLine(command []string) string {
 	words := slices.Clone(command)
 	for i, w := range words {
 		if strings.ContainsAny(w, "^$|()*? ") {
@@ -50,12 +50,13 @@ func (t task) typed(command []string) string {
 	return line
 }
 
-// modules have tests of their own beside the main module's.
+// modules lists the nested modules that have tests.
 var modules = []string{"examples/mybackend", "status/browsertest"}
 
-// conformants are the plugins that are judged, in every variant of their conformance.yaml.
-// Those of storekit/record prove that package, and are called record-postgres and so on.
-var conformants = []string{"plugins/*", "examples/python-backend", "storekit/record/testdata/*"}
+// pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
+// their conformance.yaml. The plugins under storekit/record test that package and are named
+// record-postgres and so on.
+var pluginPatterns = []string{"plugins/*", "examples/python-backend", "storekit/record/testdata/*"}
 
 func pluginName(dir string) string {
 	if filepath.Base(filepath.Dir(dir)) == "testdata" {
@@ -98,17 +99,17 @@ func plan(targets []string) ([]task, error) {
 		case name == "compile":
 			found = []task{compile("./conformance/...", "./plugins/...")}
 		case race:
-			found = []task{underRace(strings.Split(pattern, ","))}
+			found = []task{raceTask(strings.Split(pattern, ","))}
 		case slices.Contains(modules, filepath.Clean(name)):
-			found = []task{module(filepath.Clean(name), variants)}
+			found = []task{moduleTask(filepath.Clean(name), variants)}
 		case strings.HasPrefix(name, "."):
-			found, err = packages(name, variants)
+			found, err = packageTasks(name, variants)
 		case strings.Contains(name, " "):
 			command, spare := strings.CutPrefix(name, "nice ")
-			found = []task{{name: command, dir: ".", command: strings.Fields(command), spare: spare}}
+			found = []task{{name: command, dir: ".", command: strings.Fields(command), lowPriority: spare}}
 		case name == "modules":
 			for _, dir := range modules {
-				found = append(found, module(dir, variants))
+				found = append(found, moduleTask(dir, variants))
 			}
 		default:
 			for _, v := range variants {
@@ -121,7 +122,7 @@ func plan(targets []string) ([]task, error) {
 			return nil, err
 		}
 		if len(found) == 0 {
-			return nil, fmt.Errorf("%q is no package with tests, such as ./core/..., no plugin and no variant of one, such as redis or redis/valkey", name)
+			return nil, fmt.Errorf("%q matches no target; name a package with tests, such as ./core/..., a plugin, such as redis, or a variant, such as redis/valkey", name)
 		}
 		if name == "./..." {
 			slices.SortStableFunc(found, quickFirst)
@@ -141,8 +142,9 @@ func plan(targets []string) ([]task, error) {
 	return tasks, nil
 }
 
-// quickFirst puts the packages that need no server first: they tell within seconds. Of the
-// others those with most servers take longest, and would be alone at the end.
+// quickFirst sorts packages that need no server first, because they finish within seconds. It sorts
+// the others by descending number of servers, so that the slowest packages do not run alone at the
+// end.
 func quickFirst(a, b task) int {
 	if len(a.needs) == 0 || len(b.needs) == 0 {
 		return len(a.needs) - len(b.needs)
@@ -150,8 +152,8 @@ func quickFirst(a, b task) int {
 	return len(b.needs) - len(a.needs)
 }
 
-// packages are those of the main module that have tests.
-func packages(pattern string, variants []task) ([]task, error) {
+// packageTasks returns a task for each package that matches pattern and has tests.
+func packageTasks(pattern string, variants []task) ([]task, error) {
 	list := exec.Command("go", "list", "-e", "-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}\t{{.Dir}}{{end}}", pattern)
 	var errs bytes.Buffer
 	list.Stderr = &errs
@@ -172,7 +174,7 @@ func packages(pattern string, variants []task) ([]task, error) {
 		}
 		at := "./" + filepath.ToSlash(rel)
 		var needs []string
-		if folder, _, _ := strings.Cut(at[2:], "/"); folder != "core" && folder != "storekit" { // they don't start servers
+		if folder, _, _ := strings.Cut(at[2:], "/"); folder != "core" && folder != "storekit" { // tests in core and storekit start no servers
 			needs = imagesNamedIn(dir, variants)
 		}
 		tasks = append(tasks, task{
@@ -188,19 +190,20 @@ func compile(patterns ...string) task {
 	return task{name: "compile", dir: ".", command: append([]string{"go", "build"}, patterns...), compiles: true, early: true}
 }
 
-// module is one task for all packages of another module.
-func module(dir string, variants []task) task {
+// moduleTask returns one task that tests all packages of a nested module.
+func moduleTask(dir string, variants []task) task {
 	return task{name: dir, dir: dir, needs: imagesNamedIn(dir, variants), command: []string{"go", "test", "./..."}, only: onlyTests("./...")}
 }
 
-// underRace is one task for all packages, so that each is compiled once: the race detector
-// wants all of them compiled anew. They need no server when their tests are short.
-func underRace(patterns []string) task {
+// raceTask returns a single task that tests all the packages with -race. The race detector
+// recompiles all dependencies, and a single task does that only once. With -short, the tests need
+// no server.
+func raceTask(patterns []string) task {
 	args := append([]string{"-race", "-short"}, patterns...)
-	return task{name: "race " + strings.Join(patterns, " "), dir: ".", spare: true, command: append([]string{"go", "test", "-timeout=30m"}, args...), only: onlyTests(args...)}
+	return task{name: "race " + strings.Join(patterns, " "), dir: ".", lowPriority: true, command: append([]string{"go", "test", "-timeout=30m"}, args...), only: onlyTests(args...)}
 }
 
-// onlyTests names the tests of packages that are to be run again.
+// onlyTests returns a function that builds a go test command for rerunning the named tests.
 func onlyTests(args ...string) func([]string) []string {
 	return func(tests []string) []string {
 		command := append([]string{"go", "test", "-count=1"}, args...)
@@ -213,8 +216,9 @@ func onlyTests(args ...string) func([]string) []string {
 
 const images = "conformance/images"
 
-// imagesNamedIn are the images of the servers that a package's tests may start: they name
-// them, or a plugin, whose default variant has one.
+// imagesNamedIn returns the server images that the tests in dir may start. It searches the test
+// files for quoted image names and plugin names. A plugin name stands for the images of its default
+// variant.
 func imagesNamedIn(dir string, variants []task) (needs []string) {
 	files, _ := filepath.Glob(filepath.Join(dir, "*_test.go"))
 	var text []byte
@@ -244,7 +248,7 @@ func imagesNamedIn(dir string, variants []task) (needs []string) {
 
 func allVariants() ([]task, error) {
 	var tasks []task
-	for _, pattern := range conformants {
+	for _, pattern := range pluginPatterns {
 		files, err := filepath.Glob(filepath.Join(pattern, "conformance.yaml"))
 		if err != nil {
 			return nil, err
@@ -261,11 +265,11 @@ func allVariants() ([]task, error) {
 			}
 			for _, v := range found {
 				t := task{name: pluginName(dir) + "/" + v.name, dir: ".", needs: v.images, server: true}
-				judge := []string{"go", "test", "-count=1", "./conformance", "-plugin=./" + dir, "-variant=" + v.name}
-				t.command = append(slices.Clone(judge), "-run", "^TestConformance$")
+				base := []string{"go", "test", "-count=1", "./conformance", "-plugin=./" + dir, "-variant=" + v.name}
+				t.command = append(slices.Clone(base), "-run", "^TestConformance$")
 				t.only = func(tests []string) []string {
-					if len(tests) == 1 { // one check can be judged alone
-						return append(slices.Clone(judge), "-run", tests[0]+"$")
+					if len(tests) == 1 { // a single check can be run by itself
+						return append(slices.Clone(base), "-run", tests[0]+"$")
 					}
 					return t.command
 				}
@@ -291,8 +295,8 @@ var (
 	placeholder = regexp.MustCompile(`\$\{([\w-]+)(?:\.ip)?\}`)
 )
 
-// variantsIn reads a conformance.yaml as far as its layout tells: the suite reads it whole,
-// and needs a YAML parser that would have to be compiled before the first test.
+// variantsIn extracts the variants and their images from a conformance.yaml. It uses regular
+// expressions, because compiling a YAML parser would delay the first test.
 func variantsIn(yaml string) (found []variant) {
 	sections := map[string][][]string{}
 	for _, s := range section.FindAllStringSubmatch(yaml+"\n", -1) {

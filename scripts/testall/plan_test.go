@@ -21,8 +21,8 @@ func TestQuickTasksUsePureGoSQLite(t *testing.T) {
 	}
 }
 
-// TestVariants: what is read of each conformance.yaml is what the suite reads of it, and
-// every variant waits for the images of the servers that it names.
+// TestVariants checks that allVariants finds the same variants as the suite's YAML parser, and that
+// each variant waits for its server images.
 func TestVariants(t *testing.T) {
 	t.Chdir("../..")
 	tasks, err := allVariants()
@@ -34,7 +34,7 @@ func TestVariants(t *testing.T) {
 		needs[v.name] = v.needs
 	}
 	found := 0
-	for _, pattern := range conformants {
+	for _, pattern := range pluginPatterns {
 		files, err := filepath.Glob(filepath.Join(pattern, subject.SettingsFile))
 		if err != nil {
 			t.Fatal(err)
@@ -47,13 +47,13 @@ func TestVariants(t *testing.T) {
 			for name := range settings.Variants {
 				found++
 				if _, ok := needs[pluginName(filepath.Dir(file))+"/"+name]; !ok {
-					t.Errorf("%s has the variant %s, which is not judged", file, name)
+					t.Errorf("%s has the variant %s, which has no task", file, name)
 				}
 			}
 		}
 	}
 	if found != len(tasks) || found < 20 {
-		t.Errorf("%d variants are judged, and there are %d", len(tasks), found)
+		t.Errorf("got %d tasks for %d variants", len(tasks), found)
 	}
 	for name, want := range map[string][]string{
 		"sqlite/default": nil, "redis/valkey": {"valkey-9"}, "postgres/pgbouncer": {"pgbouncer", "postgres-18"},
@@ -65,7 +65,7 @@ func TestVariants(t *testing.T) {
 	}
 }
 
-// TestPlan: what a user names is what runs, and nothing is everything.
+// TestPlan checks the tasks and their order for each kind of target.
 func TestPlan(t *testing.T) {
 	t.Chdir("../..")
 	all, err := plan([]string{"all"})
@@ -73,7 +73,7 @@ func TestPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	if first := []string{all[0].name, all[1].name}; !slices.Equal(first, []string{"github.com/anarchon-go/anarchon/core/store", vet.name}) {
-		t.Errorf("%q come first", first)
+		t.Errorf("the first tasks are %q, want core/store and go vet", first)
 	}
 	for _, want := range []string{"github.com/anarchon-go/anarchon/core", "github.com/anarchon-go/anarchon/plugins/redis/redisstore", "go vet ./...", "examples/mybackend", "status/browsertest", "redis/default"} {
 		if !slices.ContainsFunc(all, func(t task) bool { return t.name == want }) {
@@ -86,7 +86,7 @@ func TestPlan(t *testing.T) {
 			t.Errorf("%s needs no server, and comes after %s", task.name, all[onServers].name)
 		}
 		if task.noVet != (task.dir == ".") {
-			t.Errorf("%s in %s is left to go vet of the main module: %t", task.name, task.dir, task.noVet)
+			t.Errorf("%s in %s has noVet = %t, want true only in the main module", task.name, task.dir, task.noVet)
 		}
 	}
 	for pkg, want := range map[string][]string{
@@ -103,10 +103,10 @@ func TestPlan(t *testing.T) {
 		"race:./core,./core/store": "race ./core ./core/store", "make lint": "make lint", "./examples/mybackend": "examples/mybackend",
 	} {
 		if tasks, err := plan([]string{named, named}); err != nil || len(tasks) != 1 || tasks[0].name != want || tasks[0].noVet {
-			t.Errorf("%s is %v, %v", named, tasks, err)
+			t.Errorf("plan(%q) = %v, %v", named, tasks, err)
 		}
 	}
-	if _, err := plan([]string{"redi"}); err == nil || !strings.Contains(err.Error(), `"redi" is no package`) {
+	if _, err := plan([]string{"redi"}); err == nil || !strings.Contains(err.Error(), `"redi" matches no target`) {
 		t.Errorf("error = %v", err)
 	}
 	if _, err := os.Stat(images); err != nil {

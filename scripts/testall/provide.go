@@ -11,19 +11,20 @@ import (
 	"sync"
 )
 
-// provider makes what tasks need, one after the other, beside the first tests.
+// provider prepares the prerequisites of tasks (images and Python) one at a time, while the first
+// tests already run.
 type provider struct {
-	mu   sync.Mutex
-	done map[string]error // by need
-	news chan struct{}    // gets one when something is there, or can't be
+	mu      sync.Mutex
+	done    map[string]error // prerequisite -> nil if it is ready, or why it is unavailable
+	changed chan struct{}    // receives a value when done changes
 }
 
 func newProvider() *provider {
-	return &provider{done: map[string]error{}, news: make(chan struct{}, 1)}
+	return &provider{done: map[string]error{}, changed: make(chan struct{}, 1)}
 }
 
-// order are all needs of the tasks, those first that most of them wait for.
-func order(tasks []task) []string {
+// sortedNeeds returns the prerequisites of all tasks, the most widely needed first.
+func sortedNeeds(tasks []task) []string {
 	waiting := map[string]int{}
 	var all []string
 	for _, t := range tasks {
@@ -44,68 +45,68 @@ func (p *provider) provide(needs []string, out io.Writer) {
 			images = append(images, need)
 			continue
 		}
-		p.tell(need, script(out, "scripts/require.sh", need))
+		p.resolve(need, runScript(out, "scripts/require.sh", need))
 	}
 	if len(images) == 0 {
 		return
 	}
-	err := script(out, "scripts/require.sh", "engine")
+	err := runScript(out, "scripts/require.sh", "engine")
 	if err == nil {
-		heard := &lines{out: out, hear: func(line string) {
-			if name, ok := strings.CutSuffix(line, " is there"); ok {
-				p.tell(strings.TrimPrefix(name, "images: "), nil)
+		progress := &lineWriter{out: out, onLine: func(line string) {
+			if name, ok := strings.CutSuffix(line, " is ready"); ok {
+				p.resolve(strings.TrimPrefix(name, "images: "), nil)
 			}
 		}}
-		err = script(heard, slices.Insert(images, 0, "scripts/images.sh")...)
+		err = runScript(progress, slices.Insert(images, 0, "scripts/images.sh")...)
 	}
 	for _, image := range images {
-		if !p.tried([]string{image}) {
-			p.tell(image, err)
+		if !p.allResolved([]string{image}) {
+			p.resolve(image, err)
 		}
 	}
 }
 
-// tell says that something is there, or why it can't be had.
-func (p *provider) tell(need string, err error) {
+// resolve records that a prerequisite is ready, or unavailable if err is not nil.
+func (p *provider) resolve(need string, err error) {
 	p.mu.Lock()
 	p.done[need] = err
 	p.mu.Unlock()
 	select {
-	case p.news <- struct{}{}:
+	case p.changed <- struct{}{}:
 	default:
 	}
 }
 
-// lines hears each line that passes on its way to out.
-type lines struct {
-	out  io.Writer
-	hear func(string)
-	half []byte
+// lineWriter copies its input to out and calls onLine for each complete line.
+type lineWriter struct {
+	out     io.Writer
+	onLine  func(string)
+	partial []byte
 }
 
-func (l *lines) Write(b []byte) (int, error) {
-	l.half = append(l.half, b...)
+func (l *lineWriter) Write(b []byte) (int, error) {
+	l.partial = append(l.partial, b...)
 	for {
-		line, rest, ok := bytes.Cut(l.half, []byte("\n"))
+		line, rest, ok := bytes.Cut(l.partial, []byte("\n"))
 		if !ok {
 			return l.out.Write(b)
 		}
-		l.hear(string(line))
-		l.half = bytes.Clone(rest)
+		l.onLine(string(line))
+		l.partial = bytes.Clone(rest)
 	}
 }
 
 func isImage(need string) bool { return need != "python" }
 
-// tried reports whether all that is needed is there, or can't be had.
-func (p *provider) tried(needs []string) bool {
+// allResolved reports whether every prerequisite is known to be ready or unavailable.
+func (p *provider) allResolved(needs []string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return !slices.ContainsFunc(needs, func(n string) bool { _, ok := p.done[n]; return !ok })
 }
 
-// lacks says why something that is needed can't be had.
-func (p *provider) lacks(needs []string) error {
+// firstError returns the error of the first unavailable prerequisite, or nil.
+func (p *provider) firstError(needs []string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, n := range needs {
@@ -116,29 +117,30 @@ func (p *provider) lacks(needs []string) error {
 	return nil
 }
 
-// script runs a helper and shows what it says. The error is the last line of that.
-func script(out io.Writer, command ...string) error {
+// runScript runs a script and copies its output to out. If the script fails, the error is the last
+// line of its stderr.
+func runScript(out io.Writer, command ...string) error {
 	var errs bytes.Buffer
 	cmd := exec.Command(command[0], command[1:]...)
-	out = &locked{w: out} // which are written by one goroutine each
+	out = &lockedWriter{w: out} // stdout and stderr are copied by separate goroutines
 	cmd.Stdout, cmd.Stderr = out, io.MultiWriter(out, &errs)
 	err := cmd.Run()
 	if err == nil {
 		return nil
 	}
-	said := strings.Split(strings.TrimSpace(errs.String()), "\n")
-	if last := said[len(said)-1]; last != "" {
+	lines := strings.Split(strings.TrimSpace(errs.String()), "\n")
+	if last := lines[len(lines)-1]; last != "" {
 		return errors.New(last)
 	}
 	return fmt.Errorf("%s: %w", strings.Join(command, " "), err)
 }
 
-type locked struct {
+type lockedWriter struct {
 	mu sync.Mutex
 	w  io.Writer
 }
 
-func (l *locked) Write(b []byte) (int, error) {
+func (l *lockedWriter) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.w.Write(b)

@@ -9,19 +9,19 @@ import (
 	"strings"
 )
 
-// leaves are the failed tests without those that failed by their subtests only.
-func (r *result) leaves() (tests []failure) {
+// leafFailures returns the failed tests, except those that failed only because a subtest failed.
+func (r *result) leafFailures() (tests []failure) {
 	for _, f := range r.failed {
 		below := func(other failure) bool { return other.pkg == f.pkg && strings.HasPrefix(other.test, f.test+"/") }
-		if races(f.why) || !slices.ContainsFunc(r.failed, below) {
+		if hasDataRace(f.why) || !slices.ContainsFunc(r.failed, below) {
 			tests = append(tests, f)
 		}
 	}
 	return tests
 }
 
-// again is the command that runs what failed, and no more.
-func (r *result) again() []string {
+// rerunCommand returns the narrowest command that reruns all failures.
+func (r *result) rerunCommand() []string {
 	if r.only == nil {
 		return r.command
 	}
@@ -29,19 +29,19 @@ func (r *result) again() []string {
 		return r.only(nil)
 	}
 	var tests []string
-	for _, f := range r.leaves() {
+	for _, f := range r.leafFailures() {
 		switch {
 		case r.server:
 			tests = append(tests, f.test)
-		case !slices.Contains(tests, top(f.test)):
-			tests = append(tests, top(f.test))
+		case !slices.Contains(tests, topLevelTest(f.test)):
+			tests = append(tests, topLevelTest(f.test))
 		}
 	}
 	return r.only(tests)
 }
 
-// top is a test without its subtests.
-func top(test string) string {
+// topLevelTest strips the subtest names from a test name.
+func topLevelTest(test string) string {
 	test, _, _ = strings.Cut(test, "/")
 	return test
 }
@@ -53,13 +53,13 @@ func report(out io.Writer, results []result) error {
 	untested := map[string][]string{} // task names, by the reason why they could not run
 	for _, r := range results {
 		passed += r.passed
-		failed += len(r.leaves()) + len(r.inconclusive)
+		failed += len(r.leafFailures()) + len(r.inconclusive)
 		skipped += len(r.skipped)
 		for _, record := range r.retried {
 			fmt.Fprintf(out, "retried: %s %s: %s\n", r.name, record.Test, clip(record.Reason))
 		}
-		if r.lacks != nil {
-			untested[r.lacks.Error()] = append(untested[r.lacks.Error()], r.name)
+		if r.notRun != nil {
+			untested[r.notRun.Error()] = append(untested[r.notRun.Error()], r.name)
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(untested)) {
@@ -89,28 +89,28 @@ func (r *result) printFailures(out io.Writer) {
 	for _, record := range r.inconclusive {
 		fmt.Fprintf(out, "INCONCLUSIVE: %s %s: %s\n", r.name, record.Test, clip(record.Reason))
 	}
-	for _, f := range r.leaves() {
+	for _, f := range r.leafFailures() {
 		fmt.Fprintf(out, "FAILED: %s: %s\n", f.named, clip(f.why))
 	}
 	for _, cause := range r.causes {
 		fmt.Fprintln(out, cause)
 	}
 	if len(r.failed)+len(r.inconclusive) > 0 {
-		fmt.Fprintf(out, "  to repeat: %s\n", r.typed(r.again()))
+		fmt.Fprintf(out, "  to repeat: %s\n", r.commandLine(r.rerunCommand()))
 	}
 }
 
 // printSkips lists the skipped tests of all tasks.
 func printSkips(out io.Writer, results []result) {
 	for _, r := range results {
-		for _, line := range skips(r.skipped) {
+		for _, line := range formatSkips(r.skipped) {
 			fmt.Fprintln(out, "skipped:", line)
 		}
 	}
 }
 
-// skips are the skipped tests of a task, a line for each reason.
-func skips(all []skip) (lines []string) {
+// formatSkips returns one line per skip reason, listing the tests that were skipped for it.
+func formatSkips(all []skip) (lines []string) {
 	tests := map[skip][]string{}
 	var order []skip
 	for _, s := range all {
@@ -131,7 +131,7 @@ func skips(all []skip) (lines []string) {
 	return lines
 }
 
-// clip keeps a line short.
+// clip truncates s to 300 characters.
 func clip(s string) string {
 	if runes := []rune(s); len(runes) > 300 {
 		return string(runes[:300]) + " …"

@@ -25,7 +25,7 @@ type result struct {
 	output       []byte                // the output of the failed tests and of other commands
 	took         time.Duration
 	cpu          time.Duration // CPU time of the task's processes, excluding containers
-	lacks        error         // why the task could not run
+	notRun       error         // why the task could not run
 }
 
 // runner runs tasks in parallel and prints a line for each task that ends.
@@ -39,39 +39,39 @@ type runner struct {
 
 var errInterrupted = errors.New("interrupted")
 
-// run runs all tasks and returns what came of them, in the order of their end.
+// run runs all tasks and returns their results in order of completion.
 func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 	waiting := slices.Clone(tasks)
 	running := map[string]task{}
 	ended := make(chan result)
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	said, latest := time.Now(), ""
+	lastPrinted, latest := time.Now(), ""
 	for len(waiting)+len(running) > 0 {
 		for ctx.Err() == nil {
-			i := nextSpare(waiting, running)
-			if i < 0 && r.pace.room(ordinary(running), time.Now()) {
-				i = next(waiting, running, r.provider.tried)
+			i := nextLowPriority(waiting, running)
+			if i < 0 && r.pace.canStart(countNormalPriority(running), time.Now()) {
+				i = nextTask(waiting, running, r.provider.allResolved)
 			}
 			if i < 0 {
 				break
 			}
 			t := waiting[i]
 			waiting = slices.Delete(waiting, i, i+1)
-			if lacks := r.provider.lacks(t.needs); lacks != nil {
-				results = append(results, result{task: t, lacks: lacks})
+			if lacks := r.provider.firstError(t.needs); lacks != nil {
+				results = append(results, result{task: t, notRun: lacks})
 				continue
 			}
 			running[t.name] = t
-			if !t.spare {
+			if !t.lowPriority {
 				latest = t.name
-				r.pace.began(time.Now())
+				r.pace.taskStarted(time.Now())
 			}
 			go func() { ended <- r.execute(ctx, t) }()
 		}
 		if ctx.Err() != nil {
 			for _, t := range waiting {
-				results = append(results, result{task: t, lacks: errInterrupted})
+				results = append(results, result{task: t, notRun: errInterrupted})
 			}
 			waiting = nil
 		}
@@ -79,26 +79,26 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 		case done := <-ended:
 			delete(running, done.name)
 			if done.name == latest {
-				r.pace.settled()
+				r.pace.latestTaskEnded()
 			}
 			results = append(results, done)
 			r.printResult(done, fmt.Sprintf("%3d of %d", len(results), len(tasks)))
-			said = time.Now()
-		case <-r.provider.news:
+			lastPrinted = time.Now()
+		case <-r.provider.changed:
 		case now := <-tick.C:
-			if now.Sub(said) >= time.Minute {
+			if now.Sub(lastPrinted) >= time.Minute {
 				fmt.Fprintf(r.out, "%s still running: %s\n", r.clock(), strings.Join(slices.Sorted(maps.Keys(running)), ", "))
-				said = now
+				lastPrinted = now
 			}
 		}
 	}
 	return results
 }
 
-// next is the task to begin, or -1. Packages compute more, plugins on their servers wait
-// more: as many run of the one as of the other, as long as there are both.
-func next(waiting []task, running map[string]task, tried func(needs []string) bool) int {
-	compiled := compiled(waiting, running)
+// nextTask returns the index of the waiting task to start, or -1. Package tests mostly compute and
+// conformance runs mostly wait, so it keeps the numbers of both kinds balanced.
+func nextTask(waiting []task, running map[string]task, tried func(needs []string) bool) int {
+	compiled := compileDone(waiting, running)
 	servers := 0
 	for _, t := range running {
 		if t.server {
@@ -107,10 +107,10 @@ func next(waiting []task, running map[string]task, tried func(needs []string) bo
 	}
 	found := -1
 	for i, t := range waiting {
-		if t.spare || !compiled && !t.early || !tried(t.needs) {
+		if t.lowPriority || !compiled && !t.early || !tried(t.needs) {
 			continue
 		}
-		if t.server == (2*servers < ordinary(running)) {
+		if t.server == (2*servers < countNormalPriority(running)) {
 			return i
 		}
 		if found < 0 {
@@ -120,27 +120,27 @@ func next(waiting []task, running map[string]task, tried func(needs []string) bo
 	return found
 }
 
-// nextSpare is the task to begin that takes the time which the others leave, or -1. One is
-// enough to take it all.
-func nextSpare(waiting []task, running map[string]task) int {
-	if ordinary(running) < len(running) || !compiled(waiting, running) {
+// nextLowPriority returns the index of the low-priority task to start, or -1. Only one runs at a
+// time, because one is enough to use all idle CPU time.
+func nextLowPriority(waiting []task, running map[string]task) int {
+	if countNormalPriority(running) < len(running) || !compileDone(waiting, running) {
 		return -1
 	}
-	return slices.IndexFunc(waiting, func(t task) bool { return t.spare })
+	return slices.IndexFunc(waiting, func(t task) bool { return t.lowPriority })
 }
 
-// ordinary counts the tasks that share the machine as equals.
-func ordinary(running map[string]task) (n int) {
+// countNormalPriority returns the number of running tasks that are not low-priority.
+func countNormalPriority(running map[string]task) (n int) {
 	for _, t := range running {
-		if !t.spare {
+		if !t.lowPriority {
 			n++
 		}
 	}
 	return n
 }
 
-// compiled reports whether the task that compiles for all has ended, or there is none.
-func compiled(waiting []task, running map[string]task) bool {
+// compileDone reports whether every task that fills the build cache has ended.
+func compileDone(waiting []task, running map[string]task) bool {
 	for _, t := range running {
 		if t.compiles {
 			return false
@@ -172,7 +172,7 @@ func (t task) cmd(ctx context.Context) *exec.Cmd {
 	if command[0] == "go" && command[1] == "test" {
 		command = slices.Insert(command, 2, "-json")
 	}
-	if t.spare {
+	if t.lowPriority {
 		command = slices.Insert(command, 0, "nice", "-n", "5")
 	}
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)

@@ -9,41 +9,41 @@ import (
 
 func TestPace(t *testing.T) {
 	var idle, total uint64
-	p := &pace{few: 2, most: 4, settle: 4 * time.Second, spare: 0.35, busy: func() (uint64, uint64) { return idle, total }}
+	p := &pace{minJobs: 2, maxJobs: 4, settle: 4 * time.Second, minIdle: 0.35, cpuTimes: func() (uint64, uint64) { return idle, total }}
 	crowd := false
-	p.crowded = func() bool { return crowd }
+	p.overloaded = func() bool { return crowd }
 	now := time.Now()
-	p.began(now)
-	if !p.room(1, now) {
-		t.Error("the first few must wait")
+	p.taskStarted(now)
+	if !p.canStart(1, now) {
+		t.Error("canStart = false with fewer than minJobs tasks running")
 	}
-	if idle, total = 100, 100; p.room(2, now.Add(time.Second)) {
-		t.Error("a task began before the last one showed its appetite")
+	if idle, total = 100, 100; p.canStart(2, now.Add(time.Second)) {
+		t.Error("canStart = true during the observation period")
 	}
-	if !p.room(2, now.Add(5*time.Second)) {
-		t.Error("the processors are idle, and nothing begins")
+	if !p.canStart(2, now.Add(5*time.Second)) {
+		t.Error("canStart = false with idle CPUs")
 	}
-	p.began(now.Add(6 * time.Second))
-	p.settled()
-	if idle, total = 150, 150; !p.room(2, now.Add(7*time.Second)) {
-		t.Error("a task that has ended keeps the next one waiting")
+	p.taskStarted(now.Add(6 * time.Second))
+	p.latestTaskEnded()
+	if idle, total = 150, 150; !p.canStart(2, now.Add(7*time.Second)) {
+		t.Error("canStart = false after the latest task ended")
 	}
-	if idle, total = 160, 250; p.room(3, now.Add(10*time.Second)) {
-		t.Error("the processors have a tenth of their time left, and a task begins")
+	if idle, total = 160, 250; p.canStart(3, now.Add(10*time.Second)) {
+		t.Error("canStart = true with only 10% idle CPU time")
 	}
-	if idle, total = 1000, 1100; p.room(4, now.Add(15*time.Second)) {
-		t.Error("more run than may")
+	if idle, total = 1000, 1100; p.canStart(4, now.Add(15*time.Second)) {
+		t.Error("canStart = true with maxJobs tasks running")
 	}
-	if idle, total, crowd = 2000, 2100, true; p.room(2, now.Add(20*time.Second)) {
-		t.Error("a crowd waits for the processors, and a task begins")
+	if idle, total, crowd = 2000, 2100, true; p.canStart(2, now.Add(20*time.Second)) {
+		t.Error("canStart = true on an overloaded machine")
 	}
 }
 
-// TestNext: nothing waits for what it does not need, and what waits a lot runs beside what
-// computes a lot.
+// TestNext checks that tasks wait only for their own prerequisites, and that package tests and
+// conformance runs are balanced.
 func TestNext(t *testing.T) {
 	core, unit, onServer := task{name: "core", early: true}, task{name: "unit"}, task{name: "redis/default", server: true, needs: []string{"redis-8.6"}}
-	lint := task{name: "make lint", spare: true}
+	lint := task{name: "make lint", lowPriority: true}
 	running := func(tasks ...task) map[string]task {
 		all := map[string]task{}
 		for _, t := range tasks {
@@ -60,45 +60,45 @@ func TestNext(t *testing.T) {
 		tried   func([]string) bool
 		want    string
 	}{
-		{"while all is compiled", []task{unit, onServer, core}, running(vet), there, "core"},
-		{"while all is compiled, without more", []task{unit, onServer}, running(vet), there, ""},
-		{"while images are made", []task{onServer, unit}, running(), noImages, "unit"},
+		{"during compilation", []task{unit, onServer, core}, running(vet), there, "core"},
+		{"during compilation, with no early task", []task{unit, onServer}, running(vet), there, ""},
+		{"while images are built", []task{onServer, unit}, running(), noImages, "unit"},
 		{"beside a package", []task{unit, onServer}, running(core), there, "redis/default"},
 		{"beside a plugin", []task{onServer, unit}, running(task{name: "nats/default", server: true}), there, "unit"},
-		{"beside what takes the time that is left", []task{unit, onServer}, running(core, lint), there, "redis/default"},
+		{"beside a low-priority task", []task{unit, onServer}, running(core, lint), there, "redis/default"},
 		{"when only plugins are left", []task{onServer}, running(task{name: "nats/default", server: true}), there, "redis/default"},
 	} {
 		got := ""
-		if i := next(tt.waiting, tt.running, tt.tried); i >= 0 {
+		if i := nextTask(tt.waiting, tt.running, tt.tried); i >= 0 {
 			got = tt.waiting[i].name
 		}
 		if got != tt.want {
-			t.Errorf("%s the next is %q, want %q", tt.what, got, tt.want)
+			t.Errorf("%s: next task is %q, want %q", tt.what, got, tt.want)
 		}
 	}
 }
 
-// TestNextSpare: one task at a time takes the time that the others leave, once all is compiled.
-func TestNextSpare(t *testing.T) {
-	unit, lint := task{name: "unit"}, task{name: "make lint", spare: true}
+// TestNextLowPriority checks that low-priority tasks run one at a time, after compilation.
+func TestNextLowPriority(t *testing.T) {
+	unit, lint := task{name: "unit"}, task{name: "make lint", lowPriority: true}
 	for what, tt := range map[string]struct {
 		waiting []task
 		running map[string]task
 		want    int
 	}{
-		"while all is compiled":  {[]task{lint}, map[string]task{vet.name: vet}, -1},
-		"before it is":           {[]task{lint, vet}, nil, -1},
-		"beside others":          {[]task{unit, lint}, map[string]task{"core": {name: "core"}}, 1},
-		"beside one of its kind": {[]task{lint}, map[string]task{"race": {name: "race", spare: true}}, -1},
-		"when there is none":     {[]task{unit}, nil, -1},
+		"during compilation":               {[]task{lint}, map[string]task{vet.name: vet}, -1},
+		"before compilation":               {[]task{lint, vet}, nil, -1},
+		"beside others":                    {[]task{unit, lint}, map[string]task{"core": {name: "core"}}, 1},
+		"beside another low-priority task": {[]task{lint}, map[string]task{"race": {name: "race", lowPriority: true}}, -1},
+		"when there is none":               {[]task{unit}, nil, -1},
 	} {
-		if got := nextSpare(tt.waiting, tt.running); got != tt.want {
-			t.Errorf("%s it is %d, want %d", what, got, tt.want)
+		if got := nextLowPriority(tt.waiting, tt.running); got != tt.want {
+			t.Errorf("%s: got index %d, want %d", what, got, tt.want)
 		}
 	}
 }
 
-// goTest is a task whose go test is a shell, which is given the script.
+// goTest returns a task that runs a shell script in place of go test.
 func goTest(name, script string) task {
 	return task{name: name, dir: ".", command: []string{"sh", "-c", script}, only: func([]string) []string {
 		return []string{"sh", "-c", script}
@@ -110,7 +110,7 @@ func TestMissingServerFailsTheRun(t *testing.T) {
 	unit, pkg, variant := goTest("unit", `echo '{"Action":"pass","Test":"TestA"}'`), goTest("redisstore", "true"), goTest("redis/valkey", "true")
 	pkg.needs, variant.needs, variant.server = []string{"valkey-9"}, []string{"valkey-9"}, true
 	r := &runner{out: new(strings.Builder), pace: newPace(2), provider: newProvider()}
-	r.provider.tell("valkey-9", errors.New("no engine"))
+	r.provider.resolve("valkey-9", errors.New("no engine"))
 	var summary strings.Builder
 	err := report(&summary, r.run(t.Context(), []task{unit, variant, pkg}))
 	if want := "NOT TESTED: redis/valkey, redisstore: no engine\n"; err == nil || !strings.Contains(summary.String(), want) {

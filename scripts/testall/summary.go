@@ -15,20 +15,20 @@ import (
 type event struct {
 	Action     string
 	Package    string
-	ImportPath string // of a package that is built, in build-output
+	ImportPath string // in build-output events, the package being built
 	Test       string
 	Output     string
 	Key, Value string // of an attr
 }
 
-// summary is what the tests of one task said. The zero value is ready to use.
+// summary collects the test results of one task. The zero value is ready to use.
 type summary struct {
 	passed  int
 	failed  []failure
 	skipped []skip
-	causes  []string // what failing tests said about why
+	causes  []string // one-line failure causes; see causeMark
 	output  map[string][]string
-	subject map[string]string // by package: what its tests judge, if they say so; see add
+	subject map[string]string // package -> the plugin variant under test, from the "subject" attribute
 }
 
 // failure is a test, or a package, that failed.
@@ -36,13 +36,14 @@ type failure struct {
 	named      string // subject, package and test
 	pkg        string
 	test       string // with its subtests' names; empty: the package itself
-	unfinished bool   // it did not end, or ended the process: those after it did not run
-	why        string // all that it said, in one line
+	unfinished bool   // the test process ended early, so later tests did not run
+	why        string // the test's output, joined into one line
 }
 
-// races reports whether the race detector or the runtime tell of a data race.
-func races(said string) bool {
-	return strings.Contains(said, "WARNING: DATA RACE") || strings.Contains(said, "fatal error: concurrent map")
+// hasDataRace reports whether output contains a data race report from the race detector or the
+// runtime.
+func hasDataRace(output string) bool {
+	return strings.Contains(output, "WARNING: DATA RACE") || strings.Contains(output, "fatal error: concurrent map")
 }
 
 // skip is a test that was skipped.
@@ -55,7 +56,7 @@ func (s *summary) read(in io.Reader, out io.Writer) error {
 	for lines.Scan() {
 		var e event
 		if json.Unmarshal(lines.Bytes(), &e) != nil || e.Action == "" {
-			fmt.Fprintln(out, lines.Text()) // another program's
+			fmt.Fprintln(out, lines.Text()) // not a test event
 			continue
 		}
 		s.add(e, out)
@@ -82,13 +83,13 @@ func (s *summary) add(e event, out io.Writer) {
 	default:
 		return
 	}
-	said := s.output[key]
+	output := s.output[key]
 	delete(s.output, key)
-	if slices.ContainsFunc(said, races) { // it is booked to the test that spoke last, which may pass
+	if slices.ContainsFunc(output, hasDataRace) { // a race is attributed to the test that printed last, even if it passed
 		e.Action = "fail"
 	}
 	if e.Test == "" {
-		s.endPackage(e, said, out)
+		s.endPackage(e, output, out)
 		delete(s.subject, e.Package)
 		return
 	}
@@ -100,48 +101,49 @@ func (s *summary) add(e event, out io.Writer) {
 	case "pass":
 		s.passed++
 	case "fail":
-		s.failed = append(s.failed, failure{named: named, pkg: e.Package, test: e.Test, why: reason(said)})
-		fmt.Fprint(out, strings.Join(said, ""))
-		s.causes = append(s.causes, causes(said)...)
+		s.failed = append(s.failed, failure{named: named, pkg: e.Package, test: e.Test, why: joinOutput(output)})
+		fmt.Fprint(out, strings.Join(output, ""))
+		s.causes = append(s.causes, extractCauses(output)...)
 	case "skip":
 		of, _ := strings.CutSuffix(named, " "+e.Test)
-		s.skipped = append(s.skipped, skip{of: of, test: e.Test, why: place.ReplaceAllString(reason(said), "")})
+		s.skipped = append(s.skipped, skip{of: of, test: e.Test, why: filePosition.ReplaceAllString(joinOutput(output), "")})
 	}
 }
 
 // endPackage prints the output of a package that failed. If no test failed, the package
 // panicked, was killed or did not build, and its last output belongs to a test that never ended.
-func (s *summary) endPackage(e event, said []string, out io.Writer) {
+func (s *summary) endPackage(e event, output []string, out io.Writer) {
 	for _, key := range slices.Sorted(maps.Keys(s.output)) {
 		if !strings.HasPrefix(key, e.Package+" ") {
 			continue
 		}
 		if e.Action == "fail" {
 			fmt.Fprint(out, strings.Join(s.output[key], ""))
-			s.failed = append(s.failed, failure{named: key + " (did not end)", pkg: e.Package, test: strings.TrimPrefix(key, e.Package+" "), unfinished: true, why: reason(s.output[key])})
+			s.failed = append(s.failed, failure{named: key + " (did not end)", pkg: e.Package, test: strings.TrimPrefix(key, e.Package+" "), unfinished: true, why: joinOutput(s.output[key])})
 		}
 		delete(s.output, key)
 	}
 	if e.Action == "fail" {
-		fmt.Fprint(out, strings.Join(said, ""))
-		if slices.ContainsFunc(said, races) || !slices.ContainsFunc(s.failed, func(f failure) bool { return f.pkg == e.Package }) {
-			s.failed = append(s.failed, failure{named: e.Package, pkg: e.Package, unfinished: true, why: reason(said)})
+		fmt.Fprint(out, strings.Join(output, ""))
+		if slices.ContainsFunc(output, hasDataRace) || !slices.ContainsFunc(s.failed, func(f failure) bool { return f.pkg == e.Package }) {
+			s.failed = append(s.failed, failure{named: e.Package, pkg: e.Package, unfinished: true, why: joinOutput(output)})
 		}
-		// Who ran all its tests says so. A test that panics has failed, and takes the rest along.
-		if !slices.Contains(said, "FAIL\n") {
+		// A test binary prints FAIL only after running all its tests. Without that line, the last
+		// failed test panicked and the remaining tests did not run.
+		if !slices.Contains(output, "FAIL\n") {
 			s.failed[len(s.failed)-1].unfinished = true
 		}
 	}
 }
 
-// causeMark begins what a test says to be read at the end of a log: what failed
-// where, and why, in one line.
+// causeMark identifies a one-line failure summary in a test's output. These lines are repeated at
+// the end of the log.
 const causeMark = ": FAILED "
 
-// causes are the lines of that kind in what a test said.
-func causes(said []string) []string {
+// extractCauses returns the lines in which causeMark follows the first word.
+func extractCauses(output []string) []string {
 	var lines []string
-	for _, l := range said {
+	for _, l := range output {
 		l = strings.TrimSpace(l)
 		if before, _, ok := strings.Cut(l, causeMark); ok && !strings.ContainsAny(before, " \t") {
 			lines = append(lines, l)
@@ -150,10 +152,10 @@ func causes(said []string) []string {
 	return lines
 }
 
-// reason is what a test said besides its own name.
-func reason(said []string) string {
+// joinOutput joins a test's output into one line, without the status lines of go test.
+func joinOutput(output []string) string {
 	var words []string
-	for _, l := range said {
+	for _, l := range output {
 		l = strings.TrimSpace(l)
 		if l != "" && !strings.HasPrefix(l, "=== ") && !strings.HasPrefix(l, "--- ") {
 			words = append(words, l)
@@ -165,5 +167,5 @@ func reason(said []string) string {
 	return strings.Join(words, " ")
 }
 
-// place is a line of a source file before what a test says there.
-var place = regexp.MustCompile(`^.*?\w+\.go:\d+: `)
+// filePosition matches the file:line prefix of a test's log message.
+var filePosition = regexp.MustCompile(`^.*?\w+\.go:\d+: `)

@@ -8,8 +8,8 @@ import (
 func TestSummary(t *testing.T) {
 	tests := []struct {
 		name, in     string
-		out, closing []string // what must be there
-		not          []string // what must not
+		out, closing []string // substrings that the output must contain
+		not          []string // substrings that the output must not contain
 		err          string
 	}{
 		{
@@ -58,7 +58,7 @@ func TestSummary(t *testing.T) {
 			err:     "1 tests or tasks failed",
 		},
 		{
-			name: "a test that never ended says what it said last",
+			name: "an unfinished test is reported with its last output",
 			in: `{"Action":"output","Package":"ab","Test":"TestA","Output":"another package's\n"}
 {"Action":"output","Package":"a","Test":"TestA","Output":"=== RUN   TestA\n"}
 {"Action":"output","Package":"a","Test":"TestA","Output":"ThreadSanitizer: CHECK failed\n"}
@@ -73,7 +73,7 @@ func TestSummary(t *testing.T) {
 			err:     "1 tests or tasks failed",
 		},
 		{
-			name: "a package that judges several subjects says which, and why at the end",
+			name: "results are labeled with their subject, and causes are repeated",
 			in: `{"Action":"attr","Package":"a","Test":"TestA","Key":"subject","Value":"redis/valkey"}
 {"Action":"output","Package":"a","Test":"TestA/b","Output":"    a.go:1: long story\n"}
 {"Action":"fail","Package":"a","Test":"TestA/b"}
