@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// cronRows are common schedules, which are held to nextBudget, and a rare one.
+// cronRows lists the schedules to measure. nextBudget applies only to the common ones.
 var cronRows = []struct {
 	expr, zone string
 	common     bool
@@ -26,7 +26,8 @@ var cronRows = []struct {
 	{"0 0 29 2 *", "America/New_York", false},
 }
 
-// cronFrom is a fixed instant, so that runs can be compared, and not in this season, so that no cache for the present helps.
+// cronFrom is fixed, so that results are comparable. It is far in the future, so that a cached time
+// zone offset for the present does not help.
 var cronFrom = time.Date(2031, 7, 15, 13, 37, 12, 0, time.UTC)
 
 const (
@@ -34,7 +35,7 @@ const (
 	parseBudget = 10_000 // ns: 100 000 jobs in a second
 )
 
-// A peer is a library under comparison: parse and next are what is measured.
+// A peer is a cron library under comparison. parse returns the schedule's Next function.
 type peer struct {
 	name  string
 	parse func(expr, zone string, loc *time.Location) (func(time.Time) time.Time, error)
@@ -64,7 +65,7 @@ var peers = []peer{
 	}},
 }
 
-// parsers leave the zone out: its file is no part of what is compared.
+// parsers omits the time zone, because loading the zone file is not part of the comparison.
 var parsers = []struct {
 	name  string
 	parse func(expr string) error
@@ -114,7 +115,8 @@ func BenchmarkCronParse(b *testing.B) {
 	}
 }
 
-// fastest times each function over and over, in turns, and gives the best time of each per call, in nanoseconds: noise of the machine only adds.
+// fastest times the functions in alternating rounds and returns the best time per call of each, in
+// nanoseconds. It uses the minimum because noise only adds time.
 func fastest(calls int, fns ...func()) []float64 {
 	best := make([]float64, len(fns))
 	for round := range 15 {
@@ -131,7 +133,8 @@ func fastest(calls int, fns ...func()) []float64 {
 	return best
 }
 
-// TestBudgetCronNext: on each row Next is faster than its peers and does not allocate, and on common rows it takes at most 60 ns.
+// TestBudgetCronNext checks that Next is faster than the other libraries, does not allocate, and
+// takes at most 60 ns on common schedules.
 func TestBudgetCronNext(t *testing.T) {
 	budget.Only(t)
 	for _, row := range cronRows {
@@ -157,8 +160,9 @@ func TestBudgetCronNext(t *testing.T) {
 	}
 }
 
-// TestBudgetCronParse holds the slowest expression to the budget. The peers are shown and not compared with: Parse does more (the smallest
-// gap, whether the schedule can fire at all).
+// TestBudgetCronParse checks the slowest expression against parseBudget. The other libraries are
+// shown only for information, because Parse also computes the minimum gap and checks that the
+// schedule can fire.
 func TestBudgetCronParse(t *testing.T) {
 	budget.Only(t)
 	slowest, detail := 0.0, ""

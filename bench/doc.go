@@ -1,3 +1,4 @@
-// Package bench compares parts of anarchon with their peers. It is a module of its own, so that the peers are no dependencies of
-// the services that embed anarchon. All figures are taken in one run and are to be read as ratios.
+// Package bench compares parts of anarchon with other libraries. It is a separate module, so that
+// those libraries do not become dependencies of anarchon's users. Compare figures only within one
+// run.
 package bench

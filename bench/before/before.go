@@ -1,5 +1,5 @@
-// Package before has jobs of other schedulers, as docs/start/comparison.md shows them beside
-// anarchon's. It is compiled, so that they stay true to their versions in go.mod.
+// Package before holds the examples for other schedulers that docs/start/comparison.md shows. Compiling
+// them keeps them correct for the versions in go.mod.
 package before
 
 import (

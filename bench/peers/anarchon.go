@@ -14,38 +14,38 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// anarchon is used as a service uses it: core, and the plugin, which this program carries, in a process of its own. All is default, but for
-// the fields.
+// anarchon runs core with an embedded plugin, as a service would. Everything not listed in the
+// fields has its default value.
 type anarchon struct {
-	jitter time.Duration
-	differ time.Duration // how far each instance's clock is behind the one before it
-	within bool          // the plugin runs in the service's own process
+	jitter    time.Duration
+	skew      time.Duration // clock offset between consecutive instances
+	inProcess bool          // run the plugin in the service's process
 }
 
-// backends are the plugins that this program carries.
+// backends lists the embedded plugins.
 var backends = map[string]storekit.Factory{"redis": redisstore.New, "postgres": postgresstore.New}
 
-// start has no jitter where all instances are to claim at the slot itself, as the peers do. The default spreads the claims, so that each
-// instance gets its share.
+// start starts an anarchon instance. With jitter disabled, all instances claim exactly at the slot,
+// as the other schedulers do. The default jitter spreads the runs across the instances.
 func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 	url := postgresURL(in.Addr)
 	if in.Store == "redis" {
 		url = "redis://" + in.Addr
 	}
-	behind := time.Duration(in.Index) * a.differ
+	behind := time.Duration(in.Index) * a.skew
 	quiet := slog.New(slog.DiscardHandler)
 	p := storekit.Plugin{Name: in.Store, Config: map[string]any{"url": url}, Logger: quiet}
-	if a.within {
+	if a.inProcess {
 		p.Name, p.InProcess = "", backends[in.Store]
 	}
 	plugin := must(storekit.Open(ctx, p))
-	if !a.within {
+	if !a.inProcess {
 		*in.pids = append(*in.pids, plugin.PID())
 	}
 	s, err := core.New(plugin, core.Options{
 		Logger: quiet, Timing: core.Timing{Jitter: a.jitter}, Now: func() time.Time { return time.Now().Add(-behind) },
 		OnEvent: func(e core.Event) {
-			if e, ok := e.(core.Skipped); ok { // shown if a slot did not run
+			if e, ok := e.(core.Skipped); ok { // printed only if a slot is lost; see printStderr
 				fmt.Fprintf(os.Stderr, "instance %d, %s, slot %s: skipped, %s by %v %s\n", in.Index, e.Job, time.UnixMilli(e.Slot).UTC().Format(time.TimeOnly), e.Reason, e.By, e.Holder)
 			}
 		},

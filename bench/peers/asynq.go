@@ -15,15 +15,17 @@ type asynqRun struct {
 	Slot time.Time
 }
 
-// startAsynqOne follows asynq's wiki, Periodic Tasks: only a single scheduler may run for a schedule, or tasks are enqueued twice. All
-// instances run a server, which takes tasks from the queue.
+// startAsynqOne follows the "Periodic Tasks" page of asynq's wiki: only one instance runs a
+// scheduler, because tasks would otherwise be enqueued twice. Every instance runs a server that
+// processes the queue.
 func startAsynqOne(_ context.Context, in *instance) (stop func()) {
 	return startAsynq(in, in.Index == 0, func(asynqRun) []asynq.Option { return nil })
 }
 
-// startAsynqAll runs a scheduler on each instance, so that the schedule outlives one of them. Its maintainer then advises a task id, and
-// to retain tasks after they were processed, so that the other schedulers are refused (hibiken/asynq#395). The same id each time would
-// refuse the next slot too until the task is removed, so it is of job and slot, which only the hook before enqueuing can set (#912).
+// startAsynqAll runs a scheduler on every instance, for high availability. For this setup, asynq's
+// maintainer recommends a task ID and retention, so that duplicates are rejected
+// (hibiken/asynq#395). A constant ID would also reject the next slot, so the ID includes the slot.
+// Only PreEnqueueFunc can set such an ID (hibiken/asynq#912).
 func startAsynqAll(_ context.Context, in *instance) (stop func()) {
 	return startAsynq(in, true, func(r asynqRun) []asynq.Option {
 		return []asynq.Option{asynq.TaskID(fmt.Sprintf("%d@%d", r.Job, r.Slot.Unix())), asynq.Retention(10 * time.Second)}
@@ -33,7 +35,7 @@ func startAsynqAll(_ context.Context, in *instance) (stop func()) {
 func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Option) (stop func()) {
 	redis := asynq.RedisClientOpt{Addr: in.Addr}
 	server := asynq.NewServer(redis, asynq.Config{
-		Concurrency: in.Jobs, // others have no bound
+		Concurrency: in.Jobs, // the other schedulers have no concurrency limit
 		LogLevel:    asynq.FatalLevel,
 	})
 	err := server.Start(asynq.HandlerFunc(func(_ context.Context, t *asynq.Task) error {
@@ -50,11 +52,12 @@ func startAsynq(in *instance, scheduling bool, options func(asynqRun) []asynq.Op
 	}
 	scheduler := asynq.NewScheduler(redis, &asynq.SchedulerOpts{LogLevel: asynq.FatalLevel, PreEnqueueFunc: func(t *asynq.Task, _ []asynq.Option) {
 		var r asynqRun
-		json.Unmarshal(t.Payload(), &r) // ours, see below
+		json.Unmarshal(t.Payload(), &r) // cannot fail: the payload is created below
 		r.Slot = in.slot()
 		*t = *asynq.NewTask(t.Type(), payload(r), options(r)...)
 	}})
-	// Its cron has no seconds, and its intervals count from the start: so it starts at a slot.
+	// asynq's cron syntax has no seconds, and @every counts from the scheduler's start. The
+	// scheduler is therefore started exactly at a slot.
 	spec := "0 3 1 1 *"
 	if in.Period > 0 {
 		spec = fmt.Sprint("@every ", in.Period)

@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// counts is what became of the slots.
+// counts summarizes the runs of the measured slots.
 type counts struct {
 	runs    int           // handlers that were started
-	busiest int           // of these, those on the instance that had the most
+	busiest int           // handlers started on the busiest instance
 	once    int           // (job, slot) that ran once
 	more    int           // (job, slot) that ran several times
 	lost    int           // (job, slot) that did not run
-	median  time.Duration // from the slot to its first start
+	median  time.Duration // delay from the slot to its first start
 	p99     time.Duration
 	longest time.Duration
 }
 
-// count judges the starts of w.slots slots, of which first is the first. A start whose scheduler does not say for which slot it is
-// belongs to the slot before it.
-func count(starts []start, w work, first time.Time) (c counts) {
+// count summarizes the starts of w.slots slots, beginning with first. If the scheduler does not
+// report the slot of a start, the start is attributed to the most recent slot.
+func count(starts []start, w workload, first time.Time) (c counts) {
 	type run struct{ job, slot int }
 	times := map[run]int{}
 	share := map[int]int{}

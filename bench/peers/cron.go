@@ -8,7 +8,7 @@ import (
 	robfig "github.com/robfig/cron/v3"
 )
 
-// startRobfig and startNetresearch run jobs in one process; there is no store, and no other instance.
+// startRobfig and startNetresearch run jobs in a single process, without a store.
 func startRobfig(_ context.Context, in *instance) (stop func()) {
 	c := robfig.New(robfig.WithSeconds())
 	for i := range in.Jobs {

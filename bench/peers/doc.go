@@ -1,12 +1,14 @@
-// Command peers lets other schedulers for Go services do the same work as anarchon, one after the other on the same machine, and
-// prints what came of it as the tables of docs/reference/benchmarks.md.
+// Command peers runs the same workload on anarchon and on other Go schedulers, one at a time on the
+// same machine, and prints the tables of docs/reference/benchmarks.md.
 //
-// The work: so many jobs are due at once, on three instances, each a process of its own. A handler notes when it was started and
-// sleeps. After two slots to warm up, some slots are measured: how often each (job, slot) ran, how long after the slot it started, and
-// what that cost the store and the instances. Each subject has a fresh server, the same for all. A second part lets many jobs wait in
-// one process, and measures what one more of them takes.
+// In the first part, many jobs are due simultaneously on three instances, each a separate process.
+// A handler records its start time and sleeps. After a warm-up, the command measures how often each
+// (job, slot) ran, how late it started, and the load on the store and the instances. Each scheduler
+// gets a fresh server with the same configuration. The second part registers many idle jobs in one
+// process and measures the cost per job.
 //
-// Each peer is set up as its own documents advise; the file of that name says where.
+// Each scheduler is configured as its documentation recommends. The file named after the scheduler
+// cites the source.
 //
-// It needs Linux (/proc) and a Docker engine with the images of `make images`.
+// The command needs Linux (/proc) and a Docker engine with the images from `make images`.
 package main

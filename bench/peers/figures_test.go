@@ -17,7 +17,7 @@ func TestParseStat(t *testing.T) {
 	}
 	for _, bad := range []string{"", "42 (a) S 1 2 3", "42 (a) S 1 42 42 0 -1 4194560 9 8 7 6 x 50 30 20 20 0 12 0 777 99999 256 1"} {
 		if got, err := parseStat(bad); err == nil {
-			t.Errorf("%q is taken for %v", bad, got)
+			t.Errorf("parseStat(%q) = %v, want an error", bad, got)
 		}
 	}
 }
@@ -29,10 +29,10 @@ func TestParsePSS(t *testing.T) {
 	}
 	for _, bad := range []string{"", "Rss: 1 kB\n", "Pss: x kB\n"} {
 		if got, err := parsePSS(bad); err == nil {
-			t.Errorf("%q is taken for %d", bad, got)
+			t.Errorf("parsePSS(%q) = %d, want an error", bad, got)
 		}
 	}
-	if u, err := used(os.Getpid()); err != nil || u.memory < 1<<20 {
+	if u, err := readUsage(os.Getpid()); err != nil || u.memory < 1<<20 {
 		t.Errorf("this process takes %+v, %v; want a megabyte at least", u, err)
 	}
 }
@@ -44,7 +44,7 @@ func TestParseCommands(t *testing.T) {
 	}
 	for _, bad := range []string{"", "total_commands_processed:70\r\n", "total_commands_processed:x\r\ntotal_reads_processed:7\r\n"} {
 		if _, _, err := parseCommands(bad); err == nil {
-			t.Errorf("%q is taken", bad)
+			t.Errorf("parseCommands(%q) succeeded, want an error", bad)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestParseCPU(t *testing.T) {
 	}
 	for _, bad := range []string{"", "none", "1 2"} {
 		if got, err := parseCPU(bad); err == nil {
-			t.Errorf("%q is taken for %v", bad, got)
+			t.Errorf("parseCPU(%q) = %v, want an error", bad, got)
 		}
 	}
 }
@@ -83,18 +83,18 @@ func TestTables(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
 	}
 	if got := (result{}).row(); len(got) != strings.Count(runsHead, "|")+1 {
-		t.Errorf("the row of one that never ran is %q", got)
+		t.Errorf("an empty result has the wrong number of columns: %q", got)
 	}
 }
 
-// TestWait: what waits without a store is measured in this very process.
+// TestWait measures idle jobs in the test process, for the schedulers that need no store.
 func TestWait(t *testing.T) {
-	for _, s := range waiters {
+	for _, s := range idleSubjects {
 		if s.store != "" {
 			continue
 		}
 		var out bytes.Buffer
-		if err := wait(s, instance{Jobs: 2000}, &out); err != nil {
+		if err := reportIdleCost(s, instance{Jobs: 2000}, &out); err != nil {
 			t.Fatal(err)
 		}
 		var w waits

@@ -13,13 +13,14 @@ import (
 
 // gocronLocker is gocron with its Redis locker.
 type gocronLocker struct {
-	differ time.Duration // how far each instance's clock is behind the one before it
+	skew time.Duration // clock offset between consecutive instances
 }
 
-// start follows the README of gocron-redis-lock: one locker for all jobs, which tries once; and the documentation of gocron.Locker: jobs
-// have names, and start at the same time on all instances, here by cron. Without a store there is no locker.
+// start follows the README of gocron-redis-lock: all jobs share one locker, which tries only once.
+// As the documentation of gocron.Locker requires, the jobs have names and are due at the same time
+// on all instances. Without a store, no locker is used.
 func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
-	behind := time.Duration(in.Index) * g.differ
+	behind := time.Duration(in.Index) * g.skew
 	options := []gocron.SchedulerOption{gocron.WithClock(behindClock{clockwork.NewRealClock(), behind})}
 	var client *redis.Client
 	if in.Addr != "" {
@@ -40,7 +41,7 @@ func (g gocronLocker) start(_ context.Context, in *instance) (stop func()) {
 	}
 }
 
-// behindClock is a clock that is behind; its timers are not.
+// behindClock shifts Now into the past. Timers are not affected.
 type behindClock struct {
 	clockwork.Clock
 	by time.Duration

@@ -12,35 +12,36 @@ import (
 	"time"
 )
 
-// order tells an instance, in its environment, what it is.
-type order struct {
-	Subject  int // in subjects, or in waiters
+// childConfig configures a child process. It is passed as JSON in an environment variable.
+type childConfig struct {
+	Subject  int // index into subjects, or into idleSubjects if Waiting is set
 	Waiting  bool
 	Instance instance
 }
 
-// start is a handler's start.
+// start records the start of a handler.
 type start struct {
 	Instance int
 	Job      int
 	At       int64 // Unix microseconds
-	Slot     int64 // Unix microseconds; 0 where the scheduler does not say it
+	Slot     int64 // Unix microseconds; 0 if the scheduler does not report the slot
 }
 
-// A line of an instance's standard output is one of these as JSON.
+// A child process writes these messages to standard output as JSON lines.
 type (
-	ready struct{ PIDs []int } // the processes that it is, itself first
+	ready struct{ PIDs []int } // the instance's process, followed by its plugin processes
 	waits struct {
 		Bytes      float64 // heap and stacks, per job
-		Goroutines int     // more than before, all together
-		Add        float64 // seconds until all were added and planned
+		Goroutines int     // total number of additional goroutines
+		Add        float64 // seconds to add and schedule all jobs
 	}
 )
 
-// act is the life of an instance: it says ready, answers each line of in with the starts since the last one, and stops when in ends.
-func act(o order, in io.Reader, out io.Writer) {
+// runChild is the main function of a child process. It writes a ready message, responds to each
+// input line with the starts since the previous line, and stops at the end of the input.
+func runChild(o childConfig, in io.Reader, out io.Writer) {
 	if o.Waiting {
-		check(wait(waiters[o.Subject], o.Instance, out))
+		check(reportIdleCost(idleSubjects[o.Subject], o.Instance, out))
 		return
 	}
 	subject, answer := subjects[o.Subject], json.NewEncoder(out)
@@ -70,36 +71,38 @@ func act(o order, in io.Reader, out io.Writer) {
 	}
 }
 
-// settled is how long a scheduler may take to plan jobs that were added, to open its connections and to be elected, unseen by its caller.
-const settled = 2 * time.Second
+// settleTime allows a scheduler to finish its background startup: scheduling jobs, opening
+// connections and electing a leader.
+const settleTime = 2 * time.Second
 
-// wait measures what jobs take that wait for their slot.
-func wait(s subject, inst instance, out io.Writer) error {
+// reportIdleCost measures the cost of jobs that are not due and writes the result to out.
+func reportIdleCost(s subject, inst instance, out io.Writer) error {
 	var pids []int
 	inst.pids, inst.ran = &pids, func(int, time.Time) {}
 	bytes, goroutines := inUse()
 	began := time.Now()
 	stop := s.start(context.Background(), &inst)
 	took := time.Since(began)
-	time.Sleep(settled)
+	time.Sleep(settleTime)
 	after, now := inUse()
 	stop()
 	return json.NewEncoder(out).Encode(waits{Bytes: (after - bytes) / float64(inst.Jobs), Goroutines: now - goroutines, Add: took.Seconds()})
 }
 
-// inUse returns the bytes of heap that are reachable and of stacks, and the number of goroutines.
+// inUse returns the size of the live heap and the stacks in bytes, and the number of goroutines.
 func inUse() (bytes float64, goroutines int) {
 	runtime.GC()
-	runtime.GC() // what finalizers held
+	runtime.GC() // a second cycle frees the objects that had finalizers
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return float64(m.HeapAlloc + m.StackInuse), runtime.NumGoroutine()
 }
 
-// orderVariable holds an order; it makes this program an instance.
-const orderVariable = "PEERS_ORDER"
+// childConfigVariable holds a childConfig. If it is set, the program runs as a child process.
+const childConfigVariable = "PEERS_ORDER"
 
-// check ends an instance that can't go on. The program that launched it shows why, and goes on with the next subject.
+// check exits the child process if err is not nil. The parent prints the error and continues with
+// the next subject.
 func check(err error) {
 	if err != nil {
 		log.Fatal(err)

@@ -23,35 +23,37 @@ func main() {
 		storekit.Embed(factory)
 	}
 	logging.Disable()
-	if text := os.Getenv(orderVariable); text != "" {
-		var o order
+	if text := os.Getenv(childConfigVariable); text != "" {
+		var o childConfig
 		check(json.Unmarshal([]byte(text), &o))
-		act(o, os.Stdin, os.Stdout)
+		runChild(o, os.Stdin, os.Stdout)
 		return
 	}
 
-	jobs := flag.Int("jobs", 1000, "jobs that are due at once")
-	slots := flag.Int("slots", 4, "slots that are measured")
-	rounds := flag.Int("rounds", 1, "how often each subject has its turn; where the machine changes its speed, more than once")
-	waiting := flag.Int("waiting", 10_000, "jobs that wait")
-	only := flag.String("only", "", "the subject of this name alone")
-	store := flag.String("store", "", "subjects on this store alone")
+	jobs := flag.Int("jobs", 1000, "number of jobs that are due simultaneously")
+	slots := flag.Int("slots", 4, "number of slots to measure")
+	rounds := flag.Int("rounds", 1, "measurements per scheduler; use several if the machine's speed varies")
+	waiting := flag.Int("waiting", 10_000, "number of idle jobs in the memory measurement")
+	only := flag.String("only", "", "measure only the scheduler with this name")
+	store := flag.String("store", "", "measure only schedulers that use this store")
 	flag.Parse()
 	if *rounds < 1 {
 		log.Fatalf("-rounds is %d; it must be at least 1", *rounds)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, os.Stdout, work{*jobs, period, *slots}, *rounds, *waiting, func(s subject) bool { return (*only == "" || s.name == *only) && (*store == "" || s.store == *store) }); err != nil {
+	if err := compare(ctx, os.Stdout, workload{*jobs, period, *slots}, *rounds, *waiting, func(s subject) bool { return (*only == "" || s.name == *only) && (*store == "" || s.store == *store) }); err != nil {
 		log.Fatal(err)
 	}
 }
 
-// period is the time between slots: what all can do, in whole seconds that divide a minute.
+// period is the time between slots. Every scheduler must support it, so it is a whole number of
+// seconds that divides a minute.
 const period = 4 * time.Second
 
-// compare runs all subjects, one after the other, and prints the tables. One that fails costs its own turn.
-func compare(ctx context.Context, out io.Writer, w work, rounds, waiting int, wanted func(subject) bool) error {
+// compare measures the wanted subjects one at a time and prints the tables. If a subject fails, the
+// others are still measured.
+func compare(ctx context.Context, out io.Writer, w workload, rounds, waiting int, wanted func(subject) bool) error {
 	where, began := machine(), loadAverage()
 	var rows, waits [][]string
 	var failed []error
@@ -75,13 +77,13 @@ func compare(ctx context.Context, out io.Writer, w work, rounds, waiting int, wa
 			rows = append(rows, r.row())
 		}
 	}
-	for i, s := range waiters {
+	for i, s := range idleSubjects {
 		if !wanted(s) || ctx.Err() != nil {
 			continue
 		}
 		log.Printf("%s, waiting", s.name)
-		m, err := await(ctx, i, waiting)
-		twice, errTwice := await(ctx, i, 2*waiting)
+		m, err := measureIdle(ctx, i, waiting)
+		twice, errTwice := measureIdle(ctx, i, 2*waiting)
 		if err := errors.Join(err, errTwice); err != nil {
 			failed = append(failed, fmt.Errorf("%s, waiting: %w", s.name, err))
 			continue

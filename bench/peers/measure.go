@@ -9,26 +9,27 @@ import (
 
 const (
 	instances = 3
-	// before is how long before a slot the figures are taken.
-	before = 800 * time.Millisecond
-	// warming is how many slots may pass until jobs run: until a leader is elected, and the like.
-	warming = 10
+	// sampleLead is how long before a slot the counters are sampled.
+	sampleLead = 800 * time.Millisecond
+	// maxWarmupSlots is how many slots a scheduler may take to start running jobs, for example
+	// while it elects a leader.
+	maxWarmupSlots = 10
 )
 
-// work is how much is asked of every subject.
-type work struct {
+// workload is the load that every subject must handle.
+type workload struct {
 	jobs   int
 	period time.Duration
 	slots  int
 }
 
-// result is what a subject did.
+// result holds the measurements of a subject.
 type result struct {
 	subject
 	counts
-	store     load  // from slot to slot
-	instances usage // processor time of all three, from slot to slot; memory of one, on average
-	rounds    int   // whose sums these are, but for the longest start
+	store     load  // during the measured slots
+	instances usage // total CPU time during the measured slots, and mean memory per instance
+	rounds    int   // number of rounds; the other fields are sums, except longest
 }
 
 // plus adds another round of the subject.
@@ -45,8 +46,8 @@ func (r result) plus(s result) result {
 	}
 }
 
-// measure lets a subject do the work.
-func measure(ctx context.Context, i int, w work) (r result, err error) {
+// measure runs one round of the workload on subjects[i].
+func measure(ctx context.Context, i int, w workload) (r result, err error) {
 	r.subject, r.rounds = subjects[i], 1
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -59,22 +60,23 @@ func measure(ctx context.Context, i int, w work) (r result, err error) {
 	defer func() {
 		g.stop()
 		if r.counts.lost > 0 {
-			g.explain(r.counts.lost)
+			g.printStderr(r.counts.lost)
 		}
 	}()
 	if err != nil {
 		return r, err
 	}
-	if err := g.warm(w); err != nil {
+	if err := g.warmUp(w); err != nil {
 		return r, err
 	}
-	// One more slot passes: the one that ran may have been caught up, on few connections.
-	first := time.Now().Add(before).Round(w.period).Add(w.period)
-	load0, usage0, err := g.lookBefore(ctx, s, first)
+	// Skip one more slot. The warm-up slot may have been a catch-up, which opens only a few
+	// connections.
+	first := time.Now().Add(sampleLead).Round(w.period).Add(w.period)
+	load0, usage0, err := g.sampleBefore(ctx, s, first)
 	if err != nil {
 		return r, err
 	}
-	load1, usage1, err := g.lookBefore(ctx, s, first.Add(time.Duration(w.slots)*w.period))
+	load1, usage1, err := g.sampleBefore(ctx, s, first.Add(time.Duration(w.slots)*w.period))
 	if err != nil {
 		return r, err
 	}
@@ -86,12 +88,12 @@ func measure(ctx context.Context, i int, w work) (r result, err error) {
 	return r, nil
 }
 
-// group is the instances of a subject.
+// group holds the instances of a subject.
 type group []*process
 
-func launchAll(ctx context.Context, subject int, addr string, w work) (g group, err error) {
+func launchAll(ctx context.Context, subject int, addr string, w workload) (g group, err error) {
 	for i := range instances {
-		p, err := launch(ctx, order{Subject: subject, Instance: instance{Index: i, Store: subjects[subject].store, Addr: addr, Jobs: w.jobs, Period: w.period}})
+		p, err := launch(ctx, childConfig{Subject: subject, Instance: instance{Index: i, Store: subjects[subject].store, Addr: addr, Jobs: w.jobs, Period: w.period}})
 		if err != nil {
 			return g, err
 		}
@@ -107,28 +109,29 @@ func launchAll(ctx context.Context, subject int, addr string, w work) (g group, 
 	return g, nil
 }
 
-// warm returns shortly before a slot, when most jobs ran at the slot before. Not all: there are schedulers that lose some.
-func (g group) warm(w work) error {
-	for range warming {
-		next := time.Now().Add(before).Truncate(w.period).Add(w.period)
-		sleepUntil(next.Add(-before))
+// warmUp waits until most jobs have run in one slot, and returns shortly before the next slot. It
+// does not wait for all jobs, because some schedulers lose runs.
+func (g group) warmUp(w workload) error {
+	for range maxWarmupSlots {
+		next := time.Now().Add(sampleLead).Truncate(w.period).Add(w.period)
+		sleepUntil(next.Add(-sampleLead))
 		starts, err := g.starts()
 		if err != nil {
 			return err
 		}
-		if c := count(starts, work{w.jobs, w.period, 1}, next.Add(-w.period)); c.lost < w.jobs/2 {
+		if c := count(starts, workload{w.jobs, w.period, 1}, next.Add(-w.period)); c.lost < w.jobs/2 {
 			return nil
 		}
 	}
-	return fmt.Errorf("in %d slots there was none at which most jobs ran", warming)
+	return fmt.Errorf("warm-up failed: most jobs did not run in any of the first %d slots", maxWarmupSlots)
 }
 
-// lookBefore takes the figures shortly before a slot.
-func (g group) lookBefore(ctx context.Context, s *server, slot time.Time) (l load, u usage, err error) {
-	sleepUntil(slot.Add(-before))
+// sampleBefore reads the counters of the store and the instances shortly before slot.
+func (g group) sampleBefore(ctx context.Context, s *server, slot time.Time) (l load, u usage, err error) {
+	sleepUntil(slot.Add(-sampleLead))
 	for _, p := range g {
 		for _, pid := range p.pids {
-			one, err := used(pid)
+			one, err := readUsage(pid)
 			if err != nil {
 				return l, u, err
 			}
@@ -136,12 +139,12 @@ func (g group) lookBefore(ctx context.Context, s *server, slot time.Time) (l loa
 		}
 	}
 	if l, err = s.load(ctx); err == nil && time.Now().After(slot) {
-		err = fmt.Errorf("taking the figures lasted into the next slot, longer than %v; measure on an idle machine", before)
+		err = fmt.Errorf("sampling took longer than %v and overlapped the next slot; measure on an idle machine", sampleLead)
 	}
 	return l, u, err
 }
 
-// starts returns those of all instances since the last call.
+// starts returns the handler starts of all instances since the previous call.
 func (g group) starts() (all []start, err error) {
 	for _, p := range g {
 		s, err := p.starts()
@@ -153,8 +156,8 @@ func (g group) starts() (all []start, err error) {
 	return all, nil
 }
 
-// count judges the slots from first on. For starts that are still to come it waits for a period more.
-func (g group) count(w work, first time.Time) (c counts, err error) {
+// count summarizes the slots from first on. It waits up to one more period for late starts.
+func (g group) count(w workload, first time.Time) (c counts, err error) {
 	var all []start
 	for end := time.Now().Add(w.period); ; time.Sleep(time.Second) {
 		starts, err := g.starts()
@@ -177,21 +180,21 @@ func (g group) stop() {
 	}
 }
 
-// explain shows what the instances, which have ended, said last.
-func (g group) explain(lost int) {
+// printStderr prints the end of each instance's stderr. The instances must have exited.
+func (g group) printStderr(lost int) {
 	const most = 4096
 	for i, p := range g {
-		said := p.errors.String()
-		fmt.Fprintf(os.Stderr, "%d slots did not run; the end of what instance %d said:\n%s\n", lost, i, said[max(0, len(said)-most):])
+		output := p.errors.String()
+		fmt.Fprintf(os.Stderr, "%d slots did not run; last output of instance %d:\n%s\n", lost, i, output[max(0, len(output)-most):])
 	}
 }
 
 func sleepUntil(t time.Time) { time.Sleep(time.Until(t)) }
 
-// await lets jobs wait in one process, and returns what it costs.
-func await(ctx context.Context, i, jobs int) (w waits, err error) {
+// measureIdle starts a child process with idle jobs and returns their cost.
+func measureIdle(ctx context.Context, i, jobs int) (w waits, err error) {
 	addr := ""
-	if store := waiters[i].store; store != "" {
+	if store := idleSubjects[i].store; store != "" {
 		s, err := serve(ctx, store)
 		if err != nil {
 			return w, err
@@ -199,7 +202,7 @@ func await(ctx context.Context, i, jobs int) (w waits, err error) {
 		defer s.close()
 		addr = s.Addr()
 	}
-	p, err := launch(ctx, order{Subject: i, Waiting: true, Instance: instance{Store: waiters[i].store, Addr: addr, Jobs: jobs}})
+	p, err := launch(ctx, childConfig{Subject: i, Waiting: true, Instance: instance{Store: idleSubjects[i].store, Addr: addr, Jobs: jobs}})
 	if err != nil {
 		return w, err
 	}

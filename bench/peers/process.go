@@ -14,14 +14,14 @@ import (
 	"time"
 )
 
-// process is an instance, seen from outside.
+// process is the parent's handle for a child process.
 type process struct {
 	cmd    *exec.Cmd
 	in     io.WriteCloser
 	out    *json.Decoder
 	errors *bytes.Buffer
 	pids   []int
-	remove func() // the program's copy
+	remove func() // deletes the copy of the executable
 }
 
 func copySelf() (string, error) {
@@ -42,9 +42,10 @@ func copySelf() (string, error) {
 	return to.Name(), err
 }
 
-// launch starts this program as an instance. Each runs a copy of its own, as on a machine of its own: else instances would share the
-// pages of the program, and each seem to need a part of them only.
-func launch(ctx context.Context, o order) (*process, error) {
+// launch starts this program as a child process. Each child runs its own copy of the executable.
+// Otherwise the children would share its pages, and their memory use would appear lower than on
+// separate machines.
+func launch(ctx context.Context, o childConfig) (*process, error) {
 	self, err := copySelf()
 	if err != nil {
 		return nil, err
@@ -55,7 +56,7 @@ func launch(ctx context.Context, o order) (*process, error) {
 	}
 	p := &process{cmd: exec.CommandContext(ctx, self), errors: new(bytes.Buffer)}
 	p.remove = func() { os.Remove(self) }
-	p.cmd.Env = append(os.Environ(), orderVariable+"="+string(text))
+	p.cmd.Env = append(os.Environ(), childConfigVariable+"="+string(text))
 	p.cmd.Stderr = p.errors
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -72,15 +73,15 @@ func launch(ctx context.Context, o order) (*process, error) {
 	return p, nil
 }
 
-// read reads the instance's next answer.
+// read decodes the child's next message.
 func (p *process) read(into any) error {
 	if err := p.out.Decode(into); err != nil {
-		return fmt.Errorf("an instance gave no answer: %w\n%s", err, p.errors)
+		return fmt.Errorf("reading from an instance: %w\n%s", err, p.errors)
 	}
 	return nil
 }
 
-// starts returns those since the last call.
+// starts returns the handler starts since the previous call.
 func (p *process) starts() (s []start, err error) {
 	if _, err := io.WriteString(p.in, "\n"); err != nil {
 		return nil, err
@@ -91,31 +92,31 @@ func (p *process) starts() (s []start, err error) {
 // stopTime is how long an instance may take to stop before it is killed.
 const stopTime = 20 * time.Second
 
-// stop lets the instance stop in good order.
+// stop shuts the instance down gracefully.
 func (p *process) stop() {
 	p.in.Close()
 	kill := time.AfterFunc(stopTime, func() { p.cmd.Process.Kill() })
 	defer kill.Stop()
-	p.cmd.Wait() // how it ends is no part of what is measured
+	p.cmd.Wait() // the exit status is not part of the measurement
 	p.remove()
 }
 
-// usage is what processes take.
+// usage is the resource use of one or more processes.
 type usage struct {
 	cpu    time.Duration // since they started
-	memory int64         // bytes now; a page that several have is counted once
+	memory int64         // current bytes; shared pages are counted once
 }
 
 func (u usage) plus(v usage) usage { return usage{u.cpu + v.cpu, u.memory + v.memory} }
 
-// tick is the unit of processor times in /proc: Linux has 100 of them in a second, everywhere.
+// tick is the unit of CPU times in /proc (USER_HZ is 100).
 const tick = 10 * time.Millisecond
 
-// used reads what a process takes; see proc(5).
-func used(pid int) (u usage, err error) {
+// readUsage reads the resource use of a process; see proc(5).
+func readUsage(pid int) (u usage, err error) {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return u, fmt.Errorf("the memory and processor time of a process are read from /proc, on Linux: %w", err)
+		return u, fmt.Errorf("measuring memory and CPU time needs Linux with /proc: %w", err)
 	}
 	if u.cpu, err = parseStat(string(stat)); err != nil {
 		return u, err
@@ -139,17 +140,18 @@ func parseStat(stat string) (time.Duration, error) {
 	return time.Duration(user+system) * tick, errors.Join(err1, err2)
 }
 
-// parsePSS reads the proportional set size: of a page that so many processes have, each counts its part.
+// parsePSS returns the proportional set size in bytes, which divides each shared page among the
+// processes that map it.
 func parsePSS(maps string) (int64, error) {
-	kB, err := figure(maps, "Pss")
+	kB, err := parseField(maps, "Pss")
 	return kB << 10, err
 }
 
-// figure reads the number of a line "name: number".
-func figure(text, name string) (n int64, err error) {
+// parseField returns the non-zero number in the line "name: number" of text.
+func parseField(text, name string) (n int64, err error) {
 	_, value, _ := strings.Cut("\n"+text, "\n"+name+":")
 	if _, err := fmt.Sscanf(value, "%d", &n); err != nil || n == 0 {
-		return 0, fmt.Errorf("%q has no figure %s", text, name)
+		return 0, fmt.Errorf("%q has no non-zero field %s", text, name)
 	}
 	return n, nil
 }

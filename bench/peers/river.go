@@ -20,8 +20,9 @@ type riverJob struct {
 
 func (riverJob) Kind() string { return "job" }
 
-// startRiver follows River's documentation, Periodic and cron jobs: all jobs on all clients, schedules from robfig/cron; the elected
-// leader inserts them, and all clients work them.
+// startRiver follows "Periodic and cron jobs" in River's documentation. Every client registers all
+// jobs, with schedules from robfig/cron. The elected leader inserts the jobs, and all clients
+// process them.
 func startRiver(ctx context.Context, in *instance) (stop func()) {
 	pool := must(pgxpool.New(ctx, postgresURL(in.Addr)))
 	parser := cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)
@@ -38,7 +39,7 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	client, err := river.NewClient(riverpgxv5.New(pool), &river.Config{
 		Logger:       slog.New(slog.DiscardHandler),
 		PeriodicJobs: jobs,
-		Queues:       map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: min(in.Jobs, river.QueueNumWorkersMax)}}, // others have no bound
+		Queues:       map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: min(in.Jobs, river.QueueNumWorkersMax)}}, // the other schedulers have no concurrency limit
 		Workers:      workers,
 	})
 	check(err)
@@ -49,7 +50,7 @@ func startRiver(ctx context.Context, in *instance) (stop func()) {
 	}
 }
 
-// migrateRiver makes River's tables.
+// migrateRiver creates River's tables.
 func migrateRiver(ctx context.Context, pool *pgxpool.Pool) error {
 	migrator, err := rivermigrate.New(riverpgxv5.New(pool), nil)
 	if err != nil {

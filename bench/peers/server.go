@@ -20,7 +20,8 @@ func postgresURL(addr string) string {
 	return "postgres://postgres:" + password + "@" + addr + "/postgres"
 }
 
-// specs are the servers. Both acknowledge nothing that they could lose: a lost claim is a run done twice.
+// specs configures the servers. Both sync every write before acknowledging it, because a lost claim
+// would cause a duplicate run.
 var specs = map[string]containers.Spec{
 	"redis": {
 		Image: "redis-8.6", Port: 6379, Ready: "Ready to accept connections",
@@ -79,16 +80,16 @@ func (s *server) sql(ctx context.Context, f func(*pgxpool.Pool) error) error {
 	return f(db)
 }
 
-// load is what a server has done since it started.
+// load holds a server's counters since it started.
 type load struct {
-	calls int64 // commands, those inside of scripts too; statements
-	trips int64 // reads of requests from sockets; statements
+	calls int64 // Redis commands, including those in scripts, or SQL statements
+	trips int64 // round trips: socket reads for Redis, statements for PostgreSQL
 	cpu   time.Duration
 }
 
 func (l load) minus(m load) load { return load{l.calls - m.calls, l.trips - m.trips, l.cpu - m.cpu} }
 
-// load asks the server. What the asking itself adds is the same each time, and small.
+// load reads the server's counters. The query itself adds a small constant load.
 func (s *server) load(ctx context.Context) (l load, err error) {
 	switch s.kind {
 	case "redis":
@@ -100,12 +101,12 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 		err = s.sql(ctx, func(db *pgxpool.Pool) error {
 			return db.QueryRow(ctx, "SELECT sum(calls)::bigint FROM pg_stat_statements WHERE toplevel").Scan(&l.calls)
 		})
-		l.trips = l.calls // the drivers prepare each once
+		l.trips = l.calls // the drivers cache prepared statements, so each call is one round trip
 	}
 	if err != nil {
 		return load{}, err
 	}
-	// The control group of the container, of either version.
+	// Read the container's CPU time from cgroup v1 or v2.
 	used, err := s.Exec(ctx, "sh", "-c", "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'")
 	if err != nil {
 		return load{}, err
@@ -114,18 +115,19 @@ func (s *server) load(ctx context.Context) (l load, err error) {
 	return l, err
 }
 
-// parseCPU reads nanoseconds.
+// parseCPU parses a number of nanoseconds.
 func parseCPU(used string) (time.Duration, error) {
 	ns, err := strconv.ParseInt(strings.TrimSpace(used), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("processor time of the container: %w", err)
+		return 0, fmt.Errorf("CPU time of the container: %w", err)
 	}
 	return time.Duration(ns), nil
 }
 
-// parseCommands counts the commands that were executed, those inside of scripts too, and the reads from sockets.
+// parseCommands extracts the numbers of commands (including those in scripts) and socket reads from
+// the output of Redis INFO.
 func parseCommands(info string) (calls, reads int64, err error) {
-	calls, err1 := figure(info, "total_commands_processed")
-	reads, err2 := figure(info, "total_reads_processed")
+	calls, err1 := parseField(info, "total_commands_processed")
+	reads, err2 := parseField(info, "total_reads_processed")
 	return calls, reads, errors.Join(err1, err2)
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// subject is one scheduler, set up in one way.
+// subject is a scheduler in a specific configuration.
 type subject struct {
 	name  string        // in the tables
 	store string        // "redis", "postgres", or "" for none
-	work  time.Duration // what a handler takes
-	// start starts an instance and returns when it plans its jobs. The stop that it returns ends it in good order.
+	work  time.Duration // duration of a handler
+	// start starts an instance and returns once its jobs are scheduled. stop shuts it down
+	// gracefully.
 	start func(ctx context.Context, in *instance) (stop func())
 }
 
@@ -23,33 +24,33 @@ const (
 	shortWork = 10 * time.Millisecond
 	longWork  = time.Second
 
-	// clocksDiffer is how far an instance's clock is behind that of the one before it, where clocks differ.
-	clocksDiffer = 50 * time.Millisecond
+	// clockSkew is the clock offset between consecutive instances in the "clocks differ" subjects.
+	clockSkew = 50 * time.Millisecond
 )
 
-// subjects do the work on three instances.
+// subjects run the workload on three instances.
 var subjects = []subject{
 	{"anarchon, no jitter", "redis", shortWork, anarchon{jitter: core.Disabled}.start},
-	{"anarchon, no jitter, in process", "redis", shortWork, anarchon{jitter: core.Disabled, within: true}.start},
+	{"anarchon, no jitter, in process", "redis", shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
 	{"anarchon", "redis", shortWork, anarchon{}.start},
-	{"anarchon, in process", "redis", shortWork, anarchon{within: true}.start},
-	{"anarchon, clocks differ", "redis", shortWork, anarchon{differ: clocksDiffer}.start},
+	{"anarchon, in process", "redis", shortWork, anarchon{inProcess: true}.start},
+	{"anarchon, clocks differ", "redis", shortWork, anarchon{skew: clockSkew}.start},
 	{"gocron", "redis", shortWork, gocronLocker{}.start},
 	{"gocron, jobs of 1 s", "redis", longWork, gocronLocker{}.start},
-	{"gocron, clocks differ", "redis", shortWork, gocronLocker{differ: clocksDiffer}.start},
+	{"gocron, clocks differ", "redis", shortWork, gocronLocker{skew: clockSkew}.start},
 	{"asynq, one scheduler", "redis", shortWork, startAsynqOne},
 	{"asynq, three schedulers", "redis", shortWork, startAsynqAll},
 	{"anarchon, no jitter", "postgres", shortWork, anarchon{jitter: core.Disabled}.start},
-	{"anarchon, no jitter, in process", "postgres", shortWork, anarchon{jitter: core.Disabled, within: true}.start},
+	{"anarchon, no jitter, in process", "postgres", shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
 	{"anarchon", "postgres", shortWork, anarchon{}.start},
-	{"anarchon, in process", "postgres", shortWork, anarchon{within: true}.start},
+	{"anarchon, in process", "postgres", shortWork, anarchon{inProcess: true}.start},
 	{"River", "postgres", shortWork, startRiver},
 }
 
-// waiters are asked what a waiting job takes.
-var waiters = []subject{
+// idleSubjects are measured for the cost of idle jobs.
+var idleSubjects = []subject{
 	{"anarchon", "redis", shortWork, anarchon{}.start},
-	{"anarchon, in process", "redis", shortWork, anarchon{within: true}.start},
+	{"anarchon, in process", "redis", shortWork, anarchon{inProcess: true}.start},
 	{"robfig/cron", "", shortWork, startRobfig},
 	{"netresearch/go-cron", "", shortWork, startNetresearch},
 	{"gocron", "", shortWork, gocronLocker{}.start},
@@ -57,20 +58,21 @@ var waiters = []subject{
 	{"River", "postgres", shortWork, startRiver},
 }
 
-// instance is what a subject is told, in a process of its own.
+// instance holds the parameters of one instance of a subject.
 type instance struct {
 	Index  int           // from 0
 	Store  string        // redis or postgres
 	Addr   string        // of the store
-	Jobs   int           // how many
+	Jobs   int           // number of jobs
 	Period time.Duration // between slots, which are aligned to the epoch; 0: the jobs are due once a year
 
-	ran  func(job int, slot time.Time) // the handler of a job; slot is zero where the scheduler does not say it
-	pids *[]int                        // processes of its own that the subject started
+	ran  func(job int, slot time.Time) // the handler of every job; slot is zero if the scheduler does not report it
+	pids *[]int                        // the subject appends the processes that it starts
 }
 
-// cron is a job's schedule, seconds first. Each has its own, or a cache would win: jobs that wait differ in their time of day, and
-// those that are due together in the ten months that no clock shows today, in any zone.
+// cron returns a job's cron expression, with a seconds field. The expressions differ, so that a
+// parser cache gives no advantage. Idle jobs differ in their time of day. Jobs that are due
+// together differ only in the ten months that cannot be the current month in any time zone.
 func (in *instance) cron(job int) string {
 	month := int(time.Now().AddDate(0, 0, -2).Month())
 	if in.Period == 0 {
@@ -85,8 +87,8 @@ func (in *instance) cron(job int) string {
 	return fmt.Sprintf("*/%d * * * %s *", int(in.Period.Seconds()), strings.Join(months, ","))
 }
 
-// job names a job.
+// job returns the name of job i.
 func job(i int) string { return fmt.Sprintf("job-%05d", i) }
 
-// slot is the newest one. What is enqueued now is for it.
+// slot returns the most recent slot, to which a task enqueued now belongs.
 func (in *instance) slot() time.Time { return time.Now().Truncate(max(in.Period, 1)) }

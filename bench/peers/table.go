@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// table prints a table of Markdown.
+// table prints a Markdown table.
 func table(out io.Writer, head string, rows [][]string) {
 	columns := strings.Split(head, "|")
 	fmt.Fprintf(out, "| %s |\n|%s\n", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
@@ -21,7 +21,8 @@ func table(out io.Writer, head string, rows [][]string) {
 
 const runsHead = "scheduler|store|once|several times|never|busiest instance|start: median|p99|longest|store, per run: commands|round trips|CPU|instances: CPU per run|memory of one"
 
-// row has the means of the rounds; the slots are counted over all.
+// row formats r as a table row. Slot counts are totals over all rounds, the longest delay is a
+// maximum, and the other values are means.
 func (r result) row() []string {
 	per := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(max(r.runs, 1))) }
 	cpu := func(d time.Duration) string { return fmt.Sprintf("%d µs", d.Microseconds()/int64(max(r.runs, 1))) }
@@ -35,17 +36,18 @@ func (r result) row() []string {
 
 const waitsHead = "scheduler|memory per job|per further job|goroutines|to add all"
 
-// row tells what the jobs take with all that a scheduler has once, such as connections, and, from twice as many, without.
+// row formats w as a table row. Memory per job includes fixed costs, such as connections. Memory
+// per further job excludes them, by comparing with a measurement of twice as many jobs.
 func (w waits) row(name string, twice waits) []string {
 	return []string{name, fmt.Sprintf("%.0f B", w.Bytes), fmt.Sprintf("%.0f B", 2*twice.Bytes-w.Bytes), fmt.Sprint(w.Goroutines), fmt.Sprintf("%.2f s", w.Add)}
 }
 
-// machine says where and when the figures were taken.
+// machine describes the date and the machine of the measurement.
 func machine() string {
 	return fmt.Sprintf("%s, %d CPUs, %s", time.Now().UTC().Format("2 January 2006 15:04 MST"), runtime.NumCPU(), runtime.Version())
 }
 
-// loadAverage is that of the last minute: whoever else wants the machine.
+// loadAverage returns the one-minute load average, which shows whether the machine was idle.
 func loadAverage() string {
 	text, err := os.ReadFile("/proc/loadavg")
 	if err != nil {
