@@ -1,10 +1,8 @@
-// Command protogen compiles .proto files and runs protoc-gen-go and
-// protoc-gen-go-grpc on them, with Go modules only: the compiler is a library,
-// the generators are tools of this module. On request it writes Python messages
-// too.
+// Command protogen compiles .proto files and runs protoc-gen-go and protoc-gen-go-grpc on them. It
+// does not need protoc, because the compiler is a Go library and the generators are tools of this
+// module. With -python it also generates Python messages.
 //
-// It must be run in this module's directory. The output is a function of the
-// .proto files and go.sum.
+// Run it in this module's directory. The output depends only on the .proto files and go.sum.
 package main
 
 import (
@@ -27,8 +25,8 @@ import (
 func main() {
 	root := flag.String("proto", ".", "directory that imports and file names are relative to")
 	out := flag.String("out", ".", "directory of the module that the output belongs to")
-	module := flag.String("module", "", "path of that module; it is cut off go_package")
-	python := flag.String("python", "", "directory for Python messages; empty: none are made")
+	module := flag.String("module", "", "path of that module; this prefix is removed from go_package")
+	python := flag.String("python", "", "directory for Python messages; if empty, none are generated")
 	flag.Parse()
 	if flag.NArg() == 0 || *module == "" {
 		flag.Usage()
@@ -55,7 +53,7 @@ func main() {
 	}
 }
 
-// check ends the program at an error: there is nothing to undo.
+// check exits the program if err is not nil.
 func check(err error) {
 	if err != nil {
 		log.Fatal(err)
