@@ -17,24 +17,24 @@ import (
 )
 
 var (
-	boundary = flag.Bool("boundary", false, "play the minute boundary on -backend")
+	boundary = flag.Bool("boundary", false, "run the minute boundary test on -backend")
 	takes    = flag.Duration("takes", time.Second, "minute boundary: how long a run lasts")
 	jitter   = flag.Duration("jitter", 0, "minute boundary: the jobs' jitter; 0 for the default of 2s, -1ns for none")
-	held     = flag.Int("held", 30, "minute boundary: how many runs are under way; their renewals are load, too")
+	held     = flag.Int("held", 30, "minute boundary: number of long runs whose heartbeats add to the load")
 	gap      = flag.Duration("gap", time.Minute, "minute boundary: from the first slot to the second")
-	maxLate  = flag.Duration("max-late", 0, "minute boundary: the jobs' max late; 0 for the default of a minute")
+	maxLate  = flag.Duration("max-late", 0, "minute boundary: the jobs' MaxLate; 0 for the default of a minute")
 )
 
-// heldTiming is that of the runs that are under way through the burst. Their lease is a
-// fifth of the default: what costs them nothing costs others nothing.
+// heldTiming is the timing of the long runs that stay active during the burst. Their lease is a
+// fifth of the default, so if they survive the burst, runs with the default lease do too.
 var heldTiming = core.Timing{Lease: 6 * time.Second, Heartbeat: time.Second}
 
-// TestMinuteBoundary: many jobs are due at one slot on every instance, and again a
-// minute later, when the store knows them. Each is started once, none is skipped, and
-// no run that is under way loses its lease.
+// TestMinuteBoundary makes many jobs due at the same slot on every instance, and again a minute
+// later, when their records already exist in the store. It checks that each job starts once, that
+// none is skipped, and that no active run loses its lease.
 func TestMinuteBoundary(t *testing.T) {
 	if !*boundary {
-		t.Skip("a measurement, which needs an idle machine: ask for it by -boundary -backend=redis")
+		t.Skip("benchmark that needs an idle machine; enable it with -boundary -backend=redis")
 	}
 	if *profiles != "" {
 		if err := os.MkdirAll(*profiles, 0o700); err != nil {
@@ -46,8 +46,7 @@ func TestMinuteBoundary(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := newServer(t, *backend)
-	// Time to start the processes and to add the jobs, of which a machine's cores do
-	// some 100 000 a second.
+	// Allow time to start the processes and to add the jobs, at about 100,000 jobs per second.
 	lead := 8*time.Second + time.Duration(*jobs**instances)*20*time.Microsecond + time.Duration(*instances)*500*time.Millisecond
 	first := time.Now().Add(lead)
 	cfg := hostConfig{
@@ -56,41 +55,41 @@ func TestMinuteBoundary(t *testing.T) {
 		Held: *held, HeldSlots: hostprog.Series{First: first.Add(-5 * time.Second).UnixMilli(), Every: time.Hour, Count: 1}, HeldTiming: heldTiming,
 	}
 	f := launch(t, *profiles, slices.Repeat([]hostConfig{cfg}, *instances)...)
-	f.patient(t, "every run that is to be held has begun", lead, func() bool {
+	f.waitFor(t, "all long runs to start", lead, func() bool {
 		return f.sum(func(c *counts) int { return c.Holding }) == *held
 	})
 	if ready := time.Until(first); ready < time.Second {
-		t.Fatalf("the instances were ready %v before the slot; this machine is too busy for so many", ready)
+		t.Fatalf("the instances were ready only %v before the slot; use fewer jobs or an idle machine", ready)
 	}
 	for n, when := range []string{"first slot, the jobs are new", "second slot"} {
 		slot := first.Add(time.Duration(n) * *gap)
 		if time.Until(slot) < 0 {
-			t.Fatal("the slot before took longer than the gap; give a longer -gap")
+			t.Fatal("the previous slot took longer than the gap; increase -gap")
 		}
 		time.Sleep(time.Until(slot.Add(-time.Second)))
-		f.ask(t)
-		before := f.look(t, s)
+		f.refreshReports(t)
+		before := f.readUsage(t, s)
 		stopProfile := func() {}
 		if *profiles != "" && n == 1 {
 			stopProfile = profile(t, *profiles)
 		}
 		time.Sleep(time.Until(slot.Add(burst.Jitter)))
-		f.patient(t, "every job ran and nothing is in flight", burst.MaxLate+*takes+30*time.Second, func() bool {
-			return f.sum(func(c *counts) int { return c.Recorded }) >= (n+1)**jobs && f.sum(func(c *counts) int { return c.Flying }) == 0
+		f.waitFor(t, "all jobs to finish, with no calls in flight", burst.MaxLate+*takes+30*time.Second, func() bool {
+			return f.sum(func(c *counts) int { return c.Recorded }) >= (n+1)**jobs && f.sum(func(c *counts) int { return c.InFlight }) == 0
 		})
 		settled := time.Since(slot)
-		after := f.look(t, s)
+		after := f.readUsage(t, s)
 		stopProfile()
 		t.Logf("%s: %d jobs, %d instances, jitter %v; %s", *backend, *jobs, *instances, burst.Jitter, when)
-		f.tell(t, slot, settled)
-		t.Log(after.since(before).text(*jobs))
+		f.logLatencies(t, slot, settled)
+		t.Log(after.since(before).format(*jobs))
 	}
-	f.judge(t)
+	f.checkNoRunsLost(t)
 	f.end(t)
 }
 
-// tell reports when a slot's runs started.
-func (f fleet) tell(t *testing.T, slot time.Time, settled time.Duration) {
+// logLatencies logs the start delays of a slot's runs and the slowest store calls.
+func (f fleet) logLatencies(t *testing.T, slot time.Time, settled time.Duration) {
 	t.Helper()
 	for i, m := range f {
 		c := m.last.Counts
@@ -109,43 +108,43 @@ func (f fleet) tell(t *testing.T, slot time.Time, settled time.Duration) {
 	ms := func(i int) time.Duration { return time.Duration(starts[i]) * time.Millisecond }
 	t.Logf("all claimed %v after the slot; started: median %v, p99 %v, the last %v; all ended and recorded after %v",
 		lastWon.Sub(slot).Round(time.Millisecond), ms(*jobs/2), ms(*jobs*99/100), ms(*jobs-1), settled.Round(100*time.Millisecond))
-	t.Logf("slowest answer so far: claim %v, finish %v, heartbeat %v (a lease of %v, renewed each %v)",
+	t.Logf("slowest call so far: claim %v, finish %v, heartbeat %v (a lease of %v, renewed every %v)",
 		f.slowest(func(c *counts) time.Duration { return c.SlowestClaim }).Round(time.Millisecond),
 		f.slowest(func(c *counts) time.Duration { return c.SlowestFinish }).Round(time.Millisecond),
 		f.slowest(func(c *counts) time.Duration { return c.SlowestBeat }).Round(time.Millisecond), heldTiming.Lease, heldTiming.Heartbeat)
 }
 
-// judge fails the test if a burst cost anybody a run.
-func (f fleet) judge(t *testing.T) {
+// checkNoRunsLost fails the test if the burst caused a run to be lost, skipped or taken over.
+func (f fleet) checkNoRunsLost(t *testing.T) {
 	t.Helper()
 	for what, n := range map[string]int{
-		"runs lost":           f.sum(func(c *counts) int { return c.Events["Lost"] }),
-		"leases in doubt":     f.sum(func(c *counts) int { return c.Events["Unconfirmed"] }),
-		"takeovers":           f.sum(func(c *counts) int { return c.Takeovers }),
-		"slots skipped":       f.sum(func(c *counts) int { return c.Events["Skipped"] }),
-		"held runs cancelled": f.sum(func(c *counts) int { return c.Cancelled }),
-		"events not seen":     f.sum(func(c *counts) int { return c.Events["EventsDropped"] }),
+		"runs lost":            f.sum(func(c *counts) int { return c.Events["Lost"] }),
+		"unconfirmed leases":   f.sum(func(c *counts) int { return c.Events["Unconfirmed"] }),
+		"takeovers":            f.sum(func(c *counts) int { return c.Takeovers }),
+		"slots skipped":        f.sum(func(c *counts) int { return c.Events["Skipped"] }),
+		"held runs cancelled":  f.sum(func(c *counts) int { return c.Cancelled }),
+		"EventsDropped events": f.sum(func(c *counts) int { return c.Events["EventsDropped"] }),
 	} {
 		if n != 0 {
-			t.Errorf("%d %s; a burst must cost nobody a run", n, what)
+			t.Errorf("%d %s, want 0", n, what)
 		}
 	}
 	if n := f.sum(func(c *counts) int { return c.Holding }); n != *held {
-		t.Errorf("%d handlers held %d runs", n, *held)
+		t.Errorf("%d long runs started, want %d", n, *held)
 	}
 }
 
-// work is what all processes did.
-type work struct {
+// usage holds the CPU time and the call counts of all processes.
+type usage struct {
 	host, plugin, server time.Duration
 	calls                map[string]int
 	ops                  map[string]operation
 }
 
-// look adds up what was done so far, after a report.
-func (f fleet) look(t *testing.T, s server) work {
+// readUsage returns the totals so far. Call refreshReports first.
+func (f fleet) readUsage(t *testing.T, s server) usage {
 	t.Helper()
-	w := work{calls: map[string]int{}, ops: s.ops()}
+	w := usage{calls: map[string]int{}, ops: s.ops()}
 	w.host, w.plugin = f.cpu(t)
 	if s.cpu != nil {
 		w.server = s.cpu()
@@ -158,9 +157,9 @@ func (f fleet) look(t *testing.T, s server) work {
 	return w
 }
 
-// since is what was done since an earlier look.
-func (w work) since(before work) work {
-	d := work{w.host - before.host, w.plugin - before.plugin, w.server - before.server, map[string]int{}, map[string]operation{}}
+// since returns the difference from an earlier reading.
+func (w usage) since(before usage) usage {
+	d := usage{w.host - before.host, w.plugin - before.plugin, w.server - before.server, map[string]int{}, map[string]operation{}}
 	for verb, n := range w.calls {
 		d.calls[verb] = n - before.calls[verb]
 	}
@@ -172,8 +171,8 @@ func (w work) since(before work) work {
 	return d
 }
 
-// text tells it per run.
-func (w work) text(runs int) string {
+// format describes the usage, averaged over the given number of runs.
+func (w usage) format(runs int) string {
 	var b strings.Builder
 	per := func(n float64) float64 { return n / float64(runs) }
 	all := 0
@@ -182,7 +181,7 @@ func (w work) text(runs int) string {
 		all += w.calls[verb]
 		fmt.Fprintf(&b, " %s %.3f", verb, per(float64(w.calls[verb])))
 	}
-	fmt.Fprintf(&b, ", together %.2f\nprocessor time: hosts %v, plugins %v, server %v; per run %.0f, %.0f, %.0f µs",
+	fmt.Fprintf(&b, ", together %.2f\nCPU time: hosts %v, plugins %v, server %v; per run %.0f, %.0f, %.0f µs",
 		per(float64(all)), w.host, w.plugin, w.server.Round(10*time.Millisecond),
 		per(float64(w.host.Microseconds())), per(float64(w.plugin.Microseconds())), per(float64(w.server.Microseconds())))
 	names := slices.SortedFunc(maps.Keys(w.ops), func(x, y string) int {

@@ -14,28 +14,28 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// counts is what an instance did since its start.
+// counts holds an instance's counters since it started.
 type counts struct {
 	Calls    map[string]int // by verb
 	Verdicts map[string]int // of claims
-	Failed   map[string]int // calls without an answer, by verb
+	Failed   map[string]int // calls that returned an error, by verb
 	Events   map[string]int // of the scheduler, by type
 	Refused  map[string]int // heartbeats and finishes, by verb
-	Flying   int            // claims and finishes that wait for their answers
+	InFlight int            // claims and finishes that await a response
 
 	Started   int // handlers
 	Takeovers int // handlers of a second or later attempt
 	Recorded  int // finishes
 	Holding   int // handlers of held jobs
-	Cancelled int // of them, by another cause than the end
+	Cancelled int // handlers of held jobs that were canceled before shutdown
 
 	LastWon       time.Time     // when the last grant arrived
-	SlowestBeat   time.Duration // the longest time that a heartbeat waited for its answer
+	SlowestBeat   time.Duration // the longest latency of a heartbeat
 	SlowestClaim  time.Duration
 	SlowestFinish time.Duration
 }
 
-// countingStore is a plugin whose calls are counted.
+// countingStore wraps a plugin client and counts its calls.
 type countingStore struct {
 	*storekit.Client
 	mu     sync.Mutex
@@ -49,52 +49,52 @@ func newCountingStore(c *storekit.Client) *countingStore {
 	}}
 }
 
-// told notes an event of the scheduler.
-func (s *countingStore) told(e core.Event) {
+// onEvent counts a scheduler event.
+func (s *countingStore) onEvent(e core.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.c.Events[strings.TrimPrefix(fmt.Sprintf("%T", e), "core.")]++
 }
 
-// began notes a call, and ended its answer.
-func (s *countingStore) began(verb string, flies bool) time.Time {
+// callStarted counts a call and returns its start time.
+func (s *countingStore) callStarted(verb string, trackInFlight bool) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.c.Calls[verb]++
-	if flies {
-		s.c.Flying++
+	if trackInFlight {
+		s.c.InFlight++
 	}
 	return time.Now()
 }
 
-// ended is called with s.mu held.
-func (s *countingStore) ended(verb string, began time.Time, err error, flies bool, slowest *time.Duration) {
+// callEnded records the result and latency of a call. The caller must hold s.mu.
+func (s *countingStore) callEnded(verb string, began time.Time, err error, trackInFlight bool, slowest *time.Duration) {
 	if err != nil {
 		s.c.Failed[verb]++
 	}
-	if flies {
-		s.c.Flying--
+	if trackInFlight {
+		s.c.InFlight--
 	}
 	*slowest = max(*slowest, time.Since(began))
 }
 
-// Batches are how core writes to a plugin.
+// Batches wraps the batch functions, which core uses for all writes to a plugin.
 func (s *countingStore) Batches() store.Batches {
 	b := s.Client.Batches()
 	return store.Batches{
 		Of: s,
-		Claim: counted(s, "claim", true, &s.c.SlowestClaim, b.Claim, func(a store.ClaimAnswer) {
+		Claim: countBatch(s, "claim", true, &s.c.SlowestClaim, b.Claim, func(a store.ClaimAnswer) {
 			s.c.Verdicts[a.Verdict.String()]++
 			if a.Verdict == store.VerdictWon {
 				s.c.LastWon = time.Now()
 			}
 		}),
-		Heartbeat: counted(s, "heartbeat", false, &s.c.SlowestBeat, b.Heartbeat, func(a store.HeartbeatAnswer) {
+		Heartbeat: countBatch(s, "heartbeat", false, &s.c.SlowestBeat, b.Heartbeat, func(a store.HeartbeatAnswer) {
 			if !a.Renewed {
 				s.c.Refused["heartbeat"]++
 			}
 		}),
-		Finish: counted(s, "finish", true, &s.c.SlowestFinish, b.Finish, func(a store.FinishAnswer) {
+		Finish: countBatch(s, "finish", true, &s.c.SlowestFinish, b.Finish, func(a store.FinishAnswer) {
 			if a.Recorded {
 				s.c.Recorded++
 			} else {
@@ -106,19 +106,20 @@ func (s *countingStore) Batches() store.Batches {
 
 type batchVerb[Q, A any] = func(context.Context, []Q) []store.Result[A]
 
-// counted notes each request of a batch as a call. note is called with s.mu held.
-func counted[Q, A any](s *countingStore, verb string, flies bool, slowest *time.Duration, ask batchVerb[Q, A], note func(A)) batchVerb[Q, A] {
+// countBatch wraps send to count each request of a batch as one call. onAnswer is called with s.mu
+// held.
+func countBatch[Q, A any](s *countingStore, verb string, trackInFlight bool, slowest *time.Duration, send batchVerb[Q, A], onAnswer func(A)) batchVerb[Q, A] {
 	return func(ctx context.Context, qs []Q) []store.Result[A] {
 		var began time.Time
 		for range qs {
-			began = s.began(verb, flies)
+			began = s.callStarted(verb, trackInFlight)
 		}
-		results := ask(ctx, qs)
+		results := send(ctx, qs)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		for _, r := range results {
-			if s.ended(verb, began, r.Err, flies, slowest); r.Err == nil {
-				note(r.Answer)
+			if s.callEnded(verb, began, r.Err, trackInFlight, slowest); r.Err == nil {
+				onAnswer(r.Answer)
 			}
 		}
 		return results
@@ -126,25 +127,25 @@ func counted[Q, A any](s *countingStore, verb string, flies bool, slowest *time.
 }
 
 func (s *countingStore) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	began := s.began("unfinished", false)
+	began := s.callStarted("unfinished", false)
 	a, err := s.Client.Unfinished(ctx, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ended("unfinished", began, err, false, new(time.Duration))
+	s.callEnded("unfinished", began, err, false, new(time.Duration))
 	return a, err
 }
 
 func (s *countingStore) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
-	began := s.began("history", false)
+	began := s.callStarted("history", false)
 	a, err := s.Client.History(ctx, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ended("history", began, err, false, new(time.Duration))
+	s.callEnded("history", began, err, false, new(time.Duration))
 	return a, err
 }
 
-// started notes a handler of the burst.
-func (s *countingStore) started(run core.Run, keep bool) {
+// recordStart counts the start of a burst job. If keep is set, it also records the start delay.
+func (s *countingStore) recordStart(run core.Run, keep bool) {
 	late := time.Since(run.ScheduledAt)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,8 +158,8 @@ func (s *countingStore) started(run core.Run, keep bool) {
 	}
 }
 
-// holding notes a handler that lasts to the end.
-func (s *countingStore) holding(run core.Run) {
+// recordHeld counts the start of a held job, which runs until shutdown.
+func (s *countingStore) recordHeld(run core.Run) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.c.Holding++
@@ -167,7 +168,7 @@ func (s *countingStore) holding(run core.Run) {
 	}
 }
 
-func (s *countingStore) cancelled(error) {
+func (s *countingStore) recordCancel(error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.c.Cancelled++
@@ -176,7 +177,7 @@ func (s *countingStore) cancelled(error) {
 func (s *countingStore) report() hostReport {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c := s.c // encoded after the lock is given back
+	c := s.c // copy the maps, because the report is encoded after the lock is released
 	c.Calls, c.Verdicts, c.Failed = maps.Clone(c.Calls), maps.Clone(c.Verdicts), maps.Clone(c.Failed)
 	c.Events, c.Refused = maps.Clone(c.Events), maps.Clone(c.Refused)
 	starts := map[int64][]int32{}

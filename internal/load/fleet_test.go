@@ -20,7 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 )
 
-// member is an instance in a process of its own.
+// member is an instance that runs as a child process.
 type member struct {
 	cmd   *exec.Cmd
 	in    io.WriteCloser
@@ -28,17 +28,17 @@ type member struct {
 	last  hostReport
 }
 
-// fleet is the instances of a service.
+// fleet holds the instances of a service.
 type fleet []*member
 
-// launch starts instances. watchDir is where they leave their vital signs; empty for
-// nowhere.
+// launch starts one instance per configuration. If watchDir is not empty, the processes write their
+// resource samples and profiles there.
 func launch(t *testing.T, watchDir string, cfgs ...hostConfig) fleet {
 	t.Helper()
 	var f fleet
 	for i, cfg := range cfgs {
 		cfg.Name = fmt.Sprintf("instance %d", i+1)
-		cfg.Timing.Overlap, cfg.HeldTiming.Overlap = core.OverlapSkip, core.OverlapSkip // the default; zero has no spelling
+		cfg.Timing.Overlap, cfg.HeldTiming.Overlap = core.OverlapSkip, core.OverlapSkip // set the default explicitly, because the zero value cannot be encoded
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), envHost+"=1")
 		if watchDir != "" {
@@ -60,7 +60,7 @@ func launch(t *testing.T, watchDir string, cfgs ...hostConfig) fleet {
 		m := &member{cmd: cmd, in: in, lines: bufio.NewReaderSize(out, 1<<20)}
 		f = append(f, m)
 		t.Cleanup(func() {
-			cmd.Process.Kill() // if the test did not end it
+			cmd.Process.Kill() // in case the test did not stop it
 			cmd.Wait()
 		})
 		if err := json.NewEncoder(in).Encode(cfg); err != nil {
@@ -70,22 +70,22 @@ func launch(t *testing.T, watchDir string, cfgs ...hostConfig) fleet {
 	return f
 }
 
-// patience is how long an instance may take for an answer, or to end. One that hangs is
-// killed, and what waits for it fails.
-const patience = 2 * time.Minute
+// hangTimeout is how long an instance may take to respond or to exit. After that, all instances are
+// killed, which fails the waiting call.
+const hangTimeout = 2 * time.Minute
 
-func (f fleet) hurry() (stop func() bool) {
-	return time.AfterFunc(patience, func() {
+func (f fleet) killOnHang() (stop func() bool) {
+	return time.AfterFunc(hangTimeout, func() {
 		for _, m := range f {
 			m.cmd.Process.Kill() // an error means that it has ended
 		}
 	}).Stop
 }
 
-// ask gets a report of every instance.
-func (f fleet) ask(t *testing.T) {
+// refreshReports fetches a new report from every instance.
+func (f fleet) refreshReports(t *testing.T) {
 	t.Helper()
-	defer f.hurry()()
+	defer f.killOnHang()()
 	var wg sync.WaitGroup
 	errs := make([]error, len(f))
 	for i, m := range f {
@@ -111,7 +111,7 @@ func (f fleet) ask(t *testing.T) {
 	}
 }
 
-// sum adds up one figure of all instances' last reports.
+// sum adds up one counter over the latest reports.
 func (f fleet) sum(figure func(*counts) int) (n int) {
 	for _, m := range f {
 		n += figure(&m.last.Counts)
@@ -119,7 +119,7 @@ func (f fleet) sum(figure func(*counts) int) (n int) {
 	return n
 }
 
-// slowest is the greatest of one figure.
+// slowest returns the maximum of one latency over the latest reports.
 func (f fleet) slowest(figure func(*counts) time.Duration) (d time.Duration) {
 	for _, m := range f {
 		d = max(d, figure(&m.last.Counts))
@@ -127,7 +127,7 @@ func (f fleet) slowest(figure func(*counts) time.Duration) (d time.Duration) {
 	return d
 }
 
-// starts are how late the handlers of a slot started, in milliseconds, in order.
+// starts returns the sorted start delays of a slot's handlers, in milliseconds.
 func (f fleet) starts(slot int64) (all []int32) {
 	for _, m := range f {
 		all = append(all, m.last.Starts[slot]...)
@@ -136,7 +136,7 @@ func (f fleet) starts(slot int64) (all []int32) {
 	return all
 }
 
-// cpu is the processor time of hosts and of plugins so far, after a report.
+// cpu returns the total CPU time of the hosts and of the plugins. Call refreshReports first.
 func (f fleet) cpu(t *testing.T) (hosts, plugins time.Duration) {
 	t.Helper()
 	for _, m := range f {
@@ -149,7 +149,7 @@ func (f fleet) cpu(t *testing.T) (hosts, plugins time.Duration) {
 // end stops the instances gracefully.
 func (f fleet) end(t *testing.T) {
 	t.Helper()
-	defer f.hurry()()
+	defer f.killOnHang()()
 	for _, m := range f {
 		m.in.Close()
 	}
@@ -160,16 +160,16 @@ func (f fleet) end(t *testing.T) {
 	}
 }
 
-// cpuStep is the clock tick that /proc counts processor time in.
+// cpuStep is the resolution of CPU times in /proc.
 const cpuStep = 10 * time.Millisecond
 
-// processCPU is the processor time of a process so far, in whole steps.
+// processCPU returns the CPU time of a process, rounded down to cpuStep.
 func processCPU(t *testing.T, pid int) time.Duration {
 	t.Helper()
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if os.IsNotExist(err) {
 		if _, err := os.Stat("/proc/self/stat"); err != nil {
-			t.Skip("needs /proc: the processor time of other processes")
+			t.Skip("needs /proc to read the CPU time of other processes")
 		}
 	}
 	if err != nil {
@@ -187,8 +187,8 @@ func processCPU(t *testing.T, pid int) time.Duration {
 	return time.Duration(ticks) * cpuStep
 }
 
-// profile makes all processes that watch in dir write a CPU profile there until the
-// returned function is called.
+// profile starts CPU profiling in all processes that watch dir. The profiles are written to dir
+// when stop is called.
 func profile(t *testing.T, dir string) (stop func()) {
 	t.Helper()
 	marker := filepath.Join(dir, profileMarker)
@@ -197,17 +197,17 @@ func profile(t *testing.T, dir string) (stop func()) {
 	}
 	return func() {
 		os.Remove(marker)
-		time.Sleep(5 * watchEvery / 2) // they look so often; then the files are written
+		time.Sleep(5 * watchEvery / 2) // give the processes time to notice and to write their profiles
 	}
 }
 
-// patient asks until the condition holds.
-func (f fleet) patient(t *testing.T, what string, within time.Duration, holds func() bool) {
+// waitFor refreshes the reports until the condition holds, or fails the test on timeout.
+func (f fleet) waitFor(t *testing.T, what string, within time.Duration, holds func() bool) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
 	for {
-		f.ask(t)
+		f.refreshReports(t)
 		if holds() {
 			return
 		}
@@ -217,7 +217,7 @@ func (f fleet) patient(t *testing.T, what string, within time.Duration, holds fu
 				c := m.last.Counts
 				t.Logf("instance %d: %+v", i+1, c)
 			}
-			t.Fatalf("not within %v: %s", within, what)
+			t.Fatalf("timed out after %v waiting for %s", within, what)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

@@ -15,37 +15,37 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// hostConfig says what an instance runs. It is the first line on its standard input;
-// each later line asks for a report, and the end of the input ends the instance.
+// hostConfig configures an instance. It is the first line on the instance's standard input. Each
+// later line requests a report, and the instance exits at the end of the input.
 type hostConfig struct {
 	Name   string
 	Plugin pluginConfig
 
-	Jobs   int             // so many jobs; burstJob names them
+	Jobs   int             // number of burst jobs, named by burstJob
 	Slots  hostprog.Series // when they are due
-	Takes  time.Duration   // a run of them
+	Takes  time.Duration   // duration of each run
 	Timing core.Timing
 
-	Held       int // so many jobs "held/n", due at HeldSlot, whose runs last to the end
+	Held       int // number of jobs named held/N, which are due at HeldSlots and run until shutdown
 	HeldSlots  hostprog.Series
 	HeldTiming core.Timing
 }
 
-// pluginConfig is what of a storekit.Plugin differs between stores.
+// pluginConfig holds the fields of storekit.Plugin that depend on the store.
 type pluginConfig struct {
 	Name   string
 	Config map[string]any
 	Env    []string
 }
 
-// hostReport is the answer to each line.
+// hostReport is an instance's response to a report request.
 type hostReport struct {
 	PluginPID int
 	Counts    counts
-	Starts    map[int64][]int32 // where the slots are counted: of each, milliseconds from it to the handlers' starts
+	Starts    map[int64][]int32 // slot -> start delays in milliseconds; only for schedules with a finite Count
 }
 
-// hostMain is an instance.
+// hostMain is the main function of an instance.
 func hostMain(in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, 1<<20)
@@ -63,7 +63,7 @@ func hostMain(in io.Reader, out io.Writer) error {
 	}
 	defer client.Close()
 	st := newCountingStore(client)
-	s, err := core.New(st, core.Options{Instance: cfg.Name, Logger: quiet, OnEvent: st.told})
+	s, err := core.New(st, core.Options{Instance: cfg.Name, Logger: quiet, OnEvent: st.onEvent})
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func burstJob(i int) string { return fmt.Sprintf("burst/%06d", i) }
 func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
 	for i := range cfg.Jobs {
 		err := s.Add(core.Job{Name: burstJob(i), Schedule: cfg.Slots, Timing: cfg.Timing, Handler: func(ctx context.Context, run core.Run) error {
-			st.started(run, cfg.Slots.Count > 0)
+			st.recordStart(run, cfg.Slots.Count > 0)
 			if cfg.Takes > 0 {
 				time.Sleep(cfg.Takes)
 			}
@@ -102,10 +102,10 @@ func (cfg *hostConfig) add(s *core.Scheduler, st *countingStore) error {
 	}
 	for i := range cfg.Held {
 		err := s.Add(core.Job{Name: fmt.Sprintf("held/%06d", i), Schedule: cfg.HeldSlots, Timing: cfg.HeldTiming, Handler: func(ctx context.Context, run core.Run) error {
-			st.holding(run)
+			st.recordHeld(run)
 			<-ctx.Done()
 			if cause := context.Cause(ctx); !errors.Is(cause, core.ErrStopped) {
-				st.cancelled(cause)
+				st.recordCancel(cause)
 			}
 			return nil
 		}})

@@ -14,10 +14,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestWatchingCostsACallPerHeartbeat: an instance that watches another's runs asks the
-// store once a heartbeat, for all of them, and for nothing else; counted where the
-// calls enter the plugin's host, and by the server. (core's own test counts them on a
-// clock of its own: exactly one.)
+// TestWatchingCostsACallPerHeartbeat checks that a standby instance makes one Unfinished call per
+// heartbeat interval for all watched runs, and no other calls. It counts calls both in the host and
+// on the server. A test in core checks the exact count in virtual time.
 func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes ten heartbeats and a server")
@@ -46,25 +45,24 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 		}
 	}
 	f := launch(t, "", cfg)
-	asked := func() int { return f.sum(func(c *counts) int { return c.Calls["unfinished"] }) }
-	f.patient(t, "it asked for the second time", time.Minute, func() bool { return asked() >= 2 })
-	begin := time.Now() // before the report that is counted from: looking at the server takes its time
-	f.ask(t)
-	before, first := f.look(t, s), asked()
-	f.patient(t, "it asked ten times more", time.Minute, func() bool { return asked() >= first+beats })
-	done, took := f.look(t, s).since(before), time.Since(begin)
-	// The least time that so many calls can take: they are a heartbeat apart, and the
-	// first may have been near its end.
+	recalls := func() int { return f.sum(func(c *counts) int { return c.Calls["unfinished"] }) }
+	f.waitFor(t, "the second Unfinished call", time.Minute, func() bool { return recalls() >= 2 })
+	begin := time.Now() // before the baseline report, because reading the server's counters takes time
+	f.refreshReports(t)
+	before, first := f.readUsage(t, s), recalls()
+	f.waitFor(t, "ten more Unfinished calls", time.Minute, func() bool { return recalls() >= first+beats })
+	done, took := f.readUsage(t, s).since(before), time.Since(begin)
+	// Calls are at least one heartbeat interval apart, so n calls span at least n-1 intervals.
 	if n := done.calls["unfinished"]; took < time.Duration(n-1)*beat {
-		t.Errorf("%d calls in %v; want one a heartbeat of %v", n, took, beat)
+		t.Errorf("%d calls in %v; want at most one every %v", n, took, beat)
 	}
 	for verb, n := range done.calls {
 		if verb != "unfinished" && n > 0 {
-			t.Errorf("%d calls of %s; an instance that only watches makes none", n, verb)
+			t.Errorf("%d calls of %s; want none from a standby instance", n, verb)
 		}
 	}
-	// A list of the runs, and a script for each job that has one; the server may be a
-	// call ahead of what was counted.
+	// Each call runs one script to list the runs and one per job with a run. The server's count may
+	// include one more call than the host's.
 	n := int64(done.calls["unfinished"])
 	if scripts := done.ops["evalsha"].n; scripts < n || scripts > (n+1)*(1+runs) {
 		t.Errorf("%d calls were %d scripts on the server; want up to %d", n, scripts, n*(1+runs))
@@ -73,31 +71,30 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	f.end(t)
 }
 
-// TestBudgetIdle: 100 000 jobs that wait, through a real plugin: the processor time of
-// host and plugin together.
+// TestBudgetIdle measures the combined CPU use of a host and its plugin with 100,000 idle jobs.
 func TestBudgetIdle(t *testing.T) {
 	budget.Only(t)
 	const (
 		idle  = 10 * time.Second
-		lease = 10 * time.Second // a third of the default: a sweep falls into each measurement
+		lease = 10 * time.Second // a third of the default, so that the measurement includes one sweep
 	)
 	s := newServer(t, "sqlite")
 	far := time.Now().Add(1000 * 24 * time.Hour).UnixMilli()
 	f := launch(t, "", hostConfig{Plugin: s.plugin, Jobs: 100_000, Slots: hostprog.Series{First: far, Every: time.Hour, Count: 1}, Timing: core.Timing{Lease: lease}})
-	f.patient(t, "it holds its jobs and looked for runs to take over", time.Minute, func() bool {
+	f.waitFor(t, "the first sweep for runs to take over", time.Minute, func() bool {
 		return f.sum(func(c *counts) int { return c.Calls["unfinished"] }) > 0
 	})
-	time.Sleep(2 * time.Second) // what adding them left to the garbage collector
-	f.ask(t)
-	before := f.look(t, s)
+	time.Sleep(2 * time.Second) // let the garbage collector clean up after adding the jobs
+	f.refreshReports(t)
+	before := f.readUsage(t, s)
 	time.Sleep(idle)
-	f.ask(t)
-	w := f.look(t, s).since(before)
+	f.refreshReports(t)
+	w := f.readUsage(t, s).since(before)
 	f.end(t)
 	if w.calls["unfinished"] != 1 {
-		t.Errorf("%d calls in a lease; want the one that looks for runs to take over", w.calls["unfinished"])
+		t.Errorf("%d Unfinished calls during one lease, want 1 sweep", w.calls["unfinished"])
 	}
-	most := w.host + w.plugin + 2*cpuStep // both are cut to whole steps
+	most := w.host + w.plugin + 2*cpuStep // an upper bound, because both times are rounded down
 	budget.Row(t, "load", "100 000 jobs that wait, host and plugin together, at most", 100*float64(most)/float64(idle), "% CPU", budget.AtMost(1),
 		fmt.Sprintf("host %v, plugin %v in %v, in steps of %v", w.host, w.plugin, idle, cpuStep))
 }

@@ -1,12 +1,11 @@
-// Package load plays the busy and the idle hours of a service: several instances,
-// each a process with a plugin of its own, against a real store.
+// Package load tests a service under heavy and idle load on a real store. Each instance is a
+// separate process with its own plugin. The scenarios are:
 //
-//   - The minute boundary: thousands of jobs due at one slot on every instance.
-//   - Idle: an instance that only watches; one with 100 000 jobs that wait.
-//   - Soak: a constant load for a long time, after which nothing may have grown.
+//   - Minute boundary: thousands of jobs are due at the same slot on every instance.
+//   - Idle: a standby instance, and an instance with 100,000 jobs that are not due.
+//   - Soak: a long constant load, during which resource use must not grow.
 //
-// Measurements are asked for by flags; docs/reference/benchmarks.md has the commands and what
-// they gave.
+// Flags enable the measurements. docs/reference/benchmarks.md has the commands and the results.
 package load
 
 import (
@@ -24,13 +23,13 @@ import (
 var (
 	backend   = flag.String("backend", "", "the store: redis, postgres or sqlite")
 	instances = flag.Int("instances", 3, "how many instances, each a process with its plugin")
-	jobs      = flag.Int("jobs", 10_000, "how many jobs are due at once")
+	jobs      = flag.Int("jobs", 10_000, "how many jobs are due simultaneously")
 	profiles  = flag.String("profiles", "", "a directory for CPU profiles of hosts and plugins during the load")
 )
 
 const (
 	envHost  = "ANARCHON_LOAD_HOST"  // makes this binary an instance
-	envWatch = "ANARCHON_LOAD_WATCH" // a directory where hosts and plugins leave their vital signs
+	envWatch = "ANARCHON_LOAD_WATCH" // directory to which hosts and plugins write their resource samples
 )
 
 func TestMain(m *testing.M) {
@@ -41,7 +40,7 @@ func TestMain(m *testing.M) {
 	if dir := os.Getenv(envWatch); dir != "" {
 		go watch(dir, role)
 	}
-	// The plugins are this binary too: nothing needs to be built.
+	// The plugins are embedded in the test binary, so nothing else needs to be built.
 	storekit.Embed(sqlitestore.New)
 	storekit.Embed(redisstore.New)
 	storekit.Embed(postgresstore.New)

@@ -17,23 +17,23 @@ import (
 	"github.com/anarchon-go/anarchon/internal/containertest"
 )
 
-// server is a store under load, looked at from its own side.
+// server gives access to the server-side statistics of a store.
 type server struct {
 	plugin pluginConfig
-	cpu    func() time.Duration        // of the server so far; nil if it has no process of its own
-	ops    func() map[string]operation // what it did so far, by its own count
-	size   func() map[string]int64     // what its data take
-	tidy   func()                      // what the server does by itself once a minute; nil for nothing
-	read   func(from, to int)          // the least read that tells of these jobs' newest slots; nil if none is known
+	cpu    func() time.Duration        // total CPU time; nil if the store has no server process
+	ops    func() map[string]operation // the server's own operation counters
+	size   func() map[string]int64     // size of the stored data
+	tidy   func()                      // runs the server's periodic maintenance; may be nil
+	read   func(from, to int)          // the cheapest read of these jobs' latest slots; may be nil
 }
 
-// operation is one kind of what a server does.
+// operation holds the counters of one kind of server operation.
 type operation struct {
 	n    int64
-	took time.Duration // altogether, if the server counts it
+	took time.Duration // total time, if the server reports it
 }
 
-// newServer starts the server of a backend; it is removed with the test.
+// newServer starts the server of a backend and removes it when the test ends.
 func newServer(t *testing.T, backend string) server {
 	t.Helper()
 	switch backend {
@@ -48,8 +48,7 @@ func newServer(t *testing.T, backend string) server {
 	return server{}
 }
 
-// containerCPU reads the processor time of a container from its control group, of
-// either version.
+// containerCPU reads a container's CPU time from cgroup v1 or v2.
 func containerCPU(t *testing.T, c *containers.Container) time.Duration {
 	t.Helper()
 	out, err := c.Exec(t.Context(), "sh", "-c", "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'")
@@ -58,12 +57,12 @@ func containerCPU(t *testing.T, c *containers.Container) time.Duration {
 	}
 	ns, err := strconv.ParseInt(strings.TrimSpace(out), 10, 64)
 	if err != nil {
-		t.Fatalf("processor time of the container: %v", err)
+		t.Fatalf("CPU time of the container: %v", err)
 	}
 	return time.Duration(ns)
 }
 
-// newRedis has the settings that docs/stores/redis.md asks for: nothing acknowledged is lost.
+// newRedis starts Redis with the durable settings that docs/stores/redis.md recommends.
 func newRedis(t *testing.T) server {
 	c := containertest.Start(t, containers.Spec{
 		Image:   "redis-8.6",
@@ -124,7 +123,7 @@ func newRedis(t *testing.T) server {
 	}
 }
 
-// newPostgres has PostgreSQL's own settings, and counts statements.
+// newPostgres starts PostgreSQL with its default durability settings and statement statistics.
 func newPostgres(t *testing.T) server {
 	c := containertest.Start(t, containers.Spec{
 		Image:   "postgres-18",
@@ -166,7 +165,7 @@ func newPostgres(t *testing.T) server {
 			}
 			return ops
 		},
-		tidy: func() { // as autovacuum does, which also makes the server plan its queries anew
+		tidy: func() { // like autovacuum, this also invalidates cached query plans
 			if _, err := conn.Exec(context.Background(), "VACUUM ANALYZE anarchon.job, anarchon.attempt"); err != nil {
 				t.Fatal(err)
 			}

@@ -16,18 +16,18 @@ import (
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 )
 
-var soak = flag.Duration("soak", 0, "soak: how long; 0 for some seconds on SQLite, which judge no growth")
+var soak = flag.Duration("soak", 0, "soak: duration; 0 runs a few seconds on SQLite without checking for growth")
 
 const (
 	soakInstances = 2
-	soakJobs      = 500 // each second, asked for by two instances: 1 000 claims a second
+	soakJobs      = 500 // each due every second on two instances, which makes 1,000 claims per second
 	soakHistory   = 20
 	soakShort     = 5 * time.Second
 )
 
-// TestSoak: 1 000 claims a second for a long time. Half of them are won, run and
-// finished. Once the histories are full nothing grows: neither heap, goroutines and
-// file descriptors of hosts and plugins, nor the store's data.
+// TestSoak sends 1,000 claims per second for a long time. Half of them are granted, run and
+// finished. Once the histories are full, the stored data must not grow, nor may the heap,
+// goroutines and file descriptors of any process.
 func TestSoak(t *testing.T) {
 	span, name := *soak, *backend
 	if span == 0 {
@@ -45,18 +45,18 @@ func TestSoak(t *testing.T) {
 	}
 	cfg := hostConfig{Plugin: s.plugin, Jobs: soakJobs, Slots: hostprog.Series{First: time.Now().Add(2 * time.Second).UnixMilli(), Every: time.Second}, Timing: core.Timing{HistorySize: soakHistory}}
 	f := launch(t, dir, slices.Repeat([]hostConfig{cfg}, soakInstances)...)
-	f.patient(t, "the first runs ended", 30*time.Second, func() bool {
+	f.waitFor(t, "the first run to finish", 30*time.Second, func() bool {
 		return f.sum(func(c *counts) int { return c.Recorded }) > 0
 	})
 	begin := time.Now()
-	before := f.look(t, s)
+	before := f.readUsage(t, s)
 	recorded := f.sum(func(c *counts) int { return c.Recorded })
 	var sizes []map[string]int64
 	stopProfile := func() {}
 	for time.Since(begin) < span {
 		time.Sleep(min(5*time.Second, span))
 		sizes = append(sizes, s.size())
-		f.ask(t)
+		f.refreshReports(t)
 		if n := f.sum(func(c *counts) int { return c.Events["Lost"] }); n > 0 {
 			t.Fatalf("%d runs were lost", n)
 		}
@@ -68,18 +68,18 @@ func TestSoak(t *testing.T) {
 		}
 	}
 	stopProfile()
-	f.ask(t)
+	f.refreshReports(t)
 	took := time.Since(begin)
-	w := f.look(t, s).since(before)
+	w := f.readUsage(t, s).since(before)
 	runs := f.sum(func(c *counts) int { return c.Recorded }) - recorded
 	rate := float64(w.calls["claim"]) / took.Seconds()
 	t.Logf("%s: %v; %d claims, %.0f a second; %d runs", name, took.Round(time.Second), w.calls["claim"], rate, runs)
-	t.Log(w.text(runs))
+	t.Log(w.format(runs))
 	for i, m := range f {
 		t.Logf("instance %d: verdicts %v, failed %v, events %v", i+1, m.last.Counts.Verdicts, m.last.Counts.Failed, m.last.Counts.Events)
 	}
 	f.end(t)
-	if *soak == 0 { // how many a busy machine runs in some seconds says nothing
+	if *soak == 0 { // the throughput of a short run on a busy machine is not meaningful
 		if runs == 0 {
 			t.Error("no run ended")
 		}
@@ -97,45 +97,45 @@ func TestSoak(t *testing.T) {
 		if strings.HasSuffix(what, "-wal") {
 			more = 16 << 20 // SQLite's log keeps the size of the longest stretch without a checkpoint
 		}
-		flat(t, "store: "+what, v, 0.05, more)
+		checkNoGrowth(t, "store: "+what, v, 0.05, more)
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
 	if err != nil || len(files) != 2*soakInstances {
-		t.Fatalf("vital signs of %d processes, %v", len(files), err)
+		t.Fatalf("found resource samples of %d processes, %v", len(files), err)
 	}
 	for _, file := range files {
 		heap, goroutines, fds := readVitals(t, file)
-		who := strings.TrimSuffix(filepath.Base(file), ".jsonl")
-		flat(t, who+": bytes alive on the heap", heap, 0.15, 1<<20)
-		flat(t, who+": goroutines", goroutines, 0.15, 20)
-		flat(t, who+": file descriptors", fds, 0.05, 2)
+		process := strings.TrimSuffix(filepath.Base(file), ".jsonl")
+		checkNoGrowth(t, process+": bytes alive on the heap", heap, 0.15, 1<<20)
+		checkNoGrowth(t, process+": goroutines", goroutines, 0.15, 20)
+		checkNoGrowth(t, process+": file descriptors", fds, 0.05, 2)
 	}
 }
 
-// flat reports a series, and fails if it grew.
-func flat(t *testing.T, what string, v []float64, share, more float64) {
+// checkNoGrowth logs a series and fails the test if it grew.
+func checkNoGrowth(t *testing.T, what string, v []float64, share, more float64) {
 	t.Helper()
 	if len(v) < 9 {
-		t.Errorf("%s: %d values are too few to judge growth; soak longer", what, len(v))
+		t.Errorf("%s: %d values are too few to detect growth; increase -soak", what, len(v))
 		return
 	}
 	third := len(v) / 3
 	t.Logf("%-36s first third %.0f, second %.0f, last %.0f; from %.0f to %.0f in the last two",
-		what, middle(v[:third]), middle(v[third:2*third]), middle(v[2*third:]), slices.Min(v[third:]), slices.Max(v[third:]))
+		what, median(v[:third]), median(v[third:2*third]), median(v[2*third:]), slices.Min(v[third:]), slices.Max(v[third:]))
 	if grew(v, share, more) {
 		t.Errorf("%s grew", what)
 	}
 }
 
-// grew compares the medians of the second and the last third of a series: whether the
-// last is more by more than a share and a constant. The first third is for caches to
-// fill and histories to reach their size.
+// grew reports whether the median of the last third of v exceeds that of the middle third by more
+// than the fraction share plus the constant more. The first third is ignored, because caches and
+// histories are still filling.
 func grew(v []float64, share, more float64) bool {
 	third := len(v) / 3
-	return middle(v[2*third:]) > middle(v[third:2*third])*(1+share)+more
+	return median(v[2*third:]) > median(v[third:2*third])*(1+share)+more
 }
 
-func middle(v []float64) float64 { return slices.Sorted(slices.Values(v))[len(v)/2] }
+func median(v []float64) float64 { return slices.Sorted(slices.Values(v))[len(v)/2] }
 
 func readVitals(t *testing.T, file string) (heap, goroutines, fds []float64) {
 	t.Helper()
@@ -154,7 +154,7 @@ func readVitals(t *testing.T, file string) (heap, goroutines, fds []float64) {
 	return heap, goroutines, fds
 }
 
-// TestGrew: what grows is caught; what only swings, or rose at the beginning, is not.
+// TestGrew checks that steady growth is detected, and that oscillation and initial growth are not.
 func TestGrew(t *testing.T) {
 	series := func(f func(i float64) float64) (v []float64) {
 		for i := range 90 {

@@ -12,12 +12,12 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestVerdictCost: what a claim costs the server by its verdict, in full batches of
-// one caller that nobody disturbs; and what the least read costs that could tell a
-// loser that it lost. Of n instances' claims all but one in n lose.
+// TestVerdictCost measures the server's CPU time per claim for each verdict, with full batches from
+// a single caller. For comparison, it measures the cheapest read that could detect a lost claim.
+// Lost claims matter because with n instances, only one claim in n wins.
 func TestVerdictCost(t *testing.T) {
 	if !*boundary {
-		t.Skip("a measurement, which needs an idle machine: ask for it by -boundary -backend=redis")
+		t.Skip("benchmark that needs an idle machine; enable it with -boundary -backend=redis")
 	}
 	s := newServer(t, *backend)
 	if s.read == nil {
@@ -69,7 +69,7 @@ func TestVerdictCost(t *testing.T) {
 			{"finish", finish(slot)},
 			{"claim, finished", claim(slot, store.VerdictFinished)},
 		} {
-			if phase.call == nil { // one call for all jobs, by their names, as an instance that watches them asks
+			if phase.call == nil { // one call that names all jobs, as a standby instance sends it
 				measure(t, s, n, phase.name, func() { recall(t, c) })
 				continue
 			}
@@ -83,7 +83,7 @@ func TestVerdictCost(t *testing.T) {
 	}
 }
 
-// recall asks for the unfinished runs of all jobs.
+// recall queries the unfinished runs of all jobs.
 func recall(t *testing.T, c *storekit.Client) {
 	t.Helper()
 	var names []string
@@ -98,7 +98,7 @@ func recall(t *testing.T, c *storekit.Client) {
 	}
 }
 
-// measure reports what f took of the server.
+// measure logs the server CPU time and the elapsed time of f, per job.
 func measure(t *testing.T, s server, round int, what string, f func()) {
 	t.Helper()
 	cpu, begin := s.cpu(), time.Now()
@@ -106,10 +106,10 @@ func measure(t *testing.T, s server, round int, what string, f func()) {
 	took := time.Since(begin)
 	server := s.cpu() - cpu
 	per := func(d time.Duration) time.Duration { return (d / time.Duration(*jobs)).Round(100 * time.Nanosecond) }
-	t.Logf("round %d: %-16s %v of the server's processor each; %v altogether", round+1, what, per(server), per(took))
+	t.Logf("round %d: %-16s %v of server CPU time and %v elapsed per job", round+1, what, per(server), per(took))
 }
 
-// everyJob makes a call about each job, so many at a time that batches are full.
+// everyJob invokes call for each job, with enough concurrency to fill the batches.
 func everyJob(t *testing.T, call func(context.Context, int) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

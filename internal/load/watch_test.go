@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// vitals are the vital signs of a process at some time.
+// vitals is a sample of a process's resource use.
 type vitals struct {
 	At         time.Time
-	Heap       uint64 // bytes that the last garbage collection found alive
+	Heap       uint64 // live bytes after the last garbage collection
 	Goroutines int
 	FDs        int
 }
@@ -22,11 +22,11 @@ type vitals struct {
 const (
 	watchEvery    = 200 * time.Millisecond
 	vitalsEvery   = 2 * time.Second
-	profileMarker = "profile" // while this file is there, CPU profiles are made
+	profileMarker = "profile" // CPU profiling is on while a file with this name exists
 )
 
-// watch writes this process's vital signs to a file of its own in dir, one JSON
-// object a line, and a CPU profile while it is asked for.
+// watch periodically appends this process's vitals to a JSON lines file in dir. It also records a
+// CPU profile while profileMarker exists.
 func watch(dir, role string) {
 	name := filepath.Join(dir, fmt.Sprintf("%s-%d", role, os.Getpid()))
 	f, err := os.OpenFile(name+".jsonl", os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
