@@ -1,5 +1,5 @@
-// Package archtest proves the direction of the dependencies: plugins → storekit
-// → core, conformance → storekit and core, core → the standard library alone.
+// Package archtest checks the direction of imports: plugins → storekit → core, conformance →
+// storekit and core, and core → the standard library only.
 package archtest
 
 import (
@@ -20,33 +20,33 @@ import (
 
 const module = "github.com/anarchon-go/anarchon"
 
-// layer says what the packages of one top-level folder may import.
+// layer defines what the packages of one top-level folder may import.
 type layer struct {
-	folders  []string // of this module
-	outside  bool     // modules other than this one and the standard library
-	testOnly []string // import paths that tests may use besides, each for a reason
+	folders  []string // top-level folders of this module
+	outside  bool     // whether third-party modules are allowed
+	testOnly []string // additional import paths that only tests may use
 }
 
-// layers has a line for every top-level folder; a new folder must be added here,
-// so that its place is a decision. A plugin may import itself, not its
-// neighbours: see allowed.
+// layers has an entry for every top-level folder. A new folder must be added here, which forces a
+// decision about its dependencies. A plugin may import its own packages, but not other plugins; see
+// checkImport.
 var layers = map[string]layer{
 	"core": {folders: []string{"core"},
-		// How a budget is stated is the same everywhere.
+		// All packages use the same helper for performance budgets.
 		testOnly: []string{module + "/internal/budget"}},
 	"storekit": {folders: []string{"core", "storekit", "internal"}, outside: true},
 	"conformance": {folders: []string{"core", "storekit", "conformance", "internal"}, outside: true,
-		// The kit proves itself on the plugin that needs no server.
+		// The suite's own tests use the SQLite plugin, because it needs no server.
 		testOnly: []string{module + "/plugins/sqlite"}},
 	"plugins": {folders: []string{"core", "storekit", "internal"}, outside: true,
-		// A plugin's own tests may run the kit.
+		// A plugin's tests may run the conformance suite.
 		testOnly: []string{module + "/conformance"}},
 	"telemetry": {folders: []string{"core", "storekit", "telemetry", "internal"}, outside: true},
 	"status":    {folders: []string{"core", "status", "internal"}},
 	"cmd":       {folders: []string{"core", "storekit", "conformance", "plugins", "status", "cmd", "internal"}, outside: true},
 	"examples":  {folders: []string{"core", "storekit", "conformance", "plugins", "telemetry", "status", "examples", "internal"}, outside: true},
 	"scripts": {folders: []string{"internal"},
-		// What is compiled before the first test is small; its tests compare it with the kit.
+		// Scripts must compile quickly, so only their tests may import the suite.
 		testOnly: []string{module + "/conformance"}},
 	"internal": {folders: []string{"core", "storekit", "internal"}, outside: true,
 		testOnly: []string{module + "/conformance", module + "/plugins", module + "/cmd", module + "/examples", module + "/telemetry"}},
@@ -63,15 +63,15 @@ var testSupport = []string{
 	module + "/internal/upgradetest/metrics",
 }
 
-// importing is one import statement, reduced to what the rules look at.
-type importing struct {
+// importEdge describes one import statement.
+type importEdge struct {
 	from, to string // import paths
-	std      bool   // to is of the standard library
+	std      bool   // to is in the standard library
 	test     bool   // from a _test.go file
 }
 
-// allowed returns nil, or the rule that the import breaks.
-func allowed(i importing) error {
+// checkImport returns an error that names the rule that the import violates, or nil.
+func checkImport(i importEdge) error {
 	if i.std {
 		return nil
 	}
@@ -79,7 +79,7 @@ func allowed(i importing) error {
 	folder, rest, _ := strings.Cut(from, "/")
 	l, ok := layers[folder]
 	if !ok {
-		return fmt.Errorf("folder %q has no line in layers: say what it may import", folder)
+		return fmt.Errorf("folder %q is missing from layers; add an entry that lists what it may import", folder)
 	}
 	under := func(p string) bool { return within(i.to, p) }
 	forTests := i.test || slices.Contains(testSupport, i.from)
@@ -94,7 +94,7 @@ func allowed(i importing) error {
 		if l.outside {
 			return nil
 		}
-		return fmt.Errorf("%s imports the standard library and itself only", folder)
+		return fmt.Errorf("%s must not import third-party modules", folder)
 	}
 	if folder == "plugins" {
 		plugin, _, _ := strings.Cut(rest, "/")
@@ -119,16 +119,16 @@ func TestImportsPointOneWay(t *testing.T) {
 	}
 	for file, ofFile := range imports {
 		for _, i := range ofFile {
-			if err := allowed(i); err != nil {
+			if err := checkImport(i); err != nil {
 				t.Errorf("%s imports %s: %v", file, i.to, err)
 			}
 		}
 	}
 }
 
-// TestMapSaysTheRules: the map in CONTRIBUTING.md has a row for each folder of the product, and
-// names what it may import, apart from itself and internal.
-func TestMapSaysTheRules(t *testing.T) {
+// TestContributingMatchesLayers checks that the table in CONTRIBUTING.md has a row for each product
+// folder and lists the same allowed imports as layers, apart from the folder itself and internal.
+func TestContributingMatchesLayers(t *testing.T) {
 	text, err := os.ReadFile("../../CONTRIBUTING.md")
 	if err != nil {
 		t.Fatal(err)
@@ -149,13 +149,13 @@ func TestMapSaysTheRules(t *testing.T) {
 	}
 }
 
-// TestServiceNeedsNoCgo: a service that embeds core and storekit builds without
-// a C compiler; the SQLite driver stays in its plugin.
+// TestServiceNeedsNoCgo checks that core and storekit build without a C compiler. Only the SQLite
+// plugin may depend on the SQLite driver.
 func TestServiceNeedsNoCgo(t *testing.T) {
-	moduleImports(t) // reads every source file, so that a change of one makes a cached result stale
+	moduleImports(t) // read every source file, so that any change invalidates the test cache
 	args := []string{"list", "-deps", "-f", "{{if not .Standard}}{{if .CgoFiles}}{{.ImportPath}}{{end}}{{end}}", module + "/core/...", module + "/storekit/..."}
 	cmd := exec.CommandContext(t.Context(), "go", args...)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=1") // else go list hides them
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=1") // otherwise go list omits cgo files
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -167,10 +167,10 @@ func TestServiceNeedsNoCgo(t *testing.T) {
 	}
 }
 
-// TestStatusPageIsLight: a service that shows it depends on the standard library and core, also
-// through what the page shares with the command.
+// TestStatusPageIsLight checks that package status depends, even indirectly, only on the standard
+// library, core and internal/overview.
 func TestStatusPageIsLight(t *testing.T) {
-	moduleImports(t) // as above
+	moduleImports(t) // invalidate the test cache on any source change
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", module+"/status").Output()
 	if err != nil {
 		t.Fatal(err)
@@ -186,39 +186,39 @@ func TestAllowed(t *testing.T) {
 	m := func(p string) string { return module + "/" + p }
 	tests := []struct {
 		name string
-		imp  importing
+		imp  importEdge
 		want bool
 	}{
-		{"core → standard library", importing{m("core"), "context", true, false}, true},
-		{"core → core", importing{m("core"), m("core/store"), false, false}, true},
-		{"core → storekit", importing{m("core/cron"), m("storekit"), false, false}, false},
-		{"core → another module", importing{m("core"), "google.golang.org/grpc", false, false}, false},
-		{"core's tests → another module", importing{m("core"), "pgregory.net/rapid", false, true}, false},
-		{"storekit → core", importing{m("storekit"), m("core/store"), false, false}, true},
-		{"storekit → another module", importing{m("storekit"), "google.golang.org/grpc", false, false}, true},
-		{"storekit → plugins", importing{m("storekit"), m("plugins/sqlite/sqlitestore"), false, false}, false},
-		{"storekit → conformance", importing{m("storekit"), m("conformance"), false, true}, false},
-		{"conformance → storekit", importing{m("conformance/faults"), m("storekit"), false, false}, true},
-		{"conformance → plugins", importing{m("conformance"), m("plugins/sqlite/sqlitestore"), false, false}, false},
-		{"plugin → itself", importing{m("plugins/sqlite"), m("plugins/sqlite/sqlitestore"), false, false}, true},
-		{"plugin → neighbour", importing{m("plugins/sqlite"), m("plugins/redis/redisstore"), false, false}, false},
-		{"plugin → a neighbour with the same start", importing{m("plugins/sql"), m("plugins/sqlite"), false, false}, false},
-		{"plugin → conformance", importing{m("plugins/sqlite"), m("conformance"), false, false}, false},
-		{"plugin's tests → conformance", importing{m("plugins/sqlite"), m("conformance"), false, true}, true},
-		{"telemetry → core", importing{m("telemetry"), m("core"), false, false}, true},
-		{"cmd → telemetry", importing{m("cmd/anarchon"), m("telemetry"), false, false}, false},
-		{"example → telemetry", importing{m("examples/telemetry"), m("telemetry"), false, false}, true},
-		{"core → telemetry", importing{m("core"), m("telemetry"), false, false}, false},
-		{"storekit → telemetry", importing{m("storekit"), m("telemetry"), false, false}, false},
-		{"test support → conformance", importing{m("internal/containertest"), m("conformance/containers"), false, false}, true},
-		{"internal → conformance", importing{m("internal/overview"), m("conformance/containers"), false, false}, false},
-		{"plugin → test support", importing{m("plugins/sqlite"), m("internal/containertest"), false, false}, false},
-		{"plugin's tests → test support", importing{m("plugins/sqlite"), m("internal/containertest"), false, true}, true},
-		{"unknown folder", importing{m("newfolder/x"), m("core"), false, false}, false},
+		{"core → standard library", importEdge{m("core"), "context", true, false}, true},
+		{"core → core", importEdge{m("core"), m("core/store"), false, false}, true},
+		{"core → storekit", importEdge{m("core/cron"), m("storekit"), false, false}, false},
+		{"core → another module", importEdge{m("core"), "google.golang.org/grpc", false, false}, false},
+		{"core's tests → another module", importEdge{m("core"), "pgregory.net/rapid", false, true}, false},
+		{"storekit → core", importEdge{m("storekit"), m("core/store"), false, false}, true},
+		{"storekit → another module", importEdge{m("storekit"), "google.golang.org/grpc", false, false}, true},
+		{"storekit → plugins", importEdge{m("storekit"), m("plugins/sqlite/sqlitestore"), false, false}, false},
+		{"storekit → conformance", importEdge{m("storekit"), m("conformance"), false, true}, false},
+		{"conformance → storekit", importEdge{m("conformance/faults"), m("storekit"), false, false}, true},
+		{"conformance → plugins", importEdge{m("conformance"), m("plugins/sqlite/sqlitestore"), false, false}, false},
+		{"plugin → itself", importEdge{m("plugins/sqlite"), m("plugins/sqlite/sqlitestore"), false, false}, true},
+		{"plugin → neighbour", importEdge{m("plugins/sqlite"), m("plugins/redis/redisstore"), false, false}, false},
+		{"plugin → a neighbour with the same start", importEdge{m("plugins/sql"), m("plugins/sqlite"), false, false}, false},
+		{"plugin → conformance", importEdge{m("plugins/sqlite"), m("conformance"), false, false}, false},
+		{"plugin's tests → conformance", importEdge{m("plugins/sqlite"), m("conformance"), false, true}, true},
+		{"telemetry → core", importEdge{m("telemetry"), m("core"), false, false}, true},
+		{"cmd → telemetry", importEdge{m("cmd/anarchon"), m("telemetry"), false, false}, false},
+		{"example → telemetry", importEdge{m("examples/telemetry"), m("telemetry"), false, false}, true},
+		{"core → telemetry", importEdge{m("core"), m("telemetry"), false, false}, false},
+		{"storekit → telemetry", importEdge{m("storekit"), m("telemetry"), false, false}, false},
+		{"test support → conformance", importEdge{m("internal/containertest"), m("conformance/containers"), false, false}, true},
+		{"internal → conformance", importEdge{m("internal/overview"), m("conformance/containers"), false, false}, false},
+		{"plugin → test support", importEdge{m("plugins/sqlite"), m("internal/containertest"), false, false}, false},
+		{"plugin's tests → test support", importEdge{m("plugins/sqlite"), m("internal/containertest"), false, true}, true},
+		{"unknown folder", importEdge{m("newfolder/x"), m("core"), false, false}, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if err := allowed(tt.imp); (err == nil) != tt.want {
+			if err := checkImport(tt.imp); (err == nil) != tt.want {
 				t.Errorf("allowed = %v, want allowed: %v", err, tt.want)
 			}
 		})
@@ -227,10 +227,10 @@ func TestAllowed(t *testing.T) {
 
 // moduleImports returns the imports of every Go file of the module, for every
 // platform, by the file's path from the module's root.
-func moduleImports(t *testing.T) map[string][]importing {
+func moduleImports(t *testing.T) map[string][]importEdge {
 	t.Helper()
 	const root = "../.."
-	found := map[string][]importing{}
+	found := map[string][]importEdge{}
 	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -261,7 +261,7 @@ func moduleImports(t *testing.T) map[string][]importing {
 			from := path.Join(module, filepath.ToSlash(filepath.Dir(rel)))
 			first, _, _ := strings.Cut(to, "/")
 			std := !strings.Contains(first, ".")
-			found[rel] = append(found[rel], importing{from, to, std, strings.HasSuffix(p, "_test.go")})
+			found[rel] = append(found[rel], importEdge{from, to, std, strings.HasSuffix(p, "_test.go")})
 		}
 		return nil
 	})
@@ -271,7 +271,7 @@ func moduleImports(t *testing.T) map[string][]importing {
 	return found
 }
 
-// otherModule reports whether a folder is a module of its own, e.g. tools.
+// otherModule reports whether dir is a nested module, such as tools.
 func otherModule(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "go.mod"))
 	return err == nil

@@ -1,14 +1,12 @@
-// Package budget states a performance budget inside a test and judges it.
+// Package budget lets tests check performance budgets.
 //
-// A budget test calls Only first, measures, and reports each ratio by Row. It is
-// skipped unless the flag -budget is given, since it needs an idle machine;
-// make bench gives the flag, runs the budget tests of all packages one after the
-// other, and prints their rows as one table (scripts/budgets).
+// A budget test calls Only, takes its measurements, and reports each with Row. Budget tests need an
+// idle machine, so they are skipped without the -budget flag. make bench runs them one package at a
+// time and prints one table (see scripts/budgets).
 //
-// Figures are ratios inside one run wherever the machine's speed would matter: what
-// is measured and what it is compared with run in turn on the same machine and
-// server, and the best of each is compared, since a neighbour slows one turn and not
-// the other.
+// A value that would depend on the machine's speed is reported as a ratio to a baseline. Both are
+// measured in alternating rounds on the same machine and server, so that other load on the machine
+// does not distort the comparison.
 package budget
 
 import (
@@ -25,23 +23,23 @@ var on = flag.Bool("budget", false, "measure the budgets of this package, on an 
 func Only(t *testing.T) {
 	t.Helper()
 	if !*on {
-		t.Skip("a measurement, which needs an idle machine: ask for it by -budget (make bench)")
+		t.Skip("benchmark that needs an idle machine; enable it with -budget (make bench)")
 	}
 }
 
-// Bound is the rule that a measured value is held to.
+// Bound is a lower or upper limit for a measured value.
 type Bound struct {
 	Limit float64
-	Least bool // the value must reach Limit; else it must not pass it
+	Least bool // Limit is a minimum if true, and a maximum if false
 }
 
-// AtLeast holds for values of limit and more.
+// AtLeast returns an inclusive lower bound.
 func AtLeast(limit float64) Bound { return Bound{Limit: limit, Least: true} }
 
-// AtMost holds for values of limit and less.
+// AtMost returns an inclusive upper bound.
 func AtMost(limit float64) Bound { return Bound{Limit: limit} }
 
-// Holds tells whether the value keeps the bound.
+// Holds reports whether value is within the bound.
 func (b Bound) Holds(value float64) bool {
 	if b.Least {
 		return value >= b.Limit
@@ -58,26 +56,26 @@ func (b Bound) String() string {
 
 // Result is one row of the table.
 type Result struct {
-	Part   string  `json:"part"`   // what it belongs to: core, redis, ...
-	What   string  `json:"what"`   // what was measured, against what
+	Part   string  `json:"part"`   // component, such as core or redis
+	What   string  `json:"what"`   // description of the measurement and its baseline
 	Value  float64 `json:"value"`  // the measured value
 	Unit   string  `json:"unit"`   // "×" for a ratio, "ms", "MB", ...
 	Rule   string  `json:"rule"`   // the bound as text
-	Detail string  `json:"detail"` // the figures behind it
+	Detail string  `json:"detail"` // the raw numbers behind Value
 	Holds  bool    `json:"holds"`
 }
 
-// Mark begins a line of a test's output that carries a Result as JSON.
+// Mark precedes a JSON-encoded Result in a test's output.
 const Mark = "BUDGET "
 
-// Row reports a measured value and fails the test, without ending it, if it does not
-// keep the bound. Detail says the figures behind the value, with their units.
+// Row logs a measured value and calls t.Errorf if the value is outside the bound. detail gives the
+// raw numbers behind the value, with their units.
 func Row(t testing.TB, part, what string, value float64, unit string, bound Bound, detail string) {
 	t.Helper()
 	r := Result{Part: part, What: what, Value: value, Unit: unit, Rule: bound.String(), Detail: detail, Holds: bound.Holds(value)}
 	line, err := json.Marshal(r)
 	if err != nil {
-		t.Fatalf("budget: %s: %v", what, err) // a value that is no number
+		t.Fatalf("budget: %s: %v", what, err) // value is NaN or infinite
 	}
 	t.Log(Mark + string(line))
 	if !r.Holds {
@@ -85,8 +83,9 @@ func Row(t testing.TB, part, what string, value float64, unit string, bound Boun
 	}
 }
 
-// Ratio returns the median of a[i] / b[i], each pair measured in one turn. A shared machine
-// changes its speed for seconds at a time: the best of each side may be of different speeds.
+// Ratio returns the median of a[i] / b[i], where each pair was measured in the same round.
+// Comparing the best of a with the best of b would be misleading, because a shared machine changes
+// speed for seconds at a time.
 func Ratio(a, b []float64) float64 {
 	ratios := make([]float64, len(a))
 	for i := range a {
@@ -98,5 +97,5 @@ func Ratio(a, b []float64) float64 {
 // Least returns the smallest of the values.
 func Least(v []float64) float64 { return slices.Min(v) }
 
-// Median returns the middle one of the values, the upper one of two.
+// Median returns the median of v. For an even count, it returns the upper middle value.
 func Median(v []float64) float64 { return slices.Sorted(slices.Values(v))[len(v)/2] }

@@ -23,13 +23,13 @@ func TestBounds(t *testing.T) {
 	}
 }
 
-func TestOfMany(t *testing.T) {
+func TestStatistics(t *testing.T) {
 	v := []float64{3, 1, 2}
 	if Least(v) != 1 || Median(v) != 2 {
 		t.Errorf("of %v: least %v, median %v", v, Least(v), Median(v))
 	}
 	if got := Ratio(v, []float64{6, 2, 8}); got != 0.5 { // the best of each would give 3/8, the medians 1/3
-		t.Errorf("the ratio of turns is %v; want 0.5", got)
+		t.Errorf("Ratio = %v; want 0.5", got)
 	}
 	if v[0] != 3 {
 		t.Error("Median sorted its argument")

@@ -1,4 +1,4 @@
-// Package certtest makes certificates for tests.
+// Package certtest generates TLS certificates for tests.
 package certtest
 
 import (
@@ -17,8 +17,8 @@ import (
 	"time"
 )
 
-// SelfSigned makes a certificate that signs itself, for a server or a client at 127.0.0.1,
-// and its key, as PEM.
+// SelfSigned returns a PEM-encoded self-signed certificate and its key. The certificate is valid
+// for both server and client authentication at 127.0.0.1.
 func SelfSigned(t testing.TB, name string) (cert, key string) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -41,8 +41,8 @@ func SelfSigned(t testing.TB, name string) (cert, key string) {
 		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret}))
 }
 
-// SelfSignedFiles writes such a pair to NAME.pem and NAME.key in a folder, over one that is
-// there.
+// SelfSignedFiles writes a pair from SelfSigned to NAME.pem and NAME.key in dir, overwriting
+// existing files.
 func SelfSignedFiles(t testing.TB, dir, name string) (certFile, keyFile string) {
 	t.Helper()
 	cert, key := SelfSigned(t, name)

@@ -1,5 +1,5 @@
-// Package engine finds the container engine of a machine: Docker, with root's rights or
-// without, or Podman. It imports the standard library only, so that scripts may use it.
+// Package engine finds the local container engine: Docker, rootless Docker or Podman. It imports
+// only the standard library, so that scripts can use it.
 package engine
 
 import (
@@ -19,25 +19,25 @@ import (
 	"time"
 )
 
-// Remedy says what to do where no engine answers.
+// Remedy is the advice to show when no engine is reachable.
 const Remedy = "start Docker (root or rootless) or Podman's socket (systemctl --user start podman.socket), or name an engine with DOCKER_HOST"
 
-// patience is how long an engine may take to say that it is there.
-const patience = 10 * time.Second
+// pingTimeout bounds the check of one engine address.
+const pingTimeout = 10 * time.Second
 
-// Host returns the address of the engine, as the variable DOCKER_HOST has it. It is what
-// DOCKER_HOST says; else what docker's current context says; else the first well-known
-// socket that answers. The error says what was tried.
+// Host returns the engine's address in DOCKER_HOST format. If DOCKER_HOST is set, Host tries only
+// that address. Otherwise it tries the current Docker context and then the well-known sockets. The
+// error lists the addresses that failed.
 func Host(ctx context.Context) (string, error) {
 	if host := os.Getenv("DOCKER_HOST"); host != "" {
-		if err := answers(ctx, host); err != nil {
+		if err := ping(ctx, host); err != nil {
 			return "", fmt.Errorf("no container engine answers at DOCKER_HOST=%s: %w", host, err)
 		}
 		return host, nil
 	}
 	var tried []error
-	for _, host := range places() {
-		err := answers(ctx, host)
+	for _, host := range candidateHosts() {
+		err := ping(ctx, host)
 		if err == nil {
 			return host, nil
 		}
@@ -51,11 +51,11 @@ func Host(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("no container engine answers: %w", errors.Join(tried...))
 }
 
-// places are where an engine may be, the likeliest first.
-func places() []string {
+// candidateHosts returns the addresses to try, in order.
+func candidateHosts() []string {
 	var all []string
 	home, _ := os.UserHomeDir()
-	if host := ofContext(home); host != "" {
+	if host := dockerContextHost(home); host != "" {
 		all = append(all, host)
 	}
 	run := os.Getenv("XDG_RUNTIME_DIR")
@@ -75,8 +75,9 @@ func places() []string {
 	return all
 }
 
-// ofContext is the address in docker's current context; empty: the default one.
-func ofContext(home string) string {
+// dockerContextHost returns the address of the current Docker context, or "" for the default
+// context.
+func dockerContextHost(home string) string {
 	dir := os.Getenv("DOCKER_CONFIG")
 	if dir == "" {
 		dir = filepath.Join(home, ".docker")
@@ -98,17 +99,18 @@ func ofContext(home string) string {
 	return meta.Endpoints["docker"].Host
 }
 
-// readJSON leaves v alone where there is no such file: docker's command complains of a
-// broken one.
+// readJSON decodes a file into v. It ignores errors, because the file is optional and the docker
+// command already reports a corrupt file.
 func readJSON(path string, v any) {
 	if b, err := os.ReadFile(path); err == nil {
 		_ = json.Unmarshal(b, v)
 	}
 }
 
-// answers asks the engine at a socket; of one elsewhere it sees that somebody listens.
-func answers(ctx context.Context, host string) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// ping checks that an engine responds on a Unix socket. For a TCP address, it checks only that a
+// connection succeeds. Other schemes are not checked.
+func ping(ctx context.Context, host string) error {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	at, err := url.Parse(host)
 	if err != nil {
@@ -128,11 +130,11 @@ func answers(ctx context.Context, host string) error {
 		}
 		resp, err := client.Do(req)
 		if err != nil {
-			return errors.Unwrap(err) // without the address made up above
+			return errors.Unwrap(err) // drop the placeholder URL from the message
 		}
 		resp.Body.Close()
 		if resp.StatusCode != http.StatusOK {
-			return fmt.Errorf("it answers %s", resp.Status)
+			return fmt.Errorf("ping returned status %s", resp.Status)
 		}
 	case "tcp", "http", "https":
 		conn, err := d.DialContext(ctx, "tcp", at.Host)

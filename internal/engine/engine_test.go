@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// serve answers as an engine does, on a socket.
+// serve starts a fake engine that responds to pings on socket with the given status.
 func serve(t *testing.T, socket string, status int) {
 	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(socket), 0o700); err != nil {
@@ -32,10 +32,11 @@ func serve(t *testing.T, socket string, status int) {
 	t.Cleanup(func() { s.Close() })
 }
 
-// elsewhere is a machine whose user has these directories.
-func elsewhere(t *testing.T) (home, run string) {
+// isolateEnv points HOME and XDG_RUNTIME_DIR at temporary directories and clears the Docker
+// variables.
+func isolateEnv(t *testing.T) (home, run string) {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "e") // a socket's path has 107 bytes at most
+	dir, err := os.MkdirTemp("", "e") // short name, because a socket path is limited to 107 bytes
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,8 +48,8 @@ func elsewhere(t *testing.T) (home, run string) {
 	return home, run
 }
 
-func TestDockerHostIsTheOnlyPlace(t *testing.T) {
-	home, run := elsewhere(t)
+func TestDockerHostHasNoFallback(t *testing.T) {
+	home, run := isolateEnv(t)
 	serve(t, run+"/docker.sock", http.StatusOK)
 	t.Setenv("DOCKER_HOST", "unix://"+home+"/none.sock")
 	if host, err := Host(t.Context()); err == nil || !strings.Contains(err.Error(), "DOCKER_HOST=unix://"+home+"/none.sock: dial unix") {
@@ -69,13 +70,13 @@ func TestDockerHostIsTheOnlyPlace(t *testing.T) {
 	}
 	l.Close()
 	if host, err := Host(t.Context()); err == nil {
-		t.Errorf("nobody listens, and the host is %q", host)
+		t.Errorf("Host = %q after the listener closed, want an error", host)
 	}
 }
 
-// TestContext: who has chosen an engine with docker's command has chosen it here.
+// TestContext checks that Host uses the current Docker context.
 func TestContext(t *testing.T) {
-	home, _ := elsewhere(t)
+	home, _ := isolateEnv(t)
 	sum := sha256.Sum256([]byte("mine"))
 	meta := filepath.Join(home, ".docker", "contexts", "meta", hex.EncodeToString(sum[:]))
 	if err := os.MkdirAll(meta, 0o700); err != nil {
@@ -95,29 +96,29 @@ func TestContext(t *testing.T) {
 	}
 }
 
-// TestSockets: rootless Docker and Podman are found where they put their sockets.
+// TestSockets checks that the default sockets of rootless Docker and Podman are found.
 func TestSockets(t *testing.T) {
 	for _, socket := range []string{"docker.sock", "podman/podman.sock"} {
-		_, run := elsewhere(t)
+		_, run := isolateEnv(t)
 		host := "unix://" + run + "/" + socket
-		if err := answers(t.Context(), host); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("%s is not there: %v", host, err)
+		if err := ping(t.Context(), host); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("ping(%s) = %v, want os.ErrNotExist", host, err)
 		}
 		serve(t, run+"/"+socket, http.StatusOK)
 		found := false
-		for _, place := range places() {
-			found = found || place == host && answers(t.Context(), place) == nil
+		for _, place := range candidateHosts() {
+			found = found || place == host && ping(t.Context(), place) == nil
 		}
 		if !found {
-			t.Errorf("%s is not among the places", host)
+			t.Errorf("%s is not a reachable candidate", host)
 		}
 	}
 }
 
-func TestAnswerThatIsNone(t *testing.T) {
-	home, _ := elsewhere(t)
+func TestPingRejectsUnexpectedStatus(t *testing.T) {
+	home, _ := isolateEnv(t)
 	serve(t, home+"/odd.sock", http.StatusTeapot)
-	if err := answers(t.Context(), "unix://"+home+"/odd.sock"); err == nil || !strings.Contains(err.Error(), "418") {
+	if err := ping(t.Context(), "unix://"+home+"/odd.sock"); err == nil || !strings.Contains(err.Error(), "418") {
 		t.Errorf("error = %v", err)
 	}
 }

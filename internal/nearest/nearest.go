@@ -1,4 +1,4 @@
-// Package nearest finds what somebody probably meant.
+// Package nearest suggests corrections for mistyped words.
 package nearest
 
 import (
@@ -6,10 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// Word returns the known word that s is most likely a slip of, or "" if none
-// is near. The first of equals wins.
+// Word returns the known word that is closest to s, ignoring case, or "" if no word is close. On a
+// tie, the first word wins.
 func Word(s string, known []string) string {
-	if len(s) > 64 { // nobody mistypes that much, and the table would grow with it
+	if len(s) > 64 { // too long to be a typo, and expensive to compare
 		return ""
 	}
 	best, least := "", max(2, utf8.RuneCountInString(s)/3)+1
@@ -21,8 +21,8 @@ func Word(s string, known []string) string {
 	return best
 }
 
-// distance is the number of letters to insert, delete, replace or swap with
-// their neighbour that make b of a (optimal string alignment).
+// distance returns the number of insertions, deletions, substitutions and swaps of adjacent letters
+// that turn a into b (optimal string alignment distance).
 func distance(a, b string) int {
 	ra, rb := []rune(a), []rune(b)
 	before, prev, row := make([]int, len(rb)+1), make([]int, len(rb)+1), make([]int, len(rb)+1)

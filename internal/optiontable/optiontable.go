@@ -1,5 +1,4 @@
-// Package optiontable writes a plugin's options as the Markdown table that the page of
-// its backend must have.
+// Package optiontable formats a plugin's options as the Markdown table for its documentation page.
 package optiontable
 
 import (
@@ -9,8 +8,8 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Of has a row for each option: its name, its type with bounds or the values to choose
-// from, its default, and what it is for.
+// Of returns a table with one row per option: name, type (with its range or allowed values),
+// default and help text.
 func Of(options []storekit.Option) string {
 	var table strings.Builder
 	table.WriteString("| option | type | default | |\n|---|---|---|---|\n")

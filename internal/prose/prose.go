@@ -1,4 +1,4 @@
-// Package prose sets text for a terminal.
+// Package prose wraps text for a terminal.
 package prose
 
 import (
@@ -13,8 +13,8 @@ const (
 	indent = "      "
 )
 
-// Item writes an item of a list: a line with its head, and below it, indented, a text
-// in lines of at most 80 characters. A longer word has a line of its own.
+// Item writes a list item: head on one line, followed by text, indented and wrapped at 80
+// characters. A word that is too long gets its own line.
 func Item(w io.Writer, head, text string) {
 	fmt.Fprintf(w, "  %s\n", head)
 	line := ""

@@ -1,4 +1,4 @@
-// Package rotationtest changes a store's password under jobs that run, as an operator does.
+// Package rotationtest helps test password rotation while a scheduler is running.
 package rotationtest
 
 import (
@@ -21,17 +21,17 @@ type Secret struct {
 	path string
 }
 
-// NewSecret makes the file of a test.
+// NewSecret writes secret to a temporary file.
 func NewSecret(t testing.TB, secret string) Secret {
 	s := Secret{t, filepath.Join(t.TempDir(), "secret")}
 	s.Change(secret)
 	return s
 }
 
-// Option is what the user writes.
+// Option returns the option value that refers to the file.
 func (s Secret) Option() string { return "@" + s.path }
 
-// Change puts another file in its place, as those who renew secrets do.
+// Change replaces the file atomically by renaming, as secret managers do.
 func (s Secret) Change(secret string) {
 	s.t.Helper()
 	err := os.WriteFile(s.path+".new", []byte(secret+"\n"), 0o600)
@@ -43,8 +43,8 @@ func (s Secret) Change(secret string) {
 	}
 }
 
-// NoSlotIsLost runs a job with two slots on an open store. Between them it calls rotate,
-// which changes the password and ends the connections that were made with the old one.
+// NoSlotIsLost checks that a job on s runs both of its two slots. Between the slots it calls
+// rotate, which must change the password and close the connections that used the old password.
 func NoSlotIsLost(t testing.TB, s store.Store, rotate func()) {
 	t.Helper()
 	first := time.Now().Add(time.Second).Truncate(time.Second).Add(time.Second)
@@ -75,7 +75,7 @@ func NoSlotIsLost(t testing.TB, s store.Store, rotate func()) {
 			if !at.Equal(slot) {
 				t.Fatalf("slot %v ran; want %v", at, slot)
 			}
-		case <-time.After(90 * time.Second): // a slot may begin a minute late
+		case <-time.After(90 * time.Second): // the default MaxLate allows a start up to a minute late
 			t.Fatalf("slot %d, %v, was lost", i+1, slot)
 		}
 		if i == 0 {
@@ -84,7 +84,7 @@ func NoSlotIsLost(t testing.TB, s store.Store, rotate func()) {
 	}
 }
 
-// schedule is slots, in their order.
+// schedule is a fixed, sorted list of slots.
 type schedule []time.Time
 
 func (s schedule) Next(after time.Time) time.Time {

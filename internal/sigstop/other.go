@@ -7,11 +7,11 @@ import (
 	"os"
 )
 
-// Freeze and Thaw need a Unix.
+// Freeze and Thaw are supported only on Unix.
 func Freeze(int) error { return errors.ErrUnsupported }
 func Thaw(int) error   { return errors.ErrUnsupported }
 
-// Alive reports whether a process is there.
+// Alive reports whether the process exists.
 func Alive(pid int) bool {
 	_, err := os.FindProcess(pid)
 	return err == nil

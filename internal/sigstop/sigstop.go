@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package sigstop freezes processes, for tests of what happens when one does nothing for
-// a while, and tells whether they are there.
+// Package sigstop suspends and resumes processes, so that tests can simulate a stall. It also
+// checks whether a process is alive.
 package sigstop
 
 import (
@@ -15,46 +15,47 @@ import (
 	"time"
 )
 
-// patience bounds how long a process may take to stop. A thread that waits for a disk
-// stops when that is over.
-const patience = 10 * time.Second
+// stopTimeout bounds how long a process may take to stop. A thread that is blocked on disk I/O
+// stops only when the I/O completes.
+const stopTimeout = 10 * time.Second
 
-// Freeze sends SIGSTOP to a process and waits until none of its threads runs any more:
-// the signal alone returns before the process has stopped, which then may still
-// answer. Where there is no /proc it does not wait. A process that has ended has
-// stopped, but there must have been one.
+// Freeze sends SIGSTOP to a process and waits until all its threads have stopped. Waiting is
+// necessary because the signal is asynchronous, so the process could still respond to a request.
+// Without /proc, Freeze does not wait. A process that exits after the signal counts as stopped, but
+// a process that does not exist is an error.
 func Freeze(pid int) error {
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("stop process %d: %w", pid, err)
 	}
-	for deadline := time.Now().Add(patience); runs(pid); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(stopTimeout); hasRunningThread(pid); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
-			return fmt.Errorf("process %d still runs %v after SIGSTOP", pid, patience)
+			return fmt.Errorf("process %d still runs %v after SIGSTOP", pid, stopTimeout)
 		}
 	}
 	return nil
 }
 
-// Thaw lets a stopped process go on.
+// Thaw resumes a stopped process.
 func Thaw(pid int) error { return syscall.Kill(pid, syscall.SIGCONT) }
 
-// runs reports whether a thread of the process is neither stopped nor ended.
-func runs(pid int) bool {
+// hasRunningThread reports whether any thread of the process has neither stopped nor exited.
+func hasRunningThread(pid int) bool {
 	stats, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
 	for _, file := range stats {
 		stat, err := os.ReadFile(file)
 		if err != nil {
-			continue // it has ended meanwhile
+			continue // the thread has exited
 		}
-		if !strings.ContainsRune("TtZX", state(stat)) {
+		if !strings.ContainsRune("TtZX", parseState(stat)) {
 			return true
 		}
 	}
 	return false
 }
 
-// state is a letter: see proc_pid_stat(5). The name before it may hold parentheses itself.
-func state(stat []byte) rune {
+// parseState returns the state letter of a stat file; see proc_pid_stat(5). The command name before
+// the letter may itself contain parentheses.
+func parseState(stat []byte) rune {
 	after := stat[bytes.LastIndexByte(stat, ')')+1:]
 	if len(after) < 2 {
 		return 'X'
@@ -62,11 +63,11 @@ func state(stat []byte) rune {
 	return rune(after[1])
 }
 
-// Alive reports whether a process is there and no zombie; 0 is none.
+// Alive reports whether the process exists and is not a zombie. It returns false for pid 0.
 func Alive(pid int) bool {
 	if pid <= 0 || errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
 		return false
 	}
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	return err != nil || state(stat) != 'Z' // where there is no /proc, the signal decides
+	return err != nil || parseState(stat) != 'Z' // without /proc, rely on the result of Kill
 }

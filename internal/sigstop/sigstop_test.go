@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestFreeze: a process that answers as fast as it can says nothing once Freeze has
-// returned, and goes on after Thaw.
+// TestFreeze checks that an echo process does not respond after Freeze returns, and responds again
+// after Thaw.
 func TestFreeze(t *testing.T) {
 	if os.Getenv("SIGSTOP_TEST_ECHO") != "" {
 		in := bufio.NewReader(os.Stdin)
@@ -51,21 +51,21 @@ func TestFreeze(t *testing.T) {
 			answers <- b[0]
 		}
 	}()
-	ask := func(b byte) {
+	send := func(b byte) {
 		if _, err := in.Write([]byte{b}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for i := range 200 {
-		ask('a')
+		send('a')
 		<-answers
 		if err := Freeze(pid); err != nil {
 			t.Fatal(err)
 		}
-		if runs(pid) {
+		if hasRunningThread(pid) {
 			t.Fatalf("turn %d: a thread runs after Freeze", i)
 		}
-		ask('b')
+		send('b')
 		select {
 		case <-answers:
 			t.Fatalf("turn %d: a stopped process answered", i)
@@ -78,12 +78,12 @@ func TestFreeze(t *testing.T) {
 	}
 }
 
-func TestFreezeNothing(t *testing.T) {
+func TestFreezeExitedProcess(t *testing.T) {
 	cmd := exec.Command(os.Args[0], "-test.run=^$")
 	if err := cmd.Run(); err != nil {
 		t.Fatal(err)
 	}
 	if err := Freeze(cmd.Process.Pid); err == nil {
-		t.Error("a process that has ended was stopped")
+		t.Error("Freeze succeeded on a process that has exited")
 	}
 }

@@ -1,11 +1,11 @@
-// Package tail keeps the end of a log, which often says why something failed.
+// Package tail keeps the last bytes of a log, for use in error messages.
 package tail
 
 import "sync"
 
 // Buffer keeps the last bytes that were written to it. It is safe for concurrent use.
 type Buffer struct {
-	Keep int // how many
+	Keep int // number of bytes to keep
 
 	mu   sync.Mutex
 	text []byte

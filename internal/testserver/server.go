@@ -1,4 +1,5 @@
-// Package testserver has the tests of a package share a server, which ends after the last of them.
+// Package testserver lets the tests of a package share one server, which is stopped after the last
+// test.
 package testserver
 
 import (
@@ -10,11 +11,12 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// Server is started by the first test that asks for it.
+// Server is a shared server that starts on the first call to URL.
 type Server struct {
-	// Env is the variable that names a running server to use instead, if there is one.
+	// Env optionally names an environment variable. If the variable is set, it holds the URL of an
+	// existing server, and Start is not called.
 	Env string
-	// Start starts a server and returns its url, and what ends it. It may skip the test.
+	// Start starts a server and returns its URL and a function that stops it. It may skip the test.
 	Start func(t testing.TB) (url string, end func() error, err error)
 
 	mu  sync.Mutex
@@ -31,7 +33,7 @@ func (s *Server) URL(t testing.TB) string {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.url == "" && s.err == nil { // still so after a test that was skipped here
+	if s.url == "" && s.err == nil { // also true if Start skipped an earlier test
 		s.url, s.end, s.err = s.Start(t)
 	}
 	if s.err != nil {
@@ -40,7 +42,7 @@ func (s *Server) URL(t testing.TB) string {
 	return s.url
 }
 
-// Run runs the tests of a package, ends the server, and returns the exit code.
+// Run runs the tests of a package, stops the server, and returns the exit code.
 func (s *Server) Run(m *testing.M) int {
 	code := m.Run()
 	if s.end != nil {

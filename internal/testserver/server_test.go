@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// A test that is skipped while it starts the server leaves that to the next one.
+// If Start skips a test, the next test calls Start again.
 func TestURL(t *testing.T) {
 	t.Run("skips", func(t *testing.T) { server.URL(t) })
 	for range 2 {
@@ -35,11 +35,11 @@ func TestURL(t *testing.T) {
 	}
 	t.Setenv(env, "given")
 	if url := server.URL(t); url != "given" {
-		t.Errorf("%q; want the server that is given", url)
+		t.Errorf("%q; want the URL from the environment", url)
 	}
 }
 
-// A server that starts and then can't be used is ended, too.
+// A server is stopped even if Start also returned an error.
 func TestHalfStarted(t *testing.T) {
 	ended := false
 	s := Server{Start: func(testing.TB) (string, func() error, error) {
@@ -50,7 +50,7 @@ func TestHalfStarted(t *testing.T) {
 		s.URL(fatal{TB: t})
 	})
 	if s.end == nil || s.end() != nil || !ended {
-		t.Error("nobody would end it")
+		t.Error("the stop function was not kept")
 	}
 }
 

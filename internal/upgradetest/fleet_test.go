@@ -51,7 +51,7 @@ func (m *member) History(ctx context.Context, q store.HistoryRequest) (store.His
 	return m.now.Load().History(ctx, q)
 }
 
-// same is the configuration of instances that are all alike.
+// same returns a function that gives every instance the same configuration.
 func same(config map[string]any) func(int) map[string]any {
 	return func(int) map[string]any { return config }
 }
@@ -85,7 +85,7 @@ func (f *fleet) replace(i int, plugin string) {
 	}
 }
 
-// during has all instances work while something is done, and a while before and after.
+// during keeps all instances under load before, during and after the call to do.
 func (f *fleet) during(do func()) {
 	f.t.Helper()
 	const around = 2 * time.Second

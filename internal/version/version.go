@@ -1,4 +1,4 @@
-// Package version tells the version of this module in the running program.
+// Package version reports the version of this module in the running program.
 package version
 
 import (
@@ -9,29 +9,29 @@ import (
 // Module is the path of this module.
 const Module = "github.com/anarchon-go/anarchon"
 
-// String is the module's version in the running program, or "devel" where the go command stamped none.
+// String returns the module's version, or "devel" if the build information has none.
 func String() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
-		return of(info)
+		return fromBuildInfo(info)
 	}
 	return devel
 }
 
-// Fits reports whether a program's file is of the same version as the running program, as
-// far as both tell theirs.
+// Fits returns the version of the executable file and reports whether it matches the running
+// program. An unknown version on either side counts as a match.
 func Fits(file string) (theirs string, ok bool) {
 	info, err := buildinfo.ReadFile(file)
 	if err != nil {
 		return devel, true
 	}
 	ours := String()
-	theirs = of(info)
+	theirs = fromBuildInfo(info)
 	return theirs, ours == theirs || ours == devel || theirs == devel
 }
 
 const devel = "devel"
 
-func of(info *debug.BuildInfo) string {
+func fromBuildInfo(info *debug.BuildInfo) string {
 	if info.Main.Path == Module && info.Main.Version != "" && info.Main.Version != "(devel)" {
 		return info.Main.Version
 	}
@@ -43,8 +43,8 @@ func of(info *debug.BuildInfo) string {
 	return devel
 }
 
-// Installed is the version of this module from which go install has made the running
-// program, "" if it was made of a checkout.
+// Installed returns the module version if the running program was built by go install from the
+// module cache, or "" if it was built from a checkout.
 func Installed() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Main.Path != Module || info.Main.Sum == "" { // only what comes from the module cache has a sum

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestOf(t *testing.T) {
+func TestFromBuildInfo(t *testing.T) {
 	for _, test := range []struct {
 		info debug.BuildInfo
 		want string
@@ -16,13 +16,13 @@ func TestOf(t *testing.T) {
 		{debug.BuildInfo{Main: debug.Module{Path: "example.com/service", Version: "v9.9.9"}, Deps: []*debug.Module{{Path: Module, Version: "v1.2.3"}}}, "v1.2.3"},
 		{debug.BuildInfo{Main: debug.Module{Path: "example.com/other", Version: "v9.9.9"}}, devel},
 	} {
-		if got := of(&test.info); got != test.want {
+		if got := fromBuildInfo(&test.info); got != test.want {
 			t.Errorf("%+v: %s, want %s", test.info, got, test.want)
 		}
 	}
 }
 
-// TestFits: what tells no version is not refused for it.
+// TestFits checks that a file without a version is accepted.
 func TestFits(t *testing.T) {
 	self, err := os.Executable()
 	if err != nil {

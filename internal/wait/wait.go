@@ -1,4 +1,4 @@
-// Package wait lets time pass within a context.
+// Package wait provides a sleep that a context can cancel.
 package wait
 
 import (
