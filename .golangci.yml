@@ -1,5 +1,5 @@
 # For contributors who have golangci-lint (version 2). CI uses go vet and staticcheck
-# (make vet, make lint), which need nothing installed; what those say is binding.
+# (make vet, make lint), which need no installation and are authoritative.
 version: "2"
 
 linters:
@@ -18,20 +18,19 @@ linters:
     - misspell
     - unconvert
     - wastedassign
-  # Off, and why:
-  #   errcheck    deferred Close of what was only read, writes to a buffer and
-  #               rand.Read can't fail in a way that matters; where an error matters,
-  #               review and tests look for it
-  #   gosec       finds every integer conversion; ours are bounded by validation
-  #   revive      its names and comments rules are staticcheck's, with more noise
-  #   exhaustive  a switch over an enumeration may have a default on purpose
-  #   funlen, gocyclo, cyclop, lll
-  #               a rule that must be read in one piece stays in one piece
-  #   testpackage tests inside the package are wanted for what is not exported
-  #   wrapcheck, err113
-  #               errors name value, rule and remedy; a sentinel per message helps nobody
-  #   mnd, varnamelen, wsl, nlreturn
-  #               taste
+    # Disabled linters:
+    #   errcheck    reports harmless cases, such as closing a read-only file or writing
+    #               to a buffer; review and tests cover the errors that matter
+    #   gosec       reports every integer conversion, although inputs are validated
+    #   revive      duplicates staticcheck's naming and comment rules, with more noise
+    #   exhaustive  some switches over enumerations have a deliberate default case
+    #   funlen, gocyclo, cyclop, lll
+    #               a protocol rule is easier to read as a single function
+    #   testpackage internal tests are needed to cover unexported code
+    #   wrapcheck, err113
+    #               errors state the value, rule and remedy; most need no sentinel
+    #   mnd, varnamelen, wsl, nlreturn
+    #               matters of taste
   exclusions:
     generated: strict
 

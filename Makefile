@@ -7,7 +7,7 @@ MAKEFLAGS += --no-builtin-rules
 .DEFAULT_GOAL := help
 
 GO     ?= go
-# Tools have a module of their own, so that theirs are not our dependencies.
+# Tools are in a separate module to keep their dependencies out of go.mod.
 TOOL   := $(GO) tool -modfile=tools/go.mod
 
 PLUGINS := $(patsubst plugins/%/main.go,%,$(wildcard plugins/*/main.go))
@@ -65,17 +65,17 @@ check: require-go ## what CI runs: all tests, seeds and mutants, race, lint, por
 	exit $$status
 
 .PHONY: conformance
-conformance: require-go ## judge every plugin in every variant
+conformance: require-go ## run the conformance suite on every variant of every plugin
 	@$(TESTALL) conformance
 
-# The variants whose certificates are kept: each backend and strategy on its newest server.
+# The variants whose certificates are committed: each backend and strategy on its newest server.
 CERTIFIED = sqlite-default redis-default redis-stream-id redis-idmp redis-script postgres-default mysql-default mysql-mysql nats-lease nats-default rabbitmq-default
 
 .PHONY: certificates
-certificates: require-go ## judge every plugin, keep the certificates in docs/certificates, and make the pages of them
+certificates: require-go ## run the conformance suite, save the certificates in docs/certificates, and regenerate their pages
 	$(TESTALL) -report "$(CURDIR)/report" conformance
 	mkdir -p docs/certificates
-	@for c in $(CERTIFIED); do sed 's,/tmp/[^/" ]*/,$${tmp}/,g' "report/$$c/conformance.json" >"docs/certificates/$$c.json"; done # whose temporary directory it was says nothing
+	@for c in $(CERTIFIED); do sed 's,/tmp/[^/" ]*/,$${tmp}/,g' "report/$$c/conformance.json" >"docs/certificates/$$c.json"; done # sed removes the random names of temporary directories
 	scripts/backends.sh
 
 .PHONY: race
@@ -87,15 +87,15 @@ vet: require-go ## go vet
 	$(GO) vet ./...
 
 .PHONY: in-process
-in-process: require-go ## judge a backend as it runs inside a service
+in-process: require-go ## run the conformance suite on a backend in in-process mode
 	$(GO) test ./conformance -timeout 20m -plugin=./plugins/sqlite/testdata/service
 
-# What a service embeds; the tests of some of it need Unix, so files are vetted, not packages.
+# The packages that a service imports. Some of their tests need Unix, so only non-test files are vetted.
 EMBEDDED = ./core/... ./storekit/... ./telemetry ./plugins/...
-# Nothing of it runs, so the compiler need not optimize.
+# The cross-compiled code never runs, so skip optimization to save time.
 UNOPTIMIZED = -gcflags='all=-N -l -dwarf=false'
 .PHONY: portable
-portable: ## build and vet for Windows and macOS, where no test runs, what a service embeds
+portable: ## build and vet the library packages for Windows and macOS
 	@for target in windows/amd64 darwin/arm64; do \
 		export GOOS=$${target%/*} GOARCH=$${target#*/} CGO_ENABLED=0; \
 		packages=$$($(GO) list $(EMBEDDED) | grep -v /testdata/); \
@@ -118,10 +118,10 @@ fmt: ## check that everything is gofmt-ed
 	if [ -n "$$found" ]; then printf 'not gofmt-ed (run gofmt -w on them):\n%s\n' "$$found" >&2; exit 1; fi
 
 .PHONY: generate
-generate: ## make the generated code, and docs/internals/conformance-matrix.md, anew
+generate: ## regenerate the generated code and docs/internals/conformance-matrix.md
 	$(GO) generate ./storekit/... ./conformance/matrix
 
-# Files that say "Code generated", and whatever else lies in their folders.
+# Checks every directory that contains a file marked "Code generated".
 .PHONY: check-generate
 check-generate: generate ## check that the generated code is current
 	@dirs=$$(git grep -lE '^(//|#) Code generated .* DO NOT EDIT\.$$' -- '*.go' '*.py' | xargs -n1 dirname | sort -u); \
@@ -132,19 +132,19 @@ check-generate: generate ## check that the generated code is current
 		printf 'generated code is not current; commit what make generate changed:\n%s\n' "$$changed" >&2; exit 1; fi
 
 .PHONY: vuln
-vuln: ## known vulnerabilities of the dependencies (asks the Go vulnerability database: needs the network, so it is not part of test)
+vuln: ## check dependencies against the Go vulnerability database (needs the network)
 	$(TOOL) govulncheck ./...
 
-# Packages with budgets, found by what their tests import.
+# The packages whose tests import internal/budget.
 BUDGETED = $$(grep -rlE 'anarchon/internal/budget"' --include=*_test.go core storekit plugins conformance cmd status internal | xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 .PHONY: bench
-bench: build images ## every budget, measured and judged, one package after the other; run it on an idle machine
+bench: build images ## check every performance budget, one package at a time; run it on an idle machine
 	@{ $(GO) test -p 1 -count=1 -v -run Budget $(BUDGETED) -budget || :; \
 	   $(GO) -C bench test -p 1 -count=1 -v -run Budget . -budget || :; } 2>&1 | $(GO) run ./scripts/budgets
 
 .PHONY: peers
-peers: require-go ## other schedulers do the same work, side by side, ROUNDS times (1); run it on an idle machine
+peers: require-go ## benchmark anarchon against other schedulers, ROUNDS times (default 1); run it on an idle machine
 	scripts/images.sh redis-8.6 postgres-18
 	@$(GO) -C bench run ./peers -rounds $(or $(ROUNDS),1)
 
@@ -154,11 +154,11 @@ microbench: require-go ## Go benchmarks of all packages
 	$(GO) -C bench test -run='^$$' -bench=. -benchmem ./...
 
 .PHONY: release
-release: require-go ## command and plugins for Linux, macOS and Windows, with checksums, into dist/
+release: require-go ## build the command and plugins for Linux, macOS and Windows, with checksums, into dist/
 	@scripts/release.sh
 
 .PHONY: clean
-clean: ## remove what was built
+clean: ## remove build output
 	rm -rf bin dist report
 
 .PHONY: clean-images
