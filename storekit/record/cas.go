@@ -17,7 +17,7 @@ type Cell struct {
 }
 
 // Cells is the interface for a store that has no multi-record transactions but can compare-and-set
-// a single record, such as NATS, etcd, Consul or DynamoDB. [Steps] turns it into a [Store]. Its
+// a single record, such as NATS JetStream or MongoDB. [Steps] turns it into a [Store]. Its
 // methods are called concurrently. If it also implements [io.Closer], it is closed when the backend
 // closes.
 //
