@@ -15,7 +15,7 @@ $header
 
 # Conformance results
 
-This table shows the results of the [conformance suite](../backends/conformance-suite.md) for each backend on its newest supported server. To compare the stores' features, see [Choosing a store](choosing.md).
+This table shows the results of the [conformance suite](../backends/conformance-suite.md) for each backend, on the newest server version tested. To compare the stores' features, see [Choosing a store](choosing.md).
 
 $(sed '/^Checks that did not/,$d' <<<"$compared")
 
