@@ -1,0 +1,133 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/containertest"
+)
+
+// TestThreeReplicas follows the getting-started page: it starts three replicas on an empty
+// database, kills the one that runs the job, and expects another to finish the run.
+func TestThreeReplicas(t *testing.T) {
+	url := startPostgres(t)
+	dir := t.TempDir()
+	binary := filepath.Join(dir, "reports")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".").CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v\n%s", err, out)
+	}
+	output, err := os.OpenFile(filepath.Join(dir, "output"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer output.Close()
+	defer func() { t.Logf("output of the replicas:\n%s", readOutput(t, output)) }()
+
+	replicas := map[int]*exec.Cmd{} // by process id
+	for range 3 {
+		cmd := exec.CommandContext(t.Context(), binary)
+		cmd.Env = append(os.Environ(), "DATABASE_URL="+url, "ANARCHON_PLUGIN_DIR=")
+		cmd.Stdout, cmd.Stderr = output, output
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = cmd.Wait() }) // the test's context kills the process
+		replicas[cmd.Process.Pid] = cmd
+	}
+	await.Until(t, "three schedulers to start", func() bool {
+		return strings.Count(readOutput(t, output), "scheduler started") == 3
+	})
+
+	// The first run may be a catch-up, which the next slot can supersede before a takeover.
+	var killed progress
+	await.Until(t, "a run of a later slot to start", func() bool {
+		lines := readProgress(t, output)
+		if len(lines) == 0 {
+			return false
+		}
+		killed = lines[len(lines)-1]
+		return killed.slot != lines[0].slot && killed.state == "started"
+	})
+	if err := replicas[killed.pid].Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	delete(replicas, killed.pid)
+	await.Until(t, "another replica to finish the run", func() bool {
+		return slices.ContainsFunc(readProgress(t, output), func(p progress) bool {
+			return p.slot == killed.slot && p.attempt > killed.attempt && p.state == "finished"
+		})
+	})
+
+	for pid, cmd := range replicas {
+		if err := cmd.Process.Signal(syscall.SIGINT); err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.Wait(); err != nil {
+			t.Errorf("replica %d exited with %v after Ctrl-C, want success", pid, err)
+		}
+	}
+	seen := map[progress]bool{}
+	for _, p := range readProgress(t, output) {
+		p.pid = 0
+		if seen[p] {
+			t.Errorf("attempt %d of slot %s %s twice, want once", p.attempt, p.slot, p.state)
+		}
+		seen[p] = true
+	}
+}
+
+// startPostgres starts a server and returns its URL once it accepts connections.
+func startPostgres(t *testing.T) string {
+	t.Helper()
+	db := containertest.Start(t, containers.Spec{
+		Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": "secret"},
+		Command: []string{"postgres"}, Ready: "database system is ready to accept",
+	})
+	url := "postgres://postgres:secret@" + db.Addr() + "/postgres"
+	await.Success(t, "PostgreSQL to accept connections", func() error {
+		conn, err := pgx.Connect(t.Context(), url)
+		if err != nil {
+			return err
+		}
+		return conn.Close(t.Context())
+	})
+	return url
+}
+
+// progress is a line that the handler printed.
+type progress struct {
+	slot, state  string
+	attempt, pid int
+}
+
+func readProgress(t *testing.T, output *os.File) []progress {
+	t.Helper()
+	var lines []progress
+	for line := range strings.Lines(readOutput(t, output)) {
+		var p progress
+		_, err := fmt.Sscanf(line, "report %8s: attempt %d %s in process %d\n", &p.slot, &p.attempt, &p.state, &p.pid)
+		if err == nil && strings.HasSuffix(line, "\n") {
+			lines = append(lines, p)
+		}
+	}
+	return lines
+}
+
+func readOutput(t *testing.T, output *os.File) string {
+	t.Helper()
+	text, err := os.ReadFile(output.Name())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
