@@ -45,7 +45,7 @@ func TestThreeReplicas(t *testing.T) {
 		replicas[cmd.Process.Pid] = cmd
 	}
 	await.Until(t, "three schedulers to start", func() bool {
-		return strings.Count(readOutput(t, output), "scheduler started") == 3
+		return strings.Count(readOutput(t, output), "scheduler running") == 3
 	})
 
 	// The first run may be a catch-up, which the next slot can supersede before a takeover.
