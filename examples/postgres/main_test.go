@@ -31,7 +31,7 @@ func TestThreeReplicas(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer output.Close()
-	defer func() { t.Logf("output of the replicas:\n%s", readOutput(t, output)) }()
+	defer checkNoRepeats(t, output) // deferred, so that a timeout cannot hide a repeated attempt
 
 	replicas := map[int]*exec.Cmd{} // by process id
 	for range 3 {
@@ -76,6 +76,12 @@ func TestThreeReplicas(t *testing.T) {
 			t.Errorf("replica %d exited with %v after Ctrl-C, want success", pid, err)
 		}
 	}
+}
+
+// checkNoRepeats logs the output of the replicas, and fails if an attempt ran twice.
+func checkNoRepeats(t *testing.T, output *os.File) {
+	t.Helper()
+	t.Logf("output of the replicas:\n%s", readOutput(t, output))
 	seen := map[progress]bool{}
 	for _, p := range readProgress(t, output) {
 		p.pid = 0
