@@ -60,10 +60,10 @@ func BenchmarkClaims(b *testing.B) {
 	run := func(form string, c *Client) {
 		for _, n := range []int{1, 64} {
 			b.Run(fmt.Sprint(form, "/", n), func(b *testing.B) {
-				reqs, ask := slices.Repeat([]store.ClaimRequest{claim("a")}, n), c.Batches().Claim
+				reqs, claimBatch := slices.Repeat([]store.ClaimRequest{claim("a")}, n), c.Batches().Claim
 				b.ReportAllocs()
 				for b.Loop() {
-					if err := ask(b.Context(), reqs)[0].Err; err != nil {
+					if err := claimBatch(b.Context(), reqs)[0].Err; err != nil {
 						b.Fatal(err)
 					}
 				}

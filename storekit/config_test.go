@@ -94,7 +94,7 @@ func TestParseConfigRefuses(t *testing.T) {
 		}
 		for _, w := range c.want {
 			if !strings.Contains(err.Error(), w) {
-				t.Errorf("%s: the error does not say %q:\n%v", c.raw, w, err)
+				t.Errorf("%s: the error does not contain %q:\n%v", c.raw, w, err)
 			}
 		}
 		if strings.Contains(err.Error(), "secret-value") {

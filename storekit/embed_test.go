@@ -82,7 +82,7 @@ func TestEmbeddedByChoice(t *testing.T) {
 	t.Setenv("STOREKIT_TEST_CHOICE", "a=b=c")
 	env := addServiceEnv([]string{"PATH=/bin"})
 	if !slices.Contains(env, "STOREKIT_TEST_CHOICE=a=b=c") || slices.ContainsFunc(env[1:], func(kv string) bool { return strings.HasPrefix(kv, "PATH=") }) {
-		t.Errorf("main would see %q", env)
+		t.Errorf("main would see the arguments %q", env)
 	}
 	args := os.Args
 	defer func() { os.Args = args }()
@@ -113,11 +113,11 @@ func TestServiceNamedAsPlugin(t *testing.T) {
 	p := Plugin{Path: selfPath(t), Env: []string{envActAs + "=embeds"}}
 	found, err := Inspect(t.Context(), p)
 	if err != nil || found.Name != "fake" {
-		t.Errorf("found %q, %v; want the first that it embeds", found.Name, err)
+		t.Errorf("found %q, %v; want the first embedded plugin", found.Name, err)
 	}
 	p.Env[0] = envActAs + "=embeds forgets"
 	if _, err = Inspect(t.Context(), p); err == nil || !strings.Contains(err.Error(), "it is a service that opens a plugin: use the plugin's own") {
-		t.Errorf("a service without a plugin in it: %v", err)
+		t.Errorf("a service without an embedded plugin: %v", err)
 	}
 }
 

@@ -74,13 +74,13 @@ func TestAnswersThatBreakTheProtocol(t *testing.T) {
 			service.claims = func(*pb.ClaimRequest) (*pb.ClaimResponse, error) { return test.resp, test.err }
 			a, err := c.Claim(t.Context(), claim("a"))
 			if err == nil || !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
-				t.Fatalf("%+v, %v; want unknown", a, err)
+				t.Fatalf("%+v, %v; want ErrUnknown", a, err)
 			}
 			if a != (store.ClaimAnswer{}) {
-				t.Errorf("an answer came with the error: %+v", a)
+				t.Errorf("an answer was returned together with the error: %+v", a)
 			}
 			if !strings.Contains(err.Error(), test.want) || !strings.HasPrefix(err.Error(), "plugin inprocess: claim: ") {
-				t.Errorf("%q; want it to name plugin and verb and say %q", err, test.want)
+				t.Errorf("error %q; want it to name the plugin and the verb, and to contain %q", err, test.want)
 			}
 		})
 	}
@@ -88,7 +88,7 @@ func TestAnswersThatBreakTheProtocol(t *testing.T) {
 		return nil, status.Error(codes.Unimplemented, "what?")
 	}
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("an RPC that the plugin does not have: %v; want unsupported", err)
+		t.Errorf("an RPC that the plugin does not have: %v; want ErrUnsupported", err)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestOtherAnswersThatBreakTheProtocol(t *testing.T) {
 		return &pb.RecallResponse{Results: []*pb.RecallResult{{Result: &pb.RecallResult_Unfinished{Unfinished: &pb.UnfinishedAnswer{Runs: []*pb.UnfinishedRun{r}}}}}}
 	}
 	c := overPipe(t, &scriptedServer{})
-	for name, ask := range map[string]func(*scriptedServer) error{
+	for name, call := range map[string]func(*scriptedServer) error{
 		"heartbeat without result": func(l *scriptedServer) error {
 			l.beats = &pb.HeartbeatResponse{}
 			_, err := c.Heartbeat(ctx, store.HeartbeatRequest{Job: "a", Lease: time.Second})
@@ -159,8 +159,8 @@ func TestOtherAnswersThatBreakTheProtocol(t *testing.T) {
 	} {
 		l := &scriptedServer{}
 		c = overPipe(t, l)
-		if err := ask(l); err == nil || !store.IsUnknown(err) || !strings.Contains(err.Error(), "breaks the protocol") {
-			t.Errorf("%s: %v; want an error that says that the plugin breaks the protocol", name, err)
+		if err := call(l); err == nil || !store.IsUnknown(err) || !strings.Contains(err.Error(), "breaks the protocol") {
+			t.Errorf("%s: %v; want a protocol violation error", name, err)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func wantErrorClasses(t *testing.T, c *Client) {
 			t.Errorf("%s: %v; want %q, %v", test.job, err, test.want, test.class)
 		}
 		if store.IsUnknown(err) != (test.class == store.ErrUnknown) {
-			t.Errorf("%s: %v is of two classes", test.job, err)
+			t.Errorf("%s: %v matches two error classes", test.job, err)
 		}
 		invalid, ok := errors.AsType[*store.InvalidError](err)
 		if ok != (test.class == store.ErrInvalid) || ok && *invalid != (store.InvalidError{Field: "job", Value: "x", Rule: "y"}) {
@@ -196,7 +196,7 @@ func wantErrorClasses(t *testing.T, c *Client) {
 		}
 	}
 	if _, err := c.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "a", Lease: time.Second}); !errors.Is(err, store.ErrUnsupported) {
-		t.Errorf("a verb that the backend does not have: %v; want unsupported", err)
+		t.Errorf("a verb that the backend does not have: %v; want ErrUnsupported", err)
 	}
 	for _, bad := range []func(*store.ClaimRequest){
 		func(r *store.ClaimRequest) { r.Job = "" },
@@ -208,7 +208,7 @@ func wantErrorClasses(t *testing.T, c *Client) {
 		bad(&r)
 		_, err := c.Claim(t.Context(), r)
 		if _, ok := errors.AsType[*store.InvalidError](err); !ok {
-			t.Errorf("%+v: %v; want invalid", r, err)
+			t.Errorf("%+v: %v; want ErrInvalid", r, err)
 		}
 	}
 }

@@ -27,12 +27,12 @@ func TestBatcherErrorClassMatchesWhatWasSent(t *testing.T) {
 				// Use multiples of half a call's duration, so that many callers time out just as a
 				// call ends.
 				begin := time.Duration(rnd.IntN(4)) * 500 * time.Millisecond
-				patience := time.Duration(1+rnd.IntN(6)) * 500 * time.Millisecond
+				timeout := time.Duration(1+rnd.IntN(6)) * 500 * time.Millisecond
 				wg.Go(func() {
 					time.Sleep(begin)
-					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					defer cancel()
-					switch r := l.askOne(ctx, i).Err.(type) {
+					switch r := l.submitOne(ctx, i).Err.(type) {
 					case nil:
 					case *abandonedError:
 						classes[i] = r.class
@@ -74,29 +74,29 @@ func TestBatcherReleasesAbandonedWaiters(t *testing.T) {
 		var s sender
 		l := newBatcher(t.Context(), s.send)
 		var wg sync.WaitGroup
-		ask := func(patience time.Duration) {
+		submit := func(timeout time.Duration) {
 			wg.Go(func() {
-				ctx, cancel := context.WithTimeout(t.Context(), patience)
+				ctx, cancel := context.WithTimeout(t.Context(), timeout)
 				defer cancel()
-				l.askOne(ctx, 0)
+				l.submitOne(ctx, 0)
 			})
 			synctest.Wait()
 		}
 		for range callsPerVerb { // the batcher is busy for a second
-			ask(time.Minute)
+			submit(time.Minute)
 		}
 		for range minSplitSize {
-			ask(time.Minute)
+			submit(time.Minute)
 		}
 		for range minSplitSize {
-			ask(500 * time.Millisecond)
+			submit(500 * time.Millisecond)
 		}
 		wg.Wait()
 		synctest.Wait()
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if len(l.queue) != 0 || l.abandoned != 0 {
-			t.Errorf("%d requests are kept, %d of callers that gave up", len(l.queue), l.abandoned)
+			t.Errorf("%d requests are still queued, %d of them abandoned", len(l.queue), l.abandoned)
 		}
 	})
 }

@@ -41,7 +41,7 @@ func (s *sender) send(ctx context.Context, reqs []int) []store.Result[string] {
 	return results
 }
 
-func (l *batcher[R, A]) askOne(ctx context.Context, req R) store.Result[A] {
+func (l *batcher[R, A]) submitOne(ctx context.Context, req R) store.Result[A] {
 	results, left := l.submit(ctx, []R{req})
 	if left != nil {
 		return store.Result[A]{Err: left}
@@ -59,7 +59,7 @@ func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 		begin := time.Now()
 		for i := range callsPerVerb + 2*maxCallSize {
 			wg.Go(func() {
-				r := l.askOne(ctx, i)
+				r := l.submitOne(ctx, i)
 				if r.Err != nil || r.Answer != fmt.Sprint("answer ", i) {
 					t.Errorf("request %d: %+v", i, r)
 				}
@@ -74,7 +74,7 @@ func TestBatcherBatchesWhileCallsAreInFlight(t *testing.T) {
 		// The first requests are sent individually and immediately, and the rest in one batch.
 		slices.Sort(sizes)
 		if n := len(sizes); n > 5 || sizes[0] != 1 || sizes[1] != 1 || sizes[n-1] > maxCallSize {
-			t.Errorf("batches of %v; want 1, 1 and as few as may be, of at most %d", sizes, maxCallSize)
+			t.Errorf("batch sizes are %v; want 1, 1 and then as few batches as possible, each of at most %d", sizes, maxCallSize)
 		}
 		if took := time.Since(begin); took != 2*time.Second {
 			t.Errorf("took %v; want two rounds of a second", took)
@@ -134,7 +134,7 @@ func TestBatcherLingers(t *testing.T) {
 				begin := time.Now()
 				for i := range test.requests {
 					wg.Go(func() {
-						if r := l.askOne(ctx, i); r.Err != nil {
+						if r := l.submitOne(ctx, i); r.Err != nil {
 							t.Error(r.Err)
 						}
 					})
@@ -194,7 +194,7 @@ func TestBatcherDividesCallersEvenly(t *testing.T) {
 		for range callers {
 			wg.Go(func() {
 				for i := range rounds {
-					if r := l.askOne(ctx, i); r.Err != nil {
+					if r := l.submitOne(ctx, i); r.Err != nil {
 						t.Error(r.Err)
 					}
 				}
@@ -202,12 +202,12 @@ func TestBatcherDividesCallersEvenly(t *testing.T) {
 		}
 		wg.Wait()
 		// Goroutines wake at different times, so a call may carry a few more or fewer.
-		if most := 2 * rounds * callsPerVerb; len(s.batches) > most {
-			t.Errorf("%d calls for %d rounds; want about %d, and at most %d", len(s.batches), rounds, rounds*callsPerVerb, most)
+		if maxCalls := 2 * rounds * callsPerVerb; len(s.batches) > maxCalls {
+			t.Errorf("%d calls for %d rounds; want about %d, and at most %d", len(s.batches), rounds, rounds*callsPerVerb, maxCalls)
 		}
 		for _, b := range s.batches {
 			if len(b) > callers*3/4 {
-				t.Fatalf("%d of %d callers went in one call; want about half", len(b), callers)
+				t.Fatalf("%d of %d callers were sent in one call; want about half", len(b), callers)
 			}
 		}
 	})
@@ -222,7 +222,7 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range callsPerVerb { // the batcher is busy for a second
 			wg.Go(func() {
-				if r := l.askOne(long, i); r.Err != nil {
+				if r := l.submitOne(long, i); r.Err != nil {
 					t.Errorf("request %d: %v", i, r.Err)
 				}
 			})
@@ -232,9 +232,9 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 		short, cancelShort := context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
 		defer cancelShort()
 		// A caller that gives up while queued gets ErrNotApplied.
-		r := l.askOne(short, 100)
+		r := l.submitOne(short, 100)
 		if left, ok := r.Err.(*abandonedError); !ok || left.class != store.ErrNotApplied || left.why != reason {
-			t.Errorf("gave up while queued: %v; want not applied", r.Err)
+			t.Errorf("timed out while queued: %v; want ErrNotApplied", r.Err)
 		}
 		wg.Wait()
 		for _, b := range s.batches {
@@ -249,13 +249,13 @@ func TestBatcherCallerTimesOut(t *testing.T) {
 		// waiting.
 		short, cancelShort = context.WithTimeoutCause(t.Context(), 500*time.Millisecond, reason)
 		defer cancelShort()
-		r = l.askOne(short, 101)
+		r = l.submitOne(short, 101)
 		if left, ok := r.Err.(*abandonedError); !ok || left.class != store.ErrUnknown {
-			t.Errorf("gave up in flight: %v; want unknown", r.Err)
+			t.Errorf("timed out in flight: %v; want ErrUnknown", r.Err)
 		}
 		synctest.Wait()
 		if s.ended != 1 {
-			t.Errorf("%d calls were cancelled; want the one that nobody waits for", s.ended)
+			t.Errorf("%d calls were canceled; want only the call that has no waiting caller", s.ended)
 		}
 	})
 }
@@ -273,8 +273,8 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		var wg sync.WaitGroup
 		stay := func(i int) {
 			wg.Go(func() {
-				if r := l.askOne(long, i); r.Err != nil {
-					t.Errorf("request %d, whose caller stays: %v", i, r.Err)
+				if r := l.submitOne(long, i); r.Err != nil {
+					t.Errorf("request %d, whose caller is still waiting: %v", i, r.Err)
 				}
 			})
 		}
@@ -285,8 +285,8 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		const many = 1000
 		for i := range many {
 			wg.Go(func() {
-				if left, ok := l.askOne(short, -1).Err.(*abandonedError); !ok || left.class != store.ErrNotApplied {
-					t.Error("want not applied")
+				if left, ok := l.submitOne(short, -1).Err.(*abandonedError); !ok || left.class != store.ErrNotApplied {
+					t.Error("want ErrNotApplied")
 				}
 			})
 			if i%100 == 0 {
@@ -296,7 +296,7 @@ func TestBatcherManyCallersTimeOut(t *testing.T) {
 		time.Sleep(600 * time.Millisecond)
 		l.mu.Lock()
 		if kept := len(l.queue); kept > 2*many/100 {
-			t.Errorf("%d requests are kept of %d whose callers left and %d whose callers stay", kept, many, many/100)
+			t.Errorf("%d requests are still queued after %d callers timed out and %d kept waiting", kept, many, many/100)
 		}
 		l.mu.Unlock()
 		wg.Wait()
@@ -324,16 +324,16 @@ func TestBatcherCallContinuesForRemainingCaller(t *testing.T) {
 		defer cancelShort()
 		var wg sync.WaitGroup
 		for i := range callsPerVerb {
-			wg.Go(func() { l.askOne(long, i) })
+			wg.Go(func() { l.submitOne(long, i) })
 			synctest.Wait()
 		}
 		wg.Go(func() { // sent after a second, in one batch with the next request
-			if left, ok := l.askOne(short, 100).Err.(*abandonedError); !ok || left.class != store.ErrUnknown {
-				t.Error("want unknown")
+			if left, ok := l.submitOne(short, 100).Err.(*abandonedError); !ok || left.class != store.ErrUnknown {
+				t.Error("want ErrUnknown")
 			}
 		})
 		wg.Go(func() {
-			if r := l.askOne(long, 101); r.Err != nil {
+			if r := l.submitOne(long, 101); r.Err != nil {
 				t.Errorf("the remaining caller: %v", r.Err)
 			}
 		})
@@ -353,7 +353,7 @@ func TestBatcherReturnsCallersOwnCause(t *testing.T) {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, why)
 		defer cancel()
 		errc := make(chan error)
-		go func() { errc <- l.askOne(ctx, 1).Err }()
+		go func() { errc <- l.submitOne(ctx, 1).Err }()
 		synctest.Wait()
 		l.mu.Lock()
 		w := l.queue[0]

@@ -8,7 +8,7 @@ import (
 func TestRestartDelay(t *testing.T) {
 	b := breaker{restartPolicy: defaultPolicy}
 	if p := b.restartDelay(0); p != 0 {
-		t.Errorf("after the first death: %v; want none", p)
+		t.Errorf("delay after the first exit: %v; want none", p)
 	}
 	for n := 1; n < 100; n++ {
 		full := b.maxDelay
@@ -44,7 +44,7 @@ func TestBreaker(t *testing.T) {
 	} {
 		pause := b.recordFailure(step.ran)
 		if b.failures != step.failures || (pause == 0) != step.atOnce || b.broken() != step.broken {
-			t.Errorf("step %d: %d failures, pause %v, broken %v; want %+v", i, b.failures, pause, b.broken(), step)
+			t.Errorf("step %d: %d failures, delay %v, breaker open %v; want %+v", i, b.failures, pause, b.broken(), step)
 		}
 	}
 }

@@ -17,11 +17,11 @@ func TestCrashInACallIsUnknown(t *testing.T) {
 	c := open(t, testPlugin(t, "plugin", nil))
 	_, err := c.Claim(t.Context(), claim("exit:had enough"))
 	if !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
-		t.Fatalf("claim during the crash: %v; want unknown", err)
+		t.Fatalf("claim during the crash: %v; want ErrUnknown", err)
 	}
 	for _, want := range []string{"plugin fake", "claim", "exit status 3", "I am leaving: had enough"} {
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("%q does not say %q", err, want)
+			t.Errorf("%q does not contain %q", err, want)
 		}
 	}
 	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
@@ -72,11 +72,11 @@ func TestStoppedProcess(t *testing.T) {
 		inconclusive.Errorf(t, "Close took %v; its bound is 1s", took)
 	}
 	if err == nil || !strings.Contains(err.Error(), "killed") {
-		t.Errorf("Close: %v; want it to say that the plugin was killed", err)
+		t.Errorf("Close: %v; want an error that reports that the plugin was killed", err)
 	}
 	await.ProcessExit(t, pid)
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("claim after Close: %v; want not applied", err)
+		t.Errorf("claim after Close: %v; want ErrNotApplied", err)
 	}
 }
 

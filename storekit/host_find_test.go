@@ -66,7 +66,7 @@ func TestFindByName(t *testing.T) {
 		"SearchPATH is off", "$ANARCHON_PLUGIN_DIR",
 	} {
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("the error does not say %q:\n%v", want, err)
+			t.Errorf("the error does not contain %q:\n%v", want, err)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestConfigFromFiles(t *testing.T) {
 		t.Errorf("missing file: %v", err)
 	}
 	if _, _, err := resolveFile("@"); err == nil {
-		t.Error("\"@\" was taken")
+		t.Error("\"@\" without a file name was accepted")
 	}
 	big := filepath.Join(dir, "big")
 	os.WriteFile(big, make([]byte, maxFileValue+1), 0o600)

@@ -32,7 +32,7 @@ func TestFloodOfLogLines(t *testing.T) {
 				t.Fatalf("%+v, %v", a, err)
 			}
 			if grown := heap() - before; grown > 4*maxQueuedLogBytes {
-				t.Errorf("the heap grew by %d bytes; at most %d wait for the logger", grown, maxQueuedLogBytes)
+				t.Errorf("the heap grew by %d bytes; at most %d bytes may be buffered for the logger", grown, maxQueuedLogBytes)
 			}
 			if blocked {
 				close(out.release)
@@ -51,7 +51,7 @@ func TestFloodOfLogLines(t *testing.T) {
 				t.Errorf("%d lines were logged and %d reported as dropped, together %d of 40000", lines, dropped, lines+dropped)
 			}
 			if dropped == 0 || !strings.Contains(out.String(), "dropped plugin log lines") {
-				t.Errorf("%d lines were dropped, and the log does not say it", dropped)
+				t.Errorf("%d lines were dropped, but the log does not report the drop", dropped)
 			}
 		})
 	}
@@ -78,7 +78,7 @@ func TestMessageSizeLimits(t *testing.T) {
 	c := open(t, testPlugin(t, "plugin", nil))
 	_, err := c.Claim(t.Context(), claim("huge error"))
 	if err == nil || !strings.Contains(err.Error(), "(1000000 bytes)") || len(err.Error()) > 10_000 {
-		t.Errorf("an error of a million bytes became one of %d: %.100s", len(err.Error()), err)
+		t.Errorf("an error of a million bytes was returned with %d bytes: %.100s", len(err.Error()), err)
 	}
 	_, err = c.History(t.Context(), store.HistoryRequest{Job: "huge answer", Limit: 1})
 	if !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "plugin fake: recall") || !strings.Contains(err.Error(), "larger than max") {

@@ -75,7 +75,7 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 		t.Fatal(err)
 	}
 	now := time.Now().UnixMilli()
-	ask := func(slot int64, a *pb.ClaimAnswer) error {
+	claimWithAnswer := func(slot int64, a *pb.ClaimAnswer) error {
 		a.Verdict, a.Attempt, a.NowMs = pb.Verdict_VERDICT_WON, 1, now
 		service.claims = func(*pb.ClaimRequest) (*pb.ClaimResponse, error) {
 			return &pb.ClaimResponse{Results: []*pb.ClaimResult{{Result: &pb.ClaimResult_Answer{Answer: a}}}}, nil
@@ -85,12 +85,12 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 		_, err := c.Claim(t.Context(), req)
 		return err
 	}
-	if err := ask(1000, &pb.ClaimAnswer{Token: now - 5, LeftMs: 0}); err != nil {
-		t.Errorf("a grant of 5 ms ago that is repeated with no lease left: %v", err)
+	if err := claimWithAnswer(1000, &pb.ClaimAnswer{Token: now - 5, LeftMs: 0}); err != nil {
+		t.Errorf("repeated claim of a 5 ms old grant whose lease has expired: %v", err)
 	}
 	for want, err := range map[string]error{
-		"with lease left 0":  ask(2000, &pb.ClaimAnswer{Token: now}),
-		"its tokens go back": ask(3000, &pb.ClaimAnswer{Token: now - 6, LeftMs: 1000}),
+		"with lease left 0":  claimWithAnswer(2000, &pb.ClaimAnswer{Token: now}),
+		"its tokens go back": claimWithAnswer(3000, &pb.ClaimAnswer{Token: now - 6, LeftMs: 1000}),
 	} {
 		if !store.IsUnknown(err) || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "plugin inprocess: claim: ") || !strings.Contains(err.Error(), "breaks the protocol") {
 			t.Errorf("%v; want unknown, with %q", err, want)

@@ -71,11 +71,11 @@ func TestHangInProcess(t *testing.T) {
 	c := open(t, p)
 	for range 2 * callsPerVerb {
 		if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) || !strings.Contains(err.Error(), "no answer within 100ms") {
-			t.Errorf("%v; want unknown", err)
+			t.Errorf("%v; want ErrUnknown", err)
 		}
 	}
 	if err := c.Close(); err == nil || !strings.Contains(err.Error(), "calls in flight did not end") {
-		t.Errorf("Close: %v; want it to say what did not end", err)
+		t.Errorf("Close: %v; want an error about the calls in flight", err)
 	}
 	close(release)
 	goleak.VerifyNone(t)

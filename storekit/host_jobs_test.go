@@ -25,10 +25,10 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 	if err != nil || !paused.Pause.Stands(paused.Now) || paused.Pause.By != "ann" {
 		t.Fatalf("%+v, %v", paused, err)
 	}
-	for _, ask := range []store.JobsRequest{{Limit: 10}, {Jobs: []string{"b", "unknown", "a", "b"}}} {
-		a, err := store.Jobs(t.Context(), c, ask)
+	for _, jobsReq := range []store.JobsRequest{{Limit: 10}, {Jobs: []string{"b", "unknown", "a", "b"}}} {
+		a, err := store.Jobs(t.Context(), c, jobsReq)
 		if err != nil || len(a.Jobs) != 2 || a.Now == 0 || a.Next != "" {
-			t.Fatalf("%+v: %+v, %v", ask, a, err)
+			t.Fatalf("%+v: %+v, %v", jobsReq, a, err)
 		}
 		if s := a.Jobs[0]; s.Job != "a" || !s.Granted || s.Newest != req.Slot || !s.Unfinished || s.Last.Instance != "me" || s.End <= a.Now ||
 			s.Schedule != req.Schedule || s.Fingerprint != "f" || s.Lease != req.Lease || s.Overlap != req.Overlap || s.MaxAttempts != req.MaxAttempts || s.HistorySize != req.HistorySize {
@@ -63,7 +63,7 @@ func TestJobsAndPausesThroughAProcess(t *testing.T) {
 	}
 	var invalid *store.InvalidError
 	if _, err := c.Pause(t.Context(), store.PauseRequest{Job: "b"}); !errors.As(err, &invalid) || invalid.Field != "by" {
-		t.Errorf("by nobody: %v", err)
+		t.Errorf("Pause without By: %v; want an InvalidError for the field by", err)
 	}
 }
 

@@ -16,15 +16,15 @@ import (
 func wantOpenError(t *testing.T, p Plugin, want ...string) error {
 	t.Helper()
 	err := refusal(t, p)
-	says(t, err, want...)
+	wantErrorText(t, err, want...)
 	return err
 }
 
-func says(t *testing.T, err error, want ...string) {
+func wantErrorText(t *testing.T, err error, want ...string) {
 	t.Helper()
 	for _, w := range want {
 		if !strings.Contains(err.Error(), w) {
-			t.Errorf("the error does not say %q:\n%v", w, err)
+			t.Errorf("the error does not contain %q:\n%v", w, err)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func openHanging(t *testing.T, p Plugin, reached string, want ...string) {
 			inconclusive.Errorf(t, "took %v, and may take %v", took, p.StartTimeout)
 		}
 		if strings.Contains(err.Error(), reached) || p.StartTimeout > waitTimeout {
-			says(t, err, append(want, reached, "start timeout is "+store.FormatDuration(p.StartTimeout))...)
+			wantErrorText(t, err, append(want, reached, "start timeout is "+store.FormatDuration(p.StartTimeout))...)
 			return
 		}
 	}
@@ -103,7 +103,7 @@ func TestLateHandshake(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("the start timeout is 1s"))
 	g := &generation{log: new(hostLog), proc: &process{first: "1|1|unix|/tmp/plugin.sock|grpc|"}}
-	says(t, g.handshakeError(ctx, ctx.Err()), "no time was left after the handshake (the start timeout is 1s)")
+	wantErrorText(t, g.handshakeError(ctx, ctx.Err()), "no time was left after the handshake (the start timeout is 1s)")
 }
 
 // Canceling Open at any stage is reported as a cancellation, not as a failure of the plugin.
@@ -150,7 +150,7 @@ func TestConfigureRefused(t *testing.T) {
 	err := wantOpenError(t, with("passwort", "hunter2-secret", "poolSize", 11, "timeout", 5),
 		`unknown option "passwort"; did you mean "password"?`, `option "poolSize" is 11; it must be 1 to 10`, `option "timeout" is 5; it must be a duration`)
 	if !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("%v; want invalid", err)
+		t.Errorf("%v; want ErrInvalid", err)
 	}
 	if strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("the error shows a value of an unknown option: %v", err)
@@ -161,7 +161,7 @@ func TestConfigureRefused(t *testing.T) {
 	}
 	err = wantOpenError(t, with("do", "panic in configure"), "no store today")
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("%v; want not applied", err)
+		t.Errorf("%v; want ErrNotApplied", err)
 	}
 	if strings.Contains(err.Error(), store.ErrNotApplied.Error()) {
 		t.Errorf("%v; an error from Open must not contain the text of its class", err)

@@ -57,7 +57,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 			}
 			if c, err := Open(t.Context(), p); err == nil {
 				c.Close()
-				t.Errorf("%s came up", as)
+				t.Errorf("%s: Open succeeded; want an error", as)
 			}
 		}
 		p := testPlugin(t, "plugin", map[string]any{"unknown": 1})
@@ -78,7 +78,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	for deadline := time.Now().Add(waitTimeout); countFDs(t) > fds; time.Sleep(10 * time.Millisecond) {
 		runtime.GC() // pidfds are closed by finalizers
 		if time.Now().After(deadline) {
-			t.Errorf("%d descriptors after %d", countFDs(t), fds)
+			t.Errorf("%d descriptors are open; %d were open before", countFDs(t), fds)
 			break
 		}
 	}
@@ -93,7 +93,7 @@ func TestNothingIsLeftBehind(t *testing.T) {
 func wantEmpty(t *testing.T, dir string) {
 	t.Helper()
 	if left, _ := filepath.Glob(dir + "/*"); len(left) > 0 {
-		t.Errorf("left behind: %q", left)
+		t.Errorf("leaked: %q", left)
 	}
 }
 

@@ -63,7 +63,7 @@ func TestMalformedLogLines(t *testing.T) {
 		`level=INFO msg=configured plugin=fake password="" poolSize=2`,
 	} {
 		if !strings.Contains(log.String(), want) {
-			t.Errorf("the log does not say %s", want)
+			t.Errorf("the log does not contain %s", want)
 		}
 	}
 	for line := range strings.Lines(log.String()) {
@@ -179,7 +179,7 @@ func TestCrashReport(t *testing.T) {
 	h.queue.box.flush(time.Now().Add(time.Minute))
 	for _, want := range []string{"level=INFO msg=starting", `level=ERROR msg="panic: boom"`, `level=INFO msg="still here" n=1`, "level=ERROR msg=main.go:7"} {
 		if !strings.Contains(out.String(), want) {
-			t.Errorf("the log does not say %s:\n%s", want, out)
+			t.Errorf("the log does not contain %s:\n%s", want, out)
 		}
 	}
 }

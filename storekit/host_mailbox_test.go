@@ -19,14 +19,14 @@ func TestMailbox(t *testing.T) {
 		}
 		for n := range 15 { // the consumer is blocked, and ten items fit
 			if took := m.put(n, 1); took != (n < 10) {
-				t.Errorf("item %d was taken: %v", n, took)
+				t.Errorf("put of item %d returned %v", n, took)
 			}
 		}
 		m.drop()
 		begin := time.Now()
 		m.flush(begin.Add(time.Second)) // times out
 		if took := time.Since(begin); took != time.Second {
-			t.Errorf("flush gave up after %v", took)
+			t.Errorf("flush timed out after %v", took)
 		}
 		close(gate)
 		m.flush(time.Now().Add(time.Minute))
@@ -84,7 +84,7 @@ func TestLogBudget(t *testing.T) {
 		t.Errorf("%d lines of a quarter of the budget; want 4", in)
 	}
 	if in := admitted(1, 10, now.Add(-time.Hour)); in != 1 {
-		t.Error("a clock that went back stops the log")
+		t.Error("logging stopped after the clock went back")
 	}
 	q.box.flush(time.Now().Add(time.Minute))
 	if want := 2*maxLinesPerSecond + 96; dropped != want || !strings.Contains(out.String(), "dropped plugin log lines") {

@@ -45,7 +45,7 @@ func TestPluginDiesWithItsHost(t *testing.T) {
 			pidText, dir, _ := strings.Cut(strings.TrimSpace(line), " ")
 			pid, err := strconv.Atoi(pidText)
 			if err != nil || syscall.Kill(pid, 0) != nil {
-				t.Fatalf("no plugin runs: %q", line)
+				t.Fatalf("no plugin is running: %q", line)
 			}
 			stdin.Close()
 			host.Wait()
@@ -57,7 +57,7 @@ func TestPluginDiesWithItsHost(t *testing.T) {
 			}
 			// The plugin removes the directory before it exits.
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("the socket's directory %s is still there: %v", dir, err)
+				t.Errorf("the socket directory %s still exists: %v", dir, err)
 			}
 		})
 	}
@@ -78,7 +78,7 @@ func TestSignalsDoNotReachThePlugin(t *testing.T) {
 		}
 	}
 	if c.PID() != pid {
-		t.Error("the plugin was started again")
+		t.Error("the plugin was restarted")
 	}
 }
 

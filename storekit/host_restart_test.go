@@ -21,19 +21,19 @@ import (
 
 // eventLog collects a plugin's events.
 type eventLog struct {
-	mu     sync.Mutex
-	events []Event
-	news   chan struct{} // closed, and replaced, at each event
+	mu      sync.Mutex
+	events  []Event
+	changed chan struct{} // closed, and replaced, at each event
 }
 
-func newEventLog() *eventLog { return &eventLog{news: make(chan struct{})} }
+func newEventLog() *eventLog { return &eventLog{changed: make(chan struct{})} }
 
 func (l *eventLog) add(e Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, e)
-	close(l.news)
-	l.news = make(chan struct{})
+	close(l.changed)
+	l.changed = make(chan struct{})
 }
 
 // await returns the events once the last of them satisfies the condition.
@@ -42,13 +42,13 @@ func (l *eventLog) await(t *testing.T, what string, is func(Event) bool) []Event
 	late := time.After(waitTimeout)
 	for {
 		l.mu.Lock()
-		events, news := slices.Clone(l.events), l.news
+		events, changed := slices.Clone(l.events), l.changed
 		l.mu.Unlock()
 		if slices.ContainsFunc(events, is) {
 			return events
 		}
 		select {
-		case <-news:
+		case <-changed:
 		case <-late:
 			inconclusive.Fatalf(t, "no %s within %v; events: %+v", what, waitTimeout, events)
 		}
@@ -122,15 +122,15 @@ func TestCallsWaitForARestart(t *testing.T) {
 	begin := time.Now()
 	_, err := c.Claim(ctx, claim("a"))
 	if !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, context.DeadlineExceeded) || store.IsUnknown(err) {
-		t.Errorf("claim: %v; want not applied", err)
+		t.Errorf("claim: %v; want ErrNotApplied", err)
 	}
 	for _, want := range []string{"the plugin is down", "exit status 5", "the disk is on fire"} {
 		if !strings.Contains(err.Error(), want) {
-			t.Errorf("%q does not say %q", err, want)
+			t.Errorf("%q does not contain %q", err, want)
 		}
 	}
 	if took := time.Since(begin); took < 500*time.Millisecond {
-		t.Errorf("the call gave up after %v; its deadline was 500ms", took)
+		t.Errorf("the call returned after %v; its deadline was 500ms", took)
 	}
 
 	// A call that waits gets through when the plugin comes up.
@@ -184,14 +184,14 @@ func TestCrashLoop(t *testing.T) {
 	if took := time.Since(begin); took > c.spec.CallTimeout/2 {
 		inconclusive.Errorf(t, "the call was refused after %v; want at once", took)
 	}
-	for who, err := range map[string]error{"claim": err, "the call that waited": <-waits} {
+	for caller, err := range map[string]error{"claim": err, "the call that waited": <-waits} {
 		if !errors.Is(err, ErrCrashLoop) || !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("%s: %v; want a crash loop, not applied", who, err)
+			t.Errorf("%s: %v; want a crash loop, not applied", caller, err)
 			continue
 		}
 		for _, want := range []string{"plugin fake: ", "keeps crashing", "exit status 2", "panic: the disk is on fire", "goroutine "} {
 			if !strings.Contains(err.Error(), want) {
-				t.Errorf("%s: %q does not say %q", who, err, want)
+				t.Errorf("%s: %q does not contain %q", caller, err, want)
 			}
 		}
 	}
@@ -211,7 +211,7 @@ func TestCrashLoop(t *testing.T) {
 			break
 		}
 		if !errors.Is(err, ErrCrashLoop) {
-			t.Fatalf("claim until the trial: %v", err)
+			t.Fatalf("claim before the trial start: %v; want ErrCrashLoop", err)
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -225,7 +225,7 @@ func TestCrashLoop(t *testing.T) {
 	syscall.Kill(c.PID(), syscall.SIGKILL)
 	awaitFailures(t, c, before+1)
 	if s := c.State(); s != StateBroken && s != StateStarting {
-		t.Errorf("state %v after a trial that failed", s)
+		t.Errorf("state is %v after a failed trial start", s)
 	}
 }
 

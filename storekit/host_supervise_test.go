@@ -51,7 +51,7 @@ func TestPluginThatHangsIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := c.Claim(t.Context(), claim("a")); !errors.Is(err, store.ErrUnknown) {
-		t.Errorf("claim: %v; want unknown", err)
+		t.Errorf("claim: %v; want ErrUnknown", err)
 	}
 	select {
 	case <-gen.proc.done:
@@ -63,7 +63,7 @@ func TestPluginThatHangsIsReplaced(t *testing.T) {
 		t.Errorf("claim on the next process: %v", err)
 	}
 	if c.PID() == pid {
-		t.Error("no other process runs")
+		t.Error("the plugin process was not replaced")
 	}
 }
 
@@ -76,7 +76,7 @@ func TestPluginWithASlowStoreIsLeftAlone(t *testing.T) {
 	for range 3 {
 		_, err := c.Claim(t.Context(), claim("hang"))
 		if !errors.Is(err, store.ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("claim: %v; want unknown", err)
+			t.Errorf("claim: %v; want ErrUnknown", err)
 		}
 	}
 	c.spec.CallTimeout = waitTimeout
@@ -90,13 +90,13 @@ func TestPluginThatCanNotBeReachedIsReplaced(t *testing.T) {
 	c := open(t, testPlugin(t, "goes deaf", nil))
 	pid := c.PID()
 	if _, err := c.Claim(t.Context(), claim("go deaf")); !errors.Is(err, store.ErrUnknown) {
-		t.Errorf("the call that was cut off: %v; want unknown", err)
+		t.Errorf("the interrupted call: %v; want ErrUnknown", err)
 	}
 	if a, err := c.Claim(t.Context(), claim("a")); err != nil || a.Verdict != store.VerdictWon {
 		t.Errorf("the next call: %+v, %v", a, err)
 	}
 	if c.PID() == pid {
-		t.Error("no other process runs")
+		t.Error("the plugin process was not replaced")
 	}
 }
 
@@ -109,7 +109,7 @@ func TestCallerCancels(t *testing.T) {
 		t.Errorf("canceled in flight: %v; want unknown, and the reason", err)
 	}
 	if _, err := c.Claim(ctx, claim("a")); !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, reason) {
-		t.Errorf("cancelled before: %v; want not applied, and the reason", err)
+		t.Errorf("canceled before it was sent: %v; want ErrNotApplied and the cause", err)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestClose(t *testing.T) {
 		{do: "right"},
 		{do: "fail in close", want: "could not flush"},
 		{do: "hang in close", want: "did not close in time|did not stop"}, // either the plugin's or the host's timer may fire first
-		{do: "right", job: "slow"},                                        // the call in flight is waited for
+		{do: "right", job: "slow"},                                        // Close waits for the call in flight
 		{do: "right", job: "hang", want: "calls in flight did not end"},
 		{do: "right", job: "exit"},
 	} {
@@ -141,9 +141,9 @@ func TestClose(t *testing.T) {
 				}()
 				for len(answered) == 0 { // wait until the call is in flight or has returned
 					c.claims.mu.Lock()
-					flying := c.claims.senders
+					inFlight := c.claims.senders
 					c.claims.mu.Unlock()
-					if flying > 0 {
+					if inFlight > 0 {
 						break
 					}
 					time.Sleep(time.Millisecond)
@@ -165,11 +165,11 @@ func TestClose(t *testing.T) {
 				}
 			}
 			if again := c.Close(); again != err {
-				t.Errorf("Close again: %v; want the same", again)
+				t.Errorf("second Close: %v; want the same result as the first", again)
 			}
 			await.ProcessExit(t, pid)
 			if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
-				t.Errorf("%s is left behind", dir)
+				t.Errorf("%s still exists after Close", dir)
 			}
 		})
 	}
@@ -207,6 +207,6 @@ func TestCloseWhileThePluginIsBeingStarted(t *testing.T) {
 		inconclusive.Errorf(t, "Close took %v; nothing is there to be waited for", took)
 	}
 	if err := <-answered; !errors.Is(err, store.ErrNotApplied) || !errors.Is(err, errClosed) {
-		t.Errorf("the call that waited: %v; want not applied", err)
+		t.Errorf("the call that waited: %v; want ErrNotApplied", err)
 	}
 }

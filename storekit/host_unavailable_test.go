@@ -44,7 +44,7 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	await.Success(t, "an answer after the store became reachable", func() error {
 		_, err := c.Describe(t.Context())
 		if err != nil && !errors.Is(err, store.ErrUnavailable) {
-			t.Fatalf("after the store came up: %v", err)
+			t.Fatalf("after the store became available: %v", err)
 		}
 		return err
 	})
@@ -55,7 +55,7 @@ func testStartWithoutStore(t *testing.T, plugin func(config map[string]any) Plug
 	failures := c.breaker.failures
 	c.mu.Unlock()
 	if failures != 0 {
-		t.Errorf("the plugin counts as failed %d times; its next end would look like a crash loop", failures)
+		t.Errorf("the plugin has %d recorded failures, so its next exit would be treated as a crash loop", failures)
 	}
 
 	// An error from a reachable store still fails Open immediately.
@@ -114,9 +114,9 @@ func TestUnavailableStoreWarningsAreThrottled(t *testing.T) {
 		c := open(t, p)
 		time.Sleep(13 * time.Minute)
 		c.Close()
-		all, news := strings.Count(log.String(), `WARN msg="plugin is down`), strings.Count(log.String(), "wrong password")
-		if all != 4 || news != 1 || tries < int(13*time.Minute/maxUnavailableDelay) {
-			t.Errorf("%d warnings, %d of the password, %d events; want 4, 1, and one for each try", all, news, tries)
+		all, passwordWarnings := strings.Count(log.String(), `WARN msg="plugin is down`), strings.Count(log.String(), "wrong password")
+		if all != 4 || passwordWarnings != 1 || tries < int(13*time.Minute/maxUnavailableDelay) {
+			t.Errorf("%d warnings, %d about the password, %d events; want 4, 1, and one event per attempt", all, passwordWarnings, tries)
 		}
 	})
 }

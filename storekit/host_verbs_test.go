@@ -60,7 +60,7 @@ func TestEveryVerbThroughAProcess(t *testing.T) {
 	other := req
 	other.ID, other.Instance = store.NewClaimID(), "other"
 	if a, err := c.Claim(ctx, other); err != nil || a.Verdict != store.VerdictRunning || a.Holder != "me" || a.Left <= 0 {
-		t.Errorf("the other's claim: %+v, %v", a, err)
+		t.Errorf("claim by another instance: %+v, %v", a, err)
 	}
 	beat := store.HeartbeatRequest{Job: req.Job, Slot: req.Slot, Token: won.Token, Lease: time.Minute}
 	if a, err := c.Heartbeat(ctx, beat); err != nil || !a.Renewed || a.Now == 0 {

@@ -49,17 +49,17 @@ func Remove(ctx context.Context, p Plugin) error {
 func (l *launcher) removeByProcess(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var said bytes.Buffer
+	var output bytes.Buffer
 	cmd := exec.CommandContext(ctx, l.path, l.args...)
 	cmd.Env = append(l.env, cookieKey+"="+cookieValue, envRemove+"=1")
-	cmd.Stdin, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(l.config.values), &said, time.Second
+	cmd.Stdin, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(l.config.values), &output, time.Second
 	// A plugin that does not know envRemove starts serving instead, and prints its handshake.
 	cmd.Stdout = writerFunc(func([]byte) { cancel(errCantRemove) })
 	if err := cmd.Run(); err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			return cause
 		}
-		return fmt.Errorf("%s (%w)", clip(strings.TrimSpace(said.String())), err)
+		return fmt.Errorf("%s (%w)", clip(strings.TrimSpace(output.String())), err)
 	}
 	return nil
 }

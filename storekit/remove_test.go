@@ -55,7 +55,7 @@ func TestRemove(t *testing.T) {
 func TestRemoveInProcessIsBounded(t *testing.T) {
 	release := make(chan struct{})
 	defer close(release)
-	hangs := func(env Env) Backend { return lasting{removingBackend{newFake(env).(*fake)}, release} }
+	hangs := func(env Env) Backend { return blockingRemover{removingBackend{newFake(env).(*fake)}, release} }
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if err := Remove(ctx, Plugin{InProcess: hangs, Config: map[string]any{"namespace": "own"}}); !errors.Is(err, context.DeadlineExceeded) {
@@ -63,9 +63,9 @@ func TestRemoveInProcessIsBounded(t *testing.T) {
 	}
 }
 
-type lasting struct {
+type blockingRemover struct {
 	removingBackend
 	release chan struct{}
 }
 
-func (l lasting) Remove(context.Context, Config) error { <-l.release; return nil }
+func (l blockingRemover) Remove(context.Context, Config) error { <-l.release; return nil }

@@ -34,7 +34,7 @@ func testPasswordIsChangedUnderThePlugin(t *testing.T, plugin func(config map[st
 		t.Helper()
 		answer, err := c.Claim(t.Context(), claim("reveal the password"))
 		if err != nil || answer.Holder != want {
-			t.Errorf("the plugin knows %q, %v; want %q", answer.Holder, err, want)
+			t.Errorf("the plugin's password is %q, %v; want %q", answer.Holder, err, want)
 		}
 		_, err = c.Claim(t.Context(), claim("error:no"))
 		if err == nil || strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "[secret]") {

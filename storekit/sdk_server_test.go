@@ -208,10 +208,10 @@ func TestStopWaitsForCallsAndThenCancelsThem(t *testing.T) {
 		t.Errorf("Stop: %v, %v", resp, err)
 	}
 	if took := time.Since(begin); took < 200*time.Millisecond {
-		t.Errorf("the call in flight was given %v; want half of 400ms", took)
+		t.Errorf("the call in flight was allowed %v; want half of 400ms", took)
 	}
 	if e := (<-answered).Results[0].GetError(); e.GetClass() != pb.ErrorClass_ERROR_CLASS_UNKNOWN {
-		t.Errorf("the canceled call: %v; want unknown", e)
+		t.Errorf("the canceled call: %v; want ERROR_CLASS_UNKNOWN", e)
 	}
 }
 

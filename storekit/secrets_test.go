@@ -27,7 +27,7 @@ func testSecretsAreRedacted(t *testing.T, plugin func(config map[string]any) Plu
 	}
 	c.Close()
 	if !strings.Contains(log.String(), "password=[secret]") {
-		t.Errorf("the log shows no trace of the scrubbed line:\n%s", log)
+		t.Errorf("the log does not contain the redacted line:\n%s", log)
 	}
 
 	p = plugin(map[string]any{"password": secret, "do": "refuse"})
@@ -42,7 +42,7 @@ func testSecretsAreRedacted(t *testing.T, plugin func(config map[string]any) Plu
 		}
 	}
 	if !errors.Is(refused, store.ErrNotApplied) {
-		t.Errorf("%v; want not applied", refused)
+		t.Errorf("%v; want ErrNotApplied", refused)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestTruncatedSecretIsRedacted(t *testing.T) {
 	for n := range secret {
 		got := s.scrubLine("the end: "+secret[:n], true)
 		if hidden := got == "the end: [secret]"; hidden != (n >= minSecret) {
-			t.Errorf("%d characters of it: %q", n, got)
+			t.Errorf("secret truncated to %d characters: %q", n, got)
 		}
 	}
 	out := new(logBuffer)

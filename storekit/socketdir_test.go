@@ -38,7 +38,7 @@ func TestSocketDirectory(t *testing.T) {
 	}
 	defer dir.remove()
 	if !strings.HasPrefix(dir.path, "/tmp/") {
-		t.Errorf("%s; want a shorter one than TMPDIR", dir.path)
+		t.Errorf("socket directory is %s; want a shorter path than TMPDIR", dir.path)
 	}
 	if entries, _ := os.ReadDir(long); len(entries) > 0 {
 		t.Errorf("left %v in TMPDIR", entries)
@@ -72,7 +72,7 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 		}
 		return dir
 	}
-	stale, empty, stranger, file := mkdir("anarchon-s1", "plugin.sock"), mkdir("anarchon-s22", ""), mkdir("anarchon-runs-3", ""), mkdir("anarchon-s4", "")
+	stale, empty, unrelated, file := mkdir("anarchon-s1", "plugin.sock"), mkdir("anarchon-s22", ""), mkdir("anarchon-runs-3", ""), mkdir("anarchon-s4", "")
 	if err := os.Mkdir(filepath.Join(stale, "plugin-dir1"), 0o700); err != nil { // go-plugin creates a subdirectory
 		t.Fatal(err)
 	}
@@ -93,24 +93,24 @@ func TestStaleSocketDirsAreRemoved(t *testing.T) {
 		return !errors.Is(err, os.ErrNotExist)
 	}
 	removeStaleSocketDirs(base, time.Now())
-	for _, dir := range []string{stale, empty, stranger, file, live.path} {
+	for _, dir := range []string{stale, empty, unrelated, file, live.path} {
 		if !exists(dir) {
-			t.Errorf("%s was removed when it was just made", dir)
+			t.Errorf("%s was removed although it was just created", dir)
 		}
 	}
 	removeStaleSocketDirs(base, time.Now().Add(2*sweepAge))
 	for _, dir := range []string{stale, empty} {
 		if exists(dir) {
-			t.Errorf("%s is left", dir)
+			t.Errorf("%s was not removed", dir)
 		}
 	}
-	for _, dir := range []string{stranger, filepath.Join(file, "precious"), live.path} {
+	for _, dir := range []string{unrelated, filepath.Join(file, "precious"), live.path} {
 		if !exists(dir) {
 			t.Errorf("%s was removed", dir)
 		}
 	}
 	live.remove()
 	if exists(live.path) {
-		t.Errorf("%s is left after its end", live.path)
+		t.Errorf("%s still exists after remove", live.path)
 	}
 }

@@ -60,7 +60,7 @@ func TestClasses(t *testing.T) {
 		}
 		for _, class := range []error{store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
 			if errors.Is(err, class) != (class == c.class) {
-				t.Errorf("%v is classed %v; want %v", c.err, err, c.class)
+				t.Errorf("%v is classified as %v; want %v", c.err, err, c.class)
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func TestClasses(t *testing.T) {
 		t.Error("a nil error became non-nil")
 	}
 	if err := errs.NotApplied("read", io.EOF); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("a read that failed is %v", err)
+		t.Errorf("a failed read is classified as %v", err)
 	}
 }
 

@@ -16,8 +16,8 @@ func TestConnectReportsClosedConnectionAsAway(t *testing.T) {
 	reset := &net.OpError{Op: "read", Err: syscall.ECONNRESET}
 	alert := &net.OpError{Op: "remote error", Err: errors.New("tls: certificate required")}
 	for _, test := range []struct {
-		err  error
-		away bool
+		err         error
+		unavailable bool
 	}{
 		{io.EOF, true},
 		{fmt.Errorf("read greeting: %w", io.ErrUnexpectedEOF), true},
@@ -29,8 +29,8 @@ func TestConnectReportsClosedConnectionAsAway(t *testing.T) {
 		{errors.Join(&tls.CertificateVerificationError{Err: errors.New("expired")}, io.EOF), false},
 	} {
 		err := Errors{Backend: "test"}.Connect("connect", test.err, true)
-		if errors.Is(err, store.ErrUnavailable) != test.away || !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("Connect(%q) = %q; want ErrNotApplied, and ErrUnavailable: %v", test.err, err, test.away)
+		if errors.Is(err, store.ErrUnavailable) != test.unavailable || !errors.Is(err, store.ErrNotApplied) {
+			t.Errorf("Connect(%q) = %q; want ErrNotApplied, and ErrUnavailable: %v", test.err, err, test.unavailable)
 		}
 	}
 }

@@ -56,6 +56,6 @@ func TestPages(t *testing.T) {
 		}
 	}
 	if names, next := backend.NamesAfter(names, "bb", 2); fmt.Sprint(names) != "[c d]" || next != "d" {
-		t.Errorf("after a name that is gone: %v, next %q", names, next)
+		t.Errorf("page after a deleted name: %v, next %q", names, next)
 	}
 }

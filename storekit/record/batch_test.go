@@ -14,19 +14,19 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// lockedStore is a store in which a stalled process holds the lock of one key. If deaf is positive,
+// lockedStore is a store in which a stalled process holds the lock of one key. If ignoreCancel is positive,
 // Step ignores cancellation for that long.
 type lockedStore struct {
 	*memory
-	key   string
-	deaf  time.Duration
-	steps atomic.Int32
+	key          string
+	ignoreCancel time.Duration
+	steps        atomic.Int32
 }
 
 func (h *lockedStore) Step(ctx context.Context, lock []string, read []Range, decide Decide) error {
 	h.steps.Add(1)
 	if slices.Contains(lock, h.key) {
-		time.Sleep(h.deaf)
+		time.Sleep(h.ignoreCancel)
 		<-ctx.Done()
 		return fmt.Errorf("waiting for a lock: %w", ctx.Err())
 	}
@@ -36,10 +36,10 @@ func (h *lockedStore) Step(ctx context.Context, lock []string, read []Range, dec
 // A lock that is never released delays the other jobs of a batch by a second or two, but does not
 // fail them.
 func TestHeldLockDoesNotFailBatch(t *testing.T) {
-	for _, deaf := range []time.Duration{0, time.Minute} {
-		t.Run(fmt.Sprint("ignores cancellation for ", deaf), func(t *testing.T) {
+	for _, ignoreCancel := range []time.Duration{0, time.Minute} {
+		t.Run(fmt.Sprint("ignores cancellation for ", ignoreCancel), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := &lockedStore{memory: newMemory(noon), key: "job.n.j40", deaf: deaf}
+				h := &lockedStore{memory: newMemory(noon), key: "job.n.j40", ignoreCancel: ignoreCancel}
 				b := open(t, h, "n")
 				var qs []store.ClaimRequest
 				for n := range 100 {
@@ -48,19 +48,19 @@ func TestHeldLockDoesNotFailBatch(t *testing.T) {
 				h.steps.Store(0)
 				began := time.Now()
 				results := b.ClaimBatch(t.Context(), qs)
-				if took := time.Since(began); took > deaf+batchLockTimeout+jobLockTimeout {
+				if took := time.Since(began); took > ignoreCancel+batchLockTimeout+jobLockTimeout {
 					t.Errorf("the batch took %v", took)
 				}
 				for n, r := range results {
-					if deaf > 0 || n == 40 {
+					if ignoreCancel > 0 || n == 40 {
 						if r.Err == nil || store.IsUnknown(r.Err) || r.Answer != (store.ClaimAnswer{}) {
 							t.Errorf("job %d: %+v; want it ErrNotApplied", n, r)
 						}
 					} else if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-						t.Errorf("job %d: %+v; want it won", n, r)
+						t.Errorf("job %d: %+v; want a grant", n, r)
 					}
 				}
-				if n := h.steps.Load(); deaf > 0 && n != 1 {
+				if n := h.steps.Load(); ignoreCancel > 0 && n != 1 {
 					t.Errorf("a store that ignores cancellation received %d steps; want one", n)
 				}
 			})
@@ -101,12 +101,12 @@ func TestClaimIDMovesToAnotherJob(t *testing.T) {
 	q.Job = "a"
 	for _, r := range b.ClaimBatch(t.Context(), []store.ClaimRequest{newClaim("z", noon+1), q}) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-			t.Fatalf("%+v; want it won", r)
+			t.Fatalf("%+v; want a grant", r)
 		}
 	}
 	q.Job = "third"
 	if a, err := b.Claim(t.Context(), q); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("the id with a third job: %+v, %v; want it invalid", a, err)
+		t.Errorf("reusing the claim id for a third job: %+v, %v; want ErrInvalid", a, err)
 	}
 }
 

@@ -48,6 +48,6 @@ func TestDamagedRunFailsOnlyItsRequest(t *testing.T) {
 	}
 	beat := store.HeartbeatRequest{Job: "j", Slot: noon + 50, Token: r[1].Answer.Token, Lease: time.Minute}
 	if a, err := b.Heartbeat(t.Context(), beat); err != nil || !a.Renewed {
-		t.Errorf("its heartbeat, which reads what was written: %+v, %v", a, err)
+		t.Errorf("heartbeat of the next run, which reads the new record: %+v, %v", a, err)
 	}
 }

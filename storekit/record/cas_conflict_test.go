@@ -86,10 +86,10 @@ func TestCellWriterIsOvertaken(t *testing.T) {
 		}
 		q := newClaim("j", noon)
 		if _, err := b.Claim(t.Context(), q); store.IsUnknown(err) != unknown || err != nil && !unknown {
-			t.Errorf("after %d writes of others: %v; want unknown: %t", others, err, unknown)
+			t.Errorf("after %d writes by other instances: %v; want unknown: %t", others, err, unknown)
 		}
 		if a := mustWin(t, b, q); a.Attempt != 1 {
-			t.Errorf("after %d writes of others, the same claim again: %+v; want attempt 1", others, a)
+			t.Errorf("repeated claim after %d writes by other instances: %+v; want attempt 1", others, a)
 		}
 	}
 }

@@ -91,14 +91,14 @@ func (m *cellMemory) Keys(_ context.Context, prefix string) (keys []string, err 
 func TestCellCosts(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
-	most, more := 0, 0
+	maxCellSize, costlyGrants := 0, 0
 	for n := range int64(1000) {
 		q := newClaim("j", noon+n)
 		q.HistorySize = 300
 		m.gets, m.sets = 0, 0
 		a := mustWin(t, b, q)
 		if m.gets != 2 || m.sets != 2 {
-			more++ // occasionally ended runs are flushed, or the oldest keys are listed
+			costlyGrants++ // occasionally ended runs are flushed, or the oldest keys are listed
 		}
 		m.gets, m.sets = 0, 0
 		other := q
@@ -107,16 +107,16 @@ func TestCellCosts(t *testing.T) {
 			t.Fatalf("a refusal: %+v, %v, %d reads, %d writes; want two reads", r, err, m.gets, m.sets)
 		}
 		mustFinish(t, b, q, a.Token)
-		most = max(most, len(m.cells["job.n.j"].Data))
+		maxCellSize = max(maxCellSize, len(m.cells["job.n.j"].Data))
 	}
-	if more > 250 {
-		t.Errorf("%d of 1000 grants took more than a read, a write, and a read of its time", more)
+	if costlyGrants > 250 {
+		t.Errorf("%d of 1000 grants needed more than one read, one write, and one read of the write's time", costlyGrants)
 	}
 	if m.lists > 60 {
 		t.Errorf("the keys of the history were listed %d times, while 700 runs were trimmed", m.lists)
 	}
-	if most > 10_000 {
-		t.Errorf("a job's cell has up to %d bytes", most)
+	if maxCellSize > 10_000 {
+		t.Errorf("a job's cell has up to %d bytes", maxCellSize)
 	}
 	if h, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1000}); err != nil || len(h.Attempts) != 300 {
 		t.Errorf("the history has %d attempts, %v; want 300", len(h.Attempts), err)
@@ -139,7 +139,7 @@ func TestCellRecallOfMany(t *testing.T) {
 		m.gets = 0
 		u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: some})
 		if want := (5000 - len(some)) / 1000; err != nil || len(u.Runs) != 1-want || u.Now != noon || m.gets != 1-want {
-			t.Errorf("of %d names: %+v, %v, after %d reads", len(some), u, err, m.gets)
+			t.Errorf("recall of %d names: %+v, %v, after %d reads", len(some), u, err, m.gets)
 		}
 	}
 }
@@ -182,10 +182,10 @@ func TestCellClaimIDInBatch(t *testing.T) {
 		qs[1].ID, qs[3].Overlap = qs[0].ID, store.OverlapSkip
 		results := b.ClaimBatch(t.Context(), qs)
 		if r := results[0]; r.Err != nil || r.Answer.Verdict != store.VerdictWon {
-			t.Errorf("the first: %+v", r)
+			t.Errorf("the first claim: %+v", r)
 		}
 		if r := results[1]; !errors.Is(r.Err, store.ErrInvalid) {
-			t.Errorf("the second with its id: %+v; want ErrInvalid", r)
+			t.Errorf("the second claim, with the same id: %+v; want ErrInvalid", r)
 		}
 		if r := results[2]; r.Err != nil || r.Answer.Verdict != store.VerdictWon {
 			t.Errorf("an unrelated claim: %+v", r)
@@ -281,7 +281,7 @@ func TestCellLateWrite(t *testing.T) {
 				t.Fatalf("%+v, %v; want %d attempts", h, err, test.want)
 			}
 			if test.want == 1 && (h.Attempts[0].Instance == "other") != test.between {
-				t.Errorf("%q has the run", h.Attempts[0].Instance)
+				t.Errorf("the run was granted to the wrong instance, %q", h.Attempts[0].Instance)
 			}
 			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) == 1 && !test.between && u.Runs[0].Left != q.Lease {
 				t.Errorf("%+v, %v; want the lease to count from the write", u, err)
@@ -295,7 +295,7 @@ func TestCellFormats(t *testing.T) {
 	m := newCells(noon)
 	b := open(t, Steps(m), "n")
 	mustWin(t, b, newClaim("j", noon))
-	sound := m.cells["job.n.j"]
+	intact := m.cells["job.n.j"]
 	for name, change := range map[string][2]string{
 		"a newer cell":          {`"cell":1`, `"cell":2`},
 		"another verb":          {`"verb":"claim"`, `"verb":"close"`},
@@ -303,8 +303,8 @@ func TestCellFormats(t *testing.T) {
 		"a newer cell, changed": {`"cell":1`, `"cell":3,"more":{}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := sound
-			c.Data = []byte(strings.Replace(string(sound.Data), change[0], change[1], 1))
+			c := intact
+			c.Data = []byte(strings.Replace(string(intact.Data), change[0], change[1], 1))
 			m.cells["job.n.j"] = c
 			_, err := b.Claim(t.Context(), newClaim("j", noon+1))
 			if !errors.Is(err, store.ErrStoreFormat) || !strings.Contains(err.Error(), "job.n.j") || !strings.Contains(err.Error(), "upgrade") {
@@ -351,7 +351,7 @@ func TestRequestsRoundTrip(t *testing.T) {
 			t.Errorf("%v\nan older version reads %+v\nwant %+v", err, older, q)
 		}
 		if got := string(marshalRequests(reflect.Zero(v.Type()).Interface())); got != "{}" {
-			t.Errorf("zero is %s", got)
+			t.Errorf("the zero value is encoded as %s", got)
 		}
 	}
 }

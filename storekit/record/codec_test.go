@@ -14,7 +14,7 @@ func TestTimeEncoding(t *testing.T) {
 		text, _ := at.AppendText(nil)
 		var back ms
 		if err := back.UnmarshalText(text); err != nil || back != at || string(text) != store.Time(int64(at)).Format(msText) {
-			t.Errorf("%d is %s, and then %d, %v", at, text, back, err)
+			t.Errorf("%d is formatted as %s and parsed as %d, %v", at, text, back, err)
 		}
 	}
 	for _, bad := range []string{"", "2026-02-30T00:00:00.000Z", "2026-02-01T00:00:00Z", "2026-02-01T00:00:00+01:00"} {

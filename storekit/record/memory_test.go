@@ -120,7 +120,7 @@ func open(t testing.TB, s Store, namespace string) *backend {
 	return b
 }
 
-const noon = 1_790_000_000_000 // some noon, Unix milliseconds
+const noon = 1_790_000_000_000 // an arbitrary noon, in Unix milliseconds
 
 func newClaim(job string, slot int64) store.ClaimRequest {
 	return store.ClaimRequest{
@@ -134,7 +134,7 @@ func mustWin(t testing.TB, b *backend, q store.ClaimRequest) store.ClaimAnswer {
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil || a.Verdict != store.VerdictWon {
-		t.Fatalf("claim of %q, slot %d: %+v, %v; want it won", q.Job, q.Slot, a, err)
+		t.Fatalf("claim of %q, slot %d: %+v, %v; want a grant", q.Job, q.Slot, a, err)
 	}
 	return a
 }

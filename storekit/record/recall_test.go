@@ -43,10 +43,10 @@ func TestHistoryLacksNoEarlierGrant(t *testing.T) {
 	s := &rangeByRange{memory: newMemory(1_800_000_000_000)}
 	b := open(t, s, "default")
 	s.between = func() {
-		goesOn, ends := newClaim("a", s.now-1), newClaim("a", s.now)
-		goesOn.Overlap, ends.Overlap = store.OverlapAllow, store.OverlapAllow
-		mustWin(t, b, goesOn)
-		end := store.FinishRequest{Job: "a", Slot: ends.Slot, Token: mustWin(t, b, ends).Token, Outcome: store.OutcomeSuccess}
+		running, finished := newClaim("a", s.now-1), newClaim("a", s.now)
+		running.Overlap, finished.Overlap = store.OverlapAllow, store.OverlapAllow
+		mustWin(t, b, running)
+		end := store.FinishRequest{Job: "a", Slot: finished.Slot, Token: mustWin(t, b, finished).Token, Outcome: store.OutcomeSuccess}
 		if _, err := b.Finish(t.Context(), end); err != nil {
 			t.Error(err)
 		}

@@ -151,7 +151,7 @@ func TestRolledBackStepIsRetried(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	if _, err := b.Claim(ctx, newClaim("k", noon)); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("rolled back until the deadline: %v; want not applied", err)
+		t.Errorf("rolled back until the deadline: %v; want ErrNotApplied", err)
 	}
 }
 
@@ -162,19 +162,19 @@ func TestDamage(t *testing.T) {
 	for _, job := range []string{"bad", "good"} {
 		mustWin(t, b, newClaim(job, noon))
 	}
-	sound := m.records["job.n.bad"]
+	intact := m.records["job.n.bad"]
 	for name, text := range map[string]string{
-		"half":            sound[:len(sound)/2],
+		"half":            intact[:len(intact)/2],
 		"empty":           `{}`,
 		"another job's":   m.records["job.n.good"],
-		"no newest slot":  strings.Replace(sound, `"newest"`, `"was"`, 1),
-		"a word":          strings.Replace(sound, `"running"`, `"runing"`, 1),
-		"run twice":       strings.Replace(sound, `"runs":[{`, `"runs":[`+sound[strings.Index(sound, `"runs":[`)+8:strings.Index(sound, `}]`)+1]+`,{`, 1),
-		"no array":        strings.Replace(sound, `"runs":[`, `"runs":7,"x":[`, 1),
-		"attempt zero":    strings.Replace(sound, `"attempt":1`, `"attempt":0`, 1),
-		"a newer format":  strings.Replace(sound, `"format":1`, `"format":2`, 1),
-		"more after it":   sound + "{}",
-		"null for a run":  strings.Replace(sound, `"runs":[`, `"runs":[null,`, 1),
+		"no newest slot":  strings.Replace(intact, `"newest"`, `"was"`, 1),
+		"a word":          strings.Replace(intact, `"running"`, `"runing"`, 1),
+		"run twice":       strings.Replace(intact, `"runs":[{`, `"runs":[`+intact[strings.Index(intact, `"runs":[`)+8:strings.Index(intact, `}]`)+1]+`,{`, 1),
+		"no array":        strings.Replace(intact, `"runs":[`, `"runs":7,"x":[`, 1),
+		"attempt zero":    strings.Replace(intact, `"attempt":1`, `"attempt":0`, 1),
+		"a newer format":  strings.Replace(intact, `"format":1`, `"format":2`, 1),
+		"more after it":   intact + "{}",
+		"null for a run":  strings.Replace(intact, `"runs":[`, `"runs":[null,`, 1),
 		"a list in place": "[]",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -184,13 +184,13 @@ func TestDamage(t *testing.T) {
 				t.Errorf("a claim: %v; want not applied, and the record's key", err)
 			}
 			if r := results[1]; r.Err != nil || r.Answer.Verdict != store.VerdictRunning {
-				t.Errorf("its neighbour: %+v", r)
+				t.Errorf("claim of the undamaged job in the same batch: %+v", r)
 			}
 			if u, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 {
 				t.Errorf("recall of all: %+v, %v; want the good job's run", u, err)
 			}
 			if _, err := b.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"bad"}}); err == nil || !strings.Contains(err.Error(), "job.n.bad") {
-				t.Errorf("recall of the bad one: %v; want the record's key", err)
+				t.Errorf("recall of the damaged job: %v; want the record's key in the error", err)
 			}
 			if m.records["job.n.bad"] != text {
 				t.Error("the record was overwritten")
@@ -216,7 +216,7 @@ func TestRecordsAreReadable(t *testing.T) {
 	} {
 		for _, word := range words {
 			if !strings.Contains(m.records[key], word) {
-				t.Errorf("%s: %s\nwant in it %s", key, m.records[key], word)
+				t.Errorf("%s: %s\nwant it to contain %s", key, m.records[key], word)
 			}
 		}
 	}
@@ -245,7 +245,7 @@ func TestTamper(t *testing.T) {
 	}
 	mustWin(t, b, newClaim("j", noon+1))
 	if !strings.Contains(m.records["job.n.j"], `"later1":{"a":[1]}`) {
-		t.Errorf("an unknown field is gone: %s", m.records["job.n.j"])
+		t.Errorf("an unknown field was lost: %s", m.records["job.n.j"])
 	}
 	if run("newer"); m.records["format"] != "2" {
 		t.Error("the format is not newer")
@@ -254,7 +254,7 @@ func TestTamper(t *testing.T) {
 		t.Errorf("a newer format: %v", err)
 	}
 	if run("clear"); len(m.keys) != 1 {
-		t.Errorf("after clear there is %q; want the format", m.keys)
+		t.Errorf("records after clear: %q; want only the format record", m.keys)
 	}
 }
 
@@ -306,7 +306,7 @@ func TestPauseBeforeTheFirstGrant(t *testing.T) {
 			}
 		}
 		if a, err := b.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j"}}); err != nil || len(a.Jobs) != 1 || a.Jobs[0].Pause.Until != noon {
-			t.Errorf("%s: the job reads %+v, %v", name, a.Jobs, err)
+			t.Errorf("%s: the job's state is %+v, %v", name, a.Jobs, err)
 		}
 		mustWin(t, b, newClaim("j", noon))
 	}

@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-type book struct{ closed *bool }
+type fakeRecords struct{ closed *bool }
 
-func (book) Dump(context.Context) ([]string, error)    { return []string{"a", "b"}, nil }
-func (book) Unknown(context.Context) ([]string, error) { return []string{"later"}, nil }
-func (book) Newer(context.Context) error               { return errors.New("read only") }
-func (b book) Close() error                            { *b.closed = true; return nil }
+func (fakeRecords) Dump(context.Context) ([]string, error)    { return []string{"a", "b"}, nil }
+func (fakeRecords) Unknown(context.Context) ([]string, error) { return []string{"later"}, nil }
+func (fakeRecords) Newer(context.Context) error               { return errors.New("read only") }
+func (b fakeRecords) Close() error                            { *b.closed = true; return nil }
 
 func TestRun(t *testing.T) {
 	for _, tc := range []struct{ what, in, out, fault string }{
@@ -29,7 +29,7 @@ func TestRun(t *testing.T) {
 			if o.Path == "" {
 				return nil, errors.New("no path")
 			}
-			return book{&closed}, nil
+			return fakeRecords{&closed}, nil
 		})
 		if out.String() != tc.out || (err == nil) != (tc.fault == "") || err != nil && !strings.Contains(err.Error(), tc.fault) {
 			t.Errorf("%s of %s: %q, %v; want %q, %q", tc.what, tc.in, out.String(), err, tc.out, tc.fault)

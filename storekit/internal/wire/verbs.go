@@ -281,8 +281,8 @@ func (r *reader) count(what string, n int32, low int64) int {
 func (r *reader) token(n int64) store.Token { return store.Token(r.atLeast("token", n, 0)) }
 
 func (r *reader) lease(what string, ms int64) time.Duration {
-	if most := store.MaxLease.Milliseconds(); ms < 0 || ms > most {
-		r.fail(fmt.Errorf("%s %d ms; it must be 0 to %d, which is 30 days", what, ms, most))
+	if maxMs := store.MaxLease.Milliseconds(); ms < 0 || ms > maxMs {
+		r.fail(fmt.Errorf("%s %d ms; it must be 0 to %d, which is 30 days", what, ms, maxMs))
 	}
 	return duration(ms)
 }

@@ -95,7 +95,7 @@ func roundTrip[V any, P proto.Message](t *testing.T, v V, encode func(V) P, deco
 	}
 	got, err := decode(p)
 	if err != nil || !reflect.DeepEqual(got, v) {
-		t.Errorf("%T came back as\n%+v, %v; want\n%+v", v, got, err, v)
+		t.Errorf("%T was decoded as\n%+v, %v; want\n%+v", v, got, err, v)
 	}
 }
 
@@ -117,7 +117,7 @@ func TestEnumsHaveTheSameNumbers(t *testing.T) {
 		"verdict": lastVerdict == store.Verdict(pb.Verdict(0).Descriptor().Values().Len()-1),
 	} {
 		if !ok {
-			t.Errorf("the last %s is not the proto's last", what)
+			t.Errorf("the last %s differs between Go and the proto file", what)
 		}
 	}
 }
@@ -180,18 +180,18 @@ func TestDurationsThatDoNotFit(t *testing.T) {
 
 // A remaining lease above the maximum that can be requested is a protocol violation.
 func TestLeaseLeft(t *testing.T) {
-	most := store.MaxLease.Milliseconds()
-	for ms, ok := range map[int64]bool{0: true, most: true, -1: false, most + 1: false, 1<<63 - 1: false} {
+	maxMs := store.MaxLease.Milliseconds()
+	for ms, ok := range map[int64]bool{0: true, maxMs: true, -1: false, maxMs + 1: false, 1<<63 - 1: false} {
 		for _, v := range []pb.Verdict{pb.Verdict_VERDICT_WON, pb.Verdict_VERDICT_RUNNING, pb.Verdict_VERDICT_OVERLAP} {
 			_, err := ToClaimAnswer(&pb.ClaimAnswer{Verdict: v, Attempt: 1, LeftMs: ms})
-			checkLeft(t, ms, ok, err)
+			checkLeaseLeft(t, ms, ok, err)
 		}
 		_, err := ToUnfinishedAnswer(&pb.UnfinishedAnswer{Runs: []*pb.UnfinishedRun{{Job: "j", Attempt: 1, LeftMs: ms}}})
-		checkLeft(t, ms, ok, err)
+		checkLeaseLeft(t, ms, ok, err)
 	}
 }
 
-func checkLeft(t *testing.T, ms int64, ok bool, err error) {
+func checkLeaseLeft(t *testing.T, ms int64, ok bool, err error) {
 	t.Helper()
 	if (err == nil) != ok || err != nil && !strings.Contains(err.Error(), fmt.Sprintf("lease left %d ms; it must be 0 to %d", ms, store.MaxLease.Milliseconds())) {
 		t.Errorf("lease left %d: %v", ms, err)
