@@ -46,7 +46,7 @@ func TestBadItem(t *testing.T) {
 					t.Errorf("item %d: %+v, %v; want %v", i, r.Answer, r.Err, e)
 				}
 				if i == 2 && !strings.Contains(r.Err.Error(), "disturbed") {
-					t.Errorf("item 2: %v does not say what went wrong", r.Err)
+					t.Errorf("item 2: %v does not describe the problem", r.Err)
 				}
 			}
 			if n := get[int](a, "SELECT count(*) FROM attempt"); n != 5 {
@@ -160,7 +160,7 @@ func TestClockIsReadPerItem(t *testing.T) {
 	last := int64(0)
 	for i, r := range b.ClaimBatch(t.Context(), claims(5, time.Now().UnixMilli())) {
 		if r.Err != nil || i > 0 && r.Answer.Now < last+20 {
-			t.Errorf("item %d was evaluated at %d, the one before at %d; want 20 ms between (%v)", i, r.Answer.Now, last, r.Err)
+			t.Errorf("item %d was evaluated at %d, the previous item at %d; want 20 ms between them (%v)", i, r.Answer.Now, last, r.Err)
 		}
 		last = r.Answer.Now
 	}

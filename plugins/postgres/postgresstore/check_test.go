@@ -62,7 +62,7 @@ func TestWarnings(t *testing.T) {
 		}
 		for i := range got {
 			if !strings.Contains(got[i], test.want[i]) {
-				t.Errorf("%s: warning %q; want %q in it", name, got[i], test.want[i])
+				t.Errorf("%s: warning %q; want it to contain %q", name, got[i], test.want[i])
 			}
 		}
 	}

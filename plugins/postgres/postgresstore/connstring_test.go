@@ -81,10 +81,10 @@ func TestBrokenURLs(t *testing.T) {
 			continue // the url parses, although not as intended, so connecting would fail
 		}
 		if !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "url") {
-			t.Errorf("%s: %v; want it invalid, and the url named", url, err)
+			t.Errorf("%s: %v; want ErrInvalid that names the url option", url, err)
 		}
 		if strings.Contains(err.Error(), secret) {
-			t.Errorf("%s: %v has the password", url, err)
+			t.Errorf("%s: %v contains the password", url, err)
 		}
 	}
 }

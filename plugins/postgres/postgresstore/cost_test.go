@@ -46,10 +46,10 @@ func TestCost(t *testing.T) {
 			name string
 			most int
 		}{{"claim", 1300}, {"refused claim", 200}, {"heartbeat", 800}, {"finish", 900}} {
-			least, typical := leastAndMedian(wal[verb])
-			t.Logf("batch of %d: a %s writes %d bytes of log (median %d)", size, c.name, least, typical)
-			if size > 1 && least > c.most {
-				t.Errorf("a %s in a batch of %d writes %d bytes of log; want at most %d", c.name, size, least, c.most)
+			minimum, typical := minAndMedian(wal[verb])
+			t.Logf("batch of %d: a %s writes %d bytes of log (median %d)", size, c.name, minimum, typical)
+			if size > 1 && minimum > c.most {
+				t.Errorf("a %s in a batch of %d writes %d bytes of log; want at most %d", c.name, size, minimum, c.most)
 			}
 		}
 	}
@@ -107,7 +107,7 @@ func runOfAll(t *testing.T, b *Backend, jobs int, slot int64, history int, step 
 	})
 }
 
-func leastAndMedian(v []int) (least, median int) {
+func minAndMedian(v []int) (minimum, median int) {
 	s := slices.Sorted(slices.Values(v))
 	return s[0], s[len(s)/2]
 }

@@ -43,7 +43,7 @@ func TestBatchesWaitForTheDisk(t *testing.T) {
 				}
 				b.FinishBatch(t.Context(), ends)
 				if n := get[int](a, "SELECT count(*) FROM commits WHERE waits = 'on'"); n != 2*minBulkItems {
-					t.Errorf("%s: %d of %d grants and ends were waited for", kind, n, 2*minBulkItems)
+					t.Errorf("%s: %d of %d grants and finishes were committed synchronously", kind, n, 2*minBulkItems)
 				}
 			}
 		})

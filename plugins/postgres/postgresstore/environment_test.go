@@ -144,7 +144,7 @@ func TestTimeouts(t *testing.T) {
 				t.Fatal(err)
 			}
 			if n := len(history(t, b, "j")); n != 1 {
-				t.Errorf("%d attempts after a claim that was cut; want 1", n)
+				t.Errorf("%d attempts after a claim that timed out; want 1", n)
 			}
 			mustClaim(t, b, q, store.VerdictOverlap)
 		})

@@ -86,10 +86,10 @@ func TestConcurrentBatches(t *testing.T) {
 func TestJobsOfABatch(t *testing.T) {
 	on := func(t *testing.T, server string) {
 		for name, test := range map[string]func(*testing.T, settings){
-			"new jobs among known ones": newAmongKnown,
+			"new jobs among known ones": testNewJobAmongKnown,
 			"terms that differ":         termsDiffer,
 			"locks in one order":        locksInOneOrder,
-			"no walk of all jobs":       noWalkOfAllJobs,
+			"no walk of all jobs":       testNoScanOfAllJobs,
 		} {
 			t.Run(name, func(t *testing.T) { test(t, settingsOn(t, server)) })
 		}
@@ -98,9 +98,9 @@ func TestJobsOfABatch(t *testing.T) {
 	t.Run("15", func(t *testing.T) { on(t, serverURL(privateServer(t, "postgres-15"))) })
 }
 
-// newAmongKnown checks that each claim gets its own job's result, wherever a new job is in the
+// testNewJobAmongKnown checks that each claim gets its own job's result, wherever a new job is in the
 // batch.
-func newAmongKnown(t *testing.T, set settings) {
+func testNewJobAmongKnown(t *testing.T, set settings) {
 	b := open(t, set)
 	now := time.Now().UnixMilli()
 	for fresh := range 4 {
@@ -175,8 +175,8 @@ func locksInOneOrder(t *testing.T, set settings) {
 	}
 }
 
-// noWalkOfAllJobs checks that no call scans all jobs, even if the statistics show only three.
-func noWalkOfAllJobs(t *testing.T, set settings) {
+// testNoScanOfAllJobs checks that no call scans all jobs, even if the statistics show only three.
+func testNoScanOfAllJobs(t *testing.T, set settings) {
 	const jobs, size = 2000, 10
 	a := newAdmin(t, set)
 	slot := time.Now().UnixMilli()

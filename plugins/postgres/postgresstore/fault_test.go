@@ -146,7 +146,7 @@ func TestBrokenServer(t *testing.T) {
 			}
 			for i := range 20 {
 				if won[i] = await.Answer(t, b.Claim, send(i)); won[i].Verdict != store.VerdictWon {
-					t.Fatalf("job %d: %+v; want it won", i, won[i])
+					t.Fatalf("job %d: %+v; want a grant", i, won[i])
 				}
 			}
 			end := store.FinishRequest{Job: "j0", Slot: slot, Token: won[0].Token, Outcome: store.OutcomeSuccess}
@@ -173,7 +173,7 @@ func TestBrokenServer(t *testing.T) {
 		restart(t, c, signal("INT")) // as pg_ctl stop -m fast
 		begin := time.Now()
 		if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "standby") || !strings.Contains(err.Error(), "name the primary") {
-			t.Errorf("got %v; want a standby refused", err)
+			t.Errorf("got %v; want the standby to be refused", err)
 		}
 		if took := time.Since(begin); took > 5*time.Second {
 			inconclusive.Errorf(t, "took %v", took)
@@ -281,10 +281,10 @@ func testUnreplicatedCommit(t *testing.T, set settings) {
 		}
 		r := <-answer
 		if !errors.Is(r.Err, store.ErrUnknown) || r.Answer != (store.ClaimAnswer{}) {
-			t.Errorf("%s: got %+v, %v; want unknown", function, r.Answer, r.Err)
+			t.Errorf("%s: got %+v, %v; want ErrUnknown", function, r.Answer, r.Err)
 		}
 		if function == "pg_cancel_backend" && !strings.Contains(r.Err.Error(), "standbys") {
-			t.Errorf("%v does not say what happened", r.Err)
+			t.Errorf("%v does not describe the failure", r.Err)
 		}
 	}
 	// A refusal does not wait for the standby, but a repeated successful request does.

@@ -40,7 +40,7 @@ func TestFastPathKeepsGaps(t *testing.T) {
 			}
 			kept := get[[]string](a, "SELECT array_agg(gaps::text ORDER BY namespace DESC) FROM job WHERE name = $1", []byte(name))
 			if len(kept) != 2 || kept[0] != kept[1] {
-				t.Fatalf("%s, slot %d: together and one by one %q", name, i, kept)
+				t.Fatalf("%s, slot %d: gaps differ between batched and single claims: %q", name, i, kept)
 			}
 		}
 	}

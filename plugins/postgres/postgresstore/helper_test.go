@@ -193,7 +193,7 @@ func (c *clock) use(b *Backend) {
 	b.now = fmt.Sprintf("(SELECT ms FROM %s.test_clock)", quoteName(c.schema))
 }
 
-const noon = 1_790_000_000_000 // some noon, Unix milliseconds
+const noon = 1_790_000_000_000 // an arbitrary noon, in Unix milliseconds
 
 // claimOf returns a claim that wins on an empty store whose clock is at the slot.
 func claimOf(job string, slot int64) store.ClaimRequest {

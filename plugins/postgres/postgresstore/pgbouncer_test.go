@@ -86,7 +86,7 @@ func TestPgBouncer(t *testing.T) {
 			}
 			newAdmin(t, direct).exec("CREATE FUNCTION " + function + "(n int) RETURNS int LANGUAGE sql AS 'SELECT n'")
 			if err := call(); err != nil {
-				t.Errorf("in a transaction %t, after its function was made: %v", explicit, err)
+				t.Errorf("in a transaction %t, after the function was created: %v", explicit, err)
 			}
 		}
 	})

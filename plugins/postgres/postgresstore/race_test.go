@@ -60,7 +60,7 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 			}
 		}
 		if tokens := slices.Concat(wins...); !slices.IsSorted(tokens) || len(slices.Compact(tokens)) != len(tokens) {
-			t.Errorf("tokens %v do not rise with the slots", tokens)
+			t.Errorf("tokens %v do not increase with the slots", tokens)
 		}
 	})
 	t.Run("in batches", func(t *testing.T) {
@@ -101,7 +101,7 @@ func TestBatchesDoNotDeadlock(t *testing.T) {
 	a := newAdmin(t, set)
 	const jobs = 12
 	now := time.Now().UnixMilli()
-	var known sync.Map // job and round → what was won
+	var known sync.Map // maps a job and round to its grant
 	var wait sync.WaitGroup
 	for worker := range 4 {
 		b := open(t, set)

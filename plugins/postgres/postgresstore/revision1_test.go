@@ -42,8 +42,8 @@ func earlierSQL(t testing.TB, text sqlTemplates, replaced, kept string, names ..
 	return b.String()
 }
 
-// makeFirst creates a schema as the first release does, and returns its owner.
-func makeFirst(t testing.TB, set settings) *admin {
+// createRevision1 creates a schema as the first release does, and returns its owner.
+func createRevision1(t testing.TB, set settings) *admin {
 	t.Helper()
 	a := newAdmin(t, set)
 	a.exec("CREATE SCHEMA "+quoteName(set.schema), pgx.QueryExecModeSimpleProtocol)
@@ -84,7 +84,7 @@ func behindWarning(b *Backend) string {
 // and instances of the first release keep working.
 func TestFirstReleasePrivileges(t *testing.T) {
 	set := testSettings(t)
-	a := makeFirst(t, set)
+	a := createRevision1(t, set)
 	role := a.role()
 	a.exec(fmt.Sprintf(firstGrants, quoteName(set.schema), quoteName(role)), pgx.QueryExecModeSimpleProtocol)
 	defer a.exec("ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON FUNCTIONS TO PUBLIC")
@@ -112,12 +112,12 @@ func TestFirstReleasePrivileges(t *testing.T) {
 		t.Fatalf("pause after the set-up: %+v, %v", p, err)
 	}
 	if w := behindWarning(b); w != "" {
-		t.Errorf("after the set-up it still warns: %s", w)
+		t.Errorf("the warning is still logged after the setup: %s", w)
 	}
 	now := time.Now().UnixMilli()
-	for who, b := range map[string]*Backend{"today's": b, "the first release's": old} {
+	for name, b := range map[string]*Backend{"today's": b, "the first release's": old} {
 		if a := mustClaim(t, b, claimOf("j", now), store.VerdictOverlap); a.Holder != "paused by me" {
-			t.Errorf("%s instance got %+v; want the pause", who, a)
+			t.Errorf("%s instance got %+v; want the pause", name, a)
 		}
 	}
 	a.exec("TRUNCATE job, attempt")
@@ -132,13 +132,13 @@ func TestFirstReleasePrivileges(t *testing.T) {
 func TestUpgradeUnderLoad(t *testing.T) {
 	for range 3 {
 		set := testSettings(t)
-		a := makeFirst(t, set)
+		a := createRevision1(t, set)
 		ctx, stop := context.WithCancel(t.Context())
 		var load, starts sync.WaitGroup
 		for worker := range 4 {
-			look := set
-			look.noCreate = true
-			b := openFirst(t, look)
+			noCreate := set
+			noCreate.noCreate = true
+			b := openFirst(t, noCreate)
 			load.Go(func() {
 				job := fmt.Sprint("j", worker)
 				for slot := time.Now().UnixMilli(); ctx.Err() == nil; slot++ {
@@ -154,7 +154,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 		for range 10 {
 			starts.Go(func() {
 				if w := behindWarning(open(t, set)); w != "" {
-					t.Errorf("it was not upgraded: %s", w)
+					t.Errorf("the schema was not upgraded: %s", w)
 				}
 			})
 		}
@@ -172,7 +172,7 @@ func TestUpgradeUnderLoad(t *testing.T) {
 // the calls of other instances continue.
 func TestUpgradeYieldsToLongReader(t *testing.T) {
 	set := testSettings(t)
-	a := makeFirst(t, set)
+	a := createRevision1(t, set)
 	dump, err := a.pool.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -183,7 +183,7 @@ func TestUpgradeYieldsToLongReader(t *testing.T) {
 	}
 	b := open(t, set)
 	if w := behindWarning(b); !strings.Contains(w, "lock") {
-		t.Errorf("the warning is %q; want it to say what was in the way", w)
+		t.Errorf("the warning is %q; want it to mention the lock", w)
 	}
 	exerciseAll(t, b, b)
 	if err := dump.Rollback(t.Context()); err != nil {
@@ -204,7 +204,7 @@ func TestRestoredOverLaterFunctions(t *testing.T) {
 	a.exec(firstSchema(t, sqlTemplates{set.schema, storeNow}), pgx.QueryExecModeSimpleProtocol)
 	runOfAll(t, running, 2*minBulkItems, time.Now().UnixMilli(), 3, func(do func()) { do() })
 	if w := behindWarning(open(t, set)); w != "" {
-		t.Errorf("it was not upgraded: %s", w)
+		t.Errorf("the schema was not upgraded: %s", w)
 	}
 }
 
@@ -219,20 +219,20 @@ func TestRestoredBackup(t *testing.T) {
 		a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 	}
 	grant()
-	may, mayNot := b, open(t, set.as(t, role))
+	owner, unprivileged := b, open(t, set.as(t, role))
 	for _, test := range []struct {
 		name   string
 		b      *Backend
 		behind bool
-	}{{"whose role may not", mayNot, true}, {"whose role may", may, false}} {
+	}{{"whose role may not", unprivileged, true}, {"whose role may", owner, false}} {
 		a.exec("TRUNCATE job, attempt")
 		exerciseAll(t, test.b, test.b)
 		a.exec("DROP SCHEMA "+quoteName(set.schema)+" CASCADE", pgx.QueryExecModeSimpleProtocol)
-		makeFirst(t, set)
+		createRevision1(t, set)
 		grant()
 		exerciseAll(t, test.b, test.b)
 		if got := test.b.schema.Load().outdated; got != test.behind {
-			t.Errorf("an instance %s has it behind: %v", test.name, got)
+			t.Errorf("instance %s: schema.outdated = %v", test.name, got)
 		}
 	}
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// makeSecond creates a schema of revision 2, which has two gaps per job, and returns its owner.
+// createRevision2 creates a schema of revision 2, which has two gaps per job, and returns its owner.
 // testdata/second has the functions that were replaced since.
-func makeSecond(t testing.TB, set settings) *admin {
+func createRevision2(t testing.TB, set settings) *admin {
 	t.Helper()
-	a := makeFirst(t, set)
+	a := createRevision1(t, set)
 	text := sqlTemplates{set.schema, storeNow}
 	a.exec("DO $setup$ BEGIN "+earlierSQL(t, text, "testdata/second/", "sql/2/", "tables", "trim", "claim", "finish", "unfinished", "pause")+" END $setup$", pgx.QueryExecModeSimpleProtocol)
 	a.exec("UPDATE meta SET value = '2' WHERE key = 'revision'")
@@ -27,7 +27,7 @@ func makeSecond(t testing.TB, set settings) *admin {
 func TestTwoGaps(t *testing.T) {
 	const hour = int64(time.Hour / time.Millisecond)
 	set := testSettings(t)
-	a := makeSecond(t, set)
+	a := createRevision2(t, set)
 	role := a.role()
 	a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 	b := open(t, set.as(t, role))
@@ -60,7 +60,7 @@ func TestTwoGaps(t *testing.T) {
 
 	owner := open(t, set)
 	if w := behindWarning(owner); w != "" {
-		t.Errorf("the owner did not bring it up to date: %s", w)
+		t.Errorf("the owner did not upgrade the schema: %s", w)
 	}
 	for i, b := range []*Backend{owner, b, owner} {
 		run(b, now+int64(i))
@@ -77,7 +77,7 @@ func TestTwoGaps(t *testing.T) {
 // On a revision without the bulk functions, a role that may not upgrade works as before and gets a
 // warning. A role that may upgrade does so.
 func TestRevisionsWithoutBatches(t *testing.T) {
-	for revision, lacks := range map[int]string{
+	for revision, missing := range map[int]string{
 		3: "claim_v4, finish_v4, claim_v5, finish_v5",
 		4: "claim_v5, finish_v5",
 	} {
@@ -85,7 +85,7 @@ func TestRevisionsWithoutBatches(t *testing.T) {
 			set := testSettings(t)
 			open(t, set)
 			a := newAdmin(t, set)
-			a.exec(fmt.Sprintf("DROP FUNCTION %s; UPDATE meta SET value = '%d' WHERE key = 'revision'", lacks, revision), pgx.QueryExecModeSimpleProtocol)
+			a.exec(fmt.Sprintf("DROP FUNCTION %s; UPDATE meta SET value = '%d' WHERE key = 'revision'", missing, revision), pgx.QueryExecModeSimpleProtocol)
 			role := a.role()
 			a.exec(sqlTemplates{set.schema, storeNow}.grants(role), pgx.QueryExecModeSimpleProtocol)
 			b := open(t, set.as(t, role))
@@ -96,7 +96,7 @@ func TestRevisionsWithoutBatches(t *testing.T) {
 			runOfAll(t, b, 2*minBulkItems, now, 3, func(do func()) { do() })
 			owner := open(t, set)
 			if w := behindWarning(owner); w != "" {
-				t.Errorf("the owner did not bring it up to date: %s", w)
+				t.Errorf("the owner did not upgrade the schema: %s", w)
 			}
 			runOfAll(t, owner, 2*minBulkItems, now+1, 3, func(do func()) { do() })
 			checkTables(a)

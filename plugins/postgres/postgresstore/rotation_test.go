@@ -70,7 +70,7 @@ func TestRotatedPassword(t *testing.T) {
 						}
 						end := store.FinishRequest{Job: job, Slot: slot, Token: won.Token, Outcome: store.OutcomeSuccess}
 						if f := await.Answer(t, b.Finish, end); !f.Recorded {
-							t.Errorf("slot %d: its end was refused", slot)
+							t.Errorf("slot %d: the finish was not recorded", slot)
 						}
 					}
 				})

@@ -80,17 +80,17 @@ func (a *admin) fingerprint() string {
 // With create=false, nothing is created, and an existing schema is opened.
 func TestNoCreate(t *testing.T) {
 	set := testSettings(t)
-	look := set
-	look.noCreate = true
-	if err := tryOpen(t, look); err == nil || !strings.Contains(err.Error(), "create=false") {
+	noCreate := set
+	noCreate.noCreate = true
+	if err := tryOpen(t, noCreate); err == nil || !strings.Contains(err.Error(), "create=false") {
 		t.Errorf("got %v; want it refused", err)
 	}
 	if n := get[int](newAdmin(t, set), "SELECT count(*) FROM pg_namespace WHERE nspname = $1", set.schema); n != 0 {
-		t.Error("it made the schema")
+		t.Error("the schema was created despite create=false")
 	}
 	open(t, set)
-	if err := tryOpen(t, look); err != nil {
-		t.Errorf("a schema that is there: %v", err)
+	if err := tryOpen(t, noCreate); err != nil {
+		t.Errorf("with an existing schema: %v", err)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestNewerFormat(t *testing.T) {
 			t.Errorf("got %v; want ErrStoreFormat that names formats 2 and 1", err)
 		}
 		if after := a.fingerprint(); after != before {
-			t.Errorf("the schema was\n%s\nand is\n%s", before, after)
+			t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 		}
 	}
 	t.Run("ours", func(t *testing.T) {
@@ -194,7 +194,7 @@ func TestConflictingTableIsRejected(t *testing.T) {
 		t.Errorf("got %v; want it refused, with a remedy", err)
 	}
 	if n := get[int](a, "SELECT count(*) FROM pg_class WHERE relnamespace = current_schema()::regnamespace"); n != 1 {
-		t.Errorf("%d tables and indexes are there; want the one that was", n)
+		t.Errorf("the schema has %d tables and indexes; want only the existing table", n)
 	}
 }
 
@@ -294,7 +294,7 @@ func TestSetupScript(t *testing.T) {
 		t.Errorf("without a role the grants must be a comment: %v\n%s", err, silent)
 	}
 	if err := run(silent); err != nil { // a repeated GRANT rewrites the catalog row
-		t.Errorf("the second time: %v", err)
+		t.Errorf("running the script a second time: %v", err)
 	}
 	if after := a.fingerprint(); after != before {
 		t.Error("the second run changed something")
@@ -303,7 +303,7 @@ func TestSetupScript(t *testing.T) {
 		{`"; DROP`, role}, {set.schema, strings.Repeat("r", 64)}, {set.schema, "a\nb"},
 	} {
 		if _, err := SetupSQL(bad.schema, bad.role); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("%.20q: %v; want it invalid", bad, err)
+			t.Errorf("%.20q: %v; want ErrInvalid", bad, err)
 		}
 	}
 }

@@ -159,7 +159,7 @@ func TestNoTableIsScanned(t *testing.T) {
 	}
 	flushStats(t, a, b)
 	if got := read("seq_tup_read") - scans; got != 0 {
-		t.Errorf("%d rows were read in walks through whole tables", got)
+		t.Errorf("%d rows were read by sequential scans", got)
 	}
 	if got := (index() - entries) / n; got > 400 {
 		t.Errorf("%d index entries were read per day of a job; want few", got)

@@ -64,7 +64,7 @@ func TestBudgetOfVerbs(t *testing.T) {
 		// Use a schema for each, because dead rows are not vacuumed during the test.
 		old := testSettings(t)
 		old.noCreate = true
-		makeFirst(t, old)
+		createRevision1(t, old)
 		meters := []*meter{newMeter(t, old, openFirst), newMeter(t, testSettings(t), open), newMeter(t, testSettings(t), openFirst)}
 		taken := make([]map[string][]float64, len(meters)) // µs per item
 		for turn := range turns {

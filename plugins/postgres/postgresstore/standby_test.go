@@ -27,12 +27,12 @@ func TestStandbys(t *testing.T) {
 			return get[int](a, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == followers
 		})
 	}
-	check := func(who string, set settings, want int) {
+	check := func(name string, set settings, want int) {
 		t.Helper()
 		d := open(t, set).schema.Load().description
 		warned := slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "synchronous_standby_names") })
 		if got := setting(d, "standbys"); got != fmt.Sprint(want) || warned != (want > 0) {
-			t.Errorf("%s sees %s standbys, warnings %q; want %d", who, got, d.Warnings, want)
+			t.Errorf("%s sees %s standbys, warnings %q; want %d", name, got, d.Warnings, want)
 		}
 	}
 	start("backup", "mkdir log; exec pg_receivewal -D log", 1)

@@ -51,7 +51,7 @@ func TestConfigure(t *testing.T) {
 		}
 	}
 	if text := fmt.Sprintf("%+v", d); strings.Contains(text, testPassword) {
-		t.Errorf("the description has the password: %s", text)
+		t.Errorf("the description contains the password: %s", text)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestBadOptions(t *testing.T) {
 			cfg, err := storekit.ParseConfig(Info().Options, raw)
 			if err == nil {
 				if err = New(testEnv(t)).Configure(t.Context(), cfg); !errors.Is(err, store.ErrInvalid) {
-					t.Errorf("got %v; want it invalid", err)
+					t.Errorf("got %v; want ErrInvalid", err)
 				}
 			}
 			if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), "12345678") {
@@ -157,7 +157,7 @@ func TestBadServer(t *testing.T) {
 				t.Errorf("got %v; want %v and %q", err, test.class, test.want)
 			}
 			if err != nil && (strings.Contains(err.Error(), "s3cret") || strings.Contains(err.Error(), url.QueryEscape(testPassword))) {
-				t.Errorf("the error has the password: %v", err)
+				t.Errorf("the error contains the password: %v", err)
 			}
 		})
 	}
@@ -232,10 +232,10 @@ func TestNoLeak(t *testing.T) {
 		t.Error(err)
 	}
 	if err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Path = "/no_such_db" })); err == nil {
-		t.Error("opened a database that is not there")
+		t.Error("opened a database that does not exist")
 	}
 	if err := New(testEnv(t)).Close(t.Context()); err != nil {
-		t.Errorf("close of what was never configured: %v", err)
+		t.Errorf("Close of an unconfigured backend: %v", err)
 	}
 	goleak.VerifyNone(t, before)
 }

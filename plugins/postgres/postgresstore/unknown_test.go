@@ -49,7 +49,7 @@ func TestLostAnswer(t *testing.T) {
 						continue
 					}
 					if !errors.Is(err, store.ErrUnknown) {
-						t.Fatalf("%s whose %s was swallowed: %v; want unknown", what, name, err)
+						t.Fatalf("%s whose %s was dropped: %v; want ErrUnknown", what, name, err)
 					}
 					break
 				}
@@ -130,7 +130,7 @@ func TestCancelledCall(t *testing.T) {
 	}
 	cancel()
 	if err := <-answers; !errors.Is(err, store.ErrUnknown) {
-		t.Errorf("given up at the lock: %v; want unknown", err)
+		t.Errorf("canceled while waiting for the lock: %v; want ErrUnknown", err)
 	}
 	// The driver also cancels the statement on the server, so it cannot take effect later.
 	awaitBlocked(a, 0)
@@ -140,7 +140,7 @@ func TestCancelledCall(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon)
 	for _, h := range history(t, b, "stuck") {
 		if h.Slot == stuck.Slot {
-			t.Errorf("the claim that was given up was granted: %+v", h)
+			t.Errorf("the abandoned claim was granted: %+v", h)
 		}
 	}
 }
