@@ -25,7 +25,7 @@ func TestParseAttempts(t *testing.T) {
 		"1 70 60 i1 scheduled success 65 =\n", "1 70 60 i1 scheduled success 99999999999999999999 =",
 	} {
 		if got, err := parseAttempts(5, bad); err == nil || !strings.Contains(err.Error(), "slot 5") {
-			t.Errorf("%q reads as %+v, %v; want an error that names the slot", bad, got, err)
+			t.Errorf("%q is parsed as %+v, %v; want an error that names the slot", bad, got, err)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func FuzzAnswers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		words := strings.Split(text, "\n")
 		if a, err := parseClaimAnswer(&store.ClaimRequest{}, s, words); err != nil && !backend.Classed(err) || err == nil && a.Verdict == 0 {
-			t.Errorf("%q reads as %+v, %v", words, a, err)
+			t.Errorf("%q is parsed as %+v, %v", words, a, err)
 		}
 		if _, _, err := parseBoolAnswer(s, words, "recorded", "lost"); err != nil && !errors.Is(err, store.ErrUnknown) {
 			t.Errorf("%q: %v", words, err)

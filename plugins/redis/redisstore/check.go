@@ -109,8 +109,8 @@ func (s *server) warnings(set *settings) []string {
 	if aof && set.strategy == strategyIDMP && s.config["aof-use-rdb-preamble"] == "no" {
 		warn("aof-use-rdb-preamble is no: a rewrite of the append-only file loses the slots whose entries were trimmed; set it to yes")
 	}
-	if used, most := s.number("used_memory"), s.number("maxmemory"); most > 0 && used > most/10*9 && s.info["maxmemory_policy"] == "noeviction" {
-		warn("%d of the %d bytes of maxmemory are used: a full server refuses claims, and their slots are skipped; raise maxmemory or free memory", used, most)
+	if used, limit := s.number("used_memory"), s.number("maxmemory"); limit > 0 && used > limit/10*9 && s.info["maxmemory_policy"] == "noeviction" {
+		warn("%d of the %d bytes of maxmemory are used: a full server refuses claims, and their slots are skipped; raise maxmemory or free memory", used, limit)
 	}
 	replicas := int(s.number("connected_slaves"))
 	switch n, shown := s.minReplicas(); {

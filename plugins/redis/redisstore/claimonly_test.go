@@ -120,7 +120,7 @@ func TestIDMPForgetsByCount(t *testing.T) {
 	mustClaim(t, b, claimAt(0), store.VerdictWon) // forgotten, as declared
 	d, err := b.Describe(t.Context())
 	if err != nil || d.Memory != (store.Memory{Window: 5 * time.Minute, Runs: 2}) {
-		t.Errorf("the memory is declared as %v, %v", d.Memory, err)
+		t.Errorf("the declared memory window is %v, %v", d.Memory, err)
 	}
 }
 
@@ -173,7 +173,7 @@ func TestWindowsEnd(t *testing.T) {
 				return a.Verdict == store.VerdictWon
 			})
 			if h := history(t, b, "j"); len(h) != 1 || h[0].Instance != "b" {
-				t.Errorf("the history is %+v; want the second grant alone", h)
+				t.Errorf("the history is %+v; want only the second grant", h)
 			}
 		})
 	}
@@ -220,18 +220,18 @@ func TestLongRunsOutlastTheMemory(t *testing.T) {
 			_, dead := run(1) // never finishes, as after a crash
 			short(2, 20)
 			if got := status(); got != store.StatusRunning {
-				t.Errorf("after twenty minutes and newer runs it reads %v", got)
+				t.Errorf("status after twenty minutes and newer runs is %v; want running", got)
 			}
 			again := long
 			again.ID, again.Instance, again.MaxLate = store.NewClaimID(), "b", time.Hour
 			mustClaim(t, b, again, store.VerdictFinished)
 			mustFinish(t, b, finishOf(long, granted, store.OutcomeSuccess), true)
 			if got := status(); got != store.StatusSuccess {
-				t.Errorf("when it ended it reads %v", got)
+				t.Errorf("status after the run ended is %v", got)
 			}
 			short(21, 40)
 			if got := status(); got != 0 {
-				t.Errorf("twenty minutes after its end it is still listed, as %v", got)
+				t.Errorf("the run is still listed twenty minutes after it ended, as %v", got)
 			}
 			h := history(t, b, "j")
 			if last := h[len(h)-1]; last.Token != dead.Token || last.Status != store.StatusRunning {
@@ -291,7 +291,7 @@ func TestIDMPDrift(t *testing.T) {
 	q.ID, q.Slot = store.NewClaimID(), q.Slot+1
 	_, err = b.Claim(t.Context(), q)
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Fatalf("a claim on changed settings: %v; want not applied", err)
+		t.Fatalf("a claim on changed settings: %v; want ErrNotApplied", err)
 	}
 	wantWords(t, err.Error(), []string{"IDMP-DURATION 60", "IDMP-MAXSIZE 5", "XCFGSET '" + stream + "' IDMP-DURATION 420 IDMP-MAXSIZE 77"})
 	if h := history(t, b, "j"); len(h) != 1 {

@@ -75,7 +75,7 @@ func TestCost(t *testing.T) {
 		perRun := memory / (jobs * remembered)
 		t.Logf("%-9s granted %v; refused %v; heartbeat %v; finish %v; %d B of memory per remembered run", strategy, &granted, &refused, &renewed, &finished, perRun)
 		if granted.log() > 1200 || finished.log() > 800 || renewed.log() > 500 || refused.log() > 400 || perRun > 800 {
-			t.Errorf("strategy %s costs more than docs/stores/redis.md says", strategy)
+			t.Errorf("strategy %s costs more than docs/stores/redis.md states", strategy)
 		}
 	}
 }
@@ -130,7 +130,7 @@ func serverUsage(t testing.TB, server *redis.Client) (bytes int64, work time.Dur
 	number := func(name string) float64 {
 		v, err := strconv.ParseFloat(info[name], 64)
 		if err != nil && name != "aof_current_size" { // missing if appendonly is off
-			t.Fatalf("INFO says %s: %q", name, info[name])
+			t.Fatalf("INFO field %s is %q", name, info[name])
 		}
 		return v
 	}

@@ -63,11 +63,11 @@ func TestClassify(t *testing.T) {
 	} {
 		err := errs.Call("claim", c.err)
 		if !errors.Is(err, c.class) {
-			t.Errorf("%v is classed %v; want %v", c.err, err, c.class)
+			t.Errorf("%v is classified as %v; want %v", c.err, err, c.class)
 		}
 		for _, other := range []error{store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
 			if other != c.class && errors.Is(err, other) {
-				t.Errorf("%v is also classed %v", c.err, other)
+				t.Errorf("%v is also classified as %v", c.err, other)
 			}
 		}
 		if !errors.Is(err, c.err) {

@@ -36,22 +36,22 @@ func TestOutOfMemory(t *testing.T) {
 		limit("1")
 		_, err := b.Claim(ctx, q3)
 		if !errors.Is(err, store.ErrNotApplied) {
-			t.Fatalf("%s: a claim without memory: %v; want not applied", strategy, err)
+			t.Fatalf("%s: claim while the server is out of memory: %v; want ErrNotApplied", strategy, err)
 		}
 		wantWords(t, err.Error(), []string{"OOM", "maxmemory"})
 		restarted := open(t, o) // a service must be able to restart
 		mustFinish(t, restarted, finishOf(q, a, store.OutcomeFailed), true)
 		if h := history(t, restarted, "j"); len(h) != 1 || h[0].Status != store.StatusFailed {
-			t.Errorf("%s: history without memory: %+v", strategy, h)
+			t.Errorf("%s: history while the server is out of memory: %+v", strategy, h)
 		}
 		if strategy == strategyLease {
 			h, err := b.Heartbeat(ctx, store.HeartbeatRequest{Job: "j2", Slot: q2.Slot, Token: a2.Token, Lease: time.Minute})
 			if err != nil || !h.Renewed {
-				t.Errorf("a heartbeat without memory: %+v, %v", h, err)
+				t.Errorf("heartbeat while the server is out of memory: %+v, %v", h, err)
 			}
 			mustFinish(t, b, finishOf(q2, a2, store.OutcomeReleased), true)
 			if u, err := b.Unfinished(ctx, store.UnfinishedRequest{}); err != nil || len(u.Runs) != 1 {
-				t.Errorf("recall without memory: %+v, %v", u, err)
+				t.Errorf("recall while the server is out of memory: %+v, %v", u, err)
 			}
 		}
 		limit("0")
@@ -91,7 +91,7 @@ func TestFlushedScriptsAreResent(t *testing.T) {
 				want = store.VerdictWon
 			}
 			if r.Err != nil || r.Answer.Verdict != want {
-				t.Errorf("item %d after the scripts were forgotten: %+v, %v; want %v", i, r.Answer, r.Err, want)
+				t.Errorf("item %d after the script cache was flushed: %+v, %v; want %v", i, r.Answer, r.Err, want)
 			}
 		}
 	}
@@ -181,16 +181,16 @@ func (k *acked) check(t *testing.T, b *Backend, lease bool) {
 	case k.ended:
 		mustClaim(t, b, k.claim, store.VerdictFinished)
 		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Status != store.StatusSuccess || h[0].Token != k.answer.Token {
-			t.Errorf("a finish that was recorded reads %+v", h)
+			t.Errorf("a recorded finish is reported as %+v", h)
 		}
 	case k.begun: // the finish may or may not have been applied
 		if h := history(t, b, k.claim.Job); len(h) != 1 || h[0].Token != k.answer.Token {
-			t.Errorf("a claim that was granted reads %+v", h)
+			t.Errorf("a granted claim is reported as %+v", h)
 		}
 	default:
 		a := mustClaim(t, b, k.claim, store.VerdictWon)
 		if a.Attempt != 1 || k.answer.Token != 0 && a.Token != k.answer.Token {
-			t.Errorf("a claim was answered %+v, and its retry %+v", k.answer, a)
+			t.Errorf("a claim returned %+v, and its retry %+v", k.answer, a)
 		}
 		if h := history(t, b, k.claim.Job); len(h) != 1 {
 			t.Errorf("one claim left %d attempts", len(h))
@@ -238,13 +238,13 @@ func TestServerCrashLosesNoAcknowledgedCall(t *testing.T) {
 				}
 				w.progress(t)
 				all := w.end()
-				patient := open(t, o)
+				longTimeout := open(t, o)
 				ended := 0
 				for i := range all {
 					if all[i].ended {
 						ended++
 					}
-					all[i].check(t, patient, strategy == strategyLease)
+					all[i].check(t, longTimeout, strategy == strategyLease)
 				}
 				if ended == 0 {
 					t.Error("no run ended")

@@ -183,19 +183,19 @@ func TestUnknownIsKept(t *testing.T) {
 			for _, key := range hashes {
 				for _, f := range []string{"later", "run-later"} {
 					if v := c.HGet(ctx, key, f).Val(); v != "kept" {
-						t.Errorf("field %s of key %s reads %q", f, key, v)
+						t.Errorf("field %s of key %s is %q", f, key, v)
 					}
 				}
 			}
 			if state := c.HGet(ctx, keys[0], "state").Val(); !strings.HasSuffix(state, " later=state") {
-				t.Errorf("the job's state lost the words of a later version: %q", state)
+				t.Errorf("the job's state lost the fields of a later version: %q", state)
 			}
 			kept := c.HGet(ctx, record, field).Val()
 			if strategy == strategyLease {
 				kept = strings.Join(c.ZRange(ctx, keys[1], 0, -1).Val(), "\n")
 			}
 			if !strings.Contains(kept, " later=words kept") {
-				t.Errorf("the record lost the words of a later version: %q", kept)
+				t.Errorf("the record lost the fields of a later version: %q", kept)
 			}
 		})
 	}
@@ -224,7 +224,7 @@ func TestDamagedRecords(t *testing.T) {
 			"history": second(b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1})),
 		} {
 			if !errors.Is(err, store.ErrNotApplied) {
-				t.Errorf("%s: %s of a damaged record: %v; want not applied", strategy, verb, err)
+				t.Errorf("%s: %s of a damaged record: %v; want ErrNotApplied", strategy, verb, err)
 				continue
 			}
 			wantWords(t, err.Error(), []string{record, field, "DAMAGED", "backup"})

@@ -147,7 +147,7 @@ func (c *clock) use(b *Backend) {
 	b.time = []any{"eval", "local now = redis.call('GET', KEYS[1]) return {string.sub(now, 1, -4), string.sub(now, -3) .. '000'}", 1, c.key}
 }
 
-const noon = 1_790_000_000_000 // some noon, Unix milliseconds
+const noon = 1_790_000_000_000 // an arbitrary noon, in Unix milliseconds
 
 // claimOf is a claim that wins on a fresh store whose clock shows the slot.
 func claimOf(job string, slot int64) store.ClaimRequest {
@@ -208,7 +208,7 @@ func wantWords(t testing.TB, text string, words []string, secrets ...string) {
 	}
 	for _, s := range secrets {
 		if strings.Contains(text, s) {
-			t.Errorf("%q holds a secret", text)
+			t.Errorf("%q contains a secret", text)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func TestTwoGaps(t *testing.T) {
 	c.HSet(t.Context(), key, "state", strings.TrimSuffix(c.HGet(t.Context(), key, "state").Val(), " =")) // that version lacks the word for older gaps
 	run(now - 5)
 	if words := write(then+hour, now-5, then, then, then+hour); words[10] != fmt.Sprintf("=%d,%d", now-hour, now-10) {
-		t.Errorf("the words of the gaps are %q", words[4:])
+		t.Errorf("the gaps are stored as %q", words[4:])
 	}
 	run(now - 2)
 	mustClaim(t, b, claimOf("j", now-5), store.VerdictFinished)

@@ -58,8 +58,8 @@ func TestKeysAreUnambiguous(t *testing.T) {
 	}
 }
 
-// hashTag is the part of a key that a Cluster hashes: from the first brace to
-// the first one that closes it, if there is something between.
+// hashTag returns the part of a key that a Cluster hashes: the text between the first opening brace
+// and the next closing brace, unless that text is empty.
 func hashTag(key string) string {
 	_, rest, ok := strings.Cut(key, "{")
 	tag, _, closed := strings.Cut(rest, "}")

@@ -146,7 +146,7 @@ func (l *load) raw(t testing.TB, b *Backend, server string, conns, depth, items,
 
 // skipAnswers discards the reply to one call, which is a list with one string per claim.
 func skipAnswers(r *bufio.Reader, items int) error {
-	for line := range 1 + 2*items { // no text has a line feed inside
+	for line := range 1 + 2*items { // the strings contain no newlines
 		text, err := r.ReadSlice('\n')
 		if err != nil {
 			return err

@@ -68,7 +68,7 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			b.strategy.addClaim(&one, &q)
 			b.pools.claims.followRedirects(sent, []call{one}, []int{0}, replies)
 			if err := errs.Call("claim", replies[0].err); !errors.Is(err, store.ErrUnknown) {
-				t.Errorf("a claim that was redirected and whose answer was lost: %v; want unknown", err)
+				t.Errorf("a claim that was redirected and whose answer was lost: %v; want ErrUnknown", err)
 			}
 			awaitExecutions(t, srv.url(), before, 1)
 			p.set(false, false)
@@ -82,15 +82,15 @@ func TestLostAnswersOfACluster(t *testing.T) {
 const lostTimeout = 600 * time.Millisecond
 
 func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
-	patient := open(t, o.with(options{"callTimeout": "20s"}))
-	b := patient // the backend whose replies are lost
+	longTimeout := open(t, o.with(options{"callTimeout": "20s"}))
+	b := longTimeout // the backend whose replies are lost
 	if !cut {
 		b = open(t, o.with(options{"callTimeout": lostTimeout.String()}))
 	}
 	ctx := t.Context()
 	// Load the scripts and open the connections first, so that only claims are counted.
 	warm := claimNow("warm")
-	mustFinish(t, patient, finishOf(warm, mustClaim(t, patient, warm, store.VerdictWon), store.OutcomeSuccess), true)
+	mustFinish(t, longTimeout, finishOf(warm, mustClaim(t, longTimeout, warm, store.VerdictWon), store.OutcomeSuccess), true)
 	await.Until(t, "the connections are up", func() bool {
 		_, claim := b.Claim(ctx, warm)
 		_, finish := b.Finish(ctx, finishOf(warm, store.ClaimAnswer{Token: 1}, store.OutcomeSuccess))
@@ -101,12 +101,12 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	before := executions(t, srv.url())
 	p.set(true, cut)
 	if a, err := b.Claim(ctx, q); !errors.Is(err, store.ErrUnknown) || errors.Is(err, store.ErrNotApplied) {
-		t.Fatalf("a claim whose answer was lost: %+v, %v; want unknown", a, err)
+		t.Fatalf("a claim whose answer was lost: %+v, %v; want ErrUnknown", a, err)
 	}
 	awaitExecutions(t, srv.url(), before, 1)
 	p.set(false, false)
-	a := mustClaim(t, patient, q, store.VerdictWon)
-	if again := mustClaim(t, patient, q, store.VerdictWon); a.Attempt != 1 || a.Token != again.Token {
+	a := mustClaim(t, longTimeout, q, store.VerdictWon)
+	if again := mustClaim(t, longTimeout, q, store.VerdictWon); a.Attempt != 1 || a.Token != again.Token {
 		t.Errorf("retries: %+v, then %+v; want the same attempt 1 and token", a, again)
 	}
 
@@ -119,12 +119,12 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	p.set(true, cut)
 	for i, r := range b.ClaimBatch(ctx, qs) {
 		if !errors.Is(r.Err, store.ErrUnknown) {
-			t.Errorf("item %d of a batch whose answer was lost: %+v, %v; want unknown", i, r.Answer, r.Err)
+			t.Errorf("item %d of a batch whose answer was lost: %+v, %v; want ErrUnknown", i, r.Answer, r.Err)
 		}
 	}
 	awaitExecutions(t, srv.url(), before, 2)
 	p.set(false, false)
-	for i, r := range patient.ClaimBatch(ctx, qs) {
+	for i, r := range longTimeout.ClaimBatch(ctx, qs) {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 1 {
 			t.Errorf("item %d retried: %+v, %v; want won, attempt 1", i, r.Answer, r.Err)
 		}
@@ -135,11 +135,11 @@ func loseAnswers(t *testing.T, srv *proc, p *proxy, cut bool, o options) {
 	before = executions(t, srv.url())
 	p.set(true, cut)
 	if _, err := b.Finish(ctx, f); !errors.Is(err, store.ErrUnknown) {
-		t.Errorf("a finish whose answer was lost: %v; want unknown", err)
+		t.Errorf("a finish whose answer was lost: %v; want ErrUnknown", err)
 	}
 	awaitExecutions(t, srv.url(), before, 1)
 	p.set(false, false)
-	mustFinish(t, patient, f, true)
+	mustFinish(t, longTimeout, f, true)
 }
 
 // A call to an unreachable server returns ErrNotApplied.
@@ -155,16 +155,16 @@ func TestUnreachableServer(t *testing.T) {
 	await.Until(t, "nothing listens", func() bool {
 		_, err = b.Claim(t.Context(), q)
 		if !errors.Is(err, store.ErrUnknown) && !errors.Is(err, store.ErrNotApplied) {
-			t.Fatalf("a claim of a server that is gone: %v", err)
+			t.Fatalf("claim while the server is down: %v", err)
 		}
 		return strings.Contains(err.Error(), "nothing listens")
 	})
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Fatalf("a claim that can't be sent: %v; want not applied", err)
+		t.Fatalf("a claim that can't be sent: %v; want ErrNotApplied", err)
 	}
 	wantWords(t, err.Error(), []string{srv.addr(), "nothing listens"})
 	if _, err := b.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1}); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("history: %v; want not applied", err)
+		t.Errorf("history: %v; want ErrNotApplied", err)
 	}
 }
 
@@ -183,14 +183,14 @@ func TestDeadlines(t *testing.T) {
 	begin := time.Now()
 	_, err := b.Claim(ctx, q)
 	if took := time.Since(begin); !errors.Is(err, store.ErrUnknown) {
-		t.Errorf("a claim of a stopped server: %v after %v; want unknown after 200ms", err, took)
+		t.Errorf("claim while the server is stopped: %v after %v; want ErrUnknown after 200ms", err, took)
 	} else if took > 5*time.Second {
 		inconclusive.Errorf(t, "a claim of a stopped server: %v after %v; want unknown after 200ms", err, took)
 	}
 	done, cancel2 := contextIn(t, 0)
 	defer cancel2()
 	if _, err := b.Claim(done, q); !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("a claim with an expired context: %v; want not applied", err)
+		t.Errorf("a claim with an expired context: %v; want ErrNotApplied", err)
 	}
 	srv.resume(t)
 	mustClaim(t, b, q, store.VerdictWon)
@@ -202,7 +202,7 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	b := open(t, fresh(t).with(options{"poolSize": 1}))
 	q := claimNow("j")
 	a := mustClaim(t, b, q, store.VerdictWon)
-	if _, err := b.pools.claims.acquire(t.Context()); err != nil { // as a claim that hangs
+	if _, err := b.pools.claims.acquire(t.Context()); err != nil { // simulates a claim that hangs
 		t.Fatal(err)
 	}
 	ctx, cancel := contextIn(t, 50*time.Millisecond)
@@ -210,13 +210,13 @@ func TestHeartbeatsDoNotWaitBehindClaims(t *testing.T) {
 	q2 := claimNow("other")
 	_, err := b.Claim(ctx, q2)
 	if !errors.Is(err, store.ErrNotApplied) {
-		t.Errorf("a claim without a free connection: %v; want not applied", err)
+		t.Errorf("a claim without a free connection: %v; want ErrNotApplied", err)
 	} else {
 		wantWords(t, err.Error(), []string{"poolSize", "busy"})
 	}
 	h, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Lease: time.Minute})
 	if err != nil || !h.Renewed {
-		t.Errorf("heartbeat beside a claim that hangs: %+v, %v", h, err)
+		t.Errorf("heartbeat while a claim hangs: %+v, %v", h, err)
 	}
 	mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
 	b.pools.claims.release()

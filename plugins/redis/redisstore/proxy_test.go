@@ -76,7 +76,7 @@ func executions(t testing.TB, url string) int {
 		calls, _, _ := strings.Cut(rest, ",")
 		n, err := strconv.Atoi(calls)
 		if err != nil {
-			t.Fatalf("INFO commandstats says %q", stats)
+			t.Fatalf("unexpected INFO commandstats: %q", stats)
 		}
 		total += n
 	}

@@ -22,8 +22,8 @@ func TestReadOnly(t *testing.T) {
 	} {
 		strategy := used["strategy"].(string)
 		keys := newKeyspace(strategy)
-		look := options{"addrs": p.addr(), "namespace": strategy, "create": false}
-		mustRefuse(t, look, store.ErrNotApplied, "create=false", `"`+strategy+`"`, "typo")
+		readOnly := options{"addrs": p.addr(), "namespace": strategy, "create": false}
+		mustRefuse(t, readOnly, store.ErrNotApplied, "create=false", `"`+strategy+`"`, "typo")
 		if got := dump(t, c, keys); len(got) > 0 {
 			t.Fatalf("create=false created %v", got)
 		}
@@ -38,7 +38,7 @@ func TestReadOnly(t *testing.T) {
 		if err := c.ACLSetUser(t.Context(), "looker", append([]string{"reset", "on", ">" + testSecret}, rules...)...).Err(); err != nil {
 			t.Fatal(err)
 		}
-		b := open(t, look.with(options{"username": "looker", "password": testSecret}))
+		b := open(t, readOnly.with(options{"username": "looker", "password": testSecret}))
 		d, err := b.Describe(t.Context())
 		want, _ := service.Describe(t.Context())
 		if err != nil || d.Strategy != strategy || d.Kind != want.Kind || d.Memory != want.Memory {
@@ -66,7 +66,7 @@ func TestReadOnly(t *testing.T) {
 	}
 	d, err := open(t, options{"addrs": p.addr(), "namespace": strategyScript, "create": false, "strategy": strategyScript, "window": "8m"}).Describe(t.Context())
 	if err != nil || d.Memory.Window != 6*time.Minute {
-		t.Errorf("the memory is described as %v, %v", d.Memory, err)
+		t.Errorf("the described memory window is %v, %v", d.Memory, err)
 	}
 	wantWords(t, strings.Join(d.Warnings, "\n"), []string{"can't start here: the namespace remembers 6m0s and 1000", "HSET 'anarchon:{script}:meta' memory '8m0s and 1000 runs per job'"})
 	if err := c.HSet(t.Context(), newKeyspace(strategyScript).meta(), "format", "2").Err(); err != nil {

@@ -62,7 +62,7 @@ func TestLongHistory(t *testing.T) {
 // Unfinished handles many jobs, with and without a filter.
 func TestManyUnfinished(t *testing.T) {
 	b := open(t, fresh(t))
-	const jobs = unfinishedJobsPerPipeline + 100 // more than one pipeline takes
+	const jobs = unfinishedJobsPerPipeline + 100 // more than fit in one pipeline
 	var qs []store.ClaimRequest
 	for i := range jobs {
 		qs = append(qs, claimNow(fmt.Sprintf("job %04d", i)))

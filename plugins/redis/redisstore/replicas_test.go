@@ -28,7 +28,7 @@ func replicaOf(t testing.TB, primary *proc) *proc {
 func TestWaitReplicas(t *testing.T) {
 	primary := startServer(t, "--repl-diskless-sync-delay", "0")
 	replica := replicaOf(t, primary)
-	const says = "reached fewer replicas"
+	const warning = "reached fewer replicas"
 	with := func(wait string) (*Backend, *log) {
 		t.Helper()
 		b, l, err := configure(t, options{"url": primary.url(), "waitReplicas": 1, "waitTimeout": wait, "callTimeout": "1m"})
@@ -42,7 +42,7 @@ func TestWaitReplicas(t *testing.T) {
 	b, l := with("50s") // as long as a replica may need
 	q := claimNow("j")
 	mustClaim(t, b, q, store.VerdictWon)
-	if log := l.String(); strings.Contains(log, says) {
+	if log := l.String(); strings.Contains(log, warning) {
 		t.Errorf("a grant that the replica has is reported: %s", log)
 	}
 
@@ -51,7 +51,7 @@ func TestWaitReplicas(t *testing.T) {
 	// A refused claim causes no warning.
 	q.ID = store.NewClaimID()
 	mustClaim(t, b, q, store.VerdictRunning)
-	if log := l.String(); strings.Contains(log, says) {
+	if log := l.String(); strings.Contains(log, warning) {
 		t.Errorf("a refused claim is reported: %s", log)
 	}
 	q = claimNow("j2")
@@ -60,12 +60,12 @@ func TestWaitReplicas(t *testing.T) {
 	if took := time.Since(begin); took < 250*time.Millisecond {
 		t.Errorf("it took %v; want it to wait for 300ms", took)
 	}
-	wantWords(t, l.String(), []string{says, "wanted=1", "have=0", "grants=1"})
+	wantWords(t, l.String(), []string{warning, "wanted=1", "have=0", "grants=1"})
 	mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
 
 	// The report is not repeated for each batch.
 	mustClaim(t, b, claimNow("j3"), store.VerdictWon)
-	if n := strings.Count(l.String(), says); n != 1 && time.Since(begin) < reportInterval {
+	if n := strings.Count(l.String(), warning); n != 1 && time.Since(begin) < reportInterval {
 		t.Errorf("reported %d times within seconds; want once", n)
 	}
 }

@@ -135,8 +135,8 @@ func (p *proc) start() error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			said, _ := runInContainer(`cat "$1/log"`, p.dir())
-			return fmt.Errorf("the server did not start: %w\n%s", err, said)
+			output, _ := runInContainer(`cat "$1/log"`, p.dir())
+			return fmt.Errorf("the server did not start: %w\n%s", err, output)
 		}
 	}
 }

@@ -44,11 +44,11 @@ func TestNoServer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nobody := fmt.Sprintf("127.0.0.1:%d", port)
-	mustRefuse(t, options{"addrs": nobody}, store.ErrNotApplied, nobody, "nothing listens")
-	mustRefuse(t, options{"url": "redis://u:" + testSecret + "@" + nobody}, store.ErrNotApplied, nobody, "nothing listens")
-	mustRefuse(t, options{"addrs": nobody, "cluster": true}, store.ErrNotApplied, nobody, "nothing listens")
-	mustRefuse(t, options{"addrs": nobody, "sentinelMaster": "m", "sentinelPassword": testSecret}, store.ErrNotApplied, nobody, `"m"`)
+	unusedAddr := fmt.Sprintf("127.0.0.1:%d", port)
+	mustRefuse(t, options{"addrs": unusedAddr}, store.ErrNotApplied, unusedAddr, "nothing listens")
+	mustRefuse(t, options{"url": "redis://u:" + testSecret + "@" + unusedAddr}, store.ErrNotApplied, unusedAddr, "nothing listens")
+	mustRefuse(t, options{"addrs": unusedAddr, "cluster": true}, store.ErrNotApplied, unusedAddr, "nothing listens")
+	mustRefuse(t, options{"addrs": unusedAddr, "sentinelMaster": "m", "sentinelPassword": testSecret}, store.ErrNotApplied, unusedAddr, `"m"`)
 	mustRefuse(t, options{"addrs": "no..such.host"}, store.ErrNotApplied, "no..such.host", "resolver") // an empty label fails without a DNS query
 }
 
@@ -124,11 +124,11 @@ func TestInstancesAgree(t *testing.T) {
 	if err == nil {
 		t.Fatal("Configure accepted a different memory window")
 	}
-	said := regexp.MustCompile(`HSET '([^']*)' (\S+) '([^']*)'`).FindStringSubmatch(err.Error())
-	if said == nil {
-		t.Fatalf("%v; want it to say what to run", err)
+	match := regexp.MustCompile(`HSET '([^']*)' (\S+) '([^']*)'`).FindStringSubmatch(err.Error())
+	if match == nil {
+		t.Fatalf("%v; want the error to include the command to run", err)
 	}
-	if err := driver(t, o["url"].(string)).HSet(t.Context(), said[1], said[2], said[3]).Err(); err != nil {
+	if err := driver(t, o["url"].(string)).HSet(t.Context(), match[1], match[2], match[3]).Err(); err != nil {
 		t.Fatal(err)
 	}
 	open(t, longer)

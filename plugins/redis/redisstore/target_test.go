@@ -130,7 +130,7 @@ func TestBadOptions(t *testing.T) {
 	} {
 		_, err := readOptions(t, c.o)
 		if !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("%v: %v; want invalid", c.o, err)
+			t.Errorf("%v: %v; want ErrInvalid", c.o, err)
 			continue
 		}
 		wantWords(t, err.Error(), c.words, secret)
