@@ -58,10 +58,10 @@ func newPublisher(t testing.TB, url string, pending int) *publisher {
 func (p *publisher) rate(t testing.TB, span time.Duration) float64 {
 	t.Helper()
 	start, sent := time.Now(), 0
-	var flying []*amqp.DeferredConfirmation
+	var inFlight []*amqp.DeferredConfirmation
 	land := func(left int) {
-		for ; len(flying) > left; flying = flying[1:] {
-			if !flying[0].Wait() {
+		for ; len(inFlight) > left; inFlight = inFlight[1:] {
+			if !inFlight[0].Wait() {
 				t.Fatal("the broker refused to confirm a message")
 			}
 		}
@@ -74,7 +74,7 @@ func (p *publisher) rate(t testing.TB, span time.Duration) float64 {
 		if err != nil {
 			t.Fatal(err)
 		}
-		flying = append(flying, c)
+		inFlight = append(inFlight, c)
 	}
 	land(0)
 	return float64(sent) / time.Since(start).Seconds()

@@ -116,7 +116,7 @@ func (r *contest) verify(t *testing.T, b *Backend) {
 		}
 		b.link.withState(func(b *logState) {
 			if _, run := b.run("contested", slot); run == nil || run.Instance != r.winners[slot][0] {
-				t.Errorf("slot %d was won by %q, and the log says %+v", slot, r.winners[slot], run)
+				t.Errorf("slot %d was won by %q, but the log records %+v", slot, r.winners[slot], run)
 			}
 		})
 	}

@@ -56,7 +56,7 @@ func TestQuietServiceAcknowledges(t *testing.T) {
 		expect := func(when string, tags int, last uint64) {
 			t.Helper()
 			if len(a.tags) != tags || tags > 0 && a.tags[tags-1] != last {
-				t.Fatalf("%s: acknowledged %v; want %d times, at last %d", when, a.tags, tags, last)
+				t.Fatalf("%s: acknowledged %v; want %d acknowledgements, the last for %d", when, a.tags, tags, last)
 			}
 		}
 		deliver(3)

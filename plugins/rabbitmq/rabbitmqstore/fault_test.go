@@ -85,11 +85,11 @@ func TestNotSent(t *testing.T) {
 func TestRestarts(t *testing.T) {
 	c := broker(t)
 	o := fresh(t, urlOf(c)).with("callTimeout", "2s")
-	stays := open(t, o)
+	survivor := open(t, o)
 	won, ended := claimOf("j", 1), claimOf("j", 2)
-	mustClaim(t, stays, won, store.VerdictWon)
-	mustClaim(t, stays, ended, store.VerdictWon)
-	mustFinish(t, stays, finishOf(ended, store.OutcomeSuccess), true)
+	mustClaim(t, survivor, won, store.VerdictWon)
+	mustClaim(t, survivor, ended, store.VerdictWon)
+	mustFinish(t, survivor, finishOf(ended, store.OutcomeSuccess), true)
 	check := func(b *Backend) {
 		t.Helper()
 		if a := await.Answer(t, b.Claim, won); a.Verdict != store.VerdictWon {
@@ -114,19 +114,19 @@ func TestRestarts(t *testing.T) {
 	if err := c.Again(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	check(stays)
+	check(survivor)
 	check(open(t, o))
 	if err := errors.Join(c.Kill(t.Context()), c.Again(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	check(stays)
+	check(survivor)
 	check(open(t, o))
 
 	ch := driver(t, urlOf(c))
 	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
 		t.Fatal(err)
 	}
-	if a := await.Answer(t, stays.Claim, claimOf("j", 3)); a.Verdict != store.VerdictWon {
+	if a := await.Answer(t, survivor.Claim, claimOf("j", 3)); a.Verdict != store.VerdictWon {
 		t.Errorf("after the log was deleted: %+v", a)
 	}
 	if a := await.Answer(t, open(t, o).Claim, claimOf("j", 3)); a.Verdict != store.VerdictFinished {
@@ -280,9 +280,9 @@ func TestRefusedMarks(t *testing.T) {
 		_, err := b.Claim(t.Context(), claimOf("j", 1000))
 		return errors.Is(err, store.ErrNotApplied) && strings.Contains(err.Error(), "permission write")
 	})
-	tries, said := p.Accepted(), p.received.Load()
+	tries, received := p.Accepted(), p.received.Load()
 	await.Until(t, "three more attempts", func() bool { return p.Accepted() > tries+3 })
-	if n := p.received.Load() - said; n > size {
+	if n := p.received.Load() - received; n > size {
 		t.Errorf("the broker sent %d bytes for three attempts; the log has about %d", n, size)
 	}
 	ctl(t, c, "set_permissions", "mute", ".*", ".*", ".*")
@@ -320,6 +320,6 @@ func TestNoLeaks(t *testing.T) {
 	goleak.VerifyNone(t, ignore)
 	await.Until(t, "the broker to see the connections end", func() bool { return strings.TrimSpace(ctl(t, c, "list_connections", "pid")) == "" })
 	if out := ctl(t, c, "list_queues", "name"); strings.Count(out, o["namespace"].(string)) != 1 {
-		t.Errorf("queues of this namespace: %q; want its log alone", out)
+		t.Errorf("queues of this namespace: %q; want only its log", out)
 	}
 }

@@ -245,7 +245,7 @@ func wantError(t testing.TB, err error, class error, words []string, secrets ...
 	}
 	for _, s := range secrets {
 		if strings.Contains(err.Error(), s) {
-			t.Errorf("%q holds a secret", err)
+			t.Errorf("%q contains a secret", err)
 		}
 	}
 }

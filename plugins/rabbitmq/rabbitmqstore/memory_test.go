@@ -48,7 +48,7 @@ func TestWindow(t *testing.T) {
 	for _, b := range []*Backend{b, other} {
 		a, err := b.Claim(t.Context(), claimAt(1))
 		if age := time.Since(again); err != nil || a.Verdict != store.VerdictFinished && age < window {
-			t.Errorf("%v at most after it was granted again, the slot's claim is answered %+v, %v", age, a, err)
+			t.Errorf("at most %v after the slot was granted again, its claim returned %+v, %v", age, a, err)
 		}
 	}
 }

@@ -151,7 +151,7 @@ func TestQueueHints(t *testing.T) {
 func TestVersionWarning(t *testing.T) {
 	for product, want := range map[string]bool{"RabbitMQ 4.3.1": false, "RabbitMQ 4.0.5": false, "RabbitMQ 3.13.7": true, "RabbitMQ 10.0.0": false, "LavinMQ 2.1": false, "<nil> <nil>": false} {
 		if got := versionWarning(product) != ""; got != want {
-			t.Errorf("%s is warned of: %v; want %v", product, got, want)
+			t.Errorf("%s causes a warning: %v; want %v", product, got, want)
 		}
 	}
 }

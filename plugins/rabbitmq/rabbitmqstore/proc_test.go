@@ -177,7 +177,7 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 		q := claimOf("race", int64(slot))
 		mustClaim(t, b, q, store.VerdictFinished)
 		if _, r := b.link.state.run("race", int64(slot)); r == nil || r.Instance != name {
-			t.Fatalf("the log says of slot %d: %+v; %s won it", slot, r, name)
+			t.Fatalf("the log records slot %d as %+v, but %s won it", slot, r, name)
 		}
 	}
 }

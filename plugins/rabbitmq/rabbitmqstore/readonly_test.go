@@ -49,9 +49,9 @@ func TestReadOnly(t *testing.T) {
 	t.Parallel()
 	url := brokerURL(t)
 	o := fresh(t, url).with("historyTtl", "1s").with("slotTtl", "2m")
-	look := o.with("create", false)
+	readOnly := o.with("create", false)
 	name := LogName(o["namespace"].(string))
-	mustRefuse(t, look, store.ErrNotApplied, "create=false", name)
+	mustRefuse(t, readOnly, store.ErrNotApplied, "create=false", name)
 	if _, err := driver(t, url).QueueDeclarePassive(name, true, false, false, false, nil); replyOf(err).Code != amqp.NotFound {
 		t.Fatalf("a read-only backend created a queue: %v", err)
 	}
@@ -61,10 +61,10 @@ func TestReadOnly(t *testing.T) {
 	mustClaim(t, b, q, store.VerdictWon)
 	ch := driver(t, url)
 	before := messages(t, ch, name)
-	looking := open(t, look.with("slotTtl", "3m"))
+	reader := open(t, readOnly.with("slotTtl", "3m"))
 	list := func() []store.Attempt {
 		t.Helper()
-		a, err := looking.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
+		a, err := reader.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +73,7 @@ func TestReadOnly(t *testing.T) {
 	if h := list(); len(h) != 1 || h[0].Slot != 1 {
 		t.Errorf("the history is %+v", h)
 	}
-	d, err := looking.Describe(t.Context())
+	d, err := reader.Describe(t.Context())
 	if err != nil || d.Memory.Window != 2*time.Minute || !strings.Contains(fmt.Sprint(d.Warnings), "can't start here") {
 		t.Errorf("%+v, %v", d, err)
 	}
@@ -83,7 +83,7 @@ func TestReadOnly(t *testing.T) {
 	mustFinish(t, b, finishOf(q, store.OutcomeSuccess), true)
 	await.Until(t, "what others write", func() bool { return list()[0].Status == store.StatusSuccess })
 	// A service that runs jobs may also set create=false.
-	mustClaim(t, looking, claimOf("j", 2), store.VerdictWon)
+	mustClaim(t, reader, claimOf("j", 2), store.VerdictWon)
 	mustClaim(t, b, claimOf("j", 2), store.VerdictFinished)
 }
 

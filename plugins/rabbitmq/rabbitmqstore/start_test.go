@@ -63,11 +63,11 @@ func TestBadStarts(t *testing.T) {
 	t.Run("user", func(t *testing.T) {
 		mustRefuse(t, o.with("url", "amqp://guest:s3cret@"+c.Addr()), store.ErrNotApplied, "guest", "password", "loopback_users")
 		mustRefuse(t, o.with("vhost", "nowhere"), store.ErrNotApplied, `no vhost "nowhere"`, "add_vhost")
-		user, crowded := unique("u"), unique("crowded")
-		ctl(t, c, "add_vhost", crowded)
-		ctl(t, c, "set_permissions", "-p", crowded, "guest", ".*", ".*", ".*")
-		ctl(t, c, "set_vhost_limits", "-p", crowded, `{"max-connections": 0}`)
-		mustRefuse(t, o.with("vhost", crowded), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
+		user, fullVhost := unique("u"), unique("crowded")
+		ctl(t, c, "add_vhost", fullVhost)
+		ctl(t, c, "set_permissions", "-p", fullVhost, "guest", ".*", ".*", ".*")
+		ctl(t, c, "set_vhost_limits", "-p", fullVhost, `{"max-connections": 0}`)
+		mustRefuse(t, o.with("vhost", fullVhost), store.ErrNotApplied, "connection limit (0) is reached", "set_vhost_limits")
 		ctl(t, c, "add_user", user, "s3cret")
 		as := o.with("username", user).with("password", "s3cret")
 		mustRefuse(t, as, store.ErrNotApplied, "set_permissions", user)
@@ -185,7 +185,7 @@ func TestFormats(t *testing.T) {
 		return err == nil && len(a.Attempts) == 2
 	})
 	if !strings.Contains(l.String(), "another program") {
-		t.Error("a foreign message is not warned of")
+		t.Error("no warning about an unrelated message in the log")
 	}
 	// Publish without waiting, so that the broker stores the messages in one chunk.
 	for range 20 {

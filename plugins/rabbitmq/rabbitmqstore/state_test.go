@@ -54,7 +54,7 @@ func TestForgets(t *testing.T) {
 	won := func(now time.Duration, id string, slot int64, want store.Verdict) {
 		t.Helper()
 		if a := b.claim(now, claimRecord(id, slot)); a.Verdict != want {
-			t.Errorf("at %v claim %s of slot %d is answered %v; want %v", now, id, slot, a.Verdict, want)
+			t.Errorf("at %v claim %s of slot %d returned %v; want %v", now, id, slot, a.Verdict, want)
 		}
 	}
 	won(0, "1", 10, store.VerdictWon)
@@ -83,7 +83,7 @@ func TestLongestMemoryCounts(t *testing.T) {
 	b.advanceHorizon(30 * time.Minute)
 	b.prune()
 	if len(b.jobs["j"].runs) != 2 {
-		t.Error("a run was forgotten within the memory that another instance declares")
+		t.Error("a run was forgotten within the memory window that another instance declares")
 	}
 	b.advanceHorizon(61 * time.Minute)
 	b.prune()

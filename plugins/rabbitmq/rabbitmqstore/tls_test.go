@@ -74,6 +74,6 @@ func TestHandshakeErrorCause(t *testing.T) {
 		}
 	}
 	if err := c.cause(amqp.ErrCredentials); err != amqp.ErrCredentials {
-		t.Errorf("the driver knows the cause, and it is %v", err)
+		t.Errorf("cause = %v; want the driver's own error unchanged", err)
 	}
 }

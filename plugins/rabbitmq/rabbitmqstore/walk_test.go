@@ -17,7 +17,8 @@ func TestAgainstModel(t *testing.T) {
 		[]string{"won", "finished", "recorded true", "recorded false", "next page", "jobs"})
 }
 
-// notWalked are the faults that the walk cannot detect, each with the test that does or the reason.
+// notWalked lists the faults that the model walk cannot detect, each with the test that detects it
+// or the reason that none does.
 var notWalked = map[model.Fault]string{
 	model.FaultLateNever:        "no clock",
 	model.FaultLateNoTolerance:  "no clock",
