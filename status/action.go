@@ -19,17 +19,17 @@ import (
 
 // serveAction performs the action that a form requests. It redirects on success and shows the
 // confirmation page with the error otherwise.
-func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
+func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values) {
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
 	if err := r.ParseForm(); err != nil {
-		h.fail(w, r, who, http.StatusBadRequest, "The form cannot be parsed: "+err.Error())
+		h.fail(w, r, visitor, http.StatusBadRequest, "The form cannot be parsed: "+err.Error())
 		return
 	}
 	do, job := query.Get("do"), query.Get("job")
-	if !h.authorize(w, r, who, do, job) {
+	if !h.authorize(w, r, visitor, do, job) {
 		return
 	}
-	if do == "run" && r.PostForm.Has("skip") && !h.authorize(w, r, who, "pause", job) { // skipping a slot is implemented as a pause
+	if do == "run" && r.PostForm.Has("skip") && !h.authorize(w, r, visitor, "pause", job) { // skipping a slot is implemented as a pause
 		return
 	}
 	wait := storeTimeout
@@ -38,13 +38,13 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, who Visito
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
-	by := core.By{Who: who.Name, Why: r.PostFormValue("why")}
+	by := core.By{Who: visitor.Name, Why: r.PostFormValue("why")}
 	err := h.perform(ctx, do, job, by, r.PostForm)
-	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", who.Name, "why", by.Why, "error", err)
+	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", visitor.Name, "why", by.Why, "error", err)
 	h.jobs.invalidate()
 	h.histories.invalidate(job)
 	if err != nil {
-		h.serveConfirmation(w, r, who, query, httpStatus(err), failureMessage(err))
+		h.serveConfirmation(w, r, visitor, query, httpStatus(err), failureMessage(err))
 		return
 	}
 	w.Header().Set("Location", link("job", job, "done", do)) // relative, because a proxy may have rewritten the path
@@ -177,13 +177,13 @@ const maxFormAge = 5 * time.Minute
 
 // authorize reports whether the action exists and the visitor may perform it. If not, it writes an
 // error response.
-func (h *handler) authorize(w http.ResponseWriter, r *http.Request, who Visitor, do, job string) bool {
+func (h *handler) authorize(w http.ResponseWriter, r *http.Request, visitor Visitor, do, job string) bool {
 	a, known := actions[do]
 	switch {
 	case !known, job == "" && !a.all:
-		h.fail(w, r, who, http.StatusNotFound, "Unknown action.")
-	case !who.can(a.right):
-		h.fail(w, r, who, http.StatusForbidden, "You do not have permission for this action. The service sets permissions in status.Options.Visitor.")
+		h.fail(w, r, visitor, http.StatusNotFound, "Unknown action.")
+	case !visitor.can(a.right):
+		h.fail(w, r, visitor, http.StatusForbidden, "You do not have permission for this action. The service sets permissions in status.Options.Visitor.")
 	default:
 		return true
 	}

@@ -93,7 +93,7 @@ func post(page http.Handler, query string, values url.Values, header ...string) 
 	return doRequest(page, r)
 }
 
-func clicked(t *testing.T, r *http.Response, text string) {
+func wantRedirect(t *testing.T, r *http.Response, text string) {
 	t.Helper()
 	if r.StatusCode != http.StatusSeeOther || !strings.HasPrefix(r.Header.Get("Location"), "?") {
 		t.Fatalf("%s, to %q\n%s", r.Status, r.Header.Get("Location"), pageText(text))
@@ -118,13 +118,13 @@ func TestOneClickOneRun(t *testing.T) {
 	f.Set("why", "the report was empty")
 	for _, page := range []http.Handler{a.page, a.page, b.page} {
 		r, text := post(page, "?job=j&do=run", f)
-		clicked(t, r, text)
+		wantRedirect(t, r, text)
 	}
 	wantText(t, pageText(get(t, b.page, "?job=j")), a.Instance()+" holds the run scheduled for", a.Instance()+" was granted the run, triggered by kim: the report was empty")
 	close(a.hold)
 	await.Until(t, "it ends", func() bool { return jobOf(t, s).Last.EndedAt != 0 })
 	r, text := post(b.page, "?job=j&do=run", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	if n := a.began.Load() + b.began.Load(); n != 1 {
 		t.Errorf("the job ran %d times", n)
 	}
@@ -150,11 +150,11 @@ func testRunIsHandedOver(t *testing.T) {
 	wantText(t, pageText(get(t, page, "?job=j&do=run")), "An instance that has the job takes the run within seconds.")
 	for range 2 {
 		r, text := post(page, "?job=j&do=run", f)
-		clicked(t, r, text)
+		wantRedirect(t, r, text)
 	}
 	time.Sleep(15 * time.Second)
 	r, text := post(page, "?job=j&do=run", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	time.Sleep(15 * time.Second)
 	if n := a.began.Load(); n != 2 {
 		t.Errorf("the job ran %d times in all", n)
@@ -171,7 +171,7 @@ func testRunWithoutInstances(t *testing.T) {
 	h.clock.Set(time.Now())
 	page := pageOf(t, h.Store, Options{Visitor: kim, Logger: slog.New(slog.DiscardHandler)})
 	r, text := post(page, "?job=j&do=run", form(t, page, "?job=j&do=run"))
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	wantText(t, pageText(get(t, page, "?job=j")), "handed over, manual", "kim triggered the run for", "the next instance that polls the store takes the run over")
 	if text := pageText(get(t, page, "?job=j")); strings.Contains(text, "on kim") {
 		t.Error(text)
@@ -217,7 +217,7 @@ func TestPause(t *testing.T) {
 	f.Set("for", "4h")
 	f.Set("why", "the relay is down")
 	r, text := post(a.page, "?job=j&do=pause", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	p := jobOf(t, s).Pause
 	if left := time.Until(store.Time(p.Until)); p.By != "kim" || p.Why != "the relay is down" || left < 3*time.Hour || left > 4*time.Hour {
 		t.Errorf("%+v", p)
@@ -230,14 +230,14 @@ func TestPause(t *testing.T) {
 
 	wantText(t, pageText(get(t, a.page, "?job=j&do=run")), "It runs this once, and stays paused.")
 	r, text = post(a.page, "?job=j&do=run", form(t, a.page, "?job=j&do=run"))
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	if now := jobOf(t, s).Pause; now != p {
 		t.Errorf("the run changed the pause to %+v", now)
 	}
 	wantText(t, pageText(get(t, a.page, "?job=j&do=pause")), "The job is already paused by kim: the relay is down. The new pause replaces that one.")
 	wantText(t, pageText(get(t, a.page, "?job=j&do=resume")), "paused by kim: the relay is down", "are not caught up")
 	r, text = post(a.page, "?job=j&do=resume", form(t, a.page, "?job=j&do=resume"))
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	if now := jobOf(t, s).Pause; now.Stands(time.Now().UnixMilli()) {
 		t.Errorf("%+v", now)
 	}
@@ -255,23 +255,23 @@ func TestPauseAll(t *testing.T) {
 	f.Set("for", "0")
 	f.Set("why", "moving the database")
 	r, text := post(a.page, "?do=pause", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	if p := jobOf(t, s).Pause; !p.IsForAll() || p.Until != store.Forever {
 		t.Errorf("%+v", p)
 	}
 	await.Until(t, "the page offers to resume all jobs", func() bool { return strings.Contains(get(t, a.page, ""), "Resume all") })
 	r, text = post(a.page, "?do=resume", form(t, a.page, "?do=resume"))
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	ans, err := s.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"j", "other"}})
 	if err != nil || ans.Jobs[0].Pause.Stands(ans.Now) || !ans.Jobs[1].Pause.Stands(ans.Now) {
 		t.Errorf("%+v %v", ans, err)
 	}
 }
 
-// halfway is a store that pauses all jobs but one.
-type halfway struct{ *coretest.Store }
+// partialPauseStore is a store that pauses all jobs but one.
+type partialPauseStore struct{ *coretest.Store }
 
-func (s halfway) Pause(ctx context.Context, r store.PauseRequest) (store.PauseAnswer, error) {
+func (s partialPauseStore) Pause(ctx context.Context, r store.PauseRequest) (store.PauseAnswer, error) {
 	if r.Job == "k" {
 		return store.PauseAnswer{}, fmt.Errorf("%w: no connection", store.ErrNotApplied)
 	}
@@ -281,7 +281,7 @@ func (s halfway) Pause(ctx context.Context, r store.PauseRequest) (store.PauseAn
 // If only some jobs were paused, the page must not claim that nothing changed.
 func TestPauseAllPartialFailure(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
-	a := newService(t, halfway{s}, Options{Visitor: kim})
+	a := newService(t, partialPauseStore{s}, Options{Visitor: kim})
 	if err := a.Add(core.Job{Name: "k", Schedule: rarely, Handler: func(context.Context, core.Run) error { return nil }}); err != nil {
 		t.Fatal(err)
 	}
@@ -301,7 +301,7 @@ func TestRunReplacesNextSlot(t *testing.T) {
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", regexp.MustCompile(`name="skip" value="(\d+)"`).FindStringSubmatch(text)[1])
 	r, text := post(a.page, "?job=j&do=run", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	next := a.Jobs()[0].Next[0]
 	if p := jobOf(t, s).Pause; !p.Stands(next.Add(2*time.Second).UnixMilli()) || p.Stands(next.Add(2*time.Minute).UnixMilli()) {
 		t.Errorf("the pause %+v, the next slot %v", p, next)
@@ -318,7 +318,7 @@ func TestSkipKeepsLongerPause(t *testing.T) {
 		t.Fatal(err)
 	}
 	r, text := post(a.page, "?job=j&do=run", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	if p := jobOf(t, s).Pause; p.By != "lee" || p.Until != store.Forever {
 		t.Errorf("the pause is %+v", p)
 	}
@@ -362,7 +362,7 @@ func TestSkipRequiresPauseRight(t *testing.T) {
 	}
 	f.Del("skip")
 	r, text := post(a.page, "?job=j&do=run", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 }
 
 func TestStop(t *testing.T) {
@@ -375,7 +375,7 @@ func TestStop(t *testing.T) {
 	f := form(t, a.page, "?job=j&do=stop")
 	f.Set("why", "it fills the disk")
 	r, text := post(a.page, "?job=j&do=stop", f)
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 	await.Until(t, "the handler returns", func() bool { return a.ended.Load() == 1 })
 	if last := jobOf(t, s).Last; last.Status != store.StatusInterrupted || last.Error != "stopped by kim: it fills the disk" {
 		t.Errorf("%+v", last)

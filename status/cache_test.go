@@ -21,18 +21,18 @@ import (
 // counting counts the calls to a store.
 type counting struct {
 	*coretest.Store
-	asked, jobs, pasts, attempts atomic.Int64
+	queries, jobs, histories, attempts atomic.Int64
 }
 
 func (c *counting) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
-	c.asked.Add(1)
+	c.queries.Add(1)
 	ans, err := c.Store.Jobs(ctx, req)
 	c.jobs.Add(int64(len(ans.Jobs)))
 	return ans, err
 }
 
 func (c *counting) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	c.pasts.Add(1)
+	c.histories.Add(1)
 	ans, err := c.Store.History(ctx, req)
 	c.attempts.Add(int64(len(ans.Attempts)))
 	return ans, err
@@ -50,7 +50,7 @@ func testRefreshIsRateLimited(t *testing.T) {
 	if n := c.jobs.Load(); n != jobs {
 		t.Fatalf("the first refresh read %d jobs, not %d", n, jobs)
 	}
-	first := c.asked.Load()
+	first := c.queries.Load()
 	var all sync.WaitGroup
 	for range 10 {
 		all.Go(func() {
@@ -61,13 +61,13 @@ func testRefreshIsRateLimited(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if n := c.asked.Load() - first; n != seconds {
+	if n := c.queries.Load() - first; n != seconds {
 		t.Errorf("the store was queried %d times in %d s", n, seconds)
 	}
 	if n := c.jobs.Load() - jobs; n > seconds*maxJobsPerRefresh {
 		t.Errorf("the store was queried for %d jobs in %d s", n, seconds)
 	}
-	if n := c.pasts.Load(); n != rowsPerPage {
+	if n := c.histories.Load(); n != rowsPerPage {
 		t.Errorf("the runs of %d jobs were read for the %d that are shown", n, rowsPerPage)
 	}
 }
@@ -82,11 +82,11 @@ func testRefreshIsRateLimitedWhileDown(t *testing.T) {
 	c.SetDown(true)
 	time.Sleep(refreshInterval)
 	get(t, page, "")
-	before := c.asked.Load()
+	before := c.queries.Load()
 	for range 20 {
 		wantText(t, pageText(get(t, page, "?job=j")), "Store unavailable", "the store is down")
 	}
-	if n := c.asked.Load() - before; n > 1 {
+	if n := c.queries.Load() - before; n > 1 {
 		t.Errorf("the store was queried %d times in a second", n)
 	}
 }
@@ -98,9 +98,9 @@ func testNoQueriesWithoutVisitors(t *testing.T) {
 	c := &counting{Store: largeStore(t, time.Now(), 3, 1).Store}
 	page := pageOf(t, c, Options{})
 	get(t, page, "")
-	n := c.asked.Load()
+	n := c.queries.Load()
 	time.Sleep(2*refreshInterval + refreshInterval/2)
-	if now := c.asked.Load(); now != n {
+	if now := c.queries.Load(); now != n {
 		t.Errorf("the store was queried %d times without visitors", now-n)
 	}
 }

@@ -49,9 +49,9 @@ var actions = map[string]struct {
 }
 
 // jobActions returns the actions that the visitor can perform on the job in its current state.
-func jobActions(j *row, leases bool, who Visitor) (acts []choice) {
+func jobActions(j *row, leases bool, visitor Visitor) (acts []choice) {
 	add := func(do, text string, possible bool) {
-		if possible && leases && who.can(actions[do].right) {
+		if possible && leases && visitor.can(actions[do].right) {
 			acts = append(acts, choice{Do: do, Text: text, Link: link("job", j.Name(), "do", do)})
 		}
 	}
@@ -63,8 +63,8 @@ func jobActions(j *row, leases bool, who Visitor) (acts []choice) {
 }
 
 // allJobsActions returns the actions that the visitor can perform on all jobs.
-func allJobsActions(rows []*row, leases bool, who Visitor) (acts []choice) {
-	if len(rows) == 0 || !leases || !who.can(Pause) {
+func allJobsActions(rows []*row, leases bool, visitor Visitor) (acts []choice) {
+	if len(rows) == 0 || !leases || !visitor.can(Pause) {
 		return nil
 	}
 	acts = append(acts, choice{Do: "pause", Text: "Pause all…", Link: link("do", "pause")})
@@ -208,13 +208,13 @@ var pauseLengths = []choice{
 
 // serveConfirmation shows the confirmation form for an action. refused, if set, explains why the
 // previous submission failed.
-func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values, status int, refused string) {
+func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values, status int, refused string) {
 	do, job := query.Get("do"), query.Get("job")
-	if !h.authorize(w, r, who, do, job) {
+	if !h.authorize(w, r, visitor, do, job) {
 		return
 	}
 	l, rows := h.currentRows(r)
-	p := h.newPage(who, query, l)
+	p := h.newPage(visitor, query, l)
 	if job == "" {
 		p.Ask = confirmAllJobs(do, rows)
 	} else {
@@ -224,7 +224,7 @@ func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, who 
 			p.Store = h.storeView(l)
 		}
 		p.Ask = confirmJob(do, one)
-		if who.May&Pause == 0 {
+		if visitor.May&Pause == 0 {
 			p.Ask.SkipNext = 0
 		}
 	}

@@ -38,7 +38,7 @@ func (h *handler) loadJob(r *http.Request, name string, d store.Description, dep
 	return one, k, err
 }
 
-func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
+func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values) {
 	l, _ := h.currentRows(r)
 	number, _ := strconv.Atoi(query.Get("slots"))
 	number = max(slotsPerPage, min(number, maxSlotsPerPage))
@@ -46,7 +46,7 @@ func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, who Visitor, 
 	if err != nil {
 		l.err = err
 	}
-	p := h.newPage(who, query, l)
+	p := h.newPage(visitor, query, l)
 	p.Job, p.Leases = one, l.desc.Kind == store.KindLease
 	slots := overview.Slots(k.attempts, one.Holes)
 	slots = slots[:min(len(slots), number)]
@@ -70,7 +70,7 @@ func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, who Visitor, 
 			code = http.StatusNotFound
 		}
 	}
-	p.Acts = jobActions(one, p.Leases, who)
+	p.Acts = jobActions(one, p.Leases, visitor)
 	p.Said = actions[query.Get("done")].done
 	p.json = jsonOfJob(p, l, slots)
 	h.render(w, r, code, p)

@@ -69,14 +69,14 @@ func (w *jobsCache) refreshIfDue(ctx context.Context, due func() []string) refre
 		}
 		go w.refresh(context.WithoutCancel(ctx), w.refreshing, due)
 	}
-	looking, wait := w.refreshing, refreshWait
+	refreshDone, wait := w.refreshing, refreshWait
 	if !w.scanComplete {
 		wait = storeTimeout
 	}
 	w.mu.Unlock()
-	if looking != nil {
+	if refreshDone != nil {
 		select {
-		case <-looking:
+		case <-refreshDone:
 		case <-time.After(wait):
 		case <-ctx.Done():
 		}

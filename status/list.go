@@ -56,14 +56,14 @@ const (
 	barsPerStrip = 24
 )
 
-func (h *handler) serveList(w http.ResponseWriter, r *http.Request, who Visitor, query url.Values) {
+func (h *handler) serveList(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values) {
 	f := filter{Show: query.Get("show"), Query: query.Get("q"), Order: query.Get("order")}
 	if stateFilters[f.Show] == nil || sortOrders[f.Order] == nil {
-		h.fail(w, r, who, http.StatusNotFound, "Unknown filter or sort order.")
+		h.fail(w, r, visitor, http.StatusNotFound, "Unknown filter or sort order.")
 		return
 	}
 	l, rows := h.currentRows(r)
-	p := h.newPage(who, query, l)
+	p := h.newPage(visitor, query, l)
 	p.Filter = f
 	found := f.apply(rows)
 	number, _ := strconv.Atoi(query.Get("page"))
@@ -90,7 +90,7 @@ func (h *handler) serveList(w http.ResponseWriter, r *http.Request, who Visitor,
 		o.Here = o.Value == f.Order
 		p.Orders = append(p.Orders, o)
 	}
-	p.Acts = allJobsActions(rows, l.desc.Kind == store.KindLease, who)
+	p.Acts = allJobsActions(rows, l.desc.Kind == store.KindLease, visitor)
 	p.Nothing = "No jobs match."
 	if len(rows) == 0 {
 		p.Nothing = "No jobs in this store and namespace yet. A job appears here once it has been due."
@@ -162,14 +162,14 @@ type bar struct{ Class, Title string }
 
 func (p *page) addRows(h *handler, r *http.Request, shown []*row, l refreshResult) {
 	d := l.desc
-	var ask []*store.JobState
+	var states []*store.JobState
 	historyOnly := errors.Is(l.err, store.ErrUnsupported) // the store cannot list jobs, so their state comes from the history
 	for _, r := range shown {
 		if d.History && (r.Granted && l.err == nil || historyOnly) {
-			ask = append(ask, &r.JobState)
+			states = append(states, &r.JobState)
 		}
 	}
-	attempts := h.histories.recentAttempts(r.Context(), ask, 2*barsPerStrip)
+	attempts := h.histories.recentAttempts(r.Context(), states, 2*barsPerStrip)
 	for _, r := range shown {
 		if past := attempts[r.Name()]; historyOnly && len(past) > 0 {
 			r = h.withHistory(*r, past, d.Kind == store.KindLease)

@@ -50,12 +50,12 @@ type storeView struct {
 }
 
 // newPage returns a page with the fields that all pages share.
-func (h *handler) newPage(who Visitor, query url.Values, l refreshResult) *page {
+func (h *handler) newPage(visitor Visitor, query url.Values, l refreshResult) *page {
 	asJSON := maps.Clone(query)
 	asJSON.Set("format", "json")
 	return &page{
 		Title: h.opts.Title, Self: "?" + query.Encode(), JSON: "?" + asJSON.Encode(),
-		Now: l.clock(time.Now()), Visitor: who, Store: h.storeView(l),
+		Now: l.clock(time.Now()), Visitor: visitor, Store: h.storeView(l),
 	}
 }
 

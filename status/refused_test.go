@@ -15,7 +15,7 @@ import (
 func TestDefaultPermissions(t *testing.T) {
 	for name, c := range map[string]struct {
 		visitor func(*http.Request) Visitor
-		look    int
+		status  int
 	}{
 		"nothing said": {nil, http.StatusOK},
 		"nobody":       {func(*http.Request) Visitor { return Visitor{} }, http.StatusForbidden},
@@ -28,10 +28,10 @@ func TestDefaultPermissions(t *testing.T) {
 			a := newService(t, s, Options{Visitor: c.visitor})
 			for _, q := range []string{"", "?job=j", "?format=json"} {
 				r, text := doRequest(a.page, httptest.NewRequest("GET", "/"+q, nil))
-				if r.StatusCode != c.look || strings.Contains(text, "&amp;do=") || strings.Contains(text, "?do=") {
+				if r.StatusCode != c.status || strings.Contains(text, "&amp;do=") || strings.Contains(text, "?do=") {
 					t.Errorf("%s: %s\n%s", q, r.Status, text)
 				}
-				if c.look != http.StatusOK && strings.Contains(text, rarely.String()) {
+				if c.status != http.StatusOK && strings.Contains(text, rarely.String()) {
 					t.Errorf("%s reveals jobs", q)
 				}
 			}
@@ -71,7 +71,7 @@ func TestCrossSiteRequest(t *testing.T) {
 		t.Errorf("the job ran %d times", n)
 	}
 	r, text := post(a.page, "?job=j&do=run", f, "Sec-Fetch-Site", "", "Origin", "http://shop.example")
-	clicked(t, r, text)
+	wantRedirect(t, r, text)
 }
 
 // No actions are offered for an unknown job, and its JSON view returns an error status.
@@ -134,6 +134,6 @@ func TestBadForms(t *testing.T) {
 		t.Errorf("%s\n%s", r.Status, pageText(text))
 	}
 	if a.began.Load() != 0 {
-		t.Error("it ran")
+		t.Error("the job ran")
 	}
 }

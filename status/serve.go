@@ -90,34 +90,34 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	head.Set("Cache-Control", "private, no-cache")
 	head.Set("Vary", "Cookie, Authorization")
-	who := h.opts.Visitor(r)
-	if who.May&Look == 0 {
-		h.fail(w, r, who, http.StatusForbidden, "You do not have permission to view this page. The service sets permissions in status.Options.Visitor.")
+	visitor := h.opts.Visitor(r)
+	if visitor.May&Look == 0 {
+		h.fail(w, r, visitor, http.StatusForbidden, "You do not have permission to view this page. The service sets permissions in status.Options.Visitor.")
 		return
 	}
 	if job := query.Get("job"); job != "" {
 		if err := store.CheckName("job", job); err != nil {
-			h.fail(w, r, who, http.StatusNotFound, err.Error())
+			h.fail(w, r, visitor, http.StatusNotFound, err.Error())
 			return
 		}
 	}
 	switch {
 	case r.Method == http.MethodPost:
 		if err := h.crossOrigin.Check(r); err != nil {
-			h.opts.Logger.Warn("status page: rejected a cross-origin form submission", "visitor", who.Name, "error", err)
-			h.fail(w, r, who, http.StatusForbidden, "This form came from another site, so nothing was changed. Reload the page and try again. If the error persists, configure the proxy in front of the service to preserve the Host header.")
+			h.opts.Logger.Warn("status page: rejected a cross-origin form submission", "visitor", visitor.Name, "error", err)
+			h.fail(w, r, visitor, http.StatusForbidden, "This form came from another site, so nothing was changed. Reload the page and try again. If the error persists, configure the proxy in front of the service to preserve the Host header.")
 			return
 		}
-		h.serveAction(w, r, who, query)
+		h.serveAction(w, r, visitor, query)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		head.Set("Allow", "GET, HEAD, POST")
-		h.fail(w, r, who, http.StatusMethodNotAllowed, "This page supports only GET, HEAD and POST.")
+		h.fail(w, r, visitor, http.StatusMethodNotAllowed, "This page supports only GET, HEAD and POST.")
 	case query.Get("do") != "":
-		h.serveConfirmation(w, r, who, query, http.StatusOK, "")
+		h.serveConfirmation(w, r, visitor, query, http.StatusOK, "")
 	case query.Get("job") != "":
-		h.serveJob(w, r, who, query)
+		h.serveJob(w, r, visitor, query)
 	default:
-		h.serveList(w, r, who, query)
+		h.serveList(w, r, visitor, query)
 	}
 }
 
@@ -171,8 +171,8 @@ func (h *handler) render(w http.ResponseWriter, r *http.Request, status int, p *
 }
 
 // fail writes an error response as HTML or JSON.
-func (h *handler) fail(w http.ResponseWriter, r *http.Request, who Visitor, status int, why string) {
-	p := &page{Title: h.opts.Title, Visitor: who, Error: why, Now: time.Now().UnixMilli(), Self: "?", JSON: "?format=json"}
+func (h *handler) fail(w http.ResponseWriter, r *http.Request, visitor Visitor, status int, why string) {
+	p := &page{Title: h.opts.Title, Visitor: visitor, Error: why, Now: time.Now().UnixMilli(), Self: "?", JSON: "?format=json"}
 	p.json = map[string]string{"error": why}
 	h.render(w, r, status, p)
 }

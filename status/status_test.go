@@ -220,7 +220,7 @@ func testUsersTextStaysText(t *testing.T) {
 		}
 	}
 	if got := pageText(get(t, page, "?job="+name)); !strings.Contains(got, evil) {
-		t.Errorf("the text is not shown as it is:\n%s", got)
+		t.Errorf("the text is not shown verbatim:\n%s", got)
 	}
 }
 

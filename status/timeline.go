@@ -47,8 +47,8 @@ func viewOf(s overview.Slot, j *overview.Job) slotView {
 		return viewOfHole(s.Hole, j)
 	}
 	first, last := s.Attempts[0], s.Attempts[len(s.Attempts)-1]
-	who, _ := splitHolder(last.Instance)
-	v := slotView{First: s.At, Last: s.At, Slots: 1, Who: who, Text: last.Error}
+	holder, _ := splitHolder(last.Instance)
+	v := slotView{First: s.At, Last: s.At, Slots: 1, Who: holder, Text: last.Error}
 	if last.EndedAt != 0 {
 		v.Took = ms(last.EndedAt - last.StartedAt)
 	}
@@ -92,8 +92,8 @@ func viewOfHole(h overview.Hole, j *overview.Job) slotView {
 	case overview.Paused:
 		v.Verdict, v.Kind, v.Text = "skipped", statePaused, j.Pause.String()
 	case overview.Overlap:
-		who, _ := splitHolder(h.Behind.Instance)
-		v.Verdict, v.Kind, v.Behind, v.Who = "skipped", stateWaiting, h.Behind.Slot, who
+		holder, _ := splitHolder(h.Behind.Instance)
+		v.Verdict, v.Kind, v.Behind, v.Who = "skipped", stateWaiting, h.Behind.Slot, holder
 	case overview.Missed:
 		v.Verdict, v.Kind, v.Text = "missed", stateMissed, "No instance claimed it in time. Either none was running, or their logs give the reason."
 	default:
@@ -122,17 +122,17 @@ func timeline(s overview.Slot, leaseEnd int64, j *overview.Job) (story []event) 
 		story = append(story, event{at, fmt.Sprintf(format, args...)})
 	}
 	for i, a := range s.Attempts {
-		who, asked := splitHolder(a.Instance)
+		holder, requester := splitHolder(a.Instance)
 		if a.HandedOver && isUnstartedTrigger(a.Instance, a.ByHand, a.Attempt) {
-			add(a.StartedAt, "%s triggered the run and handed it over to the instances", who)
+			add(a.StartedAt, "%s triggered the run and handed it over to the instances", holder)
 			continue
 		}
 		began := "was granted the run"
 		switch {
 		case i > 0 || a.Attempt > 1:
 			began = fmt.Sprintf("took the run over, as attempt %d", a.Attempt)
-		case asked != "":
-			began += ", triggered by " + asked
+		case requester != "":
+			began += ", triggered by " + requester
 		case a.ByHand:
 			began += ", triggered manually"
 		case a.Reason == store.ReasonCatchUp:
@@ -144,25 +144,25 @@ func timeline(s overview.Slot, leaseEnd int64, j *overview.Job) (story []event) 
 		if a.Token != 0 {
 			began += fmt.Sprintf(" (token %d)", a.Token)
 		}
-		add(a.StartedAt, "%s %s", who, began)
+		add(a.StartedAt, "%s %s", holder, began)
 		took := formatSpan(ms(a.EndedAt - a.StartedAt))
 		switch {
 		case a.Status == store.StatusRunning && leaseEnd == 0:
 		case a.Status == store.StatusRunning && leaseEnd > j.Now:
 			if renewed := leaseEnd - j.Lease.Milliseconds(); a.Slot == j.Newest && renewed > a.StartedAt {
-				add(renewed, "%s last renewed its lease", who)
+				add(renewed, "%s last renewed its lease", holder)
 			}
-			add(leaseEnd, "The lease expires unless %s renews it", who)
+			add(leaseEnd, "The lease expires unless %s renews it", holder)
 		case a.Status == store.StatusRunning:
-			add(leaseEnd, "The lease expired because %s stopped renewing it; %s", who, takeoverText(j, a.ByHand))
+			add(leaseEnd, "The lease expired because %s stopped renewing it; %s", holder, takeoverText(j, a.ByHand))
 		case a.Status == store.StatusSuccess:
 			add(a.EndedAt, "Succeeded after %s", took)
 		case a.Status == store.StatusFailed:
 			add(a.EndedAt, "Failed after %s", took)
 		case a.HandedOver:
-			add(a.EndedAt, "%s shut down and handed the run over to another instance", who)
+			add(a.EndedAt, "%s shut down and handed the run over to another instance", holder)
 		case i < len(s.Attempts)-1:
-			add(a.EndedAt, "%s had stopped renewing its lease. The store rejects any further writes from this attempt", who)
+			add(a.EndedAt, "%s had stopped renewing its lease. The store rejects any further writes from this attempt", holder)
 		default:
 			add(a.EndedAt, "The run was closed before it finished")
 		}
@@ -196,16 +196,16 @@ func medianDuration(attempts []store.Attempt) time.Duration {
 
 // splitHolder splits a run's holder into the instance and, for a manual run, the user who triggered
 // it.
-func splitHolder(holder string) (instance, asked string) {
-	instance, asked, _ = strings.Cut(holder, store.AskedBy)
-	return instance, asked
+func splitHolder(holder string) (instance, requester string) {
+	instance, requester, _ = strings.Cut(holder, store.AskedBy)
+	return instance, requester
 }
 
 // isUnstartedTrigger reports whether a handed-over run has never started, because its holder is the
 // user who triggered it and not an instance.
 func isUnstartedTrigger(holder string, byHand bool, attempt int) bool {
-	_, asked := splitHolder(holder)
-	return byHand && asked == "" && attempt == 1
+	_, requester := splitHolder(holder)
+	return byHand && requester == "" && attempt == 1
 }
 
 // lanesOf returns one bar per attempt, scaled from the first grant to the end of the run.

@@ -37,13 +37,13 @@ func browser(t *testing.T) (tab context.Context, host string) {
 	tab, cancel = chromedp.NewContext(all)
 	t.Cleanup(cancel)
 	do(t, tab, chromedp.EmulateViewport(1280, 900))
-	said := chromedp.Console(tab)
+	console := chromedp.Console(tab)
 	go func() {
-		for m, err := range said {
+		for m, err := range console {
 			// Connection errors are expected after an instance is killed. Any other error, such as
 			// a Content-Security-Policy violation, fails the test.
 			if err == nil && (m.IsException() || m.Type == chromedp.ConsoleError) && !strings.Contains(m.String(), "ERR_CONNECTION") {
-				t.Errorf("the browser says: %v", m)
+				t.Errorf("browser console: %v", m)
 			}
 		}
 	}()

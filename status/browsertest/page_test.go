@@ -43,7 +43,7 @@ func TestInABrowser(t *testing.T) {
 	}
 	do(t, tab, shows("shop-b took the run over, as attempt 2", "had stopped renewing its lease. The store rejects any further writes from this attempt"))
 	if same, err := chromedp.Run(tab, chromedp.Evaluate[string](`window.same`)); err != nil || same != "page" {
-		t.Errorf("the page was loaded again: %q, %v", same, err)
+		t.Errorf("the page was reloaded: %q, %v", same, err)
 	}
 	picture(t, tab, "takeover")
 
@@ -90,11 +90,11 @@ func TestWithoutScript(t *testing.T) {
 func TestOnAPhone(t *testing.T) {
 	tab, host := browser(t)
 	a := start(t, "shop-a", filepath.Join(t.TempDir(), "jobs.db"), host)
-	for _, look := range []string{"light", "dark"} {
+	for _, scheme := range []string{"light", "dark"} {
 		do(t, tab,
 			chromedp.EmulateViewport(360, 740, chromedp.EmulateMobile),
 			func(ctx context.Context, tab *chromedp.Target) (chromedp.Void, error) {
-				dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: look}}}
+				dark := emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}}
 				_, err := cdp.Call(ctx, tab, emulation.SetEmulatedMedia, dark)
 				return chromedp.Void{}, err
 			},
@@ -102,11 +102,11 @@ func TestOnAPhone(t *testing.T) {
 		for _, q := range []string{"", "?job=mail/send", "?job=mail/send&do=pause"} {
 			do(t, tab, chromedp.Navigate(a.page+q), shows("mail/send"))
 			if wide, err := chromedp.Run(tab, chromedp.Evaluate[int](`document.documentElement.scrollWidth - innerWidth`)); err != nil || wide > 0 {
-				t.Errorf("%s %q is %d pixels wider than the screen, %v", look, q, wide, err)
+				t.Errorf("%s %q is %d pixels wider than the screen, %v", scheme, q, wide, err)
 			}
 		}
 		do(t, tab, chromedp.Navigate(a.page), shows("mail/send"))
-		picture(t, tab, "phone-"+look)
+		picture(t, tab, "phone-"+scheme)
 	}
 }
 
