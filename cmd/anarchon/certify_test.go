@@ -64,18 +64,18 @@ func TestRequiredMemory(t *testing.T) {
 		}
 		return n
 	}
-	judge := func(m store.Memory) (time.Duration, int) {
+	advise := func(m store.Memory) (time.Duration, int) {
 		return requiredMemory(jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}), m)
 	}
-	window, runs := judge(store.Memory{Window: time.Minute, Runs: 50})
+	window, runs := advise(store.Memory{Window: time.Minute, Runs: 50})
 	if window != 5*time.Minute+23*time.Second || runs != 61 {
 		t.Errorf("got %v and %d runs", window, runs)
 	}
 	if refused(store.Memory{Window: window, Runs: runs}) != 0 || refused(store.Memory{Window: window - time.Second, Runs: runs}) == 0 || refused(store.Memory{Window: window, Runs: runs - 1}) == 0 {
 		t.Error("the advised memory window is not the smallest that is enough")
 	}
-	if window, runs := judge(store.Memory{Window: window, Runs: runs}); window != 0 || runs != 0 {
-		t.Errorf("where all suffices: got %v and %d runs", window, runs)
+	if window, runs := advise(store.Memory{Window: window, Runs: runs}); window != 0 || runs != 0 {
+		t.Errorf("with a sufficient memory window, the advice is %v and %d runs; want none", window, runs)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestCertifyInService(t *testing.T) {
 	}
 	args = append(args, "-config", option[1])
 	if code, out, _ := runCommand(t, args...); code != cli.ExitFailed || !strings.Contains(out, "cannot start on the existing store") {
-		t.Errorf("half of the advice: exit code %d\n%s", code, out)
+		t.Errorf("with half of the advice applied: exit code %d\n%s", code, out)
 	}
 	stream, err := js.Stream(t.Context(), edit[1])
 	if err != nil {
@@ -152,7 +152,7 @@ func TestCertifyInService(t *testing.T) {
 		Namespace string
 	}
 	if err := json.Unmarshal([]byte(out), &report); err != nil || code != cli.ExitOK || !report.Certified || report.Namespace != "shop" {
-		t.Errorf("after all of the advice: exit code %d, %v\n%s%s", code, err, out, errs)
+		t.Errorf("with all of the advice applied: exit code %d, %v\n%s%s", code, err, out, errs)
 	}
 	if got := streams(); !slices.Equal(got, want) {
 		t.Errorf("remaining namespaces are %q; want %q", got, want)
@@ -171,8 +171,8 @@ func TestCertifyInService(t *testing.T) {
 // The flag -remove deletes only namespaces that certify created.
 func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 	plugin, path := populatedStore(t, time.Millisecond)
-	look := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "n"}
-	_, before, _ := runCommand(t, look...)
+	runsArgs := []string{"runs", "-plugin", plugin, "-config", "path=" + path, "n"}
+	_, before, _ := runCommand(t, runsArgs...)
 	args := []string{"certify", "-plugin", plugin, "-config", "path=" + path, "-remove"}
 	if code, _, errs := runCommand(t, append(args, "default")...); code != cli.ExitUsage || !strings.Contains(errs, "any other may belong to a service") {
 		t.Errorf("exit code %d: %s", code, errs)
@@ -180,8 +180,8 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 	if code, out, errs := runCommand(t, append(args, "default-certify-0123")...); code != cli.ExitOK || !strings.Contains(out, "removed namespace default-certify-0123") {
 		t.Errorf("exit code %d: %s%s", code, out, errs)
 	}
-	if _, after, _ := runCommand(t, look...); after != before {
-		t.Errorf("of the service's runs\n%s\nare left\n%s", before, after)
+	if _, after, _ := runCommand(t, runsArgs...); after != before {
+		t.Errorf("the service's runs changed from\n%s\nto\n%s", before, after)
 	}
 }
 

@@ -133,7 +133,7 @@ func TestBackendsPageIsCurrent(t *testing.T) {
 	}
 	for line := range strings.Lines(out) {
 		if !strings.Contains(pages, strings.TrimRight(line, "\n")) && !strings.HasPrefix(line, "| check |") && !strings.HasPrefix(line, "| `") {
-			t.Errorf("the pages lack a line of the certificates (scripts/backends.sh makes it): %s", line)
+			t.Errorf("the docs lack a line of the certificates (run scripts/backends.sh to generate it): %s", line)
 		}
 	}
 }

@@ -83,6 +83,6 @@ func (ln *demoInstance) status(now time.Time) string {
 
 func clock(slot int64) string { return time.UnixMilli(slot).Format("15:04:05") }
 
-func sentence(at time.Time, who, job, text string) string {
-	return fmt.Sprintf("%s  %-4s  %-7s %s", at.Format("15:04:05.0"), who, job, text)
+func sentence(at time.Time, instance, job, text string) string {
+	return fmt.Sprintf("%s  %-4s  %-7s %s", at.Format("15:04:05.0"), instance, job, text)
 }

@@ -47,7 +47,7 @@ func TestDemoInstanceStatus(t *testing.T) {
 	now := at.Add(1200 * time.Millisecond)
 	status := func() string { return s.status(now) }
 	if got := status(); got != "starting" {
-		t.Errorf("before it is up: %q", got)
+		t.Errorf("status before the instance has started: %q; want starting", got)
 	}
 	take("ready", 0)
 	if got := status(); got != "waiting" {

@@ -76,9 +76,9 @@ func (s *supervisor) run(ctx context.Context) error {
 
 // spawn starts an instance.
 func (s *supervisor) spawn(name string) {
-	said := func(l hostprog.Line) { s.events <- func() { s.handleLine(l) } }
+	onLine := func(l hostprog.Line) { s.events <- func() { s.handleLine(l) } }
 	ended := func(err error) { s.events <- func() { s.handleExit(name, err) } }
-	p, err := hostprog.Start(hostprog.Self(append(s.args, "--name", name)...), said, ended)
+	p, err := hostprog.Start(hostprog.Self(append(s.args, "--name", name)...), onLine, ended)
 	if err != nil {
 		s.fault("cannot start instance %s: %v", name, err)
 		return

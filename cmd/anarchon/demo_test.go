@@ -19,7 +19,7 @@ func TestDemo(t *testing.T) {
 	shown := []string{
 		"kill -9", "TAKES OVER", "takeover", "RUNS", "is standby", "skips", "after the kill; the lease is",
 	}
-	out := playDemo(t, func(seen string) bool {
+	out := runDemoUntil(t, func(seen string) bool {
 		return !slices.ContainsFunc(shown, func(want string) bool { return !strings.Contains(seen, want) })
 	})
 	for _, want := range append(shown, "stopping all instances gracefully", "newest first", "each by one instance only", "a standby took the run over") {
@@ -41,7 +41,7 @@ func TestDemoScheduleAllowsTakeover(t *testing.T) {
 		i := slices.IndexFunc(jobs, func(j hostprog.Job) bool { return j.Name == victimJob })
 		first := time.UnixMilli(jobs[i].First)
 		if until := first.Sub(now); until < time.Second || until > firstSlotDelay {
-			t.Errorf("at second %d the first slot is %v away", second, until)
+			t.Errorf("at second %d the first slot is due in %v", second, until)
 		}
 		if left := jobs[i].Every - killAfter - demoLease; left < 30*time.Second {
 			t.Errorf("the next slot comes %v after the takeover", left)
@@ -60,17 +60,17 @@ func TestDemoStopsOnInterrupt(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds the command and a plugin")
 	}
-	out := playDemo(t, func(seen string) bool {
+	out := runDemoUntil(t, func(seen string) bool {
 		return strings.Contains(seen, "RUNS") && strings.Count(seen, "is ready") == 3
 	})
 	if got := strings.Count(out, "has stopped"); got != 3 {
-		t.Errorf("%d instances said that they stopped, want 3:\n%s", got, out)
+		t.Errorf("%d instances reported that they stopped, want 3:\n%s", got, out)
 	}
 }
 
-// playDemo runs the demo as a process, interrupts it as soon as enough returns true, and returns
+// runDemoUntil runs the demo as a process, interrupts it as soon as enough returns true, and returns
 // its output.
-func playDemo(t *testing.T, enough func(seen string) bool) string {
+func runDemoUntil(t *testing.T, enough func(seen string) bool) string {
 	t.Helper()
 	t.Parallel()
 	binary, err := anarchon()

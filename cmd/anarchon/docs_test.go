@@ -157,7 +157,7 @@ func TestShownCommandsRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := open(t, plugin, path)
-	if _, err := s.Claim(t.Context(), due("invoices/nightly")); err != nil { // something to follow
+	if _, err := s.Claim(t.Context(), due("invoices/nightly")); err != nil { // an attempt for runs -follow to print
 		t.Fatal(err)
 	}
 	s.Close()

@@ -36,7 +36,7 @@ func TestCheckClockSkew(t *testing.T) {
 			}
 		}
 		if got := strings.Join(refused, " "); got != c.want {
-			t.Errorf("%v ahead: %q are refused; want %q", c.ahead, got, c.want)
+			t.Errorf("clock %v ahead: %q are refused; want %q", c.ahead, got, c.want)
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 // version from its own proxy.
 func TestInstalled(t *testing.T) {
 	if testing.Short() {
-		t.Skip("compiles the module once more, as a version: without -short only")
+		t.Skip("-short: recompiles the module as a released version")
 	}
 	t.Parallel()
 	v, env := publish(t)
@@ -38,12 +38,12 @@ func TestInstalled(t *testing.T) {
 			{"plugin info nats", "plugin protocol"}, // built on demand, like anarchon-kit
 		} {
 			if out := mustRun(t, empty, env, filepath.Join(bin, "anarchon"), strings.Fields(c.args)...); !strings.Contains(out, c.want) {
-				t.Errorf("anarchon %s does not say %q:\n%s", c.args, c.want, out)
+				t.Errorf("the output of anarchon %s does not contain %q:\n%s", c.args, c.want, out)
 			}
 		}
-		slip := exec.Command(filepath.Join(bin, "anarchon"), "plugin", "info", "postgers")
-		slip.Dir, slip.Env = empty, env
-		if out, err := slip.CombinedOutput(); err == nil || !strings.Contains(string(out), `did you mean "postgres"?`) {
+		misspelled := exec.Command(filepath.Join(bin, "anarchon"), "plugin", "info", "postgers")
+		misspelled.Dir, misspelled.Env = empty, env
+		if out, err := misspelled.CombinedOutput(); err == nil || !strings.Contains(string(out), `did you mean "postgres"?`) {
 			t.Errorf("misspelled name: %v, %s", err, out)
 		}
 	})
@@ -64,7 +64,7 @@ func TestInstalled(t *testing.T) {
 	})
 }
 
-// runsUntil starts a program, waits for what it must print, and stops it.
+// runsUntil starts a program, waits until it prints want, and stops it.
 func runsUntil(t *testing.T, cmd *exec.Cmd, dir string, env []string, want string) {
 	t.Helper()
 	var errs strings.Builder
@@ -85,7 +85,7 @@ func runsUntil(t *testing.T, cmd *exec.Cmd, dir string, env []string, want strin
 		}
 	}
 	if err := cmd.Wait(); err != nil || !found {
-		t.Errorf("it said %q: %t, and ended with %v\n%s", want, found, err, &errs)
+		t.Errorf("printed %q: %t; exited with %v\n%s", want, found, err, &errs)
 	}
 }
 

@@ -19,7 +19,7 @@ func TestKitIsListed(t *testing.T) {
 	}
 	for name, command := range kit.Commands {
 		if real, listed := command(), listedCommands[name](); listed.Use != real.Use || listed.Short != real.Short || !listed.IsAvailableCommand() {
-			t.Errorf("%s is listed as %q: %q; it is %q: %q", name, listed.Use, listed.Short, real.Use, real.Short)
+			t.Errorf("%s is listed as %q: %q; anarchon-kit defines it as %q: %q", name, listed.Use, listed.Short, real.Use, real.Short)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func TestVersionIsAFlag(t *testing.T) {
 // offered again.
 func TestCompletionAfterConfig(t *testing.T) {
 	if _, out, errs := runCommand(t, "__complete", "runs", "--config", "path=jobs.db", "--c"); !strings.HasPrefix(out, "--config\t") {
-		t.Errorf("it offers %q; %s", out, errs)
+		t.Errorf("completion offers %q, want --config; %s", out, errs)
 	}
 	if code, _, errs := runCommand(t, "runs", "-config", "path=a", "-config", "path=a"); code != cli.ExitUsage || !strings.Contains(errs, `"path" twice`) {
 		t.Errorf("exit code %d, %s", code, errs)

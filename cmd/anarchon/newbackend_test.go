@@ -47,7 +47,7 @@ func TestNewBackend(t *testing.T) {
 		"main.go": `Name: "mysql"`, "go.mod": "module example.org/mysql\n", "go.sum": "modernc.org/sqlite", "conformance.yaml": "variants:", "conformance_test.go": "conformance.Run",
 	} {
 		if text, err := os.ReadFile("mysql/" + file); err != nil || !strings.Contains(string(text), want) || strings.Contains(string(text), exampleBackend) && file != "go.sum" {
-			t.Errorf("%s, %v: want in it %s\n%s", file, err, want, text)
+			t.Errorf("%s, %v: want it to contain %s\n%s", file, err, want, text)
 		}
 	}
 	if text, _ := os.ReadFile("mysql/go.mod"); !strings.Contains(string(text), root) {

@@ -132,9 +132,9 @@ func TestConfirmationPrompt(t *testing.T) {
 	before := isTerminal
 	defer func() { isTerminal = before }()
 	for _, c := range []struct {
-		terminal, yes bool
-		answer        string
-		agreed, asked bool
+		terminal, yes    bool
+		answer           string
+		agreed, prompted bool
 	}{
 		{true, false, "y\n", true, true}, {true, false, " YES \n", true, true}, {true, false, "\n", false, true}, {true, false, "no\n", false, true},
 		{true, false, "", false, true}, {true, true, "", true, false}, {false, false, "", true, false},
@@ -146,7 +146,7 @@ func TestConfirmationPrompt(t *testing.T) {
 		cmd.SetErr(&errs)
 		cmd.SetIn(strings.NewReader(c.answer))
 		err := (&operator{cmd: cmd, yes: c.yes}).confirm("Sure?")
-		if (err == nil) != c.agreed || (errs.String() == "Sure? [y/N] ") != c.asked {
+		if (err == nil) != c.agreed || (errs.String() == "Sure? [y/N] ") != c.prompted {
 			t.Errorf("%+v: %v, %q", c, err, &errs)
 		}
 	}

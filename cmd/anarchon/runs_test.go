@@ -126,6 +126,6 @@ func TestRunsFollow(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, errs.String())
 	}
 	if len(out.lines) != 3 || !strings.Contains(out.lines[0], "failed after") || !strings.Contains(out.lines[2], "running") {
-		t.Errorf("followed %q", out.lines)
+		t.Errorf("runs -follow printed %q", out.lines)
 	}
 }

@@ -29,10 +29,10 @@ func TestScenarioFlags(t *testing.T) {
 	} {
 		code, _, errs := runCommand(t, append([]string{"scenarios"}, c.args...)...)
 		if code != 2 || !strings.Contains(errs, c.want) {
-			t.Errorf("%q ends with %d: %s; want 2 and %q", c.args, code, errs, c.want)
+			t.Errorf("%q: exit code %d: %s; want 2 and %q", c.args, code, errs, c.want)
 		}
 	}
 	if code, _, errs := runCommand(t, "conform", "./nosuch", "-report", file); code != 2 || !strings.Contains(errs, "-report: cannot write the report") {
-		t.Errorf("conform ends with %d: %s", code, errs)
+		t.Errorf("conform: exit code %d: %s", code, errs)
 	}
 }

@@ -95,7 +95,7 @@ func TestCommandsDoNotCreateStore(t *testing.T) {
 			t.Errorf("%s, create=false by the user: exit code %d, %s", command, code, errs)
 		}
 		if _, err := os.Stat(path); !os.IsNotExist(err) {
-			t.Errorf("%s made the file: %v", command, err)
+			t.Errorf("%s created the file: %v", command, err)
 		}
 	}
 }

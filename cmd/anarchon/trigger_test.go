@@ -73,7 +73,7 @@ func TestTriggerAndStop(t *testing.T) {
 		t.Errorf("%+v", run)
 	}
 	if err := o.trigger(t.Context(), "n"); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
-		t.Errorf("a second one: %v", err)
+		t.Errorf("second trigger: %v; want an already running error", err)
 	}
 	o, out, errs = newTestOperator(t, s)
 	o.why = "too slow"
@@ -88,7 +88,7 @@ func TestTriggerAndStop(t *testing.T) {
 		t.Errorf("the history is %+v, %v", ans.Attempts, err)
 	}
 	if state, now, err := overview.State(t.Context(), s, "n"); err != nil || !state.Pause.Stands(now) || state.Unfinished {
-		t.Errorf("after it: %+v, %v", state, err)
+		t.Errorf("job state after the stop: %+v, %v", state, err)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestTriggerWithoutInstances(t *testing.T) {
 	}
 	after.Newest, after.Last, after.End = before.Newest, before.Last, before.End
 	if after != before {
-		t.Errorf("the job was\n%+v, and is\n%+v", before, after)
+		t.Errorf("the job changed from\n%+v to\n%+v", before, after)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestUI(t *testing.T) {
 		case code := <-ended:
 			t.Fatalf("exit code %d: %s", code, &errs)
 		}
-		ask := func(method, query, host string) (int, string) {
+		request := func(method, query, host string) (int, string) {
 			t.Helper()
 			r, err := http.NewRequestWithContext(ctx, method, page+query, strings.NewReader(url.Values{"why": {"x"}, "for": {"1h"}}.Encode()))
 			if err != nil {
@@ -55,14 +55,14 @@ func TestUI(t *testing.T) {
 			}
 			return resp.StatusCode, string(text)
 		}
-		if code, text := ask("GET", "", ""); code != http.StatusOK || !strings.Contains(text, `href="?job=n"`) || strings.Contains(text, "Pause all") != change {
+		if code, text := request("GET", "", ""); code != http.StatusOK || !strings.Contains(text, `href="?job=n"`) || strings.Contains(text, "Pause all") != change {
 			t.Errorf("%d\n%s", code, text)
 		}
-		if code, text := ask("GET", "", "rebound.example"); code != http.StatusMisdirectedRequest || strings.Contains(text, "job=n") {
+		if code, text := request("GET", "", "rebound.example"); code != http.StatusMisdirectedRequest || strings.Contains(text, "job=n") {
 			t.Errorf("%d\n%s", code, text)
 		}
 		want := map[bool]int{false: http.StatusForbidden, true: http.StatusSeeOther}[change]
-		if code, text := ask("POST", "?job=n&do=pause", ""); code != want {
+		if code, text := request("POST", "?job=n&do=pause", ""); code != want {
 			t.Errorf("%d, want %d\n%s", code, want, text)
 		}
 		cancel()

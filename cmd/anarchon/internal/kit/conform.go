@@ -146,8 +146,8 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 func explain(out io.Writer, what string) error {
 	all := checks.All()
 	if p, ok := promise.Get(strings.ToUpper(what)); ok {
-		who := map[promise.Applies]string{promise.All: "every backend", promise.Lease: "lease backends", promise.ClaimOnly: "claim-only backends"}[p.Applies]
-		fmt.Fprintf(out, "%s (%s): %s\n", p.ID, who, p.Sentence)
+		appliesTo := map[promise.Applies]string{promise.All: "every backend", promise.Lease: "lease backends", promise.ClaimOnly: "claim-only backends"}[p.Applies]
+		fmt.Fprintf(out, "%s (%s): %s\n", p.ID, appliesTo, p.Sentence)
 		for _, c := range all {
 			if slices.Contains(c.Promises, p.ID) {
 				fmt.Fprintln(out)

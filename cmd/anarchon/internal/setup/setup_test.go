@@ -43,7 +43,7 @@ func TestStoreSetupPrints(t *testing.T) {
 	}
 	want, err := postgresstore.SetupSQL("jobs", "billing")
 	if err != nil || out != want {
-		t.Errorf("it prints\n%s\nwant\n%s%v", out, want, err)
+		t.Errorf("output:\n%s\nwant\n%s%v", out, want, err)
 	}
 	out, err = storeSetup(t, "postgres", "-print")
 	if err != nil || !strings.Contains(out, `CREATE SCHEMA "anarchon"`) || !strings.Contains(out, "-- GRANT SELECT ON") {
@@ -209,7 +209,7 @@ func TestStoreSetup(t *testing.T) {
 			d := &database{t, d.c, d.root}
 			schema := "by_" + name
 			if err := d.use("app", schema); err == nil || !strings.Contains(err.Error(), "anarchon store setup postgres") || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") {
-				t.Errorf("before: %v; want an error that names the command and the privilege", err)
+				t.Errorf("before the setup: %v; want an error that names the command and the privilege", err)
 			}
 			out, err := way(schema)
 			if err != nil {
