@@ -151,8 +151,8 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	if j := history.Judge(h, 0); j.Verdict != history.Legal {
 		t.Errorf("%v: %s", j.Verdict, j.Reason)
 		if j.Culprit != nil {
-			least, steps := history.Minimise(j.Culprit, 0, time.Now().Add(30*time.Second))
-			t.Logf("what is left, without %q:\n%s", steps, history.Ladder(least))
+			minimal, steps := history.Minimise(j.Culprit, 0, time.Now().Add(30*time.Second))
+			t.Logf("what is left, without %q:\n%s", steps, history.Ladder(minimal))
 		}
 	}
 	t.Logf("verified in %v", time.Since(begin).Round(time.Millisecond))

@@ -104,7 +104,9 @@ func (w *worker) hold(req store.ClaimRequest, a store.ClaimAnswer) error {
 	return err
 }
 
-func (w *worker) sleep(most time.Duration) { time.Sleep(time.Duration(w.rng.Int64N(int64(most) + 1))) }
+func (w *worker) sleep(maxDelay time.Duration) {
+	time.Sleep(time.Duration(w.rng.Int64N(int64(maxDelay) + 1)))
+}
 
 // retryUntilAnswered repeats a call until it gets an answer.
 func retryUntilAnswered[A any](w *worker, call func(context.Context, store.Store) (A, error)) (A, error) {

@@ -129,7 +129,7 @@ func copyFile(from, to string) error {
 // is missing.
 func TestRestrictedSurroundings(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("mounts and other users need root")
+		t.Skip("mounting and switching users require root")
 	}
 	if _, err := os.Stat(volume); err != nil {
 		t.Skip(err)
@@ -164,16 +164,16 @@ func TestRestrictedSurroundings(t *testing.T) {
 			t.Parallel()
 			w := test.sandbox
 			w.Mounts = append([]mount{data}, w.Mounts...)
-			said, err := w.run(t)
+			output, err := w.run(t)
 			switch {
 			case len(test.want) == 0 && err != nil:
-				t.Errorf("%v: %s", err, said)
+				t.Errorf("%v: %s", err, output)
 			case len(test.want) > 0 && err == nil:
 				t.Errorf("the service succeeded; want an error with %q", test.want)
 			}
 			for _, want := range test.want {
-				if !strings.Contains(said, want) {
-					t.Errorf("the service printed %q; want %q in it", said, want)
+				if !strings.Contains(output, want) {
+					t.Errorf("the service printed %q; want %q in it", output, want)
 				}
 			}
 		})
@@ -193,9 +193,9 @@ func (w sandbox) run(t *testing.T) (string, error) {
 	outer := exec.Command(self, string(text))
 	outer.Env = []string{envRole + "=make a world"}
 	outer.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNS}
-	said, err := outer.CombinedOutput()
-	if errors.Is(err, syscall.EPERM) || strings.Contains(string(said), "mount {") {
-		t.Skipf("no mounts here: %v %s", err, said)
+	output, err := outer.CombinedOutput()
+	if errors.Is(err, syscall.EPERM) || strings.Contains(string(output), "mount {") {
+		t.Skipf("cannot mount on this machine: %v %s", err, output)
 	}
-	return string(said), err
+	return string(output), err
 }

@@ -71,7 +71,7 @@ func (s *service) await(t *testing.T, what string) hostprog.Line {
 		select {
 		case l, ok := <-s.lines:
 			if !ok {
-				t.Fatalf("the service ended (%v) before it said %q: %+v\n%s", s.cmd.ProcessState, what, s.seen, &s.log)
+				t.Fatalf("the service exited (%v) before it printed %q: %+v\n%s", s.cmd.ProcessState, what, s.seen, &s.log)
 			}
 			s.seen = append(s.seen, l)
 			if l.What == what {
@@ -171,7 +171,7 @@ func TestStopSignals(t *testing.T) {
 			}
 			s.wait(t)
 			if s.cmd.ProcessState.ExitCode() != 0 {
-				t.Errorf("the service ended with %v\n%s", s.cmd.ProcessState, &s.log)
+				t.Errorf("the service exited with %v\n%s", s.cmd.ProcessState, &s.log)
 			}
 			await.ProcessExit(t, pids[1])
 			// Check this explicitly: on a fast machine, a plugin that died of the signal would be

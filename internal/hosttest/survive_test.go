@@ -91,7 +91,7 @@ func TestRunningJobSurvivesItsPlugin(t *testing.T) {
 			t.Errorf("the run ended as %T %+v", e, e)
 		}
 	case <-time.After(waitTimeout):
-		t.Error("the run does not end")
+		t.Error("the run did not end")
 	}
 	stop()
 	if err := <-stopped; err != nil {

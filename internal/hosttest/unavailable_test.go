@@ -40,7 +40,7 @@ func TestStoreIsDown(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			wantAway(t, storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": test.url}, Logger: testLogger(t)})
+			wantUnavailable(t, storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": test.url}, Logger: testLogger(t)})
 		})
 	}
 }
@@ -79,14 +79,14 @@ func TestStoreStarts(t *testing.T) {
 				}
 			}()
 			p := storekit.Plugin{InProcess: test.factory, Config: map[string]any{"url": fmt.Sprintf(test.url, listener.Addr())}, Logger: testLogger(t)}
-			wantAway(t, p)
+			wantUnavailable(t, p)
 			p.StartWithoutStore = true
 			open(t, p)
 		})
 	}
 }
 
-func wantAway(t *testing.T, p storekit.Plugin) {
+func wantUnavailable(t *testing.T, p storekit.Plugin) {
 	t.Helper()
 	if c, err := storekit.Open(t.Context(), p); !errors.Is(err, store.ErrUnavailable) {
 		t.Errorf("want store.ErrUnavailable, got: %v", err)
@@ -114,7 +114,7 @@ func TestFileIsLocked(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := storekit.Plugin{InProcess: sqlitestore.New, Config: map[string]any{"path": path, "busyTimeout": "50ms"}, Logger: testLogger(t)}
-	wantAway(t, p)
+	wantUnavailable(t, p)
 	p.StartWithoutStore = true
 	c := open(t, p)
 	if _, err := c.Describe(t.Context()); !errors.Is(err, store.ErrUnavailable) {
