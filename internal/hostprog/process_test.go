@@ -12,8 +12,8 @@ import (
 // Gone is closed only after all callbacks have returned, so a caller that sees it can verify the
 // recorded history or start the next instance.
 func TestGoneIsClosedAfterCallbacks(t *testing.T) {
-	heard := make(chan string)
-	p, err := Start(exec.Command("cat"), func(l Line) { heard <- l.What }, func(error) { heard <- "ended" })
+	received := make(chan string)
+	p, err := Start(exec.Command("cat"), func(l Line) { received <- l.What }, func(error) { received <- "ended" })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,8 +23,8 @@ func TestGoneIsClosedAfterCallbacks(t *testing.T) {
 		if p.IsGone(20 * time.Millisecond) {
 			t.Errorf("Gone was closed before the callback for %q", want)
 		}
-		if got := <-heard; got != want {
-			t.Errorf("heard %q, want %q", got, want)
+		if got := <-received; got != want {
+			t.Errorf("received %q, want %q", got, want)
 		}
 	}
 	if !p.IsGone(time.Minute) || !p.IsGone(0) {
