@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestCommandsExist reads the shell blocks of the documents that a newcomer
-// follows and looks for what each command names.
+// TestCommandsExist checks that the make targets and paths in the shell blocks of README.md and
+// CONTRIBUTING.md exist.
 func TestCommandsExist(t *testing.T) {
 	docs := documents(t)
 	targets := makeTargets(t)
@@ -38,9 +38,9 @@ func TestCommandsExist(t *testing.T) {
 	}
 }
 
-// checkCommand looks at the targets of make and at every argument that is a path
-// of the repository (it begins with ./ or .ci/). Paths that begin with ./my are
-// the reader's own, those in ./bin are built.
+// checkCommand returns an error if line names a make target or a repository path (an argument that
+// starts with ./ or .ci/) that does not exist. It skips paths that start with ./my, which the
+// reader creates, and paths in ./bin, which are build outputs.
 func checkCommand(line string, targets []string) error {
 	line, _, _ = strings.Cut(strings.TrimSpace(line), "#")
 	words := strings.Fields(line)
@@ -57,7 +57,7 @@ func checkCommand(line string, targets []string) error {
 			continue
 		}
 		if _, err := os.Stat(at(path.Clean(w))); err != nil {
-			return fmt.Errorf("there is no %s", w)
+			return fmt.Errorf("%s does not exist", w)
 		}
 	}
 	return nil
@@ -74,7 +74,7 @@ func makeTargets(t *testing.T) []string {
 		targets = append(targets, m[1])
 	}
 	if !slices.Contains(targets, "test") {
-		t.Fatalf("the Makefile has the targets %q; test is missing", targets)
+		t.Fatalf("the Makefile's targets are %q; want test among them", targets)
 	}
 	return targets
 }
@@ -100,7 +100,7 @@ func TestCheckCommand(t *testing.T) {
 	}
 	for _, tt := range tests {
 		if err := checkCommand(tt.line, targets); (err == nil) != tt.want {
-			t.Errorf("checkCommand(%q) = %v, want fine: %v", tt.line, err, tt.want)
+			t.Errorf("checkCommand(%q) = %v, want success: %v", tt.line, err, tt.want)
 		}
 	}
 }

@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// TestGuideCanBeFollowed does what the guide for authors of backends says, in an
-// empty folder: its blocks marked "sh walk", one after the other. The runs of the
-// conformance suite between them are left out; examples/mybackend has the whole one.
+// TestGuideCanBeFollowed runs the "sh walk" blocks of the guide for backend authors, in order, in
+// an empty directory. It skips the guide's conformance runs, because examples/mybackend runs the
+// whole suite.
 func TestGuideCanBeFollowed(t *testing.T) {
 	if testing.Short() {
-		t.Skip("-short: building a module from nothing takes a while")
+		t.Skip("-short: builds a new module")
 	}
 	guide, err := os.ReadFile(at("docs/backends/writing-a-backend.md"))
 	if err != nil {
@@ -30,13 +30,13 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if steps < 3 {
 		t.Fatalf("the guide has %d steps; are its blocks marked \"sh walk\"?", steps)
 	}
-	here, err := filepath.Abs(root)
+	repoRoot, err := filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "bash", "-c", script)
 	cmd.Dir = t.TempDir()
-	cmd.Env = append(os.Environ(), "ANARCHON="+here, "GOWORK=off", "GOFLAGS=")
+	cmd.Env = append(os.Environ(), "ANARCHON="+repoRoot, "GOWORK=off", "GOFLAGS=")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -44,7 +44,7 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if !strings.Contains(string(out), "ok  \texample.org/mybackend") {
 		t.Errorf("the backend's own tests did not pass:\n%s", out)
 	}
-	made, err := filepath.Glob(filepath.Join(cmd.Dir, "mybackend", "*.go"))
+	created, err := filepath.Glob(filepath.Join(cmd.Dir, "mybackend", "*.go"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,12 +52,12 @@ func TestGuideCanBeFollowed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(made) != len(template) {
-		t.Errorf("the guide makes the files %q; the template has %q", names(made), names(template))
+	if len(created) != len(template) {
+		t.Errorf("the guide creates the files %q; the template has %q", baseNames(created), baseNames(template))
 	}
 }
 
-func names(paths []string) []string {
+func baseNames(paths []string) []string {
 	var list []string
 	for _, p := range paths {
 		list = append(list, filepath.Base(p))

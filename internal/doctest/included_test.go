@@ -11,9 +11,9 @@ import (
 	"testing"
 )
 
-// TestShownCodeIsTheFile: a code block below <!-- file: PATH --> is that file, and one
-// below <!-- file: PATH#NAME --> the declaration of that name in it, with its comment.
-// Both are compiled and tested there.
+// TestShownCodeIsTheFile checks that code blocks match their source, which is compiled and tested.
+// A block below <!-- file: PATH --> must equal that file. A block below <!-- file: PATH#NAME -->
+// must equal the declaration of NAME in that file, including its doc comment.
 func TestShownCodeIsTheFile(t *testing.T) {
 	shown := 0
 	for _, d := range documents(t) {
@@ -22,7 +22,7 @@ func TestShownCodeIsTheFile(t *testing.T) {
 				continue
 			}
 			shown++
-			text, err := source(b.file)
+			text, err := readSource(b.file)
 			if err != nil {
 				t.Errorf("%s:%d: %v", d.path, b.line, err)
 				continue
@@ -31,39 +31,39 @@ func TestShownCodeIsTheFile(t *testing.T) {
 				continue
 			}
 			if !*update {
-				t.Errorf("%s:%d: the block differs from %s; go test ./internal/doctest -update copies it", d.path, b.line, b.file)
+				t.Errorf("%s:%d: the code block differs from %s; run: go test ./internal/doctest -update", d.path, b.line, b.file)
 				continue
 			}
-			if err := replace(d.path, b, text); err != nil {
+			if err := replaceBlock(d.path, b, text); err != nil {
 				t.Error(err)
 			}
 		}
 	}
 	if shown == 0 {
-		t.Error("no document shows a file")
+		t.Error("no document has a <!-- file: PATH --> marker")
 	}
 }
 
 var update = flag.Bool("update", false, "copy the code that documents show into them")
 
-// replace puts a text into a block of a document.
-func replace(path string, b block, text string) error {
+// replaceBlock replaces the content of block b in the document at path with text.
+func replaceBlock(path string, b block, text string) error {
 	old, err := os.ReadFile(at(path))
 	if err != nil {
 		return err
 	}
 	head := fmt.Sprintf("<!-- file: %s -->\n```%s\n", b.file, b.info)
 	if strings.Count(string(old), head) != 1 {
-		return fmt.Errorf("%s shows %s not once, so it can't be told which block is meant", path, b.file)
+		return fmt.Errorf("%s must include %s exactly once for -update to find the block", path, b.file)
 	}
 	return os.WriteFile(at(path), []byte(strings.Replace(string(old), head+b.text, head+text, 1)), 0o644)
 }
 
-// source is the text of PATH, or of a declaration in it.
-func source(named string) (string, error) {
-	path, name, part := strings.Cut(named, "#")
+// readSource returns the file for a reference "PATH", or one declaration for "PATH#NAME".
+func readSource(ref string) (string, error) {
+	path, name, hasName := strings.Cut(ref, "#")
 	text, err := os.ReadFile(at(path))
-	if err != nil || !part {
+	if err != nil || !hasName {
 		return string(text), err
 	}
 	set := token.NewFileSet()
@@ -106,12 +106,12 @@ func declares(decl ast.Decl, name string) (doc *ast.CommentGroup, found bool) {
 }
 
 func TestSourceOfADeclaration(t *testing.T) {
-	got, err := source("internal/doctest/included_test.go#answer")
+	got, err := readSource("internal/doctest/included_test.go#answer")
 	if want := fmt.Sprintf("// answer is shown by the test above.\nconst answer = %d\n", answer); err != nil || got != want {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
-	if _, err := source("internal/doctest/included_test.go#nothing"); err == nil {
-		t.Error("a declaration that is not there was found")
+	if _, err := readSource("internal/doctest/included_test.go#nothing"); err == nil {
+		t.Error("readSource succeeded for a declaration that does not exist")
 	}
 }
 

@@ -15,7 +15,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	for _, d := range docs {
 		for _, l := range d.links {
 			links++
-			if err := follow(docs, d, l.target); err != nil {
+			if err := checkLink(docs, d, l.target); err != nil {
 				t.Errorf("%s:%d: link %s: %v", d.path, l.line, l.target, err)
 			}
 		}
@@ -25,10 +25,9 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-// follow returns nil if a relative link leads to a file or folder of the
-// repository and, if it names one, to an anchor there. Other links it takes as
-// they are: nothing outside is contacted.
-func follow(docs map[string]document, from document, target string) error {
+// checkLink returns an error if a relative link points to a file, directory or anchor that does not
+// exist in the repository. It accepts external links without fetching them.
+func checkLink(docs map[string]document, from document, target string) error {
 	u, err := url.Parse(target)
 	if err != nil {
 		return err
@@ -72,7 +71,7 @@ func TestFollow(t *testing.T) {
 	docs := map[string]document{"docs/a.md": d, "README.md": parse("README.md", "# Top\n")}
 	tests := []struct {
 		target string
-		want   string // of the error; empty: fine
+		want   string // a substring of the error, or "" for a valid link
 	}{
 		{"https://example.org/x#y", ""},
 		{"mailto:someone@example.org", ""},
@@ -90,9 +89,9 @@ func TestFollow(t *testing.T) {
 		{"/go.mod", "absolute"},
 	}
 	for _, tt := range tests {
-		err := follow(docs, d, tt.target)
+		err := checkLink(docs, d, tt.target)
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("follow(%q) = %v, want an error with %q", tt.target, err, tt.want)
+			t.Errorf("checkLink(%q) = %v, want an error with %q", tt.target, err, tt.want)
 		}
 	}
 }

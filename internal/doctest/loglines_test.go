@@ -14,18 +14,19 @@ import (
 	"testing"
 )
 
-// TestLogLinesAreExplained: whoever is woken by a line that a host or a plugin writes finds
-// it in docs/operations/log-messages.md, by its beginning, with what to do.
+// TestLogLinesAreExplained checks that docs/operations/log-messages.md has a row for every message
+// that a host or a plugin logs, and no row for a message that is never logged. A row matches a
+// message by prefix.
 func TestLogLinesAreExplained(t *testing.T) {
 	page, err := os.ReadFile(at("docs/operations/log-messages.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	var told []string
+	var documented []string
 	for row := range strings.Lines(string(page)) {
 		if text, ok := strings.CutPrefix(row, "| `"); ok {
 			text, _, _ = strings.Cut(text, "`")
-			told = append(told, text)
+			documented = append(documented, text)
 		}
 	}
 	lines := logLines(t, at("core"), at("storekit"), at("plugins"))
@@ -33,18 +34,19 @@ func TestLogLinesAreExplained(t *testing.T) {
 		t.Error("no log line was found in the source")
 	}
 	for _, line := range slices.Sorted(maps.Keys(lines)) {
-		if !slices.ContainsFunc(told, func(text string) bool { return len(text) >= 8 && strings.HasPrefix(line, text) }) {
+		if !slices.ContainsFunc(documented, func(text string) bool { return len(text) >= 8 && strings.HasPrefix(line, text) }) {
 			t.Errorf("docs/operations/log-messages.md does not explain %q (%s)", line, lines[line])
 		}
 	}
-	for _, text := range told {
+	for _, text := range documented {
 		if strings.Contains(text, " ") && !slices.ContainsFunc(slices.Collect(maps.Keys(lines)), func(line string) bool { return strings.HasPrefix(line, text) }) {
-			t.Errorf("docs/operations/log-messages.md explains %q, which nothing writes", text)
+			t.Errorf("docs/operations/log-messages.md explains %q, which is never logged", text)
 		}
 	}
 }
 
-// TestSkipReasonsAreExplained: docs/operations/log-messages.md has a row for every reason to skip a slot.
+// TestSkipReasonsAreExplained checks that docs/operations/log-messages.md has a row for every
+// core.SkipReason.
 func TestSkipReasonsAreExplained(t *testing.T) {
 	page, err := os.ReadFile(at("docs/operations/log-messages.md"))
 	if err != nil {
@@ -62,7 +64,7 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 		}
 		if kind, ok := v.Type.(*ast.Ident); ok && kind.Name == "SkipReason" {
 			reasons++
-			if text := textOf(v.Values[0]); !strings.Contains(string(page), "\n| "+text+" |") {
+			if text := literalText(v.Values[0]); !strings.Contains(string(page), "\n| "+text+" |") {
 				t.Errorf("docs/operations/log-messages.md does not explain the reason %q", text)
 			}
 		}
@@ -73,8 +75,8 @@ func TestSkipReasonsAreExplained(t *testing.T) {
 	}
 }
 
-// logLines finds the texts of log lines in the Go files below some folders, each with its
-// place. What is not known before the program runs is "…".
+// logLines returns the log messages in the Go files below roots, mapped to their source positions.
+// Parts of a message that are computed at run time appear as "…".
 func logLines(t *testing.T, roots ...string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -94,11 +96,11 @@ func logLines(t *testing.T, roots ...string) map[string]string {
 				return err
 			}
 			ast.Inspect(file, func(n ast.Node) bool {
-				text := lineOf(n)
-				if f, ok := n.(*ast.FuncDecl); ok && f.Name.Name == "logLine" && f.Recv == nil { // core's, of events
+				text := logMessage(n)
+				if f, ok := n.(*ast.FuncDecl); ok && f.Name.Name == "logLine" && f.Recv == nil { // core.logLine returns the message for each event
 					ast.Inspect(f, func(n ast.Node) bool {
 						if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) == 2 {
-							if text := textOf(r.Results[0]); strings.Trim(text, "…") != "" {
+							if text := literalText(r.Results[0]); strings.Trim(text, "…") != "" {
 								found[text] = files.Position(r.Pos()).String()
 							}
 						}
@@ -119,8 +121,8 @@ func logLines(t *testing.T, roots ...string) map[string]string {
 	return found
 }
 
-// lineOf returns the text that a call writes into a log, "" for any other node.
-func lineOf(n ast.Node) string {
+// logMessage returns the message if n is a logging call, and "" otherwise.
+func logMessage(n ast.Node) string {
 	call, ok := n.(*ast.CallExpr)
 	if !ok {
 		return ""
@@ -133,18 +135,19 @@ func lineOf(n ast.Node) string {
 	if !known || at >= len(call.Args) {
 		return ""
 	}
-	return textOf(call.Args[at])
+	return literalText(call.Args[at])
 }
 
-// textOf is what is known of a string before the program runs.
-func textOf(e ast.Expr) string {
+// literalText returns the text of a string expression, with "…" in place of each operand that is
+// not a literal.
+func literalText(e ast.Expr) string {
 	switch e := e.(type) {
 	case *ast.BasicLit:
 		if text, err := strconv.Unquote(e.Value); err == nil && e.Kind == token.STRING {
 			return text
 		}
 	case *ast.BinaryExpr:
-		return textOf(e.X) + textOf(e.Y)
+		return literalText(e.X) + literalText(e.Y)
 	}
 	return "…"
 }

@@ -1,6 +1,5 @@
-// Package doctest proves that the documents agree with the tree: links and
-// anchors lead somewhere, commands name what exists, and code that a document
-// shows is the code of the file that it names.
+// Package doctest checks the documentation against the repository: links and anchors resolve,
+// commands name existing targets and paths, and included code matches its source file.
 package doctest
 
 import (
@@ -17,9 +16,9 @@ import (
 
 const root = "../.."
 
-// document is one Markdown file, taken apart as far as the tests need it.
+// document holds the parts of a Markdown file that the tests check.
 type document struct {
-	path    string // from the module's root, with slashes
+	path    string // relative to the module root, with slashes
 	links   []link
 	anchors map[string]bool
 	blocks  []block
@@ -32,10 +31,10 @@ type link struct {
 
 // block is a fenced code block.
 type block struct {
-	info string // what follows the opening fence, e.g. "go"
-	text string // with the last line's end
-	line int    // of the opening fence
-	file string // what a marker <!-- file: PATH --> above the fence names
+	info string // the info string after the opening fence, e.g. "go"
+	text string // the content, including the final newline
+	line int    // the line number of the opening fence
+	file string // PATH from a <!-- file: PATH --> marker above the fence, or ""
 }
 
 var (
@@ -52,12 +51,12 @@ var (
 
 func parse(name, text string) document {
 	d := document{path: name, anchors: map[string]bool{}}
-	var open *block // the fenced block that we are in
+	var open *block // the current fenced block, or nil
 	var fence, marker string
 	seen := map[string]int{}
 	for i, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		if open != nil {
-			if closes(line, fence) {
+			if closesFence(line, fence) {
 				d.blocks = append(d.blocks, *open)
 				open = nil
 			} else {
@@ -97,13 +96,13 @@ func parse(name, text string) document {
 	return d
 }
 
-// closes reports whether a line ends a block that fence opened.
-func closes(line, fence string) bool {
+// closesFence reports whether line ends the block that fence opened.
+func closesFence(line, fence string) bool {
 	line = strings.TrimSpace(line)
 	return strings.HasPrefix(line, fence) && strings.Trim(line, fence[:1]) == ""
 }
 
-// slug is the anchor that GitHub gives to a heading.
+// slug returns the anchor that GitHub generates for a heading.
 func slug(heading string) string {
 	heading = textPattern.ReplaceAllString(heading, "$1")
 	var b strings.Builder
@@ -155,5 +154,5 @@ func documents(t *testing.T) map[string]document {
 	return found
 }
 
-// at returns where a path of the repository lies from the test's folder.
+// at converts a path relative to the repository root to one relative to the test's directory.
 func at(name string) string { return filepath.Join(root, filepath.FromSlash(path.Clean(name))) }

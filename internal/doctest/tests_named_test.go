@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestNamedTestsExist: what docs/internals/core-proof.md names as the proof of a guarantee is there:
-// tests, checks of the conformance suite, golden scripts.
+// TestNamedTestsExist checks that every test, conformance check and golden script that
+// docs/internals/core-proof.md cites as evidence for a guarantee exists.
 func TestNamedTestsExist(t *testing.T) {
 	page, err := os.ReadFile(at("docs/internals/core-proof.md"))
 	if err != nil {
@@ -38,7 +38,7 @@ func TestNamedTestsExist(t *testing.T) {
 			named++
 			_, err := os.Stat(at("core/testdata/" + name + ".txt"))
 			if !tests[name] && !regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(name)+`( |$)`).MatchString(checks) && err != nil {
-				t.Errorf("docs/internals/core-proof.md names %q, which is no test, check or script", name)
+				t.Errorf("docs/internals/core-proof.md names %q, which is not a test, a conformance check or a golden script", name)
 			}
 		}
 	}
