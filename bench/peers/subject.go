@@ -28,7 +28,7 @@ const (
 	clockSkew = 50 * time.Millisecond
 )
 
-// subjects run the workload on three instances.
+// subjects lists the scheduler configurations to compare. Each is measured with three instances.
 var subjects = []subject{
 	{"anarchon, no jitter", "redis", shortWork, anarchon{jitter: core.Disabled}.start},
 	{"anarchon, no jitter, in process", "redis", shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},

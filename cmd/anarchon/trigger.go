@@ -115,8 +115,9 @@ func (o *operator) awaitTakeover(ctx context.Context, run store.UnfinishedRun, t
 	}
 }
 
-// latestAttempt returns the latest attempt of a run, even if it has ended. Attempt is 0 if the run
-// ended without being taken over.
+// latestAttempt returns the current attempt of run if the run is unfinished. Otherwise it searches
+// the history for an attempt that took over from run.Attempt, and returns the zero value if there
+// is none.
 func (o *operator) latestAttempt(ctx context.Context, run store.UnfinishedRun) (store.UnfinishedRun, error) {
 	ans, err := o.store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{run.Job}})
 	if err != nil {

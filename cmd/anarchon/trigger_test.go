@@ -216,7 +216,8 @@ func TestTriggerAndClose(t *testing.T) {
 	}
 }
 
-// TestStopOnSQLite runs the commands through the command line.
+// TestStopOnSQLite checks the output and exit codes of anarchon stop, close and trigger on a SQLite
+// store.
 func TestStopOnSQLite(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute) // the job n runs
 	const held = `"host\x1b[31m"`

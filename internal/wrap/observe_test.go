@@ -27,7 +27,7 @@ func TestObserveKeepsBatches(t *testing.T) {
 	s := Observe(&batching{}, see)
 	b := s.(store.Batcher).Batches()
 	if b.Of != s || b.Claim == nil || b.Finish != nil {
-		t.Fatalf("batches are %+v; want its own, of claims only", b)
+		t.Fatalf("Batches() = %+v; want Of to be the observing store, Claim set and Finish nil", b)
 	}
 	results := b.Claim(t.Context(), []store.ClaimRequest{{Job: "a"}, {Job: "b"}})
 	if want := []string{"a 7 false", "b 0 true"}; len(results) != 2 || !slices.Equal(seen, want) {

@@ -73,7 +73,7 @@ func TestSummary(t *testing.T) {
 			err:     "1 tests or tasks failed",
 		},
 		{
-			name: "results are labeled with their subject, and causes are repeated",
+			name: "the summary names the plugin variant of each failure or skip, and includes the reason",
 			in: `{"Action":"attr","Package":"a","Test":"TestA","Key":"subject","Value":"redis/valkey"}
 {"Action":"output","Package":"a","Test":"TestA/b","Output":"    a.go:1: long story\n"}
 {"Action":"fail","Package":"a","Test":"TestA/b"}

@@ -52,8 +52,8 @@ func TestBudget(t *testing.T) {
 			t.Logf("in all turns: claims/s %.0f, the driver's %.0f, its writes alone %.0f; one claim %.2f ms, its statements %.2f ms", claims, writes, blind, one, statements)
 			t.Logf("claims/s to the driver that only writes: %.2f (%.0f a second); the driver that also locks and reads reaches %.2f of that",
 				budget.Ratio(claims, blind), budget.Median(blind), budget.Ratio(writes, blind))
-			budget.LatencyRow(t, "mysql", image+": one claim through the plugin, to its statements by the driver, medians", one, statements, 2)
-			budget.RateRow(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, to the driver making the same statements", image, callers), claims, writes, 0.7)
+			budget.LatencyRow(t, "mysql", image+": one claim through the plugin, relative to the driver running the same statements, medians", one, statements, 2)
+			budget.RateRow(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, relative to the driver running the same statements", image, callers), claims, writes, 0.7)
 		})
 	}
 }

@@ -38,7 +38,7 @@ type primaryRecord struct {
 var (
 	errNotPrimary     = errors.New("the server accepts writes but is not known to be the primary")
 	errSeveralWriters = errors.New("several hosts of the url accept writes and are not one cluster")
-	errRecordChanged  = errors.New("another instance changed the primary record")
+	errRecordChanged  = errors.New("another instance concurrently changed the row that records which server is the primary")
 )
 
 // isRecordedPrimary reports whether h is the writer that its own record names, in an unchanged role.

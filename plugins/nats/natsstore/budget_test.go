@@ -29,7 +29,7 @@ func TestThroughputBudget(t *testing.T) {
 	rates := budget.Alternate(29,
 		func() float64 { return budget.ClaimRate(t, plugin, callers, span, next) },
 		func() float64 { return client.rate(t, span) })
-	budget.RateRow(t, "nats", fmt.Sprintf("claims/s through the plugin, %d callers, to the client library publishing with as many acknowledgements under way", callers),
+	budget.RateRow(t, "nats", fmt.Sprintf("claims/s through the plugin, %d callers, relative to the client library publishing with as many acknowledgements in flight", callers),
 		rates[0], rates[1], 0.7)
 }
 

@@ -56,8 +56,8 @@ func TestLeaseBudget(t *testing.T) {
 		runs = append(runs, wholeRuns(t, plugin, callers))
 	}
 	t.Logf("runs/s, claim and finish, of jobs whose history is full: %.0f", runs[1])
-	budget.RateRow(t, "nats", fmt.Sprintf("lease: claims/s through the plugin, %d callers, to the client library making its five calls", callers), rates, bareRates, 0.7)
-	budget.LatencyRow(t, "nats", "lease: one claim alone through the plugin, to the client library making its six calls, medians", times, bareTimes, 2)
+	budget.RateRow(t, "nats", fmt.Sprintf("lease: claims/s through the plugin, %d callers, relative to the client library making its five calls", callers), rates, bareRates, 0.7)
+	budget.LatencyRow(t, "nats", "lease: one claim alone through the plugin, relative to the client library making its six calls, medians", times, bareTimes, 2)
 }
 
 // wholeRuns returns the runs per second that the jobs complete, including the upkeep of their

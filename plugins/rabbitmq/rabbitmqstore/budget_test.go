@@ -27,7 +27,7 @@ func TestThroughputBudget(t *testing.T) {
 	rates := budget.Alternate(29,
 		func() float64 { return budget.ClaimRate(t, plugin, callers, span, next) },
 		func() float64 { return client.rate(t, span) })
-	budget.RateRow(t, "rabbitmq", fmt.Sprintf("claims/s through the plugin, %d callers, to the client library publishing to a stream with as many confirms under way", callers),
+	budget.RateRow(t, "rabbitmq", fmt.Sprintf("claims/s through the plugin, %d callers, relative to the client library publishing to a stream with as many confirms in flight", callers),
 		rates[0], rates[1], 0.7)
 }
 

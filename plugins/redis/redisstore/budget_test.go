@@ -81,10 +81,10 @@ func TestThroughputBudget(t *testing.T) {
 		unbatched = append(unbatched, l.callers(t, 64, span, direct.Claim))
 	}
 	for i, form := range forms {
-		budget.Row(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to the server's limit", form.name, callers),
+		budget.Row(t, "redis", fmt.Sprintf("claims/s %s, %d callers, relative to the server's limit", form.name, callers),
 			min(budget.Ratio(reached[i], raw[0]), budget.Ratio(reached[i], raw[1])), "×", budget.AtLeast(form.limit),
 			fmt.Sprintf("%.0f to %.0f claims/s; %s", budget.Median(reached[i]), max(budget.Median(raw[0]), budget.Median(raw[1])), work[i]))
-		budget.RateRow(t, "redis", fmt.Sprintf("claims/s %s, %d callers, to a driver without batches", form.name, callers), reached[i], unbatched, 3)
+		budget.RateRow(t, "redis", fmt.Sprintf("claims/s %s, %d callers, relative to a driver without batches", form.name, callers), reached[i], unbatched, 3)
 	}
 }
 
@@ -114,7 +114,7 @@ func TestLatencyBudget(t *testing.T) {
 		}
 	}
 	for i, form := range forms {
-		budget.LatencyRow(t, "redis", "one claim alone "+form.name+", to the driver, medians", took[i], driver, form.alone)
+		budget.LatencyRow(t, "redis", "one claim alone "+form.name+", relative to the driver, medians", took[i], driver, form.alone)
 	}
 }
 

@@ -32,6 +32,6 @@ func TestBudget(t *testing.T) {
 		l.finish(t, fs)
 	}
 	a, b := budget.Median(batch), budget.Median(single)
-	budget.Row(t, "sqlite", fmt.Sprintf("claims/s in batches of %d, to one transaction each, synchronous=FULL", size), a/b, "×", budget.AtLeast(5),
+	budget.Row(t, "sqlite", fmt.Sprintf("claims/s in batches of %d, relative to one transaction each, synchronous=FULL", size), a/b, "×", budget.AtLeast(5),
 		fmt.Sprintf("medians of %d turns: %.0f to %.0f claims/s", turns, a, b))
 }
