@@ -33,7 +33,7 @@ func TestParsePSS(t *testing.T) {
 		}
 	}
 	if u, err := readUsage(os.Getpid()); err != nil || u.memory < 1<<20 {
-		t.Errorf("this process takes %+v, %v; want a megabyte at least", u, err)
+		t.Errorf("readUsage of this process = %+v, %v; want at least 1 MiB of memory", u, err)
 	}
 }
 

@@ -83,7 +83,7 @@ func TestPlan(t *testing.T) {
 	onServers := slices.IndexFunc(all, func(t task) bool { return len(t.needs) > 0 })
 	for i, task := range all {
 		if isPackage := strings.HasPrefix(task.name, "github.com/"); isPackage && len(task.needs) == 0 && i > onServers {
-			t.Errorf("%s needs no server, and comes after %s", task.name, all[onServers].name)
+			t.Errorf("task %s needs no server, so it must be ordered before %s, which does", task.name, all[onServers].name)
 		}
 		if task.noVet != (task.dir == ".") {
 			t.Errorf("%s in %s has noVet = %t, want true only in the main module", task.name, task.dir, task.noVet)

@@ -71,7 +71,8 @@ func (s *summary) add(e event, out io.Writer) {
 		s.output[key] = append(s.output[key], e.Output)
 		return
 	case "attr":
-		// The same package may run several times, on different subjects.
+		// The same package may run several times, each time for a different plugin variant, which
+		// the attribute "subject" names.
 		if e.Key == "subject" {
 			s.subject[e.Package] = e.Value
 		}

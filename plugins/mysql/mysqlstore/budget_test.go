@@ -49,8 +49,8 @@ func TestBudget(t *testing.T) {
 				func() float64 { return budget.Latency(calls, oneStep) },
 				func() float64 { return budget.Latency(calls, func() { claim(t, plugin, 0) }) })
 			writes, blind, claims, statements, one := values[0], values[1], values[2], values[3], values[4]
-			t.Logf("in all turns: claims/s %.0f, the driver's %.0f, its writes alone %.0f; one claim %.2f ms, its statements %.2f ms", claims, writes, blind, one, statements)
-			t.Logf("claims/s to the driver that only writes: %.2f (%.0f a second); the driver that also locks and reads reaches %.2f of that",
+			t.Logf("per round: claims/s through the plugin %.0f, through the driver %.0f, through the driver with writes only %.0f; latency through the plugin %.2f ms, through the driver %.2f ms", claims, writes, blind, one, statements)
+			t.Logf("claims/s relative to the driver that only writes: %.2f (%.0f a second); the driver that also locks and reads reaches %.2f of that",
 				budget.Ratio(claims, blind), budget.Median(blind), budget.Ratio(writes, blind))
 			budget.LatencyRow(t, "mysql", image+": one claim through the plugin, relative to the driver running the same statements, medians", one, statements, 2)
 			budget.RateRow(t, "mysql", fmt.Sprintf("%s: claims/s through the plugin, %d callers, relative to the driver running the same statements", image, callers), claims, writes, 0.7)

@@ -101,7 +101,7 @@ func (p *replicatedPair) awaitReplica(t *testing.T) {
 	})
 }
 
-// checkNoWrite checks that steps fail, finally for the given reason.
+// checkNoWrite retries a write until its error contains reason. No try may succeed.
 func checkNoWrite(t *testing.T, tab *table, reason string) {
 	t.Helper()
 	await.Success(t, "a step fails with "+reason, func() error {

@@ -116,7 +116,7 @@ func cutOffDuringLargeResponse(t *testing.T, o map[string]any) {
 	select {
 	case <-stalled:
 	case <-done:
-		t.Fatal("the step ended before the large response")
+		t.Fatal("Step returned before the proxy could stall its large response")
 	}
 	start := time.Now()
 	await.Within(t, "the lock is released", 30*time.Second, func() bool { return put(t, tab, `2`, func() {}) == nil })

@@ -73,12 +73,12 @@ func frozenStep(t *testing.T, tab *table) {
 		t.Error(err)
 	}
 	if took := time.Since(start); took > 10*time.Second { // 2 s, plus slack for a loaded machine
-		inconclusive.Errorf(t, "another waited %v for the lock", took)
+		inconclusive.Errorf(t, "the second writer waited %v for the lock", took)
 	}
 	close(goOn)
 	all.Wait()
 	if frozen == nil {
-		t.Error("the frozen step was committed")
+		t.Error("the stalled transaction was committed; want an error")
 	}
 	found, _, err := tab.Read(t.Context(), []record.Range{{From: "-", To: "~", Limit: 9}})
 	if err != nil || len(found) != 1 || string(found[0].Data) != `"next"` {
@@ -130,7 +130,7 @@ func TestStepThatWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	if stepTime < free || stepTime > free+time.Minute.Milliseconds() {
-		t.Errorf("the step got time %d; the lock was free at %d", stepTime, free)
+		t.Errorf("Step read the server time %d; want a time within a minute after the lock was released at %d", stepTime, free)
 	}
 }
 

@@ -109,7 +109,7 @@ func TestCluster(t *testing.T) {
 				}
 			}
 			if stored != 1 {
-				t.Fatalf("%d messages were stored on one subject", stored)
+				t.Fatalf("%d messages were stored on one subject; want 1", stored)
 			}
 		}
 		if seen[refusalInFlight] == 0 || seen[refusalAmbiguous]+seen[refusalNotStored] > 0 {
@@ -161,7 +161,7 @@ func TestCluster(t *testing.T) {
 		t.Helper()
 		for slot, w := range winners {
 			if len(w) != 1 {
-				t.Errorf("%s: slot %d was won by %q", what, slot, w)
+				t.Errorf("%s: slot %d was won by %q; want exactly one winner", what, slot, w)
 			}
 		}
 	}

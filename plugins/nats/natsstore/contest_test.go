@@ -120,7 +120,7 @@ func (c contest) run(t *testing.T) result {
 	names := map[string]bool{}
 	for slot, w := range winners {
 		if len(w) != 1 {
-			t.Errorf("slot %d was won by %q", slot, w)
+			t.Errorf("slot %d was won by %q; want exactly one winner", slot, w)
 		}
 		for _, name := range w {
 			names[name] = true
@@ -136,7 +136,7 @@ func (c contest) run(t *testing.T) result {
 	for slot, w := range winners {
 		f := b.api.lastMessages(t.Context(), []lookup{{b.settings.layout.claims, b.settings.layout.slotSubject(eraOf(b), "j", noon+int64(slot))}})[0]
 		if f.err != nil || f.storedRecord == nil || len(w) == 0 || f.Instance != w[0] || tokens[int64(f.tok)] != 1 {
-			t.Fatalf("slot %d was won by %q; the store says %+v, %v", slot, w, f.storedRecord, f.err)
+			t.Fatalf("slot %d was won by %q; the stored record is %+v, %v; want one winner that matches the record", slot, w, f.storedRecord, f.err)
 		}
 	}
 	return r

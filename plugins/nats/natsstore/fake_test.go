@@ -204,12 +204,12 @@ func TestRefusedClaims(t *testing.T) {
 				t.Errorf("%+v, %v; want %+v, %v", a, err, c.want, c.class)
 			}
 			if c.class == store.ErrUnknown && !store.IsUnknown(err) {
-				t.Errorf("%v is also of another class", err)
+				t.Errorf("store.IsUnknown(%v) = false, want true", err)
 			}
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			if f.counts[0] != 1 {
-				t.Errorf("the claim was sent %d times", f.counts[0])
+				t.Errorf("the claim was sent %d times; want 1", f.counts[0])
 			}
 		})
 	}

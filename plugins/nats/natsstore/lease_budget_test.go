@@ -50,7 +50,7 @@ func TestLeaseBudget(t *testing.T) {
 	for range 9 {
 		writes = append(writes, many(bare.write))
 	}
-	t.Logf("claims/s to the library that only makes the two writes: %.2f (%.0f a second); the library that also reads reaches %.2f of that",
+	t.Logf("claims/s relative to the library that only makes the two writes: %.2f (%.0f a second); the library that also reads reaches %.2f of that",
 		budget.Median(rates)/budget.Median(writes), budget.Median(writes), budget.Median(bareRates)/budget.Median(writes))
 	for range 2 { // the first fills the histories
 		runs = append(runs, wholeRuns(t, plugin, callers))

@@ -142,7 +142,7 @@ func TestLeaseInACluster(t *testing.T) {
 	t.Logf("the majority recovered after %v", time.Since(start).Round(time.Millisecond))
 	beat := store.HeartbeatRequest{Job: "held", Slot: q.Slot, Token: held.Token, Lease: 10 * time.Minute}
 	if r, err := backends[cut].Heartbeat(t.Context(), beat); err == nil {
-		t.Errorf("one server of three renewed a lease: %+v", r)
+		t.Errorf("a server that is disconnected from the majority renewed a lease: %+v", r)
 	}
 	var renewed store.HeartbeatAnswer
 	attempts := 0
@@ -155,7 +155,7 @@ func TestLeaseInACluster(t *testing.T) {
 		t.Error("the majority did not renew an active lease")
 	}
 	if n := won("cut", cut); n > 0 {
-		t.Errorf("one server of three granted %d runs", n)
+		t.Errorf("a server that is disconnected from the majority granted %d runs", n)
 	}
 	w.setPartitioned(cut, false)
 	small.Wait()
@@ -177,7 +177,7 @@ func TestLeaseInACluster(t *testing.T) {
 			return err
 		})
 		if len(instances) != 1 || len(h.Attempts) != 1 || h.Attempts[0].Instance != fmt.Sprint(instances[0]) {
-			t.Errorf("%s: granted to %v; the store says %+v", job, instances, h.Attempts)
+			t.Errorf("%s: granted to %v; the history is %+v; want one winner that matches the history", job, instances, h.Attempts)
 		}
 	}
 }

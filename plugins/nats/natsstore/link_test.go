@@ -65,7 +65,7 @@ func TestConnectionLimit(t *testing.T) {
 	}
 	defer only.Close()
 	if _, err := tryOpen(t, map[string]any{"url": s.ClientURL(), "namespace": freshNamespace()}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the connection limit ") {
-		t.Errorf("a start on a server that has no connection left: %v", err)
+		t.Errorf("starting on a server at its connection limit returned %v; want ErrNotApplied that names the limit", err)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestLostAnswer(t *testing.T) {
 			first := mustClaim(t, beside, q, store.VerdictWon)
 			again := mustClaim(t, b, q, store.VerdictWon)
 			if again != first || again.Token != history(t, b, "j")[0].Token {
-				t.Errorf("the same claim is answered %+v and %+v", first, again)
+				t.Errorf("the same claim returned %+v, then %+v; want equal answers with the stored token", first, again)
 			}
 			mustFinish(t, b, finishOf(q, again.Token, store.OutcomeSuccess), true)
 		})
@@ -252,7 +252,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 		}
 	}
 	if unsent == 0 {
-		t.Error("all was sent; the server read it, or the kernel has larger buffers")
+		t.Error("every request was sent; either the server kept reading, or the kernel's buffers are larger than the test assumes")
 	}
 }
 

@@ -36,7 +36,7 @@ var notWalked = map[model.Fault]string{
 // TestWalkFindsFaults checks that the walk of TestAgainstModel can fail.
 func TestWalkFindsFaults(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long: walks until each fault was found")
+		t.Skip("skipping in -short mode: sends random requests until each injected fault is detected")
 	}
 	modelwalk.DetectFaults(t, modelwalk.Suite{Seeds: 20, Steps: 150, New: newWalk}, store.KindClaimOnly, notWalked)
 }

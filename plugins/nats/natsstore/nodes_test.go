@@ -94,7 +94,7 @@ func TestOneWinnerThroughLostNodes(t *testing.T) {
 			n.kill(third)
 			for slot := range int64(5) {
 				if a, err := b.Claim(t.Context(), claimOf("one node is left", noon+slot)); err == nil {
-					t.Errorf("one of three nodes is left, and a claim is answered %v", a.Verdict)
+					t.Errorf("with only one of three nodes running, a claim returned %v; want an error", a.Verdict)
 				}
 			}
 			n.start(second)

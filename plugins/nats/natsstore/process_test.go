@@ -167,7 +167,7 @@ func (c *child) line() string {
 		}
 		return line
 	case <-time.After(3 * time.Minute):
-		c.t.Fatal("child is silent for three minutes")
+		c.t.Fatal("the child process printed nothing for three minutes")
 		return ""
 	}
 }

@@ -111,7 +111,7 @@ func TestRemoveKeepsOtherStreams(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	if _, err := js.Stream(t.Context(), claims); err != nil {
-		t.Errorf("the stream of another program: %v", err)
+		t.Errorf("another program's stream must still exist: %v", err)
 	}
 }
 
@@ -137,7 +137,7 @@ func TestAccountFillsUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	if w := said(); !strings.Contains(w, "of the 1000000 bytes") {
-		t.Errorf("an account that is nearly full: %s", w)
+		t.Errorf("want a warning that the account is nearly full, got: %s", w)
 	}
 }
 

@@ -106,7 +106,7 @@ func checkRecordSurvives(t *testing.T, image string, window time.Duration) bool 
 	}
 	for i, r := range results {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictFinished || r.Answer.Status != store.StatusRunning {
-			t.Fatalf("a slot that was granted before the restart: %+v: %+v", others[i], r)
+			t.Fatalf("claim of a slot that was granted before the restart: %+v: %+v; want verdict finished with status running", others[i], r)
 		}
 	}
 	await.Within(t, "the claims stream has forgotten", window+time.Minute, func() bool {

@@ -72,7 +72,7 @@ func TestBadOptions(t *testing.T) {
 	}
 }
 
-// An URL may hold a password, so errors must not repeat it.
+// A URL may hold a password, so errors must not repeat it.
 func TestURLIsNotRepeated(t *testing.T) {
 	for _, url := range []string{"http://u:secret@host", "nats://u:secret%zz@host", "nats://u:secret@:4222", "nats://u:secret@host/x", "secret://"} {
 		_, err := tryOpen(t, map[string]any{"url": url})
@@ -160,7 +160,7 @@ func TestAccountLimits(t *testing.T) {
 		won = append(won, q)
 	}
 	if len(won) == 0 || len(won) == 200 {
-		t.Fatalf("%d claims were won before the store was full", len(won))
+		t.Fatalf("%d of 200 claims were won; want the store to fill up after some of them", len(won))
 	}
 	for _, q := range won {
 		mustClaim(t, b, q, store.VerdictWon) // again
@@ -264,7 +264,7 @@ func TestStreamsOfOthers(t *testing.T) {
 			}
 			if kind == "history" {
 				if got := streamState(t, js, strings.Replace(name, "history", "claims", 1)); !strings.Contains(got, "not found") {
-					t.Errorf("a claims stream was made, though the start failed: %s", got)
+					t.Errorf("a claims stream was created although startup failed: %s", got)
 				}
 			}
 		}

@@ -65,12 +65,12 @@ func TestStreamsRemoved(t *testing.T) {
 		// b still uses the old era, and must not be granted an old token.
 		_, err := b.Claim(t.Context(), claimOf("j", noon+1))
 		if !errors.Is(err, store.ErrNotApplied) {
-			t.Errorf("%s: a claim of an instance that noticed nothing: %v", name, err)
+			t.Errorf("%s: a claim by an instance that has not noticed the loss of the stream returned %v; want ErrNotApplied", name, err)
 		}
 		mustClaim(t, b, claimOf("j", noon), store.VerdictFinished)
 		w = mustClaim(t, b, claimOf("j", noon+1), store.VerdictWon)
 		if w.Token <= last.Token {
-			t.Errorf("%s: token %d after %d, by the other instance", name, w.Token, last.Token)
+			t.Errorf("%s: the other instance got token %d; want more than %d", name, w.Token, last.Token)
 		}
 		last = w
 	}

@@ -71,7 +71,7 @@ func TestHistorySize(t *testing.T) {
 	newest(25)
 	kept(25)
 	if h := history(t, b, "quiet"); len(h) != 1 {
-		t.Errorf("the quiet job has %+v", h)
+		t.Errorf("the history of job quiet is %+v; want 1 attempt", h)
 	}
 	// Trimming the history must not make a slot claimable again.
 	for slot := range next {

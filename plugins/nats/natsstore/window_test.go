@@ -52,7 +52,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 	}
 	for i, r := range refused {
 		if r.Err != nil || r.Answer.Verdict != store.VerdictFinished {
-			t.Errorf("before the window ends, slot %d: %+v", i, r)
+			t.Errorf("before the window ends, a claim of slot %d returned %+v; want verdict finished", i, r)
 		}
 	}
 	if err != nil || again != w {
@@ -68,7 +68,7 @@ func windowEdges(t *testing.T, window time.Duration) bool {
 	})
 	passed := time.Since(called)
 	if passed < window {
-		t.Errorf("forgotten after %v; the window is %v", passed, window)
+		t.Errorf("the store forgot the slot after %v, before its memory window of %v ended", passed, window)
 	}
 	if second.Token <= w.Token {
 		t.Errorf("token %d after %d", second.Token, w.Token)

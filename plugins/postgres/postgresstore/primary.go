@@ -101,7 +101,8 @@ func guardHosts(ctx context.Context, set settings, log *slog.Logger) (*primaryGu
 	return g, g.checkHosts(ctx, set)
 }
 
-// warnings reports whether the guard lacks the system identifier. The receiver may be nil.
+// warnings returns a warning if the role cannot read the server's system identifier, which the
+// guard needs to recognize unrelated servers. The receiver may be nil.
 func (g *primaryGuard) warnings() []string {
 	if g == nil {
 		return nil

@@ -31,7 +31,8 @@ type finishBatch struct {
 	qs []store.FinishRequest
 }
 
-// plain returns the indexes of the finishes for finish_v5.
+// plain returns the indexes of the finishes that the SQL function finish_v5 can handle. It excludes
+// released runs.
 func (f finishBatch) plain() []int {
 	return selectPlain(f.b, f.qs, func(q *store.FinishRequest) string { return q.Job }, func(q *store.FinishRequest) bool { return q.Outcome != store.OutcomeReleased })
 }

@@ -36,7 +36,7 @@ func parseAttempts(slot int64, lines string) ([]store.Attempt, error) {
 	return all, nil
 }
 
-// execution reads the words of an attempt's line from "started" on into a.
+// execution decodes into a the fields of a stored attempt that start with its start time.
 func (d *decoder) execution(a *store.Attempt) {
 	a.StartedAt, a.Instance = d.number(), d.name()
 	if err := a.Reason.UnmarshalText([]byte(d.text())); err != nil {

@@ -173,7 +173,8 @@ func readReply(c *call, cmd *redis.Cmd) reply {
 	return reply{items: list}
 }
 
-// appendWords returns a reply that holds words followed by the words of v.
+// appendWords appends the strings in the Redis response v to words and returns them as a reply. A
+// response that is a single string is split at spaces.
 func appendWords(words []string, v any) reply {
 	switch v := v.(type) {
 	case string:

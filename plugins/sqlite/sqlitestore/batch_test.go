@@ -96,7 +96,8 @@ func TestCommitFails(t *testing.T) {
 	b := open(t, testSettings(t))
 	var refuse atomic.Int32
 	err := b.write.conn.Raw(func(c any) error {
-		// The drivers' hooks differ in their integer type.
+		// Use reflection, because the commit hooks of the two SQLite drivers return different
+		// integer types.
 		register := reflect.ValueOf(c).MethodByName("RegisterCommitHook")
 		hook := register.Type().In(0)
 		register.Call([]reflect.Value{reflect.MakeFunc(hook, func([]reflect.Value) []reflect.Value {

@@ -29,5 +29,5 @@ func newGuard(string) (guard, error) {
 // newGuardIfOpen returns nil, because this system does not show whether the file is open.
 func newGuardIfOpen(string) (guard, error) { return nil, nil }
 
-// checkOneLibrary returns nil for the same reason.
+// checkOneLibrary returns nil, because this system does not show whether the file is open.
 func checkOneLibrary(string) error { return nil }

@@ -20,7 +20,7 @@ func TestAgainstModel(t *testing.T) {
 // TestWalkFindsFaults checks that the walk of TestAgainstModel can fail.
 func TestWalkFindsFaults(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long: walks until each fault was found")
+		t.Skip("skipping in -short mode: sends random requests until each injected fault is detected")
 	}
 	modelwalk.DetectFaults(t, modelwalk.Suite{Seeds: 60, Steps: 300, New: newWalk}, store.KindLease, nil)
 }

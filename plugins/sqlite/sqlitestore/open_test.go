@@ -116,7 +116,7 @@ func TestLinks(t *testing.T) {
 	}
 	d := open(t, set).description
 	if !slices.ContainsFunc(d.Warnings, func(w string) bool { return strings.Contains(w, "2 names") }) {
-		t.Errorf("warnings %q don't name the second name", d.Warnings)
+		t.Errorf("warnings %q do not mention that the file has 2 names", d.Warnings)
 	}
 	// The file is open under its first name, so the second name has no -wal or -shm file.
 	err := tryOpen(t, settings{path: second, namespace: set.namespace, busy: 100 * time.Millisecond})
@@ -159,7 +159,7 @@ func TestFileSystems(t *testing.T) {
 		t.Errorf("NFS: got %v; want it refused", err)
 	}
 	if _, err := os.Stat(set.path); err == nil {
-		t.Error("a file was made on NFS")
+		t.Error("a file was created on NFS")
 	}
 	for want, kind := range map[string]filesystem{
 		"restart of the machine empties": {"tmpfs", fitVolatile},

@@ -98,7 +98,7 @@ func TestHistorySizes(t *testing.T) {
 	}
 	claim(runs, 1, 2)
 	if h := history(t, b, "j"); len(h) != 2 || h[0].Slot != noon+int64(runs) {
-		t.Errorf("after a claim with history size 2: %d attempts", len(h))
+		t.Errorf("after a claim with history size 2: %d attempts; want the newest 2", len(h))
 	}
 	checkFile(t, c.db)
 }
@@ -187,7 +187,7 @@ func TestLongReader(t *testing.T) {
 		round()
 	}
 	if m := query[int](t, reader, "SELECT count(*) FROM anarchon_attempt"); m != n {
-		t.Errorf("the reader saw %d attempts, then %d", n, m)
+		t.Errorf("the reader saw %d attempts, then %d; want an unchanged snapshot", n, m)
 	}
 	mustExec(t, reader, "COMMIT")
 	round() // its commit copies the log into the file
@@ -197,7 +197,7 @@ func TestLongReader(t *testing.T) {
 	}
 }
 
-// spread claims many jobs, whose rows lie on many pages.
+// spread claims enough jobs that their rows span many database pages.
 func spread(slot int64) []store.ClaimRequest {
 	var qs []store.ClaimRequest
 	for i := range 64 {

@@ -223,7 +223,7 @@ func TestCloseWaits(t *testing.T) {
 		t.Error(err)
 	}
 	if err := New(testEnv(t)).Close(context.Background()); err != nil {
-		t.Errorf("close of what was never configured: %v", err)
+		t.Errorf("Close of a backend that was never configured: %v", err)
 	}
 }
 
@@ -247,7 +247,7 @@ func TestRestoredBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(set.path + "-wal"); err == nil {
-		t.Error("a -wal is left after the last one closed the file")
+		t.Error("the -wal file remains after the last backend closed the database")
 	}
 	if err := os.Rename(backup, set.path); err != nil {
 		t.Fatal(err)
