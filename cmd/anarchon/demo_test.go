@@ -44,7 +44,7 @@ func TestDemoScheduleAllowsTakeover(t *testing.T) {
 			t.Errorf("at second %d the first slot is due in %v", second, until)
 		}
 		if left := jobs[i].Every - killAfter - demoLease; left < 30*time.Second {
-			t.Errorf("the next slot comes %v after the takeover", left)
+			t.Errorf("the next slot comes %v after the takeover; want at least 30s", left)
 		}
 	}
 	if shown := firstSlotDelay + killAfter + demoLease + 2*demoHeartbeat; minDemoLength < shown {

@@ -44,7 +44,7 @@ func TestShownCodeIsTheFile(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "copy the code that documents show into them")
+var update = flag.Bool("update", false, "update the code excerpts in the docs from their source files")
 
 // replaceBlock replaces the content of block b in the document at path with text.
 func replaceBlock(path string, b block, text string) error {

@@ -82,7 +82,7 @@ func TestBudgetOfVerbs(t *testing.T) {
 		for _, verb := range []string{"claim", "refused claim", "heartbeat", "finish"} {
 			was, is, mixed := budget.Median(taken[0][verb]), budget.Median(taken[1][verb]), budget.Median(taken[2][verb])
 			budget.Row(t, "postgres", fmt.Sprintf("server's processor for a %s in a batch of %d, against the first release", verb, size), is/was, "×", budget.AtMost(1.05),
-				fmt.Sprintf("%.1f µs; the first release %.1f µs, and on today's schema %.1f µs", is, was, mixed))
+				fmt.Sprintf("current plugin %.1f µs; first release %.1f µs on its own schema and %.1f µs on the current schema", is, was, mixed))
 		}
 	}
 }
