@@ -67,7 +67,7 @@ func TestPageSQL(t *testing.T) {
 	}
 	run(1)
 	if len(history(t, owner, "reports/old")) != 0 || len(history(t, owner, "reports/new")) != 1 {
-		t.Error("the job that was to be forgotten is there, or the other is not")
+		t.Error("the documented SQL must delete the history of reports/old and keep that of reports/new")
 	}
 	if n := get[int](a, "SELECT count(*) FROM job WHERE name = 'reports/old'"); n != 0 {
 		t.Error("the job's row is still there")
