@@ -12,9 +12,9 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// absurd is an instance whose store returns extreme values: each number is at a limit of its type
+// extremeInstance is an instance whose store returns extreme values: each number is at a limit of its type
 // or of the protocol.
-type absurd struct {
+type extremeInstance struct {
 	instant
 	m       *machine
 	rand    *rand.Rand
@@ -24,30 +24,30 @@ type absurd struct {
 	turned  chan struct{}           // signalled after a turn, without blocking
 }
 
-func oneNumber(r *rand.Rand) int64 {
+func extremeNumber(r *rand.Rand) int64 {
 	return oneOf(r, math.MinInt64, math.MinInt64+1, -1, 0, 0, 1, 2, 1000, math.MaxInt32, 1<<30, store.MinSlot-1, store.MinSlot, store.MaxSlot, store.MaxSlot+1,
 		int64(30*time.Second), int64(store.MaxLease), math.MaxInt64/2, math.MaxInt64-1, math.MaxInt64)
 }
 
-func (a *absurd) number() int64 { return oneNumber(a.rand) }
+func (a *extremeInstance) number() int64 { return extremeNumber(a.rand) }
 
 // slot returns a slot for a response, usually one that the instance knows.
-func (a *absurd) slot() int64 {
+func (a *extremeInstance) slot() int64 {
 	if a.rand.IntN(4) == 0 {
 		return a.number()
 	}
 	return floorDiv(a.ms(), 10_000)*10_000 + 10_000*int64(a.rand.IntN(5)-2)
 }
 
-func (a *absurd) err() error {
+func (a *extremeInstance) err() error {
 	if a.rand.IntN(4) > 0 {
 		return nil
 	}
-	return oneOf(a.rand, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown, errors.New("of no class"))
+	return oneOf(a.rand, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown, errors.New("unclassified error"))
 }
 
 // do responds to an action of the machine in the next millisecond.
-func (a *absurd) do(act action) {
+func (a *extremeInstance) do(act action) {
 	answer := func(f func()) {
 		a.calls++
 		a.pending = append(a.pending, f)
@@ -102,7 +102,7 @@ func (a *absurd) do(act action) {
 
 // live runs the instance for the given time. Each millisecond in which it does not sleep is one
 // turn.
-func (a *absurd) live(d time.Duration) error {
+func (a *extremeInstance) live(d time.Duration) error {
 	for end := a.mono + int64(d); a.mono < end; {
 		pending := a.pending
 		a.pending = nil
@@ -119,13 +119,13 @@ func (a *absurd) live(d time.Duration) error {
 			a.do(act)
 		}
 		for _, j := range a.m.jobs {
-			if err := sane(j); err != nil {
+			if err := checkJobBounds(j); err != nil {
 				return err
 			}
 		}
 		sleep := a.m.nextTimeout(a.instant)
 		if sleep < 0 || sleep > maxSleep {
-			return fmt.Errorf("the machine wants to sleep %v", sleep)
+			return fmt.Errorf("the machine requested an out-of-range sleep of %v", sleep)
 		}
 		if len(a.pending) > 0 {
 			sleep = 0
@@ -140,16 +140,16 @@ func (a *absurd) live(d time.Duration) error {
 	return nil
 }
 
-func sane(j *job) error {
+func checkJobBounds(j *job) error {
 	if len(j.runStates()) > maxWatchedRuns+100 {
-		return fmt.Errorf("job %s has %d runs", j.spec.Name, len(j.runStates()))
+		return fmt.Errorf("job %s tracks too many runs: %d", j.spec.Name, len(j.runStates()))
 	}
 	if j.newestGranted != noSlot && !isSlot(j.newestGranted) {
-		return fmt.Errorf("job %s takes %d for a slot that was granted", j.spec.Name, j.newestGranted)
+		return fmt.Errorf("job %s records %d as its newest granted slot, which is not a valid slot", j.spec.Name, j.newestGranted)
 	}
 	for _, p := range j.runStates() {
 		if slot := p.base().slot; !isSlot(slot) {
-			return fmt.Errorf("job %s has a run of %d", j.spec.Name, slot)
+			return fmt.Errorf("job %s tracks a run with the invalid slot %d", j.spec.Name, slot)
 		}
 	}
 	return nil
@@ -163,7 +163,7 @@ func TestAbsurdAnswers(t *testing.T) {
 		seeds = 4
 	}
 	for seed := range seeds {
-		a := &absurd{instant: instant{wall: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano(), mono: int64(time.Hour)}, rand: rand.New(rand.NewPCG(seed, 1)), replies: make(map[*triggerRequest]int), turned: make(chan struct{}, 1)}
+		a := &extremeInstance{instant: instant{wall: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano(), mono: int64(time.Hour)}, rand: rand.New(rand.NewPCG(seed, 1)), replies: make(map[*triggerRequest]int), turned: make(chan struct{}, 1)}
 		kind := store.KindLease
 		if seed%4 == 3 {
 			kind = store.KindClaimOnly
@@ -189,7 +189,7 @@ func TestAbsurdAnswers(t *testing.T) {
 				living = false
 			case <-a.turned:
 			case <-time.After(time.Minute):
-				t.Fatalf("seed %d: a turn does not end", seed)
+				t.Fatalf("seed %d: the event loop never becomes idle", seed)
 			}
 		}
 		// The machine may be a standby for 1000 runs of each job and claim each one every 250 ms.
@@ -206,11 +206,11 @@ func TestAbsurdAnswers(t *testing.T) {
 			}
 		}
 		if open > 10 || len(a.replies) == 0 {
-			t.Errorf("seed %d: %d clicks of %d have no answer", seed, open, len(a.replies))
+			t.Errorf("seed %d: %d of %d trigger requests got no reply", seed, open, len(a.replies))
 		}
 		for _, j := range a.m.jobs {
 			if j.slot == noSlot || elapsed(j.slot, a.ms()) > 10*time.Second {
-				t.Errorf("seed %d: after %v job %s plans %s next", seed, lives, j.spec.Name, slotText(j.slot))
+				t.Errorf("seed %d: after %v, job %s has the wrong next slot %s", seed, lives, j.spec.Name, slotText(j.slot))
 			}
 		}
 	}
@@ -220,17 +220,17 @@ func TestAbsurdAnswers(t *testing.T) {
 // VerdictEarly with a zero duration.
 func TestEarlyIsNoTightLoop(t *testing.T) {
 	for _, by := range []time.Duration{math.MinInt64, -1, 0, 1} {
-		m, c := claiming(t)
+		m, c := machineWithClaim(t)
 		now := c.sent
 		m.claimAnswered(now, c, store.ClaimAnswer{Verdict: store.VerdictEarly, By: by}, nil)
 		if m.tick(now); m.nextTimeout(now) < 100*time.Millisecond {
-			t.Errorf("early by %v: it wakes after %v", by, m.nextTimeout(now))
+			t.Errorf("after a claim was early by %v, the machine wakes after %v", by, m.nextTimeout(now))
 		}
 	}
 }
 
-// claiming returns a machine with a claim in flight.
-func claiming(t *testing.T) (*machine, *claim) {
+// machineWithClaim returns a machine with a claim in flight.
+func machineWithClaim(t *testing.T) (*machine, *claim) {
 	t.Helper()
 	m := newMachine(machineConfig{instance: "A", kind: store.KindClaimOnly, rand: rand.New(rand.NewPCG(1, 2)), newID: store.NewClaimID})
 	j, _, err := Job{Name: "a", Schedule: Every(time.Hour), Timing: Timing{Jitter: Disabled}, Handler: func(context.Context, Run) error { return nil }}.

@@ -62,20 +62,20 @@ func runTogether(t *testing.T, on store.Store) {
 	}
 	for i := range attempts {
 		if sum := attempts[i].Load(); sum != 1 {
-			t.Fatalf("the numbers of job %d's attempts add up to %d; want the first alone", i, sum)
+			t.Fatalf("the attempt numbers of job %d add up to %d; want only attempt 1", i, sum)
 		}
 	}
 }
 
 func TestBatches(t *testing.T) {
 	for name, alter := range map[string]func(claimResults) claimResults{
-		"answers":          nil,
-		"loses one":        func(r claimResults) claimResults { r[3].Err = errors.New("lost"); return r },
-		"answers too few":  func(r claimResults) claimResults { return r[1:] },
-		"answers too many": func(r claimResults) claimResults { return append(r, r...) },
-		"answers too late": func(r claimResults) claimResults { time.Sleep(4 * time.Minute); return r },
-		"panics":           func(claimResults) claimResults { panic("no") },
-		"leaves":           func(claimResults) claimResults { runtime.Goexit(); return nil },
+		"answers":           nil,
+		"loses one":         func(r claimResults) claimResults { r[3].Err = errors.New("lost"); return r },
+		"too few results":   func(r claimResults) claimResults { return r[1:] },
+		"too many results":  func(r claimResults) claimResults { return append(r, r...) },
+		"responds too late": func(r claimResults) claimResults { time.Sleep(4 * time.Minute); return r },
+		"panics":            func(claimResults) claimResults { panic("no") },
+		"leaves":            func(claimResults) claimResults { runtime.Goexit(); return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

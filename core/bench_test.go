@@ -71,7 +71,7 @@ func BenchmarkTick(b *testing.B) {
 
 // BenchmarkHeartbeat measures sending a heartbeat and handling its response.
 func BenchmarkHeartbeat(b *testing.B) {
-	renew := renewing(b)
+	renew := heartbeatStep(b)
 	b.ReportAllocs()
 	defer reportCPU(b)()
 	for b.Loop() {
@@ -79,9 +79,9 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 }
 
-// renewing returns a function that advances to a run's next heartbeat, sends it, and responds to
+// heartbeatStep returns a function that advances to a run's next heartbeat, sends it, and responds to
 // it.
-func renewing(tb testing.TB) func() {
+func heartbeatStep(tb testing.TB) func() {
 	m, now := benchMachine(tb, 1)
 	r, now := benchGrant(tb, m, now)
 	m.slots.Remove(r.job) // keep the job's later slots out of the measurement
@@ -101,7 +101,7 @@ func renewing(tb testing.TB) func() {
 func BenchmarkReschedule(b *testing.B) {
 	for _, jobs := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint("jobs=", jobs), func(b *testing.B) {
-			plan := rescheduling(b, jobs)
+			plan := rescheduleStep(b, jobs)
 			b.ReportAllocs()
 			defer reportCPU(b)()
 			for b.Loop() {
@@ -111,9 +111,9 @@ func BenchmarkReschedule(b *testing.B) {
 	}
 }
 
-// rescheduling returns a function that reschedules the job that is due next. The instance already
+// rescheduleStep returns a function that reschedules the job that is due next. The instance already
 // tracks that slot, so no claim is included in the measurement.
-func rescheduling(tb testing.TB, jobs int) func() {
+func rescheduleStep(tb testing.TB, jobs int) func() {
 	m, now := benchMachine(tb, jobs)
 	known := &standby{}
 	parts := []runState{known}
@@ -174,7 +174,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 		m.heartbeatAnswered(now, r, store.HeartbeatAnswer{Renewed: true}, nil)
 	}
 	if n := testing.AllocsPerRun(1000, beat); n != 0 {
-		t.Errorf("%v allocations for a heartbeat", n)
+		t.Errorf("a heartbeat makes %v allocations, more than its budget", n)
 	}
 
 	j := r.job
@@ -187,7 +187,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 	}
 	now.wall = msToWall(j.slot) + int64(3*time.Second)
 	if n := testing.AllocsPerRun(1000, reschedule); n != 0 {
-		t.Errorf("%v allocations to plan a slot", n)
+		t.Errorf("scheduling a slot makes %v allocations, more than its budget", n)
 	}
 }
 

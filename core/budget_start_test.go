@@ -15,17 +15,17 @@ import (
 	"github.com/anarchon-go/anarchon/internal/budget"
 )
 
-// obliging is a store that grants and records everything without delay.
-type obliging struct {
+// grantingStore is a store that grants and records everything without delay.
+type grantingStore struct {
 	store.Store
 	token atomic.Int64
 }
 
-func (o *obliging) Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error) {
+func (o *grantingStore) Claim(context.Context, store.ClaimRequest) (store.ClaimAnswer, error) {
 	return store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(o.token.Add(1)), Left: 30 * time.Second}, nil
 }
 
-func (*obliging) Finish(context.Context, store.FinishRequest) (store.FinishAnswer, error) {
+func (*grantingStore) Finish(context.Context, store.FinishRequest) (store.FinishAnswer, error) {
 	return store.FinishAnswer{Recorded: true}, nil
 }
 
@@ -63,7 +63,7 @@ func (b *burst) over() float64 {
 // held 100,000 jobs behaves differently.
 func TestBudgetStartPrecision(t *testing.T) {
 	budget.Only(t)
-	s, err := New(&obliging{Store: model.New(model.Options{})}, Options{Logger: slog.New(slog.DiscardHandler)})
+	s, err := New(&grantingStore{Store: model.New(model.Options{})}, Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ func leastCPU(t *testing.T, calls int, f func()) (ns float64) {
 		rounds = append(rounds, float64(cpuTime()-before)/float64(calls))
 	}
 	if ns = budget.Least(rounds); ns == 0 {
-		t.Skip("no processor times on this system")
+		t.Skip("CPU time is not available on this system")
 	}
 	return ns
 }
@@ -31,7 +31,7 @@ func leastCPU(t *testing.T, calls int, f func()) (ns float64) {
 func TestBudgetMachine(t *testing.T) {
 	budget.Only(t)
 	row := func(what string, most float64, calls int, f func()) {
-		budget.Row(t, "core", what, leastCPU(t, calls, f), "ns", budget.AtMost(most), "processor time, the least in 8 s, no allocation")
+		budget.Row(t, "core", what, leastCPU(t, calls, f), "ns", budget.AtMost(most), "CPU time, minimum over 8 s, no allocation")
 		if n := testing.AllocsPerRun(1000, f); n != 0 {
 			t.Errorf("%s allocates %v times; it must not", what, n)
 		}
@@ -41,9 +41,9 @@ func TestBudgetMachine(t *testing.T) {
 		m.tick(now)
 		m.nextTimeout(now)
 	})
-	row("machine step, a heartbeat due, sent and answered", 80, 200_000, renewing(t))
+	row("machine step, a heartbeat due, sent and answered", 80, 200_000, heartbeatStep(t))
 	for _, jobs := range []int{1000, 100_000} {
-		row(fmt.Sprintf("reschedule, one of %d jobs", jobs), 500, 200_000, rescheduling(t, jobs))
+		row(fmt.Sprintf("reschedule, one of %d jobs", jobs), 500, 200_000, rescheduleStep(t, jobs))
 	}
 }
 
@@ -59,6 +59,6 @@ func TestBudgetHundredThousandJobs(t *testing.T) {
 	many.stop()
 	budget.Row(t, "core", "100 000 jobs: heap", float64(many.heap)/(1<<20), "MB", budget.AtMost(30), fmt.Sprintf("%d bytes per job", many.heap/manyJobs))
 	budget.Row(t, "core", "100 000 jobs: goroutines while they wait", float64(many.goroutines), "", budget.AtMost(10), "of the scheduler itself")
-	budget.Row(t, "core", "100 000 jobs: to add all", many.added.Seconds(), "s", budget.AtMost(1), "processor time, with the first sweep")
+	budget.Row(t, "core", "100 000 jobs: to add all", many.added.Seconds(), "s", budget.AtMost(1), "CPU time, including the first sweep")
 	budget.Row(t, "core", "100 000 jobs: idle", share, "% CPU", budget.AtMost(1), fmt.Sprintf("over %v", idle))
 }

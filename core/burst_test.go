@@ -15,8 +15,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// moody is a store whose behaviour for a claim is selected by the job's name.
-type moody struct {
+// perJobStore is a store whose behaviour for a claim is selected by the job's name.
+type perJobStore struct {
 	store.Store
 	mu   sync.Mutex // serializes the claims that must block each other
 	over chan struct{}
@@ -24,7 +24,7 @@ type moody struct {
 
 var moods = []string{"well", "locked", "slow", "refused", "panics", "leaves", "hangs", "sticks"}
 
-func (m *moody) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+func (m *perJobStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	var mood string
 	fmt.Sscan(req.Job, &mood)
 	switch mood {
@@ -55,7 +55,7 @@ func (m *moody) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimA
 // must end in time and leak only the goroutines that the store blocks.
 func TestBurstOnAMisbehavingStore(t *testing.T) {
 	const each = 40
-	st := &moody{Store: coretest.NewStore(store.KindLease), over: make(chan struct{})}
+	st := &perJobStore{Store: coretest.NewStore(store.KindLease), over: make(chan struct{})}
 	s, err := core.New(st, core.Options{Logger: discard})
 	if err != nil {
 		t.Fatal(err)
@@ -90,8 +90,8 @@ func TestBurstOnAMisbehavingStore(t *testing.T) {
 			t.Error(err)
 		}
 	case <-time.After(30 * time.Second):
-		t.Fatal("the stop does not end")
+		t.Fatal("the scheduler did not stop")
 	}
 	close(st.over)
-	noneLeft(t)
+	waitForNoGoroutines(t)
 }

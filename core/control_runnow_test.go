@@ -13,8 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// clicked is a RunNow request and its result.
-type clicked struct {
+// runNowResult is a RunNow request and its result.
+type runNowResult struct {
 	slot int64
 	err  error
 }
@@ -31,7 +31,7 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 			job := core.Job{Name: "job", Schedule: core.Every(20 * time.Second), Timing: core.Timing{Lease: 6 * time.Second}, Handler: w.working(3 * time.Second)}
 			all := []*instance{w.start(core.Options{MaxRuns: 1}, job), w.start(core.Options{}, job), w.start(core.Options{}, job)}
 			const clicks = 40
-			answers := make(chan clicked, clicks)
+			answers := make(chan runNowResult, clicks)
 			var slots []int64
 			for range clicks {
 				time.Sleep(time.Duration(rng.IntN(8000)) * time.Millisecond)
@@ -45,7 +45,7 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 				go func() {
 					ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 					defer cancel()
-					answers <- clicked{slot, in.RunNow(ctx, "job", slot, kim)}
+					answers <- runNowResult{slot, in.RunNow(ctx, "job", slot, kim)}
 				}()
 			}
 			for _, in := range all {
@@ -60,7 +60,7 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 			for _, r := range w.ran() {
 				a := attempt{r.Slot, r.Attempt}
 				if begun[a] {
-					t.Errorf("seed %d: %+v began twice", seed, a)
+					t.Errorf("seed %d: run %+v started twice", seed, a)
 				}
 				begun[a], has[r.Slot] = true, true
 			}
@@ -71,7 +71,7 @@ func TestRunNowResultsMatchTheStore(t *testing.T) {
 				granted[a.Slot] = true
 			}
 			maybe := map[int64]bool{} // slots for which RunNow returned success or an unknown outcome
-			var heard []clicked
+			var heard []runNowResult
 			for range clicks {
 				c := <-answers
 				heard = append(heard, c)

@@ -15,8 +15,8 @@ import (
 
 var kim = core.By{Who: "kim", Why: "to see"}
 
-// refused checks that err matches the given class and contains the given texts.
-func refused(t *testing.T, err, class error, says ...string) {
+// wantError checks that err matches the given class and contains the given texts.
+func wantError(t *testing.T, err, class error, says ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
 		t.Errorf("%v is no %v", err, class)
@@ -24,7 +24,7 @@ func refused(t *testing.T, err, class error, says ...string) {
 	}
 	for _, text := range says {
 		if !strings.Contains(err.Error(), text) {
-			t.Errorf("%q does not say %q", err, text)
+			t.Errorf("error %q does not contain %q", err, text)
 		}
 	}
 }
@@ -83,27 +83,27 @@ func TestRunNowIsRefused(t *testing.T) {
 		job := hourly(w.working(time.Minute))
 		a, b := w.start(core.Options{Instance: "a", MaxRuns: 1}, job, named(job, "other")), w.start(core.Options{Instance: "b"}, job)
 		at(10 * time.Minute)
-		refused(t, b.RunNow(t.Context(), "other", 0, kim), core.ErrUnknownJob, `job "other"`)
-		refused(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "by is empty")
-		refused(t, b.RunNow(t.Context(), "job", 1<<60, kim), store.ErrInvalid, "slot")
-		refused(t, b.RunNow(t.Context(), "job", time.Now().Add(-time.Hour).UnixMilli(), kim), core.ErrRefused, "the request is 1h old", "send a new request")
-		refused(t, b.RunNow(t.Context(), "job", time.Now().Add(time.Hour).UnixMilli(), kim), core.ErrRefused, "ahead of the store's clock")
+		wantError(t, b.RunNow(t.Context(), "other", 0, kim), core.ErrUnknownJob, `job "other"`)
+		wantError(t, b.RunNow(t.Context(), "job", 0, core.By{}), store.ErrInvalid, "by is empty")
+		wantError(t, b.RunNow(t.Context(), "job", 1<<60, kim), store.ErrInvalid, "slot")
+		wantError(t, b.RunNow(t.Context(), "job", time.Now().Add(-time.Hour).UnixMilli(), kim), core.ErrRefused, "the request is 1h old", "send a new request")
+		wantError(t, b.RunNow(t.Context(), "job", time.Now().Add(time.Hour).UnixMilli(), kim), core.ErrRefused, "ahead of the store's clock")
 
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		time.Sleep(10 * time.Second)
-		refused(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, `the job is already running: "a, asked by kim: to see" holds slot 2000-01-01T00:10:00`, "of the lease left; wait for that run to end, or stop it")
-		refused(t, a.RunNow(t.Context(), "other", 0, kim), core.ErrRefused, "MaxRuns is 1")
+		wantError(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, `the job is already running: "a, asked by kim: to see" holds slot 2000-01-01T00:10:00`, "of the lease left; wait for that run to end, or stop it")
+		wantError(t, a.RunNow(t.Context(), "other", 0, kim), core.ErrRefused, "MaxRuns is 1")
 		before := time.Now().Add(-20 * time.Second).UnixMilli()
 		time.Sleep(time.Minute)
-		refused(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused, "a newer slot of the job has run since the request was made; send a new request")
+		wantError(t, b.RunNow(t.Context(), "job", before, kim), core.ErrRefused, "a newer slot of the job has run since the request was made; send a new request")
 
 		b.link.set(cut)
-		refused(t, b.RunNow(t.Context(), "job", 0, kim), store.ErrNotApplied, "cut")
+		wantError(t, b.RunNow(t.Context(), "job", 0, kim), store.ErrNotApplied, "cut")
 		b.link.set(whole)
 		at(30 * time.Minute)
 		b.stop()
 		<-b.err
-		refused(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrStopped)
+		wantError(t, b.RunNow(t.Context(), "job", 0, kim), core.ErrStopped)
 		if runs := w.ran(); len(runs) != 1 {
 			t.Errorf("%+v", runs)
 		}
@@ -131,8 +131,8 @@ func TestRunNowResponseLost(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		err := a.RunNow(ctx, "job", slot, kim)
-		refused(t, err, store.ErrUnknown, "may still start", "retry with the same slot")
-		refused(t, a.RunNow(t.Context(), "job", slot, kim), store.ErrUnknown)
+		wantError(t, err, store.ErrUnknown, "may still start", "retry with the same slot")
+		wantError(t, a.RunNow(t.Context(), "job", slot, kim), store.ErrUnknown)
 		a.link.set(whole)
 		ok(t, a.RunNow(t.Context(), "job", slot, kim))
 		time.Sleep(time.Minute)
@@ -154,7 +154,7 @@ func TestRunNowWithWrongClocks(t *testing.T) {
 			if err := a.RunNow(t.Context(), "job", 0, kim); by.Abs() < time.Minute {
 				ok(t, err)
 			} else {
-				refused(t, err, core.ErrRefused, "this instance's clock is 1h", "synchronize the clocks")
+				wantError(t, err, core.ErrRefused, "this instance's clock is 1h", "synchronize the clocks")
 			}
 			a.stop()
 			<-a.err
@@ -223,7 +223,7 @@ func TestRunNowBesideACrashedRun(t *testing.T) {
 		ok(t, other.Pause(t.Context(), "job", 0, kim))
 		runner.kill()
 		at(time.Hour + 5*time.Minute)
-		refused(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the run of slot 2000-01-01T01:00:00Z is waiting for a takeover", "stop that run first")
+		wantError(t, other.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the run of slot 2000-01-01T01:00:00Z is waiting for a takeover", "stop that run first")
 		ok(t, other.Stop(t.Context(), "job", kim))
 		time.Sleep(10 * time.Second)
 		ok(t, other.RunNow(t.Context(), "job", 0, kim))
@@ -240,7 +240,7 @@ func TestRunNowInTheJitter(t *testing.T) {
 		job.Timing.Jitter = 30 * time.Second
 		a := w.start(core.Options{}, job)
 		at(time.Hour + time.Millisecond)
-		refused(t, a.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the job's scheduled slot is being claimed")
+		wantError(t, a.RunNow(t.Context(), "job", 0, kim), core.ErrRefused, "the job's scheduled slot is being claimed")
 		at(time.Hour + time.Minute)
 		ok(t, a.RunNow(t.Context(), "job", 0, kim))
 		at(time.Hour + 2*time.Minute)
@@ -329,7 +329,7 @@ func TestStop(t *testing.T) {
 		at(6 * time.Minute)
 		job := hourly(w.working(time.Hour / 2))
 		a, b := w.start(core.Options{}, job), w.start(core.Options{}, job)
-		refused(t, a.Stop(t.Context(), "job", kim), core.ErrRefused, "the job has no unfinished run")
+		wantError(t, a.Stop(t.Context(), "job", kim), core.ErrRefused, "the job has no unfinished run")
 		for i, from := range []*instance{a, b} {
 			ok(t, a.RunNow(t.Context(), "job", 0, kim))
 			time.Sleep(time.Minute)
@@ -354,20 +354,20 @@ func TestStopBesideATakeover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		at(6 * time.Minute)
-		s, err := core.New(tokenOfBefore{w.st}, core.Options{Logger: discard})
+		s, err := core.New(staleTokenStore{w.st}, core.Options{Logger: discard})
 		if err != nil {
 			t.Fatal(err)
 		}
 		ok(t, w.start(core.Options{}, hourly(w.working(time.Minute))).RunNow(t.Context(), "job", 0, kim))
-		refused(t, s.Stop(t.Context(), "job", kim), core.ErrRefused, "the run of slot 2000-01-01T00:06:00", "was taken over")
+		wantError(t, s.Stop(t.Context(), "job", kim), core.ErrRefused, "the run of slot 2000-01-01T00:06:00", "was taken over")
 	})
 }
 
-// tokenOfBefore is a store that lists runs with stale tokens, as if they were taken over right
+// staleTokenStore is a store that lists runs with stale tokens, as if they were taken over right
 // afterwards.
-type tokenOfBefore struct{ store.Store }
+type staleTokenStore struct{ store.Store }
 
-func (s tokenOfBefore) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+func (s staleTokenStore) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	ans, err := s.Store.Unfinished(ctx, req)
 	for i := range ans.Runs {
 		ans.Runs[i].Token--
@@ -384,7 +384,7 @@ func TestControlOnClaimOnlyStore(t *testing.T) {
 		for _, err := range []error{
 			a.Pause(t.Context(), "job", 0, kim), a.Resume(t.Context(), "job", kim), a.PauseAll(t.Context(), 0, kim), a.Stop(t.Context(), "job", kim),
 		} {
-			refused(t, err, store.ErrUnsupported, "has no leases")
+			wantError(t, err, store.ErrUnsupported, "has no leases")
 		}
 	})
 }
@@ -394,11 +394,11 @@ func TestPauseBadInput(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
 		a := w.start(core.Options{}, hourly(w.working(0)))
-		refused(t, a.Pause(t.Context(), "jbo", 0, kim), core.ErrUnknownJob, `job "jbo"`)
-		refused(t, a.Pause(t.Context(), "", 0, kim), store.ErrInvalid, "job is empty")
-		refused(t, a.Pause(t.Context(), "job", -time.Second, kim), store.ErrInvalid, "a pause of -1s")
-		refused(t, a.PauseAll(t.Context(), 0, core.By{Who: strings.Repeat("k", 191)}), store.ErrInvalid, "by is")
-		refused(t, a.Stop(t.Context(), "job", core.By{Who: "kim", Why: strings.Repeat("w", 501)}), store.ErrInvalid, "why is")
+		wantError(t, a.Pause(t.Context(), "jbo", 0, kim), core.ErrUnknownJob, `job "jbo"`)
+		wantError(t, a.Pause(t.Context(), "", 0, kim), store.ErrInvalid, "job is empty")
+		wantError(t, a.Pause(t.Context(), "job", -time.Second, kim), store.ErrInvalid, "a pause of -1s")
+		wantError(t, a.PauseAll(t.Context(), 0, core.By{Who: strings.Repeat("k", 191)}), store.ErrInvalid, "by is")
+		wantError(t, a.Stop(t.Context(), "job", core.By{Who: "kim", Why: strings.Repeat("w", 501)}), store.ErrInvalid, "why is")
 		if ans, err := w.st.Jobs(t.Context(), store.JobsRequest{Limit: 9}); err != nil || len(ans.Jobs) > 0 {
 			t.Errorf("%+v, %v", ans, err)
 		}

@@ -27,7 +27,7 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 				asked.Add(1)
 				<-ctx.Done()
 				if got := time.Since(begin); got != q {
-					t.Errorf("a call with %v was cancelled after %v", q, got)
+					t.Errorf("a call with a timeout of %v was cancelled after %v", q, got)
 				}
 				<-hangs
 				return 0, nil
@@ -45,13 +45,13 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 			}
 		}
 		if len(d.pendingCalls) != 2 {
-			t.Errorf("%d groups of calls with two times", len(d.pendingCalls))
+			t.Errorf("got %d groups of pending calls; want 2, one per timeout", len(d.pendingCalls))
 		}
 		time.Sleep(5 * time.Second) // a slow turn does not shorten the timeouts of its calls
 		begin = time.Now()
 		d.pendingCalls.start(t.Context())
 		if len(d.pendingCalls) != 0 {
-			t.Error("the next turn would begin these calls again")
+			t.Error("started calls are still pending, so the next loop iteration would start them again")
 		}
 		for _, want := range []struct {
 			after    time.Duration
@@ -74,7 +74,7 @@ func TestCallsAreGroupedByTimeout(t *testing.T) {
 		close(hangs)
 		d.calls.Wait()
 		if late := d.inbox.drain(nil); len(late) != 0 {
-			t.Errorf("%d calls had a second answer", len(late))
+			t.Errorf("%d calls delivered a second result", len(late))
 		}
 	})
 }

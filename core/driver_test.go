@@ -126,7 +126,7 @@ func TestBlockingCallback(t *testing.T) {
 			t.Errorf("history is %q", h)
 		}
 		if n := len(eventsOf[core.Standby](other)); n != 1 {
-			t.Errorf("the other instance was a backup %d times", n)
+			t.Errorf("the other instance emitted %d Standby events", n)
 		}
 		blocked.stop()
 		if err := <-blocked.err; err != nil {
@@ -192,12 +192,12 @@ func TestStoresThatMisbehave(t *testing.T) {
 				in := w.start(core.Options{}, j)
 				at(time.Hour - time.Second)
 				if err := in.Healthy(); err != nil {
-					t.Errorf("Healthy says %v before anything happened", err)
+					t.Errorf("Healthy returned %v before any store failure; want nil", err)
 				}
 				in.link.set(f)
 				at(time.Hour + 90*time.Second)
 				if in.Healthy() == nil {
-					t.Error("Healthy says nothing")
+					t.Error("Healthy returned nil while the store was failing")
 				}
 				if n := len(eventsOf[core.StoreFailed](in)); n != 1 {
 					t.Errorf("%d StoreFailed events", n)
@@ -209,7 +209,7 @@ func TestStoresThatMisbehave(t *testing.T) {
 				in.link.set(whole)
 				at(time.Hour + 4*time.Minute)
 				if err := in.Healthy(); err != nil || len(eventsOf[core.StoreBack](in)) != 1 {
-					t.Errorf("Healthy says %v, events %+v", err, eventsOf[core.StoreBack](in))
+					t.Errorf("Healthy returned %v after the store recovered, with events %+v; want nil and one StoreBack", err, eventsOf[core.StoreBack](in))
 				}
 				// A mute store did grant the claim, so that lease had to expire first.
 				if runs := w.ran(); len(runs) != 1 || runs[0].Slot != midnight.Add(time.Hour).UnixMilli() {
@@ -279,7 +279,7 @@ func TestValuesOfTheContext(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := s.Run(ctx); err != nil || got != "value" || !errors.Is(cause, core.ErrStopped) {
-			t.Errorf("Run says %v, the value is %v, the cause %v", err, got, cause)
+			t.Errorf("Run returned %v; the handler's context had the value %v and the cause %v", err, got, cause)
 		}
 	})
 }

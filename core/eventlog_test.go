@@ -85,7 +85,7 @@ func TestEventLines(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got.String() != string(want) {
-		t.Errorf("the lines are not those of %s (-update accepts them):\n%s", file, firstDifference(string(want), got.String()))
+		t.Errorf("the log lines differ from %s (-update rewrites it):\n%s", file, firstDifference(string(want), got.String()))
 	}
 }
 
@@ -97,7 +97,7 @@ func TestEveryEventHasALine(t *testing.T) {
 		name := reflect.TypeOf(e).Name()
 		seen[name] = true
 		if strings.Contains(msg, name) {
-			t.Errorf("%s has no line of its own: %q", name, msg)
+			t.Errorf("%s has no dedicated log message: %q", name, msg)
 		}
 	}
 	file, err := parser.ParseFile(token.NewFileSet(), "eventlog.go", nil, 0)

@@ -20,20 +20,20 @@ var (
 	errNoWrites = fmt.Errorf("%w: locked", store.ErrNotApplied)
 )
 
-// locked is a store that refuses reads or writes.
-type locked struct {
+// lockedStore is a store that refuses reads or writes.
+type lockedStore struct {
 	store.Store
 	reads, writes atomic.Bool
 }
 
-func (l *locked) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+func (l *lockedStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	if l.writes.Load() {
 		return store.ClaimAnswer{}, errNoWrites
 	}
 	return l.Store.Claim(ctx, q)
 }
 
-func (l *locked) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+func (l *lockedStore) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	if l.reads.Load() {
 		return store.UnfinishedAnswer{}, errNoReads
 	}
@@ -46,7 +46,7 @@ func (l *locked) Unfinished(ctx context.Context, q store.UnfinishedRequest) (sto
 func TestHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var rec events
-		st := &locked{Store: coretest.NewStore(store.KindLease)}
+		st := &lockedStore{Store: coretest.NewStore(store.KindLease)}
 		s, err := core.New(st, core.Options{OnEvent: rec.add, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
@@ -72,11 +72,11 @@ func TestHealthy(t *testing.T) {
 		time.Sleep(500 * time.Millisecond) // it is midnight in the bubble; slots are on the hour
 		healthy("at first", 30*time.Minute, nil)
 		st.writes.Store(true)
-		healthy("locked, and nobody asks", 30*time.Minute-time.Second, nil)
+		healthy("store locked, no call pending", 30*time.Minute-time.Second, nil)
 		time.Sleep(time.Second)
-		healthy("locked, and the slot is asked for", 59*time.Second, errNoWrites)
+		healthy("store locked, claim pending", 59*time.Second, errNoWrites)
 		time.Sleep(31 * time.Second) // the claim is abandoned, and the next recall succeeds
-		healthy("locked, and given up", 28*time.Minute, nil)
+		healthy("store locked, claim abandoned", 28*time.Minute, nil)
 		st.writes.Store(false)
 		st.reads.Store(true)
 		time.Sleep(31 * time.Second)

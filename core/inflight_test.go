@@ -127,15 +127,15 @@ func TestBurstOnASlowStore(t *testing.T) {
 		if err := s.Run(ctx); err != nil {
 			t.Error(err)
 		}
-		t.Logf("%d runs won, %d claims judged for nobody", st.won.Load(), st.forNone.Load())
+		t.Logf("%d runs were won; %d claims were processed after their caller had timed out", st.won.Load(), st.forNone.Load())
 		if st.won.Load() != jobs || st.forNone.Load() > jobs/10 {
 			t.Errorf("%d runs of %d were won, and %d claims were processed after their caller had timed out", st.won.Load(), jobs, st.forNone.Load())
 		}
 	})
 }
 
-// halfStore never responds to the claims of some jobs, like a store with an unavailable shard.
-type halfStore struct {
+// partlyHungStore never responds to the claims of some jobs, like a store with an unavailable shard.
+type partlyHungStore struct {
 	store.Store
 	mu    sync.Mutex
 	asked map[int64]int           // answered claims of each slot
@@ -143,7 +143,7 @@ type halfStore struct {
 	away  tally
 }
 
-func (h *halfStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
+func (h *partlyHungStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
 	if strings.HasPrefix(req.Job, "away") {
 		h.away.begin()
 		defer h.away.end()
@@ -163,7 +163,7 @@ func (h *halfStore) Claim(ctx context.Context, req store.ClaimRequest) (store.Cl
 func TestBurstOnHalfAStore(t *testing.T) {
 	const minutes, well, away = 4, 200, 3000
 	synctest.Test(t, func(t *testing.T) {
-		st := &halfStore{Store: model.New(model.Options{}), asked: map[int64]int{}, late: map[int64]time.Duration{}}
+		st := &partlyHungStore{Store: model.New(model.Options{}), asked: map[int64]int{}, late: map[int64]time.Duration{}}
 		s, err := New(st, Options{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
@@ -219,7 +219,7 @@ func TestManyDueAtOnce(t *testing.T) {
 		}
 		left -= claims
 		if wait := m.nextTimeout(now); left > 0 && wait != 0 || left == 0 && wait == 0 {
-			t.Fatalf("sleeps %v with %d slots due", wait, left)
+			t.Fatalf("the machine sleeps for %v although %d slots are due", wait, left)
 		}
 	}
 }

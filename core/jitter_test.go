@@ -78,14 +78,14 @@ func TestJobsOfASlotAreSharedOut(t *testing.T) {
 		for i, n := range won {
 			all[i] += n
 			if n < jobs/3-30 || n > jobs/3+30 {
-				t.Errorf("slot %d: the instances got %v jobs", slot, won)
+				t.Errorf("slot %d: jobs are unevenly spread over the instances: %v", slot, won)
 			}
 		}
 	}
-	t.Logf("the instances got %v jobs", all)
+	t.Logf("jobs per instance: %v", all)
 	for _, n := range all {
 		if n < jobs*slots/3-600 || n > jobs*slots/3+600 {
-			t.Errorf("the instances got %v jobs", all)
+			t.Errorf("unexpected distribution of jobs over the instances: %v", all)
 		}
 	}
 }

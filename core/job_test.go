@@ -14,25 +14,25 @@ import (
 
 func nop(context.Context, Run) error { return nil }
 
-// odd is a schedule that returns preset values.
-type odd struct {
+// presetSchedule is a schedule that returns preset values.
+type presetSchedule struct {
 	gap         time.Duration
 	text        string
 	next        func(time.Time) time.Time
 	fingerprint string
 }
 
-func (o odd) Next(t time.Time) time.Time {
+func (o presetSchedule) Next(t time.Time) time.Time {
 	if o.next == nil {
 		return time.Time{}
 	}
 	return o.next(t)
 }
-func (o odd) Prev(time.Time) time.Time { return time.Time{} }
-func (o odd) MinGap() time.Duration    { return o.gap }
-func (o odd) String() string           { return o.text }
+func (o presetSchedule) Prev(time.Time) time.Time { return time.Time{} }
+func (o presetSchedule) MinGap() time.Duration    { return o.gap }
+func (o presetSchedule) String() string           { return o.text }
 
-type fingerprinted struct{ odd }
+type fingerprinted struct{ presetSchedule }
 
 func (f fingerprinted) Fingerprint() string { return f.fingerprint }
 
@@ -57,13 +57,15 @@ func TestJobValidation(t *testing.T) {
 		{"every -1 s", with(func(j *Job) { j.Schedule = Every(-time.Second) }), []string{"every -1s"}},
 		{"every 1.0005 s", with(func(j *Job) { j.Schedule = Every(1000500 * time.Microsecond) }), []string{"whole number of milliseconds"}},
 		{"every 999 ms", with(func(j *Job) { j.Schedule = Every(999 * time.Millisecond) }), []string{"smallest gap between slots >= 1 s", "999ms"}},
-		{"gap 0", with(func(j *Job) { j.Schedule = odd{text: "never"} }), []string{"never", "smallest gap of 0s"}},
-		{"fingerprint too long", with(func(j *Job) { j.Schedule = fingerprinted{odd{gap: time.Minute, fingerprint: strings.Repeat("x", 65)}} }), []string{"fingerprint", "64 bytes"}},
-		{"fingerprint not UTF-8", with(func(j *Job) { j.Schedule = odd{gap: time.Minute, text: "\xff"} }), []string{"fingerprint", "UTF-8"}},
-		{"long text is hashed", with(func(j *Job) { j.Schedule = odd{gap: time.Minute, text: strings.Repeat("é", 50)} }), nil},
+		{"gap 0", with(func(j *Job) { j.Schedule = presetSchedule{text: "never"} }), []string{"never", "smallest gap of 0s"}},
+		{"fingerprint too long", with(func(j *Job) {
+			j.Schedule = fingerprinted{presetSchedule{gap: time.Minute, fingerprint: strings.Repeat("x", 65)}}
+		}), []string{"fingerprint", "64 bytes"}},
+		{"fingerprint not UTF-8", with(func(j *Job) { j.Schedule = presetSchedule{gap: time.Minute, text: "\xff"} }), []string{"fingerprint", "UTF-8"}},
+		{"long text is hashed", with(func(j *Job) { j.Schedule = presetSchedule{gap: time.Minute, text: strings.Repeat("é", 50)} }), nil},
 		{"timeout negative", with(func(j *Job) { j.Timeout = -time.Second }), []string{"timeout is -1s"}},
 		{"OnUnconfirmed", with(func(j *Job) { j.OnUnconfirmed = 2 }), []string{"OnUnconfirmed is 2"}},
-		{"all at once", Job{Timeout: -1, OnUnconfirmed: 7}, []string{"job name", "handler is nil", "timeout", "OnUnconfirmed", "schedule is nil"}},
+		{"several errors", Job{Timeout: -1, OnUnconfirmed: 7}, []string{"job name", "handler is nil", "timeout", "OnUnconfirmed", "schedule is nil"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, _, err := tt.job.validate(Timing{}, leaseStore)
@@ -87,7 +89,7 @@ func TestJobErrorsAreTyped(t *testing.T) {
 		t.Errorf("no RuleError about jitter in %v", err)
 	}
 	if !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("the empty name is not an ErrInvalid in %v", err)
+		t.Errorf("the error for an empty name does not match ErrInvalid: %v", err)
 	}
 }
 
@@ -105,16 +107,16 @@ func TestFingerprint(t *testing.T) {
 		s    Schedule
 		want string
 	}{
-		{"its own", fingerprinted{odd{text: "text", fingerprint: "own"}}, "own"},
-		{"its text", odd{text: "every 10s"}, "every 10s"},
-		{"64 bytes", odd{text: long[:64]}, long[:64]},
-		{"longer", odd{text: long}, fmt.Sprintf("%s#%016x", long[:40], hash.Sum64())},
+		{"its own", fingerprinted{presetSchedule{text: "text", fingerprint: "own"}}, "own"},
+		{"its text", presetSchedule{text: "every 10s"}, "every 10s"},
+		{"64 bytes", presetSchedule{text: long[:64]}, long[:64]},
+		{"longer", presetSchedule{text: long}, fmt.Sprintf("%s#%016x", long[:40], hash.Sum64())},
 	} {
 		if got := fingerprint(tt.s); got != tt.want {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)
 		}
 	}
-	if a, b := fingerprint(odd{text: long + "a"}), fingerprint(odd{text: long + "b"}); a == b || len(a) > store.MaxFingerprint {
+	if a, b := fingerprint(presetSchedule{text: long + "a"}), fingerprint(presetSchedule{text: long + "b"}); a == b || len(a) > store.MaxFingerprint {
 		t.Errorf("fingerprints of two long texts: %q and %q", a, b)
 	}
 }

@@ -36,7 +36,7 @@ func TestAddAndRemove(t *testing.T) {
 		t.Error("a job without a handler was added")
 	}
 	if err := s.Remove("b"); !errors.Is(err, core.ErrUnknownJob) {
-		t.Errorf("a refused job can be removed: %v", err)
+		t.Errorf("Remove of a job that Add rejected returned %v", err)
 	}
 	if err := s.Remove("a"); err != nil {
 		t.Error(err)
@@ -151,10 +151,10 @@ func TestStoreCallRates(t *testing.T) {
 			t.Errorf("the standby of 20 runs sent %d recalls in 2 minutes, want one per heartbeat of 5 s", n)
 		}
 		if n := during(time.Hour+4*time.Minute+2*time.Second, time.Hour+6*time.Minute+2*time.Second, runner, "heartbeat"); n != 20*24 {
-			t.Errorf("in 2 minutes 20 runs were renewed %d times, want once a heartbeat of 5 s each", n)
+			t.Errorf("20 runs were renewed %d times in 2 minutes; want each renewed once per heartbeat of 5 s", n)
 		}
 		if n := backup.link.called("heartbeat") + backup.link.called("claim"); n != 0 {
-			t.Errorf("the backup made %d other calls", n)
+			t.Errorf("the standby sent %d heartbeats or claims; want none", n)
 		}
 	})
 }

@@ -50,15 +50,15 @@ func TestNothingIsLeftBehind(t *testing.T) {
 	if all != nil {
 		t.Error(all)
 	}
-	noneLeft(t)
+	waitForNoGoroutines(t)
 }
 
-// noneLeft waits until no goroutine of package core is left. It polls because a goroutine may not
+// waitForNoGoroutines waits until no goroutine of package core is left. It polls because a goroutine may not
 // have exited yet after its last action.
-func noneLeft(t *testing.T) {
+func waitForNoGoroutines(t *testing.T) {
 	t.Helper()
 	deadline := time.Now().Add(10 * time.Second)
-	for left := ours(); len(left) > 0; left = ours() {
+	for left := coreGoroutines(); len(left) > 0; left = coreGoroutines() {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d goroutines are left:\n%s", len(left), strings.Join(left, "\n\n"))
 		}
@@ -66,9 +66,9 @@ func noneLeft(t *testing.T) {
 	}
 }
 
-// ours returns the stacks of the goroutines that package core started and that
+// coreGoroutines returns the stacks of the goroutines that package core started and that
 // this test did not.
-func ours() []string {
+func coreGoroutines() []string {
 	buf := make([]byte, 1<<20)
 	buf = buf[:runtime.Stack(buf, true)]
 	var left []string

@@ -14,7 +14,7 @@ func TestRecognizesOwnManualRuns(t *testing.T) {
 		m := &machine{machineConfig: machineConfig{instance: strings.Repeat("é", n/2) + strings.Repeat("a", n%2)}}
 		for holder, want := range map[string]bool{m.instance: true, manualHolderName(m.instance, By{Who: "kim"}): true, m.instance + "2": false, "b": false} {
 			if m.isOwnHolder(holder) != want {
-				t.Fatalf("%d bytes: %q is us: %t", n, holder, !want)
+				t.Fatalf("instance name of %d bytes: isOwnHolder(%q) = %t; want the opposite", n, holder, !want)
 			}
 		}
 	}

@@ -91,7 +91,7 @@ func TestDeployDuringALongRun(t *testing.T) {
 		}
 		at(3*time.Hour + 20*time.Minute)
 		if h := w.history("job"); len(h) < 2 || h[len(h)-1] != fmt.Sprintf("1h0m0s/%d success", len(h)) {
-			t.Errorf("the run was not handed on to its end: history is %q", h)
+			t.Errorf("the run did not succeed after its hand-overs: history is %q", h)
 		}
 	})
 }
@@ -134,7 +134,7 @@ func TestChangedScheduleWaits(t *testing.T) {
 			t.Errorf("history is %s", got)
 		}
 		if n := len(eventsOf[core.ScheduleMismatch](in)); n > 0 {
-			t.Errorf("%d warnings of another schedule", n)
+			t.Errorf("unexpected number of schedule mismatch warnings: %d", n)
 		}
 		at((3*24 + 20) * time.Hour)
 		in = w.start(core.Options{}, job)

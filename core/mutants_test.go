@@ -74,7 +74,7 @@ func TestMutants(t *testing.T) {
 	}
 	t.Logf("\n%s", &table)
 	if c := tryMutant(t, binary, len(mutants)); c.failed {
-		t.Errorf("with no mutant switched on the same binary fails: %v", c)
+		t.Errorf("the test binary fails even with no mutant enabled: %v", c)
 	}
 }
 

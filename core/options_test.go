@@ -57,14 +57,14 @@ func TestNewChecksTheDefaults(t *testing.T) {
 		{"negative jitter", Timing{Jitter: -time.Second}, store.KindLease, "jitter is -1s"},
 		{"jitter that overflows", Timing{Jitter: 1<<63 - 1}, store.KindLease, "max late"},
 		{"heartbeat", Timing{Lease: 6 * time.Second, Heartbeat: 3 * time.Second}, store.KindLease, "heartbeat is 3s"},
-		{"no lease is asked for there", Timing{Lease: 6 * time.Second, Heartbeat: 3 * time.Second}, store.KindClaimOnly, ""},
+		{"claim-only store ignores the lease", Timing{Lease: 6 * time.Second, Heartbeat: 3 * time.Second}, store.KindClaimOnly, ""},
 		{"attempts", Timing{MaxAttempts: 101}, store.KindLease, "max attempts is 101"},
 		{"two", Timing{MaxAttempts: -1, HistorySize: -1}, store.KindLease, "history size is -1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			// A memory window that is too short for the defaults is reported per job, not by New.
 			d := store.Description{Kind: tt.kind, Memory: store.Memory{Window: 30 * time.Second}}
-			_, err := New(describing{d: d}, Options{Timing: tt.t})
+			_, err := New(describeOnlyStore{d: d}, Options{Timing: tt.t})
 			var rule *RuleError
 			switch {
 			case tt.want == "" && err != nil:
@@ -81,20 +81,20 @@ func TestInstanceNamesDiffer(t *testing.T) {
 	for range 100 {
 		o, err := Options{}.validate()
 		if err != nil || seen[o.Instance] {
-			t.Fatalf("instance %q was there before, or %v", o.Instance, err)
+			t.Fatalf("generated instance name %q is a duplicate, or validate failed: %v", o.Instance, err)
 		}
 		seen[o.Instance] = true
 	}
 }
 
-// describing is a store that only describes itself.
-type describing struct {
+// describeOnlyStore is a store that only describes itself.
+type describeOnlyStore struct {
 	store.Store
 	d   store.Description
 	err error
 }
 
-func (d describing) Describe(context.Context) (store.Description, error) { return d.d, d.err }
+func (d describeOnlyStore) Describe(context.Context) (store.Description, error) { return d.d, d.err }
 
 func TestNewRefuses(t *testing.T) {
 	for _, tt := range []struct {
@@ -104,10 +104,10 @@ func TestNewRefuses(t *testing.T) {
 		want string
 	}{
 		{"no store", nil, Options{}, "store is nil"},
-		{"bad options", describing{d: leaseStore}, Options{MaxRuns: -1}, "max runs"},
-		{"a store that fails", describing{err: io.ErrUnexpectedEOF}, Options{}, "unexpected EOF"},
-		{"a store of no kind", describing{}, Options{}, "kind(0)"},
-		{"a store of a later kind", describing{d: store.Description{Kind: 9}}, Options{}, "kind(9)"},
+		{"bad options", describeOnlyStore{d: leaseStore}, Options{MaxRuns: -1}, "max runs"},
+		{"a store that fails", describeOnlyStore{err: io.ErrUnexpectedEOF}, Options{}, "unexpected EOF"},
+		{"a store of no kind", describeOnlyStore{}, Options{}, "kind(0)"},
+		{"a store of a later kind", describeOnlyStore{d: store.Description{Kind: 9}}, Options{}, "kind(9)"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if _, err := New(tt.s, tt.o); err == nil || !strings.Contains(err.Error(), tt.want) {

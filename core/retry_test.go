@@ -25,12 +25,12 @@ func TestRetry(t *testing.T) {
 		calls  int
 		failed bool
 	}{
-		{"succeeds at once", 3, 0, bad, 1, false},
-		{"succeeds at the end", 3, 2, bad, 3, false},
-		{"fails for good", 3, 9, bad, 3, true},
-		{"never less than once", -1, 9, bad, 1, true},
-		{"must not be repeated", 3, 9, core.Permanent(bad), 1, true},
-		{"says so below", 3, 9, fmt.Errorf("send: %w", core.Permanent(bad)), 1, true},
+		{"succeeds on the first call", 3, 0, bad, 1, false},
+		{"succeeds on the last call", 3, 2, bad, 3, false},
+		{"fails on every call", 3, 9, bad, 3, true},
+		{"calls at least once", -1, 9, bad, 1, true},
+		{"permanent error", 3, 9, core.Permanent(bad), 1, true},
+		{"wrapped permanent error", 3, 9, fmt.Errorf("send: %w", core.Permanent(bad)), 1, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -48,7 +48,7 @@ func TestRetry(t *testing.T) {
 		})
 	}
 	if core.Retry(3, 0, nil) != nil || core.Permanent(nil) != nil {
-		t.Error("something is made of nothing")
+		t.Error("Retry with a nil handler and Permanent(nil) must return nil")
 	}
 }
 

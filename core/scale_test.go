@@ -14,14 +14,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// counting is a store that signals when it receives the first sweep.
-type counting struct {
+// sweepSignalStore is a store that signals when it receives the first sweep.
+type sweepSignalStore struct {
 	store.Store
 	swept chan struct{}
 	once  sync.Once
 }
 
-func (c *counting) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+func (c *sweepSignalStore) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	c.once.Do(func() { close(c.swept) })
 	return c.Store.Unfinished(ctx, q)
 }
@@ -35,15 +35,15 @@ func TestHundredThousandJobs(t *testing.T) {
 	}
 	many := holdMany(t)
 	defer many.stop()
-	t.Logf("heap %d MB, %d bytes per job; added in %v of processor time; %d goroutines", many.heap>>20, many.heap/manyJobs, many.added, many.goroutines)
+	t.Logf("heap %d MB, %d bytes per job; added in %v of CPU time; %d goroutines", many.heap>>20, many.heap/manyJobs, many.added, many.goroutines)
 	if many.heap > 30<<20 {
 		t.Errorf("%d bytes of heap, at most 30 MB are allowed", many.heap)
 	}
 	if many.added > 2*time.Second && !RaceDetector {
-		t.Errorf("adding took %v of processor time, at most 2 s are allowed", many.added)
+		t.Errorf("adding took %v of CPU time, at most 2 s are allowed", many.added)
 	}
 	if many.goroutines > 10 {
-		t.Errorf("%d goroutines for jobs that wait", many.goroutines)
+		t.Errorf("idle jobs use too many goroutines: %d", many.goroutines)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestManyMissedAndManyUnfinished(t *testing.T) {
 	before := cpuTime()
 	m.recallAnswered(now, ans, nil)
 	if took := cpuTime() - before; took > time.Second {
-		t.Errorf("it took %v of processor time, at most 1 s is allowed", took)
+		t.Errorf("it took %v of CPU time, at most 1 s is allowed", took)
 	}
 	if n := m.histories.InFlight(); n != maxInflightHistories {
 		t.Errorf("%d history requests are in flight, want %d", n, maxInflightHistories)
@@ -93,7 +93,7 @@ func holdMany(t *testing.T) held {
 	}
 	heap, goroutines := heapInUse(), runtime.NumGoroutine()
 
-	st := &counting{Store: model.New(model.Options{}), swept: make(chan struct{})}
+	st := &sweepSignalStore{Store: model.New(model.Options{}), swept: make(chan struct{})}
 	s, err := New(st, Options{Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

@@ -190,7 +190,7 @@ func runnerKilled(t *testing.T, w *world, leases bool) {
 	at(time.Hour + 4*time.Minute)
 	runs := w.living(all)
 	if len(runs) != isLease(leases, 1, 0) {
-		t.Fatalf("%d runs of the living", len(runs))
+		t.Fatalf("the surviving instances started %d runs", len(runs))
 	}
 	if !leases {
 		return
@@ -260,10 +260,10 @@ func runnerCutOff(t *testing.T, w *world, leases bool) {
 		t.Errorf("the old runner's context was cancelled with %v", runs[0].cause)
 	}
 	if late := runs[0].end.Sub(midnight.Add(time.Hour + time.Minute)); late > theBeat {
-		t.Errorf("it learned of its loss %v after it was back; a heartbeat is %v", late, theBeat)
+		t.Errorf("the old holder detected the lost run %v after it reconnected; the heartbeat interval is %v", late, theBeat)
 	}
 	if n := len(eventsOf[core.Succeeded](in)) + len(eventsOf[core.Failed](in)); n != 0 {
-		t.Errorf("it reports %d outcomes of a run that it lost", n)
+		t.Errorf("the old holder reported %d outcomes for a run that it lost", n)
 	}
 }
 
@@ -277,7 +277,7 @@ func anotherRestarts(t *testing.T, w *world, leases bool) {
 	again := w.start(core.Options{}, job)
 	at(time.Hour + 2*time.Minute)
 	if n := len(eventsOf[core.Standby](again)); n != isLease(leases, 1, 0) {
-		t.Errorf("the restarted instance became a backup %d times", n)
+		t.Errorf("the restarted instance became a standby %d times", n)
 	}
 	at(time.Hour + 10*time.Minute)
 	if len(w.ran()) != 1 {

@@ -96,13 +96,13 @@ func TestSlotsOfCustomSchedules(t *testing.T) {
 	}{
 		{"whole", Every(10 * time.Second), []int64{1_010_000, 1_020_000, 1_030_000}},
 		{"fractions are cut", fractional{every(10 * time.Second)}, []int64{1_010_000, 1_020_000, 1_030_000}},
-		{"never", odd{}, []int64{noSlot}},
-		{"stands still", odd{next: func(t time.Time) time.Time { return t }}, []int64{noSlot}},
-		{"goes back", odd{next: func(t time.Time) time.Time { return t.Add(-time.Hour) }}, []int64{noSlot}},
-		{"in time", odd{next: func(time.Time) time.Time { return time.Date(2262, 4, 10, 0, 0, 0, 0, time.UTC) }}, []int64{9_223_200_000_000}},
-		{"too far", odd{next: func(time.Time) time.Time { return time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
-		{"much too far", odd{next: func(time.Time) time.Time { return time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
-		{"before the year 1", odd{next: func(time.Time) time.Time { return time.Date(-5, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
+		{"never", presetSchedule{}, []int64{noSlot}},
+		{"stands still", presetSchedule{next: func(t time.Time) time.Time { return t }}, []int64{noSlot}},
+		{"goes back", presetSchedule{next: func(t time.Time) time.Time { return t.Add(-time.Hour) }}, []int64{noSlot}},
+		{"in time", presetSchedule{next: func(time.Time) time.Time { return time.Date(2262, 4, 10, 0, 0, 0, 0, time.UTC) }}, []int64{9_223_200_000_000}},
+		{"too far", presetSchedule{next: func(time.Time) time.Time { return time.Date(2262, 4, 11, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
+		{"much too far", presetSchedule{next: func(time.Time) time.Time { return time.Date(10_000, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
+		{"before the year 1", presetSchedule{next: func(time.Time) time.Time { return time.Date(-5, 1, 1, 0, 0, 0, 0, time.UTC) }}, []int64{noSlot}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			m, j := newMachine(machineConfig{}), &job{spec: jobSpec{Schedule: tt.s}}

@@ -80,7 +80,7 @@ func TestStartsWhileStoreIsUnavailable(t *testing.T) {
 				if j := s.Jobs(); len(j) != 2 || j[0].Name != "a" || j[0].Schedule != "every 1h" || len(j[0].Next) != 3 || j[1].Name != "slow" {
 					t.Errorf("jobs while the store is unavailable: %+v", j)
 				}
-				refused(t, s.RunNow(ctx, "a", 0, kim), core.ErrRefused, "has not connected to the store yet")
+				wantError(t, s.RunNow(ctx, "a", 0, kim), core.ErrRefused, "has not connected to the store yet")
 				st.there.Store(true)
 				time.Sleep(time.Hour)
 				if err := s.Healthy(); err != nil {

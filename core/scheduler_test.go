@@ -212,14 +212,14 @@ func TestRunIsCalledOnce(t *testing.T) {
 		in := w.start(core.Options{})
 		synctest.Wait()
 		if err := in.Run(t.Context()); !errors.Is(err, core.ErrRunning) {
-			t.Errorf("a second Run says %v while the first one runs", err)
+			t.Errorf("a second Run returned %v while the first was running", err)
 		}
 		in.stop()
 		if err := <-in.err; err != nil {
 			t.Errorf("Run says %v", err)
 		}
 		if err := in.Run(t.Context()); !errors.Is(err, core.ErrRunning) {
-			t.Errorf("a second Run says %v after the first one ended", err)
+			t.Errorf("a second Run returned %v after the first had ended", err)
 		}
 	})
 }

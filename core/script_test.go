@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-var update = flag.Bool("update", false, "write what the machine does into the golden files under testdata")
+var update = flag.Bool("update", false, "rewrite the golden files under testdata with the machine's output")
 
 // TestScripts runs the machine against the scripts in testdata/*.txt. A script is a list of inputs,
 // each followed by the expected actions on lines that start with ">". testdata/README.md describes
@@ -38,7 +38,7 @@ func TestScripts(t *testing.T) {
 				return
 			}
 			if !*update {
-				t.Fatalf("%s: the machine does something else (-update accepts it):\n%s", file, firstDifference(string(text), got))
+				t.Fatalf("%s: the machine's output differs from the golden file (-update rewrites it):\n%s", file, firstDifference(string(text), got))
 			}
 			if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
@@ -329,13 +329,13 @@ func (s *script) end() error {
 	return s.checkCounts()
 }
 
-// checkCounts recomputes the machine's counters and compares them.
+// checkCounts verifies the machine's counters by recomputing them.
 func (s *script) checkCounts() error {
 	var watched, waiting, occupied, repeated int
 	for _, j := range s.m.jobs {
 		for _, p := range j.runStates() {
 			if p.base().ended {
-				return fmt.Errorf("what has ended of %s is still listed", slotText(p.base().slot))
+				return fmt.Errorf("the state of slot %s has ended but is still listed", slotText(p.base().slot))
 			}
 			if p.base().retrying {
 				repeated++
@@ -359,7 +359,7 @@ func (s *script) checkCounts() error {
 		}
 	}
 	if n := s.m.health.retryingWrites; n < repeated || n > 0 && s.m.pending == 0 && len(s.m.handlers) == 0 {
-		return fmt.Errorf("the machine counts %d writes that are repeated; it lists %d", n, repeated)
+		return fmt.Errorf("the machine's counter of retrying writes is %d, but %d writes are retrying", n, repeated)
 	}
 	if watched != len(s.m.recall.watched) || occupied != s.m.reserved || waiting > s.m.pending {
 		return fmt.Errorf("the machine counts %d watched, %d occupied, %d pending; it has %d, %d, %d", len(s.m.recall.watched), s.m.reserved, s.m.pending, watched, occupied, waiting)

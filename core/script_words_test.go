@@ -183,7 +183,7 @@ func (s *script) doUntil(w *words) error {
 	}
 	d := time.Duration(msToWall(ms) - s.wall)
 	if d < 0 {
-		return errors.New("this is past")
+		return errors.New("the time is in the past")
 	}
 	return s.wait(d)
 }
@@ -276,7 +276,7 @@ func (s *script) find(what string, w *words) (*openCall, error) {
 		}
 	}
 	if len(found) != 1 {
-		return nil, fmt.Errorf("%d open calls are meant; open are %v", len(found), s.open)
+		return nil, fmt.Errorf("the line matches %d open calls, want 1; open calls: %v", len(found), s.open)
 	}
 	return found[0], nil
 }

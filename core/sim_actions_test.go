@@ -102,9 +102,9 @@ func (p *simProcess) startHandler(r *attempt) {
 
 func (p *simProcess) claimAnswered(m *machine, now instant, r *claim, req *store.ClaimRequest, ans store.ClaimAnswer, err error) {
 	if err != nil {
-		p.w.record(simEntry{actor: p.name, what: "gets no answer to its claim: {err}", job: req.Job, slot: req.Slot, err: err})
+		p.w.record(simEntry{actor: p.name, what: "gets no response to its claim: {err}", job: req.Job, slot: req.Slot, err: err})
 	} else {
-		p.w.record(simEntry{actor: p.name, what: "is told {text} (attempt {n}, {d} left)", job: req.Job, slot: req.Slot, text: ans.Verdict.String(), n: int64(ans.Attempt), d: ans.Left})
+		p.w.record(simEntry{actor: p.name, what: "receives the verdict {text} (attempt {n}, {d} left)", job: req.Job, slot: req.Slot, text: ans.Verdict.String(), n: int64(ans.Attempt), d: ans.Left})
 	}
 	p.recordClaimResponse(r, req, &ans, err)
 	m.claimAnswered(now, r, ans, err)
@@ -114,7 +114,7 @@ func (p *simProcess) beatAnswered(m *machine, now instant, r *attempt, ans store
 	if err != nil || !ans.Renewed {
 		text := "its heartbeat is refused: lost"
 		if err != nil {
-			text = "gets no answer to its heartbeat: {err}"
+			text = "gets no response to its heartbeat: {err}"
 		}
 		p.w.record(simEntry{actor: p.name, what: text, job: r.job.spec.Name, slot: r.slot, err: err})
 	}
@@ -126,12 +126,12 @@ func (p *simProcess) beatAnswered(m *machine, now instant, r *attempt, ans store
 }
 
 func (p *simProcess) finishAnswered(m *machine, now instant, r *attempt, ans store.FinishAnswer, err error) {
-	text := "is told that the finish is recorded"
+	text := "receives confirmation that the finish is recorded"
 	switch {
 	case err != nil:
-		text = "gets no answer to its finish: {err}"
+		text = "gets no response to its finish: {err}"
 	case !ans.Recorded:
-		text = "is told that the run was lost"
+		text = "receives the response that the run was lost"
 	}
 	p.w.record(simEntry{actor: p.name, what: text, job: r.job.spec.Name, slot: r.slot, err: err})
 	m.finishAnswered(now, r, ans, err)
@@ -139,7 +139,7 @@ func (p *simProcess) finishAnswered(m *machine, now instant, r *attempt, ans sto
 
 func (p *simProcess) recallAnswered(m *machine, now instant, ans store.UnfinishedAnswer, err error) {
 	if err != nil {
-		p.w.record(simEntry{actor: p.name, what: "gets no answer to its recall: {err}", err: err, verboseOnly: true})
+		p.w.record(simEntry{actor: p.name, what: "gets no response to its recall: {err}", err: err, verboseOnly: true})
 	}
 	p.recordRecallResponse(&ans, err)
 	m.recallAnswered(now, ans, err)
@@ -147,9 +147,9 @@ func (p *simProcess) recallAnswered(m *machine, now instant, ans store.Unfinishe
 
 func (p *simProcess) historyAnswered(m *machine, now instant, j *job, ans store.HistoryAnswer, err error) {
 	if err != nil {
-		p.w.record(simEntry{actor: p.name, what: "gets no answer about the history: {err}", job: j.spec.Name, err: err, verboseOnly: true})
+		p.w.record(simEntry{actor: p.name, what: "gets no response to its history request: {err}", job: j.spec.Name, err: err, verboseOnly: true})
 	} else {
-		p.w.record(simEntry{actor: p.name, what: "is told the history: {n} attempts, the newest {text}", job: j.spec.Name, n: int64(len(ans.Attempts)), text: simNewest(ans.Attempts)})
+		p.w.record(simEntry{actor: p.name, what: "receives the history: {n} attempts, the newest {text}", job: j.spec.Name, n: int64(len(ans.Attempts)), text: simNewest(ans.Attempts)})
 	}
 	m.historyAnswered(now, j, ans, err)
 }

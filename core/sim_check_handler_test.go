@@ -16,7 +16,7 @@ func (h *simHandler) checkRunning() {
 	p, now := h.p, h.p.w.now
 	spec := &h.r.job.spec
 	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simClockSlack) {
-		p.fail(ruleTimeout, h.r, "runs for %v; its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
+		p.fail(ruleTimeout, h.r, "runs the handler for %v, although its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
 	}
 	if p.w.plan.kind != store.KindLease || h.r.lease == leaseLost || h.stuck || h.r.phase != phaseRunning {
 		return
@@ -72,7 +72,7 @@ func (h *simHandler) checkAssumedLease() {
 func (h *simHandler) checkUnconfirmed() {
 	since, ok := h.p.healthySince()
 	if ok && since < h.p.w.now-h.grant.length*int64(time.Millisecond)-int64(time.Second) {
-		h.p.fail(ruleHealthy, h.r, "healthy since %s, lets its lease run out", simClock(since))
+		h.p.fail(ruleHealthy, h.r, "let its lease expire, although it has been healthy since %s", simClock(since))
 	}
 }
 
@@ -106,7 +106,7 @@ type simEnded struct {
 
 func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	if h := p.handler(r); h != nil && !(h.stuck && errors.Is(h.cause, ErrTimeout)) {
-		p.fail(ruleReturned, r, "finishes it as %v while its handler runs", req.Outcome)
+		p.fail(ruleReturned, r, "finishes the attempt as %v while its handler is still running", req.Outcome)
 	}
 	if p.checks.lost[r] {
 		p.fail(ruleLost, r, "reports %v after the store reported the run as lost", req.Outcome)
@@ -115,7 +115,7 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	if !ok { // its handler never started
 		p.checks.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.renewalStopped}
 	} else if e.outcome != req.Outcome {
-		p.fail(ruleOutcome, r, "finishes it as %v; its handler's return means %v", req.Outcome, e.outcome)
+		p.fail(ruleOutcome, r, "finishes the attempt as %v, but the handler's result implies %v", req.Outcome, e.outcome)
 	}
 }
 

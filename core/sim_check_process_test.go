@@ -45,7 +45,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 			}
 		}
 		if busy > p.maxRuns {
-			p.fail(ruleCapacity, r, "claims while it has %d runs of at most %d", busy-1, p.maxRuns)
+			p.fail(ruleCapacity, r, "sends a claim although it has %d runs and MaxRuns is %d", busy-1, p.maxRuns)
 		}
 	}
 	if x := v.l.runs[req.Slot]; r.fromStandby() && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
@@ -55,10 +55,10 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 	case store.ReasonScheduled:
 		again := v.pendingClaims[req.Slot] == req.ID                   // a resend: the slot was due when it was first claimed, on a clock that was ahead
 		if by < 0 && !again && !p.node.wentBack() && !r.maybeGranted { // a claim that may have been granted must be resent even if it is early now
-			p.fail(ruleEarly, r, "claims %v before the slot", -by)
+			p.fail(ruleEarly, r, "sent a claim too early, %v before the slot", -by)
 		}
 		if by > t.MaxLate {
-			p.fail(ruleLate, r, "claims %v after the slot; max late is %v", by, t.MaxLate)
+			p.fail(ruleLate, r, "sent a claim too late, %v after the slot; MaxLate is %v", by, t.MaxLate)
 		}
 	case store.ReasonCatchUp:
 		p.checkCatchUp(v, r, req, ms)
@@ -82,14 +82,14 @@ func (p *simProcess) checkCatchUp(v *simJobView, r *claim, req *store.ClaimReque
 		p.fail(ruleClaimOnly, r, "catches up")
 	}
 	if by := elapsed(ms, req.Slot); by > v.spec.Timing.CatchUp {
-		p.fail(ruleOnce, r, "catches it up after %v; catch-up is %v", by, v.spec.Timing.CatchUp)
+		p.fail(ruleOnce, r, "sent a catch-up claim too late, %v after the slot; CatchUp is %v", by, v.spec.Timing.CatchUp)
 	}
 	if v.caughtUp == req.Slot {
 		return // a resend of the same catch-up
 	}
 	v.caughtUp = req.Slot
 	if newest > req.Slot || newest < req.Slot && !p.node.wentBack() {
-		p.fail(ruleOnce, r, "catches it up; the newest past slot is %s", simSlot(newest))
+		p.fail(ruleOnce, r, "catches up an older slot, although the newest past slot is %s", simSlot(newest))
 	}
 	if v.catchUps++; v.catchUps > v.recoveries && p.maxRuns == 0 { // with MaxRuns, waiting for capacity can also lead to a catch-up
 		p.fail(ruleOnce, r, "has started %d catch-ups, but only %d starts and outages justify one", v.catchUps, v.recoveries)
@@ -239,11 +239,11 @@ func (p *simProcess) checkStart(h *simHandler) {
 	case p.hasHandler(h.run.Job, h.run.Slot):
 		p.fail(ruleOneHandler, r, "starts attempt %d while its own handler of an earlier attempt still runs", a.number)
 	case p.maxRuns > 0 && len(p.handlers) >= p.maxRuns:
-		p.fail(ruleCapacity, r, "starts handler %d of at most %d", len(p.handlers)+1, p.maxRuns)
+		p.fail(ruleCapacity, r, "starts handler %d although MaxRuns is %d", len(p.handlers)+1, p.maxRuns)
 	}
 	for _, o := range x.attempts {
 		if o.handlerStarted && x.max == 1 && o.proc.jobs[l.no].spec.Timing.MaxAttempts == 1 {
-			p.fail(ruleBegunOnce, r, "begins attempt %d; %s has begun attempt %d", a.number, o.proc.name, o.number)
+			p.fail(ruleBegunOnce, r, "starts attempt %d, although %s has started attempt %d", a.number, o.proc.name, o.number)
 		}
 	}
 	a.handlerStarted = true

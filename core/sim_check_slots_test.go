@@ -70,7 +70,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	v.skips = append(v.skips, simSkip{e.Slot, e.Last, again, e.Reason == SkipOverlap})
 	v.settled = max(v.settled, e.Last)
 	delete(v.pendingClaims, e.Slot)
-	p.w.record(simEntry{actor: p.name, what: "skips it: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
+	p.w.record(simEntry{actor: p.name, what: "skips the slot: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
 	if v.absent {
 		return // the job was removed here, so the other instances are responsible for it
 	}
@@ -230,7 +230,7 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 			need += p.sweepPeriod() + p.shortestBeat()
 		}
 		if ok && v.clocksAgree() && w.now-since > int64(need) && p.maxRuns == 0 && !v.early[slot] {
-			w.fail(ruleCatchUp, since, v.spec.Name, slot, "%s, healthy since %s, does not catch it up", p.name, simClock(since))
+			w.fail(ruleCatchUp, since, v.spec.Name, slot, "%s, healthy since %s, has not caught up the missed slot", p.name, simClock(since))
 			return
 		}
 		v.expectCaughtUp(slot)

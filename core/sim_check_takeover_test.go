@@ -14,7 +14,7 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 	}
 	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] {
 		if o := l.heldAt(a.run.slot); o != nil && a.skip {
-			l.fail(ruleSkipped, a.run.slot, "%s catches it up, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
+			l.fail(ruleSkipped, a.run.slot, "%s catches up the slot, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
 		}
 	}
 	if l.w.plan.kind != store.KindLease {
@@ -135,7 +135,7 @@ func (l *simLedger) checkTakeover(r *simRun, q *simProcess) {
 		if !a.isOpen {
 			what = "it was handed over"
 		}
-		l.fail(ruleTakeover, r.slot, "%s, healthy since %s, has not taken it over %v after %s", q.name, simClock(since), time.Duration(w.now-over).Round(time.Millisecond), what)
+		l.fail(ruleTakeover, r.slot, "%s, healthy since %s, has not taken the run over %v after %s", q.name, simClock(since), time.Duration(w.now-over).Round(time.Millisecond), what)
 	}
 }
 
@@ -167,6 +167,6 @@ func (w *simWorld) checkNothingUnfinished() {
 	ans, _ := w.store.unfinished(nil)
 	for i := range ans.Runs {
 		u := &ans.Runs[i]
-		w.fail(ruleNothingLeft, w.now-int64(2*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, and all have stopped", u.Attempt, u.Holder)
+		w.fail(ruleNothingLeft, w.now-int64(2*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, although all instances have stopped", u.Attempt, u.Holder)
 	}
 }

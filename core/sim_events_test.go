@@ -18,7 +18,7 @@ func (p *simProcess) event(e Event) {
 	case Succeeded:
 		seen.Succeeded++
 		p.unproven(e.Unproven)
-		note(e.Run, "says: attempt {n} succeeded", nil)
+		note(e.Run, "emits: attempt {n} succeeded", nil)
 	case Failed:
 		seen.Failed++
 		p.unproven(e.Unproven)
@@ -29,7 +29,7 @@ func (p *simProcess) event(e Event) {
 		if errors.Is(e.Err, ErrTimeout) {
 			seen.Timeouts++
 		}
-		note(e.Run, "says: attempt {n} failed: {err}", e.Err)
+		note(e.Run, "emits: attempt {n} failed: {err}", e.Err)
 	case Interrupted:
 		seen.Interrupted++
 		p.unproven(e.Unproven)
@@ -39,14 +39,14 @@ func (p *simProcess) event(e Event) {
 		if e.Took == 0 && errors.Is(e.Err, ErrStopped) {
 			seen.GrantsGivenBack++
 		}
-		note(e.Run, "says: attempt {n} interrupted: {err}", e.Err)
+		note(e.Run, "emits: attempt {n} interrupted: {err}", e.Err)
 	case Lost:
 		if e.During == "finish" {
 			seen.LostByFinish++
 		} else {
 			seen.LostByHeartbeat++
 		}
-		note(e.Run, "says: attempt {n} lost", nil)
+		note(e.Run, "emits: attempt {n} lost", nil)
 		p.checkLost(&e)
 	case Unconfirmed:
 		seen.Unconfirmed++
@@ -54,19 +54,19 @@ func (p *simProcess) event(e Event) {
 			seen.UnconfirmedCancelled++
 		}
 		p.handlerSaid(e.Run, func(h *simHandler) { h.unconfirmed = true; h.checkUnconfirmed() })
-		note(e.Run, "says: attempt {n} unconfirmed: {err}", e.Err)
+		note(e.Run, "emits: attempt {n} unconfirmed: {err}", e.Err)
 	case Confirmed:
 		seen.ConfirmedAgain++
 		p.handlerSaid(e.Run, func(h *simHandler) { h.unconfirmed = false })
-		note(e.Run, "says: attempt {n} confirmed again", nil)
+		note(e.Run, "emits: attempt {n} confirmed again", nil)
 	case Unrecorded:
 		seen.Unrecorded++
 		p.checkUnrecorded(&e)
-		note(e.Run, "says: outcome of attempt {n} not recorded: {err}", e.Err)
+		note(e.Run, "emits: outcome of attempt {n} not recorded: {err}", e.Err)
 	case Stuck:
 		seen.Stuck++
 		p.handlerSaid(e.Run, func(h *simHandler) { h.stuck = true })
-		note(e.Run, "says: handler of attempt {n} is stuck", nil)
+		note(e.Run, "emits: handler of attempt {n} is stuck", nil)
 	case Standby:
 		seen.Backups++
 	case Skipped:
@@ -79,22 +79,22 @@ func (p *simProcess) event(e Event) {
 				v.settled, v.claimCursor = min(v.settled, p.instant().ms()), min(v.claimCursor, p.instant().ms())
 			}
 		}
-		w.record(simEntry{actor: p.name, what: "says: the wall clock jumped by {d}", d: e.By})
+		w.record(simEntry{actor: p.name, what: "emits: the wall clock jumped by {d}", d: e.By})
 	case ClockSkew:
 		seen.ClockSkews++
 		p.checks.skewReported = true
-		w.record(simEntry{actor: p.name, what: "says: the store's clock differs by {d}", d: e.By, verboseOnly: true})
+		w.record(simEntry{actor: p.name, what: "emits: the store's clock differs by {d}", d: e.By, verboseOnly: true})
 	case StoreClockBack:
 		seen.StoreClockBacks++
-		w.record(simEntry{actor: p.name, what: "says: the store's clock went back by {d}", d: e.By, verboseOnly: true})
+		w.record(simEntry{actor: p.name, what: "emits: the store's clock went back by {d}", d: e.By, verboseOnly: true})
 	case ProcessStalled:
 		seen.Paused++
 	case StoreFailed:
 		seen.StoreErrors++
-		w.record(simEntry{actor: p.name, what: "says: the store fails during {text}: {err}", text: e.During, err: e.Err, verboseOnly: true})
+		w.record(simEntry{actor: p.name, what: "emits: the store fails during {text}: {err}", text: e.During, err: e.Err, verboseOnly: true})
 	case StoreBack:
 		seen.StoreBacks++
-		w.record(simEntry{actor: p.name, what: "says: the store is back after {d}", d: e.Down, verboseOnly: true})
+		w.record(simEntry{actor: p.name, what: "emits: the store is back after {d}", d: e.Down, verboseOnly: true})
 	}
 }
 

@@ -126,7 +126,7 @@ var simWorldFaults = map[string]func(*simWorld, *rand.Rand){
 	},
 	"storm": func(w *simWorld, r *rand.Rand) {
 		d := shortBiased(r, 10*time.Minute)
-		w.record(simEntry{actor: "net", what: "turns bad for {d}", d: d})
+		w.record(simEntry{actor: "net", what: "becomes unreliable for {d}", d: d})
 		w.net.storm = w.now + int64(d)
 	},
 	"outage": func(w *simWorld, r *rand.Rand) {

@@ -44,7 +44,7 @@ func (l *simLedger) checkRecallResponse(runs []store.UnfinishedRun) {
 		}
 	}
 	if listed < len(l.open) {
-		l.fail(ruleRecall, l.open[0].slot, "one of %d unfinished runs, this or a later one, is not recalled", len(l.open))
+		l.fail(ruleRecall, l.open[0].slot, "the recall omits one of %d unfinished runs (this slot or a later one)", len(l.open))
 	}
 }
 

@@ -219,7 +219,7 @@ func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimReque
 	case !lease && r != nil:
 		fail(ruleOneWinner, "%s wins the slot, and %s has won it before", p.name, before.proc.name)
 	case ans.Attempt != number:
-		fail(ruleOneWinner, "attempt %d is granted to %s; the next one is %d", ans.Attempt, p.name, number)
+		fail(ruleOneWinner, "attempt %d is granted to %s; want attempt %d", ans.Attempt, p.name, number)
 	case ans.Token <= l.lastToken && lease:
 		fail(ruleTokens, "token %d is granted after %d", ans.Token, l.lastToken)
 	case before.wasLive(now):
@@ -227,9 +227,9 @@ func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimReque
 	case r != nil && r.ended:
 		fail(ruleOver, "attempt %d is granted to %s, but the run has ended", number, p.name)
 	case r != nil && r.counted >= r.max:
-		fail(ruleAttempts, "attempt %d is granted, and %d of %d were used", number, r.counted, r.max)
+		fail(ruleAttempts, "attempt %d is granted although %d of %d allowed attempts were used", number, r.counted, r.max)
 	case lease && l.granted && req.Slot < l.newest && !l.wentBack(now):
-		fail(ruleNewest, "it is granted to %s after the newer slot %s", p.name, simSlot(l.newest))
+		fail(ruleNewest, "the slot is granted to %s after the newer slot %s", p.name, simSlot(l.newest))
 	case r == nil && now-req.Slot > (req.MaxLate+store.LateTolerance).Milliseconds():
 		fail(ruleLate, "%s is granted a first attempt %d ms after the slot", p.name, now-req.Slot)
 	case r == nil && req.Slot-now > req.MaxEarly.Milliseconds():
@@ -284,7 +284,7 @@ func (a *simAttempt) wasLive(now int64) bool { return a != nil && a.live(now) }
 func (l *simLedger) checkNoOverlap(r *simRun, a *simAttempt, now int64) {
 	for _, o := range l.open {
 		if o != r && o.live(now) && (a.skip || o.last().skip) {
-			l.fail(ruleNoOverlap, r.slot, "%s holds it while %s holds slot %s for %d ms more", a.proc.name, o.last().proc.name, simSlot(o.slot), o.last().end-now)
+			l.fail(ruleNoOverlap, r.slot, "%s holds this slot while %s holds slot %s for %d ms more", a.proc.name, o.last().proc.name, simSlot(o.slot), o.last().end-now)
 		}
 	}
 }

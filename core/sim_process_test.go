@@ -124,7 +124,7 @@ func (p *simProcess) exit() {
 
 func (p *simProcess) setTimer(d time.Duration) {
 	if d > maxSleep {
-		p.w.fail("the longest timer is a minute", p.w.now, "", 0, "%s wants to sleep %v", p.name, d)
+		p.w.fail("the longest timer is a minute", p.w.now, "", 0, "%s requested a sleep of %v", p.name, d)
 	}
 	p.timer = p.node.mono() + int64(d)
 	p.arm()

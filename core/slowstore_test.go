@@ -15,15 +15,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// busy is a slow store that processes one call at a time.
-type busy struct {
+// serialStore is a slow store that processes one call at a time.
+type serialStore struct {
 	store.Store
 	mu   sync.Mutex
 	free time.Time
 	cost time.Duration
 }
 
-func (b *busy) turn(ctx context.Context) error {
+func (b *serialStore) turn(ctx context.Context) error {
 	b.mu.Lock()
 	if now := time.Now(); b.free.Before(now) {
 		b.free = now
@@ -39,20 +39,20 @@ func (b *busy) turn(ctx context.Context) error {
 	}
 }
 
-func (b *busy) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return inTurn(ctx, b, b.Store.Claim, q)
+func (b *serialStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+	return callSerially(ctx, b, b.Store.Claim, q)
 }
 
-func (b *busy) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return inTurn(ctx, b, b.Store.Heartbeat, q)
+func (b *serialStore) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+	return callSerially(ctx, b, b.Store.Heartbeat, q)
 }
 
-func (b *busy) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return inTurn(ctx, b, b.Store.Finish, q)
+func (b *serialStore) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
+	return callSerially(ctx, b, b.Store.Finish, q)
 }
 
-// inTurn processes a call even if its caller has timed out, as real servers do.
-func inTurn[Q, A any](ctx context.Context, b *busy, verb func(context.Context, Q) (A, error), q Q) (A, error) {
+// callSerially processes a call even if its caller has timed out, as real servers do.
+func callSerially[Q, A any](ctx context.Context, b *serialStore, verb func(context.Context, Q) (A, error), q Q) (A, error) {
 	late := b.turn(ctx)
 	ans, err := verb(context.WithoutCancel(ctx), q)
 	if late != nil {
@@ -67,7 +67,7 @@ func inTurn[Q, A any](ctx context.Context, b *busy, verb func(context.Context, Q
 func TestFastJobsOnASlowStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const jobs, slots = 300, 5 // including the slot at the start
-		st := &busy{Store: coretest.NewStore(store.KindLease), cost: 5 * time.Millisecond}
+		st := &serialStore{Store: coretest.NewStore(store.KindLease), cost: 5 * time.Millisecond}
 		var ran atomic.Int32
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan error, 2)

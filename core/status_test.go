@@ -10,13 +10,13 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 )
 
-// asking is a schedule that calls back into the scheduler.
-type asking struct {
+// reentrantSchedule is a schedule that calls back into the scheduler.
+type reentrantSchedule struct {
 	core.Schedule
 	s *core.Scheduler
 }
 
-func (a asking) Next(after time.Time) time.Time {
+func (a reentrantSchedule) Next(after time.Time) time.Time {
 	a.s.Healthy()
 	a.s.Instance()
 	return a.Schedule.Next(after)
@@ -32,7 +32,7 @@ func TestJobsWithCustomSchedules(t *testing.T) {
 			t.Fatal(err)
 		}
 		job := hourly(w.working(0))
-		job.Schedule = asking{job.Schedule, s}
+		job.Schedule = reentrantSchedule{job.Schedule, s}
 		ok(t, s.Add(job))
 		if got := s.Jobs(); len(got) != 1 || len(got[0].Next) != 3 {
 			t.Errorf("%+v", got)
@@ -40,16 +40,16 @@ func TestJobsWithCustomSchedules(t *testing.T) {
 		left := make(chan struct{})
 		go func() {
 			defer close(left)
-			s.Add(core.Job{Name: "leaves", Schedule: leaving{job.Schedule}, Handler: job.Handler})
+			s.Add(core.Job{Name: "leaves", Schedule: goexitSchedule{job.Schedule}, Handler: job.Handler})
 		}()
 		<-left
 		ok(t, s.Add(named(job, "other")))
 	})
 }
 
-type leaving struct{ core.Schedule }
+type goexitSchedule struct{ core.Schedule }
 
-func (leaving) MinGap() time.Duration { runtime.Goexit(); return 0 }
+func (goexitSchedule) MinGap() time.Duration { runtime.Goexit(); return 0 }
 
 // TestJobs checks the status of an instance's jobs before, during and after Run.
 func TestJobs(t *testing.T) {
@@ -75,7 +75,7 @@ func TestJobs(t *testing.T) {
 			t.Errorf("the runner: %+v", now)
 		}
 		if now = b.Jobs()[0].Runs; len(now) != 1 || now[0].Doing != core.StandingBy || now[0].Holder != "a, asked by kim: to see" || now[0].Left < 20*time.Second {
-			t.Errorf("its backup: %+v", now)
+			t.Errorf("the standby: %+v", now)
 		}
 		a.stop()
 		<-a.err

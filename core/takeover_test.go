@@ -111,7 +111,7 @@ func TestHandedOverFromOutside(t *testing.T) {
 				time.Sleep(13 * time.Second)
 				runs := w.ran()
 				if last := runs[len(runs)-1]; last.Slot != req.Slot || last.begin.Sub(asked) > 10*time.Second+500*time.Millisecond {
-					t.Errorf("%d jobs: %v after it was handed over, %+v began", jobs, last.begin.Sub(asked), last)
+					t.Errorf("%d jobs: %v after the hand-over, the last run to start was %+v; want the handed-over run within 10.5 s", jobs, last.begin.Sub(asked), last)
 				}
 			}
 		})

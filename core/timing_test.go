@@ -56,7 +56,7 @@ func TestTimingRules(t *testing.T) {
 		{"count and window: both must cover it", Timing{}, time.Second, window(5*minute, 50), []string{"runs remembered"}},
 		{"count times a gap of centuries", Timing{}, 200 * 365 * 24 * time.Hour, window(0, 1_000_000), nil},
 		{"memory not declared", Timing{}, minute, window(0, 0), []string{"the store says"}},
-		{"memory for ever", Timing{MaxLate: 24 * time.Hour}, minute, leaseStore, nil},
+		{"unlimited memory window", Timing{MaxLate: 24 * time.Hour}, minute, leaseStore, nil},
 
 		{"heartbeat just under half the lease", Timing{Lease: 10 * time.Second, Heartbeat: 5*time.Second - 1}, minute, leaseStore, nil},
 		{"heartbeat half the lease", Timing{Lease: 10 * time.Second, Heartbeat: 5 * time.Second}, minute, leaseStore, []string{"heartbeat < half"}},
@@ -78,10 +78,10 @@ func TestTimingRules(t *testing.T) {
 		{"history 10 000", Timing{HistorySize: 10_000}, minute, leaseStore, nil},
 		{"history 10 001", Timing{HistorySize: 10_001}, minute, leaseStore, []string{"1 <= history size"}},
 		{"stop timeout negative", Timing{StopTimeout: -1}, minute, leaseStore, []string{"0 < stop timeout"}},
-		{"stop timeout for ever", Timing{StopTimeout: 1<<63 - 1}, minute, leaseStore, []string{"0 < stop timeout"}},
+		{"stop timeout too long", Timing{StopTimeout: 1<<63 - 1}, minute, leaseStore, []string{"0 < stop timeout"}},
 
 		{
-			"all at once",
+			"several errors",
 			Timing{Jitter: minute, MaxLate: 30 * time.Second, Lease: 31 * 24 * time.Hour, Heartbeat: 40 * 24 * time.Hour, CatchUp: -5, Overlap: 9, MaxAttempts: 1000, HistorySize: -1, StopTimeout: -1},
 			500 * time.Millisecond,
 			store.Description{Kind: store.KindLease, Memory: store.Memory{Window: minute, Runs: 3}},
@@ -181,7 +181,7 @@ func TestTimingWarnings(t *testing.T) {
 	}{
 		{"clearly above the lease", 30 * time.Second, 45 * time.Second, leaseStore, 0},
 		{"not clearly", 30 * time.Second, 45*time.Second - 1, leaseStore, 1},
-		{"nobody chose the lease", 0, 10 * time.Second, leaseStore, 0},
+		{"default lease", 0, 10 * time.Second, leaseStore, 0},
 		{"claim-only has no lease", 30 * time.Second, time.Second, claimOnly, 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

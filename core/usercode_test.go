@@ -40,13 +40,13 @@ type slowError struct{ delay time.Duration }
 
 func (e slowError) Error() string { time.Sleep(e.delay); return "slow" }
 
-// askedError is an error whose methods panic or are slow.
-type askedError struct {
+// misbehavingError is an error whose methods panic or are slow.
+type misbehavingError struct {
 	what  string
 	delay time.Duration
 }
 
-func (e askedError) asked(what string) {
+func (e misbehavingError) misbehave(what string) {
 	if e.what == what {
 		time.Sleep(e.delay)
 		if e.delay == 0 {
@@ -55,24 +55,27 @@ func (e askedError) asked(what string) {
 	}
 }
 
-func (e askedError) Error() string        { e.asked("Error"); return "no answer" }
-func (e askedError) Is(target error) bool { e.asked("Is"); return target == store.ErrNotApplied }
-func (e askedError) Unwrap() error        { e.asked("Unwrap"); return nil }
+func (e misbehavingError) Error() string { e.misbehave("Error"); return "no answer" }
+func (e misbehavingError) Is(target error) bool {
+	e.misbehave("Is")
+	return target == store.ErrNotApplied
+}
+func (e misbehavingError) Unwrap() error { e.misbehave("Unwrap"); return nil }
 
-// storeOfErrors returns an error for the job named "bad".
-type storeOfErrors struct {
+// badJobStore returns an error for the job named "bad".
+type badJobStore struct {
 	store.Store
 	err error
 }
 
-func (s storeOfErrors) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
+func (s badJobStore) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
 	if q.Job == "bad" {
 		return store.ClaimAnswer{}, s.err
 	}
 	return s.Store.Claim(ctx, q)
 }
 
-func (s storeOfErrors) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
+func (s badJobStore) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	if q.Job == "bad" {
 		return store.HistoryAnswer{}, s.err
 	}
@@ -83,13 +86,13 @@ func (s storeOfErrors) History(ctx context.Context, q store.HistoryRequest) (sto
 // goroutine.
 func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 	for name, err := range map[string]error{
-		"nil pointer": (*nilError)(nil), "Error panics": askedError{"Error", 0}, "Is panics": askedError{"Is", 0}, "Unwrap panics": askedError{"Unwrap", 0},
-		"Error is slow": askedError{"Error", 3 * time.Second}, "Is is slow": askedError{"Is", time.Second}, "Unwrap is slow": askedError{"Unwrap", 2 * time.Second},
+		"nil pointer": (*nilError)(nil), "Error panics": misbehavingError{"Error", 0}, "Is panics": misbehavingError{"Is", 0}, "Unwrap panics": misbehavingError{"Unwrap", 0},
+		"Error is slow": misbehavingError{"Error", 3 * time.Second}, "Is is slow": misbehavingError{"Is", time.Second}, "Unwrap is slow": misbehavingError{"Unwrap", 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var rec events
-				s, e := core.New(storeOfErrors{coretest.NewStore(store.KindLease), err}, core.Options{OnEvent: rec.add, Logger: slog.New(slog.DiscardHandler)})
+				s, e := core.New(badJobStore{coretest.NewStore(store.KindLease), err}, core.Options{OnEvent: rec.add, Logger: slog.New(slog.DiscardHandler)})
 				if e != nil {
 					t.Fatal(e)
 				}
@@ -108,7 +111,7 @@ func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 					t.Error(err)
 				}
 				if ticks < 10 {
-					t.Errorf("the other job ran %d times in 10 s of one each second", ticks)
+					t.Errorf("the other job, which is due every second, ran %d times in 10 s", ticks)
 				}
 				skips := 0
 				for _, e := range rec.all {
@@ -117,7 +120,7 @@ func TestStoreErrorMethodsAreIsolated(t *testing.T) {
 					}
 				}
 				if skips < 5 {
-					t.Errorf("the job that the store has errors for was skipped %d times", skips)
+					t.Errorf("the job whose store calls fail was skipped %d times", skips)
 				}
 			})
 		})
@@ -131,13 +134,13 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 		err  error
 		want string
 	}{
-		"nil pointer": {(*nilError)(nil), "nilError whose methods panic"},
-		"nil panic":   {(*core.PanicError)(nil), "PanicError whose methods panic"},
-		"own panic":   {&core.PanicError{Value: "of its own"}, "of its own"},
-		"asked":       {askedError{"Is", 0}, "whose methods panic"},
-		"selfish":     {selfish{}, "selfish whose methods panic"},
-		"slow":        {slowError{8 * time.Second}, "slow"},
-		"plain":       {errors.New("plain"), "plain"},
+		"nil pointer":      {(*nilError)(nil), "nilError whose methods panic"},
+		"nil panic":        {(*core.PanicError)(nil), "PanicError whose methods panic"},
+		"own panic":        {&core.PanicError{Value: "of its own"}, "of its own"},
+		"asked":            {misbehavingError{"Is", 0}, "whose methods panic"},
+		"unprintablePanic": {unprintablePanic{}, "unprintablePanic whose methods panic"},
+		"slow":             {slowError{8 * time.Second}, "slow"},
+		"plain":            {errors.New("plain"), "plain"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -171,7 +174,7 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 					t.Error(err)
 				}
 				if ticks < 88 {
-					t.Errorf("the other job ran %d times in 90 s of one each second", ticks)
+					t.Errorf("the other job, which is due every second, ran %d times in 90 s", ticks)
 				}
 				var failed []core.Failed
 				for _, e := range rec.all {
@@ -187,21 +190,21 @@ func TestHandlerErrorMethodsAreIsolated(t *testing.T) {
 	}
 }
 
-// breaking is a schedule that works at first and panics later.
-type breaking struct {
+// panickingSchedule is a schedule that works at first and panics later.
+type panickingSchedule struct {
 	core.Schedule
 	method string
 	from   time.Time
 }
 
-func (b breaking) Next(after time.Time) time.Time {
+func (b panickingSchedule) Next(after time.Time) time.Time {
 	if b.method == "Next" && after.After(b.from) {
 		panic("index out of range")
 	}
 	return b.Schedule.Next(after)
 }
 
-func (b breaking) Prev(at time.Time) time.Time {
+func (b panickingSchedule) Prev(at time.Time) time.Time {
 	if b.method == "Prev" && at.After(b.from) {
 		panic("index out of range")
 	}
@@ -228,7 +231,7 @@ func TestScheduleThatPanics(t *testing.T) {
 					return nil
 				}
 				for name, schedule := range map[string]core.Schedule{
-					"bad":  breaking{core.Every(time.Second), method, time.Now().Add(10 * time.Second)},
+					"bad":  panickingSchedule{core.Every(time.Second), method, time.Now().Add(10 * time.Second)},
 					"good": core.Every(time.Second),
 				} {
 					if err := s.Add(core.Job{Name: name, Schedule: schedule, Handler: count}); err != nil {
@@ -239,7 +242,7 @@ func TestScheduleThatPanics(t *testing.T) {
 				// here.
 				go func() {
 					time.Sleep(20 * time.Second)
-					if err := s.Add(core.Job{Name: "late", Schedule: breaking{core.Every(time.Second), method, time.Now().Add(-time.Hour)}, Handler: count}); err != nil {
+					if err := s.Add(core.Job{Name: "late", Schedule: panickingSchedule{core.Every(time.Second), method, time.Now().Add(-time.Hour)}, Handler: count}); err != nil {
 						t.Error(err)
 					}
 				}()
@@ -249,7 +252,7 @@ func TestScheduleThatPanics(t *testing.T) {
 					t.Error(err)
 				}
 				if runs["good"] < 58 {
-					t.Errorf("the other job ran %d times in 60 s of one each second", runs["good"])
+					t.Errorf("the other job, which is due every second, ran %d times in 60 s", runs["good"])
 				}
 				if method == "Next" && (runs["bad"] < 8 || runs["bad"] > 12) {
 					t.Errorf("the job ran %d times; its schedule breaks after 10 s", runs["bad"])
@@ -259,7 +262,7 @@ func TestScheduleThatPanics(t *testing.T) {
 					if e, ok := e.(core.ScheduleBroken); ok {
 						broken[e.Job]++
 						if e.Panic != "index out of range" {
-							t.Errorf("the event says %q", e.Panic)
+							t.Errorf("unexpected text in the event: %q", e.Panic)
 						}
 					}
 				}
@@ -304,7 +307,7 @@ func TestPanickingLoggerStopsNothing(t *testing.T) {
 			}
 		}
 		if n < 8 {
-			t.Errorf("%d runs succeeded in 10 s of one each second", n)
+			t.Errorf("a job that is due every second succeeded %d times in 10 s", n)
 		}
 	})
 }
@@ -336,7 +339,7 @@ func TestAddAfterTheEndIsRefused(t *testing.T) {
 func TestNilsAreErrors(t *testing.T) {
 	var nilStore *coretest.Store
 	if _, err := core.New(nilStore, core.Options{}); err == nil {
-		t.Error("New took a nil store in an interface")
+		t.Error("New accepted an interface that holds a nil store")
 	}
 	s, err := core.New(coretest.NewStore(store.KindLease), core.Options{})
 	if err != nil {
@@ -349,24 +352,24 @@ func TestNilsAreErrors(t *testing.T) {
 	}
 }
 
-// awkward is a store whose calls do something other than return normally.
-type awkward struct {
+// misbehavingStore is a store whose calls do something other than return normally.
+type misbehavingStore struct {
 	store.Store
 	instead func() error
 }
 
-func (s awkward) Describe(context.Context) (store.Description, error) {
+func (s misbehavingStore) Describe(context.Context) (store.Description, error) {
 	return store.Description{}, s.instead()
 }
 
-func (s awkward) History(context.Context, store.HistoryRequest) (store.HistoryAnswer, error) {
+func (s misbehavingStore) History(context.Context, store.HistoryRequest) (store.HistoryAnswer, error) {
 	return store.HistoryAnswer{}, s.instead()
 }
 
-// selfish is a panic value that panics every time it is printed.
-type selfish struct{}
+// unprintablePanic is a panic value that panics every time it is printed.
+type unprintablePanic struct{}
 
-func (s selfish) Error() string { panic(s) }
+func (s unprintablePanic) Error() string { panic(s) }
 
 // TestStoreThatDoesNotAnswerItsCaller checks that New and History return an error in time, even if
 // the store ignores its context.
@@ -379,8 +382,8 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 		"hangs":               {func(over <-chan struct{}) error { <-over; return nil }, "did not return", true},
 		"its error hangs":     {func(<-chan struct{}) error { return slowError{time.Hour} }, "did not return", true},
 		"panics":              {func(<-chan struct{}) error { panic("a bug in the store") }, "panicked: a bug in the store", false},
-		"panics with a panic": {func(<-chan struct{}) error { panic(selfish{}) }, "panicked: core_test.selfish", false},
-		"its error panics":    {func(<-chan struct{}) error { return selfish{} }, "panicked: core_test.selfish", false},
+		"panics with a panic": {func(<-chan struct{}) error { panic(unprintablePanic{}) }, "panicked: core_test.unprintablePanic", false},
+		"its error panics":    {func(<-chan struct{}) error { return unprintablePanic{} }, "panicked: core_test.unprintablePanic", false},
 		"ends its goroutine":  {func(<-chan struct{}) error { runtime.Goexit(); return nil }, "called runtime.Goexit", false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -388,7 +391,7 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 				defer time.Sleep(time.Hour) // let the blocked error methods return
 				over := make(chan struct{})
 				defer close(over)
-				st := awkward{coretest.NewStore(store.KindLease), func() error { return tt.instead(over) }}
+				st := misbehavingStore{coretest.NewStore(store.KindLease), func() error { return tt.instead(over) }}
 				check := func(call string, began time.Time, err error, hangs time.Duration) {
 					if err == nil || !strings.Contains(err.Error(), tt.want) || errors.Is(err, context.DeadlineExceeded) != tt.hangs {
 						t.Errorf("%s says %v, want %q", call, err, tt.want)
@@ -404,7 +407,7 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 				_, err := core.New(st, core.Options{})
 				check("New", began, err, 10*time.Second)
 
-				s, err := core.New(describing{st}, core.Options{})
+				s, err := core.New(describableStore{st}, core.Options{})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -418,9 +421,9 @@ func TestStoreThatDoesNotAnswerItsCaller(t *testing.T) {
 	}
 }
 
-// describing is an awkward store that describes itself as it should.
-type describing struct{ awkward }
+// describableStore is a misbehavingStore whose Describe works normally.
+type describableStore struct{ misbehavingStore }
 
-func (d describing) Describe(ctx context.Context) (store.Description, error) {
+func (d describableStore) Describe(ctx context.Context) (store.Description, error) {
 	return d.Store.Describe(ctx)
 }

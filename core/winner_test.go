@@ -49,12 +49,12 @@ func wins(t *testing.T, ahead [3]time.Duration) (n [3]int) {
 func TestWinnerIsNearlyRandom(t *testing.T) {
 	n, chi := chiSquare(t)
 	t.Logf("wins %v, chi-square %.2f", n, chi)
-	if chi > mostChi {
-		t.Errorf("wins %v: chi-square is %.1f", n, chi)
+	if chi > maxChiSquare {
+		t.Errorf("wins per instance %v are not uniform: chi-square is %.1f", n, chi)
 	}
 }
 
-const mostChi = 27.6
+const maxChiSquare = 27.6
 
 func chiSquare(t *testing.T) (n [3]int, chi float64) {
 	n = wins(t, [3]time.Duration{})
@@ -64,11 +64,11 @@ func chiSquare(t *testing.T) (n [3]int, chi float64) {
 	return n, chi
 }
 
-// TestBudgetWinner reports the same statistic in the table of make bench.
+// TestBudgetWinner reports the chi-square of wins per instance in the table of make bench.
 func TestBudgetWinner(t *testing.T) {
 	budget.Only(t)
 	n, chi := chiSquare(t)
-	budget.Row(t, "core", "random winner, 3 instances, 3 000 slots: chi-square", chi, "", budget.AtMost(mostChi), fmt.Sprintf("wins %v; random winners pass it once in a million", n))
+	budget.Row(t, "core", "random winner, 3 instances, 3 000 slots: chi-square", chi, "", budget.AtMost(maxChiSquare), fmt.Sprintf("wins %v; uniformly random winners exceed the limit once in a million runs", n))
 }
 
 // TestClockAheadWinsMoreOften checks the advantage of a fast clock, and that no slot is lost or run
@@ -79,7 +79,7 @@ func TestClockAheadWinsMoreOften(t *testing.T) {
 	n := wins(t, [3]time.Duration{500 * time.Millisecond, 0, 0})
 	t.Logf("wins %v", n)
 	if share := float64(n[0]) / 3000; share < 0.524 || share > 0.632 {
-		t.Errorf("the one ahead won %.1f %%, want 57.8 %%", share*100)
+		t.Errorf("the instance whose clock is ahead won %.1f %%, want 57.8 %%", share*100)
 	}
 }
 

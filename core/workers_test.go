@@ -48,7 +48,7 @@ func TestWorkers(t *testing.T) {
 					synctest.Wait()
 					for i := range ran {
 						if got := ran[i].Load(); got != 1 {
-							t.Errorf("%d calls: number %d was made %d times", n, i, got)
+							t.Errorf("%d calls: call %d was executed %d times, want once", n, i, got)
 						}
 					}
 					close(blocked)

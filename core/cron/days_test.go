@@ -24,7 +24,7 @@ func TestDays(t *testing.T) {
 		next, prev := s.Next(from.Add(-1)), time.Time{}
 		for day := from; day.Before(to); day = day.AddDate(0, 0, 1) {
 			if want := o.allowsDay(int32(day.Unix() / (24 * 60 * 60))); want != next.Equal(day) {
-				t.Errorf("%q: fires next on %s, the oracle says %t for %s", expr, next, want, day)
+				t.Errorf("%q: fires next on %s, but the oracle returns %t for %s", expr, next, want, day)
 				break
 			} else if want {
 				prev, next = day, s.Next(day)

@@ -34,7 +34,7 @@ func FuzzParse(f *testing.F) {
 				t.Fatalf("%q: %#v, %v", expr, s, err)
 			}
 			if len(err.Error()) > 700 {
-				t.Fatalf("%q: a message of %d bytes", expr, len(err.Error()))
+				t.Fatalf("%q: the error message is too long: %d bytes", expr, len(err.Error()))
 			}
 			return
 		}

@@ -63,7 +63,7 @@ func TestMinGap(t *testing.T) {
 			years = 440
 		}
 		if got := bruteGap(newOracle(c.expr), years); got != c.want {
-			t.Errorf("%q: the oracle says %s, want %s", c.expr, got, c.want)
+			t.Errorf("%q: the oracle returns %s, want %s", c.expr, got, c.want)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestMinGapAgainstOracle(t *testing.T) {
 		near := time.Unix(rng.Int64N(1<<31), 0).UTC()
 		expr := randomExpr(rng, near, rng.IntN(4) == 0)
 		if got, want := cron.MustParse(expr, time.UTC).MinGap(), bruteGap(newOracle(expr), 60); got != want {
-			t.Errorf("%q: MinGap is %s, the oracle says %s", expr, got, want)
+			t.Errorf("%q: MinGap is %s, the oracle returns %s", expr, got, want)
 		}
 	}
 }

@@ -148,7 +148,7 @@ func TestSuggestedExpressionsParse(t *testing.T) {
 		for _, advice := range quoted.FindAllString(parseErr.Hint, -1) {
 			advised++
 			if _, err := cron.Parse(strings.Trim(advice, `"`), time.UTC); err != nil {
-				t.Errorf("%q: the hint says %s, and that gives %v", expr, advice, err)
+				t.Errorf("%q: the hint suggests %s, which fails to parse: %v", expr, advice, err)
 			}
 		}
 	}
@@ -169,7 +169,7 @@ func TestStepRestrictsDayField(t *testing.T) {
 		at := from.Add(-1)
 		for _, want := range newOracle(expr).firings(ticks, from.Unix(), to.Unix()) {
 			if at = s.Next(at); at.Unix() != want {
-				t.Errorf("%s fires at %s, the oracle says %s", expr, at, time.Unix(want, 0).UTC())
+				t.Errorf("%s fires at %s, the oracle returns %s", expr, at, time.Unix(want, 0).UTC())
 				break
 			}
 		}

@@ -44,7 +44,7 @@ func checkSchedule(t *testing.T, s *cron.Schedule, at time.Time) {
 		t.Fatalf("%s: Next(%s) = %s", s, at, next)
 	}
 	if prev := s.Prev(next); !prev.Equal(next) {
-		t.Fatalf("%s: Prev(%s) = %s, though it fires then", s, next, prev)
+		t.Fatalf("%s: Prev(%s) = %s, although the schedule fires at exactly that time", s, next, prev)
 	}
 	prev := s.Prev(at)
 	if !prev.IsZero() {
@@ -72,7 +72,7 @@ func checkNormal(t *testing.T, s *cron.Schedule, loc *time.Location) {
 		t.Fatalf("normal form of %s: %v", s, err)
 	}
 	if again.String() != s.String() || again.Fingerprint() != s.Fingerprint() || again.MinGap() != s.MinGap() {
-		t.Fatalf("the normal form of %s is that of another schedule, %s", s, again)
+		t.Fatalf("the normal form of %s parses to a different schedule, %s", s, again)
 	}
 }
 

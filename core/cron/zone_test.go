@@ -26,7 +26,7 @@ func TestZoneTable(t *testing.T) {
 			_, want := time.Unix(unix, 0).In(loc).Zone()
 			g := z.at(unix)
 			if g.offset != int64(want) || unix < g.start || unix >= g.end {
-				t.Fatalf("%s: at %s the table says %+v, the location %d", name, time.Unix(unix, 0).UTC(), g, want)
+				t.Fatalf("%s: at %s the zone table has %+v, but time.Location has offset %d", name, time.Unix(unix, 0).UTC(), g, want)
 			}
 		}
 		prev := segment{end: -forever, offset: 1 << 20}
@@ -99,7 +99,7 @@ func TestEqualZonesShareATable(t *testing.T) {
 		t.Errorf("locations %p and %p have the tables %p and %p", a.loc, b.loc, a.zone, b.zone)
 	}
 	if a.zone == other.zone {
-		t.Error("Athens and Helsinki have one table")
+		t.Error("Athens and Helsinki share a zone table; want separate tables")
 	}
 	// The table outlives its first location and is freed with the last.
 	kept := weak.Make(a.zone)

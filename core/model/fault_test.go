@@ -37,7 +37,7 @@ func TestFaultTable(t *testing.T) {
 		t.Errorf("got %d faults for lease stores, want at least 80", n)
 	}
 	if Faults(0) != nil {
-		t.Error("a kind that does not exist has faults")
+		t.Error("an unknown store kind has faults; want none")
 	}
 	if got := Fault(255).String(); got != "fault(255)" {
 		t.Errorf("Fault(255).String() = %q, want fault(255)", got)

@@ -104,7 +104,7 @@ func (s *randomWalk) checkHistory(before *Job, is []store.UnfinishedRun) {
 			ended[a.Slot] = true
 		}
 		if running := u != nil && u.Open && u.Attempt == a.Attempt; running != (a.Status == store.StatusRunning) {
-			s.fail("history says %v of %d attempt %d", a.Status, a.Slot, a.Attempt)
+			s.fail("history has the wrong status %v for slot %d, attempt %d", a.Status, a.Slot, a.Attempt)
 		}
 		if g := s.byToken(a.Token); g == nil || g.attempt != a.Attempt || g.req.Instance != a.Instance || g.at != a.StartedAt ||
 			g.recorded != 0 && g.recorded.Status() != a.Status || a.HandedOver != (g.recorded == store.OutcomeReleased) || a.ByHand != g.byHand {
@@ -134,7 +134,7 @@ func (s *randomWalk) read(j *Job, limit int) (all []store.Attempt) {
 			return all
 		}
 	}
-	s.fail("history does not end")
+	s.fail("paging through the history does not terminate")
 	return nil
 }
 

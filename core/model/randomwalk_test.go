@@ -228,7 +228,7 @@ func (s *randomWalk) claim(before *Job, open []store.UnfinishedRun, req store.Cl
 		s.fail("the holder's retry got the verdict %v", a.Verdict)
 	}
 	if a.Verdict != store.VerdictWon && a.Verdict != store.VerdictSuperseded && a.Verdict != store.VerdictExhausted && !s.job.Equal(before) {
-		s.fail("a refused claim changes something")
+		s.fail("a refused claim changed the job")
 	}
 }
 
@@ -241,7 +241,7 @@ func (s *randomWalk) checkGrant(before *Job, open []store.UnfinishedRun, req sto
 		s.fail("token %d after %d at %d", a.Token, s.last, s.now)
 	}
 	if a.Left != req.Lease {
-		s.fail("a grant for %v leaves %v", req.Lease, a.Left)
+		s.fail("a grant with a lease of %v reports %v remaining", req.Lease, a.Left)
 	}
 	if newest, granted := before.Newest(); granted && req.Slot < newest {
 		if s.older++; !s.wentBack() {
@@ -283,7 +283,7 @@ func (s *randomWalk) heartbeat(before *Job, open []store.UnfinishedRun, g *grant
 	a := s.job.Heartbeat(s.now, store.HeartbeatRequest{Job: "j", Slot: g.req.Slot, Token: g.token, Lease: lease})
 	s.trace = append(s.trace, fmt.Sprintf("%d: heartbeat %d token %d lease %v -> %v", s.now, g.req.Slot, g.token, lease, a.Renewed))
 	if a.Renewed != isOpen(open, g) {
-		s.fail("a heartbeat of an attempt that is open=%v is renewed=%v", !a.Renewed, a.Renewed)
+		s.fail("heartbeat: attempt open=%v, but renewed=%v", !a.Renewed, a.Renewed)
 		return
 	}
 	if a.Renewed && g.lost {
@@ -321,7 +321,7 @@ func (s *randomWalk) finish(before *Job, open []store.UnfinishedRun, g *grant) {
 	case !s.job.Equal(before):
 		s.fail("the finish of an ended attempt changed the job")
 	case a.Recorded && g.recorded != o:
-		s.fail("%v is recorded after the attempt ended otherwise", o)
+		s.fail("outcome %v was recorded although the attempt had ended with another outcome", o)
 	case !a.Recorded && g.recorded == o && s.remembered(g):
 		s.fail("a retried finish was not recorded although the attempt is still in the history")
 	}

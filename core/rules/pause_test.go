@@ -31,7 +31,7 @@ func TestPausedJob(t *testing.T) {
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 2, Token: store.Token(slot2), Left: 20 * time.Second}},
 		{"manual run, and another run is held", paused(held(slot1, slot2+1)), claimFor(slot2, byHand),
 			store.ClaimAnswer{Verdict: store.VerdictOverlap, Slot: slot1, Holder: "holder", Left: time.Millisecond}},
-		{"what is refused anyway is refused as ever", paused(), claimFor(slot1), store.ClaimAnswer{Verdict: store.VerdictFinished}},
+		{"other refusals take precedence over the pause", paused(), claimFor(slot1), store.ClaimAnswer{Verdict: store.VerdictFinished}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			before := test.state.Pause

@@ -111,7 +111,7 @@ func TestClaim(t *testing.T) {
 			store.ClaimAnswer{Verdict: store.VerdictWon, Attempt: 1, Token: store.Token(slot2), Left: 20 * time.Second}},
 		{"7: a late copy of the first claim", jobState(slot2, slot2, held(slot2, slot2, released)), nil, claimFor(slot2),
 			store.ClaimAnswer{Verdict: store.VerdictRunning, Attempt: 1, Holder: "holder"}},
-		{"7: follows an attempt that never was", jobState(slot2, slot1), nil, claimFor(slot2, after(1)),
+		{"7: After names an attempt that does not exist", jobState(slot2, slot1), nil, claimFor(slot2, after(1)),
 			store.ClaimAnswer{Verdict: store.VerdictRunning}},
 		{"7: exhausted", jobState(slot2+30_000, slot2, held(slot2, slot2+30_000, func(a *Attempt) { a.Attempt, a.Counted, a.Max = 2, 1, 1 })), nil, claimFor(slot2, after(2)),
 			store.ClaimAnswer{Verdict: store.VerdictExhausted, Attempt: 1}},

@@ -70,7 +70,7 @@ func checkHeap(t *testing.T, h *Heap[*testItem], in []*testItem) {
 		x := h.heap[i]
 		item := h.items[x.handle]
 		if item == nil || item.at != x.handle || h.where[x.handle] != int32(i) || x.due != item.due {
-			t.Fatalf("the entry %+v at %d is of %+v, said to be at %d", x, i, item, h.where[x.handle])
+			t.Fatalf("heap entry %+v at index %d belongs to item %+v, whose recorded index is %d", x, i, item, h.where[x.handle])
 		}
 	}
 	if len(h.items) != h.Len()+len(h.free) {
