@@ -131,8 +131,8 @@ var describeChecks = []kit.Check{{
 			checkNow("a claim that won", g.Now)
 			checkNow("the same claim again", c.Claim(g.Req).Now)
 			if r.Leases() {
-				checkNow("a claim that met a running run", p[(i+1)%2].Refused(g.Next("b"), store.VerdictRunning).Now)
-				checkNow("a claim that met an overlap", p[(i+1)%2].Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
+				checkNow("a claim that returned running", p[(i+1)%2].Refused(g.Next("b"), store.VerdictRunning).Now)
+				checkNow("a claim that returned overlap", p[(i+1)%2].Refused(r.Ask(job, 2, "b"), store.VerdictOverlap).Now)
 				checkNow("a claim that was superseded", p[(i+1)%2].Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded).Now)
 				late, early := r.Ask(job+" late", 0, "b"), r.Ask(job+" early", 0, "b")
 				late.MaxLate, early.MaxEarly = 0, 0
@@ -142,20 +142,20 @@ var describeChecks = []kit.Check{{
 				checkNow("a heartbeat", c.Heartbeat(g.Beat(kit.Long)).Now)
 				wrong := g.Beat(kit.Long)
 				wrong.Token++
-				checkNow("a heartbeat that was lost", c.Heartbeat(wrong).Now)
+				checkNow("a heartbeat that returned lost", c.Heartbeat(wrong).Now)
 				wrong.Job += " unknown"
 				checkNow("a heartbeat of an unknown job", c.Heartbeat(wrong).Now)
 				checkNow("a recall of unfinished runs", c.Unfinished(job).Now)
 				checkNow("a recall of unfinished runs of an unknown job", c.Unfinished(job+" unknown").Now)
 				wrongEnd := g.End(store.OutcomeSuccess, "")
 				wrongEnd.Token++
-				checkNow("a finish that was lost", c.Finish(wrongEnd).Now)
+				checkNow("a finish that returned lost", c.Finish(wrongEnd).Now)
 			}
 			if r.Description().History {
 				checkNow("a history", c.HistoryPage(store.HistoryRequest{Job: job, Limit: 1}).Now)
 			}
 			checkNow("a finish", c.Record(g, store.OutcomeSuccess, "").Now)
-			checkNow("a claim that met a finished run", p[(i+1)%2].Refused(g.Next("b"), store.VerdictFinished).Now)
+			checkNow("a claim that returned finished", p[(i+1)%2].Refused(g.Next("b"), store.VerdictFinished).Now)
 		}
 
 		called := time.Now()

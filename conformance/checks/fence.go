@@ -128,7 +128,7 @@ var fenceChecks = only(promise.Lease, []kit.Check{{
 			wantUntouched(r, p[0], job, before, "a call with a stale token")
 			if o == store.OutcomeReleased {
 				next := p[0].Win(g.Next("b"))
-				dead("after it was handed over and taken")
+				dead("after it was handed over and granted again")
 				p[0].Record(next, store.OutcomeSuccess, "")
 				dead("after it was handed over and the run ended")
 				continue

@@ -72,7 +72,7 @@ var formatChecks = []kit.Check{{
 		r.Close(c)
 		fields := r.Tamper("store", kit.Unknown)
 		if len(fields) == 0 {
-			r.Inconclusive("no unknown field was put into the store")
+			r.Inconclusive("the tamper program did not add any unknown field to the store")
 		}
 		kept := func(when string) {
 			dump := strings.Join(r.Tamper("store", kit.Dump), "\n")
@@ -82,7 +82,7 @@ var formatChecks = []kit.Check{{
 				}
 			}
 		}
-		kept("before anything was done")
+		kept("before any call")
 
 		c = r.OpenFresh("store")
 		wantSameGrant(r, held, c.Claim(held.Req))
@@ -106,7 +106,7 @@ var formatChecks = []kit.Check{{
 			}
 		}
 		r.Close(c)
-		kept("after every verb was used")
+		kept("after every kind of call")
 		r.Figure("unknown fields kept", "%d", len(fields))
 	},
 }, {

@@ -131,7 +131,7 @@ var historyChecks = []kit.Check{{
 		newer()
 		r.Sleep(kit.Slack) // the end times must differ
 		older()
-		kept("with a size of 3, after 8 runs of which an older ended last,", s(7), s(6), s(5))
+		kept("with a size of 3, after 8 runs that ended out of slot order,", s(7), s(6), s(5))
 		run(8, 2)()
 		kept("after one more run with a size of 2,", s(8), s(7))
 		run(9, 4)()

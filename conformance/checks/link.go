@@ -185,7 +185,7 @@ var linkChecks = []kit.Check{{
 				func() { _, end = c.TryFinishContext(ctx, a.End(store.OutcomeSuccess, "too late")) })
 			return errors.Join(beat, end)
 		}) {
-			r.Inconclusive("neither a heartbeat nor a finish was held up in the network")
+			r.Inconclusive("neither a heartbeat nor a finish was delayed in the network")
 		}
 		r.SleepUntil(a.OverBy())
 		b := p[0].Win(with(a.Next("b"), leaseOf(4*r.Lease())))

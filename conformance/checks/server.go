@@ -134,7 +134,7 @@ var serverChecks = []kit.Check{{
 			p[2].Record(g, store.OutcomeSuccess, "")
 		}
 		t.verify(r, p[0])
-		r.Figure("acknowledged before the kill, and still there", "%d ended, %d open", len(ended), len(open))
+		r.Figure("acknowledged runs that survived the kill", "%d ended, %d open", len(ended), len(open))
 	},
 }, {
 	ID:       "server/crashed-lease",

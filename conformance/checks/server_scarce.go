@@ -130,7 +130,7 @@ func (s *outage) checkExistingRuns(r *kit.Run, c *kit.Client) {
 	claim := func(req store.ClaimRequest, want store.Verdict) func() {
 		return func() {
 			if a, err := callWithLimits(r, faultyStoreLimits, "a claim of a run that was granted "+s.when, c.TryClaimContext, req); err == nil && a.Verdict != want {
-				r.Fatalf("a claim %s, of a run that was granted before: want %v or an error, got %v", s.when, want, a.Verdict)
+				r.Fatalf("an already granted run was claimed again %s: want %v or an error, got %v", s.when, want, a.Verdict)
 			}
 		}
 	}

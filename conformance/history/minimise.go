@@ -25,7 +25,7 @@ func Minimise(h *History, steps int, deadline time.Time) (*History, []string) {
 	if h.Kind == store.KindLease && !clockRises(h.Ops) {
 		// Removing the calls that show the clock going back would subject the rest to stricter
 		// rules.
-		return h, []string{"the store's clock went back, so nothing can be left out"}
+		return h, []string{"the history cannot be minimised because the store's clock went back"}
 	}
 	m := minimiser{h: h, illegal: func(ops []*Op) bool {
 		if time.Now().After(deadline) {
@@ -102,7 +102,7 @@ func (m *minimiser) dropNoOps() {
 			from = to
 		}
 	}
-	m.applyReduction("readings and refusals without effect", ops)
+	m.applyReduction("reads and refusals without effect", ops)
 }
 
 // changesNothing reports whether a call definitely left the store unchanged, in every order that

@@ -41,7 +41,7 @@ func (o *Op) Answer() string {
 	s := o.outcome()
 	switch {
 	case o.InFlight:
-		s += " (in flight where the history was cut: maybe not yet)"
+		s += " (in flight where the history was cut, so it may not have taken effect yet)"
 	case o.Unheard:
 		s += " (discarded by the caller)"
 	}

@@ -32,7 +32,7 @@ var batchMutants = []mutantSpec{
 		batched(func(batch []*claim) {
 			for i, c := range batch {
 				if c.send(); slices.ContainsFunc(batch[:i], func(other *claim) bool { return other.req == c.req }) {
-					c.fail(store.ErrUnknown, "the record is there twice")
+					c.fail(store.ErrUnknown, "the batch contains the same record twice")
 				}
 			}
 		})},

@@ -12,7 +12,7 @@ import (
 // claimMutants wrongly grant claims or renew leases.
 var claimMutants = []mutantSpec{
 	// Operations that are not atomic.
-	{"takeover-not-atomic", "second attempts are granted in two steps", lease, "R-CLAIM-1", "claim/one-winner-takeover",
+	{"takeover-not-atomic", "a second attempt is checked and granted in two separate steps", lease, "R-CLAIM-1", "claim/one-winner-takeover",
 		takeoverNotAtomic(false)},
 	{"crashed-takeover-not-atomic", "a takeover is atomic after a hand-over, but not after an expired lease", lease, "R-CLAIM-1", "claim/one-winner-takeover",
 		takeoverNotAtomic(true)},
@@ -33,7 +33,7 @@ var claimMutants = []mutantSpec{
 		})},
 
 	// Wrong rules.
-	{"won-from-cache", "a plugin answers a claim that it has won before from a cache", lease, "R-CLAIM-2", "retry/after-takeover",
+	{"won-from-cache", "a plugin serves a repeated winning claim from a cache", lease, "R-CLAIM-2", "retry/after-takeover",
 		func(r *rig) {
 			won := map[processClaim]store.ClaimAnswer{}
 			r.with(after(func(c *claim) {
@@ -46,7 +46,7 @@ var claimMutants = []mutantSpec{
 		}},
 	{"copy-wins-again", "a duplicate claim wins again once the run is free, because it is treated as following its own attempt", lease, "R-CLAIM-7", "claim/copy-arrives-late",
 		followsLast(func(c *claim) bool { return c.answer.Holder == c.req.Instance })},
-	{"after-ignored-when-released", "a run that was handed over is granted to a claim that follows another attempt", lease, "R-CLAIM-7", "explore/rules",
+	{"after-ignored-when-released", "a run that was handed over is granted to a claim whose After names a different attempt", lease, "R-CLAIM-7", "explore/rules",
 		followsLast(func(c *claim) bool { return c.answer.Attempt > 0 && !c.run(c.req.Job, c.req.Slot).Open })},
 	{"early-claim-recorded", "a claim that is too early is refused, but still recorded", lease, "R-LATE-2", "late/no-record",
 		on(store.VerdictEarly, func(c *claim) {
@@ -57,7 +57,7 @@ var claimMutants = []mutantSpec{
 		wonAnyway(store.VerdictExhausted, func(c *claim) bool {
 			return c.answer.Attempt > 1 && slices.ContainsFunc(c.attempts(c.req.Job), func(a store.Attempt) bool { return a.HandedOver })
 		})},
-	{"renewed-holder-stays", "a runner that has renewed its run can end it after a takeover, too", lease, "R-TOKEN-3", "fence/taken-over",
+	{"renewed-holder-stays", "a holder that has renewed its lease can still finish the run after a takeover", lease, "R-TOKEN-3", "fence/taken-over",
 		func(r *rig) {
 			renewed := map[store.Token]bool{}
 			r.with(after(func(c *heartbeat) {
@@ -121,7 +121,7 @@ var claimMutants = []mutantSpec{
 			r.with(after(func(c *finish) { size[c.req.Job] += len(c.req.Error) }))
 			r.with(wonAnyway(store.VerdictFinished, func(c *claim) bool { return size[c.req.Job] > 16<<10 }))
 		}},
-	{"thousand-runs", "a job's last run is forgotten when a thousand runs of others have ended since", both, "R-MEMORY-3", "memory/other-job",
+	{"thousand-runs", "a job's last run is forgotten after a thousand runs of other jobs have ended", both, "R-MEMORY-3", "memory/other-job",
 		func(r *rig) {
 			ended, last := 0, map[string]int{} // finished runs of all jobs; by job, that count at its last finish
 			r.with(after(func(c *finish) {
@@ -133,7 +133,7 @@ var claimMutants = []mutantSpec{
 				return !refused && ended-last[c.req.Job] > 1000
 			}))
 		}},
-	{"thousand-jobs", "a job is forgotten when a thousand others came after it", lease, "R-MEMORY-3", "recall/many",
+	{"thousand-jobs", "a job is forgotten after a thousand newer jobs were added", lease, "R-MEMORY-3", "recall/many",
 		func(r *rig) {
 			number := map[string]int{} // by job: its position in order of arrival, from 1
 			r.with(after(func(c *claim) { number[c.req.Job] = cmp.Or(number[c.req.Job], len(number)+1) }))

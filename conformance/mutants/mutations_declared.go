@@ -19,7 +19,7 @@ var declarationMutants = []mutantSpec{
 		declares(func(d *store.Description) { d.Fenced = false })},
 	{"clock-undeclared", "the store reports its time, but declares that it has no clock", claimOnly, "R-DESCRIBE-2", "describe/now",
 		declares(func(d *store.Description) { d.Clock = store.ClockNone })},
-	{"taken-thousand", "a claim-only store remembers a thousand taken slots, and declares a time only", claimOnly, "R-MEMORY-1", "memory/granted-slots",
+	{"taken-thousand", "a claim-only store remembers only a thousand granted slots, but declares a time window and no count", claimOnly, "R-MEMORY-1", "memory/granted-slots",
 		func(r *rig) {
 			r.options.ClaimOnly.Memory = store.Memory{Runs: 1000}
 			r.with(declares(func(d *store.Description) { d.Memory = store.Memory{Window: time.Hour} }))
@@ -56,7 +56,7 @@ var declarationMutants = []mutantSpec{
 				c.err = errors.New("no such run")
 			}
 		})},
-	{"names-squeezed", "in a job's name repeated punctuation counts as one", lease, "R-NAME-1", "explore/names",
+	{"names-squeezed", "repeated punctuation in a job name is collapsed to one character", lease, "R-NAME-1", "explore/names",
 		renamed(func(job string) string {
 			return string(slices.CompactFunc([]rune(job), func(a, b rune) bool {
 				return a == b && (unicode.IsPunct(a) || unicode.IsSymbol(a) || unicode.IsSpace(a))

@@ -22,7 +22,7 @@ var processMutants = []mutantSpec{
 	{"cancelled-invalid", "a cancelled claim is reported as invalid", lease, "R-ERROR-3", "errors/cancelled",
 		after(func(c *claim) {
 			if c.ctx.Err() != nil {
-				c.fail(store.ErrInvalid, "its caller has gone")
+				c.fail(store.ErrInvalid, "the caller cancelled the claim")
 			}
 		})},
 
@@ -76,13 +76,13 @@ var processMutants = []mutantSpec{
 					c.req.ID = known.(store.ClaimID)
 				}
 				if c.send(); wait.For(c.ctx, 2*time.Millisecond) != nil {
-					c.fail(store.ErrUnknown, "it was cut off")
+					c.fail(store.ErrUnknown, "the call was interrupted")
 					return
 				}
 				written.Store(id, c.req.ID)
 			}))
 		}},
-	{"claims-before-writing", "a plugin answers a claim, and writes it ten milliseconds later", both, "R-CLAIM-1", "kill/answered",
+	{"claims-before-writing", "a plugin acknowledges a claim ten milliseconds before writing it", both, "R-CLAIM-1", "kill/answered",
 		func(r *rig) {
 			lost := map[run]bool{}
 			r.with(after(func(c *claim) {
@@ -95,12 +95,12 @@ var processMutants = []mutantSpec{
 				}
 			}))
 		}},
-	{"finishes-before-writing", "a plugin answers a finish, and writes it ten milliseconds later", both, "R-FINISH-1", "kill/answered",
+	{"finishes-before-writing", "a plugin acknowledges a finish ten milliseconds before writing it", both, "R-FINISH-1", "kill/answered",
 		instead(func(c *finish) {
 			sendLater(*c)
 			c.answer = store.FinishAnswer{Recorded: true, Now: time.Now().UnixMilli()}
 		})},
-	{"renews-before-writing", "a plugin answers a heartbeat, and writes it ten milliseconds later", lease, "R-LEASE-1", "kill/answered",
+	{"renews-before-writing", "a plugin acknowledges a heartbeat ten milliseconds before writing it", lease, "R-LEASE-1", "kill/answered",
 		instead(func(c *heartbeat) {
 			sendLater(*c)
 			c.answer = store.HeartbeatAnswer{Renewed: current(c), Now: time.Now().UnixMilli()}
@@ -113,7 +113,7 @@ func cutOffNotApplied[Q, A any](c *call[Q, A]) {
 	callerCtx := c.ctx
 	c.ctx = context.WithoutCancel(callerCtx)
 	if c.send(); c.err == nil && wait.For(callerCtx, 3*time.Millisecond) != nil {
-		c.fail(store.ErrNotApplied, "it was cut off")
+		c.fail(store.ErrNotApplied, "the call was interrupted")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // recallMutants return wrong answers to recall and history requests.
 var recallMutants = []mutantSpec{
-	{"recall-ignores-names", "recall of some jobs lists all", lease, "R-RECALL-1", "recall/by-name",
+	{"recall-ignores-names", "a recall by job name lists all jobs", lease, "R-RECALL-1", "recall/by-name",
 		before(func(c *recall) {
 			if c.req.Validate() == nil {
 				c.req.Jobs = nil
@@ -20,9 +20,9 @@ var recallMutants = []mutantSpec{
 		})},
 	{"recall-few-names", "recall of more than a thousand jobs reads only the first thousand", lease, "R-RECALL-1", "recall/many",
 		before(func(c *recall) { c.req.Jobs = first(1000, c.req.Jobs) })},
-	{"recall-first-thousand", "recall gives the first thousand runs", lease, "R-RECALL-2", "recall/many",
+	{"recall-first-thousand", "a recall returns only the first thousand runs", lease, "R-RECALL-2", "recall/many",
 		after(func(c *recall) { c.answer.Runs = first(1000, c.answer.Runs) })},
-	{"recall-holder-escaped", "recall gives a holder's name as it is escaped in the store", lease, "R-RECALL-1", "names/instances",
+	{"recall-holder-escaped", "a recall returns the holder's name without unescaping it", lease, "R-RECALL-1", "names/instances",
 		after(func(c *recall) {
 			for i, r := range c.answer.Runs {
 				c.answer.Runs[i].Holder = url.QueryEscape(r.Holder)
@@ -39,7 +39,7 @@ var recallMutants = []mutantSpec{
 				c.err = errors.New("no such job")
 			}
 		})},
-	{"history-from-replica", "history is what it was 20 ms ago", lease, "R-HISTORY-3", "history/read-at-once",
+	{"history-from-replica", "history reads are 20 ms stale", lease, "R-HISTORY-3", "history/read-at-once",
 		func(r *rig) {
 			seen := map[store.HistoryRequest]store.HistoryAnswer{}
 			r.with(after(func(c *history) {
@@ -74,13 +74,13 @@ var recallMutants = []mutantSpec{
 			}))
 		}},
 
-	{"history-page-at-most-100", "a page of history has a hundred attempts at most, and names no next one then", lease, "R-HISTORY-1", "history/trimmed",
+	{"history-page-at-most-100", "a history page is truncated to a hundred attempts and then has no next page token", lease, "R-HISTORY-1", "history/trimmed",
 		after(func(c *history) { c.answer.Attempts = first(100, c.answer.Attempts) })},
 	{"history-page-counts", "a history page token is an offset, so an attempt repeats if a run is added between pages", both, "R-HISTORY-1", "history/pages",
 		instead(func(c *history) {
 			from, err := strconv.Atoi(cmp.Or(c.req.Page, "0"))
 			if err != nil || from < 0 {
-				c.fail(store.ErrInvalid, "a page is a number")
+				c.fail(store.ErrInvalid, "the page token must be a number")
 				return
 			}
 			c.req.Page = ""
@@ -93,15 +93,15 @@ var recallMutants = []mutantSpec{
 				c.answer.Next = strconv.Itoa(next)
 			}
 		})},
-	{"history-page-gone", "a page that begins after a run that was trimmed meanwhile is invalid", lease, "R-HISTORY-1", "history/pages",
+	{"history-page-gone", "a page token is rejected as invalid if its run has since been trimmed", lease, "R-HISTORY-1", "history/pages",
 		after(func(c *history) {
 			if c.req.Page != "" && len(c.answer.Attempts) == 0 {
-				c.fail(store.ErrInvalid, "a page begins after an attempt that is there")
+				c.fail(store.ErrInvalid, "the page token must name an existing attempt")
 			}
 		})},
 	{"history-pages-of-a-copy", "later pages of a history come from a snapshot taken for the first page", both, "R-HISTORY-1", "history/pages",
 		pagesOfCopy(false)},
-	{"history-pages-lose-ended", "a run that ends after the first page of a history was read is on no later one", both, "R-HISTORY-1", "history/pages",
+	{"history-pages-lose-ended", "a run that ends after the first history page was read is missing from later pages", both, "R-HISTORY-1", "history/pages",
 		pagesOfCopy(true)},
 }
 

@@ -53,9 +53,9 @@ var serverMutants = []mutantSpec{
 	{"leases-end-when-killed", "leases are kept in memory only", lease, "R-LEASE-1", "server/crashed-lease",
 		func(r *rig) { r.Crash = forgetful(r) }},
 
-	{"full-is-won", "a claim is answered won although the store had no room for it", lease, "R-ERROR-5", "server/full",
+	{"full-is-won", "a claim returns won although the store had no room to write it", lease, "R-ERROR-5", "server/full",
 		onError(store.ErrNotApplied, win)},
-	{"full-is-won", "a claim of a run that is not known is answered won, without a token, although the store had no room for it", claimOnly, "R-ERROR-5", "server/full",
+	{"full-is-won", "a claim of a new run returns won, without a token, although the store had no room to write it", claimOnly, "R-ERROR-5", "server/full",
 		func(r *rig) {
 			r.options.ClaimOnly.NoFence = true
 			r.with(onError(store.ErrNotApplied, func(c *claim) {
@@ -65,11 +65,11 @@ var serverMutants = []mutantSpec{
 				}
 			}))
 		}},
-	{"full-is-lost", "a heartbeat that a full store does not write is answered lost", lease, "R-ERROR-5", "server/full",
+	{"full-is-lost", "a heartbeat returns lost if the store is too full to write it", lease, "R-ERROR-5", "server/full",
 		onError(store.ErrNotApplied, func(c *heartbeat) { c.answer.Now, c.err = time.Now().UnixMilli(), nil })},
 	{"full-makes-room", "a full store drops its records to make room", claimOnly, "R-ERROR-5", "server/full",
 		func(r *rig) { r.Full = forgetful(r) }},
-	{"no-connection-is-refused", "a claim that gets no connection is answered finished", claimOnly, "R-ERROR-5", "server/no-connections",
+	{"no-connection-is-refused", "a claim returns finished if no connection is available", claimOnly, "R-ERROR-5", "server/no-connections",
 		onError(store.ErrNotApplied, func(c *claim) {
 			c.answer, c.err = store.ClaimAnswer{Verdict: store.VerdictFinished, Now: time.Now().UnixMilli()}, nil
 		})},

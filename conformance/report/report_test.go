@@ -80,7 +80,7 @@ func TestFiles(t *testing.T) {
 		t.Errorf("the JUnit file is not valid XML: %v", err)
 	}
 	if n := len(suites.Suites); n != 3 {
-		t.Errorf("%d suites; want two families and the verdict", n)
+		t.Errorf("the JUnit file has %d test suites; want 3: one for each of the two check families, and one for the verdict", n)
 	}
 }
 

@@ -24,7 +24,7 @@ func TestBudgetTakeover(t *testing.T) {
 	worst, median := took[len(took)-1], took[len(took)/2]
 	budget.Row(t, "scenarios", fmt.Sprintf("takeover after kill -9 on SQLite beyond the lease, the worst of %d", kills),
 		(worst - Short.Lease).Seconds(), "s", budget.AtMost(1),
-		fmt.Sprintf("lease %v, heartbeat %v; from the kill to the backup's start: median %.2f s, worst %.2f s", Short.Lease, Short.Heartbeat, median.Seconds(), worst.Seconds()))
+		fmt.Sprintf("lease %v, heartbeat %v; from the kill to the standby's start: median %.2f s, worst %.2f s", Short.Lease, Short.Heartbeat, median.Seconds(), worst.Seconds()))
 
 	if took, err = st.HandOvers(t.Context(), Short, kills, kills); err != nil {
 		t.Fatal(err)
@@ -32,7 +32,7 @@ func TestBudgetTakeover(t *testing.T) {
 	worst, median = took[len(took)-1], took[len(took)/2]
 	budget.Row(t, "scenarios", fmt.Sprintf("hand-over after SIGTERM on SQLite, the worst of %d", kills),
 		worst.Seconds()/Short.Heartbeat.Seconds(), "heartbeats", budget.AtMost(2),
-		fmt.Sprintf("heartbeat %v; from the signal to the backup's start: median %.2f s, worst %.2f s", Short.Heartbeat, median.Seconds(), worst.Seconds()))
+		fmt.Sprintf("heartbeat %v; from the signal to the standby's start: median %.2f s, worst %.2f s", Short.Heartbeat, median.Seconds(), worst.Seconds()))
 
 	pause := Brisk.Lease - Brisk.Heartbeat
 	kept, err := st.Pauses(t.Context(), Brisk, pause, kills, kills)

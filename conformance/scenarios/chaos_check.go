@@ -202,7 +202,7 @@ func (r *ChaosResult) historyNamesWinners(history map[grantKey]store.Attempt) {
 		if a, known := history[k]; !known {
 			r.violation("%s was won by %s but is missing from the history", k.in(r.Record), l.Instance)
 		} else if hostprog.NameOf(a.Instance) != l.Instance {
-			r.violation("%s was won by %s; history says %s", k.in(r.Record), l.Instance, a.Instance)
+			r.violation("%s was won by %s, but the history shows %s", k.in(r.Record), l.Instance, a.Instance)
 		}
 	}
 }
@@ -329,7 +329,7 @@ func (r *ChaosResult) everySlot(history map[grantKey]store.Attempt, jobs []hostp
 			if f == "" {
 				// An instance reports a skipped slot by the time the next slot is due, plus the
 				// time for a store call.
-				f = "nobody was up"
+				f = "no instance was up"
 				until := due.Add(j.Every + 3*time.Second)
 				if i := slices.IndexFunc(up, func(u upTime) bool { return u.from.Before(due.Add(-100*time.Millisecond)) && u.to.After(until) }); i >= 0 {
 					r.violation("%s, slot %s did not run, and no instance reported skipping it, although %s was up from %s to %s", j.Name, r.Record.slot(slot), up[i].instance, r.Record.since(up[i].from), r.Record.since(up[i].to))

@@ -91,7 +91,7 @@ func TestChaosDetectsViolations(t *testing.T) {
 			l.At, l.Instance, l.Token = ms(200), "B", 11
 			r.Lines = append(r.Lines[:4], append([]hostprog.Line{l}, r.Lines[4:]...)...)
 		}},
-		{name: "history names another winner", want: "history says B-1", mutate: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
+		{name: "history names another winner", want: "the history shows B-1", mutate: func(r *Record) { r.History["j"][0].Instance = "B-1" }},
 		{name: "a duplicate attempt in the history", want: "in the history twice", mutate: func(r *Record) { r.History["j"] = append(r.History["j"], r.History["j"][0]) }},
 		{name: "a grant missing from the history", want: "is missing from the history", mutate: func(r *Record) { r.History["j"] = r.History["j"][:2] }},
 		{name: "a token that does not increase", want: "got token 10", mutate: func(r *Record) {

@@ -113,7 +113,7 @@ func ranOnce(status string, more ...Expectation) []Expectation {
 // neverEarly expects every takeover to happen only after the previous attempt's lease was released
 // or expired, measured from its last successful renewal.
 func neverEarly() Expectation {
-	return Expectation{"no attempt was granted while the lease of the one before it lasted", func(r *Record) (string, error) {
+	return Expectation{"no attempt was granted before the previous attempt's lease expired", func(r *Record) (string, error) {
 		return "", r.checkNeverEarly(r.holds())
 	}}
 }
@@ -270,5 +270,5 @@ func watchedAfterRestart(r *Record) (string, error) {
 			return "at " + r.since(l.At), nil
 		}
 	}
-	return "", fmt.Errorf("no instance became a backup after %s", r.since(killed))
+	return "", fmt.Errorf("no instance became a standby after %s", r.since(killed))
 }

@@ -163,7 +163,7 @@ func (p *Play) orphans() error {
 	for _, l := range p.rec.events("plugin", "") {
 		for l.PID != 0 && sigstop.Alive(l.PID) && p.isPlugin(l.PID) {
 			if polls--; polls < 0 {
-				return safetyErrorf("the plugin of %s, process %d, outlived it", l.Instance, l.PID)
+				return safetyErrorf("the plugin of %s (process %d) is still running after its host exited", l.Instance, l.PID)
 			}
 			time.Sleep(interval)
 		}

@@ -119,7 +119,7 @@ func ranAfterOutage() Expectation {
 		// ready. The bound adds five seconds for the plugin to reconnect to the scheduler's retry
 		// delay.
 		took := startEvents[0].At.Sub(up)
-		figure := fmt.Sprintf("at %s, %.2f s after it was back", r.since(startEvents[0].At), took.Seconds())
+		figure := fmt.Sprintf("at %s, %.2f s after the store recovered", r.since(startEvents[0].At), took.Seconds())
 		if limit := r.Timing.Heartbeat + 5*time.Second + r.Timing.Margin; took > limit {
 			return figure, fmt.Errorf("the run started %v after the store was back; want at most %v", took, limit)
 		}

@@ -43,7 +43,7 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 		}
 		again = append(again, func() {
 			for n := 0; n < maxRetries && mayRetry(r); n++ {
-				why := fmt.Sprintf("played again, alone: the machine was busy, and stalled for %d ms", r.stall.Milliseconds())
+				why := fmt.Sprintf("retried in isolation: the machine was busy, and stalled for %d ms", r.stall.Milliseconds())
 				r = r.retry(why, func() *Result { return play(st, s) })
 			}
 			done(r)

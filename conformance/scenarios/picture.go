@@ -296,7 +296,7 @@ func (p *picture) eventLabels() []eventLabel {
 		case "lost", "unconfirmed", "stuck":
 			text = l.What
 		case "asked":
-			text = "is asked: " + l.Reason
+			text = "request: " + l.Reason
 		default:
 			continue
 		}

@@ -39,7 +39,7 @@ type Play struct {
 
 // errTooSlow marks a play that is inconclusive because the machine was busy. Such a play is
 // retried.
-var errTooSlow = errors.New("the machine is too busy for this play")
+var errTooSlow = errors.New("the machine is too busy for this scenario")
 
 // open prepares a play in a new namespace. Time zero is set to lead after the store has been
 // opened.

@@ -104,7 +104,7 @@ func TestDisturbedPlaysAreRepeated(t *testing.T) {
 			reported++
 			var b strings.Builder
 			Tell(&b, r, false)
-			lines := slices.DeleteFunc(strings.Split(b.String(), "\n"), func(l string) bool { return !strings.Contains(l, "played again, alone: ") })
+			lines := slices.DeleteFunc(strings.Split(b.String(), "\n"), func(l string) bool { return !strings.Contains(l, "retried in isolation: ") })
 			if r.OK() != tc.ok || len(lines) != len(tc.plays)-1 || len(r.retries) != len(lines) || !strings.Contains(r.Again, tc.again) {
 				t.Errorf("%s: OK %v, output:\n%s", tc.name, r.OK(), b.String())
 			}

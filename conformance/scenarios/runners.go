@@ -102,7 +102,7 @@ func anotherRestarts() *Scenario {
 				on(store.KindLease, awaitLine("other", "backup", job)),
 				awaitLine("runner", "succeeded", job))
 		},
-		Lease:     ranOnce("success", emits("other", "backup", job, "the restarted instance becomes a backup", nil), nothingOpen()),
+		Lease:     ranOnce("success", emits("other", "backup", job, "the restarted instance becomes a standby", nil), nothingOpen()),
 		ClaimOnly: ranOnce("success"),
 	}
 }
@@ -150,7 +150,7 @@ func allRestart() *Scenario {
 		},
 		Lease: []Expectation{
 			takenOverAfter("kill -9"),
-			{"an instance that restarts before the lease expires becomes a backup", watchedAfterRestart},
+			{"an instance that restarts before the lease expires becomes a standby", watchedAfterRestart},
 			neverEarly(),
 			history(job, first+"interrupted", takenBy+"interrupted, handed over", caughtUp+"success"),
 			logMatches(job),

@@ -134,7 +134,7 @@ func playWithLead(lead time.Duration, play func(lead time.Duration) *Result) *Re
 	r := play(lead)
 	for n := 0; n < maxRetries && r.tooSlow() && !r.violated(); n++ {
 		lead *= 2
-		r = r.retry("played again, with more time: the machine was busy", func() *Result { return play(lead) })
+		r = r.retry("retried with more time: the machine was busy", func() *Result { return play(lead) })
 	}
 	return r
 }
@@ -142,7 +142,7 @@ func playWithLead(lead time.Duration, play func(lead time.Duration) *Result) *Re
 // retry replaces an inconclusive result with that of play, which keeps a record of the retry.
 func (r *Result) retry(why string, play func() *Result) *Result {
 	fault, _, _ := strings.Cut(r.joinedErrors().Error(), "\n")
-	why += "; the earlier play failed with: " + fault
+	why += "; the previous try failed with: " + fault
 	next := play()
 	next.retries = slices.Concat(r.retries, []string{why}, next.retries)
 	next.Again = next.retries[len(next.retries)-1]

@@ -76,7 +76,7 @@ func awaitTimes(n int, description string, match func(hostprog.Line) bool) Step 
 // awaitRun waits until an attempt of a job starts, and assigns the role to the instance that runs
 // it.
 func awaitRun(job string, attempt int, role string) Step {
-	return await(fmt.Sprintf("attempt %d of %s begins: its instance is the %s", attempt, job, role), func(p *Play, l hostprog.Line) bool {
+	return await(fmt.Sprintf("wait until attempt %d of %s starts, and call its instance the %s", attempt, job, role), func(p *Play, l hostprog.Line) bool {
 		begins := l.What == "started" && l.Job == job && l.Attempt == attempt
 		if begins {
 			p.rec.Roles[role] = l.Instance
@@ -87,14 +87,14 @@ func awaitRun(job string, attempt int, role string) Step {
 
 // assignOther assigns role to a live instance other than the one whose role is than.
 func assignOther(role, than string) Step {
-	return Step{Says: "the " + role + " is an instance that is not the " + than, Do: func(p *Play) error {
+	return Step{Says: "the " + role + " is any instance other than the " + than, Do: func(p *Play) error {
 		for _, h := range p.alive() {
 			if h.name() != p.rec.Roles[than] {
 				p.rec.Roles[role] = h.name()
 				return nil
 			}
 		}
-		return fmt.Errorf("no instance but the %s is up", than)
+		return fmt.Errorf("no instance other than the %s is up", than)
 	}}
 }
 
@@ -142,18 +142,18 @@ func awaitSlot(what, job, slot string) Step {
 }
 
 func after(d time.Duration) Step {
-	return Step{Says: fmt.Sprintf("%v pass", d), Do: func(p *Play) error { return p.sleep(time.Now().Add(d)) }}
+	return Step{Says: fmt.Sprintf("wait %v", d), Do: func(p *Play) error { return p.sleep(time.Now().Add(d)) }}
 }
 
 // at waits until d after time zero.
 func at(d time.Duration) Step {
-	return Step{Says: fmt.Sprintf("it becomes %+gs", d.Seconds()), Do: func(p *Play) error { return p.sleep(p.rec.Zero.Add(d)) }}
+	return Step{Says: fmt.Sprintf("wait until %+gs", d.Seconds()), Do: func(p *Play) error { return p.sleep(p.rec.Zero.Add(d)) }}
 }
 
 // requireBefore fails with errTooSlow if the play reaches this step later than the given offset
 // from time zero.
 func requireBefore(than time.Duration) Step {
-	return Step{Says: fmt.Sprintf("it is not %+gs yet", than.Seconds()), Do: func(p *Play) error {
+	return Step{Says: fmt.Sprintf("check that the time is before %+gs", than.Seconds()), Do: func(p *Play) error {
 		if late := time.Since(p.rec.Zero.Add(than)); late > 0 {
 			return fmt.Errorf("%w: the step was reached %v too late", errTooSlow, late)
 		}
@@ -167,7 +167,7 @@ func onRole(description, role string, do func(*Play, *host) error) Step {
 	return Step{Says: description + " the " + role, Do: func(p *Play) error {
 		h := p.hosts[laneOf(cmp.Or(p.rec.Roles[role], role))]
 		if h == nil {
-			return fmt.Errorf("there is no %s", role)
+			return fmt.Errorf("no instance has the role %s", role)
 		}
 		return do(p, h)
 	}}
@@ -198,7 +198,7 @@ func killPlugin(role string) Step {
 	return onRole("kill -9 the plugin of", role, func(p *Play, h *host) error {
 		pid := p.pluginOf(h)
 		if pid == 0 {
-			return fmt.Errorf("the plugin of %s is not known", h.name())
+			return fmt.Errorf("the plugin process of %s is unknown", h.name())
 		}
 		p.recordAct(h.lane, "kill -9 plugin")
 		return syscall.Kill(pid, syscall.SIGKILL)
@@ -282,7 +282,7 @@ func script(parts ...any) []Step {
 		case []Step:
 			steps = append(steps, p...)
 		default:
-			panic(fmt.Sprintf("a script holds steps, not %T", p))
+			panic(fmt.Sprintf("a scenario script must contain only steps, but contains a %T", p))
 		}
 	}
 	return steps

@@ -19,7 +19,7 @@ func (p *Plugin) startContainer(ctx context.Context, name string, above []string
 		return c, nil
 	}
 	if slices.Contains(above, name) {
-		return nil, fmt.Errorf("containers %q need each other", append(above, name))
+		return nil, fmt.Errorf("containers %q have a circular dependency", append(above, name))
 	}
 	spec, ok := p.specs[name]
 	if !ok {

@@ -158,7 +158,7 @@ func (s Settings) check() error {
 			case !slices.Contains(serverFaults, fault):
 				err = fmt.Errorf("faults: unknown key %q; known are %s", fault, strings.Join(serverFaults, ", "))
 			case why == "":
-				err = fmt.Errorf("faults: %s must be the reason why it can't be injected", fault)
+				err = fmt.Errorf("faults: the value of %s must be the reason why that fault cannot be injected", fault)
 			}
 		}
 		if err != nil {
@@ -192,7 +192,7 @@ const ipSuffix = ".ip"
 // checkContainer validates one container of the settings file.
 func (s Settings) checkContainer(name string, spec containers.Spec) error {
 	if name == tmpName || strings.ContainsAny(name, ".${}") {
-		return fmt.Errorf("a container can't be called %q", name)
+		return fmt.Errorf("%q is not a valid container name", name)
 	}
 	if spec.Image == "" || spec.Port < 1 || spec.Port > 65535 {
 		return fmt.Errorf("container %q needs an image and a port from 1 to 65535", name)

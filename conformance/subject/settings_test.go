@@ -66,7 +66,7 @@ func TestSettingsErrors(t *testing.T) {
 		"containers: {r: {image: i, port: 1, space: {idle: 3, give: [a], take: [b]}}}": "a shortage needs",
 		"containers: {r: {image: i, port: 1, connections: {idel: 3}}}":                 `unknown key "idel"; did you mean "idle"?`,
 		"variants: {a: {small: {p: '${smal}'}}}":                                       `unknown placeholder "${smal}"`,
-		"containers: {tmp: {image: i, port: 1}}":                                       `can't be called "tmp"`,
+		"containers: {tmp: {image: i, port: 1}}":                                       `"tmp" is not a valid container name`,
 		"containers: {r: {image: i, port: 1, env: {A: '${q.ip}'}}}":                    `unknown placeholder in "${q.ip}"`,
 		"containers: {r: {image: i, port: 1, env: {A: '${r.ip}'}}}":                    `unknown placeholder in "${r.ip}"`,
 	} {
@@ -104,7 +104,7 @@ func TestServersThatNeedEachOther(t *testing.T) {
 		"a": {Image: "x", Port: 1, Env: map[string]string{"H": "${b.ip}"}},
 		"b": {Image: "x", Port: 1, Env: map[string]string{"H": "${a.ip}"}},
 	}}
-	if _, err := s.startContainer(t.Context(), "a", nil); err == nil || !strings.Contains(err.Error(), "need each other") {
+	if _, err := s.startContainer(t.Context(), "a", nil); err == nil || !strings.Contains(err.Error(), "have a circular dependency") {
 		t.Errorf("startContainer returned %v; want an error about the dependency cycle", err)
 	}
 }
