@@ -149,7 +149,7 @@ func TestBudgetPage(t *testing.T) {
 		size = len(get(t, page, ""))
 		took = append(took, float64(time.Since(began).Microseconds())/1000)
 	}
-	budget.Row(t, "status page", "first page, 10 000 jobs with 100 runs each", budget.Least(took), "ms", budget.AtMost(300), fmt.Sprintf("a store in memory; the best of %.0f", took))
+	budget.Row(t, "status page", "first page, 10 000 jobs with 100 runs each", budget.Least(took), "ms", budget.AtMost(300), fmt.Sprintf("in-memory store; fastest of these times in ms: %.0f", took))
 	budget.Row(t, "status page", "its size", float64(size)/1024, "kB", budget.AtMost(1024), "with the runs of 50 jobs")
 }
 
