@@ -59,6 +59,7 @@ func (d *dialer) serversBehind(ctx context.Context, addr string) []string {
 		return []string{net.JoinHostPort(primary[0], primary[1])}
 	}
 	var ids []string
+	//lint:ignore SA1019 The driver routes with CLUSTER SLOTS too, so the documented ACL user may call it.
 	for _, slots := range client.ClusterSlots(ctx).Val() {
 		for _, node := range slots.Nodes {
 			ids = append(ids, node.ID)

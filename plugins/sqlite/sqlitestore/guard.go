@@ -21,15 +21,6 @@ type guard interface {
 	close(disconnect func() error) error
 }
 
-// noGuard protects nothing.
-type noGuard struct{}
-
-func (noGuard) lock() error  { return nil }
-func (noGuard) check() error { return nil }
-func (noGuard) unlock()      {}
-
-func (noGuard) close(disconnect func() error) error { return disconnect() }
-
 // unguardedWarnings warns if the backend uses another driver than the one that it links, on a
 // system where it can neither protect the file nor detect that the program uses both.
 func unguardedWarnings(goos, linked, used string) []string {

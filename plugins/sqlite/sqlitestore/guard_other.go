@@ -31,3 +31,12 @@ func newGuardIfOpen(string) (guard, error) { return nil, nil }
 
 // checkOneLibrary returns nil, because this system does not show whether the file is open.
 func checkOneLibrary(string) error { return nil }
+
+// noGuard protects nothing.
+type noGuard struct{}
+
+func (noGuard) lock() error  { return nil }
+func (noGuard) check() error { return nil }
+func (noGuard) unlock()      {}
+
+func (noGuard) close(disconnect func() error) error { return disconnect() }
