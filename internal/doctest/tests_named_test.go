@@ -25,7 +25,7 @@ func TestNamedTestsExist(t *testing.T) {
 		checks += "\n" + string(b)
 	}
 	tests := testNames(t)
-	_, table, _ := strings.Cut(string(page), "## How each guarantee is shown")
+	_, table, _ := strings.Cut(string(page), "## Tests for each guarantee")
 	table, _, _ = strings.Cut(table, "\n## ")
 	named := 0
 	for line := range strings.Lines(table) {
