@@ -20,13 +20,14 @@ var (
 		"deadline exceeded", "i/o timeout", ": timeout", "timed out", "no answer",
 		"container of ", // a server did not start; see package containers
 	}
-	// unavailablePhrases apply to a [store.ErrNotApplied] only.
+	// unavailablePhrases apply to a [store.ErrNotApplied] only. The second and third are the
+	// wording of plugins that were built with version 0.2.0.
 	unavailablePhrases = []string{
 		"store unavailable", "the store is away", "the call was over", "timeout", "context canceled", "busy", "locked",
 		"connection", "no responders",
 	}
 	crashPhrases = []string{
-		"the backend panicked", "the plugin is gone", "the plugin dies again and again", "the plugin ended (",
+		"the backend panicked", "the plugin process has exited", "the plugin keeps crashing", "the plugin ended (",
 	}
 )
 

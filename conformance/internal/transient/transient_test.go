@@ -25,7 +25,7 @@ func TestIs(t *testing.T) {
 		{fmt.Errorf("%w: the plugin is down: the plugin ended (signal: killed)", context.DeadlineExceeded), true},
 		{fmt.Errorf("%w: the plugin is down: the plugin ended (exit status 2)", context.DeadlineExceeded), false},
 		{fmt.Errorf("%w: the backend panicked in History: timed out", store.ErrNotApplied), false},
-		{fmt.Errorf("%w: the plugin is gone", store.ErrNotApplied), false},
+		{fmt.Errorf("%w: the plugin process has exited", store.ErrNotApplied), false},
 		{errors.Join(store.ErrUnavailable, storekit.ErrCrashLoop), false},
 		{store.ErrUnknown, false},
 		{store.ErrStoreFormat, false},
