@@ -47,7 +47,7 @@ func TestPageExplainsTimeZero(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(filepath.Join(dir, "index.html"))
-	if err != nil || !strings.Contains(string(b), "relative to time zero of their scenario") {
+	if err != nil || !strings.Contains(string(b), "from time zero") {
 		t.Errorf("%v\n%s", err, b)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Times is a note for reports that explains the time notation in results and timelines.
-const Times = "Slots, such as +3s, and times are relative to time zero of their scenario, a whole second. In most scenarios the first slot, +0s, is due then."
+const Times = "Slots, such as +3s, and times are told from time zero of their play, a whole second: in most plays the first slot, +0s, is due then."
 
 // Tell writes r as text, with one line per expectation and its measurement. It appends the timeline
 // if timeline is true or the scenario failed.
