@@ -81,10 +81,14 @@ func storeRestarts() *Scenario {
 func survivesRestart(r *Record) (string, error) {
 	downtime := r.act("up", 1).At.Sub(r.act("down", 1).At)
 	figure := fmt.Sprintf("down for %.1f s, %d attempts", downtime.Seconds(), len(r.History[job]))
+	// A plugin reconnects with exponential backoff, so the runner may lack a connection for as
+	// long again as the store was down, up to the longest delay.
+	const maxReconnectDelay = 2 * time.Second
+	unreachable := downtime + min(downtime, maxReconnectDelay)
 	rows := r.rows(job)
 	switch {
 	case len(rows) == 1 && rows[0] == first+"success":
-	case len(rows) == 2 && rows[0] == first+"interrupted" && rows[1] == takenBy+"success" && downtime > r.Timing.Lease-2*r.Timing.Heartbeat:
+	case len(rows) == 2 && rows[0] == first+"interrupted" && rows[1] == takenBy+"success" && unreachable > r.Timing.Lease-2*r.Timing.Heartbeat:
 	default:
 		return figure, fmt.Errorf("the history is %q", rows)
 	}
