@@ -5,8 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"syscall"
 	"testing"
 	"time"
+
+	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
@@ -62,6 +65,15 @@ func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
 		}
 		if !errors.Is(err, store.ErrNotApplied) {
 			t.Errorf("%s: Open returned %v; want ErrNotApplied", name, err)
+		}
+	}
+}
+
+func TestRejectedLoginOutweighsAnUnreachableNode(t *testing.T) {
+	unreachable := errors.Join(closedEarly(syscall.ECONNRESET), amqp.ErrClosed)
+	for _, nodes := range []nodeErrors{{unreachable, amqp.ErrCredentials}, {amqp.ErrCredentials, unreachable}} {
+		if err := startError(nodes); errors.Is(err, store.ErrUnavailable) || errors.Is(err, syscall.ECONNRESET) {
+			t.Errorf("startError returned %v; want an error for which the host does not wait", err)
 		}
 	}
 }

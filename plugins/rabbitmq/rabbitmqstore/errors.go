@@ -34,10 +34,24 @@ func closedEarly(err error) error { return fmt.Errorf("%w: %w", errNoAnswer, err
 // startError classifies a failure of the first connection. The error matches [store.ErrUnavailable]
 // if a node did not respond, unless another node rejected the login.
 func startError(err error) error {
-	if errors.Is(err, errNoAnswer) && replyOf(err).Code != amqp.AccessRefused {
+	switch {
+	case rejectedLogin(err):
+		// Keep only the text, because the host takes a network error of any node in the chain
+		// as a reason to wait.
+		return withClass(store.ErrNotApplied, errors.New(err.Error()))
+	case errors.Is(err, errNoAnswer):
 		return withClass(store.ErrUnavailable, err)
 	}
 	return withClass(store.ErrNotApplied, err)
+}
+
+// rejectedLogin reports whether any node refused access. Each node's error is examined on its own,
+// because an unreachable node can have an AMQP error too, which would hide the next node's.
+func rejectedLogin(err error) bool {
+	if nodes, ok := errors.AsType[nodeErrors](err); ok {
+		return slices.ContainsFunc(nodes, rejectedLogin)
+	}
+	return replyOf(err).Code == amqp.AccessRefused
 }
 
 // replyOf returns the AMQP error in err's chain, or an empty one if there is none.
