@@ -44,20 +44,20 @@ images: ## pull or build the images of the servers under test
 
 .PHONY: test
 test: require-go ## the quick tests, and the conformance suite on SQLite; needs only Go
-	@echo "With an empty build cache, compiling takes about three minutes on two cores."
+	@echo "With an empty build cache, this takes three to five minutes on two cores."
 	@$(TESTALL) -retries 0 $(or $(ONLY),quick)
 	@echo "make test-servers adds every backend on real servers, and the failure scenarios."
 	@echo "make check adds both, linters, the race detector, all seeds and mutants, and the upgrade and document tests."
 
 .PHONY: test-servers
 test-servers: require-go ## every backend and variant on real servers, and the scenarios; or ONLY=redis/valkey
-	@echo "All servers take about 20 minutes on two cores. The first run also pulls or builds 7 GB of images (make clean-images removes them)."
+	@echo "All servers take about 30 minutes on two cores. The first run also pulls or builds 7 GB of images (make clean-images removes them)."
 	@scripts/require.sh engine
 	@$(TESTALL) $(or $(ONLY),servers)
 
 .PHONY: check
 check: require-go ## what CI runs: all tests, seeds and mutants, race, lint, portable, in-process, fmt and check-generate
-	@echo "This takes about 40 minutes on two cores. The first run also pulls or builds 7 GB of images (make clean-images removes them)."
+	@echo "This takes up to an hour on two cores. The first run also pulls or builds 7 GB of images (make clean-images removes them)."
 	@scripts/require.sh engine cc python
 	@status=0; \
 	$(TESTALL) -skips -o "$(SUMMARY)" "make fmt" $(RACE) "nice make lint" "nice make portable" "make in-process" all || status=1; \
