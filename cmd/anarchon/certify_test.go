@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -86,7 +87,7 @@ func TestCertifyInService(t *testing.T) {
 		t.Skip("starts a server and waits for it to forget: without -short only")
 	}
 	t.Parallel()
-	containers.Need(t)
+	containertest.Need(t, "nats-2.15")
 	plugin, err := built("anarchon-plugin-nats", "../../plugins/nats")()
 	if err != nil {
 		t.Fatal(err)
