@@ -6,16 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
-
-	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // Perform runs every scenario on every stage, with at most maxConcurrent plays running
 // concurrently. Plays mostly wait, so maxConcurrent can be large. On each stage, scenarios that
 // kill the store run last and sequentially.
 //
-// A play that misses an expectation while the machine stalls is rerun alone after all others have
+// A play that misses an expectation while the CPU or the disk stalls is rerun alone after all others have
 // ended; see [Result.Again]. A play with a safety violation, such as two winners of a slot, is
 // never rerun. Perform calls done for each result, never concurrently.
 func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, maxConcurrent int, done func(*Result)) {
@@ -70,26 +67,6 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 	for _, play := range again {
 		play()
 	}
-}
-
-// significantStall is the scheduling delay that distinguishes a busy machine from an idle one. The
-// tightest tolerances of the scenarios are of about this size.
-const significantStall = 150 * time.Millisecond
-
-// watchStalls starts measuring this process's scheduling delays. The returned function stops the
-// measurement and returns the longest delay.
-func watchStalls() (longest func() time.Duration) {
-	const tick = 20 * time.Millisecond
-	ctx, stop := context.WithCancel(context.Background())
-	result := make(chan time.Duration)
-	go func() {
-		var worst time.Duration
-		for start := time.Now(); wait.For(ctx, tick) == nil; start = time.Now() {
-			worst = max(worst, time.Since(start)-tick)
-		}
-		result <- worst
-	}()
-	return func() time.Duration { stop(); return <-result }
 }
 
 // OpenAll opens the stages concurrently, because servers are slow to start. If one fails to open,
