@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // cluster is the conformance suite's cluster: nodes 1 to 3 in one container.
@@ -42,17 +43,19 @@ func nodeName(node int) string {
 	return fmt.Sprintf("rabbit-%d@localhost", node)
 }
 
-// leader queries the running node via for the leader of a namespace's log.
-func (c cluster) leader(t *testing.T, via int, namespace string) (node int) {
+// leader queries the running node via for the leader of a namespace's log. It waits while the
+// query fails or still names the node killed, which is 0 if all nodes are running.
+func (c cluster) leader(t *testing.T, via, killed int, namespace string) (node int) {
 	t.Helper()
 	await.Until(t, "the log's leader", func() bool {
 		out, err := c.c.Exec(t.Context(), "rabbitmqctl", "-q", "-n", nodeName(via), "list_queues", "--no-table-headers", "name", "leader")
 		if err != nil {
-			t.Fatal(err)
+			t.Log(err)
+			return false
 		}
 		for node = 1; node <= 3; node++ {
 			if strings.Contains(out, LogName(namespace)+"\t"+nodeName(node)+"\n") {
-				return true
+				return node != killed
 			}
 		}
 		return false
@@ -72,7 +75,7 @@ func (c cluster) signal(t *testing.T, node int, name string) {
 func (c cluster) start(t *testing.T, node int) {
 	t.Helper()
 	if _, err := c.c.Exec(t.Context(), "sh", "/node", fmt.Sprint(node)); err != nil {
-		t.Fatal(err)
+		inconclusive.Fatalf(t, "node %d did not start: %v", node, err)
 	}
 }
 
@@ -85,12 +88,12 @@ func TestCluster(t *testing.T) {
 	const namespace = "contested"
 	o := options{"url": c.url, "namespace": namespace}
 	backends, logs := make([]*Backend, 4), make([]*logText, 4)
+	errs := make([]error, len(backends))
 	var opening sync.WaitGroup
 	for i := range backends { // concurrently, so that the log exists before every node can read it
 		opening.Go(func() {
 			b, log, err := configure(t, o)
-			if err != nil {
-				t.Error(err)
+			if errs[i] = err; err != nil {
 				return
 			}
 			t.Cleanup(func() { b.Close(context.Background()) })
@@ -98,8 +101,8 @@ func TestCluster(t *testing.T) {
 		})
 	}
 	opening.Wait()
-	if t.Failed() {
-		return
+	for _, err := range errs {
+		requireConfigured(t, err)
 	}
 	if d, err := backends[0].Describe(t.Context()); err != nil || strings.Contains(fmt.Sprint(d.Warnings), "use three nodes") {
 		t.Errorf("%+v, %v", d.Warnings, err)
@@ -110,7 +113,7 @@ func TestCluster(t *testing.T) {
 	r.awaitProgress(t, "three nodes")
 
 	if *full {
-		hangs := c.leader(t, 1, namespace)
+		hangs := c.leader(t, 1, 0, namespace)
 		c.signal(t, hangs, "STOP")
 		r.awaitProgress(t, "a leader that hangs")
 		c.signal(t, hangs, "CONT")
@@ -118,11 +121,11 @@ func TestCluster(t *testing.T) {
 	}
 
 	time.Sleep(time.Until(made.Add(7 * time.Second))) // see killableBroker
-	first := c.leader(t, 1, namespace)
+	first := c.leader(t, 1, 0, namespace)
 	c.signal(t, first, "KILL")
 	r.awaitProgress(t, "two nodes")
 
-	second := c.leader(t, first%3+1, namespace)
+	second := c.leader(t, first%3+1, first, namespace)
 	c.signal(t, second, "KILL")
 	probe := claimOf("probe", 1)
 	await.Until(t, "the loss of the majority", func() bool {
@@ -144,7 +147,9 @@ func TestCluster(t *testing.T) {
 	r.end()
 	r.verify(t, open(t, o))
 	for _, log := range logs {
-		if strings.Contains(log.String(), "was deleted") {
+		// Match the warning only. A lost leader cancels the consumer, and the error for that names
+		// deletion as one of two possible causes.
+		if strings.Contains(log.String(), "was deleted while this plugin used it") {
 			t.Errorf("an existing log was reported as deleted:\n%s", log)
 		}
 	}

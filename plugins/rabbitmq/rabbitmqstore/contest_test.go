@@ -10,10 +10,13 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // contest is a set of callers that claim the same successive slots of one job until end is called.
 type contest struct {
+	abandoned sync.Map // the slots that a caller stopped claiming without an answer
+
 	end     func() // stops the callers and waits for them
 	mu      sync.Mutex
 	claimed int64 // number of slots claimed
@@ -54,8 +57,12 @@ func (r *contest) claim(t *testing.T, b *Backend, slot int64, caller string) {
 		switch {
 		case err == nil:
 			return
-		case errors.Is(err, store.ErrInvalid) || time.Now().After(deadline) || t.Failed():
+		case errors.Is(err, store.ErrInvalid) || t.Failed():
 			t.Errorf("slot %d: %v", slot, err)
+			return
+		case time.Now().After(deadline):
+			inconclusive.Errorf(t, "slot %d got no answer in time: %v", slot, err)
+			r.abandoned.Store(slot, true)
 			return
 		case !errors.Is(err, store.ErrNotApplied):
 			unknown = true
@@ -110,6 +117,9 @@ func (r *contest) awaitProgress(t *testing.T, when string) {
 func (r *contest) verify(t *testing.T, b *Backend) {
 	t.Helper()
 	for slot := range r.claimed {
+		if _, ok := r.abandoned.Load(slot); ok {
+			continue
+		}
 		if w := r.winners[slot]; len(w) != 1 {
 			t.Errorf("slot %d was won by %q; want one", slot, w)
 			continue

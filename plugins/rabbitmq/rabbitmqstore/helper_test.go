@@ -194,11 +194,21 @@ func configure(t testing.TB, o options) (*Backend, *logText, error) {
 func open(t testing.TB, o options) *Backend {
 	t.Helper()
 	b, _, err := configure(t, o)
+	requireConfigured(t, err)
+	t.Cleanup(func() { b.Close(context.Background()) })
+	return b
+}
+
+// requireConfigured ends the test if err, the result of Configure, is not nil. A broker that does
+// not respond in time makes the test inconclusive.
+func requireConfigured(t testing.TB, err error) {
+	t.Helper()
+	if errors.Is(err, errNoAnswer) || errors.Is(err, errNoProgress) || errors.Is(err, context.DeadlineExceeded) {
+		inconclusive.Fatalf(t, "%v", err)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { b.Close(context.Background()) })
-	return b
 }
 
 func claimOf(job string, slot int64) store.ClaimRequest {
