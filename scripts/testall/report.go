@@ -131,10 +131,11 @@ func formatSkips(all []skip) (lines []string) {
 	return lines
 }
 
-// clip truncates s to 300 characters.
+// clip shortens s to its first 300 and its last 600 characters. The end matters more, because a
+// test usually logs its progress before the failure.
 func clip(s string) string {
-	if runes := []rune(s); len(runes) > 300 {
-		return string(runes[:300]) + " …"
+	if runes := []rune(s); len(runes) > 900 {
+		return string(runes[:300]) + " … " + string(runes[len(runes)-600:])
 	}
 	return s
 }
