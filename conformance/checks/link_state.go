@@ -60,45 +60,79 @@ var linkStateChecks = []kit.Check{{
 			r.Fatalf("a lease of %v must count from when the claim reached the store, at least %v after it was sent, but it expired %v after the claim was sent", req.Lease, far, kit.Wait(b.Returned.Sub(a.Called)))
 		}
 	},
-}, {
+}, closedCheck, {
 	ID:       "link/connections",
 	Promises: []string{"R-ERROR-4"},
-	Says:     "after more than two hundred calls, some of them cancelled, a process has at most a few more connections than at the start; after it is closed, it has none",
-	Causes:   "a connection is abandoned without being closed after an error; the connection pool is unbounded; the plugin does not exit",
+	Says:     "under a constant load of hundreds of calls, some of them cancelled, the number of connections of a process stops growing; after the process is closed, it has none",
+	Causes:   "a connection is abandoned without being closed after an error; a connection is not returned to the pool; the plugin does not exit",
 	Needs:    kit.NeedLink,
+	Limit:    2 * time.Minute,
 	Do: func(r *kit.Run) {
 		c, link := r.OpenLinked()
-		round := func(n int) {
-			r.Parallel(20, func(i int) {
-				complete(c, r.Ask(r.Job(fmt.Sprintf("j%d-%d", n, i)), 0, "a"))
-			})
-		}
-		round(0)
-		first := link.Connections()
-		if first == 0 {
+		calls := completeConcurrently(r, c)
+		counts := []int{link.Connections()}
+		if counts[0] == 0 {
 			r.Inconclusive("the plugin has no connection over the link that it was given")
 		}
-		for n := range 4 {
-			round(n + 1)
-			r.Parallel(10, func(i int) {
-				ctx, cancel := r.Within(time.Duration(i) * time.Millisecond)
-				defer cancel()
-				_, _ = c.TryClaimContext(ctx, r.Ask(r.Job(fmt.Sprintf("cut off %d-%d", n, i)), 0, "a"))
-			})
-		}
-		awaitClaim(r, c)
-		if !eventually(r, func() bool { return link.Connections() <= first+maxExtraConnections }) {
-			r.Overdue("the plugin leaks connections: it has %d after 280 calls; want at most a few more than the %d after the first 40 calls", link.Connections(), first)
+		// A pool grows until it covers the concurrent calls, which can take several periods on a
+		// busy machine. A leak grows in every period.
+		for period := 1; ; period++ {
+			calls += loadConnections(r, c)
+			limit := counts[period-1] + maxExtraConnections
+			stable := func() bool { return link.Connections() <= limit }
+			if !stable() {
+				r.Sleep(deliveryDelay) // the connections of cancelled calls may still be closing
+			}
+			counts = append(counts, link.Connections())
+			last := period == maxLoadPeriods || counts[period] > counts[0]+maxPoolGrowth
+			if counts[period] <= limit || last && eventually(r, stable) {
+				break
+			}
+			if last {
+				r.Overdue("the plugin leaks connections: over %d calls, at most %d at a time, their number grew as %v; want it to stop growing", calls, concurrentCalls, counts)
+			}
 		}
 		now := link.Connections()
 		r.Close(c)
 		if !eventually(r, func() bool { return link.Connections() == 0 }) {
 			r.Overdue("connections after the plugin was closed: got %d, want 0", link.Connections())
 		}
-		r.Figure("connections of a process", "%d at first, %d after 280 calls", first, now)
+		r.Figure("connections of a process", "%d at first, %d after %d calls", counts[0], now, calls)
 	},
 }}
 
-// maxExtraConnections is how many more connections than at the start a plugin may have after many
-// calls. It allows for replacements that are opened before the old connections close.
-const maxExtraConnections = 8
+const (
+	// concurrentCalls is how many calls link/connections has in flight.
+	concurrentCalls = 20
+	// maxExtraConnections is how many connections a plugin may add in one period of load and still
+	// count as stable. It allows for replacements that are opened before the old connections close.
+	maxExtraConnections = 8
+	// maxLoadPeriods is how many consecutive periods of growth prove a leak. Their growth adds up
+	// to more than two connections per concurrent call, which a pool does not need.
+	maxLoadPeriods = 5
+	// maxPoolGrowth ends the load early, so that a fast leak does not use up the connections of a
+	// server that other checks share.
+	maxPoolGrowth = 5 * concurrentCalls
+)
+
+// completeConcurrently claims and finishes runs of new jobs, and returns the number of calls.
+func completeConcurrently(r *kit.Run, c *kit.Client) (calls int) {
+	r.Parallel(concurrentCalls, func(int) { complete(c, freshClaim(r)) })
+	return 2 * concurrentCalls
+}
+
+// loadConnections runs one period of load, in which some calls are cancelled, and returns the
+// number of calls.
+func loadConnections(r *kit.Run, c *kit.Client) (calls int) {
+	const cancelled = concurrentCalls / 2
+	for range 4 {
+		calls += completeConcurrently(r, c) + cancelled
+		r.Parallel(cancelled, func(i int) {
+			ctx, cancel := r.Within(time.Duration(i) * time.Millisecond)
+			defer cancel()
+			_, _ = c.TryClaimContext(ctx, freshClaim(r))
+		})
+	}
+	awaitClaim(r, c)
+	return calls + 1
+}

@@ -26,6 +26,27 @@ var processMutants = []mutantSpec{
 			}
 		})},
 
+	{"closed-not-applied", "a claim whose connection was closed after the write is reported as not applied", both, "R-ERROR-3", "link/closed",
+		inPlugin(after(func(c *claim) { closedNotApplied(c) }))},
+	{"closed-commit-not-applied", "a heartbeat reads and then writes, and every error of the write is reported as not applied", lease, "R-ERROR-3", "link/closed",
+		inPlugin(instead(func(c *heartbeat) {
+			if _, c.err = c.good.Unfinished(c.ctx, store.UnfinishedRequest{Jobs: []string{c.req.Job}}); c.err == nil {
+				c.send()
+				closedNotApplied(c)
+			}
+		}))},
+	{"closed-last-error", "a finish is resent after its connection was closed, and only the error of the second try is reported", both, "R-ERROR-3", "link/closed",
+		inPlugin(instead(func(c *finish) {
+			if c.send(); c.err != nil && c.ctx.Err() == nil {
+				c.send()
+			}
+		}))},
+	{"closed-pause-not-applied", "a pause whose connection was closed after the write is reported as not applied", lease, "R-ERROR-3", "link/closed",
+		inPlugin(instead(func(c *call[store.PauseRequest, store.PauseAnswer]) {
+			c.answer, c.err = store.SetPause(c.ctx, c.good, c.req)
+			closedNotApplied(c)
+		}))},
+
 	{"renews-in-background", "a plugin renews its host's leases in the background", lease, "R-LEASE-6", "lease/idle-host",
 		on(store.VerdictWon, func(c *claim) {
 			go func() {
@@ -114,6 +135,14 @@ func cutOffNotApplied[Q, A any](c *call[Q, A]) {
 	c.ctx = context.WithoutCancel(callerCtx)
 	if c.send(); c.err == nil && wait.For(callerCtx, 3*time.Millisecond) != nil {
 		c.fail(store.ErrNotApplied, "the call was interrupted")
+	}
+}
+
+// closedNotApplied reports a connection error as not applied. It leaves the error of a cancelled
+// call unchanged, because the host of a real plugin replaces that error with its own.
+func closedNotApplied[Q, A any](c *call[Q, A]) {
+	if store.IsUnknown(c.err) && c.ctx.Err() == nil {
+		c.fail(store.ErrNotApplied, "the write failed")
 	}
 }
 

@@ -1,0 +1,245 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// closedCheck tests how a plugin classifies its own errors. The other link checks cancel the call,
+// so they see the host's error, which is always unknown.
+var closedCheck = kit.Check{
+	ID:       "link/closed",
+	Promises: []string{"R-ERROR-3"},
+	Says:     "for each round trip of a claim, a heartbeat, a finish and a pause, the request reaches the store and the connection is closed in place of the response, once with reconnects accepted and once with reconnects refused: a call that took effect is never reported as not applied or as refused",
+	Causes:   "every error of a write or a COMMIT is wrapped in store.ErrNotApplied; the driver resends the write and reports only the error of the last try; a resent write conflicts with its own first copy",
+	Needs:    kit.NeedLink,
+	Limit:    3 * time.Minute,
+	Do: func(r *kit.Run) {
+		other := r.Open(1)[0]
+		verbs := writeVerbs(r, other)
+		tallies := make([]closeTally, len(verbs))
+		r.Parallel(len(verbs), func(i int) { // one process per verb, so that the waits for reconnects overlap
+			c, link := r.OpenLinked()
+			tallies[i] = (&closeSweep{r: r, c: c, other: other, link: link, verb: verbs[i]}).run()
+		})
+		for i, t := range tallies {
+			r.Figure("connections closed during a "+verbs[i].name, "%d, of which %d after the write; %d calls did not return on their own", t.closed, t.applied, t.abandoned)
+		}
+	},
+}
+
+// writeVerb is a call that changes the store.
+type writeVerb struct {
+	name string
+	// prepare uses other to set up a new job, and returns a call of the verb on that job.
+	prepare func(r *kit.Run, other *kit.Client) writeCall
+}
+
+// writeCall is one call of a [writeVerb]. A correct store accepts the call, also if it is resent.
+type writeCall struct {
+	// send makes the call through c, and reports whether the response is a refusal.
+	send func(ctx context.Context, c *kit.Client) (refused bool, err error)
+	// applied reports whether another process sees the effect of the call. It may change the job,
+	// so it is called only once.
+	applied func() bool
+}
+
+// writeVerbs returns the verbs that the subject implements and whose effect can be observed.
+func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
+	verbs := []writeVerb{{"claim", prepareClaimCall}}
+	if r.Leases() {
+		verbs = append(verbs, writeVerb{"heartbeat", prepareHeartbeatCall})
+	}
+	if r.Leases() || r.Description().History {
+		verbs = append(verbs, writeVerb{"finish", prepareFinishCall})
+	}
+	if r.Leases() && canPause(r, c) {
+		verbs = append(verbs, writeVerb{"pause", preparePauseCall})
+	}
+	return verbs
+}
+
+// canPause reports whether the subject implements pauses. It ends the pause of a job that never
+// ran, which changes nothing.
+func canPause(r *kit.Run, c *kit.Client) bool {
+	_, err := store.SetPause(r.Context(), c.Store(), store.PauseRequest{Job: r.Job("never paused"), By: "ann"})
+	return !errors.Is(err, store.ErrUnsupported)
+}
+
+func prepareClaimCall(r *kit.Run, other *kit.Client) writeCall {
+	req := freshClaim(r)
+	return writeCall{
+		send: func(ctx context.Context, c *kit.Client) (bool, error) {
+			a, err := c.TryClaimContext(ctx, req)
+			return a.Verdict != store.VerdictWon, err
+		},
+		applied: func() bool {
+			return other.Refused(r.Ask(req.Job, 0, "b"), store.VerdictWon, takenVerdict(r)).Verdict != store.VerdictWon
+		},
+	}
+}
+
+func prepareHeartbeatCall(r *kit.Run, other *kit.Client) writeCall {
+	g := other.Win(freshClaim(r))
+	return writeCall{
+		send: func(ctx context.Context, c *kit.Client) (bool, error) {
+			a, err := c.TryHeartbeatContext(ctx, g.Beat(4*kit.Long))
+			return !a.Renewed, err
+		},
+		applied: func() bool {
+			runs := other.Unfinished(g.Req.Job).Runs
+			return len(runs) == 1 && runs[0].Left > 2*kit.Long
+		},
+	}
+}
+
+func prepareFinishCall(r *kit.Run, other *kit.Client) writeCall {
+	g := other.Win(freshClaim(r))
+	return writeCall{
+		send: func(ctx context.Context, c *kit.Client) (bool, error) {
+			a, err := c.TryFinishContext(ctx, g.End(store.OutcomeSuccess, ""))
+			return !a.Recorded && r.Leases(), err // a claim-only store may refuse a resent finish
+		},
+		applied: func() bool {
+			a, _ := findAttempt(other, g)
+			return a.Status == store.StatusSuccess
+		},
+	}
+}
+
+func preparePauseCall(r *kit.Run, other *kit.Client) writeCall {
+	req := freshClaim(r)
+	return writeCall{
+		send: func(ctx context.Context, c *kit.Client) (bool, error) {
+			a, err := store.SetPause(ctx, c.Store(), pauseRequest(req.Job, store.Forever))
+			return !a.Pause.Stands(a.Now), err
+		},
+		applied: func() bool { return other.Claim(req).Paused },
+	}
+}
+
+// closeTally counts the calls of one verb whose connection was closed.
+type closeTally struct {
+	closed    int // all such calls
+	applied   int // calls that took effect
+	abandoned int // calls that the check cancelled, because the plugin kept waiting
+}
+
+// closeSweep closes the connection at each round trip of one verb in turn.
+type closeSweep struct {
+	r        *kit.Run
+	c, other *kit.Client // c is behind link
+	link     kit.Link
+	verb     writeVerb
+	tally    closeTally
+}
+
+const (
+	// maxRoundTrips ends a sweep of a plugin whose background traffic is hit by every fault.
+	maxRoundTrips = 32
+	// maxSweeps bounds the repetitions of a sweep that missed the write. That can happen because the
+	// number of round trips varies, for example while a new connection prepares its statements.
+	maxSweeps = 3
+	// refusalTime is how long the link refuses reconnects. It covers a driver's immediate retries.
+	refusalTime = 100 * time.Millisecond
+)
+
+func (s *closeSweep) run() closeTally {
+	for range maxSweeps {
+		for n := 0; n < maxRoundTrips && s.try(n, false); n++ {
+			s.try(n, true)
+		}
+		if s.tally.applied > 0 {
+			return s.tally
+		}
+	}
+	s.r.Inconclusive("no %s both took effect and lost its response, although %d connections were closed", s.verb.name, s.tally.closed)
+	return s.tally
+}
+
+// try makes a call whose connection is closed after n responses, and verifies the result. It
+// returns false if the call needed no more than n responses.
+func (s *closeSweep) try(n int, refuseReconnects bool) bool {
+	later, countsResponses := s.link.(kit.LaterLink)
+	if n > 0 && !countsResponses {
+		return false
+	}
+	// Reconnect and complete any one-time setup, so that the responses belong to the call itself.
+	retryUntilResponse(s.r, s.c, 1, s.verb.prepare(s.r, s.other).send, s.c)
+
+	call := s.verb.prepare(s.r, s.other)
+	before := s.link.Traffic().Swallowed
+	if countsResponses {
+		later.SwallowAfter(n)
+	} else {
+		s.link.Swallow()
+	}
+	ctx, cancel := s.r.Within(faultHitTimeout)
+	defer cancel()
+	var refused, closed, abandoned bool
+	var err error
+	concurrently(s.r, func() {
+		defer cancel()
+		refused, err = call.send(ctx, s.c)
+		abandoned = err != nil && ctx.Err() != nil
+	}, func() {
+		closed = s.closeOnResponse(ctx, before, refuseReconnects)
+	})
+	if !closed && err == nil && !refused {
+		return false
+	}
+
+	what := fmt.Sprintf("a %s whose connection was closed in place of response %d", s.verb.name, n+1)
+	if refuseReconnects {
+		what += ", with reconnects refused,"
+	}
+	applied := call.applied()
+	wantNotInvalid(s.r, what, err)
+	switch {
+	case err == nil && refused:
+		s.r.Fatalf("%s must succeed or return an error, but it was refused", what)
+	case err == nil && !applied:
+		s.r.Fatalf("%s succeeded, but another process does not see its effect", what)
+	case err != nil && applied && !store.IsUnknown(err):
+		s.r.Fatalf("%s took effect: want an error for which store.IsUnknown is true, got %v", what, err)
+	}
+	if closed {
+		s.tally.add(applied, abandoned)
+	}
+	return true
+}
+
+func (t *closeTally) add(applied, abandoned bool) {
+	t.closed++
+	if applied {
+		t.applied++
+	}
+	if abandoned {
+		t.abandoned++
+	}
+}
+
+// closeOnResponse waits until the link has dropped more than swallowedBefore, closes the
+// connection and mends the link. It returns false if ctx ended before a response was dropped.
+func (s *closeSweep) closeOnResponse(ctx context.Context, swallowedBefore int64, refuseReconnects bool) bool {
+	defer s.link.Mend() // closes the connections on which a response was dropped
+	for s.link.Traffic().Swallowed == swallowedBefore {
+		if ctx.Err() != nil {
+			return false
+		}
+		s.r.Sleep(2 * time.Millisecond)
+	}
+	if refuseReconnects {
+		s.link.Cut()
+		select {
+		case <-ctx.Done():
+		case <-time.After(refusalTime):
+		}
+	}
+	return true
+}
