@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // closedCheck tests how a plugin classifies its own errors. The other link checks cancel the call,
@@ -137,20 +138,25 @@ type closeSweep struct {
 	link     kit.Link
 	verb     writeVerb
 	tally    closeTally
+
+	closeDelay time.Duration // the current element of closeDelays
 }
 
 const (
 	// maxRoundTrips ends a sweep of a plugin whose background traffic is hit by every fault.
 	maxRoundTrips = 32
-	// maxSweeps bounds the repetitions of a sweep that missed the write. That can happen because the
-	// number of round trips varies, for example while a new connection prepares its statements.
-	maxSweeps = 3
 	// refusalTime is how long the link refuses reconnects. It covers a driver's immediate retries.
 	refusalTime = 100 * time.Millisecond
 )
 
+// closeDelays holds the time between the first dropped byte and the close, for each sweep. A store
+// may start its response to a pipeline of statements before it has executed the COMMIT, so an
+// immediate close can abort the write. A sweep in which no call took effect is repeated with the
+// next delay.
+var closeDelays = []time.Duration{20 * time.Millisecond, 100 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second}
+
 func (s *closeSweep) run() closeTally {
-	for range maxSweeps {
+	for _, s.closeDelay = range closeDelays {
 		for n := 0; n < maxRoundTrips && s.try(n, false); n++ {
 			s.try(n, true)
 		}
@@ -234,12 +240,10 @@ func (s *closeSweep) closeOnResponse(ctx context.Context, swallowedBefore int64,
 		}
 		s.r.Sleep(2 * time.Millisecond)
 	}
+	_ = wait.For(ctx, s.closeDelay) // ctx ends when the call returns
 	if refuseReconnects {
 		s.link.Cut()
-		select {
-		case <-ctx.Done():
-		case <-time.After(refusalTime):
-		}
+		_ = wait.For(ctx, refusalTime)
 	}
 	return true
 }
