@@ -18,8 +18,9 @@ import (
 // All returns every check, family by family.
 func All() []kit.Check {
 	return slices.Concat(
-		describeChecks, claimChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, lateChecks, finishChecks,
-		attemptChecks, memoryChecks, historyChecks, recallChecks, pauseChecks, nameChecks, errorChecks, batchChecks, killChecks,
+		describeChecks, claimChecks, fingerprintChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, manyRunsChecks, lateChecks, finishChecks,
+		attemptChecks, memoryChecks, historyChecks, recallChecks, jobListChecks, pauseChecks, pauseStateChecks,
+		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks,
 		linearChecks, exploreChecks,
 		freezeChecks, linkChecks, linkStateChecks, clockChecks, formatChecks, serverChecks, scarceChecks,
 	)

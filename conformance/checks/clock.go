@@ -163,7 +163,13 @@ func setClock(r *kit.Run, p []*kit.Client, s kit.Server, ahead time.Duration) {
 	controlServer(r, "killing the store", s.Crash)
 	controlServer(r, "starting the store again", s.Again)
 	awaitRecovery(r, p...)
-	if is := time.Until(store.Time(storeNow(r, p[0]))); (is - ahead).Abs() > 30*time.Second {
+	const tolerance = 30 * time.Second
+	switch is := time.Until(store.Time(storeNow(r, p[0]))); {
+	case (is - ahead).Abs() <= tolerance:
+	case is.Abs() <= tolerance:
+		r.Blame(`the plugin reads its own clock instead of the store's, or the container's "clock:" command in conformance.yaml has no effect`)
+		r.Fatalf("the store's clock was set %v ahead of the local clock, but the plugin still reports the local time", ahead)
+	default:
 		r.Inconclusive("setting the store's clock failed: want it %v ahead of the local clock, got %v", ahead, is)
 	}
 }

@@ -36,11 +36,12 @@ type mutation func(*rig)
 // rig is a mutant store under construction.
 type rig struct {
 	subject.Memory
-	options model.Options
-	ahead   atomic.Int64 // offset of the store's clock from the local clock, in nanoseconds
-	frozen  atomic.Int64 // number of frozen processes
-	layers  []layer      // between the model and the connection of each process
-	mu      sync.Mutex   // guards the state that mutations keep
+	options    model.Options
+	namespaces namespaces
+	ahead      atomic.Int64 // offset of the store's clock from the local clock, in nanoseconds
+	frozen     atomic.Int64 // number of frozen processes
+	layers     []layer      // between the model and the connection of each process
+	mu         sync.Mutex   // guards the state that mutations keep
 }
 
 // A layer intercepts the calls of a process. good is the underlying store, without this layer's
@@ -58,7 +59,7 @@ func build(kind store.Kind, s Setting, b mutation) *subject.Memory {
 	r.Fresh = &files{options: r.options, byName: map[string]*file{}}
 	b(r)
 	all := model.New(r.options)
-	r.Process = func(namespace string) store.Store { return r.start(all.Namespace(namespace)) }
+	r.Process = func(namespace string) store.Store { return r.start(all.Namespace(r.namespaces.storedAs(namespace))) }
 	return &r.Memory
 }
 
@@ -70,10 +71,8 @@ func (r *rig) with(mutations ...mutation) {
 
 // start wraps s in the rig's layers, for one process.
 func (r *rig) start(s store.Store) store.Store {
-	if len(r.layers) == 0 {
-		return s
-	}
-	p := &process{rig: r}
+	forward := func(ctx context.Context, _ any, do func(context.Context) (any, error)) (any, error) { return do(ctx) }
+	p := &process{Store: &wrap.Store{To: s, By: forward}, rig: r}
 	for _, l := range r.layers {
 		p.Store = &wrap.Store{To: s, By: l(p, s)}
 		s = p.Store
@@ -82,7 +81,7 @@ func (r *rig) start(s store.Store) store.Store {
 }
 
 // process is one plugin process's view of a mutant store. [subject.Memory] calls its methods End,
-// Frozen and Connections.
+// Frozen, Connections and RemoveNamespace.
 type process struct {
 	*wrap.Store
 	rig    *rig
@@ -132,6 +131,8 @@ type (
 	finish    = call[store.FinishRequest, store.FinishAnswer]
 	recall    = call[store.UnfinishedRequest, store.UnfinishedAnswer]
 	history   = call[store.HistoryRequest, store.HistoryAnswer]
+	jobs      = call[store.JobsRequest, store.JobsAnswer]
+	pause     = call[store.PauseRequest, store.PauseAnswer]
 )
 
 // send forwards the call to the underlying store and keeps the result in c.
@@ -147,6 +148,10 @@ func (c *call[Q, A]) send() {
 		c.answer, c.err = c.good.Unfinished(c.ctx, c.req)
 	case *history:
 		c.answer, c.err = c.good.History(c.ctx, c.req)
+	case *jobs:
+		c.answer, c.err = store.Jobs(c.ctx, c.good, c.req)
+	case *pause:
+		c.answer, c.err = store.SetPause(c.ctx, c.good, c.req)
 	}
 }
 

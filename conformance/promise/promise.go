@@ -48,6 +48,7 @@ var list = []Promise{
 	{"R-CLAIM-9", "A grant closes every other unfinished run of its job that holds no live lease, as interrupted.", Lease},
 	{"R-CLAIM-10", "When the counted attempts of a run reach the maximum set by its first claim, the run is closed as interrupted and the claim returns exhausted; a released attempt does not count.", Lease},
 	{"R-CLAIM-11", "A claim records the attempt as running in the same atomic step that decides the winner.", All},
+	{"R-CLAIM-12", "If the response to a claim carries a fingerprint, it is the fingerprint that was stored before this claim.", All},
 
 	{"R-TOKEN-1", "Within a job, each later grant has a greater token, even after a takeover, a handover or history trimming.", Lease},
 	{"R-TOKEN-2", "A token is at least the store's time in milliseconds at the grant, so that tokens keep increasing after a restore from backup.", Lease},
@@ -98,6 +99,8 @@ var list = []Promise{
 	{"R-NAME-1", "Every job name of 1 to 200 bytes of UTF-8 works, and different names are different jobs.", All},
 	{"R-NAME-2", "Services in different namespaces of one store do not see each other's jobs.", All},
 	{"R-NAME-3", "Slots are whole milliseconds, of any year from 1970 to 9999, and different slots are different runs.", All},
+
+	{"R-REMOVE-1", "Removing a namespace deletes all its jobs and runs, and changes nothing in any other namespace.", All},
 
 	{"R-ERROR-1", "A request that breaks a rule of the protocol fails as invalid, the error names the field, and nothing is written.", All},
 	{"R-ERROR-2", "A call that the backend does not implement fails as unsupported.", All},

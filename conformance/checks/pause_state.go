@@ -1,0 +1,114 @@
+package checks
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/promise"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// pauseStateChecks tests how a pause is stored, reported and ended.
+var pauseStateChecks = only(promise.Lease, []kit.Check{{
+	ID:       "pause/recalled",
+	Promises: []string{"R-RECALL-3", "R-PAUSE-3"},
+	Says:     "recall of jobs, by name and in pages, returns the pause with the longest name and reason, also for a job that never ran; after the pause has ended and another slot was granted, recall still returns its start and end",
+	Causes:   "recall of jobs does not read the pause; only jobs with a grant are listed; a column is too short; ending a pause or granting a slot deletes the pause",
+	Needs:    kit.NeedPauses | kit.NeedJobs,
+	Do: func(r *kit.Run) {
+		c, as := openIsolated(r)
+		ran := complete(c, r.Ask(as("ran"), 0, "a")).Req.Job
+		for _, job := range []string{ran, as("never ran")} {
+			req := store.PauseRequest{Job: job, Until: store.Forever, By: padded("ann", store.MaxNameBytes, "."), Why: padded("moving", store.MaxWhy, ".")}
+			start := c.Pause(req).Now
+			wantRecalledPause(r, c, job, "while the job is paused", store.Pause{From: start, Until: req.Until, By: req.By, Why: req.Why})
+
+			ended := c.Pause(store.PauseRequest{Job: job, By: "bob"})
+			if ended.Pause.From != start || !near(ended.Pause.Until, ended.Now) {
+				r.Fatalf("an ended pause must keep its start and record its end: want From %d and Until %d, got %+v", start, ended.Now, ended.Pause)
+			}
+			complete(c, r.Ask(job, 1, "a"))
+			wantRecalledPause(r, c, job, "after the pause ended and a slot was granted", ended.Pause)
+		}
+	},
+}, {
+	ID:       "pause/order",
+	Promises: []string{"R-PAUSE-1"},
+	Says:     "a pause replaces only a grant: claims of a paused job still return finished, superseded and late; an indefinite pause reports 30 days left; an end in the past ends the pause",
+	Causes:   "the pause is checked before the other rules; the remaining time is not capped; only an end of 0 ends a pause",
+	Needs:    kit.NeedPauses,
+	Do: func(r *kit.Run) {
+		c := r.Open(1)[0]
+		job := r.Job("j")
+		g := complete(c, r.Ask(job, 1, "a"))
+		start := c.Pause(pauseRequest(job, store.Forever)).Now
+		c.Refused(g.Next("b"), store.VerdictFinished)
+		c.Refused(r.Ask(job, 0, "b"), store.VerdictSuperseded)
+		c.Refused(with(r.Ask(job, 2, "b"), punctual), store.VerdictLate)
+		const holder = "paused by ann: moving house"
+		if a := c.Refused(r.Ask(job, 2, "b"), store.VerdictOverlap); a.Holder != holder || a.Left != store.MaxLease {
+			r.Fatalf("claim of a job that is paused indefinitely: want Holder %q and Left %v, got %q and %v", holder, store.MaxLease, a.Holder, a.Left)
+		}
+		c.Pause(pauseRequest(job, start-time.Minute.Milliseconds()))
+		complete(c, r.Ask(job, 2, "b"))
+	},
+}, {
+	ID:       "pause/restart",
+	Promises: []string{"R-PAUSE-3"},
+	Says:     "the store is killed and restarted: paused jobs are still paused, including a job that never ran, and a job whose pause was ended is granted",
+	Causes:   "pauses are kept in a cache, a temporary table or an unlogged table; a pause is acknowledged before it is durable",
+	Needs:    kit.NeedPauses | kit.NeedCrash,
+	Limit:    3 * time.Minute,
+	Alone:    true,
+	Do: func(r *kit.Run) {
+		c := r.Open(1)[0]
+		s := r.Server()
+		restart := sync.OnceFunc(func() { controlServer(r, "starting the store again", s.Again) })
+		defer restart()
+		ran, neverRan, resumed := r.Job("ran"), r.Job("never ran"), r.Job("resumed")
+		complete(c, r.Ask(ran, 0, "a"))
+		for _, job := range []string{resumed, ran, neverRan} {
+			c.Pause(pauseRequest(job, store.Forever))
+		}
+		c.Pause(store.PauseRequest{Job: resumed, By: "bob"})
+		controlServer(r, "killing the store", s.Crash)
+		restart()
+		awaitRecovery(r, c)
+		// Use a new process, which cannot have cached the pauses.
+		c = r.OpenOwn("new")
+		wantPaused(r, c, r.Ask(ran, 1, "b"))
+		wantPaused(r, c, r.Ask(neverRan, 1, "b"))
+		complete(c, r.Ask(resumed, 1, "b"))
+	},
+}, {
+	ID:       "pause/clock-back",
+	Promises: []string{"R-PAUSE-3"},
+	Says:     "a pause is ended, and the store's clock is then set back by an hour: the pause does not become active again",
+	Causes:   "ending a pause only sets its end to the current time",
+	Needs:    kit.NeedPauses | kit.NeedCrash | kit.NeedClock,
+	Limit:    3 * time.Minute,
+	Alone:    true,
+	Do: func(r *kit.Run) {
+		p := r.Open(1)
+		s := r.Server()
+		job := r.Job("j")
+		p[0].Pause(pauseRequest(job, store.Forever))
+		p[0].Pause(store.PauseRequest{Job: job, By: "bob"})
+		defer setClock(r, p, s, r.Skew())
+		setClock(r, p, s, r.Skew()-time.Hour)
+		complete(p[0], r.Ask(job, 0, "a"))
+	},
+}})
+
+// wantRecalledPause fails unless recall of jobs returns the pause, both by name and in pages.
+func wantRecalledPause(r *kit.Run, c *kit.Client, job, when string, want store.Pause) {
+	if got := c.Job(job).Pause; got != want {
+		r.Fatalf("recall of job %q by name, %s: want the pause %+v, got %+v", job, when, want, got)
+	}
+	jobs := listJobs(r, c, store.MaxHistory)
+	if !slices.ContainsFunc(jobs, func(j store.JobState) bool { return j.Job == job && j.Pause == want }) {
+		r.Fatalf("recall of all jobs, %s: want job %q with the pause %+v, got %+v", when, job, want, jobs)
+	}
+}

@@ -1,0 +1,83 @@
+package checks
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// jobListChecks tests the limits of the optional recall of jobs.
+var jobListChecks = []kit.Check{{
+	ID:       "recall/many-jobs",
+	Promises: []string{"R-RECALL-3"},
+	Says:     "151 jobs have run: recall of jobs lists each of them once, in pages of 40, 120 and 10,000 jobs, and by 1024 names",
+	Causes:   "a query has a default limit, such as 100 rows; a truncated page has no next page; only the first names are read",
+	Needs:    kit.NeedJobs,
+	Do: func(r *kit.Run) {
+		const known, maxNames = 151, 1024
+		c, as := openIsolated(r)
+		names := make([]string, maxNames) // sorted
+		for i := range names {
+			names[i] = as(fmt.Sprintf("job %04d", i))
+		}
+		want := names[maxNames-known:]
+		r.Parallel(known, func(i int) { c.Win(r.Ask(want[i], 0, "a")) })
+		wantAll := func(how string, jobs []store.JobState) {
+			var got []string
+			for _, j := range jobs {
+				if _, ours := slices.BinarySearch(names, j.Job); ours {
+					got = append(got, j.Job)
+				}
+			}
+			if !slices.Equal(got, want) {
+				r.Fatalf("recall of jobs %s: want each of the %d jobs once and in order, got %d jobs", how, known, len(got))
+			}
+		}
+		for _, limit := range []int{40, 120, store.MaxHistory} {
+			wantAll(fmt.Sprintf("in pages of %d", limit), listJobs(r, c, limit))
+		}
+		wantAll(fmt.Sprintf("by %d names", maxNames), c.Jobs(store.JobsRequest{Jobs: names}).Jobs)
+	},
+}, {
+	ID:       "recall/longest-schedule",
+	Promises: []string{"R-RECALL-3"},
+	Says:     "a schedule of 1200 bytes and a fingerprint of 64 bytes are recalled unchanged, unless the backend does not store them",
+	Causes:   "a column is too short; the fingerprint is kept from the job's first claim",
+	Needs:    kit.NeedJobs,
+	Do: func(r *kit.Run) {
+		c := r.Open(1)[0]
+		for slot, suffix := range []string{"a", "b"} {
+			req := r.Ask(r.Job("j"), slot, "a")
+			req.Schedule, req.Fingerprint = padded("", store.MaxSchedule, suffix), padded("", store.MaxFingerprint, suffix)
+			complete(c, req)
+			got := c.Job(req.Job)
+			if got.Schedule != req.Schedule && got.Schedule != "" {
+				r.Fatalf("recall of the job: want the schedule of its last claim (%d bytes), got %d bytes: %q", len(req.Schedule), len(got.Schedule), got.Schedule)
+			}
+			if got.Fingerprint != req.Fingerprint && got.Fingerprint != "" {
+				r.Fatalf("recall of the job: want fingerprint %q, got %q", req.Fingerprint, got.Fingerprint)
+			}
+		}
+	},
+}}
+
+// listJobs returns all jobs of the client's namespace, which it reads in pages.
+func listJobs(r *kit.Run, c *kit.Client, limit int) (jobs []store.JobState) {
+	req := store.JobsRequest{Limit: limit}
+	for {
+		a := c.Jobs(req)
+		if len(a.Jobs) > limit {
+			r.Fatalf("a page of jobs must respect its limit: want at most %d jobs, got %d", limit, len(a.Jobs))
+		}
+		jobs = append(jobs, a.Jobs...)
+		if a.Next == "" {
+			return jobs
+		}
+		if a.Next == req.Page {
+			r.Fatalf("paging through jobs makes no progress: the page %q names itself as the next page", req.Page)
+		}
+		req.Page = a.Next
+	}
+}

@@ -1,0 +1,62 @@
+package subject
+
+import (
+	"context"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+const (
+	removalUnsupported kit.RemovalSkipped = "the plugin does not implement the removal of a namespace, which is optional"
+	removalUnsafe      kit.RemovalSkipped = "not covered: a broken Remove can delete every namespace of a store, so the suite calls Remove only on a store that it created; define a container or use ${tmp} in the settings, and omit -config"
+)
+
+// RemoveNamespace implements [kit.Remover]. It removes nothing unless the suite created the store.
+func (p *Plugin) RemoveNamespace(ctx context.Context, namespace string) error {
+	if !p.ownsStore() {
+		return removalUnsafe
+	}
+	err := storekit.Remove(ctx, p.Launch(namespace, nil))
+	// Compare the text, because the error may have been printed by the plugin's process.
+	if err != nil && strings.Contains(err.Error(), "can't remove a namespace") {
+		return removalUnsupported
+	}
+	return err
+}
+
+// ownsStore reports whether the store is in a container or a directory that the suite created. A
+// settings file can name a user's server too, so the absence of -config is not sufficient.
+func (p *Plugin) ownsStore() bool {
+	if p.userSupplied {
+		return false
+	}
+	if len(p.named) > 0 {
+		return true
+	}
+	if addr, none := serverAddress(p.config, p.variant.Server); addr != "" || none != "" {
+		return false
+	}
+	inTempDir, hasURL := false, false
+	mapStrings(p.config, func(text string) string {
+		if strings.Contains(text, p.data) {
+			inTempDir = true
+		} else if strings.Contains(text, "://") {
+			hasURL = true
+		}
+		return text
+	})
+	return inTempDir && !hasURL
+}
+
+// RemoveNamespace implements [kit.Remover], provided that the stores from m.Process have the method
+// RemoveNamespace(string).
+func (m *Memory) RemoveNamespace(_ context.Context, namespace string) error {
+	s, ok := m.Process(namespace).(interface{ RemoveNamespace(string) })
+	if !ok {
+		return removalUnsupported
+	}
+	s.RemoveNamespace(namespace)
+	return nil
+}
