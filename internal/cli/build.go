@@ -19,13 +19,11 @@ import (
 )
 
 // Plugin returns the executable for a plugin path or name. If the plugin is not in the directories
-// that storekit searches, Plugin builds it from anarchon's source.
+// that storekit searches, Plugin builds it from anarchon's source. A path may also be a directory
+// with a main package, which Plugin builds.
 func Plugin(ctx context.Context, named string) (string, error) {
-	if strings.ContainsRune(named, filepath.Separator) {
-		if why := WhyNotExecutable(named); why != "" {
-			return "", Usagef("plugin %s: %s", named, why)
-		}
-		return named, nil
+	if isPath(named) {
+		return pluginAtPath(ctx, named)
 	}
 	if file, err := PluginFile(named); err == nil {
 		return file, nil
@@ -44,7 +42,7 @@ func Plugin(ctx context.Context, named string) (string, error) {
 // If anarchon's source does not include the plugin, it returns the plugin's executable. A path is
 // returned unchanged.
 func PluginSource(ctx context.Context, named string) (string, error) {
-	if strings.ContainsRune(named, filepath.Separator) {
+	if isPath(named) {
 		return named, nil
 	}
 	from, err := findSource(ctx)
