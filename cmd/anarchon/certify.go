@@ -35,6 +35,11 @@ If the service's store already exists, jobs are validated against its current me
 window. That store is only read: certify writes to temporary namespaces, prints their
 names, and removes them before it exits.
 
+A faulty Remove could delete the service's data, so certify calls Remove only for
+anarchon's own plugins, with -certificate, or with -trust-remove. It then first verifies
+on two temporary namespaces that Remove deletes only the named one. For any other
+plugin, certify prints a warning and lists the namespaces that it leaves behind.
+
 Exit codes: 0 if the store behaves as declared and every job is safe on it; 1 if not;
 3 if there is no result because the store was unreachable or the command was interrupted.`,
 		Example: `  anarchon certify -plugin nats -config url=nats://localhost:4222 -jobs jobs.yaml
@@ -46,6 +51,8 @@ Exit codes: 0 if the store behaves as declared and every job is safe on it; 1 if
 	f.BoolVar(&c.full, "full", false, "measure the configured memory window, however long that takes")
 	f.DurationVar(&c.scaled, "scaled", 6*time.Second, "the shorter memory window to measure without -full, at least 2s")
 	remove := f.String("remove", "", "remove a namespace left by an earlier certify instead of measuring")
+	certificate := f.String("certificate", "", "the plugin's conformance.json from \"anarchon conform -report\", which lets certify call the plugin's Remove")
+	trustRemove := f.Bool("trust-remove", false, "call Remove on a plugin without a certificate; a faulty Remove can delete every namespace in the store")
 	return withReport(cmd, func(ctx context.Context, _ []string) (report, error) {
 		if c.scaled < 2*time.Second {
 			return nil, cli.Usagef("-scaled is %v; it must be at least 2s, or a slow machine could be mistaken for a store that forgets slots", c.scaled)
@@ -54,12 +61,26 @@ Exit codes: 0 if the store behaves as declared and every job is safe on it; 1 if
 		if err != nil {
 			return nil, noResult(err)
 		}
-		if *remove != "" {
-			return nil, removeLeftover(ctx, cmd.OutOrStdout(), p, *remove)
-		}
-		c.progress = cmd.ErrOrStderr()
-		if err := c.run(ctx, p); err != nil {
+		trust, err := evaluateTrust(p.info, *certificate, *trustRemove)
+		if err != nil {
 			return nil, noResult(err)
+		}
+		c.progress, c.temp, c.warnings = cmd.ErrOrStderr(), newTempNamespaces(p, trust), trust.warnings(p.info.Name)
+		if *remove != "" {
+			return nil, c.temp.removeLeftover(ctx, cmd.OutOrStdout(), c.progress, p, *remove)
+		}
+		for _, w := range c.warnings {
+			fmt.Fprintln(c.progress, "warning:", w)
+		}
+		err = c.run(ctx, p)
+		unsafeRemove := c.temp.cleanUp(ctx, p, c.progress)
+		switch {
+		case err != nil && unsafeRemove != nil:
+			return nil, fmt.Errorf("not certified: %w\nthe measurement has no result: %v", unsafeRemove, err)
+		case err != nil:
+			return nil, noResult(err)
+		case unsafeRemove != nil:
+			c.Lies, c.advice = append(c.Lies, unsafeRemove.Error()), nil
 		}
 		return &c, c.verdict()
 	})
@@ -79,16 +100,14 @@ type certification struct {
 	counts          []string           // plugin options that limit it by number of runs
 	effectiveMemory store.Memory       // the memory window that the jobs were validated against
 	advice          []string
+	warnings        []string
 	took            time.Duration
 	window.Report
 }
 
-// run measures the store and validates the jobs. It removes its temporary namespaces even if it is
-// interrupted.
+// run measures the store and validates the jobs. The caller must clean up c.temp afterwards.
 func (c *certification) run(ctx context.Context, p inspectedPlugin) error {
 	begin := time.Now()
-	c.temp = newTempNamespaces(p)
-	defer c.temp.removeAll(ctx, c.progress)
 	cantStart, err := c.inspectServiceStore(ctx, p)
 	if err != nil {
 		return err
@@ -140,6 +159,7 @@ func (c *certification) inspectServiceStore(ctx context.Context, p inspectedPlug
 		return nil, nil
 	}
 	d, err := p.with("create", "false").describe(ctx)
+	c.temp.connected = err == nil || isMissingStore(err)
 	switch {
 	case isMissingStore(err):
 		return nil, nil

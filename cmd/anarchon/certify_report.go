@@ -32,7 +32,7 @@ func (c *certification) printMeasured(out io.Writer) {
 	fmt.Fprintf(out, "%s, measured in %v\n", c.product, store.FormatDuration(c.took.Round(100*time.Millisecond)))
 	t := newTable("memory", "declared", "remembered up to", "forgotten from")
 	row := func(by, declared string, b window.Bounds, unit func(float64) string) {
-		forgot := "never"
+		forgot := "not observed"
 		if !math.IsInf(b.Forgot, 1) {
 			forgot = unit(b.Forgot)
 		}
@@ -51,20 +51,40 @@ func (c *certification) printMeasured(out io.Writer) {
 	row("by age", declaredAge, window.AgeBounds(c.Ages), seconds)
 	row("by count", declaredRuns, window.CountBounds(c.Counts), runs)
 	t.print(out)
-	switch {
-	case c.Scaled():
+	fmt.Fprintf(out, "Measured: the store remembered a slot for %s, and among %s of its job.\n", seconds(window.AgeBounds(c.Ages).Remembered), runs(window.CountBounds(c.Counts).Remembered))
+	if claims := c.onlyDeclared(); claims != "" {
+		fmt.Fprintf(out, "Only declared: the store %s.\n", claims)
+	}
+	if c.Scaled() {
 		fmt.Fprintf(out, "The age limit was measured with %s = %v instead of %v, using the same plugin and server. Use -full to measure the configured limit.\n", strings.Join(c.windows, ", "), store.FormatDuration(c.Measured.Window), store.FormatDuration(c.Declared.Window))
-	case c.Declared.Forever:
-		fmt.Fprintln(out, "The store declares no limit; the table shows how far it was tested.")
 	}
 	if c.effectiveMemory != c.Declared {
 		fmt.Fprintf(out, "The existing store remembers %v; the jobs are validated against that.\n", c.effectiveMemory)
 	}
 }
 
+// onlyDeclared describes the part of the declared memory window that the measurement did not
+// reach, or returns "" if the measurement reached all of it.
+func (c *certification) onlyDeclared() string {
+	var claims, unlimited []string
+	if c.Scaled() {
+		claims = append(claims, "remembers a slot for "+store.FormatDuration(c.Declared.Window))
+	}
+	if c.Declared.Forever || c.Declared.Window == 0 {
+		unlimited = append(unlimited, "by age")
+	}
+	if c.Declared.Forever || c.Declared.Runs == 0 {
+		unlimited = append(unlimited, "by count")
+	}
+	if len(unlimited) > 0 {
+		claims = append(claims, "has no limit "+strings.Join(unlimited, " or "))
+	}
+	return strings.Join(claims, " and ")
+}
+
 func (c *certification) printJobs(out io.Writer) {
 	fmt.Fprintln(out)
-	t := newTable("job", "schedule", "must be remembered", "as runs", "store remembers", "verdict")
+	t := newTable("job", "schedule", "must be remembered", "as runs", "store declares", "verdict")
 	for _, j := range c.Jobs {
 		verdict := verdictOf(j).label("safe")
 		if len(c.Lies) > 0 {
@@ -110,6 +130,25 @@ func jsonOfMemory(m store.Memory) memoryJSON {
 	return j
 }
 
+// observedJSON is the JSON form of the measurements. A forgotten field is null if the store forgot
+// no slot during the test.
+type observedJSON struct {
+	RememberedSeconds float64  `json:"rememberedSeconds"`
+	ForgottenSeconds  *float64 `json:"forgottenSeconds"`
+	RememberedRuns    float64  `json:"rememberedRuns"`
+	ForgottenRuns     *float64 `json:"forgottenRuns"`
+}
+
+func jsonOfBounds(age, count window.Bounds) observedJSON {
+	finite := func(x float64) *float64 {
+		if math.IsInf(x, 1) {
+			return nil
+		}
+		return &x
+	}
+	return observedJSON{age.Remembered, finite(age.Forgot), count.Remembered, finite(count.Forgot)}
+}
+
 // MarshalJSON returns the output of certify -json.
 func (c *certification) MarshalJSON() ([]byte, error) {
 	type job struct {
@@ -128,5 +167,7 @@ func (c *certification) MarshalJSON() ([]byte, error) {
 		"windowOptions": append([]string{}, c.windows...), "countOptions": append([]string{}, c.counts...), "ages": c.Ages, "counts": c.Counts,
 		"faults": append([]string{}, c.Lies...), "jobs": jobs, "advice": append([]string{}, c.advice...),
 		"tookSeconds": c.took.Seconds(), "host": host,
+		"observed": jsonOfBounds(window.AgeBounds(c.Ages), window.CountBounds(c.Counts)),
+		"warnings": append([]string{}, c.warnings...), "leftBehind": append([]string{}, c.temp.remaining()...),
 	})
 }

@@ -45,6 +45,11 @@ func TestCertify(t *testing.T) {
 	if code != cli.ExitFailed || !strings.Contains(errs, "not certified: 1 of 2 jobs") {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
+	for _, unwanted := range []string{"certificate", "left behind", "could not verify"} {
+		if strings.Contains(errs, unwanted) {
+			t.Errorf("the messages for a bundled plugin contain %q: %s", unwanted, errs)
+		}
+	}
 	if t.Failed() {
 		t.Logf("%s", out)
 	}
@@ -129,7 +134,7 @@ func TestCertifyInService(t *testing.T) {
 	code, out, errs := runCommand(t, args...)
 	option := regexp.MustCompile(`large enough for all jobs if every instance sets (duplicateWindow=\S+)`).FindStringSubmatch(out)
 	edit := regexp.MustCompile(`before that: .*nats stream edit (\S+) --max-age=(\w+)"`).FindStringSubmatch(out)
-	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that start with shop-certify-") {
+	if code != cli.ExitFailed || option == nil || edit == nil || !strings.Contains(errs, "namespaces that start with shop-certify-") || strings.Contains(errs, "could not verify") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	args = append(args, "-config", option[1])
@@ -189,7 +194,7 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 // A permission error gets a hint about the namespaces that certify writes to. Other errors are
 // unchanged.
 func TestCertifyPermissionHint(t *testing.T) {
-	n := newTempNamespaces(inspectedPlugin{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}})
+	n := newTempNamespaces(inspectedPlugin{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}}, pluginTrust{})
 	err := n.addPermissionHint(errors.New("redis: rights: NOPERM No permissions to access a key"))
 	if !strings.Contains(err.Error(), "namespaces that start with shop-certify- and needs the same permissions") {
 		t.Errorf("got %v", err)

@@ -26,7 +26,7 @@ type storeFlags struct {
 }
 
 func (s *storeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin's name or path, or the path of a service that embeds its plugin")
+	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin's name, executable or source directory, or the path of a service that embeds its plugin")
 	s.addOptions(cmd)
 }
 

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	conformancereport "github.com/anarchon-go/anarchon/conformance/report"
+	"github.com/anarchon-go/anarchon/conformance/window"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// thirdParty is another author's backend. It stores its data with the SQLite backend, and its
+// behavior selects a bug.
+type thirdParty struct {
+	storekit.Backend
+	behavior string
+}
+
+// envThirdParty makes the test binary serve thirdParty with the given behavior.
+const envThirdParty = "ANARCHON_TEST_THIRD_PARTY"
+
+func init() {
+	if behavior := os.Getenv(envThirdParty); behavior != "" {
+		storekit.Serve(func(env storekit.Env) storekit.Backend { return thirdParty{sqlitestore.New(env), behavior} })
+		os.Exit(0)
+	}
+}
+
+func (b thirdParty) Info() storekit.Info {
+	info := b.Backend.Info()
+	info.Name = "thirdparty"
+	return info
+}
+
+func (b thirdParty) Configure(ctx context.Context, cfg storekit.Config) error {
+	if b.behavior == "unreachable" {
+		return store.ErrUnavailable
+	}
+	return b.Backend.Configure(ctx, cfg)
+}
+
+func (b thirdParty) Remove(ctx context.Context, cfg storekit.Config) error {
+	switch b.behavior {
+	case "unreachable":
+		return store.ErrUnavailable
+	case "removes-nothing":
+		return nil
+	case "removes-all", "removes-all-and-fails":
+		files, err := filepath.Glob(cfg.String("path") + "*")
+		for _, f := range files {
+			err = errors.Join(err, os.Remove(f))
+		}
+		if b.behavior == "removes-all-and-fails" {
+			return errors.New("connection lost")
+		}
+		return err
+	}
+	return b.Backend.(storekit.Remover).Remove(ctx, cfg)
+}
+
+// thirdPartyArgs returns the arguments that certify thirdParty on the database at path.
+func thirdPartyArgs(t *testing.T, behavior, path string, more ...string) []string {
+	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return append([]string{"certify", "-plugin", self, "-env", envThirdParty + "=" + behavior, "-config", "path=" + path}, more...)
+}
+
+// A Remove that deletes everything does not run unless the user opts in, and is then a fault.
+func TestCertifyProtectsServiceFromRemove(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits 10 s for a store to forget")
+	}
+	t.Parallel()
+	plugin, path := populatedStore(t, time.Hour)
+	var result struct {
+		Certified                    bool
+		Faults, Warnings, LeftBehind []string
+	}
+	code, out, errs := runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json")...)
+	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitOK || len(result.LeftBehind) != 1 || len(result.Warnings) != 1 {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
+	}
+	for _, want := range []string{"thirdparty has no conformance certificate", result.LeftBehind[0] + " is left behind"} {
+		if !strings.Contains(errs, want) {
+			t.Errorf("the messages lack %q:\n%s", want, errs)
+		}
+	}
+	if code, _, errs := runCommand(t, thirdPartyArgs(t, "removes-all", path, "-remove", result.LeftBehind[0])...); code != cli.ExitUsage || !strings.Contains(errs, "-trust-remove") {
+		t.Errorf("-remove: exit code %d: %s", code, errs)
+	}
+	if _, out, errs := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "n"); !strings.Contains(out, "first line") {
+		t.Errorf("the service lost its runs:\n%s%s", out, errs)
+	}
+
+	code, out, errs = runCommand(t, thirdPartyArgs(t, "removes-all", path, "-json", "-trust-remove")...)
+	if err := json.Unmarshal([]byte(out), &result); err != nil || code != cli.ExitFailed || result.Certified || !strings.Contains(strings.Join(result.Faults, ""), "Remove is unsafe") {
+		t.Errorf("-trust-remove: exit code %d, %v\n%s%s", code, err, out, errs)
+	}
+}
+
+func TestCertifyVerifiesRemove(t *testing.T) {
+	t.Parallel()
+	for behavior, want := range map[string]string{
+		"correct":               "removed namespace default-certify-0",
+		"removes-all":           "Remove is unsafe",
+		"removes-all-and-fails": "Remove is unsafe",
+		"removes-nothing":       "still has its run",
+	} {
+		code, out, errs := runCommand(t, thirdPartyArgs(t, behavior, filepath.Join(t.TempDir(), "jobs.db"), "-config", "create=true", "-trust-remove", "-remove", "default-certify-0")...)
+		correct := behavior == "correct"
+		if (code == cli.ExitOK) != correct || strings.Contains(errs, "left behind") == correct || !strings.Contains(out+errs, want) {
+			t.Errorf("%s: exit code %d; want %q in:\n%s%s", behavior, code, want, out, errs)
+		}
+	}
+}
+
+func TestCertifyWithoutConnectionLeavesNothing(t *testing.T) {
+	for _, flags := range [][]string{nil, {"-trust-remove"}} {
+		code, _, errs := runCommand(t, thirdPartyArgs(t, "unreachable", filepath.Join(t.TempDir(), "jobs.db"), flags...)...)
+		if code != cli.ExitNoResult || strings.Contains(errs, "left behind") {
+			t.Errorf("%q: exit code %d: %s", flags, code, errs)
+		}
+	}
+}
+
+func TestBundledPluginNeedsNameAndPackage(t *testing.T) {
+	service, err := os.Executable() // embeds the SQLite plugin
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"sqlite": true, "thirdparty": false, "rabbitmq": false} {
+		trust, err := evaluateTrust(storekit.Inspection{Info: storekit.Info{Name: name}, Path: service}, "", false)
+		if err != nil || trust.allowsRemove() != want {
+			t.Errorf("%s: got %+v, %v; want bundled=%t", name, trust, err, want)
+		}
+	}
+}
+
+func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
+	type certificate = conformancereport.Certificate
+	plugin, file := filepath.Join(t.TempDir(), "plugin"), filepath.Join(t.TempDir(), "conformance.json")
+	if err := os.WriteFile(plugin, []byte("program"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for wantErr, change := range map[string]func(*certificate){
+		"":                       func(*certificate) {},
+		`"report" is 0`:          func(c *certificate) { c.Report = 0 },
+		"is for the executable":  func(c *certificate) { c.Subject.Hash = "sha256:00" },
+		"failed the conformance": func(c *certificate) { c.Verdict.OK = false },
+		"only a part":            func(c *certificate) { c.Verdict.Complete = false },
+		"no passed check":        func(c *certificate) { c.Checks[1].Outcome = "skip" },
+	} {
+		c := certificate{Report: 1, Checks: []conformancereport.Checked{{ID: "claim/finished", Outcome: "pass"}, {ID: "namespace/remove", Outcome: "pass"}}}
+		c.Subject.Hash = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("program")))
+		c.Verdict.OK, c.Verdict.Complete = true, true
+		change(&c)
+		text, err := json.Marshal(c)
+		if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		trust, err := evaluateTrust(storekit.Inspection{Path: plugin}, file, false)
+		if valid := wantErr == ""; trust.allowsRemove() != valid || (trust.warnings("") == nil) != valid || !strings.Contains(fmt.Sprint(err), wantErr) {
+			t.Errorf("got %+v, %v; want the error %q", trust, err, wantErr)
+		}
+	}
+}
+
+func TestCertifySeparatesMeasuredFromDeclared(t *testing.T) {
+	forever := store.Memory{Forever: true}
+	c := certification{temp: &tempNamespaces{}, effectiveMemory: forever, Report: window.Report{
+		Declared: forever, Measured: forever,
+		Ages:   []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, AtLeast: 5 * time.Second}},
+		Counts: []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, Runs: 200}},
+	}}
+	var out strings.Builder
+	c.printMeasured(&out)
+	want := []string{"Measured: the store remembered a slot for 5s, and among 201 runs of its job.", "Only declared: the store has no limit by age or by count."}
+	lines := strings.Split(out.String(), "\n")
+	if !slices.Contains(lines, want[0]) || !slices.Contains(lines, want[1]) || strings.Contains(out.String(), "never") {
+		t.Errorf("want %q in:\n%s", want, &out)
+	}
+	const observed = `"observed":{"rememberedSeconds":5,"forgottenSeconds":null,"rememberedRuns":201,"forgottenRuns":null}`
+	if text, err := c.MarshalJSON(); !strings.Contains(string(text), observed) {
+		t.Errorf("want %s in %s, %v", observed, text, err)
+	}
+}
