@@ -70,6 +70,11 @@ func Start(ctx context.Context, spec Spec) (*Container, error) {
 	if spec.Build != "" {
 		req.Image, req.FromDockerfile = "", testcontainers.FromDockerfile{Context: spec.Build}
 	}
+	if spec.Disk.Preload {
+		if err := preloadStallLibrary(ctx, &req); err != nil {
+			return nil, err
+		}
+	}
 	if spec.Network != nil {
 		req.Networks = []string{spec.Network.name}
 	}

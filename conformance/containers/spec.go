@@ -40,6 +40,8 @@ type Spec struct {
 	// Space and Connections describe how to exhaust these resources. The zero value means that it
 	// is not possible.
 	Space, Connections Shortage
+	// Disk describes how to stall the server's disk.
+	Disk Disk
 	// Clock is a command that sets the server's clock for its next start. The offset in seconds,
 	// such as "+3600", is appended as the last argument.
 	Clock []string

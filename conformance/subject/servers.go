@@ -67,6 +67,9 @@ func (p *Plugin) SetClock(ctx context.Context, ahead time.Duration) error {
 	return err
 }
 
+// StallDisk stalls the server's disk as the container's "disk" key describes.
+func (p *Plugin) StallDisk(ctx context.Context) error { return p.named[0].StallDisk(ctx) }
+
 type server struct{ *containers.Container }
 
 func (s server) Crash(ctx context.Context) error { return s.Kill(ctx) }

@@ -36,6 +36,7 @@ import (
 //	      take: [redis-cli, CONFIG, SET, maxmemory, "1"]
 //	      give: [redis-cli, CONFIG, SET, maxmemory, "0"]
 //	    connections: {idle: 1100} # how to exhaust connections; optional
+//	    disk: {preload: true} # how to stall the disk; optional
 //	    clock: [set-clock]   # command that sets the server's clock; optional
 //	variants:
 //	  default:
@@ -66,6 +67,9 @@ import (
 // To exhaust space or connections, the suite either runs the take command in the container
 // (and later the give command), or opens the given number of idle connections. A file-based
 // store runs out of space on ${small}, a tmpfs that requires root on Linux.
+//
+// To stall the disk, the suite either preloads a library that blocks the server's writes, or runs
+// the command given as "disk: {stall: [...]}" in the container. See [containers.Disk].
 //
 // The clock command runs in the container with one extra argument, such as +3600 or -3600:
 // the seconds by which the server's clock must be ahead of the local clock after its next start.
@@ -202,6 +206,9 @@ func (s Settings) checkContainer(name string, spec containers.Spec) error {
 		if !x.None() && commands == (x.Idle > 0) || !commands && len(x.Take)+len(x.Give) > 0 {
 			return fmt.Errorf("container %q: a shortage needs the commands take and give, or a number of idle connections", name)
 		}
+	}
+	if spec.Disk.Preload && len(spec.Disk.Stall) > 0 {
+		return fmt.Errorf("container %q: disk has both preload and stall; keep only one of them", name)
 	}
 	for _, value := range spec.Env {
 		for _, p := range placeholders(value) {

@@ -59,6 +59,7 @@ func TestSettingsErrors(t *testing.T) {
 		"program: ../x":                          `program is "../x"; it must be the name of a file`,
 		"\tx":                                    "yaml",
 		"variants: {a: {config: {u: '${s}'}}}\ncontainers: {r: {image: i, port: 1}}": `unknown placeholder "${s}"; known are r, tmp`,
+		"containers: {r: {image: i, port: 1, disk: {preload: true, stall: [a]}}}":    "disk has both preload and stall",
 		"containers: {r: {image: i}}":                                                  `container "r" needs an image and a port`,
 		"containers: {r: {imgae: i, port: 1}}":                                         `unknown key "imgae"; did you mean "image"?`,
 		"containers: {r: {image: i, port: x}}":                                         "port",

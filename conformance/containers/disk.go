@@ -1,0 +1,103 @@
+package containers
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
+	"github.com/testcontainers/testcontainers-go"
+)
+
+// Disk describes how to keep a server's writes from reaching its files. Set at most one field. The
+// zero value means that the disk cannot be stalled.
+type Disk struct {
+	// Preload loads a library into the container's processes with LD_PRELOAD. The library blocks
+	// writes during a stall. It works for servers that write through a dynamically linked C
+	// library, and the image needs the touch command.
+	Preload bool
+	// Stall is a command that runs in the container and blocks the server's writes. The effect
+	// must end when the container is killed and restarted.
+	Stall []string
+}
+
+// None reports whether d defines no way to stall the disk.
+func (d Disk) None() bool { return !d.Preload && len(d.Stall) == 0 }
+
+// StallImage is the name, in conformance/images, of the image that holds the library for
+// [Disk.Preload].
+const StallImage = "disk-stall"
+
+const (
+	stallLibrarySource = "/stall.so"                      // in StallImage
+	stallLibraryPath   = "/anarchon-disk-stall.so"        // in the server's container
+	stallMarker        = "/dev/shm/anarchon-disk-stalled" // the library blocks writes while this file exists
+)
+
+// StallDisk blocks the server's writes, as Spec.Disk describes, until the server is killed and
+// restarted.
+func (c *Container) StallDisk(ctx context.Context) error {
+	command := c.spec.Disk.Stall
+	switch {
+	case c.spec.Disk.Preload:
+		command = []string{"touch", stallMarker}
+	case len(command) == 0:
+		return fmt.Errorf("cannot stall the disk of the container of %s, because Spec.Disk is not set", c.spec.Image)
+	}
+	_, err := c.Exec(ctx, command...)
+	return err
+}
+
+// preloadStallLibrary adds the library for Disk.Preload to the files and the environment of req.
+func preloadStallLibrary(ctx context.Context, req *testcontainers.ContainerRequest) error {
+	library, err := readImageFile(ctx, StallImage, stallLibrarySource)
+	if err != nil {
+		return fmt.Errorf("loading the library that stalls the disk: %w", err)
+	}
+	req.Files = append(req.Files, testcontainers.ContainerFile{ContainerFilePath: stallLibraryPath, Reader: bytes.NewReader(library), FileMode: 0o755})
+	env := map[string]string{}
+	maps.Copy(env, req.Env)
+	env["LD_PRELOAD"] = strings.TrimSpace(stallLibraryPath + " " + env["LD_PRELOAD"])
+	req.Env = env
+	return nil
+}
+
+// readImageFile returns the contents of a file in an image. The engine copies files only from
+// containers, so readImageFile creates a container that never starts.
+func readImageFile(ctx context.Context, image, path string) (data []byte, err error) {
+	ref, err := reference(image)
+	if err != nil {
+		return nil, err
+	}
+	if err := requireImage(ctx, image, ref); err != nil {
+		return nil, err
+	}
+	err = withEngine(ctx, func(e *testcontainers.DockerClient) (err error) {
+		created, err := e.ContainerCreate(ctx, client.ContainerCreateOptions{Config: &container.Config{Image: ref, Labels: ownLabels()}})
+		if err != nil {
+			return err
+		}
+		defer func() {
+			_, removeErr := e.ContainerRemove(ctx, created.ID, client.ContainerRemoveOptions{})
+			err = errors.Join(err, removeErr)
+		}()
+		copied, err := e.CopyFromContainer(ctx, created.ID, client.CopyFromContainerOptions{SourcePath: path})
+		if err != nil {
+			return err
+		}
+		defer copied.Content.Close()
+		archive := tar.NewReader(copied.Content)
+		if _, err := archive.Next(); err != nil {
+			return err
+		}
+		data, err = io.ReadAll(archive)
+		return err
+	})
+	return data, err
+}
