@@ -81,47 +81,37 @@ var serverChecks = []kit.Check{{
 		back := sync.OnceFunc(func() { controlServer(r, "starting the store again", s.Again) })
 		defer back()
 
-		// The runs whose finish or grant the store acknowledged. Calls without a response are
-		// ignored.
-		var ended, open []kit.Grant
+		// Several writers keep running until the store is dead, so that the kill follows an
+		// acknowledgement more closely than a periodic flush of the journal can.
 		const when = "around the time when the store stopped"
-		oneMore := func() {
-			r.Sleep(5 * time.Millisecond)
-			x := tryFresh(r, p[2], faultyStoreLimits, when)
-			if x.err != nil {
-				return
-			}
-			p[2].Want(x.req, x.answer, store.VerdictWon)
-			g := kit.Grant{Claimed: x.answer, Req: x.req}
-			if len(open) <= len(ended) {
-				open = append(open, g)
-			} else if f, err := callWithLimits(r, faultyStoreLimits, "a finish "+when, p[2].TryFinishContext, g.End(store.OutcomeFailed, "on purpose")); err == nil {
-				if !f.Recorded {
-					r.Fatalf("finish of a run that was just granted: want recorded, got lost")
-				}
-				ended = append(ended, g)
-			}
-		}
-		for len(ended)+len(open) < 8 {
-			oneMore()
+		var acked acknowledgedRuns
+		for acked.count() < 8 {
+			acked.writeOne(r, p[2], when)
 		}
 		var t sentClaims
 		var over atomic.Bool
 		concurrently(r, func() {
-			for !over.Load() {
-				oneMore()
-			}
+			r.Parallel(crashWriters, func(i int) {
+				for !over.Load() {
+					acked.writeOne(r, p[i%len(p)], when)
+				}
+			})
 		}, func() {
 			defer over.Store(true)
+			// Wait until the writers are running.
+			for want := acked.count() + 2*crashWriters; acked.count() < want; {
+				r.Sleep(time.Millisecond)
+			}
 			t = claimAround(r, p[:2], 12, when, func() {
 				r.Sleep(10 * time.Millisecond)
 				controlServer(r, "killing the store", s.Crash)
 			})
 		})
+		ended, open := acked.ended, acked.open
 		back()
 		measureRecovery(r, p...)
 		for _, g := range slices.Concat(ended, open) {
-			if a := p[0].Claim(rivalClaim(r, g, "b")); a.Verdict == store.VerdictWon {
+			if a := p[0].Claim(r.Ask(g.Req.Job, 0, "b")); a.Verdict == store.VerdictWon {
 				r.Fatalf("an acknowledged grant must survive a crash of the store; another claim of the run after the restart: want a refusal, got won")
 			}
 		}
@@ -164,6 +154,48 @@ var serverChecks = []kit.Check{{
 		p[1].Record(next, store.OutcomeSuccess, "")
 	},
 }}
+
+// crashWriters is the number of goroutines that write while server/crashed kills the store.
+const crashWriters = 4
+
+// acknowledgedRuns collects the runs whose grant or finish the store acknowledged. Its methods are
+// safe for concurrent use.
+type acknowledgedRuns struct {
+	mu          sync.Mutex
+	ended, open []kit.Grant
+}
+
+func (a *acknowledgedRuns) count() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.ended) + len(a.open)
+}
+
+// writeOne claims a run of a fresh job, and finishes about every second run. It ignores a run if a
+// call gets no response.
+func (a *acknowledgedRuns) writeOne(r *kit.Run, c *kit.Client, when string) {
+	r.Sleep(2 * time.Millisecond) // limits the number of runs, and the rate of failing calls
+	x := tryFresh(r, c, faultyStoreLimits, when)
+	if x.err != nil {
+		return
+	}
+	c.Want(x.req, x.answer, store.VerdictWon)
+	g := kit.Grant{Claimed: x.answer, Req: x.req}
+	list := &a.open
+	if a.count()%2 == 1 {
+		f, err := callWithLimits(r, faultyStoreLimits, "a finish "+when, c.TryFinishContext, g.End(store.OutcomeFailed, "on purpose"))
+		if err != nil {
+			return
+		}
+		if !f.Recorded {
+			r.Fatalf("finish of a run that was just granted: want recorded, got lost")
+		}
+		list = &a.ended
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	*list = append(*list, g)
+}
 
 // wantStillHeld fails unless the run of g is still held by its holder, provided that the lease
 // cannot have expired yet.
