@@ -2,6 +2,7 @@
 containers: # max-connect-errors is high because the server blocks a host after too many interrupted connections
   mariadb:
     image: mariadb-11.8
+    disk: {preload: true}
     port: 3306
     command: [mariadbd, --max-connections=300, --max-connect-errors=1000000]
     env: {MARIADB_ROOT_PASSWORD: conformance, MARIADB_DATABASE: jobs}
@@ -9,6 +10,7 @@ containers: # max-connect-errors is high because the server blocks a host after 
     connections: {idle: 320}
   mariadb-10:
     image: mariadb-10.5
+    disk: {preload: true}
     port: 3306
     command: [mariadbd, --max-connections=300, --max-connect-errors=1000000]
     env: {MARIADB_ROOT_PASSWORD: conformance, MARIADB_DATABASE: jobs}
@@ -16,6 +18,7 @@ containers: # max-connect-errors is high because the server blocks a host after 
     connections: {idle: 320}
   mysql:
     image: mysql-9.6
+    disk: {preload: true}
     port: 3306
     command: [mysqld, --max-connections=300, --max-connect-errors=1000000]
     env: {MYSQL_ROOT_PASSWORD: conformance, MYSQL_DATABASE: jobs}
@@ -24,6 +27,7 @@ containers: # max-connect-errors is high because the server blocks a host after 
   # This server has unusual defaults, which the plugin must override in each session.
   mysql-8:
     image: mysql-8.0
+    disk: {preload: true}
     port: 3306
     command:
       - mysqld

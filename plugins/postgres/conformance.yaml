@@ -2,6 +2,7 @@
 containers:
   postgres:
     image: postgres-18
+    disk: {preload: true}
     port: 5432
     command: [postgres, -c, max_connections=300]
     env: {POSTGRES_PASSWORD: conformance}
@@ -27,6 +28,7 @@ containers:
     connections: {idle: 700} # the server accepts twice max_connections before authentication
   postgres-15:
     image: postgres-15
+    disk: {preload: true}
     port: 5432
     command: [postgres, -c, max_connections=300]
     env: {POSTGRES_PASSWORD: conformance}
@@ -37,6 +39,7 @@ containers:
   # The oldest supported version.
   postgres-14:
     image: postgres-14
+    disk: {preload: true}
     port: 5432
     command: [postgres, -c, max_connections=300]
     env: {POSTGRES_PASSWORD: conformance}
@@ -58,6 +61,7 @@ containers:
   # A server with unfavourable defaults.
   strict:
     image: postgres-18
+    disk: {preload: true}
     port: 5432
     command:
       - postgres
