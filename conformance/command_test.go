@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -55,6 +56,9 @@ func execPlain(t *testing.T, args ...string) (string, int) {
 	return execWithEnv(t, nil, args...)
 }
 
+// temporaryReport matches the directory to which a failed run without -report writes its report.
+var temporaryReport = regexp.MustCompile(`report: (\S+/anarchon-report-\d+)/`)
+
 func execWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	t.Helper()
 	self, err := os.Executable()
@@ -69,6 +73,9 @@ func execWithEnv(t *testing.T, env []string, args ...string) (string, int) {
 	var exit *exec.ExitError
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
+	}
+	if m := temporaryReport.FindStringSubmatch(out.String()); m != nil {
+		t.Cleanup(func() { os.RemoveAll(m[1]) })
 	}
 	return out.String(), cmd.ProcessState.ExitCode()
 }
@@ -122,24 +129,24 @@ func TestCommandLine(t *testing.T) {
 		{
 			"a single passing check gives a partial verdict",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/describe/complete$", "-seed", "5", "-report", report}, 0,
-			[]string{"1/", "pass     describe/complete", "PARTIAL: plugin islands 0.0.1 on the model, in memory, lease, variant good, seed 5: 1 of ", "no verdict"},
+			[]string{"1/", "pass     describe/complete", "PARTIAL: plugin islands 0.0.1 on the model, in memory, lease, variant good, seed 5: 1 passed, 0 failed, 0 not applicable, ", "no verdict"},
 		}, {
 			"processes without a common store are caught",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/claim/one-winner$", "-seed", "5"}, 1,
 			[]string{
-				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims", "concurrent claims were granted; want exactly one", "usual causes: reading and writing in two steps",
+				"fail     claim/one-winner", "rule:   R-CLAIM-1: Of all claims", "concurrent claims were granted; want exactly one", "likely cause: reading and writing in two steps",
 				"again:  go test ./conformance -plugin=" + plugin + " -run 'TestConformance/claim/one-winner$' -seed 5 -variant good",
 				"FAIL: plugin islands", "claim/one-winner: fail",
 				"conformance: FAILED " + filepath.Base(plugin) + "/good: claim/one-winner: fail: ",
 			},
 		}, {
 			"a hanging plugin is reported as an error, and later checks do not wait for it",
-			[]string{"-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/claim/", "-test.parallel", "1"}, 1,
+			[]string{"-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/claim/", "-test.parallel", "1", "-test.v"}, 1,
 			[]string{"error    claim/running", "got no response in 10", "was not sent: the plugin no longer responds to claim calls: one timed out after 10", "FAIL: plugin islands", "/hang: claim/running: error: "},
 		}, {
 			"a plugin that panics fails",
 			[]string{"-plugin", plugin, "-variant", "panic", "-test.run", "TestConformance/claim/running$"}, 1,
-			[]string{"fail     claim/running", "in a bad mood", "last warnings of the plugin processes and the host"},
+			[]string{"fail     claim/running", "in a bad mood"},
 		}, {
 			"a plugin that dies fails",
 			[]string{"-plugin", plugin, "-variant", "exit", "-test.run", "TestConformance/claim/running$"}, 1,

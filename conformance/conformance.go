@@ -4,14 +4,9 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"log"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -37,7 +32,8 @@ type Options struct {
 	// Config holds plugin options in the form in which a user writes them. They override the
 	// options of the variant.
 	Config map[string]string
-	// Report is the directory for the report files. If it is empty, no files are written.
+	// Report is the directory for the report files. If it is empty, only a failed run writes
+	// them, to a new temporary directory.
 	Report string
 	// Seed repeats the random choices of an earlier run. Zero selects a random seed.
 	Seed uint64
@@ -93,10 +89,12 @@ func run(t *testing.T, o Options, settings testSettings) {
 		}
 		t.Fatal(text)
 	}
+	var reportDir string
 	if o.Report != "" {
-		path, err := subject.Out(o.Report)
+		var err error
+		reportDir, err = subject.Out(o.Report)
 		must(err)
-		must(report.Ready(path))
+		must(report.Ready(reportDir))
 	}
 	out, startTime := openConsole(t), time.Now()
 	out.Printf("conformance of %s, seed %d: finding, building and opening the plugin", o.Plugin, o.Seed)
@@ -117,139 +115,26 @@ func run(t *testing.T, o Options, settings testSettings) {
 	s, err := session.Open(ctx, &kit.Suite{Subject: p, Seed: o.Seed}, p.Kind())
 	must(err)
 	out.Printf("built and opened after %.1f s", time.Since(startTime).Seconds())
-	t.Cleanup(func() {
-		passed = finish(t, s, label(o.Plugin, o.Variant), o.Report, out)
-		if text := warnings.String(); !passed && text != "" {
-			t.Logf("last warnings of the plugin processes and the host:\n%s", text)
-		}
-	})
-	progress := func(res kit.Result) { out.Print(s.Progress(res)) }
-	others := &parallelRunner{session: s, onResult: progress, selected: map[string]chan kit.Result{}}
+	output := &output{
+		console: out, session: s, verbose: testing.Verbose(), label: label(o.Plugin, o.Variant), reportDir: reportDir, warnings: warnings,
+		again: func(id string) string { return settings.rerunCommand(id, o.Seed) },
+	}
+	t.Cleanup(func() { passed = output.finish(t) })
+	others := &parallelRunner{session: s, onResult: output.progress, selected: map[string]chan kit.Result{}}
 	for _, c := range s.Checks() {
 		t.Run(c.ID, func(t *testing.T) {
 			var res kit.Result
 			if c.Alone || c.Basic { // run sequentially, before the parallel checks
 				res = s.Run(ctx, c)
-				progress(res)
+				output.progress(res)
 			} else {
 				others.add(c.ID)
 				t.Parallel()
 				res = others.result(ctx, c)
 			}
-			reportResult(t, res, settings.rerunCommand(c.ID, o.Seed))
+			output.reportResult(t, res)
 		})
 	}
-}
-
-// reportResult reports the result of a check to its subtest.
-func reportResult(t *testing.T, res kit.Result, again string) {
-	for _, reason := range res.Retries {
-		inconclusive.LogRetry(t, reason)
-	}
-	switch res.Outcome {
-	case kit.Pass:
-		for _, f := range res.Figures {
-			t.Logf("%s: %s", f.Name, f.Value)
-		}
-	case kit.Skip:
-		t.Skip(res.Reason)
-	default:
-		reportFailure(t, res.Inconclusive, "%s  again:  %s", res.Text(), again)
-	}
-}
-
-// reportFailure reports a final failure, or an inconclusive result that the test runner may retry.
-func reportFailure(t *testing.T, isInconclusive bool, format string, args ...any) {
-	t.Helper()
-	if isInconclusive {
-		inconclusive.Errorf(t, format, args...)
-	} else {
-		t.Errorf(format, args...)
-	}
-}
-
-// onlyInconclusive reports whether every problem of the verdict is an inconclusive check.
-func onlyInconclusive(r *report.Report) bool {
-	explained := map[string]bool{}
-	for _, res := range r.Results {
-		explained[problem(res)] = res.Inconclusive
-	}
-	return !slices.ContainsFunc(r.Verdict.Problems, func(p string) bool { return !explained[p] })
-}
-
-// problem returns the line with which a verdict names a check that failed.
-func problem(res kit.Result) string { return fmt.Sprintf("%s: %v", res.Check.ID, res.Outcome) }
-
-// label identifies a run by the plugin's base name and the variant.
-func label(plugin, variant string) string {
-	if variant == "" {
-		variant = "default"
-	}
-	return filepath.Base(plugin) + "/" + variant
-}
-
-// failureLine returns a self-contained line that is easy to find in a long log. make test repeats
-// these lines at the end of its output.
-func failureLine(label, what string) string {
-	what, _, _ = strings.Cut(what, "\n")
-	return fmt.Sprintf("conformance: FAILED %s: %s", label, what)
-}
-
-// failureLines returns one failureLine for each problem of a run.
-func failureLines(r *report.Report, label string) string {
-	var b strings.Builder
-	reported := map[string]bool{}
-	for _, res := range r.Results {
-		if res.Outcome.Bad() {
-			reported[problem(res)] = true
-			fmt.Fprintln(&b, failureLine(label, fmt.Sprintf("%s: %v: %s", res.Check.ID, res.Outcome, res.Reason)))
-		}
-	}
-	for _, p := range r.Verdict.Problems {
-		if !reported[p] {
-			fmt.Fprintln(&b, failureLine(label, p))
-		}
-	}
-	return b.String()
-}
-
-func families(all []kit.Check) (names []string) {
-	for _, c := range all {
-		if f := c.Family(); !slices.Contains(names, f) {
-			names = append(names, f)
-		}
-	}
-	return names
-}
-
-// finish computes the verdict and, if dir is not empty, writes the report. It reports whether the
-// verdict is OK and the subject was closed without an error.
-func finish(t *testing.T, s *session.Session, label, dir string, out *log.Logger) (passed bool) {
-	if s.Done() == 0 && !t.Failed() {
-		t.Errorf("error: -run and -skip select none of the %d checks; use TestConformance/FAMILY/NAME for one check or TestConformance/FAMILY for a family; the families are %s", len(s.Checks()), strings.Join(families(s.Checks()), ", "))
-	}
-	r, err := s.Close()
-	if err != nil {
-		reportFailure(t, transient.Is(err), "error: closing the subject: %v", err)
-	}
-	passed = r.Verdict.OK && err == nil
-	out.Print(r.Table())
-	if !r.Verdict.OK {
-		reportFailure(t, onlyInconclusive(r), "%s\n%s\n%s", r.Line(), r.Verdict, failureLines(r, label))
-	}
-	if dir == "" {
-		return passed
-	}
-	path, err := subject.Out(dir)
-	if err == nil {
-		err = r.Write(path)
-	}
-	if err != nil {
-		t.Errorf("error: writing the report: %v", err)
-		return passed
-	}
-	out.Printf("report: %s", path)
-	return passed
 }
 
 // timeNeeded is how long a run, including the build, may take on a slow machine.
@@ -315,38 +200,4 @@ func parallelism() int {
 		}
 	}
 	return session.AtOnce()
-}
-
-// openConsole returns the logger for progress lines. Without -v, go test buffers the output of a
-// test and discards it if the test passes. In that case the logger writes directly to the standard
-// error of the go command, provided that goCommandOutput can open it.
-func openConsole(t *testing.T) *log.Logger {
-	if !testing.Verbose() {
-		if f := goCommandOutput(); f != nil {
-			t.Cleanup(func() { f.Close() })
-			return log.New(f, "", 0)
-		}
-	}
-	return log.New(os.Stdout, "", 0)
-}
-
-// goCommandOutput opens the standard error of the go command that started this test. It returns nil
-// unless that is a terminal or a pipe, because two writers with separate offsets would overwrite
-// each other in a regular file.
-func goCommandOutput() *os.File {
-	proc := fmt.Sprintf("/proc/%d", os.Getppid())
-	exe, err := os.Readlink(proc + "/exe")
-	if err != nil || filepath.Base(exe) != "go" {
-		return nil
-	}
-	path := proc + "/fd/2"
-	st, err := os.Stat(path)
-	if err != nil || st.Mode()&(os.ModeNamedPipe|os.ModeCharDevice) == 0 {
-		return nil
-	}
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return nil
-	}
-	return f
 }

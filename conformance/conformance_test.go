@@ -89,8 +89,9 @@ func TestConformance(t *testing.T) {
 			t.Errorf("error: %s", report)
 		}
 	}
+	underRunner := flag.Lookup("test.v").Value.String() == "test2json" // go test -json
 	run(t, Options{Plugin: flags.plugin, Variant: flags.variant, Config: flags.config, Report: flags.report, Seed: flags.seed},
-		testSettings{rerunCommand: flags.rerunCommand, noRetries: true, afterPass: checkLeaks})
+		testSettings{rerunCommand: flags.rerunCommand, noRetries: underRunner, afterPass: checkLeaks})
 }
 
 // rerunCommand returns the command that repeats one check.

@@ -19,8 +19,8 @@
 //	-seed N                repeat the random choices of an earlier run
 //	-run TestConformance/lease/length
 //	                       run one check; omit the last part to run a family
-//	-v                     print the measurements of each check; also needed to see the
-//	                       progress if the output is redirected to a file
+//	-v                     print every check with its measurements or its failure; also needed
+//	                       to see the progress if the output is redirected to a file
 //
 // Authors with a module of their own call [Run] from a test. Without -plugin, the tests of
 // this package test the suite itself: the reference model must pass every check, and every

@@ -57,7 +57,8 @@ func TestTimeoutDoesNotHideADoubleGrant(t *testing.T) {
 	t.Parallel()
 	for id, stallAt := range map[string]int32{
 		"claim/one-winner": 1, "claim/one-winner-takeover": 2, "overlap/slots-at-once": 1,
-		"batch/many-at-once": 1, "linear/shared": 1,
+		"linear/shared":      1,
+		"batch/many-at-once": 5, // the first four claims measure the speed
 	} {
 		c, _ := checks.Get(id)
 		for name, limit := range map[string]time.Duration{"call timeout": c.Limit, "check timeout": 10 * time.Second} {

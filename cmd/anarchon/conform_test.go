@@ -21,7 +21,7 @@ func TestConform(t *testing.T) {
 	dir := t.TempDir()
 	config := "path=" + filepath.Join(dir, "jobs.db")
 	code, out, errs := runCommand(t, "conform", plugin, "-config", config, "-report", dir, "-seed", "7", "-run", "^(claim/one-winner|linear/shared)$")
-	if code != cli.ExitOK || !strings.Contains(out, "PARTIAL: plugin sqlite") || !strings.Contains(errs, "linear/shared") {
+	if code != cli.ExitOK || !strings.Contains(out, "PARTIAL: plugin sqlite") || !strings.Contains(out, ": 2 passed, 0 failed, 0 not applicable, ") {
 		t.Fatalf("exit code %d\n%s%s", code, out, errs)
 	}
 	certificate := filepath.Join(dir, "conformance.json")
@@ -85,9 +85,14 @@ func TestConformFindsFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a plugin")
 	}
-	code, out, errs := runCommand(t, "conform", "../../conformance/testdata/islands", "-variant", "good", "-run", "^claim/one-winner$")
-	if code != cli.ExitFailed || !strings.Contains(out, "FAIL") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "again:  anarchon conform") {
+	dir := t.TempDir()
+	code, out, errs := runCommand(t, "conform", "../../conformance/testdata/islands", "-variant", "good", "-run", "^claim/(one-winner|superseded)$", "-seed", "5", "-report", dir)
+	if code != cli.ExitFailed || !strings.Contains(out, "0 passed, 2 failed") || !strings.Contains(errs, "R-CLAIM-1") || !strings.Contains(errs, "report: "+dir) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
+	}
+	const ending = "again:  anarchon conform ../../conformance/testdata/islands -run '^claim/one-winner$' -seed 5 -variant good\n"
+	if strings.Count(errs, "likely cause: ") != 1 || !strings.HasSuffix(errs, ending) {
+		t.Errorf("the output must explain one failure and end with %q:\n%s", ending, errs)
 	}
 }
 

@@ -21,9 +21,13 @@ var batchChecks = []kit.Check{{
 	Do: func(r *kit.Run) {
 		c := r.Open(1)[0]
 		const runs, askers = 40, 5
-		var ready sync.WaitGroup
-		ready.Add(runs * askers)
-		r.Parallel(runs, func(run int) {
+		size := burstSize(r, c, runs, 2*askers)
+		bursts := make([]sync.WaitGroup, runs) // by run/size; holds the claims of a burst until all are ready
+		for run := range runs {
+			bursts[run/size].Add(askers)
+		}
+		inBursts(r, runs, size, func(run int) {
+			ready := &bursts[run/size]
 			var claims [askers]kit.Grant // valid only for the claims that win
 			defer wantAtMostOneWinner(r, claims[:])
 			r.Parallel(askers, func(i int) {
@@ -87,13 +91,14 @@ var batchChecks = []kit.Check{{
 		c := r.Open(1)[0]
 		const n = 60
 		grants := make([]kit.Grant, n)
-		r.Parallel(n, func(i int) {
+		size := burstSize(r, c, n, 2)
+		inBursts(r, n, size, func(i int) {
 			grants[i] = c.Win(r.Ask(r.Job(fmt.Sprintf("j%d", i)), 0, fmt.Sprintf("i%d", i)))
 		})
 		wrong := func(i int) bool { return i%5 == 2 }
 		beats := make([]kit.Renewal, 2*n)
 		length := func(i int) time.Duration { return kit.Long + time.Duration(i)*time.Minute }
-		r.Parallel(2*n, func(twice int) {
+		inBursts(r, 2*n, 2*size, func(twice int) {
 			i := twice / 2
 			beat := grants[i].Beat(length(i))
 			if wrong(i) {
@@ -113,7 +118,7 @@ var batchChecks = []kit.Check{{
 			}
 			wantListed(r, c.Unfinished(g.Req.Job), g)
 		}
-		r.Parallel(2*n, func(twice int) {
+		inBursts(r, 2*n, 2*size, func(twice int) {
 			i := twice / 2
 			end := grants[i].End(endings[i%3], fmt.Sprintf("text %d", i))
 			if wrong(i) {

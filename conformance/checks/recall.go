@@ -127,7 +127,7 @@ var recallChecks = []kit.Check{{
 			jobs[i] = as(fmt.Sprintf("running %04d", i))
 		}
 		before := complete(c, r.Ask(as("before"), 0, "a"))
-		r.Parallel(running, func(i int) { grants[i] = c.Win(r.Ask(jobs[i], 0, "a")) })
+		inWaves(r, "grants", running, func(i int) { grants[i] = c.Win(r.Ask(jobs[i], 0, "a")) })
 		c.Refused(before.Next("b"), store.VerdictFinished)
 		all := func(how string, got kit.Listed) {
 			var names []string
@@ -147,7 +147,7 @@ var recallChecks = []kit.Check{{
 		}
 		slices.Reverse(queried) // put the running jobs last
 		all(fmt.Sprintf("by %d names", len(queried)), c.Unfinished(queried...))
-		r.Parallel(running, func(i int) { c.Record(grants[i], store.OutcomeSuccess, "") })
+		inWaves(r, "finishes", running, func(i int) { c.Record(grants[i], store.OutcomeSuccess, "") })
 		if left := c.Unfinished(jobs...).Runs; len(left) > 0 {
 			r.Fatalf("recall after all %d runs ended: want no runs, got %d", running, len(left))
 		}

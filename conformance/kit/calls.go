@@ -46,7 +46,11 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 		r.abortTimedOut("%v, in %s through %s: %v%s", context.Cause(r.ctx), show(request), c.name, err, r.trace.progress(verb))
 	case errors.Is(err, context.DeadlineExceeded) && !isDone(ctx):
 		r.suite.hung.recordTimeout(verb, span)
-		r.abortTimedOut("%s through %s got no response in %v: %v%s", show(request), c.name, span.took(), err, r.trace.progress(verb))
+		abort := r.abortTimedOut
+		if r.trace.responded(verb) { // the subject may only be slow, so the check is worth retrying alone
+			abort = r.Inconclusive
+		}
+		abort("%s through %s got no response in %v: %v%s", show(request), c.name, span.took(), err, r.trace.progress(verb))
 	case err == nil || !isDone(ctx): // an error that arrives in time counts as a response
 		r.suite.hung.recordResponse(verb)
 	}

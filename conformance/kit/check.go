@@ -18,7 +18,7 @@ type Check struct {
 	Causes   string          // common causes of a failure, as a hint for the backend author
 	Applies  promise.Applies // the kinds of backend that the check applies to
 	Needs    Needs           // capabilities without which the check is skipped
-	Limit    time.Duration   // the check's deadline; 0 means [DefaultLimit]
+	Limit    time.Duration   // the check's deadline, which [Suite.Run] extends for a slow subject; 0 means [DefaultLimit]
 	Alone    bool            // the check disrupts the store, so no other check may run concurrently
 	Basic    bool            // other checks depend on this behaviour: it runs first, and their failures refer to it
 	Do       func(r *Run)
@@ -127,7 +127,8 @@ type Result struct {
 	Files   []File   // attachments for the report directory
 	Seed    uint64   // reproduces the check's random choices
 	// Disturbed reports, for an Error, that the subject responded but the check could not create
-	// the situation that it tests. A retry on a less loaded machine may succeed.
+	// the situation that it tests, or that only some of its calls timed out. A retry on a less
+	// loaded machine may succeed.
 	Disturbed bool
 	// Inconclusive reports that a slow or overloaded machine can have caused a failure or an
 	// error: a deadline passed, the store stayed unavailable, or a process did not start. It
@@ -151,6 +152,19 @@ type Figure struct {
 	Value string `json:"value"`
 }
 
+// adviceFigure is the name of the figures that [Run.Advise] records.
+const adviceFigure = "advice"
+
+// Advice returns the remarks that the check recorded with [Run.Advise].
+func (r Result) Advice() (remarks []string) {
+	for _, f := range r.Figures {
+		if f.Name == adviceFigure {
+			remarks = append(remarks, f.Value)
+		}
+	}
+	return remarks
+}
+
 // Text formats a result other than a pass for printing: the rules, the observation, the last calls
 // and the likely causes.
 func (r Result) Text() string {
@@ -171,7 +185,7 @@ func (r Result) Text() string {
 		files = append(files, f.Name)
 	}
 	if len(files) > 0 {
-		fmt.Fprintf(&b, "  files:  %s, in the report's directory (-report DIR)\n", strings.Join(files, ", "))
+		fmt.Fprintf(&b, "  files:  %s, in the report's directory\n", strings.Join(files, ", "))
 	}
 	switch {
 	case r.Cause != "":

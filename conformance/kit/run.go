@@ -184,6 +184,10 @@ func (r *Run) Figure(name, format string, args ...any) {
 	r.result.Figures = append(r.result.Figures, Figure{name, fmt.Sprintf(format, args...)})
 }
 
+// Advise records a remark about something that is not a violation, such as a low speed. The remark
+// is a figure that the summary of the run also prints.
+func (r *Run) Advise(format string, args ...any) { r.Figure(adviceFigure, format, args...) }
+
 // Fatalf ends the check: the subject broke the rule. The violation replaces an inconclusive
 // result of another goroutine, and it counts even after the check's limit.
 func (r *Run) Fatalf(format string, args ...any) {

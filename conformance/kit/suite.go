@@ -99,8 +99,9 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 // Close closes what the suite opened.
 func (s *Suite) Close() error { return s.pool.close() }
 
-// Run runs one check. It returns within the check's limit plus a short grace period, even if the
-// subject hangs; the setup time of a [Preparer] is not counted. Run is safe for concurrent use.
+// Run runs one check. If the subject hangs, Run returns within the check's limit plus a short grace
+// period. The limit is extended, to at most four times its length, while a slow subject keeps
+// responding. The setup time of a [Preparer] is not counted. Run is safe for concurrent use.
 func (s *Suite) Run(ctx context.Context, c Check) Result {
 	if need, why := s.lacks(c); why != "" {
 		return Result{Check: c, Outcome: Skip, Lacks: need, Reason: why, Seed: s.Seed}
@@ -109,8 +110,8 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 		p.Prepare(ctx, c.Needs)
 	}
 	limit := cmp.Or(c.Limit, DefaultLimit)
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the check took longer than its limit of %v", limit))
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 
 	startTime, seed := time.Now(), s.Seed^hash(c.ID)
 	r := &Run{
@@ -120,6 +121,7 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 		rand:   rand.New(rand.NewPCG(seed, seed>>32)),
 		result: Result{Check: c, Seed: s.Seed},
 	}
+	go r.enforceLimit(limit, cancel)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -137,6 +139,9 @@ func (s *Suite) Run(ctx context.Context, c Check) Result {
 		case <-time.After(2 * grace):
 			r.end(Error, transientFailure, "the check has not returned: "+context.Cause(ctx).Error())
 		}
+	}
+	if took := time.Since(startTime); took > limit && ctx.Err() == nil {
+		r.Advise("the check took %v, and usually needs less than %v; the store or this machine is slow", Wait(took), Wait(limit))
 	}
 	return r.close(startTime)
 }

@@ -96,7 +96,7 @@ func (r *Report) Certificate() Certificate {
 	d := r.Description
 	c := Certificate{
 		Report: 1, Kit: suiteOf(r.Results), Subject: r.Subject, Seed: r.Seed, Started: r.Started.UTC(), Seconds: seconds(r.Took),
-		Line: r.Line(), Verdict: r.Verdict, Counts: map[string]int{}, NotCovered: append([]string{}, neverCovered...),
+		Verdict: r.Verdict, Counts: map[string]int{}, NotCovered: append([]string{}, neverCovered...),
 		Description: Description{
 			Kind: d.Kind.String(), Strategy: d.Strategy, Memory: d.Memory.String(), Clock: d.Clock.String(), Fenced: d.Fenced,
 			History: d.History, Product: d.Product, Warnings: d.Warnings, Format: d.Format,
@@ -125,6 +125,7 @@ func (r *Report) Certificate() Certificate {
 		}
 		c.Checks = append(c.Checks, k)
 	}
+	c.Line = c.Headline()
 	return c
 }
 

@@ -12,9 +12,9 @@ import (
 func summary(b *strings.Builder, certificates []Certificate) {
 	b.WriteString("| backend | variant | store | kind | remembers a slot | fences | history | checks | verdict |\n|---|---|---|---|---|---|---|---|---|\n")
 	for _, c := range certificates {
-		fmt.Fprintf(b, "| %s %s | %s | %s | %s | %s | %s | %s | %d of %d in %.0f s | %s |\n",
+		fmt.Fprintf(b, "| %s %s | %s | %s | %s | %s | %s | %s | %s in %.0f s | %s |\n",
 			escape(c.Subject.Plugin), escape(c.Subject.Version), escape(c.Subject.Variant), escape(c.Description.Product), c.Description.Kind,
-			c.Description.Memory, yes(c.Description.Fenced), yes(c.Description.History), c.Verdict.Passed, c.Verdict.Expected, c.Seconds, c.Verdict.Word())
+			c.Description.Memory, yes(c.Description.Fenced), yes(c.Description.History), c.Tally(), c.Seconds, c.Verdict.Word())
 	}
 }
 
@@ -42,7 +42,7 @@ func Compare(w io.Writer, certificates []Certificate) error {
 		}
 	}
 	for _, c := range certificates {
-		fmt.Fprintf(&b, "\n## %s, %s\n\n%s\n", escape(c.Subject.Plugin), escape(c.Subject.Variant), escape(c.Line))
+		fmt.Fprintf(&b, "\n## %s, %s\n\n%s\n", escape(c.Subject.Plugin), escape(c.Subject.Variant), escape(c.Headline()))
 		if len(c.Description.Settings) > 0 {
 			b.WriteString("\n| setting | observed |\n|---|---|\n")
 			for _, s := range c.Description.Settings {

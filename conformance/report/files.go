@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -17,6 +18,15 @@ const (
 	JUnitFile = "junit.xml"
 	HTMLFile  = "conformance.html"
 )
+
+// The names of the files that [Report.Write] adds if the run failed.
+const (
+	failuresFile = "conformance.txt"
+	logFile      = "conformance.log"
+)
+
+// logPreface starts the log file, because most warnings of a run are expected.
+const logPreface = "# The last warnings of the plugin processes and their hosts. The suite kills plugins and breaks\n# connections on purpose, which also causes warnings.\n"
 
 // Ready creates the report directory and verifies that it is writable, so that a bad directory is
 // reported before the checks run.
@@ -48,6 +58,9 @@ func (r *Report) Write(dir string) error {
 			return err
 		}
 	}
+	if err := r.writeFailures(dir); err != nil {
+		return err
+	}
 	for _, res := range r.Results {
 		for _, f := range res.Files {
 			if err := os.WriteFile(filepath.Join(dir, filepath.Base(f.Name)), f.Data, 0o644); err != nil {
@@ -56,6 +69,41 @@ func (r *Report) Write(dir string) error {
 		}
 	}
 	return nil
+}
+
+// writeFailures writes the details of a failed run. After a run that did not fail, it removes the
+// details of an earlier run, which would contradict the certificate.
+func (r *Report) writeFailures(dir string) error {
+	for name, text := range map[string]string{failuresFile: r.failuresText(), logFile: logPreface + r.Log} {
+		path := filepath.Join(dir, name)
+		if !r.Verdict.OK {
+			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+				return err
+			}
+		} else if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// Save is like Write, but accepts an empty dir: the report of a failed run then goes to a new
+// temporary directory, and any other report is not written. Save returns the directory that holds
+// the report, or "".
+func (r *Report) Save(dir string) (_ string, err error) {
+	if dir == "" {
+		if r.Verdict.OK {
+			return "", nil
+		}
+		dir, err = os.MkdirTemp("", "anarchon-report-")
+	}
+	if err == nil {
+		err = r.Write(dir)
+	}
+	if err != nil {
+		return "", fmt.Errorf("writing the report: %w", err)
+	}
+	return dir, nil
 }
 
 func seconds(d time.Duration) float64 { return d.Round(time.Millisecond).Seconds() }
@@ -105,7 +153,7 @@ func (r *Report) JUnit() ([]byte, error) {
 	c := junitCase{Class: "verdict", Name: "expected checks", Time: "0"}
 	if !r.Verdict.OK {
 		v.Failures = 1
-		c.Failure = &junitFault{Message: r.Line(), Text: r.Verdict.String()}
+		c.Failure = &junitFault{Message: r.Line(), Text: strings.Join(r.Verdict.Problems, "\n")}
 	}
 	v.Cases = []junitCase{c}
 	all.Suites = append(all.Suites, v)

@@ -23,25 +23,14 @@ type Report struct {
 	Took        time.Duration
 	Results     []kit.Result
 	Verdict     verdict.Verdict
+	Log         string // the last warnings of the plugin processes and their hosts; may be empty
 }
 
 // Line returns the verdict in one line, with the plugin, the store and the seed.
-func (r *Report) Line() string {
-	v := r.Verdict
-	line := fmt.Sprintf("%s: plugin %s %s on %s, %v, variant %s, seed %d: %d of %d expected checks passed in %v",
-		v.Word(), r.Subject.Plugin, r.Subject.Version, cmp.Or(r.Description.Product, "an unnamed store"), r.Description.Kind, r.Subject.Variant, r.Seed,
-		v.Passed, v.Expected, store.FormatDuration(r.Took.Round(100*time.Millisecond)))
-	if len(v.NotCovered) > 0 {
-		line += "; NOT COVERED: " + strings.Join(v.NotCovered, ", ")
-	}
-	if !v.Complete {
-		line += "; the others were not selected, so this is no verdict on the backend"
-	}
-	return line
-}
+func (r *Report) Line() string { return r.Certificate().Line }
 
-// Table returns a text summary: the counts per family, the slowest checks, the problems, and
-// [Report.Line].
+// Table returns a text summary: the counts per family, the slowest checks, advice, the problems,
+// and [Report.Line].
 func (r *Report) Table() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%-10s %5s %5s %5s %5s %5s %9s\n", "family", "pass", "skip", "off", "fail", "error", "time")
@@ -54,6 +43,11 @@ func (r *Report) Table() string {
 	}
 	total.write(&b)
 	b.WriteString(r.slowest())
+	for _, res := range r.Results {
+		for _, remark := range res.Advice() {
+			fmt.Fprintf(&b, "advice: %s: %s\n", res.Check.ID, remark)
+		}
+	}
 	for _, p := range r.Verdict.Problems {
 		fmt.Fprintf(&b, "  %s\n", firstLine(p))
 	}

@@ -36,8 +36,10 @@ type Session struct {
 
 	exclusive sync.RWMutex // read-locked by every check, and write-locked by a retry so that it runs alone
 
-	mu   sync.Mutex
-	done map[string]kit.Result
+	mu           sync.Mutex
+	done         map[string]kit.Result
+	lastProgress time.Time // when BriefProgress last returned a line
+	failureShown bool      // BriefProgress has returned the line of a failure
 }
 
 // retryFigure names the figure that holds the reason for a retry.
@@ -71,12 +73,13 @@ func sortRank(c kit.Check) int {
 func (s *Session) Checks() []kit.Check { return s.checks }
 
 // Run runs one check. If the result is [kit.Result.Disturbed], Run retries the check alone and with
-// the same seed, and records the retry in the result. A violation is never retried.
+// the same seed, and records the retry in the result. A violation is never retried. Nor is any
+// check once another has failed conclusively, because a retry could not change the verdict.
 func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
 	s.exclusive.RLock()
 	res := s.suite.Run(ctx, c)
 	s.exclusive.RUnlock()
-	for n := 0; n < s.maxRetries && res.Disturbed && ctx.Err() == nil; n++ {
+	for n := 0; n < s.maxRetries && res.Disturbed && ctx.Err() == nil && !s.hasFailed(); n++ {
 		why, earlier := res.Reason, res.Retries
 		s.exclusive.Lock()
 		res = s.suite.Run(ctx, c)
@@ -91,6 +94,18 @@ func (s *Session) Run(ctx context.Context, c kit.Check) kit.Result {
 	}
 	s.done[c.ID] = res
 	return res
+}
+
+// hasFailed reports whether a check has ended with a result that a slow machine cannot explain.
+func (s *Session) hasFailed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, res := range s.done {
+		if res.Outcome.Bad() && !res.Inconclusive {
+			return true
+		}
+	}
+	return false
 }
 
 // Progress formats a result as one line: the number of finished checks, the outcome, and the reason

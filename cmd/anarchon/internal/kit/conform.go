@@ -120,26 +120,24 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 		if ctx.Err() != nil && res.Outcome.Bad() {
 			return // the check was interrupted, so its failure is not the plugin's
 		}
-		fmt.Fprintln(errs, s.Progress(res))
-		if res.Outcome.Bad() {
-			fmt.Fprintf(errs, "%s  again:  %s\n", res.Text(), about.Again(res.Check.ID, o.seed))
+		if line := s.BriefProgress(res); line != "" {
+			fmt.Fprintln(errs, line)
 		}
 	})
 	r, err := s.Close()
 	if ctx.Err() != nil {
 		return errors.New("stopped before the verdict")
 	}
-	fmt.Fprint(out, r.Table())
-	if o.report != "" {
-		err = errors.Join(err, r.Write(o.report))
+	r.Log = words.String()
+	dir, saveErr := r.Save(o.report)
+	if r.Verdict.OK {
+		fmt.Fprint(out, r.Table())
+		return errors.Join(err, saveErr)
 	}
-	if !r.Verdict.OK {
-		if text := words.String(); text != "" {
-			fmt.Fprintf(errs, "recent warnings from the plugin and the host:\n%s", text)
-		}
-		return errors.Join(err, errors.New("the plugin does not conform"))
-	}
-	return err
+	fmt.Fprintln(out, r.Line())
+	// The conclusion is part of the error, because the error is printed last.
+	conclusion := r.Conclusion("FAILED ", dir, func(id string) string { return about.Again(id, o.seed) })
+	return errors.Join(err, saveErr, errors.New("the plugin did not pass the suite\n"+conclusion))
 }
 
 // explain prints a promise with the checks that verify it, or a check with its promises.

@@ -46,7 +46,7 @@ func verifyCertificate(out io.Writer, path string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%s\n  %s\n", path, c.Line)
+	fmt.Fprintf(out, "%s\n  %s\n", path, c.Headline())
 	histories, faults := 0, []error{}
 	for _, k := range c.Checks {
 		for _, name := range k.Files {

@@ -1,0 +1,188 @@
+package conformance
+
+import (
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/report"
+	"github.com/anarchon-go/anarchon/conformance/session"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/tail"
+)
+
+// output reports a run to go test. Without -v, the output of a failed run is short and ends with
+// the first failure. With -v or -json, every subtest also has its complete result.
+type output struct {
+	console   *log.Logger
+	session   *session.Session
+	verbose   bool
+	label     string                 // names the plugin and the variant
+	reportDir string                 // empty if the user asked for no report
+	warnings  *tail.Buffer           // of the plugin processes and their hosts
+	again     func(id string) string // returns the command that repeats a check
+
+	failed atomic.Int32 // number of checks that failed or had an error
+}
+
+// maxFailedSubtests is how many subtests are marked as failed without -v, because go test prints a
+// line for each. The verdict counts every failure and fails the parent test.
+const maxFailedSubtests = 3
+
+func (o *output) progress(res kit.Result) {
+	if o.verbose {
+		o.console.Print(o.session.Progress(res))
+	} else if line := o.session.BriefProgress(res); line != "" {
+		o.console.Print(line)
+	}
+}
+
+// reportResult reports the result of a check to its subtest.
+func (o *output) reportResult(t *testing.T, res kit.Result) {
+	if o.verbose { // the report lists the retries in any case
+		for _, reason := range res.Retries {
+			inconclusive.LogRetry(t, reason)
+		}
+	}
+	switch {
+	case res.Outcome == kit.Pass:
+		for _, f := range res.Figures {
+			t.Logf("%s: %s", f.Name, f.Value)
+		}
+	case res.Outcome == kit.Skip:
+		t.Skip(res.Reason)
+	case o.verbose:
+		reportFailure(t, res.Inconclusive, "%s  again:  %s", res.Text(), o.again(res.Check.ID))
+	case o.failed.Add(1) > maxFailedSubtests:
+		t.SkipNow()
+	case res.Inconclusive:
+		inconclusive.Errorf(t, "a slow machine can explain this result")
+	default:
+		t.Fail()
+	}
+}
+
+// finish computes the verdict, writes the report and prints the conclusion. It reports whether the
+// verdict is OK and the subject was closed without an error.
+func (o *output) finish(t *testing.T) (passed bool) {
+	s := o.session
+	if s.Done() == 0 && !t.Failed() {
+		t.Errorf("error: -run and -skip select none of the %d checks; use TestConformance/FAMILY/NAME for one check or TestConformance/FAMILY for a family; the families are %s", len(s.Checks()), strings.Join(families(s.Checks()), ", "))
+	}
+	r, err := s.Close()
+	if err != nil {
+		reportFailure(t, transient.Is(err), "error: closing the subject: %v", err)
+	}
+	passed = r.Verdict.OK && err == nil
+	r.Log = o.warnings.String()
+	dir, err := r.Save(o.reportDir)
+	if err != nil {
+		t.Errorf("error: %v", err)
+	}
+	if r.Verdict.OK {
+		o.console.Print(r.Table())
+		if dir != "" {
+			o.console.Printf("report: %s", dir)
+		}
+		return passed
+	}
+	if text := withoutKills(r.Log); o.verbose && text != "" { // the log of a CI job outlives its temporary directories
+		t.Logf("last warnings of the plugin processes and the host:\n%s", text)
+	}
+	reportFailure(t, onlyInconclusive(r), "%s\n%s", r.Line(), r.Conclusion(failureLine(o.label, ""), dir, o.again))
+	return false
+}
+
+// withoutKills removes the warnings about plugin processes that were killed, as checks do on purpose.
+func withoutKills(warnings string) string {
+	return strings.Join(slices.DeleteFunc(strings.SplitAfter(warnings, "\n"), func(line string) bool {
+		return strings.Contains(line, "signal: killed") || strings.Contains(line, "killing unresponsive plugin")
+	}), "")
+}
+
+// reportFailure reports a final failure, or an inconclusive result that the test runner may retry.
+func reportFailure(t *testing.T, isInconclusive bool, format string, args ...any) {
+	t.Helper()
+	if isInconclusive {
+		inconclusive.Errorf(t, format, args...)
+	} else {
+		t.Errorf(format, args...)
+	}
+}
+
+// onlyInconclusive reports whether every problem of the verdict is an inconclusive check.
+func onlyInconclusive(r *report.Report) bool {
+	explained := map[string]bool{}
+	for _, res := range r.Results {
+		explained[problem(res)] = res.Inconclusive
+	}
+	return !slices.ContainsFunc(r.Verdict.Problems, func(p string) bool { return !explained[p] })
+}
+
+// problem returns the line with which a verdict names a check that failed.
+func problem(res kit.Result) string { return fmt.Sprintf("%s: %v", res.Check.ID, res.Outcome) }
+
+// label identifies a run by the plugin's base name and the variant.
+func label(plugin, variant string) string {
+	if variant == "" {
+		variant = "default"
+	}
+	return filepath.Base(plugin) + "/" + variant
+}
+
+// failureLine returns a self-contained line that is easy to find in a long log. make test repeats
+// these lines at the end of its output.
+func failureLine(label, what string) string {
+	what, _, _ = strings.Cut(what, "\n")
+	return fmt.Sprintf("conformance: FAILED %s: %s", label, what)
+}
+
+func families(all []kit.Check) (names []string) {
+	for _, c := range all {
+		if f := c.Family(); !slices.Contains(names, f) {
+			names = append(names, f)
+		}
+	}
+	return names
+}
+
+// openConsole returns the logger for progress lines. Without -v, go test buffers the output of a
+// test and discards it if the test passes. In that case the logger writes directly to the standard
+// error of the go command, provided that goCommandOutput can open it.
+func openConsole(t *testing.T) *log.Logger {
+	if !testing.Verbose() {
+		if f := goCommandOutput(); f != nil {
+			t.Cleanup(func() { f.Close() })
+			return log.New(f, "", 0)
+		}
+	}
+	return log.New(os.Stdout, "", 0)
+}
+
+// goCommandOutput opens the standard error of the go command that started this test. It returns nil
+// unless that is a terminal or a pipe, because two writers with separate offsets would overwrite
+// each other in a regular file.
+func goCommandOutput() *os.File {
+	proc := fmt.Sprintf("/proc/%d", os.Getppid())
+	exe, err := os.Readlink(proc + "/exe")
+	if err != nil || filepath.Base(exe) != "go" {
+		return nil
+	}
+	path := proc + "/fd/2"
+	st, err := os.Stat(path)
+	if err != nil || st.Mode()&(os.ModeNamedPipe|os.ModeCharDevice) == 0 {
+		return nil
+	}
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return nil
+	}
+	return f
+}

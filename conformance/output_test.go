@@ -1,0 +1,59 @@
+package conformance
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A run in which many checks fail prints one screen, and ends with the first failure.
+func TestFailedRunIsShortAndEndsWithTheFirstFailure(t *testing.T) {
+	kitTest(t)
+	t.Parallel()
+	plugin, err := islands()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, exit := execPlain(t, "-plugin", plugin, "-variant", "good", "-seed", "5", "-test.run", "TestConformance/^(claim|kill)$/^(running|one-winner|superseded|follows|holder)")
+	var lines []string
+	for line := range strings.Lines(out) {
+		if !strings.HasSuffix(line, " s\n") { // the number of progress lines depends on the machine's speed
+			lines = append(lines, line)
+		}
+	}
+	if exit != 1 || len(lines) > 25 || len(lines) < 3 {
+		t.Fatalf("exit status %d and %d lines; want 1 and at most 25:\n%s", exit, len(lines), out)
+	}
+	for text, want := range map[string]int{"conformance: FAILED ": 1, "FAIL: plugin islands": 1, "also did not pass: ": 1, "--- FAIL: TestConformance/": maxFailedSubtests, "level=WARN": 0} {
+		if got := strings.Count(out, text); got != want {
+			t.Errorf("%q occurs %d times; want %d:\n%s", text, got, want, out)
+		}
+	}
+	_, first, _ := strings.Cut(out, "conformance: FAILED "+filepath.Base(plugin)+"/good: ")
+	first, _, _ = strings.Cut(first, ":")
+	end := lines[len(lines)-3:] // go test adds the line FAIL
+	if !strings.Contains(end[0], "likely cause: ") || !strings.Contains(end[1], "-run 'TestConformance/"+first+"$' -seed 5") {
+		t.Errorf("the output does not end with the cause and the command for %s:\n%s", first, out)
+	}
+	dir := temporaryReport.FindStringSubmatch(out)
+	if dir == nil {
+		t.Fatalf("the output names no report:\n%s", out)
+	}
+	details, err := os.ReadFile(filepath.Join(dir[1], "conformance.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if strings.Count(string(details), "  calls: ") <= maxFailedSubtests {
+		t.Errorf("the report lacks the calls of some failures:\n%s", details)
+	}
+}
+
+func TestWithoutKills(t *testing.T) {
+	kitTest(t)
+	const killed = `level=WARN msg="plugin is down; restarting" error="the plugin ended (signal: killed)"` + "\n"
+	const crashed = `level=WARN msg="plugin is down; restarting" error="the plugin ended (exit status 2)"` + "\n"
+	if got := withoutKills(killed + crashed + killed); got != crashed {
+		t.Errorf("got %q; want %q", got, crashed)
+	}
+}

@@ -1,0 +1,136 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/promise"
+)
+
+// Limits that keep a conclusion on one screen. The report files have the complete texts.
+const (
+	maxOtherFailures = 5   // names of further checks that did not pass
+	maxOtherProblems = 3   // problems that belong to no check
+	maxReasonLines   = 8   // lines of the first failure's observation
+	maxLineLength    = 500 // characters
+)
+
+// Conclusion returns the text with which a failed run ends: the location of the report, the names
+// of the other failures, and then the first failure with its likely cause and the command that
+// repeats it. It returns "" if the verdict is OK.
+//
+// The line that states a failure starts with prefix. dir is the directory to which the report was
+// written, or "" if there is none. again returns the command that repeats a check.
+func (r *Report) Conclusion(prefix, dir string, again func(id string) string) string {
+	if r.Verdict.OK {
+		return ""
+	}
+	var b strings.Builder
+	if dir != "" {
+		fmt.Fprintf(&b, "report: %s (every failure with its calls; the plugin's log and a web page are next to it)\n", filepath.Join(dir, failuresFile))
+	}
+	failures, problems := r.failures(), r.otherProblems()
+	if len(failures) > 1 {
+		var ids []string
+		for _, res := range failures[1:] {
+			ids = append(ids, res.Check.ID)
+		}
+		fmt.Fprintf(&b, "also did not pass: %s\n", strings.Join(abridge(ids, maxOtherFailures, "and %d more"), ", "))
+	}
+	for _, p := range abridge(problems, maxOtherProblems, "%d more problems are in the report") {
+		fmt.Fprintf(&b, "%s%s\n", prefix, clip(firstLine(p)))
+	}
+	if len(failures) > 0 {
+		writeFailure(&b, prefix, failures[0])
+		fmt.Fprintf(&b, "  again:  %s\n", again(failures[0].Check.ID))
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+// failures returns the results that fail the run, in the order of the checks. Inconclusive results
+// come last, because a timeout must not hide a violation.
+func (r *Report) failures() []kit.Result {
+	var final, inconclusive []kit.Result
+	for _, res := range r.Results {
+		switch {
+		case !res.Outcome.Bad():
+		case res.Inconclusive:
+			inconclusive = append(inconclusive, res)
+		default:
+			final = append(final, res)
+		}
+	}
+	return append(final, inconclusive...)
+}
+
+// otherProblems returns the verdict's problems, without those that only name a failed check.
+func (r *Report) otherProblems() []string {
+	problems := slices.Clone(r.Verdict.Problems)
+	for _, res := range r.failures() {
+		named := fmt.Sprintf("%s: %v", res.Check.ID, res.Outcome)
+		problems = slices.DeleteFunc(problems, func(p string) bool { return p == named })
+	}
+	return problems
+}
+
+// writeFailure writes a short form of [kit.Result.Text].
+func writeFailure(b *strings.Builder, prefix string, res kit.Result) {
+	lines := abridge(strings.Split(strings.TrimSpace(res.Reason), "\n"), maxReasonLines, "… %d more lines are in the report")
+	fmt.Fprintf(b, "%s%s: %v: %s\n", prefix, res.Check.ID, res.Outcome, clip(lines[0]))
+	for _, line := range lines[1:] {
+		fmt.Fprintf(b, "          %s\n", clip(line))
+	}
+	for _, id := range res.Check.Promises {
+		if p, ok := promise.Get(id); ok {
+			fmt.Fprintf(b, "  rule:   %s: %s\n", p.ID, p.Sentence)
+		}
+	}
+	fmt.Fprintf(b, "  check:  %s\n", res.Check.Says)
+	fmt.Fprintf(b, "  likely cause: %s\n", likelyCause(res))
+}
+
+func likelyCause(res kit.Result) string {
+	const slow = "a slow or overloaded machine; if the result repeats on an idle machine: "
+	cause := cmp.Or(res.Cause, res.Check.Causes, "the backend breaks the rule above")
+	switch {
+	case res.Outcome == kit.Fail && res.Inconclusive:
+		return slow + cause
+	case res.Outcome == kit.Fail:
+		return cause
+	case res.Inconclusive:
+		return slow + "a call blocks, for example on a lock that was not released, or the store is unavailable"
+	}
+	return "the plugin or the check crashed, or a step that the check depends on was rejected; see the error above"
+}
+
+// failuresText returns the complete text of every failure and problem.
+func (r *Report) failuresText() string {
+	var b strings.Builder
+	for _, res := range r.failures() {
+		fmt.Fprintln(&b, res.Text())
+	}
+	for _, p := range r.otherProblems() {
+		fmt.Fprintln(&b, p)
+	}
+	return b.String()
+}
+
+// abridge returns the first limit items. If there are more, it appends their number in the given
+// format.
+func abridge(items []string, limit int, format string) []string {
+	if len(items) <= limit {
+		return items
+	}
+	return append(items[:limit:limit], fmt.Sprintf(format, len(items)-limit))
+}
+
+func clip(line string) string {
+	if short := fmt.Sprintf("%.*s", maxLineLength, line); short != line {
+		return short + "…"
+	}
+	return line
+}

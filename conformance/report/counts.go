@@ -1,0 +1,49 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Tally counts the checks by result, as in "105 passed, 0 failed, 17 not applicable". It mentions
+// errors, checks that were not covered and checks that were not selected only if there are any.
+func (c Certificate) Tally() string {
+	n, notCovered := map[string]int{}, 0
+	for _, k := range c.Checks {
+		if k.Outcome == kit.Skip.String() && strings.HasPrefix(k.Reason, "not covered") {
+			notCovered++
+		} else {
+			n[k.Outcome]++
+		}
+	}
+	optional := func(count int, label string) string {
+		if count == 0 {
+			return ""
+		}
+		return fmt.Sprintf(", %d %s", count, label)
+	}
+	return fmt.Sprintf("%d passed, %d failed%s, %d not applicable%s%s",
+		n[kit.Pass.String()], n[kit.Fail.String()], optional(n[kit.Error.String()], "with an error"),
+		n[kit.Skip.String()], optional(notCovered, "not covered"), optional(n[kit.Disabled.String()], "not selected"))
+}
+
+// Headline returns the verdict in one line, with the plugin, the store and the seed. Unlike the
+// stored Line, it has the current wording even if an earlier version wrote the certificate.
+func (c Certificate) Headline() string {
+	took := time.Duration(c.Seconds * float64(time.Second)).Round(100 * time.Millisecond)
+	line := fmt.Sprintf("%s: plugin %s %s on %s, %s, variant %s, seed %d: %s in %v",
+		c.Verdict.Word(), c.Subject.Plugin, c.Subject.Version, cmp.Or(c.Description.Product, "an unnamed store"),
+		c.Description.Kind, c.Subject.Variant, c.Seed, c.Tally(), store.FormatDuration(took))
+	if len(c.Verdict.NotCovered) > 0 {
+		line += "; NOT COVERED: " + strings.Join(c.Verdict.NotCovered, ", ")
+	}
+	if !c.Verdict.Complete {
+		line += "; not all checks were selected, so this is no verdict on the backend"
+	}
+	return line
+}

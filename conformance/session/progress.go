@@ -1,0 +1,27 @@
+package session
+
+import (
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+)
+
+// progressInterval is the minimum time between two lines of brief progress.
+const progressInterval = 15 * time.Second
+
+// BriefProgress is like [Session.Progress] for output that must stay short. It returns a line for
+// the first result, the first failure and a pass after a retry, and otherwise at most every 15
+// seconds. It returns "" for all other results.
+func (s *Session) BriefProgress(res kit.Result) string {
+	s.mu.Lock()
+	firstFailure := res.Outcome.Bad() && !s.failureShown
+	due := firstFailure || res.Outcome == kit.Pass && len(res.Retries) > 0 || time.Since(s.lastProgress) >= progressInterval
+	if due {
+		s.lastProgress, s.failureShown = time.Now(), s.failureShown || firstFailure
+	}
+	s.mu.Unlock()
+	if !due {
+		return ""
+	}
+	return s.Progress(res)
+}
