@@ -142,7 +142,7 @@ func TestCommandLine(t *testing.T) {
 		}, {
 			"a hanging plugin is reported as an error, and later checks do not wait for it",
 			[]string{"-plugin", plugin, "-variant", "hang", "-test.run", "TestConformance/claim/", "-test.parallel", "1", "-test.v"}, 1,
-			[]string{"error    claim/running", "got no response in 10", "was not sent: the plugin no longer responds to claim calls: one timed out after 10", "FAIL: plugin islands", "/hang: claim/running: error: "},
+			[]string{"error    claim/running", "got no response in 10", "was not sent: the plugin no longer responds to claim calls: one timed out after 10", "FAIL: plugin islands", "/hang: claim/", "likely cause: a slow or overloaded machine"},
 		}, {
 			"a plugin that panics fails",
 			[]string{"-plugin", plugin, "-variant", "panic", "-test.run", "TestConformance/claim/running$"}, 1,

@@ -21,7 +21,7 @@ func call[Q, A any](ctx context.Context, c *Client, do func(context.Context, Q) 
 	r, request := c.run, any(req)
 	verb, needed := r.verbOf(request)
 	if why := r.suite.hung.reason(verb); why != "" {
-		r.Inconclusive("%s through %s was not sent: %s", show(request), c.name, why)
+		r.abortTimedOut("%s through %s was not sent: %s", show(request), c.name, why)
 	}
 	bound, cancel := context.WithTimeoutCause(ctx, r.suite.CallLimit, errCallLimit)
 	defer cancel()
