@@ -165,7 +165,7 @@ func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
 		"only a part":            func(c *certificate) { c.Verdict.Complete = false },
 		"no passed check":        func(c *certificate) { c.Checks[1].Outcome = "skip" },
 	} {
-		c := certificate{Report: 1, Checks: []conformancereport.Checked{{ID: "claim/finished", Outcome: "pass"}, {ID: "namespace/remove", Outcome: "pass"}}}
+		c := certificate{Report: 1, Checks: []conformancereport.Checked{{ID: "claim/finished", Outcome: "pass"}, {ID: "remove/namespace", Outcome: "pass"}}}
 		c.Subject.Hash = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("program")))
 		c.Verdict.OK, c.Verdict.Complete = true, true
 		change(&c)

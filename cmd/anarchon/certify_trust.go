@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/version"
@@ -66,6 +65,9 @@ func isBundled(name string, executable []byte) bool {
 	return bytes.Contains(executable, fmt.Appendf(nil, "%s/plugins/%s/%[2]sstore.", version.Module, name))
 }
 
+// removeCheckID is the conformance check of Remove. Certificates of older suites lack it.
+const removeCheckID = "remove/namespace"
+
 // checkCertificate returns an error unless the certificate shows that the executable with the
 // given hash passed the whole conformance suite, including a check of Remove.
 func checkCertificate(certificate []byte, hash string) error {
@@ -89,7 +91,7 @@ func checkCertificate(certificate []byte, hash string) error {
 		return errors.New("the plugin failed the conformance suite")
 	case !c.Verdict.Complete:
 		return errors.New("the certificate covers only a part of the conformance suite")
-	case !slices.ContainsFunc(c.Checks, func(k check) bool { return strings.Contains(k.ID, "remove") && k.Outcome == "pass" }):
+	case !slices.Contains(c.Checks, check{removeCheckID, "pass"}):
 		return errors.New("the certificate has no passed check of Remove")
 	}
 	return nil
