@@ -20,7 +20,7 @@ func All() []kit.Check {
 	return slices.Concat(
 		describeChecks, claimChecks, fingerprintChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, manyRunsChecks, lateChecks, finishChecks,
 		attemptChecks, memoryChecks, historyChecks, recallChecks, jobListChecks, pauseChecks, pauseStateChecks,
-		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks,
+		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks, signalChecks,
 		linearChecks, exploreChecks,
 		freezeChecks, linkChecks, linkStateChecks, clockChecks, formatChecks, serverChecks, scarceChecks,
 	)

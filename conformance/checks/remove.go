@@ -18,9 +18,8 @@ var removeChecks = []kit.Check{{
 	Alone:    true, // a broken removal would destroy the data of other checks
 	Do: func(r *kit.Run) {
 		removed := r.Namespace("rm_a")
-		// Skip early if the subject cannot remove namespaces. This call also tests an empty namespace.
 		r.Close(mustOpenNamespace(r, removed))
-		r.RemoveNamespace(removed)
+		r.RequireRemoval(removed)
 
 		// "rmxa" matches "rm_a" as an SQL pattern.
 		names := []string{removed, r.Namespace("rm"), r.Namespace("rmxa"), removed + "2", removed + ".b", removed + ":b", removed + "/b"}

@@ -19,24 +19,44 @@ type RemovalSkipped string
 // Error returns the reason.
 func (reason RemovalSkipped) Error() string { return string(reason) }
 
-// RemoveNamespace removes a namespace, and skips the check if the subject cannot or must not remove
-// namespaces. A broken removal can destroy the whole store, so the check must declare [NeedFresh]
-// and set [Check.Alone].
-func (r *Run) RemoveNamespace(namespace string) {
-	var err error = RemovalSkipped("not covered: the subject cannot remove namespaces")
-	if s, ok := r.suite.Subject.(Remover); ok {
-		_, err = callBounded(r.ctx, func() (struct{}, error) { return struct{}{}, s.RemoveNamespace(r.ctx, namespace) })
-	}
+// RequireRemoval removes an empty namespace, and skips the check if the subject cannot or must not
+// remove namespaces. A broken removal can destroy the whole store, so the check must declare
+// [NeedFresh] and set [Check.Alone].
+func (r *Run) RequireRemoval(namespace string) {
 	var skipped RemovalSkipped
-	switch {
+	switch err := r.remove(namespace); {
 	case errors.As(err, &skipped):
-		r.mu.Lock()
-		r.result.Lacks = NeedFresh
-		r.mu.Unlock()
-		r.end(Skip, noFinding, string(skipped))
-		runtime.Goexit()
+		r.skip(NeedFresh, string(skipped))
+	case errors.Is(err, errPanic):
+		r.must(err, "removing an empty namespace")
 	case err != nil:
-		// The error comes from another process as text, so a timeout cannot be recognized.
+		// A plugin without this optional feature may fail in any way, because it tries to serve.
+		r.skip(NeedFresh, "not covered: the plugin failed to remove an empty namespace, which is expected if it does not support ANARCHON_REMOVE: "+err.Error())
+	}
+}
+
+// RemoveNamespace removes a namespace. The check must have called [Run.RequireRemoval].
+func (r *Run) RemoveNamespace(namespace string) {
+	if err := r.remove(namespace); err != nil {
+		// The error comes from another process as text, so a timeout cannot be ruled out.
 		r.Overdue("removing the namespace %q: %v", namespace, err)
 	}
+}
+
+func (r *Run) remove(namespace string) error {
+	s, ok := r.suite.Subject.(Remover)
+	if !ok {
+		return RemovalSkipped("not covered: the subject cannot remove namespaces")
+	}
+	_, err := callBounded(r.ctx, func() (struct{}, error) { return struct{}{}, s.RemoveNamespace(r.ctx, namespace) })
+	return err
+}
+
+// skip ends a check that has found out that the subject lacks one of its declared needs.
+func (r *Run) skip(need Needs, reason string) {
+	r.mu.Lock()
+	r.result.Lacks = need
+	r.mu.Unlock()
+	r.end(Skip, noFinding, reason)
+	runtime.Goexit()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -38,6 +39,7 @@ type rig struct {
 	subject.Memory
 	options    model.Options
 	namespaces namespaces
+	exitSignal os.Signal    // signal on which a process exits; nil means none
 	ahead      atomic.Int64 // offset of the store's clock from the local clock, in nanoseconds
 	frozen     atomic.Int64 // number of frozen processes
 	layers     []layer      // between the model and the connection of each process
@@ -81,7 +83,7 @@ func (r *rig) start(s store.Store) store.Store {
 }
 
 // process is one plugin process's view of a mutant store. [subject.Memory] calls its methods End,
-// Frozen, Connections and RemoveNamespace.
+// Frozen, Connections, ExitsOn and RemoveNamespace.
 type process struct {
 	*wrap.Store
 	rig    *rig

@@ -108,6 +108,8 @@ var list = []Promise{
 	{"R-ERROR-4", "A plugin that dies or hangs during a call leaves at most one grant, and the run can be claimed again once the lease has expired.", All},
 	{"R-ERROR-5", "A call that the store cannot serve, because it is full or has no free connection, returns an error and is never reported as granted, refused or lost; no acknowledged write is lost, and the same plugin works again once capacity is available.", All},
 
+	{"R-PROCESS-1", "A plugin ignores SIGINT, SIGTERM, SIGHUP and SIGPIPE, and keeps serving its host.", All},
+
 	{"R-BATCH-1", "The items of a batch are evaluated in order, each in its own step, and an invalid item does not fail the other items.", All},
 
 	{"R-DESCRIBE-1", "The plugin's description is accurate in both directions: it has the features that it declares, and declares the features that it has.", All},
