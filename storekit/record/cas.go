@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 )
 
 // Cell is a record with the revision and time of its last write.
@@ -25,12 +26,13 @@ type Cell struct {
 //
 // A request takes effect at the [Cell.Time] of its write, so the store must keep a time with every
 // write. If the server does not timestamp writes, store the writer's clock with the record; the
-// clocks of all hosts must then be synchronized. If a write gets its time before it becomes visible
-// to Get, which is always so with a writer's clock, implement [Confirmer] too. If records have a
-// maximum size, implement [SizeLimiter].
+// clocks of all hosts must then be synchronized. A write may get its time before it becomes
+// visible to Get, but not before Set is called. [Confirmer] makes refusals cheaper. If records have
+// a maximum size, implement [SizeLimiter].
 type Cells interface {
 	// Get returns the cells of those keys that have a record, in any order. It must see every Set
-	// that completed before the call, so it must not use a lagging replica.
+	// that completed before the call, so it must not use a lagging replica. There is always at
+	// least one key.
 	Get(ctx context.Context, keys []string) (found []Cell, err error)
 
 	// Now returns the store's clock in Unix milliseconds. This is the clock that timestamps writes.
@@ -39,7 +41,8 @@ type Cells interface {
 
 	// Set atomically writes r if the revision of r.Key is rev, and returns the new revision. Empty
 	// r.Data deletes the record. A rev of 0 requires that there is no record, and [AnyRev] matches
-	// everything. When Set returns nil, the write must be durable.
+	// everything. When Set returns nil, the write must be durable. Every write gets a new
+	// revision, even if it does not change the data.
 	//
 	// If the revision differs, Set writes nothing and returns [ErrChanged]. An error that wraps
 	// [store.ErrNotApplied] also guarantees that nothing was or will be written. Any other error
@@ -54,14 +57,13 @@ type Cells interface {
 	Keys(ctx context.Context, prefix string) ([]string, error)
 }
 
-// Confirmer must be implemented by all [Cells] that timestamp a write before they commit it. That
-// includes a replicated log whose leader timestamps entries, such as a NATS cluster, and any store
-// that takes the time from the writer.
+// Confirmer is an optional optimization for [Cells] that can confirm a refusal without writing.
 //
-// A refusal writes nothing, so it is valid only if no write with an earlier time appears
-// afterwards. Otherwise a claim could be refused because a run is in progress, although that
-// run's finish has an earlier time and is still being committed. Without a Confirmer, the backend
-// checks with a second Get, which cannot see such a write.
+// A refusal is valid only if no write with an earlier time appears afterwards. Otherwise a claim
+// could be refused because a run is in progress, although that run's finish has an earlier time and
+// is still being committed. Without a Confirmer, the backend rewrites the job's record, which makes
+// such a pending write fail and start over. Concurrent refusals share that write, and may wait up
+// to 50 ms for it.
 type Confirmer interface {
 	// Unchanged returns nil only if key has the revision rev and no write of key that was
 	// timestamped before this call can still be committed. If the revision differs, or such a write
@@ -87,9 +89,9 @@ var ErrChanged = errors.New("the record was changed by another writer")
 
 // Steps adapts c to a [Store] for [Plugin.Open] to return. Return the result unwrapped: the backend
 // recognizes its type, and its own Step method is not atomic. A granted claim takes three round
-// trips, and a refused claim takes two.
+// trips, and a refused claim takes two with a [Confirmer] and three without.
 func Steps(c Cells) Store {
-	s := &casStore{Cells: c}
+	s := &casStore{Cells: c, confirmInterval: minConfirmInterval}
 	for i := range s.retryLocks {
 		s.retryLocks[i] = make(chan struct{}, 1)
 	}
@@ -104,7 +106,7 @@ func Steps(c Cells) Store {
 // cell's timestamp. One try goes as follows:
 //
 //  1. Read the cell and the clock, replay the stored requests, and evaluate the new ones.
-//  2. If all are refused, confirm that the cell is unchanged and return the refusals.
+//  2. If all are refused, confirm the refusals (see confirmRefusal) and return them.
 //  3. Otherwise write the job and the new requests, provided that the cell is unchanged.
 //  4. Read the time of that write, and evaluate the requests again at that time. Only this
 //     second result is returned.
@@ -125,6 +127,16 @@ func Steps(c Cells) Store {
 type casStore struct {
 	Cells
 	retryLocks [256]chan struct{} // locks, by hash of the job's key, that serialize this process's retries after a conflict
+
+	confirmInterval time.Duration // minConfirmInterval, except in tests
+}
+
+// Get calls [Cells.Get] unless there are no keys.
+func (c *casStore) Get(ctx context.Context, keys []string) ([]Cell, error) {
+	if len(keys) == 0 {
+		return nil, nil
+	}
+	return c.Cells.Get(ctx, keys)
 }
 
 func (c *casStore) Close() error {

@@ -26,7 +26,8 @@ type jobRequests struct {
 	runs           []Range  // the ended runs that the evaluation may need
 	encodeRequests func() *pendingRequests
 	evaluate       func(s *step)
-	prefetched     *snapshot // read once for the whole batch; nil if the keys must be read
+	prefetched     *snapshot   // read once for the whole batch; nil if the keys must be read
+	checkpoint     *checkpoint // set once a refusal has conflicted with another write
 }
 
 // compareAndSet evaluates a batch with one compare-and-set per job, for several jobs concurrently.
@@ -75,8 +76,8 @@ func (v operation[Q, A]) sharesID(qs []Q) bool {
 	return false
 }
 
-// apply calls tryApply until there is no conflict with another writer or ctx is done.
-func (c *casStore) apply(ctx context.Context, a jobRequests) error {
+// retryConflicts calls tryApply until there is no conflict with another writer or ctx is done.
+func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 	err := c.tryApply(ctx, a)
 	if !errors.Is(err, ErrChanged) {
 		return err
@@ -101,7 +102,8 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 
 // tryApply reads the job and evaluates the requests. If they change the job or need a barrier write,
 // it writes them and evaluates them again at the time of the write. A barrier write always
-// differs from the previous cell, because Writes grows. The error is ErrChanged on a conflict.
+// differs from the previous cell, because Writes grows or that cell has no requests. The error is
+// ErrChanged on a conflict.
 func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 	l, err := c.readAndEvaluate(ctx, a)
 	if err != nil {
@@ -109,16 +111,14 @@ func (c *casStore) tryApply(ctx context.Context, a jobRequests) error {
 	}
 	p := l.job(a.job)
 	if !p.modified() && !p.needsBarrier() {
-		return notApplied(c.confirmUnchanged(ctx, l.head))
+		return c.confirmRefusal(ctx, a, l)
 	}
 	limit := c.sizeLimit()
 	if err := checkGrowth(p, limit); err != nil {
 		return err
 	}
 
-	next := &cellDoc{Format: cellFormat, Job: l.cell.Job, Aside: l.cell.Aside, Outside: l.cell.Outside, First: l.cell.First}
-	next.Writes = append(l.cell.Writes, stamp{l.head.Rev, ms(l.head.Time)})
-	next.Writes = next.Writes[max(0, len(next.Writes)-maxWriteStamps):]
+	next := l.cell.successor(l.head)
 	next.Ask = a.encodeRequests()
 	data, err := c.encodeWithin(ctx, a, l, next, limit)
 	if err != nil {
@@ -179,6 +179,9 @@ func (c *casStore) readAndEvaluate(ctx context.Context, a jobRequests) (l *evalu
 	now, err := c.clockAfter(ctx, l.head, a.prefetched.now)
 	if err != nil {
 		return nil, err
+	}
+	if a.checkpoint.passedBy(l.head) {
+		now = min(now, max(a.checkpoint.at, l.head.Time)) // No pending write is earlier than this.
 	}
 	others := recordMap{}
 	for _, key := range a.keys {

@@ -38,6 +38,19 @@ type cellDoc struct {
 	Outside bool      `json:"outside,omitzero"` // some records have been flushed to their own keys
 	First   []string  `json:"first,omitempty"`  // keys of the oldest flushed runs, so that trimming need not list all keys
 	Writes  []stamp   `json:"writes,omitempty"` // times of earlier writes, for a writer whose cell was overwritten before it read the time
+
+	replayed bool // the stored cell had requests
+}
+
+// successor returns the contents for the write that replaces head, whose decoded form is d. The
+// result has no requests. Only a writer of requests needs the time of its write.
+func (d *cellDoc) successor(head Cell) *cellDoc {
+	next := &cellDoc{Format: cellFormat, Job: d.Job, Aside: d.Aside, Outside: d.Outside, First: d.First, Writes: d.Writes}
+	if d.replayed {
+		next.Writes = append(next.Writes, stamp{head.Rev, ms(head.Time)})
+		next.Writes = next.Writes[max(0, len(next.Writes)-maxWriteStamps):]
+	}
+	return next
 }
 
 // stamp is the revision and time of one write of a cell.
@@ -109,7 +122,7 @@ func (d *cellDoc) replay(key string, at int64) error {
 			d.Aside[r.Key] = r.Data
 		}
 	}
-	d.Ask = nil
+	d.Ask, d.replayed = nil, true
 	return nil
 }
 

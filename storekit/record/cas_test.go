@@ -40,6 +40,9 @@ func (m *cellMemory) Now(context.Context) (int64, error) {
 func (m *cellMemory) Get(_ context.Context, keys []string) (found []Cell, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if len(keys) == 0 {
+		return nil, errors.New("Get was called without keys")
+	}
 	m.gets++
 	for _, k := range keys {
 		if c, ok := m.cells[k]; ok {
@@ -47,6 +50,15 @@ func (m *cellMemory) Get(_ context.Context, keys []string) (found []Cell, err er
 		}
 	}
 	return found, nil
+}
+
+// Unchanged needs only a read, because cellMemory timestamps and commits a write in one step.
+func (m *cellMemory) Unchanged(ctx context.Context, key string, rev uint64) error {
+	found, err := m.Get(ctx, []string{key})
+	if append(found, Cell{})[0].Rev != rev {
+		return ErrChanged
+	}
+	return err
 }
 
 func (m *cellMemory) Set(_ context.Context, r Record, rev uint64) (now uint64, err error) {

@@ -1,0 +1,133 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// This file confirms refusals on Cells that are not a Confirmer.
+//
+// A refusal at time T is valid only if no write with an earlier time appears afterwards. Every
+// write is conditional on a revision that its writer has read. So once a revision that was still
+// current after T is replaced, pending writes can no longer succeed, and each later write is
+// sent, and therefore timestamped, after T. It does not matter who replaces the revision. If nobody
+// does, the refusing instance makes a confirming write: it stores the job as it is, without
+// requests. Such a cell means the same at any timestamp and to every version of this package.
+//
+// A refusal needs at most one successful write, and a write that loses a conflict has served its
+// purpose too, so refusals cannot livelock.
+//
+// A job without a record gets no confirming write, because a refused request must not create a job.
+// Such a refusal can miss the job's first write. It skips no run that should start: without a
+// record, a claim is refused only because it is too early or too late.
+
+// minConfirmInterval is the minimum time between two confirming writes of a job. Each one makes
+// concurrent writers start over, so the interval leaves room for the holder's heartbeat. Refusals
+// that arrive during the interval share the next write.
+const minConfirmInterval = 50 * time.Millisecond
+
+// unconfirmedError is returned by tryApply if it refused all requests at the time at, on revision
+// rev of the cell, and the refusals are not confirmed yet.
+type unconfirmedError struct {
+	at  int64
+	rev uint64
+}
+
+func (*unconfirmedError) Error() string { return "the refusal is not confirmed" }
+
+// checkpoint records that the revision rev of a cell was still current after the time at.
+type checkpoint struct {
+	at  int64
+	rev uint64
+}
+
+// passedBy reports whether head has replaced the checkpoint's revision. Every write after head then
+// has a time of at least p.at and head.Time. A nil checkpoint is never passed.
+func (p *checkpoint) passedBy(head Cell) bool { return p != nil && head.Rev != p.rev }
+
+// apply evaluates the requests, and stores them or confirms that they are refused.
+func (c *casStore) apply(ctx context.Context, a jobRequests) error {
+	for {
+		err := c.retryConflicts(ctx, a)
+		refusal, ok := errors.AsType[*unconfirmedError](err)
+		if !ok {
+			return err
+		}
+		if a.checkpoint != nil { // The write that won the conflict is not visible yet.
+			if err := sleep(ctx, minConfirmInterval); err != nil {
+				return notApplied(err)
+			}
+		}
+		rev, err := c.replaceRevision(ctx, a.key, refusal.at)
+		switch {
+		case err == nil && rev == refusal.rev:
+			return nil
+		case errors.Is(err, store.ErrUnknown): // Use %v: a confirming write applies no request, whatever its outcome.
+			return fmt.Errorf("%w: confirming a refusal: %v", store.ErrNotApplied, err)
+		case err != nil && !errors.Is(err, ErrChanged):
+			return notApplied(fmt.Errorf("confirming a refusal: %w", err))
+		}
+		a.prefetched, a.checkpoint = nil, &checkpoint{refusal.at, rev}
+	}
+}
+
+// confirmRefusal returns nil if the refusals of the evaluation l are valid.
+func (c *casStore) confirmRefusal(ctx context.Context, a jobRequests, l *evaluation) error {
+	if _, ok := c.Cells.(Confirmer); ok || len(l.head.Data) == 0 {
+		return notApplied(c.confirmUnchanged(ctx, l.head))
+	}
+	if a.checkpoint.passedBy(l.head) {
+		return nil
+	}
+	return &unconfirmedError{l.now, l.head.Rev}
+}
+
+// replaceRevision reads a job's cell, replaces it with a confirming write, and returns the revision
+// that it read. The error is ErrChanged if another writer replaced that revision first.
+func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (uint64, error) {
+	head, err := c.getCell(ctx, key)
+	if err != nil {
+		return 0, err
+	}
+	if len(head.Data) == 0 { // The job was removed.
+		return AnyRev, ErrChanged
+	}
+	d, err := head.decode()
+	if err != nil {
+		return 0, err
+	}
+	if !d.replayed {
+		age := time.Duration(max(0, now-head.Time)) * time.Millisecond // another writer's clock may be ahead
+		if err := sleep(ctx, c.confirmInterval-age); err != nil {
+			return 0, err
+		}
+	}
+	next := d.successor(head)
+	data, limit := marshal(next), c.sizeLimit()
+	if len(data) > limit { // The replay has made the cell larger.
+		if err := c.flush(ctx, key, next.Aside); err != nil {
+			return 0, err
+		}
+		next.markFlushed(runPrefix(key))
+		if data = marshal(next); len(data) > limit {
+			next.First, next.Writes = nil, nil
+			data = marshal(next)
+		}
+	}
+	_, err = c.Set(ctx, Record{key, data}, head.Rev)
+	return head.Rev, err
+}
+
+// sleep waits for d, or until ctx is done.
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
