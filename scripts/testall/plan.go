@@ -51,7 +51,7 @@ func (t task) commandLine(command []string) string {
 }
 
 // modules lists the nested modules that have tests.
-var modules = []string{"examples/mybackend", "status/browsertest"}
+var modules = []string{"examples/mongodb", "examples/mybackend", "status/browsertest"}
 
 // pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
 // their conformance.yaml. The plugins under storekit/record test that package and are named
@@ -190,9 +190,15 @@ func compile(patterns ...string) task {
 	return task{name: "compile", dir: ".", command: append([]string{"go", "build"}, patterns...), compiles: true, early: true}
 }
 
-// moduleTask returns one task that tests all packages of a nested module.
+// moduleTask returns one task that tests all packages of a nested module. If the module is a
+// backend, the task also needs the images in its conformance.yaml.
 func moduleTask(dir string, variants []task) task {
-	return task{name: dir, dir: dir, needs: imagesNamedIn(dir, variants), command: []string{"go", "test", "./..."}, only: onlyTests("./...")}
+	t := task{name: dir, dir: dir, needs: imagesNamedIn(dir, variants), command: []string{"go", "test", "./..."}, only: onlyTests("./...")}
+	settings, _ := os.ReadFile(filepath.Join(dir, "conformance.yaml"))
+	for _, v := range variantsIn(string(settings)) {
+		t.needs = append(t.needs, v.images...)
+	}
+	return t
 }
 
 // raceTask returns a single task that tests all the packages with -race. The race detector
