@@ -16,37 +16,59 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// newBackendFiles is a copy of examples/mybackend, which cannot be embedded directly because
-// it is a separate module. A test keeps the two identical.
+// newBackendFiles has a copy of each template's example, which cannot be embedded directly because
+// it is a separate module. A test keeps the copies identical.
 //
 //go:embed newbackend
 var newBackendFiles embed.FS
 
+// exampleBackend is the backend's name in every template.
 const exampleBackend = "mybackend"
+
+// backendTemplate is a module that new-backend can write.
+type backendTemplate struct {
+	example string // directory in examples and in newBackendFiles
+	store   string // what the backend uses, for the output
+}
+
+var (
+	storeTemplate = backendTemplate{example: "mybackend", store: "a SQLite file"}
+	cellsTemplate = backendTemplate{example: "mongodb", store: "MongoDB"}
+)
 
 func newBackendCommand() *cobra.Command {
 	var checkout string
+	var cells bool
 	cmd := &cobra.Command{
 		Use:   "new-backend NAME",
 		Short: "Create a new backend from a template that passes the conformance suite",
 		Long: `Creates the directory NAME with a Go module: a lease backend that stores records in a
 SQLite file, and its conformance test. Adapt the code that reads and writes records to
-your store; docs/backends/writing-a-backend.md explains how, and what to check first.`,
-		Example: `  anarchon new-backend mysql -anarchon ../anarchon`,
+your store; docs/backends/writing-a-backend.md explains how, and what to check first.
+
+With -cells, the backend uses MongoDB instead, and its test needs a container engine.
+Start from that template if your store can compare-and-set only one record at a time.`,
+		Example: `  anarchon new-backend mysql -anarchon ../anarchon
+  anarchon new-backend -cells etcd`,
 		Args:    cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return newBackend(cmd.OutOrStdout(), args[0], checkout)
+			template := storeTemplate
+			if cells {
+				template = cellsTemplate
+			}
+			return newBackend(cmd.OutOrStdout(), template, args[0], checkout)
 		},
 	}
 	cmd.Flags().StringVar(&checkout, "anarchon", "", "path of an anarchon checkout for the module to use; default: the latest release")
+	cmd.Flags().BoolVar(&cells, "cells", false, "use the template for compare-and-set stores, which implements record.Cells")
 	return cmd
 }
 
-func newBackend(out io.Writer, name, checkout string) error {
+func newBackend(out io.Writer, template backendTemplate, name, checkout string) error {
 	if !regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`).MatchString(name) {
 		return cli.Usagef("the name is %q; it must have 1 to 40 lower case letters, digits and hyphens, and start with a letter, because it is used as a directory name, a program name and an option value", name)
 	}
-	files, err := moduleFiles(name, checkout)
+	files, err := moduleFiles(template, name, checkout)
 	if err != nil {
 		return err
 	}
@@ -56,7 +78,7 @@ func newBackend(out io.Writer, name, checkout string) error {
 		}
 		return err
 	}
-	err = fs.WalkDir(newBackendFiles, "newbackend", func(path string, d fs.DirEntry, err error) error {
+	err = fs.WalkDir(newBackendFiles, "newbackend/"+template.example, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
@@ -67,12 +89,14 @@ func newBackend(out io.Writer, name, checkout string) error {
 	if err != nil {
 		return err
 	}
+	// The example names an image that only a checkout can build.
+	files["conformance.yaml"] = strings.Replace(files["conformance.yaml"], "image: mongodb-", "image: mongo:", 1)
 	for file, text := range files {
 		if err := os.WriteFile(filepath.Join(name, file), []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintf(out, "Created %s, a backend that uses a SQLite file. Test it, then adapt main.go:\n\n  cd %s\n", name, name)
+	fmt.Fprintf(out, "Created %s, a backend that uses %s. Test it, then adapt main.go:\n\n  cd %s\n", name, template.store, name)
 	if checkout == "" {
 		fmt.Fprintln(out, "  go get github.com/anarchon-go/anarchon@latest\n  go mod tidy")
 	}
@@ -82,7 +106,7 @@ func newBackend(out io.Writer, name, checkout string) error {
 
 // moduleFiles returns the contents of go.mod and, given a checkout, go.sum. With the checkout's
 // versions, the new module needs no additional downloads.
-func moduleFiles(name, checkout string) (map[string]string, error) {
+func moduleFiles(template backendTemplate, name, checkout string) (map[string]string, error) {
 	module := "module example.org/" + name + "\n"
 	if checkout == "" {
 		return map[string]string{"go.mod": module + "\ngo 1.26.0\n"}, nil
@@ -93,7 +117,7 @@ func moduleFiles(name, checkout string) (map[string]string, error) {
 	}
 	files := map[string]string{}
 	for _, file := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join(dir, "examples", exampleBackend, file))
+		text, err := os.ReadFile(filepath.Join(dir, "examples", template.example, file))
 		if err != nil {
 			return nil, cli.Usagef("-anarchon is %q; it must be the root of a checkout of anarchon: %w", checkout, err)
 		}

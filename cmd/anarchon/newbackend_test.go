@@ -11,20 +11,26 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
-// The template of new-backend is identical to examples/mybackend, which is compiled and tested.
+// Each template of new-backend is identical to its example, which is compiled and tested.
 func TestNewBackendIsTheExample(t *testing.T) {
-	embedded, err := fs.ReadDir(newBackendFiles, "newbackend")
+	for _, template := range []backendTemplate{storeTemplate, cellsTemplate} {
+		t.Run(template.example, func(t *testing.T) { compareWithExample(t, template.example) })
+	}
+}
+
+func compareWithExample(t *testing.T, dir string) {
+	embedded, err := fs.ReadDir(newBackendFiles, "newbackend/"+dir)
 	if err != nil || len(embedded) != 3 {
 		t.Fatalf("%d files, %v; want the program, its test and its settings", len(embedded), err)
 	}
 	for _, f := range embedded {
-		example := filepath.Join("../../examples", exampleBackend, strings.TrimSuffix(f.Name(), ".txt"))
+		example := filepath.Join("../../examples", dir, strings.TrimSuffix(f.Name(), ".txt"))
 		want, err := os.ReadFile(example)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := newBackendFiles.ReadFile("newbackend/" + f.Name()); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("newbackend/%s differs from %s, %v: copy it", f.Name(), example, err)
+		if got, err := newBackendFiles.ReadFile("newbackend/" + dir + "/" + f.Name()); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("newbackend/%s/%s differs from %s, %v: copy it", dir, f.Name(), example, err)
 		}
 	}
 }
@@ -55,6 +61,14 @@ func TestNewBackend(t *testing.T) {
 	}
 	if code, out := command("etcd"); code != 0 || !strings.Contains(out, "go get") {
 		t.Errorf("without a checkout, exit code %d: %s", code, out)
+	}
+	if code, out := command("-cells", "docs", "-anarchon", root); code != 0 || !strings.Contains(out, "MongoDB") {
+		t.Errorf("with -cells, exit code %d: %s", code, out)
+	}
+	for file, want := range map[string]string{"main.go": `Name: "docs"`, "go.mod": "mongo-driver", "go.sum": "mongo-driver", "conformance.yaml": "image: mongo:8.0\n"} {
+		if text, err := os.ReadFile("docs/" + file); err != nil || !strings.Contains(string(text), want) {
+			t.Errorf("with -cells, %s, %v: want it to contain %s\n%s", file, err, want, text)
+		}
 	}
 	for _, test := range []struct {
 		args []string

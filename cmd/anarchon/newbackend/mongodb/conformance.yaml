@@ -1,0 +1,15 @@
+# How the conformance suite runs this plugin; see package conformance/subject.
+containers:
+  db:
+    image: mongodb-8.0
+    port: 27017
+    ready: Waiting for connections
+variants:
+  default:
+    kind: lease
+    config:
+      url: mongodb://${db}/?directConnection=true
+    fresh:
+      collection: ${fresh}
+    tamper: [., tamper] # runs the plugin's own tamper command, which storekit/record provides
+    damage: true
