@@ -36,7 +36,7 @@ window. That store is only read: certify writes to temporary namespaces, prints 
 names, and removes them before it exits.
 
 A faulty Remove could delete the service's data, so certify calls Remove only for
-anarchon's own plugins, with -certificate, or with -trust-remove. It then first verifies
+anarchon's own plugins, or with -certificate, -trust-remove or -remove. It then first verifies
 on two temporary namespaces that Remove deletes only the named one. For any other
 plugin, certify prints a warning and lists the namespaces that it leaves behind.
 

@@ -159,7 +159,8 @@ func (n *tempNamespaces) removeLeftover(ctx context.Context, out, progress io.Wr
 		return cli.Usagef("-remove is %q; it must be a namespace created by certify, with %q in its name, because any other may belong to a service", name, tempMarker)
 	}
 	if !n.trust.allowsRemove() {
-		return cli.Usagef("-remove needs a certificate for the plugin %s, because a faulty Remove could delete a service's data; %s", p.info.Name, howToAllowRemove)
+		// -remove is itself a request to call Remove, so a missing certificate does not refuse it.
+		fmt.Fprintf(progress, "warning: the plugin %s has no conformance certificate; if its Remove is faulty, -remove can delete a service's data\n", p.info.Name)
 	}
 	if n.supported {
 		if err := n.checkRemove(ctx, p, progress); err != nil {

@@ -100,9 +100,6 @@ func TestCertifyProtectsServiceFromRemove(t *testing.T) {
 			t.Errorf("the messages lack %q:\n%s", want, errs)
 		}
 	}
-	if code, _, errs := runCommand(t, thirdPartyArgs(t, "removes-all", path, "-remove", result.LeftBehind[0])...); code != cli.ExitUsage || !strings.Contains(errs, "-trust-remove") {
-		t.Errorf("-remove: exit code %d: %s", code, errs)
-	}
 	if _, out, errs := runCommand(t, "runs", "-plugin", plugin, "-config", "path="+path, "n"); !strings.Contains(out, "first line") {
 		t.Errorf("the service lost its runs:\n%s%s", out, errs)
 	}
@@ -121,7 +118,7 @@ func TestCertifyVerifiesRemove(t *testing.T) {
 		"removes-all-and-fails": "Remove is unsafe",
 		"removes-nothing":       "still has its run",
 	} {
-		code, out, errs := runCommand(t, thirdPartyArgs(t, behavior, filepath.Join(t.TempDir(), "jobs.db"), "-config", "create=true", "-trust-remove", "-remove", "default-certify-0")...)
+		code, out, errs := runCommand(t, thirdPartyArgs(t, behavior, filepath.Join(t.TempDir(), "jobs.db"), "-config", "create=true", "-remove", "default-certify-0")...)
 		correct := behavior == "correct"
 		if (code == cli.ExitOK) != correct || strings.Contains(errs, "left behind") == correct || !strings.Contains(out+errs, want) {
 			t.Errorf("%s: exit code %d; want %q in:\n%s%s", behavior, code, want, out, errs)
