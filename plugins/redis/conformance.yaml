@@ -2,6 +2,7 @@
 containers:
   redis:
     image: redis-8.6
+    disk: {preload: true}
     port: 6379
     command: [redis-server, --bind, 0.0.0.0, --protected-mode, "no", --appendonly, "yes", --appendfsync, always, --maxclients, "500"]
     ready: Ready to accept connections
@@ -11,6 +12,7 @@ containers:
     connections: {idle: 500}
   redis-7:
     image: redis-7.0
+    disk: {preload: true}
     port: 6379
     command: [redis-server, --bind, 0.0.0.0, --protected-mode, "no", --appendonly, "yes", --appendfsync, always, --maxclients, "500"]
     ready: Ready to accept connections
@@ -18,6 +20,7 @@ containers:
     connections: {idle: 500}
   valkey:
     image: valkey-9
+    disk: {preload: true}
     port: 6379
     command: [valkey-server, --bind, 0.0.0.0, --protected-mode, "no", --appendonly, "yes", --appendfsync, always, --maxclients, "500"]
     ready: Ready to accept connections
