@@ -1,0 +1,123 @@
+package recordcontract
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// testOneWinner sends concurrent Sets with the same revision, alternately to create a record and to
+// replace it.
+func (t cellsTester) testOneWinner() {
+	for round := range 10 {
+		name := fmt.Sprint("k", round/2)
+		rev, errs := t.cell(t.key(name)).Rev, make([]error, workers)
+		record := func(i int) Record { return t.record(name, round*workers+i) }
+		t.forEach(workers, func(i int) { _, errs[i] = t.trySet(record(i), rev) })
+		c := call{"Cells.Set", fmt.Sprintf("%d concurrent calls for %q with the current %s", workers, t.key(name), describeRev(rev))}
+		var winners []Record
+		for i, err := range errs {
+			if !errors.Is(err, ErrChanged) {
+				t.must(c, err)
+				winners = append(winners, record(i))
+			}
+		}
+		if len(winners) != 1 {
+			t.fail(c, "one call succeeds, and the others return ErrChanged", fmt.Sprintf("%d calls succeeded", len(winners)))
+		}
+		t.wantStored(winners[0])
+	}
+}
+
+// testCancellation cancels Sets at several points of their round trip.
+func (t cellsTester) testCancellation() {
+	const sets = 5
+	start := time.Now()
+	t.set(t.record("a", 1), 0)
+	setTime := min(time.Since(start), time.Second)
+	for i, r := range t.series(sets) {
+		delay := setTime * time.Duration(i) / sets
+		c := call{"Cells.Set", fmt.Sprintf("%s, rev 0, and the context is cancelled after %v", describeRecord(r), delay)}
+		t.track(r)
+		err := t.invoke(c, func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, delay)
+			defer cancel()
+			_, err := t.cells.Set(ctx, r, 0)
+			return err
+		})
+		if err == nil {
+			t.wantStored(r)
+		}
+		// Create the record, so that a write that is still in flight cannot succeed after the cleanup.
+		_, conflict := t.trySet(r, 0)
+		if !errors.Is(conflict, ErrChanged) {
+			t.must(setCall(r, 0), conflict)
+		} else if errors.Is(err, ErrChanged) || errors.Is(err, store.ErrNotApplied) {
+			t.fail(c, "nil or an error of another class, because the record was written", describeError(err))
+		}
+	}
+}
+
+func unchangedCall(key string, rev uint64) call {
+	return call{"Confirmer.Unchanged", fmt.Sprintf("%q, %s", key, describeRev(rev))}
+}
+
+// isUnchanged reports whether Unchanged returns nil instead of ErrChanged.
+func (t cellsTester) isUnchanged(key string, rev uint64) bool {
+	c := unchangedCall(key, rev)
+	err := t.invoke(c, func(ctx context.Context) error { return t.cells.Unchanged(ctx, key, rev) })
+	if !errors.Is(err, ErrChanged) {
+		t.must(c, err)
+	}
+	return err == nil
+}
+
+func (t cellsTester) testUnchanged() {
+	key := t.key("a")
+	verify := func(wrong ...uint64) {
+		cell := t.cell(key)
+		if !t.isUnchanged(key, cell.Rev) {
+			t.fail(unchangedCall(key, cell.Rev).after("Get returned %s", describeCell(cell)), "no error", "ErrChanged")
+		}
+		for _, rev := range wrong {
+			if t.isUnchanged(key, rev) {
+				t.fail(unchangedCall(key, rev).after("Get returned %s", describeCell(cell)), "ErrChanged", "no error")
+			}
+		}
+	}
+	verify()
+	first := t.set(t.record("a", 1), t.cell(key).Rev)
+	verify(0)
+	second := t.set(t.record("a", 2), first)
+	verify(0, first)
+	t.set(Record{Key: key}, second)
+	verify(first, second)
+}
+
+// testPendingWrites confirms revisions while they are being replaced. The write that replaces a
+// revision must not be older than the last confirmation of that revision.
+func (t cellsTester) testPendingWrites() {
+	key := t.key("a")
+	confirmedAt, replacedAt := map[uint64]int64{}, map[uint64]int64{} // by revision
+	rev := t.set(t.record("a", 0), 0)
+	t.readWhileWriting(func() {
+		seen := t.cell(key).Rev
+		if now := t.now(); t.isUnchanged(key, seen) {
+			confirmedAt[seen] = now
+		}
+	}, func() {
+		for n := range 20 {
+			next := t.set(t.record("a", n+1), rev)
+			replacedAt[rev], rev = t.cell(key).Time, next
+		}
+	})
+	for rev, replaced := range replacedAt {
+		if confirmed := confirmedAt[rev]; replaced < confirmed-clockSlack {
+			t.fail(unchangedCall(key, rev).after("Now returned %d", confirmed),
+				fmt.Sprintf("ErrChanged, because a write with the time %d replaced that revision", replaced), "no error")
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package recordcontract_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/anarchon-go/anarchon/internal/recordcontract"
+	"github.com/anarchon-go/anarchon/internal/recordcontract/faulty"
+)
+
+const prefix = "run.scratch_1.contract."
+
+// faultCase is a store and the failure that it must cause. A store without a method must pass.
+type faultCase struct {
+	fault  faulty.Fault
+	method string
+	text   string // part of the failure's text
+}
+
+// runCases runs check for each case. check also returns the number of records that remain.
+func runCases(t *testing.T, cases []faultCase, check func(*testing.T, faulty.Fault) (*recordcontract.Failure, int)) {
+	for _, tc := range cases {
+		t.Run(string(tc.fault), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f, left := check(t, tc.fault)
+				switch {
+				case f == nil && tc.method != "":
+					t.Fatalf("the store passed; want a failure of %s", tc.method)
+				case f != nil && (f.Method != tc.method || !strings.Contains(f.Error(), tc.text)):
+					t.Fatalf("want a failure of %q that contains %q; got:\n%v", tc.method, tc.text, f)
+				case f != nil:
+					t.Log(f)
+				}
+				if canDelete := tc.fault != "ignores deletes" && tc.fault != "compares AnyRev" && tc.fault != "cannot delete a missing record"; canDelete && left > 0 {
+					t.Errorf("%d records remain after the test", left)
+				}
+			})
+		})
+	}
+}
+
+func TestCheckStore(t *testing.T) {
+	const step, read, either = "Store.Step", "Store.Read", "Store.Step or Store.Read"
+	runCases(t, []faultCase{
+		{fault: faulty.None},
+		{fault: "requests retries"},
+		{"Read panics", read, "a panic: index out of range"},
+		{"skips decide", step, "without calling decide"},
+		{"never overwrites", either, `want:  "…a" = {"n":2}`},
+		{"ignores deletes", either, "empty Data deletes"},
+		{"cannot delete a missing record", step, "no such record"},
+		{"hides the error of decide", step, "want:  the error of decide"},
+		{"writes despite an error", either, "a record and an error"},
+		{"includes To", read, "From <= key < To"},
+		{"excludes From", read, `missing: ["…a"]`},
+		{"collation", read, "a_b"},
+		{"ignores Limit", read, "Limit: 1, Last: false"},
+		{"ignores Last", read, "Last: true"},
+		{"reads only the first range", read, "missing"},
+		{"keys of 191 characters", either, "a key of 191 characters"},
+		{"values of 64 KB", either, "65535 bytes"},
+		{"three-byte UTF-8", either, "UTF-8"},
+		{"one page", either, "1000 keys"},
+		{"clock in seconds", read, "Unix milliseconds, such as"},
+		{"cached clock", read, "a time of at least"},
+		{"Step uses the local clock", step, "the store's clock before and after"},
+		{"locks only existing records", step, "from 0 to 5"},
+		{"locks only one key", step, "concurrent steps"},
+		{"Read waits for locks", read, "while the step holds its lock"},
+		{"time of the transaction's start", step, "still held the lock"},
+		{"Read takes the time first", read, "clock after the records"},
+		{"no transaction", either, "all of its records or none"},
+		{"commits a part when cancelled", step, "1 records were written"},
+		{"every error is not applied", step, "20 records were written"},
+	}, func(t *testing.T, fault faulty.Fault) (*recordcontract.Failure, int) {
+		s := faulty.NewStore(fault)
+		return recordcontract.CheckStore(t.Context(), s, prefix), s.Len()
+	})
+}
+
+func TestCheckCells(t *testing.T) {
+	const set, get, keys, either, unchanged = "Cells.Set", "Cells.Get", "Cells.Keys", "Cells.Set or Cells.Get", "Confirmer.Unchanged"
+	runCases(t, []faultCase{
+		{fault: faulty.None},
+		{fault: "keeps deleted revisions"},
+		{fault: "declares its size limit"},
+		{"Get fails for a missing key", get, "not found"},
+		{"returns another revision", either, "which Set returned"},
+		{"compares AnyRev", set, "AnyRev"},
+		{"rev 0 overwrites", set, "want:  ErrChanged"},
+		{"creates with any revision", set, "after Get returned no record"},
+		{"returns the driver's conflict error", set, "duplicate key"},
+		{"writes despite ErrChanged", set, "an unchanged record"},
+		{"deletes unconditionally", set, "with empty Data"},
+		{"ignores deletes", either, "with empty Data"},
+		{"revisions restart after a delete", set, "2 writes and 1 deletes"},
+		{"Keys lists deleted records", keys, "all other keys were deleted"},
+		{"prefix is a regular expression", keys, `"…a/b"`},
+		{"prefix is a LIKE pattern", keys, `prefix "…a_b."`},
+		{"empty prefix matches nothing", keys, `prefix ""`},
+		{"keys of 191 characters", either, "a key of 250 characters"},
+		{"values of 64 KB", either, "65535 bytes"},
+		{"three-byte UTF-8", either, "UTF-8"},
+		{"hides its size limit", set, "999999 bytes"},
+		{"overstates its size limit", set, "4097 bytes"},
+		{"Get returns one batch", get, "101 keys"},
+		{"Keys returns one page", keys, "100 keys"},
+		{"clock in seconds", "Cells.Now", "Unix milliseconds, such as"},
+		{"cached clock", "Cells.Now", "a time of at least"},
+		{"time of the first write", either, "after write 2"},
+		{"time of the read", get, "as in the previous Get"},
+		{"compares and then writes", set, "6 calls succeeded"},
+		{"every error is not applied", set, "because the record was written"},
+		{"Unchanged always fails", unchanged, "got:   ErrChanged"},
+		{"Unchanged never fails", unchanged, "want:  ErrChanged"},
+		{"Unchanged ignores pending writes", unchanged, "replaced that revision"},
+	}, func(t *testing.T, fault faulty.Fault) (*recordcontract.Failure, int) {
+		c := faulty.NewCells(fault)
+		return recordcontract.CheckCells(t.Context(), c.Methods(), prefix), c.Len()
+	})
+}

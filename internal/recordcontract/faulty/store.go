@@ -1,0 +1,221 @@
+// Package faulty provides in-memory stores with one deliberate bug each. They test the contract
+// test of package recordcontract. Their latency comes from sleeping, so use them with
+// testing/synctest.
+package faulty
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	contract "github.com/anarchon-go/anarchon/internal/recordcontract"
+)
+
+// Fault names a bug. The tests of package recordcontract list all faults.
+type Fault string
+
+// None selects a correct store.
+const None Fault = ""
+
+// latency is the time that a store takes to write one record.
+const latency = 5 * time.Millisecond
+
+// table holds the records of a Store or of Cells, and has the faults that are common to both.
+type table struct {
+	fault Fault
+	start time.Time
+
+	mu   sync.Mutex
+	data map[string][]byte
+}
+
+// Len returns the number of records.
+func (t *table) Len() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.data)
+}
+
+func (t *table) now() int64 {
+	switch t.fault {
+	case "clock in seconds":
+		return time.Now().Unix()
+	case "cached clock":
+		return t.start.UnixMilli()
+	}
+	return time.Now().UnixMilli() + time.Hour.Milliseconds() // a store's clock may differ from the local clock
+}
+
+// put writes or deletes a record. The caller holds t.mu.
+func (t *table) put(r contract.Record) {
+	switch t.fault {
+	case "keys of 191 characters":
+		r.Key = r.Key[:min(len(r.Key), 191)]
+	case "values of 64 KB":
+		r.Data = r.Data[:min(len(r.Data), 1<<16-1)]
+	case "three-byte UTF-8":
+		r.Data = []byte(strings.ReplaceAll(string(r.Data), "🕑", "?"))
+	}
+	if len(r.Data) > 0 {
+		t.data[r.Key] = r.Data
+	} else if t.fault != "ignores deletes" {
+		delete(t.data, r.Key)
+	}
+}
+
+// Store is a [contract.Store] with one lock for all keys.
+type Store struct {
+	table
+	locked chan struct{} // holds a value while a step has the lock
+}
+
+// NewStore returns an empty store with the fault.
+func NewStore(fault Fault) *Store {
+	return &Store{table{fault: fault, start: time.Now(), data: map[string][]byte{}}, make(chan struct{}, 1)}
+}
+
+// Read implements [contract.Store].
+func (s *Store) Read(_ context.Context, ranges []contract.Range) ([]contract.Record, int64, error) {
+	switch s.fault {
+	case "Read waits for locks":
+		s.locked <- struct{}{}
+		<-s.locked
+	case "Read takes the time first":
+		now := s.now()
+		time.Sleep(4 * latency)
+		return s.find(ranges), now, nil
+	case "Read panics":
+		panic("index out of range")
+	}
+	return s.find(ranges), s.now(), nil
+}
+
+func (s *Store) find(ranges []contract.Range) (found []contract.Record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.fault == "reads only the first range" {
+		ranges = ranges[:min(len(ranges), 1)]
+	}
+	all := slices.Sorted(maps.Keys(s.data))
+	for _, r := range ranges {
+		var keys []string
+		for _, key := range all {
+			if s.inRange(key, r) {
+				keys = append(keys, key)
+			}
+		}
+		if r.Last && s.fault != "ignores Last" {
+			slices.Reverse(keys)
+		}
+		switch s.fault {
+		case "ignores Limit":
+			r.Limit = len(keys)
+		case "one page":
+			r.Limit = min(r.Limit, 1000)
+		}
+		for _, key := range keys[:min(len(keys), r.Limit)] {
+			found = append(found, contract.Record{Key: key, Data: s.data[key]})
+		}
+	}
+	return found
+}
+
+func (s *Store) inRange(key string, r contract.Range) bool {
+	switch s.fault {
+	case "includes To":
+		return r.From <= key && key <= r.To
+	case "excludes From":
+		return r.From < key && key < r.To
+	case "collation":
+		fold := strings.NewReplacer("_", " ").Replace
+		return fold(r.From) <= fold(key) && fold(key) < fold(r.To)
+	}
+	return r.From <= key && key < r.To
+}
+
+// takesLock reports whether a step waits for other steps.
+func (s *Store) takesLock(lock []string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch s.fault {
+	case "locks only existing records":
+		return slices.ContainsFunc(lock, func(key string) bool { return s.data[key] != nil })
+	case "locks only one key":
+		return len(lock) == 1
+	}
+	return true
+}
+
+// Step implements [contract.Store].
+func (s *Store) Step(ctx context.Context, lock []string, ranges []contract.Range, decide contract.Decide) error {
+	if s.fault == "skips decide" && len(ranges) == 0 {
+		return nil
+	}
+	now := s.now()
+	if s.takesLock(lock) {
+		if s.fault == "requests retries" && len(s.locked) > 0 { // allowed by the contract
+			return contract.ErrRetry
+		}
+		s.locked <- struct{}{}
+		defer func() { <-s.locked }()
+	}
+	switch s.fault {
+	case "time of the transaction's start":
+	case "Step uses the local clock":
+		now = time.Now().UnixMilli()
+	default:
+		now = s.now()
+	}
+	write, err := decide(s.find(ranges), now)
+	switch {
+	case err != nil && s.fault == "hides the error of decide":
+		return nil
+	case err != nil && s.fault != "writes despite an error", len(write) == 0:
+		return err
+	}
+	return errors.Join(err, s.commit(ctx, write))
+}
+
+func (s *Store) commit(ctx context.Context, write []contract.Record) error {
+	if s.fault == "no transaction" {
+		for i := range write {
+			time.Sleep(latency)
+			s.apply(write[i : i+1])
+		}
+		return nil
+	}
+	time.Sleep(latency)
+	switch {
+	case ctx.Err() == nil:
+		return s.apply(write)
+	case s.fault == "commits a part when cancelled":
+		s.apply(write[:1])
+	case s.fault == "every error is not applied":
+		s.apply(write)
+	}
+	if s.fault == "commits a part when cancelled" {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w: %w", store.ErrNotApplied, ctx.Err())
+}
+
+func (s *Store) apply(write []contract.Record) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range write {
+		switch exists := s.data[r.Key] != nil; {
+		case s.fault == "cannot delete a missing record" && !exists && len(r.Data) == 0:
+			return errors.New("no such record")
+		case s.fault == "never overwrites" && exists && len(r.Data) > 0:
+		default:
+			s.put(r)
+		}
+	}
+	return nil
+}
