@@ -42,6 +42,8 @@ type Memory struct {
 	// Fresh provides new stores that checks can tamper with. If it is nil, those checks are not
 	// covered.
 	Fresh FreshStores
+	// Contract, if not nil, runs the contract test of package record; see [kit.ContractTester].
+	Contract func(context.Context) error
 
 	// State of the simulated server.
 	paused        gate

@@ -52,7 +52,12 @@ func (p *Plugin) runTamper(ctx context.Context, config map[string]any, what kit.
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.CommandContext(ctx, command[0], append(slices.Clone(command[1:]), string(what))...)
+	return p.runProgram(ctx, command, config, string(what))
+}
+
+// runProgram runs a tamper command with additional arguments, and returns its output lines.
+func (p *Plugin) runProgram(ctx context.Context, command []string, config map[string]any, args ...string) ([]string, error) {
+	cmd := exec.CommandContext(ctx, command[0], slices.Concat(command[1:], args)...)
 	cmd.Dir = p.dir
 	here, err := os.Getwd()
 	if err != nil {

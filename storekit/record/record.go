@@ -8,6 +8,9 @@
 // that the conformance suite needs. docs/backends/writing-a-backend.md is the tutorial, and
 // examples/mybackend is a template to copy.
 //
+// The first check of the conformance suite, contract/record, calls the methods of a [Store] or of
+// [Cells] directly and names the method that breaks its contract.
+//
 // # Stored data
 //
 // Keys and values are human-readable text:
@@ -134,8 +137,8 @@ type Plugin struct {
 
 // Serve runs p as a plugin process, like [storekit.Serve]. It is all that main needs to call.
 func Serve(p Plugin) {
-	if len(os.Args) == 3 && os.Args[1] == "tamper" && os.Getenv(workDir) != "" {
-		os.Exit(tamperMain(p, os.Args[2]))
+	if isTamperCommand(os.Args[1:]) {
+		os.Exit(tamperMain(p, os.Args[2:]))
 	}
 	storekit.Serve(p.New)
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/anarchon-go/anarchon/internal/recordcontract"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -19,13 +20,24 @@ import (
 // use.
 const workDir = "ANARCHON_PLUGIN_WORKDIR"
 
-// tamperMain modifies the store directly, as a newer version or another program might. The
-// conformance suite uses it to check how formats and damaged records are handled. It reads the
-// plugin's options as JSON from standard input and returns the exit code.
-func tamperMain(p Plugin, what string) int {
+// isTamperCommand reports whether the conformance suite started this process with the arguments
+// "tamper OPERATION" or "tamper contract COMMAND".
+func isTamperCommand(args []string) bool {
+	isContract := len(args) == 3 && args[1] == recordcontract.Command
+	return (len(args) == 2 || isContract) && args[0] == "tamper" && os.Getenv(workDir) != ""
+}
+
+// tamperMain accesses the store directly. The conformance suite uses it to run the contract test,
+// and to modify the store as a newer version or another program might. It reads the plugin's
+// options as JSON from standard input and returns the exit code. args follow the word "tamper".
+func tamperMain(p Plugin, args []string) int {
 	err := os.Chdir(os.Getenv(workDir))
-	if err == nil {
-		err = tamper(context.Background(), p, what, os.Stdin, os.Stdout)
+	switch {
+	case err != nil:
+	case len(args) == 2:
+		err = contractCommand(context.Background(), p, args[1], os.Stdin, os.Stdout)
+	default:
+		err = tamper(context.Background(), p, args[0], os.Stdin, os.Stdout)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "tamper:", err)
@@ -34,17 +46,26 @@ func tamperMain(p Plugin, what string) int {
 	return 0
 }
 
-func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out io.Writer) error {
+// openDirectly opens the store with the options, given as JSON, without checking or writing its
+// format.
+func openDirectly(ctx context.Context, p Plugin, options io.Reader) (*backend, error) {
 	raw, err := io.ReadAll(options)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	b := &backend{plugin: p}
 	cfg, err := storekit.ParseConfig(b.Info().Options, raw)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if b.store, _, err = p.Open(ctx, cfg); err != nil {
+	b.space = spaceOf(cfg.String("namespace"))
+	b.store, _, err = p.Open(ctx, cfg)
+	return b, err
+}
+
+func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out io.Writer) error {
+	b, err := openDirectly(ctx, p, options)
+	if err != nil {
 		return err
 	}
 	defer b.Close(ctx)
@@ -59,7 +80,6 @@ func tamper(ctx context.Context, p Plugin, what string, options io.Reader, out i
 		return err
 	}
 	slices.SortFunc(all, func(x, y Record) int { return strings.Compare(x.Key, y.Key) })
-	b.space = spaceOf(cfg.String("namespace"))
 	n := 0
 	for _, r := range all {
 		kind, _, _ := strings.Cut(r.Key, ".")

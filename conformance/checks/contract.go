@@ -1,0 +1,47 @@
+package checks
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/internal/transient"
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/conformance/promise"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/recordcontract"
+)
+
+// contractChecks tests the methods that the author of a record backend implements. It is the first
+// family, because its failure names the method that makes other checks fail.
+var contractChecks = []kit.Check{{
+	ID:       "contract/record",
+	Promises: []string{"R-RECORD-1"},
+	Says:     "the methods of record.Store or record.Cells are called directly, with the longest key, the largest value, exact and large ranges, deletes, and concurrent and cancelled writes: every result is as their documentation requires",
+	Causes:   "a column is too small or has a collation; a query reads only one page; a write is not in a transaction; a revision restarts after a delete",
+	Applies:  promise.Lease,
+	Basic:    true,
+	Limit:    6 * time.Minute, // the subject may have to build its tamper program first
+	Do: func(r *kit.Run) {
+		err := r.TestContract()
+		f, failed := errors.AsType[*recordcontract.Failure](err)
+		switch {
+		case err == nil:
+		case !failed && (r.Context().Err() != nil || mayBeOverload(err.Error())):
+			r.Inconclusive("running the contract test: %v", err)
+		case !failed:
+			r.Fatalf("the contract test did not finish: %v", err)
+		case mayBeOverload(f.Err):
+			r.Overdue("%v", f)
+		default:
+			r.Blame(fmt.Sprintf("%s; see its documentation in package storekit/record", f.Method))
+			r.Fatalf("%v", f)
+		}
+	},
+}}
+
+// mayBeOverload reports whether the text of a driver's error names a timeout or an unavailable
+// store. Such an error has no class yet, because it did not pass through package record.
+func mayBeOverload(text string) bool {
+	return transient.Unavailable(fmt.Errorf("%w: %s", store.ErrNotApplied, text))
+}

@@ -1,0 +1,27 @@
+package mutants
+
+import (
+	"context"
+
+	"github.com/anarchon-go/anarchon/internal/recordcontract"
+	"github.com/anarchon-go/anarchon/internal/recordcontract/faulty"
+)
+
+// contractMutants break the contract of record.Store. The tests of package recordcontract have a
+// faulty store for each of its rules.
+var contractMutants = []mutantSpec{
+	{name: "short-keys", description: "The store truncates keys to 191 characters.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("keys of 191 characters")},
+	{name: "short-values", description: "The store truncates values to 64 KB.", kinds: lease, breaks: "R-RECORD-1", check: "contract/record", mutate: recordStore("values of 64 KB")},
+}
+
+// recordStore selects the store on which the contract test runs.
+func recordStore(fault faulty.Fault) mutation {
+	return func(r *rig) {
+		r.Contract = func(ctx context.Context) error {
+			if f := recordcontract.CheckStore(ctx, faulty.NewStore(fault), "run.model."); f != nil {
+				return f
+			}
+			return nil
+		}
+	}
+}

@@ -1,0 +1,84 @@
+package subject
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/kit"
+	"github.com/anarchon-go/anarchon/internal/recordcontract"
+)
+
+// TestContract implements [kit.ContractTester]. The test runs in a process of the plugin, or of its
+// tamper program if only that program calls record.Serve.
+func (p *Plugin) TestContract(ctx context.Context, namespace string) error {
+	command, err := p.contractCommand(ctx)
+	if err != nil {
+		return err
+	}
+	config := p.configIn(namespace)
+	if p.userSupplied {
+		p.trackForCleanup(config)
+	}
+	lines, err := p.runProgram(ctx, command, config, recordcontract.Command, recordcontract.Run)
+	if err != nil {
+		return err
+	}
+	for _, line := range slices.Backward(lines) { // the plugin's own code may print too
+		var report struct{ Failure json.RawMessage }
+		if json.Unmarshal([]byte(line), &report) != nil || report.Failure == nil {
+			continue
+		}
+		var failure *recordcontract.Failure
+		if err := json.Unmarshal(report.Failure, &failure); err != nil || failure == nil {
+			return err
+		}
+		return failure
+	}
+	return fmt.Errorf("%q printed no report; its output is %q", command, lines)
+}
+
+// contractCommand returns the tamper command that offers the contract test, or [kit.ErrNoContract].
+func (p *Plugin) contractCommand(ctx context.Context) ([]string, error) {
+	const subcommand = "tamper" // of a program that calls record.Serve
+	if !p.hasNamespaces {       // every record backend has namespaces
+		return nil, kit.ErrNoContract
+	}
+	binary, err := filepath.Abs(p.binary) // the command runs in another directory
+	if err != nil {
+		return nil, err
+	}
+	if command := []string{binary, subcommand}; p.offersContract(ctx, command) {
+		return command, nil
+	}
+	if words := p.variant.Tamper; len(words) > 1 && words[len(words)-1] == subcommand {
+		command, err := p.tamperCommand(ctx)
+		if err != nil || p.offersContract(ctx, command) {
+			return command, err
+		}
+	}
+	return nil, kit.ErrNoContract
+}
+
+// contractProbeTimeout limits the probe, because a plugin that ignores its arguments may never exit.
+const contractProbeTimeout = 30 * time.Second
+
+// offersContract reports whether command responds to the probe. The probe carries no options, so a
+// program that misunderstands it cannot reach the store.
+func (p *Plugin) offersContract(ctx context.Context, command []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, contractProbeTimeout)
+	defer cancel()
+	lines, err := p.runProgram(ctx, command, nil, recordcontract.Command, recordcontract.Probe)
+	return err == nil && slices.Contains(lines, recordcontract.Greeting)
+}
+
+// TestContract implements [kit.ContractTester] with m.Contract.
+func (m *Memory) TestContract(ctx context.Context, _ string) error {
+	if m.Contract == nil {
+		return kit.ErrNoContract
+	}
+	return m.Contract(ctx)
+}
