@@ -42,6 +42,7 @@ type apiResponse struct {
 	Error   *jetstream.APIError
 	Stream  string // publish acknowledgement: the stream that stored the message
 	Seq     uint64 // publish acknowledgement: the sequence number of the message
+	Purged  uint64 // purge: the number of deleted messages
 	Message struct {
 		Subject    string
 		Seq        uint64

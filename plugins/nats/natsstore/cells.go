@@ -103,9 +103,7 @@ func (c *cells) Set(ctx context.Context, r records.Record, rev uint64) (uint64, 
 	ctx, cancel := context.WithTimeout(ctx, c.callTimeout)
 	defer cancel()
 	if len(r.Data) == 0 {
-		// Purge only up to rev, so that a later write survives. For AnyRev, rev+1 overflows to 0,
-		// which means no bound.
-		return 0, c.purge(ctx, c.stream, jetstream.StreamPurgeRequest{Subject: c.root + r.Key, Sequence: rev + 1})
+		return 0, c.remove(ctx, r.Key, rev)
 	}
 	m := conditionalPublish(c.root+r.Key, rev, c.stream, r.Data)
 	if rev == records.AnyRev {
@@ -116,6 +114,24 @@ func (c *cells) Set(ctx context.Context, r records.Record, rev uint64) (uint64, 
 		return 0, records.ErrChanged
 	}
 	return p.seq, p.failure()
+}
+
+// remove deletes the record if it has the revision rev. A subject holds at most one message, so a
+// purge up to rev deletes that revision or nothing, and a later write survives.
+func (c *cells) remove(ctx context.Context, key string, rev uint64) error {
+	if rev == 0 { // there must be no record, so there is nothing to purge
+		found, err := c.Get(ctx, []string{key})
+		if err == nil && len(found) > 0 {
+			return records.ErrChanged
+		}
+		return err
+	}
+	// For AnyRev, rev+1 overflows to 0, which means no bound.
+	response, err := c.call(ctx, "PURGE."+c.stream, jetstream.StreamPurgeRequest{Subject: c.root + key, Sequence: rev + 1})
+	if err == nil && response.Purged == 0 && rev != records.AnyRev {
+		return records.ErrChanged
+	}
+	return err
 }
 
 // Unchanged returns [records.ErrChanged] unless the record still has revision rev. It sends a
