@@ -51,7 +51,7 @@ func (t *table) Read(ctx context.Context, ranges []record.Range) ([]record.Recor
 	query, args := t.selectSQL(ranges)
 	s, err := t.read(ctx, t.db, query+clockSQL, args)
 	dropIdleIfDemoted(t.db, err)
-	return s.found, s.now, explain("read", err)
+	return applyLimits(s.found, ranges), s.now, explain("read", err)
 }
 
 // readResult holds the records and the server time that a query returned.
@@ -108,7 +108,7 @@ const clockSQL = "SELECT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(
 // Ranges of a single record share one SELECT, because a recall has two of them per job and separate
 // SELECTs would dominate the server's CPU time. A request for the last record of a range joins that
 // SELECT too, although it then returns the whole range: package record uses such requests for the
-// attempts of one slot, which are few.
+// attempts of one slot, which are few. [applyLimits] removes the surplus.
 func (t *table) selectSQL(ranges []record.Range) (string, []any) {
 	var keys, between, args []any
 	var parts []string
@@ -116,7 +116,7 @@ func (t *table) selectSQL(ranges []record.Range) (string, []any) {
 		switch {
 		case r.To == r.From+"-": // the range can contain only the key From
 			keys = append(keys, r.From)
-		case r.Last && r.Limit == 1:
+		case isLastRecord(r):
 			between = append(between, r.From, r.To)
 		default:
 			order := ""
@@ -133,6 +133,29 @@ func (t *table) selectSQL(ranges []record.Range) (string, []any) {
 	query := "SELECT k, data FROM " + t.name + forcePrimaryIndex + "WHERE k IN (''" + strings.Repeat(",?", len(keys)) + ")" +
 		strings.Repeat(" OR k >= ? AND k < ?", len(between)/2) + strings.Join(parts, "")
 	return query + "; ", slices.Concat(keys, between, args)
+}
+
+// isLastRecord reports whether r requests only the last record of a range.
+func isLastRecord(r record.Range) bool { return r.Last && r.Limit == 1 }
+
+// applyLimits returns the records that the ranges select from found, the result of
+// [table.selectSQL]. It may reorder found.
+func applyLimits(found []record.Record, ranges []record.Range) (selected []record.Record) {
+	if !slices.ContainsFunc(ranges, isLastRecord) {
+		return found
+	}
+	compare := func(r record.Record, key string) int { return strings.Compare(r.Key, key) }
+	slices.SortFunc(found, func(a, b record.Record) int { return compare(a, b.Key) })
+	found = slices.CompactFunc(found, func(a, b record.Record) bool { return a.Key == b.Key })
+	for _, r := range ranges {
+		from, _ := slices.BinarySearchFunc(found, r.From, compare)
+		n, _ := slices.BinarySearchFunc(found[from:], r.To, compare)
+		if r.Last {
+			from += max(0, n-r.Limit)
+		}
+		selected = append(selected, found[from:from+min(n, r.Limit)]...)
+	}
+	return selected
 }
 
 // A stalled or disconnected process keeps its locks until the server closes its connection. These
@@ -169,7 +192,7 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 	if err := t.checkStillMissing(ctx, conn, unlocked); err != nil {
 		return err
 	}
-	write, err := decide(s.found, s.now)
+	write, err := decide(applyLimits(s.found, ranges), s.now)
 	if err != nil || len(write) == 0 {
 		return err
 	}
