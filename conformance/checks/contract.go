@@ -3,6 +3,7 @@ package checks
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/internal/transient"
@@ -43,5 +44,7 @@ var contractChecks = []kit.Check{{
 // mayBeOverload reports whether the text of a driver's error names a timeout or an unavailable
 // store. Such an error has no class yet, because it did not pass through package record.
 func mayBeOverload(text string) bool {
-	return transient.Unavailable(fmt.Errorf("%w: %s", store.ErrNotApplied, text))
+	// A server that limits how long a lock is held closes the connection of a stalled step.
+	disconnected := strings.Contains(text, "broken pipe") || strings.Contains(text, "unexpected EOF")
+	return disconnected || transient.Unavailable(fmt.Errorf("%w: %s", store.ErrNotApplied, text))
 }

@@ -234,12 +234,14 @@ func (t *tester) invoke(c call, do func(context.Context) error) error {
 	}()
 	select {
 	case err := <-returned:
-		return err
+		if err == nil || ctx.Err() == nil {
+			return err
+		}
 	case p := <-panicked:
 		t.fail(c, "a result", fmt.Sprintf("a panic: %v", p))
 	case <-ctx.Done():
-		t.abort(c, "a result", fmt.Sprintf("no result within %v", callTimeout), "timed out")
 	}
+	t.abort(c, "a result", fmt.Sprintf("no result within %v", callTimeout), "timed out")
 	return nil
 }
 
