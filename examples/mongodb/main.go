@@ -64,7 +64,7 @@ func open(ctx context.Context, cfg storekit.Config) (record.Store, store.Descrip
 	var d store.Description
 	settings := options.Client().
 		SetServerSelectionTimeout(5 * time.Second).
-		SetMaxPoolSize(16).
+		SetMaxPoolSize(32).
 		ApplyURI(cfg.String("url")).
 		SetRetryWrites(false).                                                          // Set must not be sent twice.
 		SetWriteConcern(&writeconcern.WriteConcern{W: "majority", Journal: new(true)}). // A write survives a crash and a failover.
