@@ -19,7 +19,7 @@ This table shows the results of the [conformance suite](../backends/conformance-
 
 $(sed '/^Checks that did not/,$d' <<<"$compared")
 
-The checks column counts the checks that passed, out of those that apply to that kind of store. In a row marked PASS, the remaining checks were skipped and none failed. The [certificates](../internals/certificates.md) give the reason for each skipped check and the settings of each server.
+A check is not applicable if it needs something that the backend does not have, and not covered if it could not run in the test environment. The [certificates](../internals/certificates.md) give the reason for each such check and the settings of each server.
 
 RabbitMQ was tested with \`slotTtl\` set to 2 minutes. The default is 5 minutes.
 

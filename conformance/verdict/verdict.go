@@ -134,7 +134,7 @@ func (v Verdict) Word() string {
 
 // String summarizes the verdict and lists its problems.
 func (v Verdict) String() string {
-	s := fmt.Sprintf("%d of %d expected checks passed", v.Passed, v.Expected)
+	s := fmt.Sprintf("%d checks passed", v.Passed)
 	if !v.Complete {
 		s += "; others were not selected, so this is no verdict on the backend"
 	}
