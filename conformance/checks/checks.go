@@ -22,7 +22,7 @@ func All() []kit.Check {
 		attemptChecks, memoryChecks, historyChecks, recallChecks, jobListChecks, pauseChecks, pauseStateChecks,
 		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks, signalChecks,
 		linearChecks, exploreChecks,
-		freezeChecks, linkChecks, linkStateChecks, clockChecks, formatChecks, serverChecks, scarceChecks,
+		freezeChecks, linkChecks, linkStateChecks, clockChecks, formatChecks, serverChecks, diskChecks, scarceChecks,
 	)
 }
 

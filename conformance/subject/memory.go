@@ -37,6 +37,9 @@ type Memory struct {
 	// Full, if not nil, is called when the server runs out of space. It replaces the default
 	// behaviour of rejecting writes.
 	Full func()
+	// Stall, if not nil, is called when the server's disk stalls. By default, a stall has no effect,
+	// because the store needs no disk.
+	Stall func()
 	// Clock, if not nil, sets the store's clock ahead of the local clock by the given offset.
 	Clock func(ahead time.Duration)
 	// Fresh provides new stores that checks can tamper with. If it is nil, those checks are not
@@ -193,6 +196,17 @@ func (m *Memory) lag() time.Duration {
 // SetClock sets the clock offset that takes effect at the server's next restart.
 func (m *Memory) SetClock(_ context.Context, ahead time.Duration) error {
 	m.ahead.Store(&ahead)
+	return nil
+}
+
+// LacksDisk returns "", because a stall needs no support from the store.
+func (m *Memory) LacksDisk() string { return "" }
+
+// StallDisk calls m.Stall, if it is set.
+func (m *Memory) StallDisk(context.Context) error {
+	if m.Stall != nil {
+		m.Stall()
+	}
 	return nil
 }
 

@@ -73,3 +73,14 @@ func (p *Plugin) StallDisk(ctx context.Context) error { return p.named[0].StallD
 type server struct{ *containers.Container }
 
 func (s server) Crash(ctx context.Context) error { return s.Kill(ctx) }
+
+// LacksDisk implements [kit.Stallable].
+func (p *Plugin) LacksDisk() string {
+	if reason := p.lacksServer(kit.NeedCrash); reason != "" {
+		return reason
+	}
+	if p.named[0].Spec().Disk.None() {
+		return `not covered: the plugin's settings don't say how to stall its server's disk; add "disk: {preload: true}" or "disk: {stall: [COMMAND]}" to the container`
+	}
+	return ""
+}

@@ -289,6 +289,9 @@ func allVariants() ([]task, error) {
 	return tasks, nil
 }
 
+// stallImage is the image that a container with "disk: {preload: true}" needs besides its own.
+const stallImage = "disk-stall"
+
 type variant struct {
 	name   string
 	images []string
@@ -298,6 +301,7 @@ var (
 	section     = regexp.MustCompile(`(?m)^(\w+):.*\n((?:(?:[ #].*)?\n)*)`)
 	block       = regexp.MustCompile(`(?m)^  ([\w.-]+):.*\n((?:(?:    .*)?\n)*)`)
 	imageLine   = regexp.MustCompile(`(?m)^    image: (\S+)`)
+	preloadLine = regexp.MustCompile(`(?m)^    disk: .*preload: true`)
 	placeholder = regexp.MustCompile(`\$\{([\w-]+)(?:\.ip)?\}`)
 )
 
@@ -320,6 +324,9 @@ func variantsIn(yaml string) (found []variant) {
 				if image := imageLine.FindStringSubmatch(containers[p[1]]); image != nil && !slices.Contains(of.images, image[1]) {
 					of.images = append(of.images, image[1])
 					add(containers[p[1]])
+					if preloadLine.MatchString(containers[p[1]]) && !slices.Contains(of.images, stallImage) {
+						of.images = append(of.images, stallImage)
+					}
 				}
 			}
 		}

@@ -56,7 +56,7 @@ func TestVariants(t *testing.T) {
 		t.Errorf("got %d tasks for %d variants", len(tasks), found)
 	}
 	for name, want := range map[string][]string{
-		"sqlite/default": nil, "redis/valkey": {"valkey-9"}, "postgres/pgbouncer": {"pgbouncer", "postgres-18"},
+		"sqlite/default": nil, "redis/valkey": {"valkey-9", "disk-stall"}, "postgres/pgbouncer": {"pgbouncer", "postgres-18", "disk-stall"},
 		"nats/cluster": {"nats-2.15"}, "python-backend/default": {"python"}, "record-postgres/default": {"postgres-18-clock"},
 	} {
 		if got := needs[name]; !slices.Equal(got, want) {
@@ -94,7 +94,7 @@ func TestPlan(t *testing.T) {
 	}
 	for pkg, want := range map[string][]string{
 		"storekit": nil, "examples/singlefile": {"redis-8.6"},
-		"conformance/scenarios": {"mariadb-11.8", "nats-2.15", "postgres-18", "rabbitmq-4.3", "redis-8.6"},
+		"conformance/scenarios": {"disk-stall", "mariadb-11.8", "nats-2.15", "postgres-18", "rabbitmq-4.3", "redis-8.6"},
 	} {
 		i := slices.IndexFunc(all, func(t task) bool { return t.name == "github.com/anarchon-go/anarchon/"+pkg })
 		if slices.Sort(all[i].needs); !slices.Equal(all[i].needs, want) {
