@@ -18,6 +18,7 @@ import (
 // All returns every check, family by family.
 func All() []kit.Check {
 	return slices.Concat(
+		contractChecks,
 		describeChecks, claimChecks, fingerprintChecks, takenChecks, retryChecks, fenceChecks, leaseChecks, overlapChecks, manyRunsChecks, lateChecks, finishChecks,
 		attemptChecks, memoryChecks, historyChecks, recallChecks, jobListChecks, pauseChecks, pauseStateChecks,
 		nameChecks, nameKeyChecks, removeChecks, errorChecks, batchChecks, killChecks, signalChecks,

@@ -59,7 +59,7 @@ func build(kind store.Kind, s Setting, b mutation) *subject.Memory {
 		r.options.ClaimOnly = &s.ClaimOnly
 	}
 	r.Fresh = &files{options: r.options, byName: map[string]*file{}}
-	b(r)
+	r.with(recordStore(""), b)
 	all := model.New(r.options)
 	r.Process = func(namespace string) store.Store { return r.start(all.Namespace(r.namespaces.storedAs(namespace))) }
 	return &r.Memory

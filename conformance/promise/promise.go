@@ -119,4 +119,6 @@ var list = []Promise{
 	{"R-FORMAT-2", "A plugin preserves stored fields that its version does not know.", All},
 	{"R-FORMAT-3", "Any number of plugins may set up the store concurrently.", All},
 	{"R-FORMAT-4", "An unreadable record causes an error, never a verdict: it is not treated as a missing record.", All},
+
+	{"R-RECORD-1", "A backend that is built on package record implements Store or Cells as their documentation requires.", Lease},
 }

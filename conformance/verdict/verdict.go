@@ -75,6 +75,7 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 			if strings.HasPrefix(r.Reason, notCovered) {
 				v.NotCovered = append(v.NotCovered, e.ID)
 			}
+		case r.Outcome == kit.Skip && r.Reason == kit.ErrNoContract.Error():
 		case r.Outcome == kit.Skip:
 			v.Add("%s: skipped for a reason that is not allowed: %s", e.ID, r.Reason)
 		default:
