@@ -1,9 +1,6 @@
 package kit
 
-import (
-	"context"
-	"runtime"
-)
+import "context"
 
 // Stallable is a [Subject] whose [Server] may have a disk that can be stalled.
 type Stallable interface {
@@ -24,8 +21,7 @@ func (r *Run) Disk() Stallable {
 		reason = disk.LacksDisk()
 	}
 	if reason != "" {
-		r.end(Skip, noFinding, reason)
-		runtime.Goexit()
+		r.skip(NeedCrash, reason)
 	}
 	return disk
 }

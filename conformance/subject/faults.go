@@ -33,7 +33,7 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 		case len(p.named) != 1:
 			return notStarted
 		case len(p.named[0].Spec().Clock) == 0:
-			return "not covered: the plugin's settings don't say how its server's clock is set"
+			return `not covered: the plugin's settings don't say how its server's clock is set; give the container a "clock:" command in conformance.yaml`
 		}
 	case kit.NeedFresh:
 		if len(p.variant.Fresh) == 0 && !p.hasNamespaces {
