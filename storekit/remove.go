@@ -51,7 +51,7 @@ func (l *launcher) removeByProcess(ctx context.Context) error {
 	defer cancel(nil)
 	var output bytes.Buffer
 	cmd := exec.CommandContext(ctx, l.path, l.args...)
-	cmd.Env = append(l.env, cookieKey+"="+cookieValue, envRemove+"=1")
+	cmd.Env = append(l.env, cookieKey+"="+cookieValue, fmt.Sprint("PLUGIN_PROTOCOL_VERSIONS=", ProtocolVersion), envRemove+"=1")
 	cmd.Stdin, cmd.Stderr, cmd.WaitDelay = bytes.NewReader(l.config.values), &output, time.Second
 	// A plugin that does not know envRemove starts serving instead, and prints its handshake.
 	cmd.Stdout = writerFunc(func([]byte) { cancel(errCantRemove) })
