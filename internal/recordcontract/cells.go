@@ -94,9 +94,29 @@ func (t cellsTester) trySet(r Record, rev uint64) (uint64, error) {
 	return next, err
 }
 
+// eventually calls try until it returns true, and reports whether it did. It is for calls that may
+// return ErrChanged although the revision matches: a replicated store such as a NATS cluster can
+// treat a write as pending for a moment after acknowledging it. Package record retries such calls
+// too. The limit is a number of tries, so that a stalled machine does not use it up.
+func eventually(try func() bool) bool {
+	const tries, delay = 150, 100 * time.Millisecond
+	for range tries {
+		if try() {
+			return true
+		}
+		time.Sleep(delay)
+	}
+	return false
+}
+
 // set writes r, which must succeed.
 func (t cellsTester) set(r Record, rev uint64) uint64 {
-	next, err := t.trySet(r, rev)
+	var next uint64
+	var err error
+	eventually(func() bool {
+		next, err = t.trySet(r, rev)
+		return rev == AnyRev || !errors.Is(err, ErrChanged)
+	})
 	if errors.Is(err, ErrChanged) {
 		t.fail(setCall(r, rev), "no error, because the revision matches", "ErrChanged")
 	}

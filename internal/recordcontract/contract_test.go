@@ -85,6 +85,7 @@ func TestCheckCells(t *testing.T) {
 		{fault: faulty.None},
 		{fault: "keeps deleted revisions"},
 		{fault: "declares its size limit"},
+		{fault: "conflicts briefly after a write"},
 		{"Get fails for a missing key", get, "not found"},
 		{"returns another revision", either, "which Set returned"},
 		{"compares AnyRev", set, "AnyRev"},

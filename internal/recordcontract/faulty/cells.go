@@ -99,6 +99,15 @@ func (c *Cells) rev(key string) uint64 {
 	return c.revs[key]
 }
 
+// seemsPending reports whether the store still treats the last write of key as pending. The contract
+// allows that.
+func (c *Cells) seemsPending(key string) bool {
+	now := c.now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fault == "conflicts briefly after a write" && now < c.times[key]+(2*latency).Milliseconds()+1
+}
+
 // accepts reports whether the condition of a Set holds.
 func (c *Cells) accepts(r contract.Record, rev uint64) bool {
 	switch current := c.rev(r.Key); {
@@ -109,7 +118,7 @@ func (c *Cells) accepts(r contract.Record, rev uint64) bool {
 		c.fault == "deletes unconditionally" && len(r.Data) == 0:
 		return true
 	default:
-		return rev == current
+		return rev == current && !c.seemsPending(r.Key)
 	}
 }
 
@@ -168,7 +177,7 @@ func (c *Cells) unchanged(_ context.Context, key string, rev uint64) error {
 		c.writing <- struct{}{}
 		defer func() { <-c.writing }()
 	}
-	if c.fault == "Unchanged always fails" || c.rev(key) != rev && c.fault != "Unchanged never fails" {
+	if c.fault == "Unchanged always fails" || c.seemsPending(key) || c.rev(key) != rev && c.fault != "Unchanged never fails" {
 		return contract.ErrChanged
 	}
 	return nil
