@@ -45,6 +45,6 @@ var contractChecks = []kit.Check{{
 // store. Such an error has no class yet, because it did not pass through package record.
 func mayBeOverload(text string) bool {
 	// A server that limits how long a lock is held closes the connection of a stalled step.
-	disconnected := strings.Contains(text, "broken pipe") || strings.Contains(text, "unexpected EOF")
+	disconnected := strings.Contains(text, "broken pipe") || strings.Contains(text, "unexpected EOF") || strings.Contains(text, "disconnected")
 	return disconnected || transient.Unavailable(fmt.Errorf("%w: %s", store.ErrNotApplied, text))
 }

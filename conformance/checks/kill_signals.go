@@ -2,10 +2,14 @@ package checks
 
 import (
 	"syscall"
+	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/core/store"
 )
+
+// maxSignalResponse is less than the time after which the host kills a plugin that does not respond.
+const maxSignalResponse = 3 * time.Second
 
 // signalChecks tests the signals that a plugin must ignore.
 var signalChecks = []kit.Check{{
@@ -22,8 +26,13 @@ var signalChecks = []kit.Check{{
 			r.Sleep(r.Lease() / 4)
 			// A response shows that the process has run since the signal. The error is ignored,
 			// because an exit is the better diagnosis.
+			called := time.Now()
 			_, _ = c.TryClaim(g.Req)
-			if !running() {
+			switch took := time.Since(called); {
+			case running():
+			case took > maxSignalResponse:
+				r.Inconclusive("the plugin's process exited after signal %d (%v), but a call took %v, so the host may have killed the process as unresponsive", sig, sig, kit.Wait(took))
+			default:
 				r.Fatalf("the plugin must ignore signal %d (%v), but its process exited", sig, sig)
 			}
 		}

@@ -23,7 +23,7 @@ var jobListChecks = []kit.Check{{
 			names[i] = as(fmt.Sprintf("job %04d", i))
 		}
 		want := names[maxNames-known:]
-		r.Parallel(known, func(i int) { c.Win(r.Ask(want[i], 0, "a")) })
+		inWaves(r, "grants", known, func(i int) { c.Win(r.Ask(want[i], 0, "a")) })
 		wantAll := func(how string, jobs []store.JobState) {
 			var got []string
 			for _, j := range jobs {
