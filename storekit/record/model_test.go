@@ -14,6 +14,12 @@ import (
 func TestAgainstModel(t *testing.T) {
 	for name, newStore := range map[string]func() (*memory, Store){
 		"steps": func() (*memory, Store) { m := newMemory(noon); return m, m },
+		"cells without a Confirmer": func() (*memory, Store) {
+			m := newCells(noon)
+			s := Steps(plainCells{m})
+			s.(*casStore).confirmInterval = 0
+			return m.memory, s
+		},
 		"cells": func() (*memory, Store) { m := newCells(noon); return m.memory, Steps(m) },
 		"cells, written late": func() (*memory, Store) {
 			m, r := newCells(noon), rand.New(rand.NewPCG(0, 0))
