@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // This file confirms refusals on Cells that are not a Confirmer.
@@ -58,7 +59,7 @@ func (c *casStore) apply(ctx context.Context, a jobRequests) error {
 			return err
 		}
 		if a.checkpoint != nil { // The write that won the conflict is not visible yet.
-			if err := sleep(ctx, minConfirmInterval); err != nil {
+			if err := wait.For(ctx, minConfirmInterval); err != nil {
 				return notApplied(err)
 			}
 		}
@@ -102,7 +103,7 @@ func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (
 	}
 	if !d.replayed {
 		age := time.Duration(max(0, now-head.Time)) * time.Millisecond // another writer's clock may be ahead
-		if err := sleep(ctx, c.confirmInterval-age); err != nil {
+		if err := wait.For(ctx, c.confirmInterval-age); err != nil {
 			return 0, err
 		}
 	}
@@ -120,14 +121,4 @@ func (c *casStore) replaceRevision(ctx context.Context, key string, now int64) (
 	}
 	_, err = c.Set(ctx, Record{key, data}, head.Rev)
 	return head.Rev, err
-}
-
-// sleep waits for d, or until ctx is done.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
