@@ -178,7 +178,7 @@ func TestCommandLine(t *testing.T) {
 		}, {
 			"a selection without a check is an error",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "TestConformance/no-such-family"}, 1,
-			[]string{"-run and -skip select none of the", "use TestConformance/FAMILY/NAME for one check", "the families are describe, claim, "},
+			[]string{"-run and -skip select none of the", "use TestConformance/FAMILY/NAME for one check", "the families are contract, describe, claim, "},
 		}, {
 			"a selection without the conformance test is an error",
 			[]string{"-plugin", plugin, "-variant", "good", "-test.run", "claim/one-winner"}, 1,

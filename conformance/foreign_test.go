@@ -133,7 +133,7 @@ func onForeign(t *testing.T, plugin, option string) {
 
 func runOnForeign(t *testing.T, plugin, checks string, options ...string) string {
 	t.Helper()
-	args := []string{"-plugin", plugin, "-test.run", "TestConformance/" + checks}
+	args := []string{"-plugin", plugin, "-test.v", "-test.run", "TestConformance/" + checks}
 	for _, o := range options {
 		args = append(args, "-config", o)
 	}
