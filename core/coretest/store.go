@@ -21,6 +21,7 @@ var (
 	_ store.Store        = (*Store)(nil)
 	_ store.JobsRecaller = (*Store)(nil)
 	_ store.Pauser       = (*Store)(nil)
+	_ store.Controller   = (*Store)(nil)
 )
 
 // NewStore returns an empty store of the given kind. The store uses the wall clock (virtual time in
@@ -96,4 +97,14 @@ func (s *Store) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnsw
 // Pause implements [store.Pauser].
 func (s *Store) Pause(ctx context.Context, req store.PauseRequest) (store.PauseAnswer, error) {
 	return unlessDown(s, s.st.Pause, ctx, req)
+}
+
+// GetControl implements [store.Controller].
+func (s *Store) GetControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
+	return unlessDown(s, s.st.GetControl, ctx, req)
+}
+
+// PutControl implements [store.Controller].
+func (s *Store) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
+	return unlessDown(s, s.st.PutControl, ctx, req)
 }

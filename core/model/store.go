@@ -48,6 +48,8 @@ type shared struct {
 	mu   sync.Mutex
 	jobs map[jobKey]jobData
 	ids  idIndex
+
+	control map[controlKey]store.ControlRecord // nil until the first write
 }
 
 // jobData is the stored state of one job: a [Job] or a claimOnlyJob.

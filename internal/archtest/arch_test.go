@@ -52,6 +52,10 @@ var layers = map[string]layer{
 		testOnly: []string{module + "/conformance", module + "/plugins", module + "/cmd", module + "/examples", module + "/telemetry"}},
 }
 
+// controlPackage is part of core's layer. It is outside the folder core, because the command and
+// the status page use it too and it must not be exported.
+const controlPackage = module + "/internal/control"
+
 // testSupport lists the packages that exist only for tests. They may import what the tests
 // of their folder may import, and only tests and other such packages may import them.
 var testSupport = []string{
@@ -77,6 +81,12 @@ func checkImport(i importEdge) error {
 	}
 	from, _ := strings.CutPrefix(i.from, module+"/")
 	folder, rest, _ := strings.Cut(from, "/")
+	if i.from == controlPackage && !i.test {
+		folder = "core"
+	}
+	if folder == "core" && i.to == controlPackage {
+		return nil
+	}
 	l, ok := layers[folder]
 	if !ok {
 		return fmt.Errorf("folder %q is missing from layers; add an entry that lists what it may import", folder)

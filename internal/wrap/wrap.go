@@ -58,3 +58,13 @@ func (s *Store) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer
 func (s *Store) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
 	return intercept(ctx, s.By, q, func(ctx context.Context) (store.PauseAnswer, error) { return store.SetPause(ctx, s.To, q) })
 }
+
+// GetControl implements [store.Controller].
+func (s *Store) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.GetControlAnswer, error) { return store.GetControl(ctx, s.To, q) })
+}
+
+// PutControl implements [store.Controller].
+func (s *Store) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+	return intercept(ctx, s.By, q, func(ctx context.Context) (store.PutControlAnswer, error) { return store.PutControl(ctx, s.To, q) })
+}

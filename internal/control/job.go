@@ -1,0 +1,49 @@
+package control
+
+import (
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// jobPrefix is the prefix of the keys of [Job] records.
+const jobPrefix = "job/"
+
+// JobKey returns the key of a job's record.
+func JobKey(job string) string { return jobPrefix + job }
+
+// Job is the record of one job. The zero value is the state of a job without a record.
+type Job struct {
+	Definition *Definition `json:"definition,omitempty"` // nil if no instance has registered the job
+	Pauses     Spans       `json:"pauses,omitempty"`     // the job's own pauses before the one that the store reports
+	// ForgottenAt is when the job was forgotten, or 0. The next registration clears it.
+	ForgottenAt int64 `json:"forgottenAt,omitempty"`
+
+	unknown unknownFields
+}
+
+// Hidden reports whether tools omit the job, because it was forgotten and has not been granted a
+// run since.
+func (j *Job) Hidden(state *store.JobState) bool {
+	return j.ForgottenAt != 0 && state.Last.StartedAt <= j.ForgottenAt
+}
+
+// Definition holds the schedule and the effective settings with which instances run a job.
+// Durations are stored in nanoseconds.
+type Definition struct {
+	Schedule    string `json:"schedule"` // as in store.ClaimRequest
+	Fingerprint string `json:"fingerprint"`
+	Since       int64  `json:"since"` // when Schedule took effect
+
+	Jitter      time.Duration `json:"jitter"`
+	Lease       time.Duration `json:"lease"`
+	Heartbeat   time.Duration `json:"heartbeat"`
+	MaxLate     time.Duration `json:"maxLate"`
+	CatchUp     time.Duration `json:"catchUp"` // 0 if catch-up is off
+	StopTimeout time.Duration `json:"stopTimeout"`
+	Overlap     string        `json:"overlap"` // the text of a store.Overlap
+	MaxAttempts int           `json:"maxAttempts"`
+	HistorySize int           `json:"historySize"`
+
+	unknown unknownFields
+}
