@@ -22,10 +22,7 @@ var (
 	finishMethod       = storeMethod[*attempt, store.FinishRequest, store.FinishAnswer]{store.Store.Finish, (*machine).finishAnswered}
 	historyMethod      = storeMethod[*job, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).historyAnswered}
 	verifyFinishMethod = storeMethod[*attempt, store.HistoryRequest, store.HistoryAnswer]{store.Store.History, (*machine).verifyFinishAnswered}
-	jobsMethod         = storeMethod[*jobsQuery, store.JobsRequest, store.JobsAnswer]{func(s store.Store, ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
-		return store.Jobs(ctx, s, q)
-	}, (*machine).jobsAnswered}
-	recallMethod = storeMethod[struct{}, store.UnfinishedRequest, store.UnfinishedAnswer]{store.Store.Unfinished, func(m *machine, now instant, _ struct{}, ans store.UnfinishedAnswer, err error) {
+	recallMethod       = storeMethod[struct{}, store.UnfinishedRequest, store.UnfinishedAnswer]{store.Store.Unfinished, func(m *machine, now instant, _ struct{}, ans store.UnfinishedAnswer, err error) {
 		m.recallAnswered(now, ans, err)
 	}}
 )
