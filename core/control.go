@@ -33,45 +33,6 @@ func (b By) validate() error {
 	return req.Validate()
 }
 
-// RunNow starts a manual run of one of this instance's jobs, on this instance. It returns when the
-// run has started or was refused, and does not wait for the handler. If it is called before Run, it
-// waits for Run. RunNow respects Timing.Overlap: with OverlapSkip it is refused while a run of the
-// job is held, and the error names the holder. It ignores a pause, which stays active. Scheduled
-// slots are not affected.
-//
-// slot is the run's slot in Unix milliseconds, or 0 for the current time. It is the idempotency key
-// of the request: repeating the call with the same slot, on any instance, starts no second run and
-// returns nil. A web page can therefore put the time at which it was rendered into its form. The
-// slot may be as old as Timing.CatchUp or Timing.MaxLate, whichever is longer.
-func (s *Scheduler) RunNow(ctx context.Context, job string, slot int64, by By) error {
-	if err := by.validate(); err != nil {
-		return controlError(job, err)
-	}
-	if slot != 0 && !isSlot(slot) {
-		return controlError(job, fmt.Errorf("%w: slot %d is not a valid time in Unix milliseconds", store.ErrInvalid, slot))
-	}
-	req := &triggerRequest{job: job, slot: slot, by: by.String(), holder: manualHolderName(s.opts.Instance, by), reply: make(chan error, 1)}
-	s.enqueue(inputFunc(func(m *machine, now instant) { m.runNow(now, req) }))
-	select {
-	case err := <-req.reply:
-		if errors.Is(err, ErrUnknownJob) && s.isDeferred(job) {
-			err = refusedf("this instance has not connected to the store yet, so it cannot run jobs")
-		}
-		return controlError(job, err)
-	case <-s.loopDone:
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-req.reply:
-		return controlError(job, err)
-	default:
-	}
-	if ctx.Err() == nil {
-		return controlError(job, ErrStopped)
-	}
-	return controlError(job, fmt.Errorf("%w: %w", errOutcomeUnknown, context.Cause(ctx)))
-}
-
 // Pause pauses a job for the given length, or until it is resumed if length is 0. While the job is
 // paused, no instance starts a scheduled run or takes over a crashed one, but running handlers
 // continue. Slots that become due are skipped and not caught up. The pause is kept in the store, so
