@@ -136,8 +136,8 @@ func (b *Backend) Close(ctx context.Context) error {
 	return errors.Join(b.read.close(), b.write.close(ctx))
 }
 
-// Remove deletes the namespace's jobs, attempts and pauses, but not the file. It implements
-// [storekit.Remover].
+// Remove deletes the namespace's jobs, attempts, pauses and control records, but not the file. It
+// implements [storekit.Remover].
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
@@ -147,6 +147,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 			"DELETE FROM anarchon_attempt WHERE job IN (SELECT id FROM anarchon_job WHERE namespace = ?)",
 			"DELETE FROM anarchon_job WHERE namespace = ?",
 			"DELETE FROM anarchon_pause WHERE namespace = ?",
+			"DELETE FROM anarchon_control WHERE namespace = ?",
 		} {
 			if _, err := b.write.conn.ExecContext(ctx, statement, []byte(b.namespace)); err != nil {
 				return fmt.Errorf("namespace %q was not removed from %s: %w", b.namespace, b.path, err)

@@ -24,25 +24,27 @@ const (
 
 // additions lists, in order, the migrations in sql/ that were added after the first release. They
 // do not change the format number, because older instances can still use a migrated file.
-var additions = []string{"additions", "older_gaps"}
+var additions = []string{"additions", "older_gaps", "control"}
 
 // countAdditions returns the number of additions that have been applied to the file. If the table
 // anarchon_job is missing, its addition counts as applied, and preparing the statements reports the
 // damage.
 func countAdditions(db database) (n int, err error) {
 	err = db.QueryRowContext(context.Background(), `SELECT
-		(SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name = 'anarchon_pause') +
+		(SELECT count(*) FROM sqlite_schema WHERE type = 'table' AND name IN ('anarchon_pause', 'anarchon_control')) +
 		(SELECT count(*) = 0 OR max(name = 'older_gaps') FROM pragma_table_info('anarchon_job'))`).Scan(&n)
 	return n, wrap("read the schema", err)
 }
 
-// adaptQuery rewrites a read query for a file to which only the given number of additions has been
-// applied.
-func adaptQuery(additions int, text string) string {
-	switch additions {
-	case 0:
+// adaptQuery rewrites the named read query for a file to which only the given number of additions
+// has been applied.
+func adaptQuery(additions int, name, text string) string {
+	switch {
+	case additions < 3 && strings.HasPrefix(name, "control_"):
+		return sqlText("without_control", "") + text
+	case additions == 0:
 		return sqlText("without_additions", "") + strings.ReplaceAll(text, " INDEXED BY anarchon_unfinished", "")
-	case 1:
+	case additions == 1:
 		return sqlText("without_older_gaps", "") + text
 	}
 	return text

@@ -25,7 +25,7 @@ type reader struct {
 }
 
 // readStatements names the read queries in sql/. The names_* queries are substituted into jobs.sql.
-var readStatements = []string{"unfinished", "history", "names_page", "names_given", "last_attempt"}
+var readStatements = []string{"unfinished", "history", "names_page", "names_given", "last_attempt", "control_keys", "control_page"}
 
 func (r *reader) open() (err error) {
 	if r.db == nil {
@@ -57,7 +57,7 @@ func (r *reader) statements() (statements, error) {
 		if strings.HasPrefix(name, "names_") {
 			text = strings.Replace(sqlText("jobs", r.now), "$NAMES", text, 1)
 		}
-		return adaptQuery(has, text)
+		return adaptQuery(has, name, text)
 	})
 	if err == nil {
 		r.recalls, r.additionCount = all, has // the old statements may be in use; reader.close releases them

@@ -37,6 +37,7 @@ type state struct {
 var writeStatements = []string{
 	"BEGIN IMMEDIATE", "COMMIT", "job", "unfinished_of_job", "last_attempt", "by_token",
 	"insert_job", "update_job", "insert_attempt", "update_attempt", "trim", "trim_by_token", "save_pause",
+	"insert_control", "update_control", "now",
 }
 
 func newStep(conn *connection, namespace, now string) (p *step, err error) {

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
@@ -44,10 +45,14 @@ func (f file) Clear(ctx context.Context) error {
 		return err
 	}
 	const ours = " IN (SELECT id FROM anarchon_job WHERE namespace = ?)"
-	for _, statement := range []string{
+	statements := []string{
 		"DELETE FROM anarchon_attempt WHERE job" + ours, "DELETE FROM anarchon_job WHERE id" + ours,
 		"DELETE FROM anarchon_pause WHERE namespace = ?",
-	} {
+	}
+	if slices.Contains(tables, "anarchon_control") { // a file of an earlier release lacks the table
+		statements = append(statements, "DELETE FROM anarchon_control WHERE namespace = ?")
+	}
+	for _, statement := range statements {
 		if _, err := f.ExecContext(ctx, statement, []byte(f.namespace)); err != nil {
 			return err
 		}

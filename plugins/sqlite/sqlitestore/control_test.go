@@ -1,0 +1,73 @@
+package sqlitestore
+
+import (
+	"context"
+	"path/filepath"
+	"reflect"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/controltest"
+)
+
+func TestControlMatchesModel(t *testing.T) {
+	for _, encoding := range []string{"UTF-8", "UTF-16le"} {
+		t.Run(encoding, func(t *testing.T) {
+			set := fastSettings(t)
+			mustExec(t, raw(t, set.path), "PRAGMA encoding = '"+encoding+"'; CREATE TABLE service (id INTEGER)")
+			controltest.CompareWithModel(t, open(t, set))
+			set.namespace = "other"
+			controltest.CompareWithModel(t, open(t, set))
+		})
+	}
+}
+
+// TestControlOnEarlierFile checks that a backend with create=false reads no records from a file
+// without the control table, leaves the file unchanged, and notices a later migration.
+func TestControlOnEarlierFile(t *testing.T) {
+	for applied, next := range additions {
+		t.Run("without "+next, func(t *testing.T) {
+			set := firstRelease(t)
+			db := raw(t, set.path)
+			for _, name := range additions[:applied] {
+				mustExec(t, db, sqlText(name, ""))
+			}
+			db.Close()
+			before := contents(t, filepath.Dir(set.path))
+			set.noCreate = true
+			b := newBackend(testEnv(t))
+			if err := b.open(t.Context(), set); err != nil {
+				t.Fatal(err)
+			}
+			controltest.Expect(t, b, "k", 0)
+			if err := b.Close(context.Background()); err != nil {
+				t.Fatal(err)
+			}
+			if after := contents(t, filepath.Dir(set.path)); !reflect.DeepEqual(before, after) {
+				t.Errorf("files changed: %v, now %v", sizes(before), sizes(after))
+			}
+
+			reading := open(t, set)
+			controltest.Expect(t, reading, "k", 0)
+			controltest.Create(t, open(t, set), "k")
+			controltest.Expect(t, reading, "k", 1)
+		})
+	}
+}
+
+func TestRemoveDeletesControlRecords(t *testing.T) {
+	set := fastSettings(t)
+	kept := open(t, set)
+	set.namespace = "other"
+	removed := open(t, set)
+	for _, b := range []store.Controller{kept, removed} {
+		controltest.Create(t, b, "k")
+	}
+	b := newBackend(testEnv(t))
+	defer b.Close(context.Background())
+	if err := b.Remove(t.Context(), config(t, map[string]any{"path": set.path, "namespace": set.namespace})); err != nil {
+		t.Fatal(err)
+	}
+	controltest.Expect(t, kept, "k", 1)
+	controltest.Expect(t, removed, "k", 0)
+}
