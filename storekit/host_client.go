@@ -58,6 +58,7 @@ var (
 	_ store.JobsRecaller = (*Client)(nil)
 	_ store.Batcher      = (*Client)(nil)
 	_ store.Pauser       = (*Client)(nil)
+	_ store.Controller   = (*Client)(nil)
 )
 
 // finishLinger is how long a finish waits for others to join its batch. The delay is harmless

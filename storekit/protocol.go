@@ -46,6 +46,10 @@ const (
 	maxBatch   = 1024     // items of one request
 	maxAnswer  = 8 << 20  // bytes of one page of history; a larger page is read again with a lower limit
 
+	// maxControlKeys is the number of keys in one GetControl request. That many control records
+	// of the maximum size fit in one message.
+	maxControlKeys = 256
+
 	// flowControlWindow is the gRPC flow control window in bytes. It is fixed because gRPC's
 	// automatic tuning sends pings with every call, which slows small calls.
 	flowControlWindow = 4 << 20
@@ -80,4 +84,7 @@ var (
 	rpcPause     = rpc[pb.PauseRequest, pb.PauseResponse]{"pause", pb.StoreService_Pause_FullMethodName, (*server).Pause, true}
 	rpcHealth    = rpc[pb.HealthRequest, pb.HealthResponse]{"health", pb.StoreService_Health_FullMethodName, (*server).Health, false}
 	rpcStop      = rpc[pb.StopRequest, pb.StopResponse]{"stop", pb.StoreService_Stop_FullMethodName, (*server).Stop, true}
+
+	rpcGetControl = rpc[pb.GetControlRequest, pb.GetControlResponse]{"get control", pb.StoreService_GetControl_FullMethodName, (*server).GetControl, false}
+	rpcPutControl = rpc[pb.PutControlRequest, pb.PutControlResponse]{"put control", pb.StoreService_PutControl_FullMethodName, (*server).PutControl, true}
 )

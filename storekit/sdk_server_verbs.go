@@ -152,17 +152,17 @@ func (s *server) recall(ctx context.Context, item *pb.Recall) (*pb.RecallResult,
 	return nil, fmt.Errorf("%w: this plugin can recall only unfinished runs, history and jobs", store.ErrUnsupported)
 }
 
-// servePage runs a recall query. If limit is not nil and the response is too large for one message
+// servePage runs a query. If limit is not nil and the response is too large for one message
 // (10,000 attempts with long errors are 80 MB), it lowers the limit and repeats the query. The
 // caller gets the rest with the next page.
-func servePage[A any](s *server, verb string, invalid error, limit *int, encode func(A) *pb.RecallResult, query func() (A, error)) (*pb.RecallResult, error) {
+func servePage[A any, P proto.Message](s *server, verb string, invalid error, limit *int, encode func(A) P, query func() (A, error)) (none P, _ error) {
 	if invalid != nil {
-		return nil, invalid
+		return none, invalid
 	}
 	for {
 		a, err := callBackend(s, verb, store.ErrNotApplied, query)
 		if err != nil {
-			return nil, err
+			return none, err
 		}
 		result := encode(a)
 		if limit == nil || *limit == 1 || proto.Size(result) <= maxAnswer {

@@ -3874,6 +3874,473 @@ func (x *PauseAnswer) GetNowMs() int64 {
 	return 0
 }
 
+// ControlRecord is a versioned JSON document of a namespace. The store does not
+// interpret it, and deletes it only with the namespace.
+type ControlRecord struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 220 bytes, compared byte by byte.
+	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// JSON text of at most 40 KiB, which the store returns byte for byte.
+	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	// The number of times that the record has been written; 0 if it does not exist.
+	Version       int64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ControlRecord) Reset() {
+	*x = ControlRecord{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ControlRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ControlRecord) ProtoMessage() {}
+
+func (x *ControlRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ControlRecord.ProtoReflect.Descriptor instead.
+func (*ControlRecord) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *ControlRecord) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ControlRecord) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *ControlRecord) GetVersion() int64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+// GetControlRequest requests records by key or, if keys is empty, a page of records by
+// prefix. The answer must reflect every write that completed before the call.
+type GetControlRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The host sends at most 256 keys, so that the answer always fits in one message.
+	Keys []string `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
+	// May be empty; must be empty if keys is not.
+	Prefix string `protobuf:"bytes,2,opt,name=prefix,proto3" json:"prefix,omitempty"`
+	// Maximum number of records in a page, 1 to 1024; ignored with keys. A page may be
+	// shorter even if more follow, and must be if it would not fit in one message.
+	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Empty for the first page; otherwise next from the previous page.
+	Page          []byte `protobuf:"bytes,4,opt,name=page,proto3" json:"page,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetControlRequest) Reset() {
+	*x = GetControlRequest{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetControlRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetControlRequest) ProtoMessage() {}
+
+func (x *GetControlRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetControlRequest.ProtoReflect.Descriptor instead.
+func (*GetControlRequest) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *GetControlRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *GetControlRequest) GetPrefix() string {
+	if x != nil {
+		return x.Prefix
+	}
+	return ""
+}
+
+func (x *GetControlRequest) GetLimit() int32 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *GetControlRequest) GetPage() []byte {
+	if x != nil {
+		return x.Page
+	}
+	return nil
+}
+
+type GetControlResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Result:
+	//
+	//	*GetControlResponse_Answer
+	//	*GetControlResponse_Error
+	Result        isGetControlResponse_Result `protobuf_oneof:"result"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetControlResponse) Reset() {
+	*x = GetControlResponse{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetControlResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetControlResponse) ProtoMessage() {}
+
+func (x *GetControlResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetControlResponse.ProtoReflect.Descriptor instead.
+func (*GetControlResponse) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *GetControlResponse) GetResult() isGetControlResponse_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *GetControlResponse) GetAnswer() *GetControlAnswer {
+	if x != nil {
+		if x, ok := x.Result.(*GetControlResponse_Answer); ok {
+			return x.Answer
+		}
+	}
+	return nil
+}
+
+func (x *GetControlResponse) GetError() *Error {
+	if x != nil {
+		if x, ok := x.Result.(*GetControlResponse_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+type isGetControlResponse_Result interface {
+	isGetControlResponse_Result()
+}
+
+type GetControlResponse_Answer struct {
+	Answer *GetControlAnswer `protobuf:"bytes,1,opt,name=answer,proto3,oneof"`
+}
+
+type GetControlResponse_Error struct {
+	Error *Error `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
+}
+
+func (*GetControlResponse_Answer) isGetControlResponse_Result() {}
+
+func (*GetControlResponse_Error) isGetControlResponse_Result() {}
+
+type GetControlAnswer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The requested records that exist, in any order, without duplicates.
+	Records []*ControlRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	// The token for the next page; empty on the last page and if the request had keys.
+	Next          []byte `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
+	NowMs         int64  `protobuf:"varint,3,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetControlAnswer) Reset() {
+	*x = GetControlAnswer{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetControlAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetControlAnswer) ProtoMessage() {}
+
+func (x *GetControlAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetControlAnswer.ProtoReflect.Descriptor instead.
+func (*GetControlAnswer) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *GetControlAnswer) GetRecords() []*ControlRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *GetControlAnswer) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *GetControlAnswer) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
+// PutControlRequest is a batch of independent writes. A record is written only if its
+// stored version equals its version here, and then has that version plus 1.
+type PutControlRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// 1 to 1024 records with distinct keys, and with at most 2 MiB of values in total.
+	Records       []*ControlRecord `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutControlRequest) Reset() {
+	*x = PutControlRequest{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutControlRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutControlRequest) ProtoMessage() {}
+
+func (x *PutControlRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutControlRequest.ProtoReflect.Descriptor instead.
+func (*PutControlRequest) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *PutControlRequest) GetRecords() []*ControlRecord {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+type PutControlResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Types that are valid to be assigned to Result:
+	//
+	//	*PutControlResponse_Answer
+	//	*PutControlResponse_Error
+	Result        isPutControlResponse_Result `protobuf_oneof:"result"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutControlResponse) Reset() {
+	*x = PutControlResponse{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutControlResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutControlResponse) ProtoMessage() {}
+
+func (x *PutControlResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutControlResponse.ProtoReflect.Descriptor instead.
+func (*PutControlResponse) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *PutControlResponse) GetResult() isPutControlResponse_Result {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
+func (x *PutControlResponse) GetAnswer() *PutControlAnswer {
+	if x != nil {
+		if x, ok := x.Result.(*PutControlResponse_Answer); ok {
+			return x.Answer
+		}
+	}
+	return nil
+}
+
+func (x *PutControlResponse) GetError() *Error {
+	if x != nil {
+		if x, ok := x.Result.(*PutControlResponse_Error); ok {
+			return x.Error
+		}
+	}
+	return nil
+}
+
+type isPutControlResponse_Result interface {
+	isPutControlResponse_Result()
+}
+
+type PutControlResponse_Answer struct {
+	Answer *PutControlAnswer `protobuf:"bytes,1,opt,name=answer,proto3,oneof"`
+}
+
+type PutControlResponse_Error struct {
+	// The class must be UNKNOWN if any record was or may still be written.
+	Error *Error `protobuf:"bytes,2,opt,name=error,proto3,oneof"`
+}
+
+func (*PutControlResponse_Answer) isPutControlResponse_Result() {}
+
+func (*PutControlResponse_Error) isPutControlResponse_Result() {}
+
+type PutControlAnswer struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One entry per record, in request order; false if the stored version differed.
+	Written       []bool `protobuf:"varint,1,rep,packed,name=written,proto3" json:"written,omitempty"`
+	NowMs         int64  `protobuf:"varint,2,opt,name=now_ms,json=nowMs,proto3" json:"now_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutControlAnswer) Reset() {
+	*x = PutControlAnswer{}
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutControlAnswer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutControlAnswer) ProtoMessage() {}
+
+func (x *PutControlAnswer) ProtoReflect() protoreflect.Message {
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutControlAnswer.ProtoReflect.Descriptor instead.
+func (*PutControlAnswer) Descriptor() ([]byte, []int) {
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *PutControlAnswer) GetWritten() []bool {
+	if x != nil {
+		return x.Written
+	}
+	return nil
+}
+
+func (x *PutControlAnswer) GetNowMs() int64 {
+	if x != nil {
+		return x.NowMs
+	}
+	return 0
+}
+
 type HealthRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -3882,7 +4349,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[45]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +4361,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[45]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +4374,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{45}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{52}
 }
 
 type HealthResponse struct {
@@ -3920,7 +4387,7 @@ type HealthResponse struct {
 
 func (x *HealthResponse) Reset() {
 	*x = HealthResponse{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[46]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3932,7 +4399,7 @@ func (x *HealthResponse) String() string {
 func (*HealthResponse) ProtoMessage() {}
 
 func (x *HealthResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[46]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3945,7 +4412,7 @@ func (x *HealthResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthResponse.ProtoReflect.Descriptor instead.
 func (*HealthResponse) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{46}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *HealthResponse) GetReady() bool {
@@ -3965,7 +4432,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[47]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3977,7 +4444,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[47]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3990,7 +4457,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{47}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *StopRequest) GetTimeoutMs() int64 {
@@ -4010,7 +4477,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[48]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4022,7 +4489,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_anarchon_store_v1_store_proto_msgTypes[48]
+	mi := &file_anarchon_store_v1_store_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4035,7 +4502,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{48}
+	return file_anarchon_store_v1_store_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StopResponse) GetError() *Error {
@@ -4293,6 +4760,32 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\x06result\"W\n" +
 	"\vPauseAnswer\x121\n" +
 	"\x05pause\x18\x01 \x01(\v2\x1b.anarchon.store.v1.JobPauseR\x05pause\x12\x15\n" +
+	"\x06now_ms\x18\x02 \x01(\x03R\x05nowMs\"Q\n" +
+	"\rControlRecord\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x18\n" +
+	"\aversion\x18\x03 \x01(\x03R\aversion\"i\n" +
+	"\x11GetControlRequest\x12\x12\n" +
+	"\x04keys\x18\x01 \x03(\tR\x04keys\x12\x16\n" +
+	"\x06prefix\x18\x02 \x01(\tR\x06prefix\x12\x14\n" +
+	"\x05limit\x18\x03 \x01(\x05R\x05limit\x12\x12\n" +
+	"\x04page\x18\x04 \x01(\fR\x04page\"\x8f\x01\n" +
+	"\x12GetControlResponse\x12=\n" +
+	"\x06answer\x18\x01 \x01(\v2#.anarchon.store.v1.GetControlAnswerH\x00R\x06answer\x120\n" +
+	"\x05error\x18\x02 \x01(\v2\x18.anarchon.store.v1.ErrorH\x00R\x05errorB\b\n" +
+	"\x06result\"y\n" +
+	"\x10GetControlAnswer\x12:\n" +
+	"\arecords\x18\x01 \x03(\v2 .anarchon.store.v1.ControlRecordR\arecords\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\fR\x04next\x12\x15\n" +
+	"\x06now_ms\x18\x03 \x01(\x03R\x05nowMs\"O\n" +
+	"\x11PutControlRequest\x12:\n" +
+	"\arecords\x18\x01 \x03(\v2 .anarchon.store.v1.ControlRecordR\arecords\"\x8f\x01\n" +
+	"\x12PutControlResponse\x12=\n" +
+	"\x06answer\x18\x01 \x01(\v2#.anarchon.store.v1.PutControlAnswerH\x00R\x06answer\x120\n" +
+	"\x05error\x18\x02 \x01(\v2\x18.anarchon.store.v1.ErrorH\x00R\x05errorB\b\n" +
+	"\x06result\"C\n" +
+	"\x10PutControlAnswer\x12\x18\n" +
+	"\awritten\x18\x01 \x03(\bR\awritten\x12\x15\n" +
 	"\x06now_ms\x18\x02 \x01(\x03R\x05nowMs\"\x0f\n" +
 	"\rHealthRequest\"&\n" +
 	"\x0eHealthResponse\x12\x14\n" +
@@ -4358,7 +4851,7 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\x0fOUTCOME_SUCCESS\x10\x01\x12\x12\n" +
 	"\x0eOUTCOME_FAILED\x10\x02\x12\x17\n" +
 	"\x13OUTCOME_INTERRUPTED\x10\x03\x12\x14\n" +
-	"\x10OUTCOME_RELEASED\x10\x042\xaa\x06\n" +
+	"\x10OUTCOME_RELEASED\x10\x042\xe0\a\n" +
 	"\fStoreService\x12G\n" +
 	"\x04Info\x12\x1e.anarchon.store.v1.InfoRequest\x1a\x1f.anarchon.store.v1.InfoResponse\x12V\n" +
 	"\tConfigure\x12#.anarchon.store.v1.ConfigureRequest\x1a$.anarchon.store.v1.ConfigureResponse\x12S\n" +
@@ -4367,7 +4860,11 @@ const file_anarchon_store_v1_store_proto_rawDesc = "" +
 	"\tHeartbeat\x12#.anarchon.store.v1.HeartbeatRequest\x1a$.anarchon.store.v1.HeartbeatResponse\x12M\n" +
 	"\x06Finish\x12 .anarchon.store.v1.FinishRequest\x1a!.anarchon.store.v1.FinishResponse\x12M\n" +
 	"\x06Recall\x12 .anarchon.store.v1.RecallRequest\x1a!.anarchon.store.v1.RecallResponse\x12J\n" +
-	"\x05Pause\x12\x1f.anarchon.store.v1.PauseRequest\x1a .anarchon.store.v1.PauseResponse\x12M\n" +
+	"\x05Pause\x12\x1f.anarchon.store.v1.PauseRequest\x1a .anarchon.store.v1.PauseResponse\x12Y\n" +
+	"\n" +
+	"GetControl\x12$.anarchon.store.v1.GetControlRequest\x1a%.anarchon.store.v1.GetControlResponse\x12Y\n" +
+	"\n" +
+	"PutControl\x12$.anarchon.store.v1.PutControlRequest\x1a%.anarchon.store.v1.PutControlResponse\x12M\n" +
 	"\x06Health\x12 .anarchon.store.v1.HealthRequest\x1a!.anarchon.store.v1.HealthResponse\x12G\n" +
 	"\x04Stop\x12\x1e.anarchon.store.v1.StopRequest\x1a\x1f.anarchon.store.v1.StopResponseBCZAgithub.com/anarchon-go/anarchon/storekit/internal/storev1;storev1b\x06proto3"
 
@@ -4384,73 +4881,80 @@ func file_anarchon_store_v1_store_proto_rawDescGZIP() []byte {
 }
 
 var file_anarchon_store_v1_store_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_anarchon_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
+var file_anarchon_store_v1_store_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_anarchon_store_v1_store_proto_goTypes = []any{
-	(ErrorClass)(0),           // 0: anarchon.store.v1.ErrorClass
-	(OptionType)(0),           // 1: anarchon.store.v1.OptionType
-	(Kind)(0),                 // 2: anarchon.store.v1.Kind
-	(Clock)(0),                // 3: anarchon.store.v1.Clock
-	(Reason)(0),               // 4: anarchon.store.v1.Reason
-	(Overlap)(0),              // 5: anarchon.store.v1.Overlap
-	(Verdict)(0),              // 6: anarchon.store.v1.Verdict
-	(Status)(0),               // 7: anarchon.store.v1.Status
-	(Outcome)(0),              // 8: anarchon.store.v1.Outcome
-	(*Error)(nil),             // 9: anarchon.store.v1.Error
-	(*InfoRequest)(nil),       // 10: anarchon.store.v1.InfoRequest
-	(*InfoResponse)(nil),      // 11: anarchon.store.v1.InfoResponse
-	(*Option)(nil),            // 12: anarchon.store.v1.Option
-	(*ConfigureRequest)(nil),  // 13: anarchon.store.v1.ConfigureRequest
-	(*ConfigureResponse)(nil), // 14: anarchon.store.v1.ConfigureResponse
-	(*DescribeRequest)(nil),   // 15: anarchon.store.v1.DescribeRequest
-	(*DescribeResponse)(nil),  // 16: anarchon.store.v1.DescribeResponse
-	(*Description)(nil),       // 17: anarchon.store.v1.Description
-	(*Memory)(nil),            // 18: anarchon.store.v1.Memory
-	(*Setting)(nil),           // 19: anarchon.store.v1.Setting
-	(*ClaimRequest)(nil),      // 20: anarchon.store.v1.ClaimRequest
-	(*ClaimResponse)(nil),     // 21: anarchon.store.v1.ClaimResponse
-	(*Claim)(nil),             // 22: anarchon.store.v1.Claim
-	(*ClaimResult)(nil),       // 23: anarchon.store.v1.ClaimResult
-	(*ClaimAnswer)(nil),       // 24: anarchon.store.v1.ClaimAnswer
-	(*HeartbeatRequest)(nil),  // 25: anarchon.store.v1.HeartbeatRequest
-	(*HeartbeatResponse)(nil), // 26: anarchon.store.v1.HeartbeatResponse
-	(*Heartbeat)(nil),         // 27: anarchon.store.v1.Heartbeat
-	(*HeartbeatResult)(nil),   // 28: anarchon.store.v1.HeartbeatResult
-	(*HeartbeatAnswer)(nil),   // 29: anarchon.store.v1.HeartbeatAnswer
-	(*FinishRequest)(nil),     // 30: anarchon.store.v1.FinishRequest
-	(*FinishResponse)(nil),    // 31: anarchon.store.v1.FinishResponse
-	(*Finish)(nil),            // 32: anarchon.store.v1.Finish
-	(*FinishResult)(nil),      // 33: anarchon.store.v1.FinishResult
-	(*FinishAnswer)(nil),      // 34: anarchon.store.v1.FinishAnswer
-	(*RecallRequest)(nil),     // 35: anarchon.store.v1.RecallRequest
-	(*RecallResponse)(nil),    // 36: anarchon.store.v1.RecallResponse
-	(*Recall)(nil),            // 37: anarchon.store.v1.Recall
-	(*RecallUnfinished)(nil),  // 38: anarchon.store.v1.RecallUnfinished
-	(*RecallHistory)(nil),     // 39: anarchon.store.v1.RecallHistory
-	(*RecallJobs)(nil),        // 40: anarchon.store.v1.RecallJobs
-	(*RecallResult)(nil),      // 41: anarchon.store.v1.RecallResult
-	(*UnfinishedAnswer)(nil),  // 42: anarchon.store.v1.UnfinishedAnswer
-	(*UnfinishedRun)(nil),     // 43: anarchon.store.v1.UnfinishedRun
-	(*HistoryAnswer)(nil),     // 44: anarchon.store.v1.HistoryAnswer
-	(*Attempt)(nil),           // 45: anarchon.store.v1.Attempt
-	(*JobsAnswer)(nil),        // 46: anarchon.store.v1.JobsAnswer
-	(*JobState)(nil),          // 47: anarchon.store.v1.JobState
-	(*JobPause)(nil),          // 48: anarchon.store.v1.JobPause
-	(*PauseRequest)(nil),      // 49: anarchon.store.v1.PauseRequest
-	(*PauseResponse)(nil),     // 50: anarchon.store.v1.PauseResponse
-	(*Pause)(nil),             // 51: anarchon.store.v1.Pause
-	(*PauseResult)(nil),       // 52: anarchon.store.v1.PauseResult
-	(*PauseAnswer)(nil),       // 53: anarchon.store.v1.PauseAnswer
-	(*HealthRequest)(nil),     // 54: anarchon.store.v1.HealthRequest
-	(*HealthResponse)(nil),    // 55: anarchon.store.v1.HealthResponse
-	(*StopRequest)(nil),       // 56: anarchon.store.v1.StopRequest
-	(*StopResponse)(nil),      // 57: anarchon.store.v1.StopResponse
-	nil,                       // 58: anarchon.store.v1.ConfigureRequest.FilesEntry
+	(ErrorClass)(0),            // 0: anarchon.store.v1.ErrorClass
+	(OptionType)(0),            // 1: anarchon.store.v1.OptionType
+	(Kind)(0),                  // 2: anarchon.store.v1.Kind
+	(Clock)(0),                 // 3: anarchon.store.v1.Clock
+	(Reason)(0),                // 4: anarchon.store.v1.Reason
+	(Overlap)(0),               // 5: anarchon.store.v1.Overlap
+	(Verdict)(0),               // 6: anarchon.store.v1.Verdict
+	(Status)(0),                // 7: anarchon.store.v1.Status
+	(Outcome)(0),               // 8: anarchon.store.v1.Outcome
+	(*Error)(nil),              // 9: anarchon.store.v1.Error
+	(*InfoRequest)(nil),        // 10: anarchon.store.v1.InfoRequest
+	(*InfoResponse)(nil),       // 11: anarchon.store.v1.InfoResponse
+	(*Option)(nil),             // 12: anarchon.store.v1.Option
+	(*ConfigureRequest)(nil),   // 13: anarchon.store.v1.ConfigureRequest
+	(*ConfigureResponse)(nil),  // 14: anarchon.store.v1.ConfigureResponse
+	(*DescribeRequest)(nil),    // 15: anarchon.store.v1.DescribeRequest
+	(*DescribeResponse)(nil),   // 16: anarchon.store.v1.DescribeResponse
+	(*Description)(nil),        // 17: anarchon.store.v1.Description
+	(*Memory)(nil),             // 18: anarchon.store.v1.Memory
+	(*Setting)(nil),            // 19: anarchon.store.v1.Setting
+	(*ClaimRequest)(nil),       // 20: anarchon.store.v1.ClaimRequest
+	(*ClaimResponse)(nil),      // 21: anarchon.store.v1.ClaimResponse
+	(*Claim)(nil),              // 22: anarchon.store.v1.Claim
+	(*ClaimResult)(nil),        // 23: anarchon.store.v1.ClaimResult
+	(*ClaimAnswer)(nil),        // 24: anarchon.store.v1.ClaimAnswer
+	(*HeartbeatRequest)(nil),   // 25: anarchon.store.v1.HeartbeatRequest
+	(*HeartbeatResponse)(nil),  // 26: anarchon.store.v1.HeartbeatResponse
+	(*Heartbeat)(nil),          // 27: anarchon.store.v1.Heartbeat
+	(*HeartbeatResult)(nil),    // 28: anarchon.store.v1.HeartbeatResult
+	(*HeartbeatAnswer)(nil),    // 29: anarchon.store.v1.HeartbeatAnswer
+	(*FinishRequest)(nil),      // 30: anarchon.store.v1.FinishRequest
+	(*FinishResponse)(nil),     // 31: anarchon.store.v1.FinishResponse
+	(*Finish)(nil),             // 32: anarchon.store.v1.Finish
+	(*FinishResult)(nil),       // 33: anarchon.store.v1.FinishResult
+	(*FinishAnswer)(nil),       // 34: anarchon.store.v1.FinishAnswer
+	(*RecallRequest)(nil),      // 35: anarchon.store.v1.RecallRequest
+	(*RecallResponse)(nil),     // 36: anarchon.store.v1.RecallResponse
+	(*Recall)(nil),             // 37: anarchon.store.v1.Recall
+	(*RecallUnfinished)(nil),   // 38: anarchon.store.v1.RecallUnfinished
+	(*RecallHistory)(nil),      // 39: anarchon.store.v1.RecallHistory
+	(*RecallJobs)(nil),         // 40: anarchon.store.v1.RecallJobs
+	(*RecallResult)(nil),       // 41: anarchon.store.v1.RecallResult
+	(*UnfinishedAnswer)(nil),   // 42: anarchon.store.v1.UnfinishedAnswer
+	(*UnfinishedRun)(nil),      // 43: anarchon.store.v1.UnfinishedRun
+	(*HistoryAnswer)(nil),      // 44: anarchon.store.v1.HistoryAnswer
+	(*Attempt)(nil),            // 45: anarchon.store.v1.Attempt
+	(*JobsAnswer)(nil),         // 46: anarchon.store.v1.JobsAnswer
+	(*JobState)(nil),           // 47: anarchon.store.v1.JobState
+	(*JobPause)(nil),           // 48: anarchon.store.v1.JobPause
+	(*PauseRequest)(nil),       // 49: anarchon.store.v1.PauseRequest
+	(*PauseResponse)(nil),      // 50: anarchon.store.v1.PauseResponse
+	(*Pause)(nil),              // 51: anarchon.store.v1.Pause
+	(*PauseResult)(nil),        // 52: anarchon.store.v1.PauseResult
+	(*PauseAnswer)(nil),        // 53: anarchon.store.v1.PauseAnswer
+	(*ControlRecord)(nil),      // 54: anarchon.store.v1.ControlRecord
+	(*GetControlRequest)(nil),  // 55: anarchon.store.v1.GetControlRequest
+	(*GetControlResponse)(nil), // 56: anarchon.store.v1.GetControlResponse
+	(*GetControlAnswer)(nil),   // 57: anarchon.store.v1.GetControlAnswer
+	(*PutControlRequest)(nil),  // 58: anarchon.store.v1.PutControlRequest
+	(*PutControlResponse)(nil), // 59: anarchon.store.v1.PutControlResponse
+	(*PutControlAnswer)(nil),   // 60: anarchon.store.v1.PutControlAnswer
+	(*HealthRequest)(nil),      // 61: anarchon.store.v1.HealthRequest
+	(*HealthResponse)(nil),     // 62: anarchon.store.v1.HealthResponse
+	(*StopRequest)(nil),        // 63: anarchon.store.v1.StopRequest
+	(*StopResponse)(nil),       // 64: anarchon.store.v1.StopResponse
+	nil,                        // 65: anarchon.store.v1.ConfigureRequest.FilesEntry
 }
 var file_anarchon_store_v1_store_proto_depIdxs = []int32{
 	0,  // 0: anarchon.store.v1.Error.class:type_name -> anarchon.store.v1.ErrorClass
 	12, // 1: anarchon.store.v1.InfoResponse.options:type_name -> anarchon.store.v1.Option
 	1,  // 2: anarchon.store.v1.Option.type:type_name -> anarchon.store.v1.OptionType
-	58, // 3: anarchon.store.v1.ConfigureRequest.files:type_name -> anarchon.store.v1.ConfigureRequest.FilesEntry
+	65, // 3: anarchon.store.v1.ConfigureRequest.files:type_name -> anarchon.store.v1.ConfigureRequest.FilesEntry
 	9,  // 4: anarchon.store.v1.ConfigureResponse.error:type_name -> anarchon.store.v1.Error
 	17, // 5: anarchon.store.v1.DescribeResponse.description:type_name -> anarchon.store.v1.Description
 	9,  // 6: anarchon.store.v1.DescribeResponse.error:type_name -> anarchon.store.v1.Error
@@ -4497,32 +5001,42 @@ var file_anarchon_store_v1_store_proto_depIdxs = []int32{
 	53, // 47: anarchon.store.v1.PauseResult.answer:type_name -> anarchon.store.v1.PauseAnswer
 	9,  // 48: anarchon.store.v1.PauseResult.error:type_name -> anarchon.store.v1.Error
 	48, // 49: anarchon.store.v1.PauseAnswer.pause:type_name -> anarchon.store.v1.JobPause
-	9,  // 50: anarchon.store.v1.StopResponse.error:type_name -> anarchon.store.v1.Error
-	10, // 51: anarchon.store.v1.StoreService.Info:input_type -> anarchon.store.v1.InfoRequest
-	13, // 52: anarchon.store.v1.StoreService.Configure:input_type -> anarchon.store.v1.ConfigureRequest
-	15, // 53: anarchon.store.v1.StoreService.Describe:input_type -> anarchon.store.v1.DescribeRequest
-	20, // 54: anarchon.store.v1.StoreService.Claim:input_type -> anarchon.store.v1.ClaimRequest
-	25, // 55: anarchon.store.v1.StoreService.Heartbeat:input_type -> anarchon.store.v1.HeartbeatRequest
-	30, // 56: anarchon.store.v1.StoreService.Finish:input_type -> anarchon.store.v1.FinishRequest
-	35, // 57: anarchon.store.v1.StoreService.Recall:input_type -> anarchon.store.v1.RecallRequest
-	49, // 58: anarchon.store.v1.StoreService.Pause:input_type -> anarchon.store.v1.PauseRequest
-	54, // 59: anarchon.store.v1.StoreService.Health:input_type -> anarchon.store.v1.HealthRequest
-	56, // 60: anarchon.store.v1.StoreService.Stop:input_type -> anarchon.store.v1.StopRequest
-	11, // 61: anarchon.store.v1.StoreService.Info:output_type -> anarchon.store.v1.InfoResponse
-	14, // 62: anarchon.store.v1.StoreService.Configure:output_type -> anarchon.store.v1.ConfigureResponse
-	16, // 63: anarchon.store.v1.StoreService.Describe:output_type -> anarchon.store.v1.DescribeResponse
-	21, // 64: anarchon.store.v1.StoreService.Claim:output_type -> anarchon.store.v1.ClaimResponse
-	26, // 65: anarchon.store.v1.StoreService.Heartbeat:output_type -> anarchon.store.v1.HeartbeatResponse
-	31, // 66: anarchon.store.v1.StoreService.Finish:output_type -> anarchon.store.v1.FinishResponse
-	36, // 67: anarchon.store.v1.StoreService.Recall:output_type -> anarchon.store.v1.RecallResponse
-	50, // 68: anarchon.store.v1.StoreService.Pause:output_type -> anarchon.store.v1.PauseResponse
-	55, // 69: anarchon.store.v1.StoreService.Health:output_type -> anarchon.store.v1.HealthResponse
-	57, // 70: anarchon.store.v1.StoreService.Stop:output_type -> anarchon.store.v1.StopResponse
-	61, // [61:71] is the sub-list for method output_type
-	51, // [51:61] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	57, // 50: anarchon.store.v1.GetControlResponse.answer:type_name -> anarchon.store.v1.GetControlAnswer
+	9,  // 51: anarchon.store.v1.GetControlResponse.error:type_name -> anarchon.store.v1.Error
+	54, // 52: anarchon.store.v1.GetControlAnswer.records:type_name -> anarchon.store.v1.ControlRecord
+	54, // 53: anarchon.store.v1.PutControlRequest.records:type_name -> anarchon.store.v1.ControlRecord
+	60, // 54: anarchon.store.v1.PutControlResponse.answer:type_name -> anarchon.store.v1.PutControlAnswer
+	9,  // 55: anarchon.store.v1.PutControlResponse.error:type_name -> anarchon.store.v1.Error
+	9,  // 56: anarchon.store.v1.StopResponse.error:type_name -> anarchon.store.v1.Error
+	10, // 57: anarchon.store.v1.StoreService.Info:input_type -> anarchon.store.v1.InfoRequest
+	13, // 58: anarchon.store.v1.StoreService.Configure:input_type -> anarchon.store.v1.ConfigureRequest
+	15, // 59: anarchon.store.v1.StoreService.Describe:input_type -> anarchon.store.v1.DescribeRequest
+	20, // 60: anarchon.store.v1.StoreService.Claim:input_type -> anarchon.store.v1.ClaimRequest
+	25, // 61: anarchon.store.v1.StoreService.Heartbeat:input_type -> anarchon.store.v1.HeartbeatRequest
+	30, // 62: anarchon.store.v1.StoreService.Finish:input_type -> anarchon.store.v1.FinishRequest
+	35, // 63: anarchon.store.v1.StoreService.Recall:input_type -> anarchon.store.v1.RecallRequest
+	49, // 64: anarchon.store.v1.StoreService.Pause:input_type -> anarchon.store.v1.PauseRequest
+	55, // 65: anarchon.store.v1.StoreService.GetControl:input_type -> anarchon.store.v1.GetControlRequest
+	58, // 66: anarchon.store.v1.StoreService.PutControl:input_type -> anarchon.store.v1.PutControlRequest
+	61, // 67: anarchon.store.v1.StoreService.Health:input_type -> anarchon.store.v1.HealthRequest
+	63, // 68: anarchon.store.v1.StoreService.Stop:input_type -> anarchon.store.v1.StopRequest
+	11, // 69: anarchon.store.v1.StoreService.Info:output_type -> anarchon.store.v1.InfoResponse
+	14, // 70: anarchon.store.v1.StoreService.Configure:output_type -> anarchon.store.v1.ConfigureResponse
+	16, // 71: anarchon.store.v1.StoreService.Describe:output_type -> anarchon.store.v1.DescribeResponse
+	21, // 72: anarchon.store.v1.StoreService.Claim:output_type -> anarchon.store.v1.ClaimResponse
+	26, // 73: anarchon.store.v1.StoreService.Heartbeat:output_type -> anarchon.store.v1.HeartbeatResponse
+	31, // 74: anarchon.store.v1.StoreService.Finish:output_type -> anarchon.store.v1.FinishResponse
+	36, // 75: anarchon.store.v1.StoreService.Recall:output_type -> anarchon.store.v1.RecallResponse
+	50, // 76: anarchon.store.v1.StoreService.Pause:output_type -> anarchon.store.v1.PauseResponse
+	56, // 77: anarchon.store.v1.StoreService.GetControl:output_type -> anarchon.store.v1.GetControlResponse
+	59, // 78: anarchon.store.v1.StoreService.PutControl:output_type -> anarchon.store.v1.PutControlResponse
+	62, // 79: anarchon.store.v1.StoreService.Health:output_type -> anarchon.store.v1.HealthResponse
+	64, // 80: anarchon.store.v1.StoreService.Stop:output_type -> anarchon.store.v1.StopResponse
+	69, // [69:81] is the sub-list for method output_type
+	57, // [57:69] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_anarchon_store_v1_store_proto_init() }
@@ -4562,13 +5076,21 @@ func file_anarchon_store_v1_store_proto_init() {
 		(*PauseResult_Answer)(nil),
 		(*PauseResult_Error)(nil),
 	}
+	file_anarchon_store_v1_store_proto_msgTypes[47].OneofWrappers = []any{
+		(*GetControlResponse_Answer)(nil),
+		(*GetControlResponse_Error)(nil),
+	}
+	file_anarchon_store_v1_store_proto_msgTypes[50].OneofWrappers = []any{
+		(*PutControlResponse_Answer)(nil),
+		(*PutControlResponse_Error)(nil),
+	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_anarchon_store_v1_store_proto_rawDesc), len(file_anarchon_store_v1_store_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   50,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

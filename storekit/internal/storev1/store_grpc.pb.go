@@ -43,16 +43,18 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	StoreService_Info_FullMethodName      = "/anarchon.store.v1.StoreService/Info"
-	StoreService_Configure_FullMethodName = "/anarchon.store.v1.StoreService/Configure"
-	StoreService_Describe_FullMethodName  = "/anarchon.store.v1.StoreService/Describe"
-	StoreService_Claim_FullMethodName     = "/anarchon.store.v1.StoreService/Claim"
-	StoreService_Heartbeat_FullMethodName = "/anarchon.store.v1.StoreService/Heartbeat"
-	StoreService_Finish_FullMethodName    = "/anarchon.store.v1.StoreService/Finish"
-	StoreService_Recall_FullMethodName    = "/anarchon.store.v1.StoreService/Recall"
-	StoreService_Pause_FullMethodName     = "/anarchon.store.v1.StoreService/Pause"
-	StoreService_Health_FullMethodName    = "/anarchon.store.v1.StoreService/Health"
-	StoreService_Stop_FullMethodName      = "/anarchon.store.v1.StoreService/Stop"
+	StoreService_Info_FullMethodName       = "/anarchon.store.v1.StoreService/Info"
+	StoreService_Configure_FullMethodName  = "/anarchon.store.v1.StoreService/Configure"
+	StoreService_Describe_FullMethodName   = "/anarchon.store.v1.StoreService/Describe"
+	StoreService_Claim_FullMethodName      = "/anarchon.store.v1.StoreService/Claim"
+	StoreService_Heartbeat_FullMethodName  = "/anarchon.store.v1.StoreService/Heartbeat"
+	StoreService_Finish_FullMethodName     = "/anarchon.store.v1.StoreService/Finish"
+	StoreService_Recall_FullMethodName     = "/anarchon.store.v1.StoreService/Recall"
+	StoreService_Pause_FullMethodName      = "/anarchon.store.v1.StoreService/Pause"
+	StoreService_GetControl_FullMethodName = "/anarchon.store.v1.StoreService/GetControl"
+	StoreService_PutControl_FullMethodName = "/anarchon.store.v1.StoreService/PutControl"
+	StoreService_Health_FullMethodName     = "/anarchon.store.v1.StoreService/Health"
+	StoreService_Stop_FullMethodName       = "/anarchon.store.v1.StoreService/Stop"
 )
 
 // StoreServiceClient is the client API for StoreService service.
@@ -79,6 +81,11 @@ type StoreServiceClient interface {
 	Recall(ctx context.Context, in *RecallRequest, opts ...grpc.CallOption) (*RecallResponse, error)
 	// Pause pauses or resumes jobs. It is optional, and only for lease backends.
 	Pause(ctx context.Context, in *PauseRequest, opts ...grpc.CallOption) (*PauseResponse, error)
+	// GetControl reads control records. It changes nothing. GetControl and PutControl are
+	// optional, and only for lease backends. Each call succeeds or fails as a whole.
+	GetControl(ctx context.Context, in *GetControlRequest, opts ...grpc.CallOption) (*GetControlResponse, error)
+	// PutControl writes control records by compare-and-set.
+	PutControl(ctx context.Context, in *PutControlRequest, opts ...grpc.CallOption) (*PutControlResponse, error)
 	// Health must respond immediately if the plugin is still serving calls. It must not
 	// contact the store, because an unavailable store is no reason to restart the plugin.
 	Health(ctx context.Context, in *HealthRequest, opts ...grpc.CallOption) (*HealthResponse, error)
@@ -175,6 +182,26 @@ func (c *storeServiceClient) Pause(ctx context.Context, in *PauseRequest, opts .
 	return out, nil
 }
 
+func (c *storeServiceClient) GetControl(ctx context.Context, in *GetControlRequest, opts ...grpc.CallOption) (*GetControlResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetControlResponse)
+	err := c.cc.Invoke(ctx, StoreService_GetControl_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *storeServiceClient) PutControl(ctx context.Context, in *PutControlRequest, opts ...grpc.CallOption) (*PutControlResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PutControlResponse)
+	err := c.cc.Invoke(ctx, StoreService_PutControl_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *storeServiceClient) Health(ctx context.Context, in *HealthRequest, opts ...grpc.CallOption) (*HealthResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(HealthResponse)
@@ -219,6 +246,11 @@ type StoreServiceServer interface {
 	Recall(context.Context, *RecallRequest) (*RecallResponse, error)
 	// Pause pauses or resumes jobs. It is optional, and only for lease backends.
 	Pause(context.Context, *PauseRequest) (*PauseResponse, error)
+	// GetControl reads control records. It changes nothing. GetControl and PutControl are
+	// optional, and only for lease backends. Each call succeeds or fails as a whole.
+	GetControl(context.Context, *GetControlRequest) (*GetControlResponse, error)
+	// PutControl writes control records by compare-and-set.
+	PutControl(context.Context, *PutControlRequest) (*PutControlResponse, error)
 	// Health must respond immediately if the plugin is still serving calls. It must not
 	// contact the store, because an unavailable store is no reason to restart the plugin.
 	Health(context.Context, *HealthRequest) (*HealthResponse, error)
@@ -258,6 +290,12 @@ func (UnimplementedStoreServiceServer) Recall(context.Context, *RecallRequest) (
 }
 func (UnimplementedStoreServiceServer) Pause(context.Context, *PauseRequest) (*PauseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Pause not implemented")
+}
+func (UnimplementedStoreServiceServer) GetControl(context.Context, *GetControlRequest) (*GetControlResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetControl not implemented")
+}
+func (UnimplementedStoreServiceServer) PutControl(context.Context, *PutControlRequest) (*PutControlResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutControl not implemented")
 }
 func (UnimplementedStoreServiceServer) Health(context.Context, *HealthRequest) (*HealthResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Health not implemented")
@@ -430,6 +468,42 @@ func _StoreService_Pause_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _StoreService_GetControl_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetControlRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StoreServiceServer).GetControl(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StoreService_GetControl_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StoreServiceServer).GetControl(ctx, req.(*GetControlRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _StoreService_PutControl_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PutControlRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(StoreServiceServer).PutControl(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: StoreService_PutControl_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(StoreServiceServer).PutControl(ctx, req.(*PutControlRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _StoreService_Health_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(HealthRequest)
 	if err := dec(in); err != nil {
@@ -504,6 +578,14 @@ var StoreService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Pause",
 			Handler:    _StoreService_Pause_Handler,
+		},
+		{
+			MethodName: "GetControl",
+			Handler:    _StoreService_GetControl_Handler,
+		},
+		{
+			MethodName: "PutControl",
+			Handler:    _StoreService_PutControl_Handler,
 		},
 		{
 			MethodName: "Health",

@@ -1,0 +1,49 @@
+package storekit
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
+)
+
+// GetControl implements [store.Controller]. It returns [store.ErrUnsupported] if the plugin does not
+// keep control records. If the records might not fit in one message, it makes several calls, and Now
+// is that of the first response. A page may be shorter than Limit even if more records follow, so
+// check Next.
+func (c *Client) GetControl(ctx context.Context, req store.GetControlRequest) (all store.GetControlAnswer, _ error) {
+	if err := req.Validate(); err != nil {
+		return all, c.annotate(rpcGetControl.verb, err)
+	}
+	if len(req.Keys) <= maxControlKeys {
+		return c.getControl(ctx, req)
+	}
+	ctx, cancel := c.withCallTimeout(ctx) // one deadline for all parts
+	defer cancel()
+	for keys := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(req.Keys))), maxControlKeys) {
+		a, err := c.getControl(ctx, store.GetControlRequest{Keys: keys})
+		if err != nil {
+			return store.GetControlAnswer{}, err
+		}
+		all.Records, all.Now = append(all.Records, a.Records...), cmp.Or(all.Now, a.Now)
+	}
+	return all, nil
+}
+
+// getControl sends one valid request and checks its response.
+func (c *Client) getControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
+	resp, err := rpcGetControl.callUnbatched(ctx, c, nil, wire.GetControl(req))
+	decode := func(p *pb.GetControlAnswer) (store.GetControlAnswer, error) { return wire.ToGetControlAnswer(req, p) }
+	return singleResult(decodeResults(c, rpcGetControl.verb, 1, []*pb.GetControlResponse{resp}, err, (*pb.GetControlResponse).GetAnswer, decode))
+}
+
+// PutControl implements [store.Controller]. It returns [store.ErrUnsupported] if the plugin does not
+// keep control records.
+func (c *Client) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
+	resp, err := rpcPutControl.callUnbatched(ctx, c, req.Validate(), wire.PutControl(req))
+	decode := func(p *pb.PutControlAnswer) (store.PutControlAnswer, error) { return wire.ToPutControlAnswer(req, p) }
+	return singleResult(decodeResults(c, rpcPutControl.verb, 1, []*pb.PutControlResponse{resp}, err, (*pb.PutControlResponse).GetAnswer, decode))
+}

@@ -1,0 +1,39 @@
+package storekit
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
+)
+
+func (s *server) GetControl(ctx context.Context, req *pb.GetControlRequest) (*pb.GetControlResponse, error) {
+	ctx, leave, notReady := s.beginCall(ctx)
+	defer leave()
+	r, invalid := wire.ToGetControl(req)
+	limit := &r.Limit
+	if len(r.Keys) > 0 { // the response for up to maxControlKeys keys always fits in one message
+		limit = nil
+	}
+	resp, err := servePage(s, "GetControl", cmp.Or(notReady, invalid), limit, wire.GetControlAnswer, func() (store.GetControlAnswer, error) {
+		return store.GetControl(ctx, s.backend, r)
+	})
+	if err != nil {
+		resp = &pb.GetControlResponse{Result: &pb.GetControlResponse_Error{Error: wire.Error(err)}}
+	}
+	return resp, nil
+}
+
+func (s *server) PutControl(ctx context.Context, req *pb.PutControlRequest) (*pb.PutControlResponse, error) {
+	ctx, leave, notReady := s.beginCall(ctx)
+	defer leave()
+	r, invalid := wire.ToPutControl(req)
+	if err := cmp.Or(notReady, invalid); err != nil {
+		return wire.PutControlResponse(store.PutControlAnswer{}, err), nil
+	}
+	return wire.PutControlResponse(callBackend(s, "PutControl", store.ErrUnknown, func() (store.PutControlAnswer, error) {
+		return store.PutControl(ctx, s.backend, r)
+	})), nil
+}
