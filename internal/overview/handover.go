@@ -1,11 +1,15 @@
 package overview
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // OlderSlot is the error for a manual run that must wait for an older slot of the job, because the
@@ -20,6 +24,47 @@ func (e *OlderSlot) Error() string {
 		return "a scheduled slot of the job is due and must run first; try again in a moment"
 	}
 	return "an earlier run of the job is waiting for a takeover and must run first"
+}
+
+// ClaimDenied is the error for a hand-over whose claim the store did not grant.
+type ClaimDenied struct{ Answer store.ClaimAnswer }
+
+func (e *ClaimDenied) Error() string {
+	switch a := &e.Answer; {
+	case a.Paused: // plugins of version 0.1 do not support manual runs
+		return fmt.Sprintf("the job is %s, and this version of the plugin cannot trigger a paused job; resume the job first", a.Holder)
+	case a.Verdict == store.VerdictOverlap:
+		return fmt.Sprintf("the job is already running on %s, with %s of its lease left", a.Holder, store.FormatDuration(a.Left.Round(time.Second)))
+	}
+	return fmt.Sprintf("the store's verdict is %v; send a new request", e.Answer.Verdict)
+}
+
+// triggerByHandOver is [Trigger] for a job whose instances may not serve requests.
+func triggerByHandOver(ctx context.Context, op control.Operator, req TriggerRequest, state store.JobState, now int64) (Triggered, error) {
+	if req.Rerun != 0 {
+		return Triggered{}, refusal{ErrCannotRerun}
+	}
+	const maxInstance = 200 // bytes of ClaimRequest.Instance
+	by := op.String()
+	claim := state.ByHand(req.Job, cmp.Or(req.ID, now), 0, strings.ToValidUTF8(by[:min(len(by), maxInstance)], ""))
+	claim.MaxLate = cmp.Or(req.MaxAge, claim.MaxLate)
+	ans, err := HandOver(ctx, op.Store, claim)
+	repeated := req.ID != 0 && (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished)
+	switch _, older := errors.AsType[*OlderSlot](err); {
+	case older:
+		return Triggered{}, refusal{err}
+	case err != nil && ans.Verdict == store.VerdictWon:
+		return Triggered{}, fmt.Errorf("%w: the run was granted, but releasing it failed, so an instance takes it over when its lease expires: %v", store.ErrUnknown, err)
+	case err != nil:
+		return Triggered{}, err
+	case ans.Paused, ans.Verdict != store.VerdictWon && !repeated:
+		return Triggered{}, refusal{&ClaimDenied{ans}}
+	}
+	return Triggered{
+		Request:    control.Request{Job: req.Job, ID: claim.Slot, Slot: claim.Slot, Who: op.Who, Why: op.Why},
+		HandedOver: true,
+		Timeout:    cmp.Or(req.Expiry, max(time.Minute, claim.Lease+store.LateTolerance)),
+	}, nil
 }
 
 // HandOver hands a manual run over to the instances that have the job; see [store.HandOver]. It

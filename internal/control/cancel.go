@@ -1,0 +1,253 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	// DefaultAckTimeout is how long [Operator.Cancel] waits for an acknowledgement by default.
+	DefaultAckTimeout = 20 * time.Second
+
+	ackPollInterval = 250 * time.Millisecond
+	// lastPollTimeout bounds the check for acknowledgements after the caller's context has ended.
+	lastPollTimeout = time.Second
+	// ackSize is the space that is reserved in the namespace record for each acknowledgement.
+	ackSize = 256
+)
+
+// ErrUnacknowledged means that the caller's context ended while a stored cancellation was waiting
+// for its acknowledgement. It matches [store.ErrUnknown].
+var ErrUnacknowledged = fmt.Errorf("%w: the cancellation is stored, but no instance has acknowledged it yet; check whether the run has ended, or repeat the request", store.ErrUnknown)
+
+// Fallback is the reason why a run was finished in the store without its holder's cooperation. The
+// job is then free while the handler may still be running. The text completes "because".
+type Fallback string
+
+const (
+	NoLease           Fallback = "no instance holds the run"
+	NoRecords         Fallback = "the store keeps no control records"
+	NoDefinition      Fallback = "no instance has registered the job"
+	NoSpace           Fallback = "too many cancellations are pending"
+	NoAcknowledgement Fallback = "no instance acknowledged the cancellation in time"
+)
+
+// CancelResult is the result of cancelling one run.
+type CancelResult struct {
+	Run store.UnfinishedRun // as it was last seen
+	// Stopped is true if an instance has cancelled the handler or the run was finished directly. It
+	// is false if the run ended in another way or, with a Fallback, was taken over.
+	Stopped        bool
+	AcknowledgedBy string   // the instance that has cancelled the handler; empty with a Fallback
+	Fallback       Fallback // empty unless the run was finished directly
+	Err            error
+}
+
+func (r *CancelResult) pending() bool { return r.Err == ErrUnacknowledged }
+
+// Cancel asks the holder of a run to cancel the handler, and waits for the acknowledgement. The
+// holder keeps the job until the handler returns. For each [Fallback] reason, Cancel instead
+// finishes the run as interrupted, which a holder notices at its next heartbeat.
+func (o Operator) Cancel(ctx context.Context, run store.UnfinishedRun) (CancelResult, error) {
+	res := o.CancelRuns(ctx, []store.UnfinishedRun{run})[0]
+	return res, res.Err
+}
+
+// CancelRuns is like [Operator.Cancel] for several runs, and waits for all of them together. It
+// returns one result per run, in the same order.
+func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []CancelResult {
+	results := make([]CancelResult, len(runs))
+	var held []*CancelResult
+	invalid := o.Validate()
+	for i, run := range runs {
+		results[i] = CancelResult{Run: run, Err: invalid}
+		if invalid == nil && isHeld(run) {
+			held = append(held, &results[i])
+		} else if invalid == nil {
+			results[i].Fallback = NoLease
+		}
+	}
+	if err := o.storeCancellations(ctx, held); err != nil {
+		for _, r := range held {
+			if r.Fallback, r.Err = "", err; errors.Is(err, store.ErrUnsupported) {
+				r.Fallback, r.Err = NoRecords, nil
+			}
+		}
+	}
+	// Runs without a stored cancellation must not wait for the acknowledgements of the others.
+	held = slices.DeleteFunc(held, func(r *CancelResult) bool { return !r.pending() })
+	for i := range results { // in sequence, because ending a released run claims its job
+		o.finishDirectly(ctx, &results[i])
+	}
+	o.awaitAcknowledgements(ctx, held)
+	forEach(len(held), func(i int) {
+		r := held[i]
+		if o.finishDirectly(ctx, r); r.Err != nil && !store.IsUnknown(r.Err) {
+			r.Err = fmt.Errorf("%w: %v", ErrUnacknowledged, r.Err) // %v, because the cancellation remains stored
+		}
+	})
+	return results
+}
+
+func isHeld(run store.UnfinishedRun) bool { return run.Open && run.Left > 0 }
+
+// finishDirectly finishes the run in the store if r has a Fallback.
+func (o Operator) finishDirectly(ctx context.Context, r *CancelResult) {
+	if r.Fallback != "" {
+		r.Stopped, r.Err = store.EndRun(ctx, o.Store, r.Run, o.Who, store.StoppedBy+o.String())
+	}
+}
+
+// storeCancellations stores a cancellation for each run and marks its result as pending, or sets
+// its Fallback. It also drops the cancellations of runs that have ended.
+func (o Operator) storeCancellations(ctx context.Context, results []*CancelResult) error {
+	if len(results) == 0 {
+		return nil
+	}
+	snapshot, err := Read(ctx, o.Store, jobsOf(results)...)
+	if err != nil {
+		return err
+	}
+	ended, err := o.endedCancellations(ctx, snapshot.Namespace.Value.Cancellations)
+	if err != nil {
+		return err
+	}
+	_, err = o.updateNamespace(ctx, func(n *Namespace, now int64) error {
+		n.Cancellations = slices.DeleteFunc(n.Cancellations, func(c Cancellation) bool { return ended.Cancellation(c.Job, c.Slot) != nil })
+		for _, r := range results {
+			r.Fallback, r.Err = "", nil
+			switch {
+			case snapshot.Jobs[r.Run.Job].Value.Definition == nil:
+				r.Fallback = NoDefinition
+			case !n.addCancellation(Cancellation{Job: r.Run.Job, Slot: r.Run.Slot, Who: o.Who, Why: o.Why, At: now}):
+				r.Fallback = NoSpace
+			default:
+				r.Err = ErrUnacknowledged
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// endedCancellations returns a record with those of the cancellations whose runs have ended.
+func (o Operator) endedCancellations(ctx context.Context, all []Cancellation) (ended Namespace, err error) {
+	if len(all) == 0 {
+		return ended, nil
+	}
+	var jobs []string
+	for _, c := range all {
+		jobs = append(jobs, c.Job)
+	}
+	ans, err := o.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: distinct(jobs)})
+	ended.Cancellations = slices.DeleteFunc(all, func(c Cancellation) bool { return findRun(ans.Runs, c.Job, c.Slot) != nil })
+	return ended, err
+}
+
+// addCancellation adds c, unless the run already has a cancellation. It returns false if the record
+// would have too little space left for the updates that instances make.
+func (n *Namespace) addCancellation(c Cancellation) bool {
+	if n.Cancellation(c.Job, c.Slot) != nil {
+		return true
+	}
+	next := n.Clone()
+	next.Cancellations = append(next.Cancellations, c)
+	if next.Prune(c.At) != nil || encodedSize(next)+ackSize*len(next.Cancellations) > store.MaxControlValue {
+		return false
+	}
+	*n = next
+	return true
+}
+
+// awaitAcknowledgements polls until no result is pending or ctx ends. After the timeout, it gives
+// the pending results a Fallback.
+func (o Operator) awaitAcknowledgements(ctx context.Context, results []*CancelResult) {
+	deadline := time.Now().Add(cmp.Or(o.AckTimeout, DefaultAckTimeout))
+	pending := slices.Clone(results)
+	for len(pending) > 0 && time.Now().Before(deadline) {
+		if !sleep(ctx, min(ackPollInterval, time.Until(deadline))) {
+			// The caller may be the cancelled handler itself, whose instance is about to acknowledge.
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastPollTimeout)
+			sleep(last, ackPollInterval)
+			o.pollAcknowledgements(last, pending)
+			cancel()
+			return
+		}
+		// A poll that hangs must not postpone the fallback for long.
+		poll, cancel := context.WithDeadline(ctx, deadline.Add(lastPollTimeout))
+		o.pollAcknowledgements(poll, pending)
+		cancel()
+		pending = slices.DeleteFunc(pending, func(r *CancelResult) bool { return !r.pending() })
+	}
+	for _, r := range pending {
+		r.Fallback, r.Err = NoAcknowledgement, nil
+	}
+}
+
+// pollAcknowledgements updates pending results from the store. A failed read leaves them pending.
+func (o Operator) pollAcknowledgements(ctx context.Context, pending []*CancelResult) {
+	// Read the runs first, so that a run that is acknowledged and ends between the two reads does
+	// not appear to have ended by itself.
+	unfinished, err := o.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: jobsOf(pending)})
+	if err != nil {
+		return
+	}
+	snapshot, err := Read(ctx, o.Store)
+	if err != nil {
+		return
+	}
+	for _, r := range pending {
+		run := findRun(unfinished.Runs, r.Run.Job, r.Run.Slot)
+		if run != nil {
+			r.Run = *run
+		}
+		switch c := snapshot.Namespace.Value.Cancellation(r.Run.Job, r.Run.Slot); {
+		case run != nil && !isHeld(*run):
+			r.Fallback, r.Err = NoLease, nil
+		case c != nil && c.AcknowledgedBy != "":
+			r.Stopped, r.AcknowledgedBy, r.Err = true, c.AcknowledgedBy, nil
+		case run == nil:
+			o.resolveEndedRun(ctx, r)
+		}
+	}
+}
+
+// resolveEndedRun uses the history to decide whether a run that ended without an acknowledgement
+// was stopped. A handler can return before its instance has written the acknowledgement.
+func (o Operator) resolveEndedRun(ctx context.Context, r *CancelResult) {
+	ans, err := o.Store.History(ctx, store.HistoryRequest{Job: r.Run.Job, Limit: 100})
+	if ignoreUnsupported(err) != nil {
+		return
+	}
+	r.Err = nil
+	last := find(ans.Attempts, func(a store.Attempt) bool { return a.Slot == r.Run.Slot })
+	if last != nil && last.Status == store.StatusInterrupted && strings.HasPrefix(last.Error, store.StoppedBy) {
+		r.Stopped, r.AcknowledgedBy = true, last.Instance
+	}
+}
+
+func findRun(runs []store.UnfinishedRun, job string, slot int64) *store.UnfinishedRun {
+	return find(runs, func(r store.UnfinishedRun) bool { return r.Job == job && r.Slot == slot })
+}
+
+func jobsOf(results []*CancelResult) []string {
+	var jobs []string
+	for _, r := range results {
+		jobs = append(jobs, r.Run.Job)
+	}
+	return distinct(jobs)
+}
+
+// encodedSize returns the size of a record, or of a part of one, in the store.
+func encodedSize(v any) int {
+	data, _ := json.Marshal(v) // see Versioned.Encode
+	return len(data)
+}

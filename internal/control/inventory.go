@@ -1,0 +1,89 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Inventory holds what a store knows about jobs: their state and their control records.
+type Inventory struct {
+	States  map[string]store.JobState // of the jobs that were granted a run or paused
+	Records Snapshot                  // zero if the store keeps no control records
+	Now     int64                     // the store's time
+}
+
+// ReadInventory reads the named jobs, or all jobs. The error matches [store.ErrUnsupported] if the
+// store cannot report the state of jobs. If the store cannot list control records, the inventory of
+// all jobs lacks the jobs that have only a definition.
+func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventory, error) {
+	states, now, err := readStates(ctx, s, jobs)
+	if err != nil {
+		return Inventory{}, err
+	}
+	inv := Inventory{States: states, Now: now}
+	if len(jobs) == 0 {
+		if inv.Records, err = ReadAll(ctx, s); !errors.Is(err, store.ErrUnsupported) {
+			return inv, err
+		}
+		jobs = slices.Collect(maps.Keys(states))
+	}
+	inv.Records, err = Read(ctx, s, jobs...)
+	return inv, ignoreUnsupported(err)
+}
+
+// readStates returns the state of the named jobs, or of all jobs, and the store's time.
+func readStates(ctx context.Context, s store.Store, jobs []string) (states map[string]store.JobState, now int64, err error) {
+	batches := [][]string{nil}
+	if len(jobs) > 0 {
+		batches = slices.Collect(slices.Chunk(jobs, 1000))
+	}
+	states = map[string]store.JobState{}
+	for _, batch := range batches {
+		ans, err := store.AllJobs(ctx, s, batch...)
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, state := range ans.Jobs {
+			states[state.Job] = state
+		}
+		now = ans.Now
+	}
+	return states, now, nil
+}
+
+// Definition returns the definition of a job, or nil.
+func (inv *Inventory) Definition(job string) *Definition {
+	return inv.Records.Jobs[job].Value.Definition
+}
+
+// Has reports whether the job was ever registered, granted a run or paused, even if it has been
+// forgotten since.
+func (inv *Inventory) Has(job string) bool {
+	_, ok := inv.States[job]
+	return ok || inv.Definition(job) != nil
+}
+
+// Names returns the sorted names of the jobs that have not been forgotten.
+func (inv *Inventory) Names() []string {
+	names := slices.AppendSeq(slices.Collect(maps.Keys(inv.States)), maps.Keys(inv.Records.Jobs))
+	return slices.DeleteFunc(distinct(names), func(job string) bool {
+		state, record := inv.States[job], inv.Records.Jobs[job].Value
+		return !inv.Has(job) || record.Hidden(&state)
+	})
+}
+
+// Pause returns the job's own pause if it is active, or else the namespace pause as it applies to
+// the job. active is false if neither pause is active.
+func (inv *Inventory) Pause(job string) (p store.Pause, active bool) {
+	if p = inv.States[job].Pause; !p.Stands(inv.Now) {
+		p = inv.Records.Namespace.Value.Pause.For(job)
+	}
+	return p, p.Stands(inv.Now)
+}
+
+// distinct returns a sorted copy of names without duplicates.
+func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }

@@ -1,0 +1,206 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// PauseAllOptions configures [Operator.PauseAll].
+type PauseAllOptions struct {
+	// NoWait makes PauseAll return as soon as the pause is stored, without waiting for [PauseDelay].
+	NoWait bool
+	// NoMarks omits the pause of each known job, which only instances without support for control
+	// records need. It has no effect if the store keeps no control records.
+	NoMarks bool
+	// Jobs names jobs to mark in addition to those that the store knows.
+	Jobs []string
+}
+
+// AllResult describes what [Operator.PauseAll] or [Operator.ResumeAll] has changed. It is also
+// valid together with a [PartialError].
+type AllResult struct {
+	// Namespace is true if the namespace is now paused, or if its pause was ended. After PauseAll,
+	// false means that the store keeps no control records, so that only Jobs are paused.
+	Namespace bool
+	Pause     store.Pause // the namespace pause, if Namespace is true
+	Jobs      []JobPause  // the jobs whose marks were set or ended, sorted by name
+	Kept      []string    // the jobs that were paused individually and stay so, sorted
+
+	// The remaining fields are set by PauseAll if Namespace is true.
+
+	// AlreadyPaused is true if an active pause that lasts longer than the requested one was kept.
+	AlreadyPaused bool
+	// EffectiveAt is the store's time from which no instance starts a scheduled run. Marked jobs
+	// are paused immediately.
+	EffectiveAt int64
+	// Effective is true if PauseAll has waited until EffectiveAt.
+	Effective bool
+}
+
+// PauseAll pauses the namespace for length, or until it is resumed if length is 0. It extends an
+// active namespace pause and revokes its exemptions, but never shortens it.
+//
+// PauseAll also marks each known job with a pause of its own (see [store.ForAll]), unless the job
+// was paused individually. It then waits until every instance has seen the namespace pause, unless
+// the pause ends before that. If ctx ends during the wait, the error is nil and Effective is false,
+// because the pause is stored and takes effect regardless.
+func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts PauseAllOptions) (AllResult, error) {
+	if err := errors.Join(checkNames(opts.Jobs), o.ValidatePause(length)); err != nil {
+		return AllResult{}, err
+	}
+	// Read first, so that nothing is changed if the jobs must be marked and cannot be listed.
+	inv, listErr := ReadInventory(ctx, o.Store)
+	if listErr != nil && !(opts.NoMarks && errors.Is(listErr, store.ErrUnsupported)) {
+		return AllResult{}, listErr
+	}
+	res, err := o.pauseNamespace(ctx, length)
+	if ignoreUnsupported(err) != nil {
+		return AllResult{}, err
+	}
+	written := time.Now()
+	mark := store.PauseRequest{Until: res.Pause.Until, By: res.Pause.By, Why: res.Pause.Why}
+	if !res.Namespace {
+		if listErr != nil {
+			return AllResult{}, listErr
+		}
+		mark = store.PauseRequest{Until: pauseUntil(inv.Now, length), By: o.Who + store.ForAll, Why: o.Why}
+	}
+	var jobs []string
+	jobs, res.Kept = jobsToMark(&inv, opts.Jobs, mark.Until)
+	if !opts.NoMarks || !res.Namespace {
+		if err = o.keepEndedPauses(ctx, jobs, inv.States, inv.Now); err == nil {
+			res.Jobs, err = o.setPauses(ctx, jobs, mark)
+		}
+	}
+	if err != nil {
+		return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
+	}
+	if res.Namespace && !opts.NoWait && res.EffectiveAt < res.Pause.Until {
+		res.Effective = sleep(ctx, PauseDelay-time.Since(written))
+	}
+	return res, nil
+}
+
+func (o Operator) pauseNamespace(ctx context.Context, length time.Duration) (AllResult, error) {
+	res := AllResult{Namespace: true}
+	var until int64
+	now, err := o.updateNamespace(ctx, func(n *Namespace, now int64) error {
+		if until == 0 { // a repeated attempt must not move the end
+			until = pauseUntil(now, length)
+		}
+		n.pause(now, until, o.Who+store.ForAll, o.Why)
+		res.Pause, res.AlreadyPaused = n.Pause.whole(), n.Pause.Until > until
+		return nil
+	})
+	if err != nil {
+		return AllResult{}, err
+	}
+	res.EffectiveAt = now + PauseDelay.Milliseconds()
+	return res, nil
+}
+
+// jobsToMark returns the jobs that need a mark that lasts until the given time, and the jobs that
+// were paused individually. A mark would replace such a pause, and ResumeAll would then end it.
+func jobsToMark(inv *Inventory, extra []string, until int64) (jobs, kept []string) {
+	// Include forgotten jobs, because an instance that does not register jobs may still have them.
+	for _, job := range distinct(slices.Concat(inv.Names(), slices.Collect(maps.Keys(inv.States)), extra)) {
+		switch p := inv.States[job].Pause; {
+		case p.Stands(inv.Now) && !p.IsForAll():
+			kept = append(kept, job)
+		case !p.Stands(inv.Now) || p.Until < until:
+			jobs = append(jobs, job)
+		}
+	}
+	return jobs, kept
+}
+
+// ResumeAll ends the namespace pause and the marks that [Operator.PauseAll] has set. Jobs that were
+// paused individually stay paused.
+func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
+	if err := o.Validate(); err != nil {
+		return AllResult{}, err
+	}
+	var res AllResult
+	_, err := o.updateNamespace(ctx, func(n *Namespace, now int64) error {
+		if n.resume(now, o.Who) {
+			res = AllResult{Namespace: true, Pause: n.Pause.whole()}
+		}
+		return nil
+	})
+	if ignoreUnsupported(err) != nil {
+		return AllResult{}, err
+	}
+	hasRecords := err == nil
+	if !hasRecords {
+		res = AllResult{}
+	}
+	states, now, err := readStates(ctx, o.Store, nil)
+	if hasRecords && errors.Is(err, store.ErrUnsupported) {
+		return res, nil // PauseAll sets no marks in a store that cannot list jobs
+	}
+	var jobs []string
+	for _, job := range slices.Sorted(maps.Keys(states)) {
+		if p := states[job].Pause; p.Stands(now) && p.IsForAll() {
+			jobs = append(jobs, job)
+		} else if p.Stands(now) {
+			res.Kept = append(res.Kept, job)
+		}
+	}
+	if err == nil {
+		res.Jobs, err = o.setPauses(ctx, jobs, store.PauseRequest{By: o.Who, Why: o.Why})
+	}
+	return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
+}
+
+// whole returns the pause as it applies to the jobs that are not exempt.
+func (p NamespacePause) whole() store.Pause { return p.For("") }
+
+// pause starts a namespace pause or extends the active one, and revokes all exemptions. by ends
+// with [store.ForAll].
+func (n *Namespace) pause(now, until int64, by, why string) {
+	switch p := &n.Pause; {
+	case !p.whole().Stands(now):
+		n.Pauses = n.Pauses.With(Span{p.From, p.Until})
+		*p = NamespacePause{From: min(now, until), Until: until, By: by, Why: why}
+	case until > p.Until:
+		p.Until, p.By, p.Why = until, by, why
+	}
+	n.Pause.Exempt = nil
+}
+
+// resume ends the active namespace pause as a store ends the pause of a job, and reports whether
+// there was one.
+func (n *Namespace) resume(now int64, by string) bool {
+	p := &n.Pause
+	if !p.whole().Stands(now) {
+		return false
+	}
+	p.From, p.Until, p.By, p.Why = min(p.From, now), now, "", p.whole().String()+"; ended by "+by
+	return true
+}
+
+// maxExemptSize bounds the bytes that exemptions take, so that requests and cancellations still fit
+// in the namespace record.
+const maxExemptSize = store.MaxControlValue / 2
+
+// exempt exempts jobs from the pause from now on. An earlier exemption keeps its time.
+func (p *NamespacePause) exempt(jobs []string, now int64) error {
+	if p.Exempt == nil {
+		p.Exempt = map[string]int64{}
+	}
+	for _, job := range jobs {
+		if _, ok := p.Exempt[job]; !ok {
+			p.Exempt[job] = now
+		}
+	}
+	if size := encodedSize(p.Exempt); size > maxExemptSize {
+		return fmt.Errorf("%w: %d jobs would be exempt from the pause of all jobs, which takes %d bytes, and the limit is %d; pause the other jobs by name, and then resume all jobs", store.ErrInvalid, len(p.Exempt), size, maxExemptSize)
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+const (
+	maxWrites        = 30 // attempts of one update, most of which lose against other writers
+	maxUnknownWrites = 5  // attempts of one update whose outcome is unknown
+
+	// updateBatch is the number of records that fit in one write, whatever their size.
+	updateBatch = store.MaxControlPut / store.MaxControlValue
+)
+
+var errContended = fmt.Errorf("%w: other writers changed the control record during each of %d attempts; try again", store.ErrNotApplied, maxWrites)
+
+// notApplied adds the class [store.ErrNotApplied] to an error without changing its text.
+type notApplied struct{ error }
+
+func (e notApplied) Unwrap() []error { return []error{e.error, store.ErrNotApplied} }
+
+// editFunc returns the write that changes a stored record, given the store's time. It returns the
+// record itself if there is nothing to change. It must recognize the effect of its own earlier
+// write, because it is called again after a write whose outcome is unknown.
+type editFunc func(stored store.ControlRecord, now int64) (store.ControlRecord, error)
+
+// update applies edit to at most updateBatch records with compare-and-set writes. It returns the
+// number of records that are known to be up to date, and the store's time at the last call.
+func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (done int, now int64, err error) {
+	pending := keys
+	var unknown []error // of the writes that may have taken effect
+	for try := 1; ; try++ {
+		var writes []store.ControlRecord
+		if writes, now, err = prepareWrites(ctx, s, pending, edit); err != nil {
+			break
+		}
+		if len(writes) == 0 {
+			return len(keys), now, nil
+		}
+		var ans store.PutControlAnswer
+		ans, err = store.PutControl(ctx, s, store.PutControlRequest{Records: writes})
+		if err == nil && len(ans.Written) != len(writes) {
+			err = fmt.Errorf("the plugin returned %d results for %d control records; report this bug to the plugin's author", len(ans.Written), len(writes))
+		}
+		pending = nil
+		for i, w := range writes {
+			if err != nil || !ans.Written[i] {
+				pending = append(pending, w.Key)
+			}
+		}
+		if len(pending) == 0 {
+			return len(keys), ans.Now, nil
+		}
+		if store.IsUnknown(err) {
+			unknown = append(unknown, err)
+		} else if err != nil {
+			break
+		} else {
+			err = errContended
+		}
+		if try == maxWrites || len(unknown) == maxUnknownWrites || !sleep(ctx, rand.N(time.Duration(try)*20*time.Millisecond)) {
+			break
+		}
+	}
+	if len(unknown) > 0 && !store.IsUnknown(err) {
+		// Use %v for err, because its class does not apply to the earlier write.
+		err = fmt.Errorf("%w; the next attempt failed: %v", unknown[0], err)
+	}
+	return len(keys) - len(pending), now, err
+}
+
+// prepareWrites reads the records and returns the writes for those that edit changes.
+func prepareWrites(ctx context.Context, s store.Store, keys []string, edit editFunc) (writes []store.ControlRecord, now int64, err error) {
+	ans, err := store.GetControl(ctx, s, store.GetControlRequest{Keys: keys})
+	if err != nil {
+		return nil, 0, err
+	}
+	for _, key := range keys {
+		stored := store.ControlRecord{Key: key}
+		if r := find(ans.Records, func(r store.ControlRecord) bool { return r.Key == key }); r != nil {
+			stored = *r
+		}
+		write, err := edit(stored, ans.Now)
+		if err != nil {
+			return nil, ans.Now, err
+		}
+		if write != stored {
+			writes = append(writes, write)
+		}
+	}
+	return writes, ans.Now, nil
+}
+
+// editRecord returns the write for the changes that change makes to v, or stored if it makes none.
+func editRecord[R Record](stored store.ControlRecord, v Versioned[R], change func(*R) error) (store.ControlRecord, error) {
+	before := v.Encode(stored.Key)
+	if err := change(&v.Value); err != nil {
+		return stored, err
+	}
+	if after := v.Encode(stored.Key); after != before {
+		return after, nil
+	}
+	return stored, nil
+}
+
+// updateNamespace applies change to the namespace record and returns the store's time afterwards.
+// change must be idempotent; see [editFunc].
+func (o Operator) updateNamespace(ctx context.Context, change func(n *Namespace, now int64) error) (int64, error) {
+	_, now, err := update(ctx, o.Store, []string{NamespaceKey}, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
+		v, err := Decode[Namespace](stored)
+		if err != nil {
+			return stored, notApplied{err}
+		}
+		return editRecord(stored, v, func(n *Namespace) error { return change(n, now) })
+	})
+	if o.NamespaceChanged != nil && (err == nil || store.IsUnknown(err)) {
+		o.NamespaceChanged()
+	}
+	return now, err
+}
+
+// updateJobs applies change to the records of distinct jobs, and returns how many are up to date.
+func (o Operator) updateJobs(ctx context.Context, jobs []string, change func(job string, record *Job, now int64)) (done int, err error) {
+	for batch := range slices.Chunk(jobs, updateBatch) {
+		keys := make([]string, len(batch))
+		for i, job := range batch {
+			keys[i] = JobKey(job)
+		}
+		n, _, err := update(ctx, o.Store, keys, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
+			v, _ := Decode[Job](stored) // a damaged record is replaced; see Snapshot.Jobs
+			return editRecord(stored, v, func(record *Job) error {
+				change(stored.Key[len(jobPrefix):], record, now)
+				return nil
+			})
+		})
+		if done += n; err != nil {
+			return done, err
+		}
+	}
+	return done, nil
+}
+
+// ignoreUnsupported returns nil if err matches [store.ErrUnsupported], and otherwise err.
+func ignoreUnsupported(err error) error {
+	if errors.Is(err, store.ErrUnsupported) {
+		return nil
+	}
+	return err
+}
+
+// sleep waits for d. It returns false if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

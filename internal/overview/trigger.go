@@ -1,0 +1,104 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// TriggerRequest describes a manual run that any instance with the job may start.
+type TriggerRequest struct {
+	Job string
+	// ID is the time at which the request was made, in Unix milliseconds, or 0 for the store's
+	// current time. Repeating a request with the same ID starts no second run.
+	ID     int64
+	Rerun  int64         // a past slot for the handler to see; 0 for the time of the run
+	Expiry time.Duration // how long the run may wait for an instance; 0 for the default
+	MaxAge time.Duration // how old ID may be if the run is handed over; 0 for one minute
+}
+
+// Triggered is a manual run that was requested and may not have started yet.
+type Triggered struct {
+	// Request is the request as it is stored. If the request was a repeat, it may already be closed.
+	// After a hand-over, it is not stored and has only Job, ID, Slot, Who and Why.
+	Request control.Request
+	// HandedOver is true if the run was claimed and released for an instance to take over.
+	HandedOver bool
+	Timeout    time.Duration // how long [Triggered.Await] waits
+}
+
+// ErrCannotRerun is the error for a re-run of a job whose instances may not serve requests.
+var ErrCannotRerun = errors.New("a slot can be run again only if the store keeps control records and an instance has registered the job; update the plugin and the instances, or trigger the job without a slot")
+
+// refusal adds [core.ErrRefused] and [store.ErrNotApplied] to an error without changing its text.
+type refusal struct{ error }
+
+func (e refusal) Unwrap() []error { return []error{e.error, core.ErrRefused, store.ErrNotApplied} }
+
+// Trigger requests a manual run and returns without waiting for it. If the store keeps no control
+// records or the job has no definition, Trigger hands the run over instead; see [HandOver]. It does
+// not check that the job exists.
+//
+// If the job's state does not allow the run, the error matches [core.ErrRefused]. It may then also
+// be an [OlderSlot] or a [ClaimDenied], or match [ErrCannotRerun] or [control.ErrRequestOpen].
+func Trigger(ctx context.Context, op control.Operator, req TriggerRequest) (Triggered, error) {
+	if err := errors.Join(store.CheckName("job", req.Job), op.Validate()); err != nil {
+		return Triggered{}, err
+	}
+	records, err := control.Read(ctx, op.Store, req.Job)
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
+		return Triggered{}, err
+	}
+	definition := records.Jobs[req.Job].Value.Definition
+	if definition == nil {
+		state, now, err := State(ctx, op.Store, req.Job)
+		if err != nil {
+			return Triggered{}, err
+		}
+		return triggerByHandOver(ctx, op, req, state, now)
+	}
+	if err := checkRerun(ctx, op.Store, req, definition.Schedule, records.Now); err != nil {
+		return Triggered{}, err
+	}
+	expiry := cmp.Or(req.Expiry, control.DefaultExpiry)
+	stored, err := op.Submit(ctx, control.Request{Job: req.Job, ID: req.ID, Rerun: req.Rerun, Expires: records.Now + expiry.Milliseconds()})
+	if errors.Is(err, control.ErrRequestOpen) || errors.Is(err, control.ErrRequestTooOld) || errors.Is(err, control.ErrRecordFull) {
+		err = refusal{err}
+	}
+	return Triggered{Request: stored, Timeout: expiry}, err
+}
+
+// checkRerun checks that the slot to run again is in the past, and belongs to the job's schedule or
+// is in the job's history. It accepts any past slot if it cannot compute the schedule.
+func checkRerun(ctx context.Context, s store.Store, req TriggerRequest, scheduleText string, now int64) error {
+	invalid := &store.InvalidError{Field: "slot", Value: utcText(req.Rerun), Rule: "between 1970 and the store's time, " + utcText(now)}
+	schedule := Schedule(scheduleText)
+	switch {
+	case req.Rerun < 0 || req.Rerun > now:
+		return invalid
+	case req.Rerun == 0 || schedule == nil:
+		return nil
+	}
+	previous := schedule.Prev(store.Time(req.Rerun))
+	if previous.UnixMilli() == req.Rerun {
+		return nil
+	}
+	attempts, err := History(ctx, s, req.Job, store.MaxHistory)
+	if err != nil || slices.ContainsFunc(attempts, func(a store.Attempt) bool { return a.Slot == req.Rerun }) {
+		return err
+	}
+	invalid.Rule = fmt.Sprintf("a slot of the job's history or of its schedule %q", scheduleText)
+	if !previous.IsZero() {
+		invalid.Rule += ", such as " + utcText(previous.UnixMilli())
+	}
+	return invalid
+}
+
+func utcText(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }

@@ -1,0 +1,152 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/wait"
+)
+
+const (
+	triggerPollInterval = 500 * time.Millisecond
+	// withdrawTimeout bounds the withdrawal of a request, which must also work after an interrupt.
+	withdrawTimeout = 15 * time.Second
+)
+
+// StartedRun is a manual run that an instance has started.
+type StartedRun struct {
+	Slot     int64
+	Attempt  int
+	Instance string // empty if the store no longer knows the instance
+}
+
+// Await waits until an instance has started the run. It calls onWaiting whenever instances report a
+// new reason for the delay. After t.Timeout, Await withdraws the request or closes the run. If ctx
+// ends, it withdraws the request, but leaves a run that was handed over. The error matches
+// core.ErrRefused if the run is known not to start.
+func (t Triggered) Await(ctx context.Context, op control.Operator, onWaiting func(reason string)) (StartedRun, error) {
+	if t.HandedOver {
+		return t.awaitTakeover(ctx, op)
+	}
+	r, reported := t.Request, ""
+	for end := time.Now().Add(t.Timeout); r.Outcome == ""; {
+		if r.Slot == 0 && r.WaitingFor != "" && r.WaitingFor != reported {
+			reported = r.WaitingFor
+			onWaiting(reported)
+		}
+		if !time.Now().Before(end) || wait.For(ctx, min(triggerPollInterval, time.Until(end))) != nil {
+			return t.withdraw(ctx, op)
+		}
+		// A failed read is repeated, because the request remains stored during an outage.
+		if records, err := control.Read(ctx, op.Store); err == nil {
+			stored := records.Namespace.Value.Request(r.Job, r.ID)
+			if stored == nil {
+				return StartedRun{}, errRequestDropped
+			}
+			r = *stored
+		}
+	}
+	return t.outcome(ctx, op.Store, r)
+}
+
+var errRequestDropped = fmt.Errorf("%w: the store no longer has the request; check the job's history", store.ErrUnknown)
+
+// withdraw withdraws the request after a timeout or an interrupt, and reports what became of it.
+func (t Triggered) withdraw(ctx context.Context, op control.Operator) (StartedRun, error) {
+	interrupted := ctx.Err() != nil
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+	defer cancel()
+	r, err := op.Withdraw(ctx, t.Request.Job, t.Request.ID)
+	switch {
+	case errors.Is(err, control.ErrNoRequest):
+		return StartedRun{}, errRequestDropped
+	case err != nil:
+		return StartedRun{}, fmt.Errorf("%w: withdrawing the request failed, so the run may still start until %s: %v", store.ErrUnknown, utcText(t.Request.Expires), err)
+	case r.Outcome == control.Withdrawn && !interrupted:
+		r.Outcome = control.Expired // reported as the timeout that it was
+	}
+	return t.outcome(ctx, op.Store, r)
+}
+
+// outcome returns the result of a request that is closed or bound.
+func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request) (StartedRun, error) {
+	switch r.Outcome {
+	case control.Started:
+		run := StartedRun{Slot: r.Slot, Attempt: 1, Instance: r.Instance}
+		if run.Instance == "" {
+			attempts, _ := History(ctx, s, r.Job, 100) // the run has started, whether or not this fails
+			for _, a := range attempts {
+				if a.Slot == r.Slot {
+					run.Instance, _, _ = strings.Cut(a.Instance, store.AskedBy)
+				}
+			}
+		}
+		return run, nil
+	case control.Expired:
+		advice := "check that an instance with the job is running, is up to date and has free capacity"
+		if r.WaitingFor != "" {
+			advice = "it was still waiting: " + r.WaitingFor
+		}
+		return StartedRun{}, refusal{fmt.Errorf("no instance started the run within %s, so the request was withdrawn; %s", store.FormatDuration(t.Timeout), advice)}
+	case control.Withdrawn:
+		return StartedRun{}, refusal{errors.New("the request was withdrawn before the run started")}
+	case control.Refused:
+		return StartedRun{}, refusal{fmt.Errorf("an instance refused the request: %s", cmp.Or(r.WaitingFor, "it gave no reason"))}
+	case "":
+		return StartedRun{}, fmt.Errorf("%w: an instance has accepted the request, so it cannot be withdrawn and the run may still start; check the job's history", store.ErrUnknown)
+	}
+	return StartedRun{}, fmt.Errorf("%w: the request was closed as %q, so the run may or may not have started; check the job's history", store.ErrUnknown, r.Outcome)
+}
+
+// awaitTakeover waits until an instance has taken over a run that was handed over.
+func (t Triggered) awaitTakeover(ctx context.Context, op control.Operator) (StartedRun, error) {
+	run := store.UnfinishedRun{Job: t.Request.Job, Slot: t.Request.Slot, Attempt: 1}
+	for end := time.Now().Add(t.Timeout); ; {
+		latest, err := latestAttempt(ctx, op.Store, run)
+		switch {
+		case ctx.Err() != nil:
+			return StartedRun{}, errors.New("no instance has taken the run yet, but one still may; to end it: anarchon close")
+		case err == nil && latest.Attempt > run.Attempt:
+			return StartedRun{Slot: run.Slot, Attempt: latest.Attempt, Instance: latest.Holder}, nil
+		case err == nil && latest.Attempt == 0:
+			return StartedRun{}, refusal{errors.New("the run was closed before an instance took it, either manually or because a newer slot of the job ran")}
+		case time.Now().After(end):
+			if _, err := store.EndRun(ctx, op.Store, run, op.Who, store.ClosedBy+op.Who+": no instance took it"); err != nil {
+				return StartedRun{}, fmt.Errorf("no instance took the run, and closing it failed: %v", err)
+			}
+			return StartedRun{}, refusal{fmt.Errorf("no instance took the run within %s, so it was closed; check that an instance with the job is running and has free capacity", store.FormatDuration(t.Timeout))}
+		}
+		_ = wait.For(ctx, triggerPollInterval) // the next iteration handles cancellation
+	}
+}
+
+// latestAttempt returns the current attempt of run if the run is unfinished. Otherwise it searches
+// the history for an attempt that took over from run.Attempt, and returns the zero value if there
+// is none.
+func latestAttempt(ctx context.Context, s store.Store, run store.UnfinishedRun) (store.UnfinishedRun, error) {
+	unfinished, err := Unfinished(ctx, s, run.Job)
+	if err != nil {
+		return run, err
+	}
+	for _, r := range unfinished {
+		if r.Slot == run.Slot {
+			return r, nil
+		}
+	}
+	attempts, err := History(ctx, s, run.Job, 100)
+	if err != nil {
+		return run, err
+	}
+	for _, a := range attempts {
+		if a.Slot == run.Slot && a.Attempt > run.Attempt && !strings.HasPrefix(a.Error, store.ClosedBy) {
+			return store.UnfinishedRun{Job: run.Job, Slot: a.Slot, Attempt: a.Attempt, Holder: a.Instance}, nil
+		}
+	}
+	return store.UnfinishedRun{}, nil
+}
