@@ -12,7 +12,7 @@ import (
 // Counts is the number of answers of each kind. The kinds of claim answers are the
 // verdicts, "finished STATUS", "won again", "paused" and "invalid claim". The other
 // kinds are "renewed BOOL", "recorded BOOL", "jobs", "next page", "invalid page" and
-// "full history". A test may count kinds of its own.
+// "full history", and those of [ControlAnswers]. A test may count kinds of its own.
 type Counts map[string]int
 
 // LeaseAnswers returns the kinds of answers that every lease store gives, followed by more.

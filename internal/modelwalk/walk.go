@@ -39,6 +39,7 @@ type Namespace struct {
 	OldInstance Backend
 
 	grants     []grant               // in the order in which they were won
+	versions   map[string]int64      // of the control records that were written, by key
 	unfinished []store.UnfinishedRun // as last recalled, so a token may be stale
 }
 
@@ -57,7 +58,7 @@ type Clock struct {
 // Walk is one random sequence of requests. The constructors set defaults, which a
 // test may change before [Walk.Run] and between calls to it.
 type Walk struct {
-	// Rand is the source of all random choices.
+	// Rand is the source of the random choices, except those for control records.
 	Rand *rand.Rand
 	// Counts records the kinds of answers that the backend gave.
 	Counts Counts
@@ -97,12 +98,13 @@ type Walk struct {
 	// Verify, if not nil, checks the stored data at the end of a Run that found no difference.
 	Verify func()
 
-	t          testing.TB
-	seed       uint64
-	step       int
-	clock      Clock
-	requests   generator
-	references []*reference // The first is the correct model.
+	t           testing.TB
+	seed        uint64
+	step        int
+	clock       Clock
+	requests    generator
+	controlRand *rand.Rand   // see takeControlStep
+	references  []*reference // The first is the correct model.
 }
 
 // Mix holds the relative frequencies of the kinds of steps. Zero disables a kind.
@@ -157,7 +159,7 @@ func NewClockless(t testing.TB, p Params, options model.Options) *Walk {
 func newWalk(t testing.TB, p Params, options model.Options) *Walk {
 	w := &Walk{
 		Rand: rand.New(rand.NewPCG(p.Seed, 7)), Counts: Counts{}, Jobs: DefaultJobs,
-		MaxClaimBatch: 8, MaxUpdateBatch: 6, t: t, seed: p.Seed,
+		MaxClaimBatch: 8, MaxUpdateBatch: 6, t: t, seed: p.Seed, controlRand: rand.New(rand.NewPCG(p.Seed, 8)),
 	}
 	for _, options.Fault = range append([]model.Fault{model.NoFault}, p.faults...) {
 		w.references = append(w.references, &reference{fault: options.Fault, store: model.New(options), tokens: newTokenMap()})
@@ -167,7 +169,7 @@ func newWalk(t testing.TB, p Params, options model.Options) *Walk {
 
 // AddNamespace adds a namespace that the given backends serve.
 func (w *Walk) AddNamespace(name string, instances ...Backend) {
-	w.Namespaces = append(w.Namespaces, &Namespace{Name: name, Instances: instances})
+	w.Namespaces = append(w.Namespaces, &Namespace{Name: name, Instances: instances, versions: map[string]int64{}})
 }
 
 // Run takes the given number of steps. It stops at the first difference between the
@@ -175,6 +177,7 @@ func (w *Walk) AddNamespace(name string, instances ...Backend) {
 func (w *Walk) Run(steps int) error {
 	for ; steps > 0 && w.difference() == nil; steps-- {
 		w.takeStep()
+		w.takeControlStep()
 		w.step++
 	}
 	if w.Verify != nil && w.difference() == nil {
