@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -34,6 +35,8 @@ type Backend struct {
 	names       jobNames
 	description store.Description
 
+	warnedControl, warnedListControl sync.Once // see controlUnsupported
+
 	seedTimeout time.Duration // see seedWarnings
 }
 
@@ -43,6 +46,7 @@ var (
 	_ storekit.HeartbeatBatcher = (*Backend)(nil)
 	_ storekit.Remover          = (*Backend)(nil)
 	_ store.JobsRecaller        = (*Backend)(nil)
+	_ store.Controller          = (*Backend)(nil)
 	_ store.Pauser              = (*Backend)(nil)
 	_ storekit.FinishBatcher    = (*Backend)(nil)
 )

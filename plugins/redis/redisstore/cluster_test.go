@@ -84,6 +84,11 @@ func TestCluster(t *testing.T) {
 		if err != nil || len(u.Runs) != 50 {
 			t.Errorf("recall lists %d runs, %v; want 50", len(u.Runs), err)
 		}
+		mustPutRecords(t, b, 0, "a", "{b}")
+		wantVersion(t, b, "{b}", 1)
+		if keys := listKeys(t, b, store.GetControlRequest{Limit: 10}); len(keys) != 2 {
+			t.Errorf("the control records are %q; want 2", keys)
+		}
 		_, owner := c.owner(t, b.keys.meta())
 		used[owner] = true
 		for i, client := range c.clients {

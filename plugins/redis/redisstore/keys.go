@@ -16,6 +16,7 @@ import (
 //	anarchon:{default}:open              lease: hash, claim id of each unfinished run -> job
 //	anarchon:{default}:job:reports       hash: state of a job
 //	anarchon:{default}:history:reports   lease: sorted set of ended runs
+//	anarchon:{default}:control:KEY       lease: hash, version and value of a control record
 //	anarchon:{default}:runs:reports      claim-only: hash of runs
 //	anarchon:{default}:order:reports     claim-only: list or stream of slots
 type keyspace string
@@ -29,6 +30,10 @@ func newKeyspace(namespace string) keyspace {
 
 func (k keyspace) meta() string { return string(k) + "meta" }
 func (k keyspace) open() string { return string(k) + "open" }
+
+// control returns the key of a control record. Escaping preserves prefixes, and leaves no glob
+// characters.
+func (k keyspace) control(key string) string { return string(k) + "control:" + escape(key, plainInKey) }
 
 // leaseKeys returns the keys of a job in the order that lua/lease_state.lua expects. job must be
 // escaped.

@@ -18,7 +18,7 @@ type walkVariant struct {
 }
 
 var walkVariants = []walkVariant{
-	{strategyLease, nil, nil, modelwalk.LeaseAnswers(wonBelowNewer)},
+	{strategyLease, nil, nil, modelwalk.LeaseAnswers(append(modelwalk.ControlAnswers(), wonBelowNewer)...)},
 	{strategyScript, options{"window": "1m", "historySize": 3}, &store.Memory{Window: time.Minute, Runs: 3}, takenAnswers},
 	{strategyScript, options{"window": "24h", "historySize": 1000}, &store.Memory{Window: 24 * time.Hour, Runs: 1000}, takenAnswers},
 	{strategyIDMP, options{"duration": "24h", "maxSize": 10000}, &store.Memory{Forever: true}, takenAnswers},

@@ -11,8 +11,8 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// replicaWaiter implements the option waitReplicas: after a batch of claims it sends WAIT to find
-// out how many replicas have the batch.
+// replicaWaiter implements the option waitReplicas: after a batch of claims or control records it
+// sends WAIT to find out how many replicas have the batch.
 //
 // WAIT does not make Redis strongly consistent. A grant that reached too few replicas remains
 // valid, because a write that revoked it could be lost just as well. The backend only logs a
@@ -22,7 +22,12 @@ type replicaWaiter struct {
 	timeout  time.Duration
 	log      *slog.Logger
 
-	short    atomic.Int64 // number of batches that reached too few replicas
+	claims, control shortfalls
+}
+
+// shortfalls tracks the batches of one kind that reached too few replicas.
+type shortfalls struct {
+	batches  atomic.Int64
 	reported atomic.Int64 // time of the last warning, in Unix milliseconds
 }
 
@@ -51,18 +56,36 @@ func (c *replicaWaiter) report(wait *redis.IntCmd, results []store.Result[store.
 			grants++
 		}
 	}
+	if grants == 0 {
+		return
+	}
+	if attrs, due := c.recordShortfall(wait, &c.claims); due {
+		c.log.Warn("granted claims reached fewer replicas than waitReplicas; a failover now could lose them and run their slots again", append(attrs, "grants", grants)...)
+	}
+}
+
+// reportControl is like report for a batch in which control records were written.
+func (c *replicaWaiter) reportControl(wait *redis.IntCmd) {
+	if attrs, due := c.recordShortfall(wait, &c.control); due {
+		c.log.Warn("control records reached fewer replicas than waitReplicas; a failover now could lose a pause, a trigger request or a cancellation", attrs...)
+	}
+}
+
+// recordShortfall counts the batch in s if WAIT failed or counted too few replicas. If a warning is
+// due, it returns the warning's attributes.
+func (c *replicaWaiter) recordShortfall(wait *redis.IntCmd, s *shortfalls) (attrs []any, due bool) {
 	have, err := wait.Result()
-	if grants == 0 || err == nil && have >= int64(c.replicas) {
-		return
+	if err == nil && have >= int64(c.replicas) {
+		return nil, false
 	}
-	n := c.short.Add(1)
-	now, last := time.Now().UnixMilli(), c.reported.Load()
-	if now-last < reportInterval.Milliseconds() || !c.reported.CompareAndSwap(last, now) {
-		return
+	n := s.batches.Add(1)
+	now, last := time.Now().UnixMilli(), s.reported.Load()
+	if now-last < reportInterval.Milliseconds() || !s.reported.CompareAndSwap(last, now) {
+		return nil, false
 	}
-	attrs := []any{"wanted", c.replicas, "have", have, "within", c.timeout, "grants", grants, "batchesSoFar", n}
+	attrs = []any{"wanted", c.replicas, "have", have, "within", c.timeout, "batchesSoFar", n}
 	if err != nil {
 		attrs = append(attrs, "error", err)
 	}
-	c.log.Warn("granted claims reached fewer replicas than waitReplicas; a failover now could lose them and run their slots again", attrs...)
+	return attrs, true
 }

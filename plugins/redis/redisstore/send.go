@@ -87,7 +87,7 @@ func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []
 	elsewhere := p.pipeline(ctx, client, calls, all, replies, true, confirm)
 	p.followRedirects(ctx, calls, elsewhere, replies)
 	if len(elsewhere) > 0 && confirm != nil {
-		confirm.SetErr(errors.New("some claims were redirected to another node of the Cluster"))
+		confirm.SetErr(errors.New("some calls were redirected to another node of the Cluster"))
 	}
 	failed := false
 	for i := range replies {

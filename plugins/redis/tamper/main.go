@@ -81,11 +81,11 @@ func (k keyspace) Newer(ctx context.Context) error {
 	return k.HIncrBy(ctx, k.prefix+"meta", "format", 1).Err()
 }
 
-// Unknown adds an unknown field to each job's hash and to the meta hash. It skips the other hashes,
-// in which every field must be a record.
+// Unknown adds an unknown field to the hashes of jobs and control records and to the meta hash. It
+// skips the other hashes, in which every field must be a record.
 func (k keyspace) Unknown(ctx context.Context) ([]string, error) {
 	return k.each(ctx, func(key string, _ map[string]string) ([]string, error) {
-		if key != k.prefix+"meta" && !strings.HasPrefix(key, k.prefix+"job:") {
+		if key != k.prefix+"meta" && !strings.HasPrefix(key, k.prefix+"job:") && !strings.HasPrefix(key, k.prefix+"control:") {
 			return nil, nil
 		}
 		return []string{"later=later " + key}, k.HSet(ctx, key, "later", "later "+key).Err()

@@ -1,0 +1,221 @@
+package redisstore
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// putRecords writes an empty object under each key, expecting the given version.
+func putRecords(b *Backend, version int64, keys ...string) error {
+	var q store.PutControlRequest
+	for _, key := range keys {
+		q.Records = append(q.Records, store.ControlRecord{Key: key, Value: "{}", Version: version})
+	}
+	a, err := b.PutControl(bg, q)
+	if slices.Contains(a.Written, false) {
+		return fmt.Errorf("written: %v", a.Written)
+	}
+	return err
+}
+
+func mustPutRecords(t *testing.T, b *Backend, version int64, keys ...string) {
+	t.Helper()
+	if err := putRecords(b, version, keys...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// wantVersion fails the test unless the record has the given version.
+func wantVersion(t *testing.T, b *Backend, key string, want int64) {
+	t.Helper()
+	a, err := b.GetControl(bg, store.GetControlRequest{Keys: []string{key}})
+	if err != nil || len(a.Records) != 1 || a.Records[0].Version != want {
+		t.Errorf("record %q: %+v, %v; want version %d", key, a.Records, err, want)
+	}
+}
+
+func getError(b *Backend, keys ...string) error {
+	_, err := b.GetControl(bg, store.GetControlRequest{Keys: keys, Limit: 10})
+	return err
+}
+
+// listKeys returns the sorted keys on the pages of a listing, starting at q.Page.
+func listKeys(t *testing.T, b *Backend, q store.GetControlRequest) (keys []string) {
+	t.Helper()
+	for {
+		a, err := b.GetControl(bg, q)
+		if err != nil || len(a.Records) > q.Limit {
+			t.Fatalf("%+v: %d records, %v", q, len(a.Records), err)
+		}
+		for _, r := range a.Records {
+			keys = append(keys, r.Key)
+		}
+		if q.Page = a.Next; q.Page == "" {
+			return slices.Compact(slices.Sorted(slices.Values(keys)))
+		}
+	}
+}
+
+// wantClass fails the test unless err has exactly the given class and contains the words.
+func wantClass(t *testing.T, err, class error, words ...string) {
+	t.Helper()
+	for _, c := range []error{store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown, store.ErrUnsupported} {
+		if errors.Is(err, c) != errors.Is(class, c) {
+			t.Fatalf("got %v; want only the class %q", err, class)
+		}
+	}
+	wantWords(t, err.Error(), words)
+}
+
+func TestControlListing(t *testing.T) {
+	o := fresh(t)
+	b := open(t, o)
+	var keys []string
+	for i := range store.MaxControlRecords {
+		keys = append(keys, fmt.Sprintf("job: %04d", i))
+	}
+	mustPutRecords(t, b, 0, keys...)
+	for _, limit := range []int{7, store.MaxControlRecords} {
+		if got := listKeys(t, b, store.GetControlRequest{Limit: limit}); !slices.Equal(got, keys) {
+			t.Errorf("limit %d: listed %d keys, want %d", limit, len(got), len(keys))
+		}
+	}
+	if got := listKeys(t, b, store.GetControlRequest{Limit: 500, Page: "another-server 1023"}); !slices.Equal(got, keys) {
+		t.Errorf("with the cursor of another server: listed %d keys, want all %d", len(got), len(keys))
+	}
+	_, err := b.GetControl(bg, store.GetControlRequest{Limit: 1, Page: "not a token"})
+	wantClass(t, err, store.ErrInvalid, "page")
+	if a, err := b.Jobs(bg, store.JobsRequest{Limit: 10}); err != nil || len(a.Jobs) > 0 || a.Next != "" {
+		t.Errorf("the listing of jobs is %+v, %v; want it empty", a, err)
+	}
+
+	cfg, err := storekit.ReadConfig(Info().Options, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	remover := newBackend(storekit.Env{Logger: discard()})
+	defer remover.Close(bg)
+	if err := remover.Remove(bg, cfg); err != nil {
+		t.Fatal(err)
+	}
+	if got := listKeys(t, b, store.GetControlRequest{Limit: 500}); len(got) > 0 {
+		t.Errorf("%d records remain after the namespace was removed", len(got))
+	}
+}
+
+func TestControlStoredData(t *testing.T) {
+	o := fresh(t)
+	b, c := open(t, o), driver(t, sharedURL(t))
+	key := string(b.keys) + "control:a%3Ab"
+	const large = 1<<53 - 2
+	c.HSet(bg, key, "version", large, "value", "[]", "later", "kept")
+	mustPutRecords(t, b, large, "a:b")
+	if got, want := fmt.Sprint(c.HGetAll(bg, key).Val()), "map[later:kept value:{} version:9007199254740991]"; got != want {
+		t.Errorf("the hash is %s, want %s", got, want)
+	}
+
+	c.HSet(bg, b.keys.control("damaged"), "version", "hello", "value", "{}")
+	c.Set(bg, b.keys.control("string"), "hello", 0)
+	for key, word := range map[string]string{"damaged": "DAMAGED", "string": "WRONGTYPE"} {
+		wantClass(t, getError(b, key), store.ErrNotApplied, word)
+		wantClass(t, putRecords(b, 0, "new", key), store.ErrNotApplied, word)
+	}
+	mustPutRecords(t, b, 0, "new") // The failed batches wrote nothing.
+}
+
+func TestControlNeedsLeases(t *testing.T) {
+	b := open(t, fresh(t).with(options{"strategy": strategyStreamID}))
+	wantClass(t, getError(b, "k"), store.ErrUnsupported)
+	wantClass(t, putRecords(b, 0, "k"), store.ErrUnsupported)
+}
+
+func TestControlOnRestrictedServer(t *testing.T) {
+	p := startServer(t)
+	admin := driver(t, p.url())
+	do := func(t *testing.T, args ...any) {
+		t.Helper()
+		if err := admin.Do(bg, args...).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// login opens a backend whose user has the documented permissions.
+	login := func(t *testing.T, user string, create bool) (*Backend, *log) {
+		s := settings{strategy: strategyLease, namespace: "default", create: create}
+		s.target.login = func() (string, string) { return user, testSecret }
+		var command []any
+		for word := range strings.FieldsSeq(s.aclCommand() + " on >" + testSecret) {
+			command = append(command, strings.Trim(word, "'"))
+		}
+		do(t, command...)
+		b, l, err := configure(t, options{"addrs": p.addr(), "username": user, "password": testSecret, "create": create, "callTimeout": "20s"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { b.Close(bg) })
+		return b, l
+	}
+	wantOneWarning := func(t *testing.T, l *log) {
+		t.Helper()
+		if n := strings.Count(l.String(), "lacks a permission for control records"); n != 1 {
+			t.Errorf("%d warnings, want 1: %s", n, l)
+		}
+	}
+	service, serviceLog := login(t, "app", true)
+	mustPutRecords(t, service, 0, "k")
+
+	t.Run("without SCAN", func(t *testing.T) {
+		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
+		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
+		wantOneWarning(t, serviceLog)
+		do(t, "acl", "setuser", "app", "+scan")
+		if err := getError(service); err != nil {
+			t.Error(err)
+		}
+	})
+	t.Run("read-only user", func(t *testing.T) {
+		b, _ := login(t, "reader", false)
+		wantVersion(t, b, "k", 1)
+		wantClass(t, putRecords(b, 1, "k"), store.ErrUnsupported, "+hset")
+	})
+	t.Run("narrow key patterns", func(t *testing.T) {
+		b, l := login(t, "narrow", true)
+		do(t, "acl", "setuser", "narrow", "+scan", "resetkeys", "~"+b.keys.meta())
+		for _, err := range []error{getError(b, "k"), getError(b), putRecords(b, 1, "k")} {
+			wantClass(t, err, store.ErrUnsupported, "'~anarchon:{default}:*'")
+		}
+		wantOneWarning(t, l)
+	})
+	t.Run("too few replicas", func(t *testing.T) {
+		b, l, err := configure(t, options{"url": p.url(), "waitReplicas": 1, "waitTimeout": "10ms", "callTimeout": "20s"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer b.Close(bg)
+		mustPutRecords(t, b, 0, "unreplicated")
+		wantWords(t, l.String(), []string{"control records reached fewer replicas", "have=0"})
+	})
+	t.Run("full server", func(t *testing.T) {
+		do(t, "config", "set", "maxmemory", "1")
+		defer do(t, "config", "set", "maxmemory", "0")
+		mustPutRecords(t, service, 0, "full")
+		wantVersion(t, service, "full", 1)
+	})
+	t.Run("writes are rejected", func(t *testing.T) {
+		do(t, "config", "set", "min-replicas-to-write", "1")
+		defer do(t, "config", "set", "min-replicas-to-write", "0")
+		wantClass(t, putRecords(service, 1, "k"), store.ErrNotApplied, "NOREPLICAS")
+		wantVersion(t, service, "k", 1)
+	})
+	t.Run("demoted to a replica", func(t *testing.T) {
+		do(t, "replicaof", p.host(), p.port) // The server never synchronizes with itself, so it keeps its data.
+		for _, err := range []error{getError(service, "k"), getError(service), putRecords(service, 1, "k")} {
+			wantClass(t, err, store.ErrNotApplied, "is a replica")
+		}
+	})
+}

@@ -1,0 +1,46 @@
+-- Helpers for the scripts that access control records. A record is a hash with the fields
+-- "version" and "value". Unknown fields are preserved.
+
+-- require_permission fails with NOPERM unless the user may run the command. Without this
+-- check, the server would report a generic error whose text depends on its version.
+local function require_permission(command, ...)
+  if not redis.acl_check_cmd(command, ...) then
+    error(redis.error_reply('NOPERM the user may not run ' .. command))
+  end
+end
+
+-- require_primary fails on a replica, where the server would run a read-only script on
+-- stale data. It returns the replication ID, which changes with a restart or a failover.
+local function require_primary()
+  require_permission('INFO', 'replication')
+  local info = redis.call('INFO', 'replication')
+  if not string.find(info, 'role:master', 1, true) then
+    error(redis.error_reply('READONLY control records are not read from a replica'))
+  end
+  return string.match(info, 'master_replid:(%x+)') or 'unknown'
+end
+
+-- read_record returns the version and the value of a record. The version of a record that
+-- does not exist is '0'.
+local function read_record(key)
+  require_permission('HMGET', key, 'version')
+  local version, value = unpack(redis.call('HMGET', key, 'version', 'value'))
+  if not version and not value then return '0' end
+  if not version or not value or #version > 16 or not string.find(version, '^[1-9]%d*$') then
+    error(redis.error_reply('DAMAGED the control record ' .. key .. ' is malformed'))
+  end
+  return version, value
+end
+
+-- append_records appends the key, version and value of each existing record to answer.
+local function append_records(answer, keys)
+  for _, key in ipairs(keys) do
+    local version, value = read_record(key)
+    if value then
+      local n = #answer
+      answer[n + 1], answer[n + 2], answer[n + 3] = key, version, value
+    end
+  end
+  return answer
+end
+
