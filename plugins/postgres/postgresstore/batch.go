@@ -30,7 +30,7 @@ type sender[Q, A any] func(ctx context.Context, qs []Q) ([]store.Result[A], erro
 // the schema lacks the functions, or if a job occurs twice, because then the order of the batch
 // matters.
 func selectPlain[Q any](b *Backend, qs []Q, job func(*Q) string, plain func(*Q) bool) []int {
-	if b.schema.Load().outdated {
+	if b.schema.Load().sql.plainClaims == "" {
 		return nil
 	}
 	which := slices.DeleteFunc(allIndexes(len(qs)), func(i int) bool { return !plain(&qs[i]) })

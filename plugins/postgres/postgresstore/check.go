@@ -52,6 +52,7 @@ func (f *facts) warnings(schema string) []string {
 	add(f.standbysUnknown && f.standbyNames == "", "the role may not read pg_stat_replication or pg_replication_slots, so the plugin cannot check for asynchronous standbys, whose promotion loses the latest claims; grant SELECT on both views, or set synchronous_standby_names if there are standbys")
 	add(f.standbyNames != "" && f.synchronousCommit == "local", "synchronous_commit is local: a failover loses the latest claims although there are synchronous standbys; set synchronous_commit = on")
 	add(f.outdatedReason != "", outdatedMessage(schema, f.revision)+"; "+f.outdatedReason)
+	add(f.lacksControlPrivileges, f.controlPrivilegesMessage(schema))
 	return all
 }
 
@@ -63,8 +64,10 @@ func outdatedMessage(schema string, revision int) string {
 		lacks = "keeps only two gaps, so jobs with irregular schedules can lose slots after the clock was ahead"
 	case 3, 4:
 		lacks = "evaluates the claims of a batch one by one and is therefore slower"
+	case 5:
+		lacks = "has no table " + controlTable
 	}
-	return fmt.Sprintf("schema %q is of an earlier version, which %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, schema)
+	return fmt.Sprintf("schema %q is of an earlier version, which %s; %s: have its owner run anarchon store setup postgres -run -config schema=%s -config url=@owner-url.txt", schema, lacks, withoutControl, schema)
 }
 
 func (f *facts) describe(set settings) store.Description {

@@ -19,7 +19,7 @@
 //
 //   - sql/ has the tables and functions, with one directory per schema revision. Function
 //     names have a version suffix, so that different plugin versions can share a database.
-//   - operations.go, claim.go, renew.go and recall.go map requests to the SQL functions.
+//   - operations.go, claim.go, renew.go, recall.go and control.go map requests to the SQL functions.
 //   - batch.go splits batches, call.go runs a statement, and errors.go classifies errors.
 //   - connect.go, connstring.go, parameters.go and primary.go set up connections.
 //   - setup.go creates and upgrades the schema, and revision.go handles an outdated schema.

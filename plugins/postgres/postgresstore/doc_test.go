@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/controltest"
 	"github.com/anarchon-go/anarchon/internal/optiontable"
 )
 
@@ -61,11 +63,15 @@ func TestPageSQL(t *testing.T) {
 		a.exec(names.Replace(blocks[i][1]), pgx.QueryExecModeSimpleProtocol)
 	}
 	run(0)
-	exerciseAll(t, open(t, set.as(t, role)), owner)
+	service := open(t, set.as(t, role))
+	exerciseAll(t, service, owner)
 	for _, job := range []string{"reports/old", "reports/new"} {
 		mustClaim(t, owner, claimOf(job, time.Now().UnixMilli()), store.VerdictWon)
+		controltest.Create(t, service, control.JobKey(job))
 	}
 	run(1)
+	controltest.Expect(t, owner, control.JobKey("reports/old"), 0)
+	controltest.Expect(t, owner, control.JobKey("reports/new"), 1)
 	if len(history(t, owner, "reports/old")) != 0 || len(history(t, owner, "reports/new")) != 1 {
 		t.Error("the documented SQL must delete the history of reports/old and keep that of reports/new")
 	}

@@ -21,6 +21,7 @@ const (
 	readOnly       = "25006"
 	noPrivilege    = "42501"
 	noFunction     = "42883"
+	noTable        = "42P01"
 	noColumn       = "42703"
 )
 

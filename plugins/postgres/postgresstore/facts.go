@@ -42,6 +42,8 @@ type facts struct {
 	revision       int    // the schema's revision; 0 if it is not set up
 	outdatedReason string // why the schema was not upgraded; empty if it is current
 
+	lacksControlPrivileges bool // the schema has control records, but the role may not use them
+
 	// Properties of the connection.
 	address string
 	pid     int // process id that was reported at connection time
@@ -49,7 +51,7 @@ type facts struct {
 }
 
 // tableNames are the tables of the newest revision.
-var tableNames = []string{"attempt", "job", "meta"}
+var tableNames = []string{"attempt", controlTable, "job", "meta"}
 
 // inspection checks a schema through one connection, and may set it up.
 type inspection struct {
@@ -97,6 +99,9 @@ func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) 
 	if err = f.prepare(ctx, create); err == nil {
 		err = f.checkTables(f.schema)
 	}
+	if err == nil {
+		err = f.checkControlPrivileges(ctx)
+	}
 	if err != nil {
 		cfg := f.conn.Config()
 		refusal := errs.NotApplied(fmt.Sprintf("start on %s:%d, database %q", cfg.Host, cfg.Port, cfg.Database), err)
@@ -108,6 +113,7 @@ func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) 
 	return &schema{
 		sql: f.statements(f.revision), description: f.describe(b.set), inspectedAt: time.Now(),
 		outdated: f.outdatedReason != "", outdatedReason: f.outdatedReason, isFirstRevision: f.revision == 1,
+		hasControlTable: f.revision >= controlRevision, noControl: f.controlError(f.schema),
 	}, nil
 }
 

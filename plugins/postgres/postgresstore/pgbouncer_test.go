@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/controltest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
 )
@@ -61,6 +62,7 @@ func TestPgBouncer(t *testing.T) {
 				t.Errorf("connection: %q", got)
 			}
 			exerciseAll(t, b, open(t, direct))
+			controltest.CompareWithModel(t, b)
 			checkTables(newAdmin(t, direct))
 			oneWinner(t, newAdmin(t, direct), func() *Backend { return open(t, pooled) }, 20)
 		})

@@ -31,7 +31,18 @@ func (t sqlTemplates) grants(role string) string {
 		fmt.Sprintf("GRANT SELECT ON %s.meta TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %s.job TO %s;\n", s, r) +
 		fmt.Sprintf("GRANT SELECT, INSERT, UPDATE, DELETE ON %s.attempt TO %s;\n", s, r) +
-		fmt.Sprintf("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %s TO %s;\n", s, r)
+		fmt.Sprintf("GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA %s TO %s;\n", s, r) +
+		ignoreMissingTable(controlGrant(t.schema, role))
+}
+
+// ignoreMissingTable wraps a grant so that it also succeeds on a schema of an earlier revision. The
+// upgrade then copies the grants of job to the new table.
+func ignoreMissingTable(grant string) string {
+	quote := "$grant$"
+	for strings.Contains(grant, quote) {
+		quote = "$_" + quote[1:]
+	}
+	return fmt.Sprintf("DO %s BEGIN\n%s;\nEXCEPTION WHEN undefined_table THEN NULL; END %[1]s;\n", quote, grant)
 }
 
 // GrantsSQL returns the statements that let a role use an existing schema. They grant every

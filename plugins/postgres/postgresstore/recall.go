@@ -118,7 +118,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 
 // Pause pauses or resumes a job.
 func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	if s := b.schema.Load(); s.outdated { // an operator is waiting, and may have just upgraded the schema
+	if s := b.schema.Load(); s.isFirstRevision { // an operator is waiting, and may have just upgraded the schema
 		b.reinspect(ctx, s, false)
 	}
 	var a store.PauseAnswer

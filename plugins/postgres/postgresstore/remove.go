@@ -9,8 +9,8 @@ import (
 
 var _ storekit.Remover = (*Backend)(nil)
 
-// Remove implements [storekit.Remover]. It deletes the namespace's jobs and attempts, and keeps the
-// schema.
+// Remove implements [storekit.Remover]. It deletes the namespace's jobs, attempts and control
+// records, and keeps the schema.
 func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
@@ -24,6 +24,14 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 			return fmt.Errorf("postgres: could not remove namespace %q from schema %s; as the schema's owner, run \"DELETE FROM %s.job WHERE namespace = '%s'\" (after deleting those jobs' rows from %s.attempt): %w",
 				b.set.namespace, schema, schema, b.set.namespace, schema, err)
 		}
+	}
+	if !b.schema.Load().hasControlTable {
+		return nil
+	}
+	statement := "DELETE FROM " + schema + "." + controlTable + " WHERE namespace = "
+	if _, err := b.claims.pool.Exec(ctx, statement+"$1", b.namespace()); err != nil {
+		return fmt.Errorf("postgres: could not remove the control records of namespace %q; as the schema's owner, run \"%s'%s'\": %w",
+			b.set.namespace, statement, b.set.namespace, err)
 	}
 	return nil
 }

@@ -17,6 +17,8 @@ type schema struct {
 	outdated        bool   // the schema has an earlier revision, so some features are unavailable
 	outdatedReason  string // why the schema was not upgraded
 	isFirstRevision bool   // the schema has revision 1, whose functions take fewer parameters
+	hasControlTable bool   // the revision includes control records
+	noControl       error  // the error of control calls; nil if control records are usable
 	inspectedAt     time.Time
 }
 

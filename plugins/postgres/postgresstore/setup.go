@@ -28,19 +28,23 @@ var revisions = [][]string{
 	{"lock", "3/tables", "3/claim", "3/unfinished", "3/rights"},
 	{"4/batches"},
 	{"4/batches", "5/begin", "5/claim", "5/finish", "3/rights"},
+	{"6/tables", "6/control", "3/rights"},
 }
 
 // functionNames are the SQL functions that this version calls. Revision 1 needs only the first
-// firstFunctions of them, and revisions 2 to 4 the first secondFunctions.
+// firstFunctions of them, revisions 2 to 4 the first secondFunctions, and revision 5 the first
+// fifthFunctions.
 var functionNames = []string{
 	"begin_v1", "trim_v1", "claim_v1", "heartbeat_v1", "finish_v1", "unfinished_v1",
 	"claim_v2", "trim_by_token_v2", "unfinished_v2", "pause_v2",
 	"claim_v4", "finish_v4", "claim_v5", "finish_v5",
+	"get_control_v6", "put_control_v6",
 }
 
 const (
 	firstFunctions  = 6
 	secondFunctions = 10
+	fifthFunctions  = 14
 )
 
 const (
@@ -100,7 +104,10 @@ func (f *inspection) prepare(ctx context.Context, create bool) error {
 		}
 		f.outdatedReason = fmt.Sprintf("the upgrade failed (%v)", err)
 	}
-	if f.revision > 1 {
+	switch {
+	case f.revision == 5:
+		return f.checkComplete(ctx, functionNames[:fifthFunctions])
+	case f.revision > 1:
 		return f.checkComplete(ctx, functionNames[:secondFunctions])
 	}
 	return f.checkComplete(ctx, functionNames[:firstFunctions])
@@ -149,7 +156,9 @@ func (f *facts) needsToSetUp(schema string) string {
 // checkComplete returns an error that names the tables and functions that are missing although the
 // schema's revision includes them.
 func (f *inspection) checkComplete(ctx context.Context, names []string) error {
-	missing := slices.DeleteFunc(slices.Clone(tableNames), func(name string) bool { return slices.Contains(f.tables, name) })
+	missing := slices.DeleteFunc(slices.Clone(tableNames), func(name string) bool {
+		return slices.Contains(f.tables, name) || name == controlTable && f.revision < controlRevision
+	})
 	functions, err := f.queryMissing(ctx, "missing_functions", names)
 	if missing = append(missing, functions...); err != nil || len(missing) == 0 {
 		return err

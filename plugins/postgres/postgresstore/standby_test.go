@@ -47,4 +47,10 @@ func TestStandbys(t *testing.T) {
 	})
 	check("a superuser", set, 1)
 	check("the service's role", theirs, 1)
+
+	// The standby's port is not published, so call the function from inside the container.
+	read := "SELECT " + quoteName(set.schema) + ".get_control_v6('default', '{k}', '', '', 1)"
+	if out, err := c.Exec(t.Context(), "psql", "-U", "postgres", "-p", "5433", "-c", read); !strings.Contains(fmt.Sprint(out, err), "the server is a standby") {
+		t.Errorf("reading control records on the standby: %s, %v; want an error", out, err)
+	}
 }

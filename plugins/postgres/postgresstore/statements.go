@@ -41,6 +41,8 @@ type statements struct {
 	plainClaims, plainFinishes string // the fast path, which skips items that are not plain
 
 	job, jobs, page string // the state of one job, of named jobs, and of a page of all jobs
+
+	getControl, putControl, controlUsable string // never empty; see queryControl
 }
 
 // statements returns the statements for the given schema revision.
@@ -78,6 +80,9 @@ func (t sqlTemplates) statements(revision int) statements {
 		job:           recall("jobs", "t.name = $2"),
 		jobs:          recall("jobs", "t.name = ANY ($2)"),
 		page:          recall("jobs", "t.name > $2 ORDER BY t.name LIMIT $3"),
+		getControl:    "SELECT * FROM " + s + ".get_control_v6($1, $2, $3, $4, $5)",
+		putControl:    selectFrom + ".put_control_v6($1, $2, $3, $4) AS r",
+		controlUsable: t.file("control_usable"),
 	}
 	if revision == 1 {
 		all.claim = selectFrom + ".claim_v1($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) WITH ORDINALITY AS r"

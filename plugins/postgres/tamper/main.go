@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -46,7 +47,11 @@ func (s schema) Clear(ctx context.Context) error {
 		return err
 	}
 	ours := " (SELECT id FROM " + s.table("job") + " WHERE namespace = $1)"
-	_, err = s.conn.Exec(ctx, "DELETE FROM "+s.table("attempt")+" WHERE job IN"+ours+"; DELETE FROM "+s.table("job")+" WHERE id IN"+ours, []byte(s.namespace))
+	statements := "DELETE FROM " + s.table("attempt") + " WHERE job IN" + ours + "; DELETE FROM " + s.table("job") + " WHERE id IN" + ours
+	if slices.Contains(tables, "control_record") { // a schema of an earlier release lacks the table
+		statements += "; DELETE FROM " + s.table("control_record") + " WHERE namespace = $1"
+	}
+	_, err = s.conn.Exec(ctx, statements, []byte(s.namespace))
 	return err
 }
 

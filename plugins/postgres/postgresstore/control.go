@@ -1,0 +1,130 @@
+package postgresstore
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/controlpage"
+)
+
+var _ store.Controller = (*Backend)(nil)
+
+const (
+	controlTable    = "control_record"
+	controlRevision = 6 // the schema revision that added controlTable
+
+	// withoutControl describes, for warnings, the effect of having no control records.
+	withoutControl = "job definitions and operator requests are not stored"
+)
+
+// GetControl implements [store.Controller]. It returns [store.ErrUnsupported] while the schema has
+// an earlier revision or the role may not use the table.
+func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+	if err := q.Validate(); err != nil {
+		return store.GetControlAnswer{}, err
+	}
+	from, to := controlpage.Range(q)
+	args := []any{b.namespace(), jobNames(q.Keys), from, to, int64(q.Limit) + 1}
+	var answer store.GetControlAnswer
+	call := func(s *schema) (string, []any) { return s.sql.getControl, args }
+	err := b.queryControl(ctx, call, func(rows pgx.Rows) error {
+		var r store.ControlRecord
+		err := scan(rows, &answer.Now, (*bytea)(&r.Key), (*bytea)(&r.Value), &r.Version)
+		if r.Key != "" { // otherwise the row has only the store's time
+			answer.Records = append(answer.Records, r)
+		}
+		return err
+	})
+	if err != nil {
+		return store.GetControlAnswer{}, err
+	}
+	if len(q.Keys) == 0 {
+		controlpage.Truncate(&answer, q.Limit)
+	}
+	return answer, nil
+}
+
+// PutControl implements [store.Controller]. It writes the records in one transaction, and is
+// unsupported whenever [Backend.GetControl] is.
+func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+	if err := q.Validate(); err != nil {
+		return store.PutControlAnswer{}, err
+	}
+	n := len(q.Records)
+	keys, values, versions := make([][]byte, n), make([][]byte, n), make([]int64, n)
+	for i, r := range q.Records {
+		keys[i], values[i], versions[i] = []byte(r.Key), []byte(r.Value), r.Version
+	}
+	var answer store.PutControlAnswer
+	call := func(s *schema) (string, []any) { return s.sql.putControl, []any{b.namespace(), keys, values, versions} }
+	err := b.queryControl(ctx, call, func(rows pgx.Rows) error { return rows.Scan(&answer.Written, &answer.Now) })
+	if err != nil {
+		return store.PutControlAnswer{}, err
+	}
+	return answer, nil
+}
+
+// queryControl is like query, but returns [store.ErrUnsupported] if control records are not usable.
+// Any other error would count as an outage, which stops scheduled runs.
+//
+// While the records are not usable, every call checks again. An instance that noticed an upgrade
+// later could miss a pause that was set in the meantime.
+func (b *Backend) queryControl(ctx context.Context, call func(*schema) (string, []any), row func(pgx.Rows) error) error {
+	if s := b.schema.Load(); s.noControl != nil {
+		if !b.isControlUsable(ctx, s) {
+			return s.noControl
+		}
+		b.reinspect(ctx, s, false)
+	}
+	err := b.query(ctx, b.claims, call, row)
+	switch sqlState(err) {
+	case noFunction, noTable, noPrivilege: // an earlier backup was restored, or a grant was revoked
+		if s := b.reinspect(ctx, b.schema.Load(), false); s.noControl != nil {
+			return s.noControl
+		}
+	}
+	return err
+}
+
+// isControlUsable checks in one round trip whether control records are usable. It returns false if
+// the check fails.
+func (b *Backend) isControlUsable(ctx context.Context, s *schema) (usable bool) {
+	err := b.claims.query(ctx, s.sql.controlUsable, []any{controlRevision}, func(rows pgx.Rows) error { return rows.Scan(&usable) })
+	return err == nil && usable
+}
+
+// checkControlPrivileges sets lacksControlPrivileges. The plugin starts without these privileges,
+// because a role may have received only the grants that an earlier version documents.
+func (f *inspection) checkControlPrivileges(ctx context.Context) error {
+	if f.revision < controlRevision {
+		return nil
+	}
+	var usable bool
+	err := f.conn.QueryRow(ctx, f.file("control_usable"), controlRevision).Scan(&usable)
+	f.lacksControlPrivileges = !usable
+	return err
+}
+
+// controlError returns the error of control calls, or nil if control records are usable.
+func (f *facts) controlError(schema string) error {
+	switch {
+	case f.revision < controlRevision:
+		return fmt.Errorf("%w: postgres: %s", store.ErrUnsupported, outdatedMessage(schema, f.revision))
+	case f.lacksControlPrivileges:
+		return fmt.Errorf("%w: postgres: %s", store.ErrUnsupported, f.controlPrivilegesMessage(schema))
+	}
+	return nil
+}
+
+func (f *facts) controlPrivilegesMessage(schema string) string {
+	return fmt.Sprintf("role %q lacks privileges on table %s, so %s: have the schema's owner run %s",
+		f.role, controlTable, withoutControl, controlGrant(schema, f.role))
+}
+
+// controlGrant returns the statement that lets a role use control records.
+func controlGrant(schema, role string) string {
+	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %s.%s TO %s", quoteName(schema), controlTable, quoteName(role))
+}

@@ -1,0 +1,193 @@
+package postgresstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/controltest"
+)
+
+// toRevision5 turns a current schema into one of revision 5.
+const toRevision5 = "DROP TABLE control_record; DROP FUNCTION get_control_v6, put_control_v6; UPDATE meta SET value = '5' WHERE key = 'revision'"
+
+func TestControlMatchesModel(t *testing.T) {
+	set := testSettings(t)
+	for _, mode := range []string{"cache_statement", "cache_describe", "describe_exec", "exec", "simple_protocol"} {
+		for i, session := range []string{"", "&default_transaction_isolation=serializable&bytea_output=escape"} {
+			t.Run(mode+session, func(t *testing.T) {
+				set.namespace = fmt.Sprint(mode, i)
+				controltest.CompareWithModel(t, open(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "default_query_exec_mode=" + mode + session })))
+			})
+		}
+	}
+}
+
+// Concurrent batches with the same keys in different orders do not deadlock, and exactly one write
+// of each version succeeds.
+func TestConcurrentControlBatches(t *testing.T) {
+	const keys = 200
+	b := open(t, testSettings(t))
+	for round := range int64(6) {
+		var written atomic.Int64
+		var wait sync.WaitGroup
+		for range 4 {
+			var q store.PutControlRequest
+			for _, i := range rand.Perm(keys) {
+				q.Records = append(q.Records, store.ControlRecord{Key: fmt.Sprint(round/2, "/", i), Value: "{}", Version: round % 2})
+			}
+			wait.Go(func() {
+				a, err := b.PutControl(t.Context(), q)
+				if err != nil {
+					t.Error(err)
+				}
+				for _, ok := range a.Written {
+					if ok {
+						written.Add(1)
+					}
+				}
+			})
+		}
+		wait.Wait()
+		if written.Load() != keys {
+			t.Fatalf("round %d: %d writes succeeded; want %d", round, written.Load(), keys)
+		}
+	}
+}
+
+func TestControlWritesWaitForTheDisk(t *testing.T) {
+	set := testSettings(t)
+	b := open(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=off" }))
+	a := newAdmin(t, set)
+	a.exec(`CREATE FUNCTION require_sync() RETURNS trigger LANGUAGE plpgsql AS $$
+		BEGIN ASSERT current_setting('synchronous_commit') = 'on'; RETURN NULL; END $$`)
+	a.exec("CREATE CONSTRAINT TRIGGER require_sync AFTER INSERT ON control_record DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION require_sync()")
+	controltest.Create(t, b, "k")
+}
+
+// expectNoControl checks that both control calls are unsupported, and that their errors and exactly
+// one warning contain the remedy.
+func expectNoControl(t *testing.T, b *Backend, remedy string) {
+	t.Helper()
+	_, getErr := b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"k"}})
+	_, putErr := b.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: "k", Value: "{}"}}})
+	for _, err := range []error{getErr, putErr} {
+		if !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("got %v; want ErrUnsupported with %q", err, remedy)
+		}
+	}
+	if w := strings.Join(b.schema.Load().description.Warnings, "\n"); strings.Count(w, remedy) != 1 {
+		t.Errorf("the warnings are %q; want one with %q", w, remedy)
+	}
+}
+
+// A role that cannot upgrade the schema works without control records, and uses them immediately
+// after the owner's upgrade, without a new grant.
+func TestControlAfterUpgrade(t *testing.T) {
+	const remedy = "anarchon store setup postgres"
+	set := testSettings(t)
+	open(t, set)
+	a := newAdmin(t, set)
+	a.exec(toRevision5)
+	role := a.role()
+	a.exec(sqlTemplates{schema: set.schema}.grants(role))
+	b := open(t, set.as(t, role))
+	expectNoControl(t, b, remedy)
+	exerciseAll(t, b, b)
+	if len(claimBatch{b, claims(minBulkItems, noon)}.plain()) == 0 {
+		t.Error("claims do not use the fast path on revision 5")
+	}
+
+	script, err := SetupSQL(set.schema, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.exec(script, pgx.QueryExecModeSimpleProtocol)
+	controltest.Create(t, b, "k")
+	controltest.Expect(t, b, "k", 1)
+	if w := behindWarning(b); w != "" {
+		t.Errorf("the warning remains after the upgrade: %s", w)
+	}
+	if get[bool](a, "SELECT has_table_privilege($1, 'control_record', 'DELETE')", role) {
+		t.Error("the role may delete control records, although it may not delete jobs")
+	}
+
+	a.exec(toRevision5) // a backup is restored
+	expectNoControl(t, b, remedy)
+}
+
+// If an administrator upgrades a schema that the service's role owns, that role owns the new table.
+func TestUpgradeKeepsOwner(t *testing.T) {
+	set := testSettings(t)
+	a := newAdmin(t, set)
+	role := a.role()
+	a.exec("CREATE SCHEMA " + quoteName(set.schema) + " AUTHORIZATION " + quoteName(role))
+	b := open(t, set.as(t, role))
+	a.exec(toRevision5)
+	open(t, set)
+	controltest.Create(t, b, "k")
+	if owner := get[string](a, "SELECT pg_get_userbyid(relowner)::text FROM pg_class WHERE oid = 'control_record'::regclass"); owner != role {
+		t.Errorf("the owner is %q; want %q", owner, role)
+	}
+}
+
+// A role with only the grants of an earlier version starts on a current schema.
+func TestControlWithoutPrivileges(t *testing.T) {
+	set := testSettings(t)
+	open(t, set)
+	a := newAdmin(t, set)
+	role := a.role()
+	a.exec(sqlTemplates{schema: set.schema}.grants(role))
+	running := open(t, set.as(t, role))
+	a.exec("REVOKE ALL ON control_record FROM " + quoteName(role))
+	started := open(t, set.as(t, role))
+	grant := controlGrant(set.schema, role)
+	expectNoControl(t, running, grant)
+	expectNoControl(t, started, grant)
+	a.exec(grant)
+	controltest.Create(t, started, "k")
+	controltest.Expect(t, running, "k", 1)
+}
+
+func TestUpgradeLeavesConflictingControlTable(t *testing.T) {
+	set := testSettings(t)
+	open(t, set)
+	a := newAdmin(t, set)
+	a.exec(toRevision5 + "; CREATE TABLE control_record (id int)")
+	before := a.fingerprint()
+	expectNoControl(t, open(t, set), "anarchon store setup postgres")
+	if a.fingerprint() != before {
+		t.Error("the schema was changed")
+	}
+}
+
+func TestRemoveDeletesControlRecords(t *testing.T) {
+	set := testSettings(t)
+	kept := open(t, set)
+	set.namespace = "other"
+	removed := open(t, set)
+	controltest.Create(t, kept, "k")
+	controltest.Create(t, removed, "k")
+	remove := func() {
+		t.Helper()
+		b := newBackend(testEnv(t))
+		defer b.Close(context.Background())
+		if err := b.Remove(t.Context(), config(t, map[string]any{"url": set.url, "schema": set.schema, "namespace": set.namespace, "create": false})); err != nil {
+			t.Fatal(err)
+		}
+	}
+	remove()
+	controltest.Expect(t, kept, "k", 1)
+	controltest.Expect(t, removed, "k", 0)
+	newAdmin(t, set).exec(toRevision5)
+	remove()
+}
