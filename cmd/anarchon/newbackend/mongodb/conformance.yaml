@@ -1,4 +1,4 @@
-# How the conformance suite runs this plugin; see package conformance/subject.
+# How the conformance suite runs this plugin; see docs/backends/conformance-suite.md in the anarchon repository.
 containers:
   db:
     image: mongodb-8.0
