@@ -5,8 +5,10 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -35,7 +37,8 @@ type Options struct {
 	// Report is the directory for the report files. If it is empty, only a failed run writes
 	// them, to a new temporary directory.
 	Report string
-	// Seed repeats the random choices of an earlier run. Zero selects a random seed.
+	// Seed repeats the random choices of an earlier run. Zero selects the seed in the
+	// environment variable ANARCHON_TEST_SEED, or a random seed.
 	Seed uint64
 }
 
@@ -54,10 +57,10 @@ func Run(t *testing.T, o Options) {
 	run(t, o, testSettings{rerunCommand: func(id string, seed uint64) string { return o.rerunCommand(t.Name(), id, seed) }})
 }
 
-// rerunCommand returns instructions for repeating one check. The second form, the anarchon command,
-// takes the seed as a flag, so the test need not be edited.
+// rerunCommand returns two shell commands, each of which repeats one check with the given seed.
 func (o Options) rerunCommand(test, id string, seed uint64) string {
-	return fmt.Sprintf("go test -run '%s/%s$', with Options.Seed %d\n     or:  %s", test, id, seed, o.subject().Again(id, seed))
+	pattern := strings.ReplaceAll(regexp.QuoteMeta(test+"/"+id), "'", `'\''`)
+	return fmt.Sprintf("%s=%d go test -run '%s$'\n     or:  %s", inconclusive.SeedVariable, seed, pattern, o.subject().Again(id, seed))
 }
 
 // subject returns the options for loading the plugin.

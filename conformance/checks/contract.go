@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -28,7 +29,7 @@ var contractChecks = []kit.Check{{
 		f, failed := errors.AsType[*recordcontract.Failure](err)
 		switch {
 		case err == nil:
-		case !failed && (r.Context().Err() != nil || mayBeOverload(err.Error())):
+		case !failed && (r.Context().Err() != nil || errors.Is(err, context.DeadlineExceeded) || mayBeOverload(err.Error())):
 			r.Inconclusive("running the contract test: %v", err)
 		case !failed:
 			r.Fatalf("the contract test did not finish: %v", err)

@@ -87,6 +87,9 @@ func (s *Suite) probe(ctx context.Context, p Process) {
 	}
 	if s.skew.Abs() < minSkew {
 		s.lacking[NeedSkew] = fmt.Sprintf("not covered: the store's clock is less than %v from this machine's, so the check cannot detect which clock the plugin uses; to cover this, run the server in a container with a shifted clock, and give the container a \"clock:\" command in conformance.yaml", store.FormatDuration(minSkew))
+		if lacker, ok := s.Subject.(Lacker); ok { // the subject may know that its clock can never differ
+			s.lacking[NeedSkew] = cmp.Or(lacker.Lacks(NeedSkew), s.lacking[NeedSkew])
+		}
 	}
 	if _, err := bounded.Jobs(ctx, store.JobsRequest{Jobs: []string{job}}); errors.Is(err, store.ErrUnsupported) {
 		s.lacking[NeedJobs] = "the plugin does not implement recall of jobs, which is optional"

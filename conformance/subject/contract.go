@@ -3,6 +3,7 @@ package subject
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -51,14 +52,16 @@ func (p *Plugin) contractCommand(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if command := []string{binary, subcommand}; p.offersContract(ctx, command) {
-		return command, nil
+	command := []string{binary, subcommand}
+	if err := p.probeContract(ctx, command); !errors.Is(err, kit.ErrNoContract) {
+		return command, err
 	}
 	if words := p.variant.Tamper; len(words) > 1 && words[len(words)-1] == subcommand {
 		command, err := p.tamperCommand(ctx)
-		if err != nil || p.offersContract(ctx, command) {
-			return command, err
+		if err != nil {
+			return nil, err
 		}
+		return command, p.probeContract(ctx, command)
 	}
 	return nil, kit.ErrNoContract
 }
@@ -66,13 +69,20 @@ func (p *Plugin) contractCommand(ctx context.Context) ([]string, error) {
 // contractProbeTimeout limits the probe, because a plugin that ignores its arguments may never exit.
 const contractProbeTimeout = 30 * time.Second
 
-// offersContract reports whether command responds to the probe. The probe carries no options, so a
-// program that misunderstands it cannot reach the store.
-func (p *Plugin) offersContract(ctx context.Context, command []string) bool {
+// probeContract returns nil if command responds to the probe, [kit.ErrNoContract] if command exits
+// without responding, and another error if it does not exit in time. The probe carries no options,
+// so a program that misunderstands it cannot reach the store.
+func (p *Plugin) probeContract(ctx context.Context, command []string) error {
 	ctx, cancel := context.WithTimeout(ctx, contractProbeTimeout)
 	defer cancel()
 	lines, err := p.runProgram(ctx, command, nil, recordcontract.Command, recordcontract.Probe)
-	return err == nil && slices.Contains(lines, recordcontract.Greeting)
+	switch {
+	case err == nil && slices.Contains(lines, recordcontract.Greeting):
+		return nil
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("%q did not exit in time (%w), so it is unknown whether the plugin has a contract test; either the machine is overloaded, or the plugin keeps running although ANARCHON_PLUGIN is not set", command, ctx.Err())
+	}
+	return kit.ErrNoContract
 }
 
 // TestContract implements [kit.ContractTester] with m.Contract.

@@ -26,6 +26,10 @@ func (p *Plugin) Lacks(need kit.Needs) string {
 			return "not covered: " + reason
 		}
 		return p.lacksServer(need)
+	case kit.NeedSkew:
+		if p.Lacks(kit.NeedCrash) == noServer {
+			return "not applicable: the plugin's options name no server, so the store has no clock other than this machine's"
+		}
 	case kit.NeedClock:
 		switch {
 		case len(p.specs) == 0:

@@ -42,3 +42,15 @@ func TestCannotClearReason(t *testing.T) {
 		}
 	}
 }
+
+// The clock checks are not applicable to a store without a server, like the checks that restart it.
+func TestLacksSkew(t *testing.T) {
+	file := &Plugin{config: map[string]any{"path": "jobs.db"}}
+	if got := file.Lacks(kit.NeedSkew); !strings.HasPrefix(got, "not applicable") {
+		t.Errorf("a store in a file: %q; want not applicable", got)
+	}
+	server := &Plugin{config: map[string]any{"url": "redis://db.example:6379"}}
+	if got := server.Lacks(kit.NeedSkew); got != "" {
+		t.Errorf("a store with a server: %q; want no reason, because the suite measures the skew", got)
+	}
+}
