@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/kit"
@@ -16,7 +17,7 @@ import (
 var closedCheck = kit.Check{
 	ID:       "link/closed",
 	Promises: []string{"R-ERROR-3"},
-	Says:     "for each round trip of a claim, a heartbeat, a finish and a pause, the request reaches the store and the connection is closed in place of the response, once with reconnects accepted and once with reconnects refused: a call that took effect is never reported as not applied or as refused",
+	Says:     "for each round trip of a claim, a heartbeat, a finish, a pause and a write of control records, the request reaches the store and the connection is closed in place of the response, once with reconnects accepted and once with reconnects refused: a call that took effect is never reported as not applied or as refused",
 	Causes:   "every error of a write or a COMMIT is wrapped in store.ErrNotApplied; the driver resends the write and reports only the error of the last try; a resent write conflicts with its own first copy",
 	Needs:    kit.NeedLink,
 	Limit:    3 * time.Minute,
@@ -41,7 +42,7 @@ type writeVerb struct {
 	prepare func(r *kit.Run, other *kit.Client) writeCall
 }
 
-// writeCall is one call of a [writeVerb]. A correct store accepts the call, also if it is resent.
+// writeCall is one call of a [writeVerb]. A correct store accepts the call.
 type writeCall struct {
 	// send makes the call through c, and reports whether the response is a refusal.
 	send func(ctx context.Context, c *kit.Client) (refused bool, err error)
@@ -61,6 +62,9 @@ func writeVerbs(r *kit.Run, c *kit.Client) []writeVerb {
 	}
 	if r.Leases() && canPause(r, c) {
 		verbs = append(verbs, writeVerb{"pause", preparePauseCall})
+	}
+	if r.Leases() && supportsControl(r, c) {
+		verbs = append(verbs, writeVerb{"write of control records", prepareControlCall})
 	}
 	return verbs
 }
@@ -121,6 +125,20 @@ func preparePauseCall(r *kit.Run, other *kit.Client) writeCall {
 			return !a.Pause.Stands(a.Now), err
 		},
 		applied: func() bool { return other.Claim(req).Paused },
+	}
+}
+
+// prepareControlCall writes two records, because a backend may write them in separate round trips.
+// The call has taken effect as soon as one of them is written.
+func prepareControlCall(r *kit.Run, other *kit.Client) writeCall {
+	key := freshClaim(r).Job
+	records := newRecords(key+"/a", key+"/b")
+	return writeCall{
+		send: func(ctx context.Context, c *kit.Client) (bool, error) {
+			a, err := store.PutControl(ctx, c.Store(), store.PutControlRequest{Records: records})
+			return slices.Contains(a.Written, false), err
+		},
+		applied: func() bool { return len(other.GetControl(readOf(controlKeys(records)...)).Records) > 0 },
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 var removeChecks = []kit.Check{{
 	ID:       "remove/namespace",
 	Promises: []string{"R-REMOVE-1", "R-NAME-2"},
-	Says:     "a namespace is removed: its runs are forgotten, and the runs of other namespaces remain, even if their names are a prefix or an extension of the removed name",
+	Says:     "a namespace is removed: its runs and control records are forgotten, and those of other namespaces remain, even if their names are a prefix or an extension of the removed name",
 	Causes:   "the deletion has no condition on the namespace; the namespace is matched as a prefix or a pattern; only some kinds of record are deleted",
 	Needs:    kit.NeedFresh,
 	Alone:    true, // a broken removal would destroy the data of other checks
@@ -26,7 +26,10 @@ var removeChecks = []kit.Check{{
 		all := make([]namespaceRuns, len(names))
 		r.Parallel(len(names), func(i int) {
 			if c, ok := openIfValid(r, names[i]); ok {
-				all[i] = namespaceRuns{names[i], complete(c, r.Ask("ended", 0, "a")), c.Win(r.Ask("held", 0, "a"))}
+				all[i] = namespaceRuns{name: names[i], ended: complete(c, r.Ask("ended", 0, "a")), held: c.Win(r.Ask("held", 0, "a"))}
+				if r.Leases() && supportsControl(r, c) {
+					all[i].control = mustWrite(r, c, newRecords(names[i])...)
+				}
 				r.Close(c) // a new process has no cached data
 			}
 		})
@@ -37,10 +40,11 @@ var removeChecks = []kit.Check{{
 	},
 }}
 
-// namespaceRuns holds the runs that remove/namespace stored in one namespace.
+// namespaceRuns holds the runs and control records that remove/namespace stored in one namespace.
 type namespaceRuns struct {
 	name        string
 	ended, held kit.Grant
+	control     []store.ControlRecord // nil if the subject keeps no control records
 }
 
 // wantKept fails unless the runs survived the removal of another namespace.
@@ -58,6 +62,9 @@ func (n namespaceRuns) wantKept(r *kit.Run, removed string) {
 	if !c.Finish(n.held.End(store.OutcomeSuccess, "")).Recorded {
 		r.Fatalf("%s, but the finish of its held run returned lost", lost)
 	}
+	if n.control != nil {
+		wantRecords(r, c, fmt.Sprintf("after the removal of the other namespace %q", removed), n.control)
+	}
 }
 
 // wantRemoved fails unless the store has forgotten the runs.
@@ -72,5 +79,8 @@ func (n namespaceRuns) wantRemoved(r *kit.Run) {
 		if a := c.Claim(r.Ask(g.Req.Job, 0, "b")); a.Verdict != store.VerdictWon {
 			r.Fatalf("claim of a run of job %q after its namespace was removed: want won, got %v", g.Req.Job, a.Verdict)
 		}
+	}
+	if n.control != nil {
+		wantSameRecords(r, "after its namespace was removed", c.GetControl(readOf(controlKeys(n.control)...)).Records, nil)
 	}
 }

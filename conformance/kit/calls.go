@@ -81,6 +81,10 @@ func (r *Run) verbOf(request any) (verb string, needed bool) {
 		return "recall of jobs", false
 	case store.PauseRequest:
 		return "pause", false
+	case store.GetControlRequest:
+		return "read of control records", false
+	case store.PutControlRequest:
+		return "write of control records", false
 	}
 	return "describe", false
 }
@@ -237,6 +241,10 @@ func checkAnswer(request, answer any, leases bool) string {
 		return checkPage(request.(store.HistoryRequest), a)
 	case store.JobsAnswer:
 		return checkJobs(a)
+	case store.GetControlAnswer:
+		return checkControlRead(request.(store.GetControlRequest), a)
+	case store.PutControlAnswer:
+		return checkControlWrite(request.(store.PutControlRequest), a)
 	}
 	return ""
 }

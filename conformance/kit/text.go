@@ -43,6 +43,17 @@ func show(x any) string {
 		return fmt.Sprintf("pause %s until %d by %.40s", shortJobName(x.Job), x.Until, x.By)
 	case store.PauseAnswer:
 		return fmt.Sprintf("%v, from %d until %d", x.Pause, x.Pause.From, x.Pause.Until) + showNow(x.Now)
+	case store.GetControlRequest:
+		if len(x.Keys) > 0 {
+			return fmt.Sprintf("read of %d control records, starting with %s", len(x.Keys), shortJobName(x.Keys[0]))
+		}
+		return fmt.Sprintf("listing of control records with prefix %q, limit %d, page %.40q", x.Prefix, x.Limit, x.Page)
+	case store.GetControlAnswer:
+		return fmt.Sprintf("%d records, next %.40q", len(x.Records), x.Next) + showNow(x.Now)
+	case store.PutControlRequest:
+		return showControlWrite(x)
+	case store.PutControlAnswer:
+		return fmt.Sprintf("written %v", x.Written[:min(len(x.Written), shownControlRecords)]) + showNow(x.Now)
 	case store.Description:
 		return x.Product
 	case error:

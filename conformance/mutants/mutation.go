@@ -135,6 +135,9 @@ type (
 	history   = call[store.HistoryRequest, store.HistoryAnswer]
 	jobs      = call[store.JobsRequest, store.JobsAnswer]
 	pause     = call[store.PauseRequest, store.PauseAnswer]
+
+	getControl = call[store.GetControlRequest, store.GetControlAnswer]
+	putControl = call[store.PutControlRequest, store.PutControlAnswer]
 )
 
 // send forwards the call to the underlying store and keeps the result in c.
@@ -154,6 +157,10 @@ func (c *call[Q, A]) send() {
 		c.answer, c.err = store.Jobs(c.ctx, c.good, c.req)
 	case *pause:
 		c.answer, c.err = store.SetPause(c.ctx, c.good, c.req)
+	case *getControl:
+		c.answer, c.err = store.GetControl(c.ctx, c.good, c.req)
+	case *putControl:
+		c.answer, c.err = store.PutControl(c.ctx, c.good, c.req)
 	}
 }
 

@@ -72,6 +72,14 @@ var list = []Promise{
 	{"R-PAUSE-2", "A manually triggered run ignores a pause, and so does its takeover; the pause remains active.", Lease},
 	{"R-PAUSE-3", "A pause does not affect runs that are already held, remains active until it expires or is ended, and is reported by every instance.", Lease},
 
+	{"R-CONTROL-1", "A control record is written only if its stored version equals the version in the request, and its version then increases by 1; of concurrent writes of one version, exactly one succeeds.", Lease},
+	{"R-CONTROL-2", "The writes of a batch of control records are independent: a conflict does not prevent the other writes, and the results are in request order.", Lease},
+	{"R-CONTROL-3", "An acknowledged write of a control record is immediately visible to every instance, and survives a restart of the plugin and of the store.", Lease},
+	{"R-CONTROL-4", "Every control request within the limits works: keys are compared byte by byte, and values are returned byte for byte.", Lease},
+	{"R-CONTROL-5", "A listing of control records returns every record whose key begins with the prefix and no other record, in pages that respect the limit.", Lease},
+	{"R-CONTROL-6", "Control records and jobs are separate: a control record creates no job and affects no claim, and a run changes no control record.", Lease},
+	{"R-CONTROL-7", "A lease backend implements both GetControl and PutControl or neither, and a claim-only backend implements neither.", All},
+
 	{"R-LATE-1", "A first attempt that is more than MaxLate plus 10 s late on the store's clock is not granted; the claim returns late.", Lease},
 	{"R-LATE-2", "A first attempt that is more than MaxEarly early on the store's clock is not granted; the claim returns early.", Lease},
 	{"R-LATE-3", "A run that already has an attempt is never refused as late or early.", Lease},

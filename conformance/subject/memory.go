@@ -174,7 +174,7 @@ func (m *Memory) serve(ctx context.Context, request any, call func(context.Conte
 		return nil, err
 	}
 	switch request.(type) {
-	case store.ClaimRequest, store.HeartbeatRequest, store.FinishRequest, store.PauseRequest:
+	case store.ClaimRequest, store.HeartbeatRequest, store.FinishRequest, store.PauseRequest, store.PutControlRequest:
 		if m.full.Load() {
 			return nil, fmt.Errorf("%w: the server is full", store.ErrNotApplied)
 		}

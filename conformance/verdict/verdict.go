@@ -2,9 +2,9 @@
 // expected checks; backend authors need only conformance.Run.
 //
 // The expected checks depend only on the backend's kind, not on the rest of its description. A run
-// fails if a check did not run, or was skipped for any reason other than one of its declared needs.
-// A test compares the checks with the lists in this directory, so that no check is removed by
-// accident.
+// fails if a check did not run, or was skipped for any reason other than one of its declared needs
+// or a missing optional feature (the record contract, control records). A test compares the checks
+// with the lists in this directory, so that no check is removed by accident.
 package verdict
 
 import (
@@ -76,6 +76,7 @@ func Judge(expected []Expected, results []kit.Result) Verdict {
 				v.NotCovered = append(v.NotCovered, e.ID)
 			}
 		case r.Outcome == kit.Skip && r.Reason == kit.ErrNoContract.Error():
+		case r.Outcome == kit.Skip && r.Check.Family() == "control" && strings.HasPrefix(r.Reason, kit.ErrNoControl.Error()):
 		case r.Outcome == kit.Skip:
 			v.Add("%s: skipped for a reason that is not allowed: %s", e.ID, r.Reason)
 		default:
