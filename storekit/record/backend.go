@@ -33,6 +33,7 @@ var (
 	_ storekit.Remover          = (*backend)(nil)
 	_ store.JobsRecaller        = (*backend)(nil)
 	_ store.Pauser              = (*backend)(nil)
+	_ store.Controller          = (*backend)(nil)
 )
 
 func (b *backend) Info() storekit.Info {

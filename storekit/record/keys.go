@@ -17,6 +17,7 @@ import (
 const (
 	formatKey = "format"
 	maxName   = 100 // maximum length of an escaped name in a key
+	keptName  = 66  // characters that remain of a longer name, before "==" and the hash
 	slotText  = "2006-01-02.15-04-05.000"
 )
 
@@ -25,12 +26,14 @@ type space string
 
 func spaceOf(namespace string) space { return space(escape(namespace)) }
 
-// prefix returns the key prefix of one kind of record: "job", "run" or "claim".
+// prefix returns the key prefix of one kind of record: "job", "run", "claim" or "control".
 func (s space) prefix(kind string) string { return kind + "." + string(s) + "." }
 
 func (s space) job(name string) string { return s.prefix("job") + escape(name) }
 
 func (s space) claim(id store.ClaimID) string { return s.prefix("claim") + id.String() }
+
+func (s space) control(key string) string { return s.prefix("control") + escape(key) }
 
 // runPrefix returns the key prefix of a job's ended attempts. Their keys sort oldest slot first.
 func runPrefix(jobKey string) string { return "run" + strings.TrimPrefix(jobKey, "job") + "." }
@@ -78,7 +81,18 @@ func escape(name string) string {
 		return b.String()
 	}
 	sum := sha256.Sum256([]byte(name))
-	return b.String()[:maxName-34] + "==" + hex.EncodeToString(sum[:16])
+	return b.String()[:keptName] + "==" + hex.EncodeToString(sum[:16])
+}
+
+// escapePrefix returns a prefix of the escaped form of every name that begins with prefix.
+func escapePrefix(prefix string) string {
+	escaped := escape(prefix)
+	return escaped[:min(len(escaped), keptName)]
+}
+
+// isEscaped reports whether s has the length and the characters of an escaped name.
+func isEscaped(s string) bool {
+	return len(s) <= maxName && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789-_/=") == ""
 }
 
 // prefixRange selects the first limit keys that begin with prefix, which must end in a dot.

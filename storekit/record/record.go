@@ -4,8 +4,9 @@
 //
 // A backend author implements the two methods of [Store] and describes in a [Plugin] how to
 // open the store. This package supplies the rest: the protocol's rules (core/rules), the stored
-// format, claim ids, history and its trimming, recalls, batches, error classes, and the hooks
-// that the conformance suite needs. docs/backends/writing-a-backend.md is the tutorial, and
+// format, claim ids, history and its trimming, recalls, pauses, control records, batches, error
+// classes, and the hooks that the conformance suite needs.
+// docs/backends/writing-a-backend.md is the tutorial, and
 // examples/mybackend is a template to copy.
 //
 // The first check of the conformance suite, contract/record, calls the methods of a [Store] or of
@@ -19,6 +20,7 @@
 //	job.NAMESPACE.JOB                                  {"format":1,"job":"nightly","newest":…,"runs":[{"slot":…,"status":"running","holder":"web-1",…}]}
 //	run.NAMESPACE.JOB.2026-12-21.02-30-00.000.000001   {"format":1,"job":"nightly","slot":…,"status":"success","holder":"web-1",…}
 //	claim.NAMESPACE.ID                                 {"format":1,"job":"nightly"}
+//	control.NAMESPACE.KEY                              {"format":1,"key":"job/nightly","version":3,"value":"{…}"}
 //
 // A job's record holds the state that decides claims. It grows with the number of unfinished
 // runs, not with the history, because each ended attempt has a record of its own. With [Cells],

@@ -16,7 +16,7 @@ func (b *backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
 	}
-	for _, kind := range []string{"job", "run", "claim"} {
+	for _, kind := range []string{"job", "run", "claim", "control"} {
 		prefix := b.space.prefix(kind)
 		for {
 			left, _, err := b.store.Read(ctx, []Range{prefixRange(prefix, removeBatchSize)})
@@ -27,7 +27,7 @@ func (b *backend) Remove(ctx context.Context, cfg storekit.Config) error {
 				err = b.put(ctx, prefix+"remove", left...)
 			}
 			if err != nil {
-				return fmt.Errorf("removal is incomplete; records may remain under the key prefixes job.%[1]s., run.%[1]s. and claim.%[1]s.: %[2]w", b.space, err)
+				return fmt.Errorf("removal is incomplete; records may remain under the key prefixes job.%[1]s., run.%[1]s., claim.%[1]s. and control.%[1]s.: %[2]w", b.space, err)
 			}
 			if len(left) == 0 {
 				break

@@ -28,7 +28,7 @@ func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock [
 			}
 			s = newStep(b.space, now, reads, index(records))
 			evaluate(s)
-			write := append(s.writes(), s.barriers()...)
+			write := slices.Concat(s.writes(), s.barriers(), s.control)
 			if len(s.missing) > 0 {
 				return nil, errReadMore
 			}
