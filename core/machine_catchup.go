@@ -24,7 +24,7 @@ func (j *job) historyLimit() int {
 // and after the store was unreachable. Only the newest past slot of a job is caught up, however
 // many were missed. The check has up to three steps:
 //
-//  1. The jobs query reads the stored state of the jobs, if the store supports it.
+//  1. The jobs query reads the stored state and the control records of the jobs, if the store supports it.
 //  2. evaluateCatchUp decides from that state and from the sweep, if it can.
 //  3. For a job with OverlapSkip, historyAnswered decides from the job's history,
 //     because a slot that was skipped for overlap must stay skipped.
@@ -41,18 +41,20 @@ func (m *machine) catchUp(now instant, unfinished []store.UnfinishedRun) {
 		return
 	}
 	for _, j := range jobs {
-		m.evaluateCatchUp(now, j, runsByJob[j], nil)
+		m.evaluateCatchUp(now, j, runsByJob[j], &storedJob{})
 	}
 	m.dispatchHistoryReads(now)
 }
 
 // evaluateCatchUp starts catching up the job's newest past slot if no instance ran it. unfinished
-// holds the job's runs from the sweep; state is the job's stored state, or nil.
-func (m *machine) evaluateCatchUp(now instant, j *job, unfinished []*store.UnfinishedRun, state *store.JobState) {
+// holds the job's runs from the sweep.
+func (m *machine) evaluateCatchUp(now instant, j *job, unfinished []*store.UnfinishedRun, stored *storedJob) {
 	slot, ok := m.catchUpCandidate(now, j)
+	state := stored.state
 	switch {
 	case !ok:
-	case state != nil && m.outsideSchedule(now, j, slot, state):
+	case stored.pausedAt(j, slot):
+	case m.outsideSchedule(now, j, slot, stored):
 	case state != nil && state.Granted && state.Newest == slot: // the common case at startup
 		j.recordGranted(slot)
 	case j.spec.Timing.Overlap == OverlapSkip:

@@ -3,8 +3,10 @@ package core
 import (
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // jobsQuery is a request for the stored state of jobs that need a catch-up check.
@@ -49,14 +51,20 @@ func (m *machine) recordJobsQueryResult(l *jobsQuery, err error) {
 	}
 }
 
-// jobsAnswered handles the response to a doJobs action.
+// jobsAnswered handles the response to a doJobs action from a store without control records.
 func (m *machine) jobsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, err error) {
+	m.jobsAndRecordsAnswered(now, l, ans, control.Snapshot{}, err)
+}
+
+// jobsAndRecordsAnswered handles the response to a doJobs action.
+func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, records control.Snapshot, err error) {
 	m.observeClocks(now)
 	unsupported := errors.Is(err, store.ErrUnsupported)
 	if unsupported { // an older plugin
 		m.supportsJobsQuery, err = false, nil
 	}
 	m.recordStoreResult(now, "recall", l.sent, ans.Now, err)
+	complete := err == nil
 	if m.recordJobsQueryResult(l, err); m.jobsQueryFailures >= maxJobsQueryFailures {
 		err = nil // a store that fails only this query must not block catch-up
 	}
@@ -71,36 +79,106 @@ func (m *machine) jobsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, 
 		case err != nil:
 			m.retryCatchUp(now, j)
 		default:
-			state := states[j.spec.Name]
-			if state != nil {
-				j.recordPause(now, state.Pause, cmp.Or(ans.Now, now.ms()))
-				m.emitMissed(now, j, state)
+			stored := newStoredJob(j.spec.Name, states[j.spec.Name], &records)
+			if stored.state != nil {
+				j.recordPause(now, stored.state.Pause, cmp.Or(ans.Now, now.ms()))
 			}
-			m.evaluateCatchUp(now, j, l.unfinished[j], state)
+			if complete { // without the records, paused slots would be reported as missed
+				m.emitMissed(now, j, &stored)
+			}
+			m.evaluateCatchUp(now, j, l.unfinished[j], &stored)
 		}
 	}
 	m.dispatchHistoryReads(now)
 }
 
-// outsideSchedule reports whether slot does not count as missed, for one of two reasons. Either the
-// store last saw the job with a different schedule and the slot is older than MaxLate, so the slot
-// predates the deployment of the current schedule; this does not apply if this instance itself
-// missed the slot in an outage. Or the slot, or its jitter window, fell into a pause.
-func (m *machine) outsideSchedule(now instant, j *job, slot int64, s *store.JobState) bool {
-	other := s.Schedule != "" && s.Schedule != j.scheduleText() && slot != j.outageSlot()
-	return other && elapsed(now.ms(), slot) > j.spec.Timing.MaxLate || s.Pause.From <= slot+j.spec.Timing.Jitter.Milliseconds() && slot < s.Pause.Until
+// storedJob is the result of the jobs query for one job. The zero value means that nothing is known.
+type storedJob struct {
+	state      *store.JobState     // nil if the job has never been granted a run or paused
+	definition *control.Definition // nil if the job is not registered
+	pauses     control.Spans       // the pauses of the job and of the namespace, sorted by From
+}
+
+func newStoredJob(name string, state *store.JobState, records *control.Snapshot) storedJob {
+	record, namespace := records.Jobs[name].Value, &records.Namespace.Value
+	pauses := slices.Concat(record.Pauses, namespace.Pauses)
+	addPause := func(p store.Pause) {
+		if p.Until != 0 {
+			pauses = append(pauses, control.Span{From: p.From, Until: p.Until})
+		}
+	}
+	addPause(namespace.Pause.For(name))
+	if state != nil {
+		addPause(state.Pause)
+	}
+	slices.SortFunc(pauses, func(a, b control.Span) int { return cmp.Compare(a.From, b.From) })
+	return storedJob{state, record.Definition, pauses}
+}
+
+// pausedAt reports whether slot, or its jitter window, fell into a pause.
+func (s *storedJob) pausedAt(j *job, slot int64) bool {
+	return slices.ContainsFunc(s.pauses, func(p control.Span) bool {
+		return p.From <= slot+j.spec.Timing.Jitter.Milliseconds() && slot < p.Until
+	})
+}
+
+// scheduledSince returns when the schedule of j took effect, if the stored definition shows that.
+func (s *storedJob) scheduledSince(j *job) (since int64, ok bool) {
+	if s.definition == nil {
+		return 0, false
+	}
+	return s.definition.InEffectSince(j.scheduleText(), j.fingerprint(), s.state)
+}
+
+// outsideSchedule reports whether slot does not count as missed, because it may predate the
+// deployment of the job's current schedule. That cannot be so if this instance itself missed the
+// slot in an outage, or if the schedule was registered before the slot. Otherwise it is assumed for
+// a job that never ran if NoCatchUpWhenNew is set, and for a slot older than MaxLate if the job
+// last ran with a different schedule.
+func (m *machine) outsideSchedule(now instant, j *job, slot int64, stored *storedJob) bool {
+	if since, ok := stored.scheduledSince(j); ok && since < slot || slot == j.outageSlot() {
+		return false
+	}
+	s := stored.state
+	if !control.HasRun(s) {
+		return j.spec.Timing.NoCatchUpWhenNew
+	}
+	return s.Schedule != "" && s.Schedule != j.scheduleText() && elapsed(now.ms(), slot) > j.spec.Timing.MaxLate
+}
+
+// missedAfter returns the time after which every slot of the job's schedule should have run. ok is
+// false if neither the last run nor the definition shows that the schedule was in effect.
+func (s *storedJob) missedAfter(j *job) (from int64, ok bool) {
+	from = noSlot
+	if state := s.state; state != nil && state.Granted {
+		if !isSlot(state.Newest) {
+			return 0, false
+		}
+		from = max(state.Newest, state.End) // slots due while the newest run was held were skipped for overlap, not missed
+		if state.Schedule != "" && state.Schedule == j.scheduleText() {
+			return from, true
+		}
+	}
+	since, ok := s.scheduledSince(j)
+	return max(from, since), ok
 }
 
 // emitMissed reports, once per job, the slots that no instance ran and that are too old to catch
 // up. It omits the slots during a pause, but not those before it.
-func (m *machine) emitMissed(now instant, j *job, s *store.JobState) {
-	if j.missedReported || !s.Granted || s.Schedule == "" || s.Schedule != j.scheduleText() || !isSlot(s.Newest) {
+func (m *machine) emitMissed(now instant, j *job, stored *storedJob) {
+	if j.missedReported {
+		return
+	}
+	from, ok := stored.missedAfter(j)
+	if !ok {
 		return
 	}
 	j.missedReported = true
-	from := max(s.Newest, s.End) // slots due while the newest run was held were skipped for overlap, not missed
 	until := min(now.ms(), j.addedAt) - j.spec.Timing.CatchUp.Milliseconds()
-	if p := s.Pause; from < p.Until {
+	for _, p := range stored.pauses {
+		if from >= p.Until {
+			continue
+		}
 		before := p.From - j.spec.Timing.Jitter.Milliseconds() - 1
 		if inside := m.nextSlot(j, max(from, before)); inside != noSlot && inside < p.Until {
 			m.emitMissedRange(j, from, min(before, until))

@@ -20,14 +20,16 @@ type Scheduler struct {
 	opts  Options
 	start time.Time // origin of the monotonic readings
 
-	inbox  inbox
-	events *eventQueue
+	inbox          inbox
+	events         *eventQueue
+	registerSignal chan struct{} // holds a value if unregistered may be non-empty
 
 	mu               sync.Mutex
 	desc             store.Description
 	storeUnavailable bool            // Describe has not succeeded yet, and desc is [unknownStore]
 	deferredJobs     []*Job          // jobs added while storeUnavailable, in order
 	added            map[string]*job // all added jobs by name; their other fields belong to the machine
+	unregistered     []*job          // added jobs that the registrar has not queued yet
 	health           error
 	started          bool
 	stopping         bool
@@ -58,7 +60,7 @@ func New(s store.Store, opts Options) (*Scheduler, error) {
 	}
 	sch := &Scheduler{
 		store: s, opts: opts, start: time.Now(),
-		added: make(map[string]*job), loopDone: make(chan struct{}),
+		added: make(map[string]*job), loopDone: make(chan struct{}), registerSignal: make(chan struct{}, 1),
 	}
 	sch.desc, err = sch.describe(context.Background())
 	if sch.storeUnavailable = errors.Is(err, store.ErrUnavailable); sch.storeUnavailable {
@@ -173,6 +175,10 @@ func (s *Scheduler) Healthy() error {
 // runs, cancels running handlers with [ErrStopped] after Options.Grace, and hands unfinished runs
 // over to other instances. The error contains an [ErrHandlerStuck] for each handler that did not
 // return within StopTimeout. Run can be called only once.
+//
+// On a store that keeps control records, Run also registers each job's schedule and settings in the
+// background, for tools and for catch-up. A registration that is in progress when ctx is done may
+// continue for two seconds.
 func (s *Scheduler) Run(ctx context.Context) error {
 	s.mu.Lock()
 	if s.started {
@@ -191,8 +197,11 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		awaiting.Go(func() { s.awaitStore(ctx) })
 		defer awaiting.Wait()
 	}
+	var registering sync.WaitGroup
+	registering.Go(func() { s.registerJobs(ctx) })
 	stuck := d.loop(ctx)
 	close(s.loopDone)
+	registering.Wait()
 	s.events.put(schedulerStopped{stuck: len(stuck)})
 	return errors.Join(stuckError(stuck), s.events.close())
 }

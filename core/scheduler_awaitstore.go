@@ -96,6 +96,7 @@ func (s *Scheduler) submitJob(j Job, warnings []string) {
 		s.events.put(Warning{Job: j.Name, Text: w})
 	}
 	s.inbox.put(addJobInput{s.added[j.Name], j})
+	s.requestRegistration(s.added[j.Name])
 }
 
 // addJobInput is the input that adds a job. The machine that applies it takes ownership of job.

@@ -55,6 +55,12 @@ type Timing struct {
 	// StopTimeout limits how long the scheduler waits for a handler after cancelling its context,
 	// and how long it retries a failed finish. The default is 30 s.
 	StopTimeout time.Duration
+	// NoCatchUpWhenNew keeps a newly deployed job from catching up a slot that precedes its
+	// deployment. A job that has never run then catches up a slot only if an instance had the job
+	// before that slot. If the store keeps no job definitions, such a job catches up nothing at
+	// startup; if the store cannot report whether a job has run, no job does. A job cannot turn the
+	// setting off if [Options.Timing] turns it on. The default is false. Lease backends only.
+	NoCatchUpWhenNew bool
 }
 
 const (
@@ -201,6 +207,7 @@ func (t Timing) withDefaults(defaults Timing) Timing {
 	setDefault(&t.MaxAttempts, defaults.MaxAttempts)
 	setDefault(&t.HistorySize, defaults.HistorySize)
 	setDefault(&t.StopTimeout, defaults.StopTimeout)
+	setDefault(&t.NoCatchUpWhenNew, defaults.NoCatchUpWhenNew)
 	return t
 }
 

@@ -18,6 +18,7 @@
 //	    max-attempts: 3
 //	    history-size: 100
 //	    stop-timeout: 30s
+//	    no-catch-up-when-new: false
 //
 // Only name and schedule are required. An omitted or empty key takes core's default.
 package jobsfile

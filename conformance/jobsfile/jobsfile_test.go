@@ -25,6 +25,7 @@ jobs:
     max-attempts: 1
     history-size: 7
     stop-timeout: 3s
+    no-catch-up-when-new: true
 defaults:
   lease: 12s
   heartbeat: 3s
@@ -45,7 +46,7 @@ func TestRead(t *testing.T) {
 	}
 	if tick.Schedule != core.Every(10*time.Second) || tick.Timing != (core.Timing{
 		MaxLate: 20 * time.Second, Lease: 12 * time.Second, Heartbeat: 2 * time.Second,
-		Overlap: core.OverlapAllow, MaxAttempts: 1, HistorySize: 7, StopTimeout: 3 * time.Second,
+		Overlap: core.OverlapAllow, MaxAttempts: 1, HistorySize: 7, StopTimeout: 3 * time.Second, NoCatchUpWhenNew: true,
 	}) {
 		t.Errorf("second job parsed incorrectly: %+v", tick)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // timingKeys are the keys that are allowed both in a job and under "defaults".
-var timingKeys = []string{"jitter", "max-late", "lease", "heartbeat", "catch-up", "overlap", "max-attempts", "history-size", "stop-timeout"}
+var timingKeys = []string{"jitter", "max-late", "lease", "heartbeat", "catch-up", "overlap", "max-attempts", "history-size", "stop-timeout", "no-catch-up-when-new"}
 
 // isEmpty reports whether a key has no value. Such a key is treated as omitted.
 func isEmpty(value *yaml.Node) bool { return value.Kind == yaml.ScalarNode && value.Tag == "!!null" }
@@ -35,6 +35,8 @@ func setTiming(t *core.Timing, key string, node *yaml.Node) error {
 		t.Heartbeat, err = parseDuration(node, false)
 	case "stop-timeout":
 		t.StopTimeout, err = parseDuration(node, false)
+	case "no-catch-up-when-new":
+		t.NoCatchUpWhenNew, err = parseBool(node)
 	case "overlap":
 		err = t.Overlap.UnmarshalText([]byte(keyword(node)))
 	case "max-attempts":
@@ -71,6 +73,14 @@ func parseCount(node *yaml.Node) (int, error) {
 		return 0, fmt.Errorf("%q must be a whole number of at least 1", node.Value)
 	}
 	return n, nil
+}
+
+func parseBool(node *yaml.Node) (bool, error) {
+	word := keyword(node)
+	if word != "true" && word != "false" {
+		return false, fmt.Errorf("%q must be true or false", node.Value)
+	}
+	return word == "true", nil
 }
 
 // keyword returns the node's value in lower-case ASCII, for comparison with fixed keywords.

@@ -1,0 +1,214 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+const (
+	registerBatch   = 256              // jobs per store call
+	registerTimeout = 30 * time.Second // for the calls of one batch
+	// registerInterval is the maximum time between two registrations of a job. Only this timer makes
+	// an instance revisit a job that it has registered, so versions that disagree about a definition
+	// overwrite each other about once an hour.
+	registerInterval = time.Hour
+	// registerMinDelay is the delay after a pass, which collects consecutive Add calls in one batch.
+	// It doubles with each consecutive failure, up to registerMaxDelay.
+	registerMinDelay = 250 * time.Millisecond
+	registerMaxDelay = time.Minute
+	// registerWarnAfter is the number of consecutive failures that causes a warning.
+	registerWarnAfter = 6
+	// registerGrace is how long registration continues after Run's context is done, so that the jobs
+	// of a short-lived process are registered too.
+	registerGrace = 2 * time.Second
+)
+
+// registrar writes the definitions of the scheduler's jobs to their control records. It runs beside
+// the machine, which never waits for it, and it keeps nothing about a job once the job is registered.
+type registrar struct {
+	*Scheduler
+	queue     []*job    // jobs that await registration
+	refreshAt time.Time // when all jobs are queued again
+	failures  int       // consecutive failed passes
+}
+
+// requestRegistration passes a job to the registrar. s.mu must be held.
+func (s *Scheduler) requestRegistration(j *job) {
+	if s.desc.Kind != store.KindLease {
+		return
+	}
+	s.unregistered = append(s.unregistered, j)
+	select {
+	case s.registerSignal <- struct{}{}:
+	default:
+	}
+}
+
+// registerJobs runs the registrar until ctx is done, and for at most registerGrace after that.
+func (s *Scheduler) registerJobs(ctx context.Context) {
+	calls, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() {
+		select {
+		case <-time.After(registerGrace):
+			cancel()
+		case <-calls.Done():
+		}
+	})()
+	r := registrar{Scheduler: s, refreshAt: nextRefresh()}
+	for ctx.Err() == nil {
+		r.fillQueue()
+		r.recordResult(ctx, r.registerQueue(calls))
+		r.wait(ctx)
+	}
+	if r.failures == 0 { // a failing store must not delay the shutdown
+		r.fillQueue()
+		_ = r.registerQueue(calls) // the next instance that starts registers the jobs
+	}
+}
+
+// nextRefresh varies the interval, so that instances that started together do not stay in step.
+func nextRefresh() time.Time { return time.Now().Add(registerInterval - rand.N(registerInterval/6)) }
+
+// fillQueue queues the jobs that were added since the last pass, or all jobs if a refresh is due.
+func (r *registrar) fillQueue() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.queue, r.unregistered = append(r.queue, r.unregistered...), nil
+	if time.Now().Before(r.refreshAt) {
+		return
+	}
+	r.refreshAt = nextRefresh()
+	if r.desc.Kind == store.KindLease {
+		r.queue = slices.AppendSeq(make([]*job, 0, len(r.added)), maps.Values(r.added))
+	}
+}
+
+// registerQueue makes one pass over the queue, and stops at the first error. The jobs that are not
+// registered remain queued.
+func (r *registrar) registerQueue(ctx context.Context) error {
+	// In a random order, instances that start together share the writes instead of repeating them.
+	rand.Shuffle(len(r.queue), func(a, b int) { r.queue[a], r.queue[b] = r.queue[b], r.queue[a] })
+	var remaining []*job
+	for len(r.queue) > 0 {
+		n := min(len(r.queue), registerBatch)
+		again, err := r.register(ctx, r.queue[:n])
+		if err != nil {
+			r.queue = append(remaining, r.queue...)
+			return err
+		}
+		remaining, r.queue = append(remaining, again...), r.queue[n:]
+	}
+	r.queue = remaining
+	return nil
+}
+
+// register registers one batch, and returns the jobs that need another try.
+func (r *registrar) register(ctx context.Context, batch []*job) (again []*job, err error) {
+	jobs := r.stillAdded(slices.Values(batch))
+	if len(jobs) == 0 || ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
+	defer cancel()
+	names, err := awaitStoreCall(ctx, func() ([]string, error) {
+		return control.RegisterJobs(ctx, r.store, slices.Collect(maps.Keys(jobs)), func() map[string]control.Definition { return r.definitions(jobs) })
+	})
+	for _, name := range names {
+		again = append(again, jobs[name])
+	}
+	return again, err
+}
+
+// recordResult counts consecutive failures, and warns once if they persist.
+func (r *registrar) recordResult(ctx context.Context, err error) {
+	var unsupported bool
+	safeCall(func() { unsupported = errors.Is(err, store.ErrUnsupported) }) // calls the methods of the store's error
+	switch {
+	case err == nil:
+		r.failures = 0
+	case unsupported: // until the plugin is upgraded or the store is migrated
+		r.failures, r.queue, r.refreshAt = 0, nil, time.Now().Add(registerMaxDelay)
+	default:
+		if r.failures++; r.failures == registerWarnAfter && ctx.Err() == nil {
+			r.events.put(Warning{Text: "cannot register the job definitions; jobs still run, but tools may show outdated settings until a retry succeeds: " + err.Error()})
+		}
+	}
+}
+
+// wait returns when the next pass is due or ctx is done.
+func (r *registrar) wait(ctx context.Context) {
+	select {
+	case <-time.After(min(registerMinDelay<<min(r.failures, 16), registerMaxDelay)):
+	case <-ctx.Done():
+	}
+	if len(r.queue) > 0 {
+		return
+	}
+	select {
+	case <-r.registerSignal:
+	case <-time.After(time.Until(r.refreshAt)):
+	case <-ctx.Done():
+	}
+}
+
+// stillAdded returns those of the jobs that have not been removed, by name.
+func (s *Scheduler) stillAdded(jobs iter.Seq[*job]) map[string]*job {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	added := make(map[string]*job, registerBatch)
+	for j := range jobs {
+		if s.added[j.spec.Name] == j {
+			added[j.spec.Name] = j
+		}
+	}
+	return added
+}
+
+// definitions returns the definitions of the jobs by name. It omits the jobs that have been removed
+// and the jobs whose schedule panics.
+func (s *Scheduler) definitions(jobs map[string]*job) map[string]control.Definition {
+	definitions := make(map[string]control.Definition, len(jobs))
+	for _, spec := range s.readSpecs(s.stillAdded(maps.Values(jobs))) {
+		t := &spec.Timing
+		safeCall(func() {
+			definitions[spec.Name] = control.Definition{
+				Schedule: scheduleText(spec.Schedule), Fingerprint: fingerprint(spec.Schedule),
+				Jitter: t.Jitter, Lease: t.Lease, Heartbeat: t.Heartbeat, MaxLate: t.MaxLate,
+				CatchUp: t.CatchUp, StopTimeout: t.StopTimeout, Overlap: t.Overlap.String(),
+				MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize,
+			}
+		})
+	}
+	return definitions
+}
+
+// readSpecs copies the specs of the jobs that the machine has accepted. The specs belong to the
+// machine, so they are read on the driver's goroutine unless that goroutine has ended.
+func (s *Scheduler) readSpecs(jobs map[string]*job) []jobSpec {
+	read := func() []jobSpec {
+		specs := make([]jobSpec, 0, len(jobs))
+		for _, j := range jobs {
+			if j.spec.jobPolicy != nil {
+				specs = append(specs, j.spec)
+			}
+		}
+		return specs
+	}
+	reply := make(chan []jobSpec, 1)
+	s.inbox.put(inputFunc(func(*machine, instant) { reply <- read() }))
+	select {
+	case specs := <-reply:
+		return specs
+	case <-s.loopDone:
+		return read()
+	}
+}

@@ -1,0 +1,86 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// RegisterJobs applies [Job.Register] to the records of at most [store.MaxControlRecords] distinct
+// jobs, and writes the records that changed. It returns the jobs that must be registered again,
+// because another writer changed their records first or because the request was full.
+//
+// define returns the definitions by job name, and omits the jobs that the instance no longer has.
+// It is called after the records were read. If a job is removed and then forgotten, either define
+// omits the job or the write fails on its version, so the job stays forgotten.
+func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func() map[string]Definition) (again []string, err error) {
+	stored, states, err := readForRegistration(ctx, s, jobs)
+	if err != nil {
+		return nil, err
+	}
+	var (
+		definitions = define()
+		req         store.PutControlRequest
+		changed     []string
+		size        int
+	)
+	for _, job := range jobs {
+		d, defined := definitions[job]
+		record := stored.Jobs[job]
+		if !defined || !record.Value.Register(d, states[job], stored.Now) {
+			continue
+		}
+		write := record.Encode(JobKey(job))
+		if size += len(write.Value); size > store.MaxControlPut {
+			again = append(again, job)
+			continue
+		}
+		req.Records, changed = append(req.Records, write), append(changed, job)
+	}
+	if len(changed) == 0 {
+		return nil, nil
+	}
+	ans, err := store.PutControl(ctx, s, req)
+	if err != nil {
+		return nil, err
+	}
+	if len(ans.Written) != len(changed) {
+		return nil, fmt.Errorf("the store returned %d results for %d control records", len(ans.Written), len(changed))
+	}
+	for i, job := range changed {
+		if !ans.Written[i] {
+			again = append(again, job)
+		}
+	}
+	return again, nil
+}
+
+// readForRegistration returns the records of the jobs, and the states of the jobs that have a
+// record. It does not use [Read], so that a damaged namespace record does not prevent registration.
+func readForRegistration(ctx context.Context, s store.Store, jobs []string) (stored Snapshot, states map[string]*store.JobState, err error) {
+	keys := make([]string, len(jobs))
+	for i, job := range jobs {
+		keys[i] = JobKey(job)
+	}
+	records, err := store.GetControl(ctx, s, store.GetControlRequest{Keys: keys})
+	if err == nil {
+		err = stored.Add(records)
+	}
+	if err != nil || len(stored.Jobs) == 0 {
+		return stored, nil, err
+	}
+	ans, err := store.Jobs(ctx, s, store.JobsRequest{Jobs: slices.Collect(maps.Keys(stored.Jobs))})
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
+		return stored, nil, err
+	}
+	stored.Now = max(stored.Now, ans.Now) // a new Since must not precede the grants in ans
+	states = make(map[string]*store.JobState, len(ans.Jobs))
+	for i := range ans.Jobs {
+		states[ans.Jobs[i].Job] = &ans.Jobs[i]
+	}
+	return stored, states, nil
+}
