@@ -3,17 +3,15 @@ package status
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -32,148 +30,134 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Vi
 	if do == "run" && r.PostForm.Has("skip") && !h.authorize(w, r, visitor, "pause", job) { // skipping a slot is implemented as a pause
 		return
 	}
-	wait := storeTimeout
-	if job == "" { // all jobs, possibly thousands, are updated one at a time
-		wait = allJobsTimeout
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), wait)
+	// The action continues if the visitor disconnects, because it may consist of several writes.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), actionTimeout(do, job))
 	defer cancel()
-	by := core.By{Who: visitor.Name, Why: r.PostFormValue("why")}
-	err := h.perform(ctx, do, job, by, r.PostForm)
-	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", visitor.Name, "why", by.Why, "error", err)
-	h.jobs.invalidate()
+	op := control.Operator{Store: h.scheduler.Store(), Who: visitor.Name, Why: r.PostFormValue("why")}
+	done, err := h.perform(ctx, op, do, job, r.PostForm)
+	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", visitor.Name, "why", op.Why, "error", err)
+	h.jobs.invalidate(job == "")
 	h.histories.invalidate(job)
 	if err != nil {
 		h.serveConfirmation(w, r, visitor, query, httpStatus(err), failureMessage(err))
 		return
 	}
-	w.Header().Set("Location", link("job", job, "done", do)) // relative, because a proxy may have rewritten the path
+	w.Header().Set("Location", link("job", job, "done", done)) // relative, because a proxy may have rewritten the path
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-func (h *handler) perform(ctx context.Context, do, job string, by core.By, form url.Values) error {
-	switch do {
-	case "run":
-		slot, err := strconv.ParseInt(form.Get("slot"), 10, 64)
-		if err != nil || slot <= 0 {
-			return &store.InvalidError{Field: "slot", Value: form.Get("slot"), Rule: "the time at which the page was rendered, in Unix milliseconds, so that a double click starts only one run"}
-		}
-		if err := h.runNow(ctx, job, slot, by); err != nil {
-			return err
-		}
-		if err := h.skip(ctx, job, form.Get("skip"), by); err != nil {
-			return fmt.Errorf("%w: %v", errNotSkipped, err) // %v, not %w: the run has started, so the error must not imply that nothing changed
-		}
-		return nil
-	case "pause":
-		length, err := time.ParseDuration(cmp.Or(form.Get("for"), "0"))
-		if text := form.Get("for"); err != nil || length < time.Second && text != "" && text != "0" {
-			return fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely", store.ErrInvalid, strings.TrimSpace(text))
-		}
-		if job == "" {
-			return h.scheduler.PauseAll(ctx, length, by)
-		}
-		return h.scheduler.Pause(ctx, job, length, by)
-	case "resume":
-		if job == "" {
-			return h.scheduler.ResumeAll(ctx, by)
-		}
-		return h.scheduler.Resume(ctx, job, by)
+// actionTimeout returns how long an action may take.
+func actionTimeout(do, job string) time.Duration {
+	switch {
+	case job == "": // all jobs, possibly thousands, are updated one at a time
+		return allJobsTimeout
+	case do == "stop":
+		return control.DefaultAckTimeout + storeTimeout
 	}
-	return h.scheduler.Stop(ctx, job, by)
+	return storeTimeout
 }
 
-// errNotSkipped means that the manual run started but skipping the next slot failed.
-var errNotSkipped = errors.New("the next slot was not skipped")
+// perform performs an action. done is a key of [doneMessages].
+func (h *handler) perform(ctx context.Context, op control.Operator, do, job string, form url.Values) (done string, err error) {
+	switch {
+	case do == "run":
+		return h.run(ctx, op, job, form)
+	case do == "withdraw":
+		return do, withdraw(ctx, op, job, form)
+	case do == "stop":
+		return h.stop(ctx, op, job)
+	case do == "pause":
+		return h.pause(ctx, op, job, form.Get("for"))
+	case job == "":
+		_, err = op.ResumeAll(ctx)
+	default:
+		if err = h.checkJob(ctx, job); err == nil {
+			_, err = op.Resume(ctx, job)
+		}
+	}
+	return do, err
+}
 
-// skip pauses a job until its next slot has passed, because a manual run replaces that slot.
-func (h *handler) skip(ctx context.Context, job, until string, by core.By) error {
-	at, err := strconv.ParseInt(until, 10, 64)
+// pause pauses a job, or all jobs if job is empty.
+func (h *handler) pause(ctx context.Context, op control.Operator, job, lengthText string) (done string, err error) {
+	length, err := time.ParseDuration(cmp.Or(lengthText, "0"))
+	if err != nil || length < time.Second && lengthText != "" && lengthText != "0" {
+		return "", fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely", store.ErrInvalid, strings.TrimSpace(lengthText))
+	}
+	if job != "" {
+		if err = h.checkJob(ctx, job); err == nil {
+			_, err = op.Pause(ctx, job, length)
+		}
+		return "pause", err
+	}
+	opts := control.PauseAllOptions{NoWait: true}
+	for _, j := range h.scheduler.Jobs() {
+		opts.Jobs = append(opts.Jobs, j.Name)
+	}
+	result, err := op.PauseAll(ctx, length, opts)
+	if !result.Namespace {
+		return donePauseKnownJobs, err
+	}
+	return donePauseNamespace, err
+}
+
+// stop cancels the unfinished runs of a job.
+func (h *handler) stop(ctx context.Context, op control.Operator, job string) (done string, err error) {
+	runs, err := overview.Unfinished(ctx, op.Store, job)
 	if err != nil {
-		return nil // the form did not request a skip
+		return "", notApplied{err}
 	}
-	known, err := store.Jobs(ctx, h.scheduler.Store(), store.JobsRequest{Jobs: []string{job}})
+	if len(runs) == 0 {
+		return "", refusal("the job has no unfinished run")
+	}
+	if holder, _ := overview.SplitHolder(runs[0].Holder); len(runs) == 1 && holder == h.scheduler.Instance() {
+		return "stop", h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why}) // does not wait for the next sweep
+	}
+	done, stopped := "stop", 0
+	for _, result := range op.CancelRuns(ctx, runs) {
+		switch {
+		case result.Err != nil:
+			if !store.IsUnknown(err) {
+				err = result.Err
+			}
+		case !result.Stopped:
+			if err == nil {
+				err = refusal("a run has just ended or was taken over; check whether the job is still running and try again")
+			}
+		default:
+			stopped++
+			if result.Fallback != "" && result.Fallback != control.NoLease {
+				done = doneStopDirectly
+			}
+		}
+	}
+	if err != nil && stopped > 0 {
+		return "", fmt.Errorf("%w: %d of %d runs were stopped: %v", store.ErrUnknown, stopped, len(runs), err) // %v, because the class of err applies to one run only
+	}
+	return done, err
+}
+
+// checkJob returns an error unless the store or this instance knows the job.
+func (h *handler) checkJob(ctx context.Context, job string) error {
+	known, err := control.ReadInventory(ctx, h.scheduler.Store(), job)
 	if err != nil {
-		return err
+		return notApplied{err}
 	}
-	if len(known.Jobs) > 0 && known.Jobs[0].Pause.Stands(at) {
-		return nil // a longer pause was set after the form was rendered
-	}
-	by.Why = "a manual run replaced the next slot"
-	if length := time.Until(store.Time(at)); length > 0 {
-		return h.scheduler.Pause(ctx, job, length, by)
+	if !known.Has(job) && h.localJob(job) == nil {
+		return fmt.Errorf("%w: %q", core.ErrUnknownJob, job)
 	}
 	return nil
 }
 
-// httpStatus returns the HTTP status code for a failed action.
-func httpStatus(err error) int {
-	switch {
-	case errors.Is(err, core.ErrRefused):
-		return http.StatusConflict
-	case errors.Is(err, core.ErrUnknownJob):
-		return http.StatusNotFound
-	case errors.Is(err, store.ErrUnsupported):
-		return http.StatusNotImplemented
-	case errors.Is(err, store.ErrInvalid):
-		return http.StatusBadRequest
+// localJob returns the job's status on this instance, or nil if this instance does not have it.
+func (h *handler) localJob(name string) *core.JobStatus {
+	for _, j := range h.scheduler.Jobs() {
+		if j.Name == name {
+			return &j
+		}
 	}
-	return http.StatusServiceUnavailable
+	return nil
 }
-
-// failureMessage describes a failed action, including whether it may have taken effect.
-func failureMessage(err error) string {
-	text := err.Error()
-	if errors.Is(err, errNotSkipped) {
-		return "The run has started, but " + text
-	}
-	if _, why, found := strings.Cut(text, core.ErrRefused.Error()+": "); found {
-		return "Nothing was changed: " + why
-	}
-	switch {
-	case errors.Is(err, store.ErrUnsupported):
-		return "Nothing was changed: this store, or this version of its plugin, does not support the action. " + text
-	case httpStatus(err) == http.StatusServiceUnavailable && store.IsUnknown(err):
-		return "The action may or may not have taken effect. Check the job, or safely try again. " + text
-	}
-	return "Nothing was changed: " + text
-}
-
-// runNow starts a run on this instance if it has the job. Otherwise it hands the run over, and an
-// instance that has the job takes it within seconds.
-func (h *handler) runNow(ctx context.Context, job string, slot int64, by core.By) error {
-	if slices.ContainsFunc(h.scheduler.Jobs(), func(j core.JobStatus) bool { return j.Name == job }) {
-		return h.scheduler.RunNow(ctx, job, slot, by)
-	}
-	s := h.scheduler.Store()
-	ans, err := store.Jobs(ctx, s, store.JobsRequest{Jobs: []string{job}})
-	if err != nil {
-		return err
-	}
-	if len(ans.Jobs) == 0 {
-		return fmt.Errorf("%w: %q", core.ErrUnknownJob, job)
-	}
-	req := ans.Jobs[0].ByHand(job, slot, 0, by.String())
-	req.MaxLate = maxFormAge
-	got, err := overview.HandOver(ctx, s, req)
-	var older *overview.OlderSlot
-	switch {
-	case errors.As(err, &older) && !older.Planned:
-		return fmt.Errorf("%w: %w; to end it, stop it", core.ErrRefused, err)
-	case older != nil:
-		return fmt.Errorf("%w: %w", core.ErrRefused, err)
-	case err != nil:
-		return err
-	case got.Verdict == store.VerdictWon, got.Verdict == store.VerdictFinished, got.Verdict == store.VerdictRunning:
-		return nil // granted to this request or to an earlier submission of the same form
-	case got.Verdict == store.VerdictOverlap:
-		return fmt.Errorf("%w: the job is already running on %s, with %s of its lease left", core.ErrRefused, got.Holder, formatSpan(got.Left))
-	}
-	return fmt.Errorf("%w: the store's verdict is %v; reload the page and try again", core.ErrRefused, got.Verdict)
-}
-
-// maxFormAge is how long a "Run now" form stays valid after it was rendered.
-const maxFormAge = 5 * time.Minute
 
 // authorize reports whether the action exists and the visitor may perform it. If not, it writes an
 // error response.

@@ -69,6 +69,21 @@ func newService(t *testing.T, s store.Store, o Options) *service {
 	return v
 }
 
+// withoutRecords is a store that keeps no control records.
+type withoutRecords struct{ *coretest.Store }
+
+func newStoreWithoutRecords() withoutRecords {
+	return withoutRecords{coretest.NewStore(store.KindLease)}
+}
+
+func (withoutRecords) GetControl(context.Context, store.GetControlRequest) (store.GetControlAnswer, error) {
+	return store.GetControlAnswer{}, store.ErrUnsupported
+}
+
+func (withoutRecords) PutControl(context.Context, store.PutControlRequest) (store.PutControlAnswer, error) {
+	return store.PutControlAnswer{}, store.ErrUnsupported
+}
+
 // form returns the values that a browser would submit from a confirmation page.
 func form(t *testing.T, page http.Handler, query string) url.Values {
 	t.Helper()
@@ -109,10 +124,10 @@ func jobOf(t *testing.T, s store.Store) store.JobState {
 	return ans.Jobs[0]
 }
 
-// A double click, or the same form sent to another instance, starts only one run. The history
-// records the user and the reason.
+// Without control records, a double click, or the same form sent to another instance, starts only
+// one run. The history records the user and the reason.
 func TestOneClickOneRun(t *testing.T) {
-	s := coretest.NewStore(store.KindLease)
+	s := newStoreWithoutRecords()
 	a, b := newService(t, s, Options{Visitor: kim}), newService(t, s, Options{Visitor: kim})
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("why", "the report was empty")
@@ -134,11 +149,12 @@ func TestOneClickOneRun(t *testing.T) {
 	await.Until(t, "the page shows the manual run", func() bool { return strings.Contains(pageText(get(t, a.page, "?job=j")), "succeeded, manual") })
 }
 
-// A page whose scheduler lacks the job hands the run over to an instance that has it.
+// Without control records, a page whose scheduler lacks the job hands the run over to an instance
+// that has it.
 func TestRunIsHandedOver(t *testing.T) { synctest.Test(t, testRunIsHandedOver) }
 
 func testRunIsHandedOver(t *testing.T) {
-	s := coretest.NewStore(store.KindLease)
+	s := newStoreWithoutRecords()
 	a := newService(t, s, Options{})
 	close(a.hold)
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
@@ -181,10 +197,10 @@ func testRunWithoutInstances(t *testing.T) {
 	wantText(t, pageText(get(t, page, "")), "1 failing", "triggered by kim This run was triggered manually, but no instance has taken it")
 }
 
-// The confirmation page says that the job is already running and where. Submitting the form anyway
-// is refused.
+// Without control records, the confirmation page says that the job is already running and where.
+// Submitting the form anyway is refused.
 func TestRunRefusedWhileRunning(t *testing.T) {
-	s := coretest.NewStore(store.KindLease)
+	s := newStoreWithoutRecords()
 	a, b := newService(t, s, Options{Visitor: kim}), newService(t, s, Options{Visitor: kim})
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
@@ -289,7 +305,7 @@ func TestPauseAllPartialFailure(t *testing.T) {
 	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
 		t.Errorf("%s\n%s", r.Status, pageText(text))
 	}
-	wantText(t, pageText(text), "1 of 2 were updated; repeat the request for the others", "no connection")
+	wantText(t, pageText(text), "took effect only in part: the namespace and 1 of 2 jobs were updated; repeat the request for the others", "no connection")
 }
 
 // A manual run can replace the next scheduled slot.
@@ -297,7 +313,7 @@ func TestRunReplacesNextSlot(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	a := newService(t, s, Options{Visitor: kim})
 	text := get(t, a.page, "?job=j&do=run")
-	wantText(t, pageText(text), "The next scheduled run is not affected:", "Skip the next scheduled run")
+	wantText(t, pageText(text), "The next scheduled run is skipped only if this run is still in progress", "Skip the next scheduled run")
 	f := form(t, a.page, "?job=j&do=run")
 	f.Set("skip", regexp.MustCompile(`name="skip" value="(\d+)"`).FindStringSubmatch(text)[1])
 	r, text := post(a.page, "?job=j&do=run", f)
@@ -335,7 +351,7 @@ func TestRunStartsButSkipFails(t *testing.T) {
 	if r.StatusCode != http.StatusServiceUnavailable || strings.Contains(text, "Nothing was changed") {
 		t.Errorf("%s\n%s", r.Status, pageText(text))
 	}
-	wantText(t, pageText(text), "The run has started, but the next slot was not skipped", "no connection")
+	wantText(t, pageText(text), "The run was accepted, but the next slot was not skipped", "no connection")
 }
 
 // unpaused is a store whose Pause calls fail.

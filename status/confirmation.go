@@ -6,9 +6,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
+	"strconv"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -18,7 +19,8 @@ type confirmation struct {
 	Refused                    string // why the action is not possible, or why it failed
 	Impossible                 bool
 	Does                       []effect
-	Slot                       int64
+	Slot                       int64 // the id of the request to make or to withdraw
+	Rerun                      int64 // the past slot to run, or 0
 	SkipNext, SkipUntil        int64 // the next slot, and the end of the pause that skips it if the run replaces it
 	Lengths                    []choice
 	AsksWhy, NeedsWhy          bool
@@ -40,12 +42,12 @@ type effect struct {
 var actions = map[string]struct {
 	right Rights
 	all   bool // the action can also apply to all jobs
-	done  string
 }{
-	"run":    {Run, false, "The run has started, or will start within seconds on an instance that has the job."},
-	"pause":  {Pause, true, "Paused. Runs in progress continue."},
-	"resume": {Pause, true, "Resumed. Slots that fell due during the pause are not caught up."},
-	"stop":   {Stop, false, "Stopped. The runner will notice at its next heartbeat."},
+	"run":      {Run, false},
+	"withdraw": {Run, false},
+	"pause":    {Pause, true},
+	"resume":   {Pause, true},
+	"stop":     {Stop, false},
 }
 
 // jobActions returns the actions that the visitor can perform on the job in its current state.
@@ -55,74 +57,56 @@ func jobActions(j *row, leases bool, visitor Visitor) (acts []choice) {
 			acts = append(acts, choice{Do: do, Text: text, Link: link("job", j.Name(), "do", do)})
 		}
 	}
-	add("run", "Run now…", !j.unknownJob)
+	request := j.OpenRequest()
+	add("run", "Run now…", !j.unknownJob && request == nil)
+	add("withdraw", "Withdraw the request…", request != nil && request.Slot == 0)
 	add("resume", "Resume…", j.Paused())
-	add("pause", "Pause…", !j.Paused() && !j.unknownJob)
+	add("pause", "Pause…", (!j.Paused() || j.ActivePause().IsForAll()) && !j.unknownJob)
 	add("stop", "Stop…", len(j.Running) > 0)
 	return acts
 }
 
 // allJobsActions returns the actions that the visitor can perform on all jobs.
-func allJobsActions(rows []*row, leases bool, visitor Visitor) (acts []choice) {
-	if len(rows) == 0 || !leases || !visitor.can(Pause) {
+func allJobsActions(rows []*row, namespacePaused, leases bool, visitor Visitor) (acts []choice) {
+	if len(rows) == 0 && !namespacePaused || !leases || !visitor.can(Pause) {
 		return nil
 	}
 	acts = append(acts, choice{Do: "pause", Text: "Pause all…", Link: link("do", "pause")})
-	if slices.ContainsFunc(rows, func(r *row) bool { return r.Paused() && r.Pause.IsForAll() }) {
+	if namespacePaused || slices.ContainsFunc(rows, func(r *row) bool { return r.Paused() && r.ActivePause().IsForAll() }) {
 		acts = append(acts, choice{Do: "resume", Text: "Resume all…", Link: link("do", "resume")})
 	}
 	return acts
 }
 
-// confirmJob builds the confirmation form for an action on one job.
-func confirmJob(do string, j *row) *confirmation {
+// confirmJob builds the confirmation form for an action on one job. rerun is the past slot that a
+// manual run repeats, or 0.
+func confirmJob(do string, j *row, rerun int64) *confirmation {
 	q := &confirmation{Do: do, Job: j.Name(), Action: link("job", j.Name(), "do", do), Back: link("job", j.Name()), AsksWhy: true}
 	name := overview.Clip(j.Name(), 80)
 	if j.unknownJob {
 		q.Refused = "Neither the store nor this instance has a job with this name."
 	}
 	for _, r := range j.Running {
-		holder, _ := splitHolder(r.Holder)
-		switch {
+		switch holder, _ := overview.SplitHolder(r.Holder); {
+		case do == "stop" && r.Left == 0:
+			q.addEffect(r.Slot, "The run that is waiting for a takeover is closed as interrupted. It was scheduled for")
+		case do == "stop" && j.Record.Definition != nil:
+			q.addEffect(r.Slot, "%s cancels the handler's context and holds the job until the handler returns. The run is not taken over. It was scheduled for", holder)
+			q.addEffect(0, "If %s does not react within %s, the run is closed in the store while its handler may still be running.", holder, formatSpan(control.DefaultAckTimeout))
 		case do == "stop":
 			q.addEffect(r.Slot, "%s cancels the handler's context at its next heartbeat. The run is recorded as interrupted and is not taken over. It was scheduled for", holder)
 		case do == "pause" && r.Left > 0:
 			q.addEffect(0, "The run in progress on %s continues.", holder)
-		case do == "run" && r.Left == 0 && j.Paused() && !r.ByHand:
-			q.Refused = "A crashed run of this job is waiting for the pause to end. Resume the job, or stop that run."
-		case do == "run" && r.Left == 0:
-			q.Refused = "An earlier run of this job is waiting for a takeover and must run first. To end that run, stop it."
-		case do == "run" && j.Overlap != store.OverlapAllow:
-			q.Refused = fmt.Sprintf("The job is already running on %s, with %s of its lease left. Wait until it finishes, or stop it.", holder, formatSpan(r.Left))
 		}
 	}
 	switch do {
 	case "run":
-		q.Question, q.Button, q.Example = "Run "+name+" now?", "Run it now", "the report of this morning was empty"
-		q.Slot = j.Now
-		if q.Refused != "" {
-			break
-		}
-		if j.local != nil {
-			q.addEffect(0, "The run starts immediately on the instance that serves this page.")
-		} else {
-			q.addEffect(0, "An instance that has the job takes the run within seconds.")
-		}
-		if j.Paused() {
-			q.addEffect(0, "The job is %s. It runs this once, and stays paused.", j.Pause.String())
-		} else if len(j.Next) > 0 {
-			q.addEffect(j.Next[0], "The next scheduled run is not affected:")
-			if j.schedule != nil {
-				// The pause must outlast the latest claim: jitter is less than half the gap and
-				// less than MaxLate.
-				q.SkipNext = j.Next[0]
-				q.SkipUntil = j.Next[0] + min(j.schedule.MinGap()/2, time.Minute+store.LateTolerance).Milliseconds()
-			}
-		}
-		q.addEffect(0, "Clicking twice starts only one run.")
+		q.describeRun(j, name, rerun)
+	case "withdraw":
+		q.describeWithdrawal(j, name)
 	case "pause":
 		q.Question, q.Button, q.NeedsWhy, q.Example = "Pause "+name+"?", "Pause it", true, "the mail relay is down"
-		if j.Paused() {
+		if j.Pause.Stands(j.Now) {
 			q.addEffect(0, "The job is already %s. The new pause replaces that one.", j.Pause.String())
 		}
 		q.addEffect(0, "No instance starts a new run or takes over a crashed one.")
@@ -137,13 +121,16 @@ func confirmJob(do string, j *row) *confirmation {
 			q.Refused = "The job is not paused."
 			break
 		}
-		q.addEffect(0, "The job is %s.", j.Pause.String())
+		q.addEffect(0, "The job is %s.", j.ActivePause().String())
+		if j.ActivePause().IsForAll() {
+			q.addEffect(0, "The other jobs stay paused.")
+		}
 		if j.schedule != nil {
 			if at := j.schedule.Next(store.Time(j.Now)); !at.IsZero() {
 				q.addEffect(at.UnixMilli(), "It runs again at its next scheduled time:")
 			}
 		}
-		q.addEffect(j.Pause.From, "Slots that fell due during the pause are not caught up. The pause started at")
+		q.addEffect(j.ActivePause().From, "Slots that fell due during the pause are not caught up. The pause started at")
 	case "stop":
 		q.Question, q.Button, q.Example = "Stop "+name+"?", "Stop it", "it fills the disk"
 		if len(j.Running) == 0 {
@@ -157,16 +144,17 @@ func confirmJob(do string, j *row) *confirmation {
 	return q
 }
 
-// confirmAllJobs builds the confirmation form for pausing or resuming all jobs.
-func confirmAllJobs(do string, rows []*row) *confirmation {
+// confirmAllJobs builds the confirmation form for pausing or resuming all jobs. namespace is
+// nil if the store keeps no control records.
+func confirmAllJobs(do string, rows []*row, namespace *control.Namespace, namespacePaused bool) *confirmation {
 	q := &confirmation{Do: do, Action: link("do", do), Back: "?"}
 	var paused, forAll, running int
 	for _, r := range rows {
 		switch {
-		case r.Paused() && r.Pause.IsForAll():
-			forAll++
-		case r.Paused():
+		case r.Pause.Stands(r.Now) && !r.Pause.IsForAll():
 			paused++
+		case r.Paused():
+			forAll++
 		}
 		if r.State == stateRunning {
 			running++
@@ -174,18 +162,21 @@ func confirmAllJobs(do string, rows []*row) *confirmation {
 	}
 	if do == "pause" {
 		q.Question, q.Button, q.AsksWhy, q.NeedsWhy, q.Example, q.Lengths = "Pause all jobs?", "Pause all", true, true, "moving the database", pauseLengths
-		q.addEffect(0, "No instance starts a new run of %s.", pluralize(len(rows)-paused-forAll, "job", "jobs"))
+		q.addEffect(0, "No instance starts a new run of %s.", pluralize(len(rows)-paused, "job", "jobs"))
+		if namespace != nil {
+			q.addEffect(0, "Jobs that are added during the pause are paused too. The pause reaches every instance within %s.", formatSpan(control.PauseDelay))
+		}
 		q.addEffect(0, "Runs in progress continue: %s.", pluralize(running, "run", "runs"))
 		if paused > 0 {
 			q.addEffect(0, "%s paused by name and will stay paused when you resume all.", pluralize(paused, "job is", "jobs are"))
 		}
 		if forAll > 0 {
-			q.addEffect(0, "%s paused by an earlier \"Pause all\" and will stay paused until that pause ends.", pluralize(forAll, "job was", "jobs were"))
+			q.addEffect(0, "%s paused by an earlier \"Pause all\" and will stay paused until the later of the two pauses ends.", pluralize(forAll, "job was", "jobs were"))
 		}
 		return q
 	}
 	q.Question, q.Button = "Resume all jobs?", "Resume all"
-	if forAll == 0 {
+	if forAll == 0 && !namespacePaused {
 		q.Refused = "No job is paused by \"Pause all\". Jobs that were paused individually must be resumed individually."
 		return q
 	}
@@ -214,19 +205,37 @@ func (h *handler) serveConfirmation(w http.ResponseWriter, r *http.Request, visi
 		return
 	}
 	l, rows := h.currentRows(r)
+	var one *row
+	if job != "" {
+		one, _, l = h.loadJob(r, job, l, slotsPerPage)
+	}
 	p := h.newPage(visitor, query, l)
-	if job == "" {
-		p.Ask = confirmAllJobs(do, rows)
+	if one == nil {
+		p.Ask = confirmAllJobs(do, rows, l.namespace, p.AllPaused != nil)
 	} else {
-		one, _, err := h.loadJob(r, job, l.desc, slotsPerPage)
-		if err != nil {
-			l.err = err
-			p.Store = h.storeView(l)
+		var rerun int64
+		if query.Has("rerun") {
+			var err error
+			if rerun, err = formTime(query, "rerun", "a past slot of the job in Unix milliseconds"); err != nil {
+				h.fail(w, r, visitor, http.StatusBadRequest, err.Error())
+				return
+			}
 		}
-		p.Ask = confirmJob(do, one)
-		if visitor.May&Pause == 0 {
-			p.Ask.SkipNext = 0
+		p.Ask = confirmJob(do, one, rerun)
+	}
+	if do == "run" {
+		p.Ask.Slot = p.Now
+		// Keep the id after a store failure, so that a retry cannot start a second run.
+		if id, err := strconv.ParseInt(r.PostFormValue("slot"), 10, 64); err == nil && status == http.StatusServiceUnavailable {
+			p.Ask.Slot = id
 		}
+	}
+	if p.Stale { // the effects and the reason for a refusal were derived from outdated data
+		p.Ask.Does, p.Ask.Refused = nil, ""
+		p.Ask.addEffect(0, "The store is unavailable, so the current state of the jobs is not known, and the action may fail.")
+	}
+	if p.Stale || visitor.May&Pause == 0 {
+		p.Ask.SkipNext = 0
 	}
 	p.Ask.Impossible = p.Ask.Refused != ""
 	p.Ask.Refused = cmp.Or(refused, p.Ask.Refused)

@@ -2,10 +2,12 @@ package status
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -38,9 +40,11 @@ type jobSnapshot struct {
 	attemptsReadAt time.Time       // when attempts was read
 	attemptsState  store.JobState  // the job's state at that time; Job is empty if attempts was never read
 
-	running []store.UnfinishedRun
-	now     int64     // the store's time at readAt
-	readAt  time.Time // when the whole snapshot was last read for the job page; zero if never
+	running   []store.UnfinishedRun
+	record    control.Job
+	namespace *control.Namespace // nil if the store keeps no control records
+	now       int64              // the store's time at readAt
+	readAt    time.Time          // when the whole snapshot was last read for the job page; zero if never
 }
 
 // historyCache caches the histories of recently viewed jobs and rate-limits reading them.
@@ -189,8 +193,17 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 	noState := state.Job == ""
 	state.Job = job
 	var running []store.UnfinishedRun
+	var record control.Job
+	var namespace *control.Namespace
 	if d.Kind == store.KindLease {
 		if running, err = overview.Unfinished(ctx, s, job); err != nil {
+			return err
+		}
+		var damaged *control.DamagedError // jobsCache reports a damaged record
+		switch records, err := control.Read(ctx, s, job); {
+		case err == nil:
+			record, namespace = records.Jobs[job].Value, &records.Namespace.Value
+		case !errors.Is(err, store.ErrUnsupported) && !errors.As(err, &damaged):
 			return err
 		}
 	}
@@ -202,5 +215,6 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 		}
 	}
 	k.state, k.running, k.now, k.readAt = state, running, now, time.Now()
+	k.record, k.namespace = record, namespace
 	return nil
 }

@@ -17,61 +17,65 @@ const (
 	maxSlotsPerPage = overview.MaxSlots
 )
 
-// loadJob loads a job for its own page. If the store fails, it returns the cached data along with
-// the error.
-func (h *handler) loadJob(r *http.Request, name string, d store.Description, depth int) (*row, jobSnapshot, error) {
-	k, err := h.histories.snapshot(r.Context(), name, d, depth)
-	now := time.Now().UnixMilli()
+// loadJob loads a job for its own page. The returned result is l, adjusted to describe the job's
+// data. If the store fails, that data is the cached data.
+func (h *handler) loadJob(r *http.Request, name string, l refreshResult, depth int) (*row, []store.Attempt, refreshResult) {
+	k, err := h.histories.snapshot(r.Context(), name, l.desc, depth)
+	l.err, l.at, l.namespace = err, k.readAt, k.namespace
 	if !k.readAt.IsZero() {
-		now = k.now + time.Since(k.readAt).Milliseconds()
+		l.skew = time.UnixMilli(k.now).Sub(k.readAt)
 	}
-	one := &row{Job: overview.Job{JobState: k.state, Running: k.running, Now: now}}
+	one := &row{Job: overview.Job{JobState: k.state, Running: k.running, Now: l.asOf(), Record: k.record, Namespace: k.namespace}}
 	one.JobState.Job = name
-	for _, j := range h.scheduler.Jobs() {
-		if j.Name == name {
-			one.local = &j
-		}
-	}
-	one = h.withHistory(*one, k.attempts, d.Kind == store.KindLease)
-	one.Holes = one.holes(k.attempts, d.Kind == store.KindLease)
-	one.unknownJob = err == nil && d.History && one.local == nil && !one.Granted && one.Pause.From == 0
-	return one, k, err
+	one.local = h.localJob(name)
+	lease := l.desc.Kind == store.KindLease
+	one = h.withHistory(*one, k.attempts, lease)
+	one.Holes = one.holes(k.attempts, lease)
+	one.unknownJob = err == nil && l.desc.History && one.local == nil && !one.Granted && one.Pause.From == 0 && one.Record.Definition == nil
+	return one, k.attempts, l
 }
 
 func (h *handler) serveJob(w http.ResponseWriter, r *http.Request, visitor Visitor, query url.Values) {
 	l, _ := h.currentRows(r)
 	number, _ := strconv.Atoi(query.Get("slots"))
 	number = max(slotsPerPage, min(number, maxSlotsPerPage))
-	one, k, err := h.loadJob(r, query.Get("job"), l.desc, number)
-	if err != nil {
-		l.err = err
-	}
+	one, attempts, l := h.loadJob(r, query.Get("job"), l, number)
 	p := h.newPage(visitor, query, l)
 	p.Job, p.Leases = one, l.desc.Kind == store.KindLease
-	slots := overview.Slots(k.attempts, one.Holes)
+	slots := overview.Slots(attempts, one.Holes)
 	slots = slots[:min(len(slots), number)]
-	if (len(slots) == number || len(k.attempts) == number) && number < maxSlotsPerPage {
+	if (len(slots) == number || len(attempts) == number) && number < maxSlotsPerPage {
 		p.After = link("job", one.Name(), "slots", strconv.Itoa(min(number*4, maxSlotsPerPage)))
 	}
 	for _, s := range slots {
-		p.Slots = append(p.Slots, viewOf(s, &one.Job))
+		v := viewOf(s, &one.Job)
+		if v.Repeatable != 0 && one.Record.Definition != nil && visitor.can(Run) {
+			v.Rerun = link("job", one.Name(), "do", "run", "rerun", strconv.FormatInt(v.Repeatable, 10))
+		}
+		p.Slots = append(p.Slots, v)
 	}
-	p.Local = localEvents(one.local, p.Leases && one.lastSchedule != nil, one.Paused())
-	p.Usual = medianDuration(k.attempts)
+	if request := one.LastRequest(); request != nil && one.isRecent(request) {
+		p.Request = request
+	}
+	p.Local = localEvents(one.local, p.Leases && one.storedSchedule != nil, one.Paused())
+	p.Usual = medianDuration(attempts)
 	p.Nothing = "No runs yet. Runs appear here once the job has been due."
 	if !l.desc.History {
 		p.Nothing = "This store keeps no history; see the logs of the instances."
 	}
 	code := http.StatusOK
 	if one.unknownJob {
-		p.Nothing = "Neither the store nor this instance has a job with this name. Check the spelling. Another service's job appears once it has been due."
+		p.Nothing = "Neither the store nor this instance has a job with this name. Check the spelling. Another service's job appears once that service has started."
 		one.State = stateUnknown
 		if query.Get("format") == "json" { // the HTML page returns 200 so that it keeps polling for the job
 			code = http.StatusNotFound
 		}
 	}
+	if p.NoData {
+		one.State, one.Why, p.Nothing = stateUnknown, "", "The job's runs are not known, because the store has not responded."
+	}
 	p.Acts = jobActions(one, p.Leases, visitor)
-	p.Said = actions[query.Get("done")].done
+	p.Said = doneMessages[query.Get("done")]
 	p.json = jsonOfJob(p, l, slots)
 	h.render(w, r, code, p)
 }

@@ -14,7 +14,11 @@ type jobJSON struct {
 	Look  string `json:"look"` // why the job needs attention; empty if it does not
 }
 
-func jsonOfRow(r *row) jobJSON { return jobJSON{r.JSON(), r.State, r.Why} }
+func jsonOfRow(r *row) jobJSON {
+	out := jobJSON{r.JSON(), r.State, r.Why}
+	out.Schedule = r.Schedule
+	return out
+}
 
 // storeJSON describes the store's health.
 type storeJSON struct {
@@ -23,18 +27,32 @@ type storeJSON struct {
 	Now         string   `json:"now"`
 	SkewSeconds float64  `json:"clockAheadSeconds"` // how far the store's clock is ahead of this machine's
 	Warnings    []string `json:"warnings"`
+
+	Stale bool                `json:"stale"` // the data could not be refreshed
+	AsOf  *time.Time          `json:"asOf"`  // when stale data was read; null if the data is current or there is none
+	Pause *overview.PauseJSON `json:"pause"` // the active pause of the namespace, or null
 }
 
 func jsonOfStore(p *page, l refreshResult) storeJSON {
-	s := storeJSON{p.Store.Product, p.Store.Error, store.Time(p.Now).Format(time.RFC3339Nano), l.skew.Seconds(), []string{}}
+	s := storeJSON{p.Store.Product, p.Store.Error, store.Time(p.Now).Format(time.RFC3339Nano), l.skew.Seconds(), []string{}, p.Stale, nil, nil}
+	if p.Store.Since != 0 {
+		s.AsOf = new(store.Time(p.Store.Since))
+	}
+	if p.AllPaused != nil {
+		s.Pause = overview.JSONOfPause(p.AllPaused.Pause)
+	}
 	s.Warnings = append(s.Warnings, p.Store.Warnings...)
 	return s
 }
 
-func jsonOfList(p *page, l refreshResult, rows []*row) any {
+// jsonOfList returns the JSON form of the list. The holes of a job without an entry in histories go
+// back only to its last run.
+func jsonOfList(p *page, l refreshResult, rows []*row, histories map[string][]store.Attempt) any {
 	jobs := make([]jobJSON, len(rows))
 	for i, r := range rows {
-		jobs[i] = jsonOfRow(r)
+		own := *r // other requests share the row
+		own.Holes = r.holes(histories[r.Name()], l.desc.Kind == store.KindLease)
+		jobs[i] = jsonOfRow(&own)
 	}
 	return struct {
 		Store storeJSON `json:"store"`
@@ -58,7 +76,7 @@ func jsonOfJob(p *page, l refreshResult, slots []overview.Slot) any {
 		v := p.Slots[i]
 		all[i] = slotJSON{store.Time(v.First), store.Time(v.Last), v.Slots, v.Verdict, v.Text, []overview.AttemptJSON{}}
 		for _, a := range s.Attempts {
-			all[i].Attempts = append(all[i].Attempts, overview.JSONOfAttempt(p.Job.Name(), a))
+			all[i].Attempts = append(all[i].Attempts, p.Job.AttemptJSON(a))
 		}
 	}
 	return struct {

@@ -21,6 +21,7 @@ type listView struct {
 	Counts      []count
 	Panels      bool
 	Look        []*row
+	Requested   []*row // jobs with an open request for a manual run
 	Running     []*row
 	Ended       []*row // recently finished runs, shown if the panel has room
 	Soon        []*row
@@ -82,24 +83,30 @@ func (h *handler) serveList(w http.ResponseWriter, r *http.Request, visitor Visi
 			p.After = at(number + 1)
 		}
 	}
-	p.addCounts(rows, f)
-	if f == (filter{}) && number == 0 {
+	if !p.NoData {
+		p.addCounts(rows, f)
+	}
+	if f == (filter{}) && number == 0 && !p.NoData {
 		p.addPanels(rows)
 	}
 	for _, o := range []choice{{Value: "", Text: "priority"}, {Value: "name", Text: "name"}, {Value: "next", Text: "next run"}, {Value: "last", Text: "last run"}} {
 		o.Here = o.Value == f.Order
 		p.Orders = append(p.Orders, o)
 	}
-	p.Acts = allJobsActions(rows, l.desc.Kind == store.KindLease, visitor)
+	p.Acts = allJobsActions(rows, p.AllPaused != nil, l.desc.Kind == store.KindLease, visitor)
+	p.Said = doneMessages[query.Get("done")]
 	p.Nothing = "No jobs match."
 	if len(rows) == 0 {
-		p.Nothing = "No jobs in this store and namespace yet. A job appears here once it has been due."
+		p.Nothing = "No jobs in this store and namespace yet. A job appears here once an instance has started with it."
 		if errors.Is(l.err, store.ErrUnsupported) {
 			p.Nothing = "This store, or this version of its plugin, can't list its jobs. Open one by its name: ?job=NAME"
 		}
 	}
+	if p.NoData {
+		p.Nothing, shown = "The jobs are not known, because the store has not responded.", nil
+	}
 	if query.Get("format") == "json" {
-		p.json = jsonOfList(p, l, found)
+		p.json = jsonOfList(p, l, found, h.historiesOf(r, shown, l))
 	} else {
 		p.addRows(h, r, shown, l)
 	}
@@ -142,6 +149,9 @@ func (p *page) addPanels(rows []*row) {
 	p.Look, p.MoreLook = some(filter{Show: "look", Order: "last"})
 	p.Running, p.MoreRunning = some(filter{Show: "running"})
 	for _, r := range rows {
+		if r.OpenRequest() != nil {
+			p.Requested = append(p.Requested, r)
+		}
 		if r.Last.EndedAt != 0 {
 			at, _ := slices.BinarySearchFunc(p.Ended, r, func(a, b *row) int { return cmp.Compare(b.Last.EndedAt, a.Last.EndedAt) })
 			p.Ended = slices.Insert(p.Ended, at, r)
@@ -160,16 +170,21 @@ type strip struct {
 
 type bar struct{ Class, Title string }
 
-func (p *page) addRows(h *handler, r *http.Request, shown []*row, l refreshResult) {
-	d := l.desc
+// historiesOf returns the recent attempts of the jobs on one page of the list.
+func (h *handler) historiesOf(r *http.Request, shown []*row, l refreshResult) map[string][]store.Attempt {
 	var states []*store.JobState
-	historyOnly := errors.Is(l.err, store.ErrUnsupported) // the store cannot list jobs, so their state comes from the history
 	for _, r := range shown {
-		if d.History && (r.Granted && l.err == nil || historyOnly) {
+		if l.desc.History && (r.Granted && l.err == nil || errors.Is(l.err, store.ErrUnsupported)) {
 			states = append(states, &r.JobState)
 		}
 	}
-	attempts := h.histories.recentAttempts(r.Context(), states, 2*barsPerStrip)
+	return h.histories.recentAttempts(r.Context(), states, 2*barsPerStrip)
+}
+
+func (p *page) addRows(h *handler, r *http.Request, shown []*row, l refreshResult) {
+	d := l.desc
+	historyOnly := errors.Is(l.err, store.ErrUnsupported) // the store cannot list jobs, so their state comes from the history
+	attempts := h.historiesOf(r, shown, l)
 	for _, r := range shown {
 		if past := attempts[r.Name()]; historyOnly && len(past) > 0 {
 			r = h.withHistory(*r, past, d.Kind == store.KindLease)

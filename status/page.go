@@ -1,13 +1,15 @@
 package status
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // page is the data for the templates. Fields that a page does not use are zero.
@@ -19,15 +21,43 @@ type page struct {
 	Error             string
 	Said              string // confirmation of the action that was just performed
 	json              any
+	// Stale is true if the data could not be refreshed. The page then describes the time
+	// Store.Since, and states nothing about the present.
+	Stale     bool
+	NoData    bool            // Stale, and the store has never responded
+	AllPaused *namespacePause // nil unless the namespace is paused
 
 	listView
-	Job    *row
-	Acts   []choice
-	Leases bool
-	Local  []event // this instance's involvement in the job
-	Usual  time.Duration
-	Slots  []slotView
-	Ask    *confirmation
+	Job     *row
+	Acts    []choice
+	Leases  bool
+	Local   []event // this instance's involvement in the job
+	Usual   time.Duration
+	Slots   []slotView
+	Ask     *confirmation
+	Request *control.Request // the job's open or recently closed request
+}
+
+// namespacePause describes the active pause of the namespace.
+type namespacePause struct {
+	store.Pause
+	Effective int64  // when the pause will have reached every instance; 0 once it has
+	Exempt    string // the number of jobs that were resumed individually; empty if there are none
+}
+
+// namespacePauseOf returns the pause of a namespace, or nil if the namespace is not paused.
+func namespacePauseOf(n *control.Namespace, now int64) *namespacePause {
+	p := &namespacePause{Pause: overview.NamespacePause(n, "")}
+	if !p.Stands(now) {
+		return nil
+	}
+	if at := p.From + control.PauseDelay.Milliseconds(); at > now {
+		p.Effective = at
+	}
+	if len(n.Pause.Exempt) > 0 {
+		p.Exempt = pluralize(len(n.Pause.Exempt), "job was", "jobs were")
+	}
+	return p
 }
 
 // Changes reports whether the visitor may change anything.
@@ -56,16 +86,23 @@ func (h *handler) newPage(visitor Visitor, query url.Values, l refreshResult) *p
 	return &page{
 		Title: h.opts.Title, Self: "?" + query.Encode(), JSON: "?" + asJSON.Encode(),
 		Now: l.clock(time.Now()), Visitor: visitor, Store: h.storeView(l),
+		Stale: l.stale(), NoData: l.stale() && l.at.IsZero(), AllPaused: namespacePauseOf(l.namespace, l.asOf()),
 	}
 }
 
 func (h *handler) storeView(l refreshResult) *storeView {
 	d := l.desc
 	v := &storeView{Product: d.Product, Warnings: d.Warnings}
-	if l.err != nil && !errors.Is(l.err, store.ErrUnsupported) {
-		v.Error = l.err.Error()
+	if l.damaged != nil {
+		v.Warnings = append(slices.Clip(v.Warnings), l.damaged.Error())
+	}
+	if l.stale() {
+		v.Error = "the store has not responded yet"
+		if l.err != nil {
+			v.Error = l.err.Error()
+		}
 		if !l.at.IsZero() {
-			v.Since = l.at.Truncate(time.Second).UnixMilli()
+			v.Since = l.asOf() / 1000 * 1000
 		}
 		return v
 	}

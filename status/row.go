@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -34,9 +35,10 @@ const inactiveAfter = 7 * 24 * time.Hour
 // row is a job as the list shows it.
 type row struct {
 	overview.Job
-	schedule     core.Schedule // nil if this program can't compute it
-	lastSchedule core.Schedule // the schedule of the last run
-	// rescheduled is true if this instance's schedule differs from that of the last run. Later
+	Schedule       string        // the text of schedule: this instance's, or else the stored one
+	schedule       core.Schedule // nil if this program can't compute it
+	storedSchedule core.Schedule // the schedule of the definition, or else of the last run
+	// rescheduled is true if this instance's schedule differs from storedSchedule. Later
 	// slots of the old schedule then do not count as missed.
 	rescheduled bool
 	// the job's status on this instance; nil if this instance does not have it
@@ -46,6 +48,8 @@ type row struct {
 	State string
 	Why   string // why the job needs attention; empty if it does not
 	When  int64  // when the state began, or the slot that was missed
+	// Failure is the failed run that Why describes if the job is now paused or running again.
+	Failure *store.Attempt
 
 	nameIndex, rank int   // sort keys by name and by priority, precomputed because each request sorts thousands of rows
 	next            int64 // the next slot; [store.MaxSlot] if none is known
@@ -57,15 +61,15 @@ func (r *row) Name() string { return r.Job.Job }
 // NeedsAttention reports whether the job has a problem that an operator should check.
 func (r *row) NeedsAttention() bool { return r.Why != "" }
 
-// classify sets State, Why and When from the job's current or last run.
-func (r *row) classify(lease bool) {
+// classify sets State, Why and When from the job's current or last run. attempts is the job's
+// history, if it has been read.
+func (r *row) classify(attempts []store.Attempt, lease bool) {
 	last := &r.Last
 	r.When = cmp.Or(last.EndedAt, last.StartedAt, r.Newest)
 	var missed int64
 	if !r.rescheduled {
-		missed = r.MissedLast(r.lastSchedule, lease)
+		missed = r.MissedLast(r.storedSchedule, lease)
 	}
-	endedManually := strings.HasPrefix(last.Error, store.StoppedBy) || strings.HasPrefix(last.Error, store.ClosedBy)
 	switch {
 	case !lease && last.Status == store.StatusRunning && !r.runsHere():
 		r.State = stateStarted
@@ -90,29 +94,122 @@ func (r *row) classify(lease bool) {
 	case last.Attempt == 0:
 		r.State = stateUnknown
 	case last.Status == store.StatusFailed:
-		r.State, r.Why = stateFailed, cmp.Or(last.Error, "The run failed.")
+		r.State, r.Why = stateFailed, failureText(last)
 	case last.Status == store.StatusInterrupted:
-		r.State = stateInterrupted
-		if !endedManually {
-			r.Why = cmp.Or(last.Error, "The run was interrupted and not retried, because it had no attempts left or a newer slot ran first.")
-		}
+		r.State, r.Why = stateInterrupted, failureText(last)
 	default:
 		r.State = stateSucceeded
 	}
 	if r.Paused() && r.State != stateRunning {
-		r.State, r.Why = statePaused, "" // a paused job is already being attended to
+		r.State, r.Why = statePaused, ""
 	}
-	if r.local == nil && r.Granted && r.schedule != nil && r.State == stateMissed && r.Now-r.Newest > inactiveAfter.Milliseconds() {
+	if r.State == statePaused || r.State == stateRunning {
+		r.keepFailure(append(r.LastAttempts(), attempts...))
+	}
+	if r.State == stateMissed && r.isInactive() {
 		r.State, r.Why, r.Next = stateInactive, "", nil
+	}
+	if request := r.LastRequest(); r.Why == "" && request != nil && r.neverRuns(request) {
+		r.Why = "The manual run that " + request.Who + " requested did not start (" + overview.DescribeRequest(request, r.Now) + ")."
 	}
 }
 
-// holes returns the slots that did not run.
-func (r *row) holes(attempts []store.Attempt, lease bool) []overview.Hole {
-	if r.lastSchedule == nil {
-		return nil
+// failureText returns why an attempt needs attention, or "" if it did not fail or was stopped on
+// purpose.
+func failureText(a *store.Attempt) string {
+	switch {
+	case a.Status == store.StatusFailed:
+		return cmp.Or(a.Error, "The run failed.")
+	case a.Status != store.StatusInterrupted, a.HandedOver, strings.HasPrefix(a.Error, store.StoppedBy), strings.HasPrefix(a.Error, store.ClosedBy):
+		return ""
 	}
-	holes := overview.Holes(r.lastSchedule, &r.JobState, attempts, lease, r.Now)
+	return cmp.Or(a.Error, "The run was interrupted and not retried, because it had no attempts left or a newer slot ran first.")
+}
+
+// keepFailure sets Failure and Why if the most recent run that has ended failed. attempts is sorted
+// newest first.
+func (r *row) keepFailure(attempts []store.Attempt) {
+	for i := range attempts {
+		a := &attempts[i]
+		if a.Status == store.StatusRunning || a.HandedOver || a.Slot == r.Newest && a.Attempt != r.Last.Attempt {
+			continue
+		}
+		if r.Why = failureText(a); r.Why != "" {
+			r.Failure = a
+		}
+		return
+	}
+}
+
+// isInactive reports whether a job that has missed a slot was probably renamed or removed.
+func (r *row) isInactive() bool {
+	if r.local != nil || r.schedule == nil {
+		return false
+	}
+	since := r.Newest
+	if d := r.Definition(); d != nil { // count from the first missed slot, so that a monthly job is flagged
+		since = r.schedule.Next(store.Time(max(since, d.Since))).UnixMilli()
+	}
+	return r.Now-since > inactiveAfter.Milliseconds()
+}
+
+// requestShownFor is how long the page shows what became of a closed request.
+const requestShownFor = time.Hour
+
+// neverRuns reports whether a recent request has expired or was refused, and the job has not run
+// since the request was made.
+func (r *row) neverRuns(request *control.Request) bool {
+	state := control.Outcome(overview.RequestState(request, r.Now))
+	return (state == control.Expired || state == control.Refused) && r.Last.StartedAt < request.ID && r.isRecent(request)
+}
+
+// isRecent reports whether a request is open or was closed within requestShownFor.
+func (r *row) isRecent(request *control.Request) bool {
+	return request.OpenAt(r.Now) || ms(r.Now-cmp.Or(request.ClosedAt, request.Expires)) < requestShownFor
+}
+
+// Stopping reports whether an unfinished run of the job has been cancelled.
+func (r *row) Stopping() bool {
+	return slices.ContainsFunc(r.Running, func(run store.UnfinishedRun) bool { return r.Cancellation(run.Slot) != nil })
+}
+
+// Labels returns the chips that accompany the job's state.
+func (r *row) Labels() (labels []choice) {
+	add := func(kind, text string, applies bool) {
+		if applies {
+			labels = append(labels, choice{Value: kind, Text: text})
+		}
+	}
+	add(statePaused, "paused", r.Paused() && r.State != statePaused)
+	add(stateFailed, "last run failed", r.Failure != nil)
+	add(stateWaiting, "run requested", r.OpenRequest() != nil)
+	add(stateWaiting, "stopping", r.Stopping())
+	return labels
+}
+
+// searchText returns the lower-case text in which the search looks for words.
+func (r *row) searchText() string {
+	parts := []string{r.Name(), r.Schedule, r.Last.Instance, r.Last.Error, r.State, displayLabel(r.State)}
+	for _, label := range r.Labels() {
+		parts = append(parts, label.Text)
+	}
+	if r.Failure != nil {
+		parts = append(parts, r.Failure.Error)
+	}
+	if r.NeedsAttention() {
+		parts = append(parts, "failing")
+	}
+	return strings.ToLower(strings.Join(parts, "\n"))
+}
+
+// holes returns the slots that did not run. If attempts does not reach the job's last run, because
+// the history was not read or is outdated, it returns only the slots since that run.
+func (r *row) holes(attempts []store.Attempt, lease bool) []overview.Hole {
+	limit := 2 * barsPerStrip // no page requests fewer attempts
+	if len(attempts) == 0 || attempts[0].Slot < r.Newest {
+		attempts, limit = r.LastAttempts(), 0
+	}
+	holes := r.FindHoles(r.storedSchedule, attempts, limit, lease)
 	if r.rescheduled {
 		holes = slices.DeleteFunc(holes, func(h overview.Hole) bool { return h.Last > r.Newest })
 	}
@@ -148,7 +245,7 @@ var sortOrders = map[string]func(a, b *row) int{
 // filter selects and sorts the jobs in the list.
 type filter struct {
 	Show  string // a key of [stateFilters]; "" shows all jobs
-	Query string // words to search for in the name, schedule, instance and error
+	Query string // words to search for in the name, status, schedule, instance and error
 	Order string
 }
 
@@ -173,7 +270,7 @@ func (f filter) apply(rows []*row) []*row {
 		}
 		text := ""
 		if len(words) > 0 {
-			text = strings.ToLower(r.Name() + "\n" + r.Schedule + "\n" + r.Last.Instance + "\n" + r.Last.Error)
+			text = r.searchText()
 		}
 		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) }) {
 			found = append(found, r)

@@ -1,10 +1,11 @@
 package status
 
 import (
+	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -14,36 +15,74 @@ import (
 // currentRows refreshes the rows if necessary and returns them sorted by name.
 func (h *handler) currentRows(r *http.Request) (refreshResult, []*row) {
 	l := h.jobs.refreshIfDue(r.Context(), h.due)
+	now := l.asOf()
+	cached := func() bool {
+		return h.rowsVersion == l.version && h.rows != nil && ms(now-h.rowsAsOf).Abs() < refreshInterval
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	now := l.clock(time.Now())
-	if h.rowsVersion == l.version && h.rows != nil && now-h.rowsBuiltAt < refreshInterval.Milliseconds() {
+	if cached() {
 		return l, h.rows
 	}
+	h.mu.Unlock() // the store is not called while the lock is held
+	histories := h.historiesOfRunning(r.Context(), l)
+	h.mu.Lock()
+	if !cached() {
+		h.rowsVersion, h.rowsAsOf = l.version, now
+		h.rows = h.buildRows(l, now, histories)
+	}
+	return l, h.rows
+}
+
+// historiesOfRunning returns the recent attempts of the running jobs, because a job's state does
+// not show whether its previous run failed.
+func (h *handler) historiesOfRunning(ctx context.Context, l refreshResult) map[string][]store.Attempt {
+	if !l.desc.History || l.desc.Kind != store.KindLease {
+		return nil
+	}
+	var running []*store.JobState
+	h.jobs.mu.Lock()
+	for _, name := range slices.Sorted(maps.Keys(h.jobs.running)) {
+		if state, known := h.jobs.jobs[name]; known && len(running) < maxCachedHistories/2 {
+			running = append(running, &state)
+		}
+	}
+	h.jobs.mu.Unlock()
+	return h.histories.recentAttempts(ctx, running, 2*barsPerStrip)
+}
+
+// buildRows builds a row for every job that is in the store and not forgotten, or on this instance.
+// The caller must hold h.mu.
+func (h *handler) buildRows(l refreshResult, now int64, histories map[string][]store.Attempt) []*row {
 	here := map[string]*core.JobStatus{}
 	for _, j := range h.scheduler.Jobs() {
 		here[j.Name] = &j
 	}
-	h.rowsVersion, h.rowsBuiltAt = l.version, now
-	h.rows = h.buildRows(now, here)
-	return l, h.rows
-}
-
-// buildRows builds a row for every job in the store or on this instance.
-func (h *handler) buildRows(now int64, here map[string]*core.JobStatus) []*row {
-	h.jobs.mu.Lock()
-	lease := h.jobs.result.desc.Kind == store.KindLease
-	rows := make([]*row, 0, len(h.jobs.jobs)+len(here))
-	for name, state := range h.jobs.jobs {
-		rows = append(rows, &row{Job: overview.Job{JobState: state, Now: now}, local: here[name]})
-		delete(here, name)
+	c := h.jobs
+	c.mu.Lock()
+	rows := make([]*row, 0, len(c.jobs)+len(here))
+	add := func(state store.JobState) {
+		j := overview.Job{JobState: state, Now: now, Running: c.running[state.Job], Record: c.records[state.Job].Value, Namespace: l.namespace}
+		if local := here[state.Job]; local != nil || !j.Forgotten() {
+			rows = append(rows, &row{Job: j, local: local})
+		}
 	}
-	h.jobs.mu.Unlock()
-	for name, j := range here { // jobs that have never run
-		rows = append(rows, &row{Job: overview.Job{JobState: store.JobState{Job: name, Schedule: j.Schedule}, Now: now}, local: j})
+	for _, state := range c.jobs {
+		add(state)
 	}
+	for name, record := range c.records { // jobs that have never run
+		if _, stored := c.jobs[name]; !stored && here[name] == nil && record.Value.Definition != nil {
+			add(store.JobState{Job: name})
+		}
+	}
+	for name := range here {
+		if _, stored := c.jobs[name]; !stored {
+			add(store.JobState{Job: name})
+		}
+	}
+	c.mu.Unlock()
 	for _, r := range rows {
-		h.plan(r, lease)
+		h.plan(r, histories[r.Name()], l.desc.Kind == store.KindLease)
 	}
 	slices.SortFunc(rows, func(a, b *row) int { return strings.Compare(a.Name(), b.Name()) })
 	for i, r := range rows {
@@ -55,12 +94,14 @@ func (h *handler) buildRows(now int64, here map[string]*core.JobStatus) []*row {
 	return rows
 }
 
-// plan computes a row's next slots and its state. The caller must hold h.mu.
-func (h *handler) plan(r *row, lease bool) {
-	r.lastSchedule = h.schedule(r.Schedule)
+// plan computes a row's next slots and its state. attempts is the job's history, if it has been
+// read. The caller must hold h.mu.
+func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
+	r.Schedule = r.ScheduleText()
+	r.storedSchedule = h.schedule(r.Schedule)
 	if r.local != nil && r.local.Schedule != "" && r.local.Schedule != r.Schedule {
-		if r.Schedule == "" { // the last run did not record its schedule
-			r.lastSchedule = h.schedule(r.local.Schedule)
+		if r.Schedule == "" { // neither a definition nor the last run recorded the schedule
+			r.storedSchedule = h.schedule(r.local.Schedule)
 		} else {
 			r.rescheduled = true
 		}
@@ -73,7 +114,7 @@ func (h *handler) plan(r *row, lease bool) {
 			r.Next = append(r.Next, at.UnixMilli())
 		}
 	}
-	r.classify(lease)
+	r.classify(attempts, lease)
 }
 
 // withHistory returns a planned copy of r. If the store has no state for the job, the state is
@@ -84,7 +125,7 @@ func (h *handler) withHistory(r row, attempts []store.Attempt, lease bool) *row 
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.plan(&r, lease)
+	h.plan(&r, attempts, lease)
 	return &r
 }
 
@@ -102,8 +143,8 @@ func (h *handler) schedule(text string) core.Schedule {
 	return s
 }
 
-// due returns the jobs that may have changed since they were read: those with an unfinished run or
-// with a due slot that was not yet granted.
+// due returns the jobs that may have changed since they were read: those with an unfinished run,
+// an open request or a due slot that was not yet granted.
 func (h *handler) due() []string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -112,7 +153,7 @@ func (h *handler) due() []string {
 		if len(names) == maxJobsPerRefresh {
 			break
 		}
-		if r.Unfinished || r.MayRunNow(r.schedule) {
+		if r.Unfinished || r.OpenRequest() != nil || r.MayRunNow(r.schedule) {
 			names = append(names, r.Name())
 		}
 	}

@@ -69,7 +69,7 @@ type handler struct {
 	rows      []*row // cached rows of the job list
 	// refreshResult.version from which rows was built
 	rowsVersion int
-	rowsBuiltAt int64 // when rows was built, by the store's clock
+	rowsAsOf    int64 // the store's time for which rows was evaluated
 }
 
 // New returns a handler that serves the status page for s. It queries the store only in response to
@@ -83,6 +83,6 @@ func New(s *core.Scheduler, o Options) http.Handler {
 	}
 	return &handler{
 		opts: o, scheduler: s, crossOrigin: http.NewCrossOriginProtection(),
-		jobs: newJobsCache(s.Store()), histories: newHistoryCache(s.Store()), schedules: map[string]core.Schedule{},
+		jobs: newJobsCache(s), histories: newHistoryCache(s.Store()), schedules: map[string]core.Schedule{},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -25,6 +24,9 @@ type slotView struct {
 	Story       []event
 	Lanes       []lane
 	Running     bool
+	Repeats     int64  // the slot that this manual run repeats, or 0
+	Repeatable  int64  // the slot that the handler sees if this failed or missed slot is run again, or 0
+	Rerun       string // link to the form that runs the slot again, if the visitor may
 }
 
 // event is a line in a run's timeline.
@@ -33,21 +35,19 @@ type event struct {
 	Text string
 }
 
-// lane is one attempt's bar in a run's chart, on a scale from 0 to 1000. Lease to LeaseTill is the
-// remaining part of the lease.
+// lane is one attempt's bar in a run's chart, on a scale from 0 to 1000.
 type lane struct {
-	Kind             string
-	From, Width      int
-	Lease, LeaseTill int
+	Kind        string
+	From, Width int
 }
 
 // viewOf builds the entry for a slot of job j.
 func viewOf(s overview.Slot, j *overview.Job) slotView {
 	if len(s.Attempts) == 0 {
-		return viewOfHole(s.Hole, j)
+		return viewOfHole(s.Hole)
 	}
 	first, last := s.Attempts[0], s.Attempts[len(s.Attempts)-1]
-	holder, _ := splitHolder(last.Instance)
+	holder, _ := overview.SplitHolder(last.Instance)
 	v := slotView{First: s.At, Last: s.At, Slots: 1, Who: holder, Text: last.Error}
 	if last.EndedAt != 0 {
 		v.Took = ms(last.EndedAt - last.StartedAt)
@@ -81,21 +81,26 @@ func viewOf(s overview.Slot, j *overview.Job) slotView {
 	case first.Reason == store.ReasonCatchUp:
 		v.Verdict += ", caught up"
 	}
+	_, v.Repeats = j.Origin(first)
+	if v.Kind == stateFailed || v.Kind == stateInterrupted {
+		v.Repeatable = cmp.Or(v.Repeats, s.At)
+	}
 	v.Story = timeline(s, end, j)
 	v.Lanes = lanesOf(s, end, j.Now)
 	return v
 }
 
-func viewOfHole(h overview.Hole, j *overview.Job) slotView {
+func viewOfHole(h overview.Hole) slotView {
 	v := slotView{First: h.First, Last: h.Last, Slots: h.Slots}
 	switch h.Why {
 	case overview.Paused:
-		v.Verdict, v.Kind, v.Text = "skipped", statePaused, j.Pause.String()
+		v.Verdict, v.Kind, v.Text = "skipped", statePaused, cmp.Or(h.Pause.String(), "The job was paused.")
 	case overview.Overlap:
-		holder, _ := splitHolder(h.Behind.Instance)
+		holder, _ := overview.SplitHolder(h.Behind.Instance)
 		v.Verdict, v.Kind, v.Behind, v.Who = "skipped", stateWaiting, h.Behind.Slot, holder
 	case overview.Missed:
 		v.Verdict, v.Kind, v.Text = "missed", stateMissed, "No instance claimed it in time. Either none was running, or their logs give the reason."
+		v.Repeatable = h.Last
 	default:
 		v.Verdict, v.Kind, v.Text = "not known", stateUnknown, "The job may have had a different schedule then, or a run crashed at an unknown time."
 	}
@@ -122,7 +127,8 @@ func timeline(s overview.Slot, leaseEnd int64, j *overview.Job) (story []event) 
 		story = append(story, event{at, fmt.Sprintf(format, args...)})
 	}
 	for i, a := range s.Attempts {
-		holder, requester := splitHolder(a.Instance)
+		holder, _ := overview.SplitHolder(a.Instance)
+		requester, _ := j.Origin(a)
 		if a.HandedOver && isUnstartedTrigger(a.Instance, a.ByHand, a.Attempt) {
 			add(a.StartedAt, "%s triggered the run and handed it over to the instances", holder)
 			continue
@@ -194,22 +200,19 @@ func medianDuration(attempts []store.Attempt) time.Duration {
 	return ms(took[len(took)/2])
 }
 
-// splitHolder splits a run's holder into the instance and, for a manual run, the user who triggered
-// it.
-func splitHolder(holder string) (instance, requester string) {
-	instance, requester, _ = strings.Cut(holder, store.AskedBy)
-	return instance, requester
-}
-
 // isUnstartedTrigger reports whether a handed-over run has never started, because its holder is the
 // user who triggered it and not an instance.
 func isUnstartedTrigger(holder string, byHand bool, attempt int) bool {
-	_, requester := splitHolder(holder)
+	_, requester := overview.SplitHolder(holder)
 	return byHand && requester == "" && attempt == 1
 }
 
-// lanesOf returns one bar per attempt, scaled from the first grant to the end of the run.
+// lanesOf returns one bar per attempt, scaled from the first grant to the end of the run. It
+// returns nil for a single attempt, whose bar would always be full and look like a progress bar.
 func lanesOf(s overview.Slot, leaseEnd, now int64) []lane {
+	if len(s.Attempts) == 1 {
+		return nil
+	}
 	from := s.Attempts[0].StartedAt
 	to := from + 1
 	for _, a := range s.Attempts {
@@ -219,7 +222,7 @@ func lanesOf(s overview.Slot, leaseEnd, now int64) []lane {
 		to = max(to, a.StartedAt, a.EndedAt)
 	}
 	if leaseEnd != 0 && s.Attempts[len(s.Attempts)-1].Status == store.StatusRunning {
-		to = max(to, now, leaseEnd)
+		to = max(to, min(now, leaseEnd))
 	}
 	x := func(at int64) int { return int((at - from) * 1000 / max(1, to-from)) }
 	var lanes []lane
@@ -228,10 +231,7 @@ func lanesOf(s overview.Slot, leaseEnd, now int64) []lane {
 		end := a.EndedAt
 		if a.Status == store.StatusRunning {
 			end = max(a.StartedAt, now)
-			if leaseEnd != 0 {
-				end = min(end, leaseEnd)
-				l.Lease, l.LeaseTill = x(end), x(leaseEnd)
-			}
+			end = min(end, cmp.Or(leaseEnd, end))
 		}
 		l.Width = max(4, x(end)-l.From)
 		lanes = append(lanes, l)

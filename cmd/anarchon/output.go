@@ -112,7 +112,11 @@ func cell(s string, maxLen int) string { return sanitize(overview.Clip(s, maxLen
 // instanceCell formats an instance name for a table. It shortens a long name in the middle, because
 // the end is what distinguishes replicas.
 func instanceCell(name string) string {
-	const maxLen = 36 // fits a pod name, process ID and start time
+	return middleCell(name, 36) // fits a pod name, process ID and start time
+}
+
+// middleCell is like cell, but shortens the text in the middle. maxLen must be even.
+func middleCell(name string, maxLen int) string {
 	r := []rune(name)
 	if len(r) <= maxLen {
 		return sanitize(name)

@@ -17,7 +17,7 @@ import (
 // overview loads the state, unfinished runs, next slots and skipped slots of the named jobs, or of
 // all jobs.
 func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Description) ([]overview.Job, error) {
-	states, now, err := overview.Jobs(ctx, s, o.jobs)
+	views, err := overview.List(ctx, s, o.jobs)
 	if err != nil {
 		return nil, err
 	}
@@ -31,23 +31,23 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 			running[r.Job] = append(running[r.Job], r)
 		}
 	}
-	views := make([]overview.Job, len(states))
-	err = forEach(len(states), func(i int) error {
+	err = forEach(len(views), func(i int) error {
 		v := &views[i]
-		*v = overview.Job{JobState: states[i], Running: running[states[i].Job], Now: now}
-		schedule := overview.Schedule(v.Schedule)
+		v.Running = running[v.Job]
+		schedule := overview.Schedule(v.ScheduleText())
 		if schedule == nil {
 			return nil
 		}
 		v.Plan(schedule)
 		var attempts []store.Attempt
+		depth := overview.Depth(schedule, o.limit)
 		if d.History && v.Granted {
 			var err error
-			if attempts, err = overview.History(ctx, s, v.Job, overview.Depth(schedule, o.limit)); err != nil {
+			if attempts, err = overview.History(ctx, s, v.Job, depth); err != nil {
 				return err
 			}
 		}
-		v.Holes = overview.Holes(schedule, &v.JobState, attempts, d.Kind == store.KindLease, now)
+		v.Holes = v.FindHoles(schedule, attempts, depth, d.Kind == store.KindLease)
 		return nil
 	})
 	return views, err
@@ -72,18 +72,26 @@ func (o runsOptions) printOverview(out io.Writer, views []overview.Job) error {
 		_, err := fmt.Fprintln(out, "No jobs found in this store and namespace.")
 		return err
 	}
+	if text := o.namespacePauseText(views[0].Namespace, views[0].Now); text != "" {
+		fmt.Fprintln(out, text)
+	}
+	names := make([]string, len(views))
+	for i := range views {
+		names[i] = views[i].Job
+	}
+	cells := jobCells(names, 40)
 	fmt.Fprintf(out, "Jobs (times in %s):\n", zoneName(o.loc))
 	t := newTable("  job", "schedule", "last slot", "status", "next slot")
 	needsLegend := false
 	for i := range views {
 		v := &views[i]
-		t.row("  "+cell(v.Job, 40), cmp.Or(cell(v.Schedule, 40), "unknown"), formatTime(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
+		t.row("  "+cells[v.Job], cmp.Or(cell(v.ScheduleText(), 40), "unknown"), formatTime(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
 		o.addNotes(t, v)
 		needsLegend = needsLegend || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
 	}
 	t.print(out)
 	if needsLegend {
-		fmt.Fprintln(out, `Slots that did not run are computed from the schedule of the last run. "missed": no instance
+		fmt.Fprintln(out, `Slots that did not run are computed from the job's schedule. "missed": no instance
 claimed the slot in time; either none was running, or their logs give the reason. "not known":
 the schedule may have been different then, or a run crashed.`)
 	}
@@ -91,13 +99,26 @@ the schedule may have been different then, or a run crashed.`)
 	return err
 }
 
-// addNotes adds the last error, the pause and the slots that did not run below a job's row.
+// addNotes adds the last run's origin and error, the pause, an open request, cancellations and
+// the slots that did not run below a job's row.
 func (o runsOptions) addNotes(t *table, v *overview.Job) {
+	if v.Forgotten() {
+		t.note("forgotten: the job is listed only if it is named")
+	}
+	if text := o.originText(v, v.Last); text != "" {
+		t.note("%s", text)
+	}
 	if v.Last.Error != "" {
 		t.note("error: %s", cell(v.Last.Error, 100))
 	}
 	if v.Paused() {
-		t.note("%s", pauseText(v.Pause, o.loc))
+		t.note("%s", pauseText(v.ActivePause(), o.loc))
+	}
+	if text := o.requestText(v); text != "" {
+		t.note("%s", text)
+	}
+	for _, r := range v.Running {
+		addCancellationNote(t, v, r.Slot)
 	}
 	const maxHoles = 3
 	for i, h := range v.Holes {
@@ -110,6 +131,13 @@ func (o runsOptions) addNotes(t *table, v *overview.Job) {
 		} else {
 			t.note("not run: %s to %s, %d slots (%s)", formatTime(h.First, o.loc), formatTime(h.Last, o.loc), h.Slots, h.Why)
 		}
+	}
+}
+
+// addCancellationNote adds a note if the job's unfinished run for a slot has been cancelled.
+func addCancellationNote(t *table, job *overview.Job, slot int64) {
+	if c := job.Cancellation(slot); c != nil {
+		t.note("%s", cell(overview.DescribeCancellation(c), 300))
 	}
 }
 

@@ -107,7 +107,7 @@ Jobs (times in UTC):
   own               the full moon   2027-03-05 03:00:00  success    unknown
   reindex           0 * * * * UTC   2027-03-05 04:00:00  running    2027-03-05 07:00:00
     not run: 2027-03-05 05:00:00 to 2027-03-05 06:00:00, 2 slots (overlap)
-Slots that did not run are computed from the schedule of the last run. "missed": no instance
+Slots that did not run are computed from the job's schedule. "missed": no instance
 claimed the slot in time; either none was running, or their logs give the reason. "not known":
 the schedule may have been different then, or a run crashed.
 Name jobs to see their history: anarchon runs … JOB

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/emptystore"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
@@ -41,6 +42,7 @@ is read-only: it claims nothing and does not create a store.
 Without job names it also lists the jobs: schedule, last run, next slot, pause, and the
 slots that did not run, with the reason. That covers one day or the last -n attempts, as
 far as the history reaches. -overview shows only this list, for the named jobs or for all.
+In a job name, * matches any text.
 
 With -follow it keeps running and prints each attempt when it starts and when it ends.
 With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
@@ -48,6 +50,7 @@ With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}
 		Example: `  anarchon runs -config path=jobs.db
   anarchon runs -config path=jobs.db -overview -json
   anarchon runs -config path=jobs.db invoices/nightly
+  anarchon runs -config path=jobs.db -overview 'invoices/*'
   anarchon runs -plugin postgres -config url=@/run/secrets/db -json -n 1000 invoices/nightly
   anarchon runs -config path=jobs.db -follow invoices/nightly`,
 		Args: validateJobNames,
@@ -105,6 +108,10 @@ func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p inspectedPl
 }
 
 func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
+	var err error
+	if o.jobs, err = matchingJobs(ctx, s, o.jobs); err != nil {
+		return err
+	}
 	if o.overviewOnly {
 		return o.showJobs(ctx, out, s, d)
 	}
@@ -114,17 +121,24 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 	if o.follow {
 		return o.watch(ctx, out, s, d)
 	}
+	records, err := overview.Records(ctx, s, o.jobs...)
+	if err != nil {
+		return err
+	}
 	if d.Kind == store.KindLease {
 		runs, err := overview.Unfinished(ctx, s)
 		if err != nil {
 			return err
 		}
-		if err := o.printUnfinished(out, runs); err != nil {
+		if err := o.printUnfinished(out, runs, &records.Namespace.Value); err != nil {
 			return err
 		}
 	}
 	if len(o.jobs) == 0 {
 		return o.showAll(ctx, out, s, d)
+	}
+	if text := o.namespacePauseText(&records.Namespace.Value, records.Now); text != "" && !o.json {
+		fmt.Fprintf(out, "\n%s\n", text)
 	}
 	for i, job := range o.jobs {
 		if !o.json && (i > 0 || d.Kind == store.KindLease) {
@@ -134,7 +148,7 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 		if err != nil {
 			return err
 		}
-		if err := o.printHistory(out, job, attempts); err != nil {
+		if err := o.printHistory(out, overview.FromRecords(job, &records), attempts); err != nil {
 			return err
 		}
 	}
@@ -171,7 +185,7 @@ func (o runsOptions) showJobs(ctx context.Context, out io.Writer, s store.Store,
 	return o.printOverview(out, views)
 }
 
-func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) error {
+func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun, namespace *control.Namespace) error {
 	if o.json {
 		return printLines(out, "unfinished", runs, overview.JSONOfUnfinished)
 	}
@@ -181,7 +195,11 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) 
 	}
 	fmt.Fprintf(out, "Unfinished runs (times in %s):\n", zoneName(o.loc))
 	t := newTable("  job", "slot", "attempt", "holder", "lease left")
-	waits := false
+	names := make([]string, len(runs))
+	for i, r := range runs {
+		names[i] = r.Job
+	}
+	cells, waits := jobCells(names, 60), false
 	for _, r := range runs {
 		left := "handed over"
 		switch {
@@ -191,7 +209,13 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) 
 			left = tenths(r.Left)
 		}
 		waits = waits || r.Left == 0
-		t.row("  "+cell(r.Job, 60), formatTime(r.Slot, o.loc), r.Attempt, instanceCell(r.Holder), left)
+		job := &overview.Job{JobState: store.JobState{Job: r.Job}, Namespace: namespace}
+		instance, _ := overview.SplitHolder(r.Holder)
+		t.row("  "+cells[r.Job], formatTime(r.Slot, o.loc), r.Attempt, instanceCell(instance), left)
+		if text := o.originText(job, store.Attempt{Slot: r.Slot, Instance: r.Holder, ByHand: r.ByHand}); text != "" {
+			t.note("%s", text)
+		}
+		addCancellationNote(t, job, r.Slot)
 	}
 	t.print(out)
 	if waits {
@@ -202,18 +226,29 @@ func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun) 
 
 // printHistory prints a job's attempts. The table has no room for another column (see TestRunsFit),
 // so other details go below the row or appear only in -json.
-func (o runsOptions) printHistory(out io.Writer, job string, attempts []store.Attempt) error {
+func (o runsOptions) printHistory(out io.Writer, job *overview.Job, attempts []store.Attempt) error {
 	if o.json {
-		return printLines(out, "attempt", attempts, func(a store.Attempt) any { return overview.JSONOfAttempt(job, a) })
+		return printLines(out, "attempt", attempts, job.AttemptJSON)
 	}
-	if len(attempts) == 0 {
-		_, err := fmt.Fprintf(out, "%s: no runs found in this store and namespace; is the name right?\n", sanitize(job))
+	if text := o.requestText(job); text != "" {
+		fmt.Fprintf(out, "%s: %s\n", sanitize(job.Job), text)
+	}
+	if len(attempts) == 0 && job.Record.Definition != nil {
+		_, err := fmt.Fprintf(out, "%s: the job is registered and has not run yet.\n", sanitize(job.Job))
 		return err
 	}
-	fmt.Fprintf(out, "%s, newest first (times in %s):\n", sanitize(job), zoneName(o.loc))
+	if len(attempts) == 0 {
+		_, err := fmt.Fprintf(out, "%s: no runs found in this store and namespace; is the name right?\n", sanitize(job.Job))
+		return err
+	}
+	fmt.Fprintf(out, "%s, newest first (times in %s):\n", sanitize(job.Job), zoneName(o.loc))
 	t := newTable("  slot", "attempt", "instance", "reason", "status", "started", "took")
 	for _, a := range attempts {
-		t.row("  "+formatTime(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), reasonText(a), overview.StatusOf(a), startDelayText(a), tookText(a))
+		instance, _ := overview.SplitHolder(a.Instance)
+		t.row("  "+formatTime(a.Slot, o.loc), a.Attempt, instanceCell(instance), reasonText(a), overview.StatusOf(a), startDelayText(a), tookText(a))
+		if text := o.originText(job, a); text != "" {
+			t.note("%s", text)
+		}
 		if a.Error != "" {
 			t.note("error: %s", cell(a.Error, 100))
 		}

@@ -101,12 +101,17 @@ func (o runsOptions) poll(ctx context.Context, out io.Writer, s store.Store, see
 }
 
 func (o runsOptions) printChange(out io.Writer, job string, a store.Attempt) error {
+	named := &overview.Job{JobState: store.JobState{Job: job}}
 	if o.json {
-		return printLine(out, "attempt", overview.JSONOfAttempt(job, a))
+		return printLine(out, "attempt", named.AttemptJSON(a))
 	}
-	line := fmt.Sprintf("%s  %s  slot %s, attempt %d on %s, %s", formatTime(max(a.StartedAt, a.EndedAt), o.loc), sanitize(job), formatTime(a.Slot, o.loc), a.Attempt, instanceCell(a.Instance), overview.StatusOf(a))
+	instance, _ := overview.SplitHolder(a.Instance)
+	line := fmt.Sprintf("%s  %s  slot %s, attempt %d on %s, %s", formatTime(max(a.StartedAt, a.EndedAt), o.loc), sanitize(job), formatTime(a.Slot, o.loc), a.Attempt, instanceCell(instance), overview.StatusOf(a))
 	if a.Status == store.StatusRunning && (a.ByHand || a.Reason != store.ReasonScheduled) {
 		line += fmt.Sprintf(" (%s)", reasonText(a))
+	}
+	if text := o.originText(named, a); text != "" && a.Status == store.StatusRunning {
+		line += ", " + text
 	}
 	if took := tookText(a); took != "" {
 		line += " after " + took

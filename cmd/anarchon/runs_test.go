@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 func TestRuns(t *testing.T) {
@@ -52,8 +53,8 @@ func TestRunsFit(t *testing.T) {
 	var out bytes.Buffer
 	o := runsOptions{loc: time.UTC}
 	err := errors.Join(
-		o.printUnfinished(&out, []store.UnfinishedRun{{Job: "invoices/nightly", Slot: slot, Attempt: 2, Holder: pod, Open: true}}),
-		o.printHistory(&out, "invoices/nightly", []store.Attempt{failed, early}))
+		o.printUnfinished(&out, []store.UnfinishedRun{{Job: "invoices/nightly", Slot: slot, Attempt: 2, Holder: pod, Open: true}}, nil),
+		o.printHistory(&out, &overview.Job{JobState: store.JobState{Job: "invoices/nightly"}}, []store.Attempt{failed, early}))
 	if err != nil {
 		t.Fatal(err)
 	}

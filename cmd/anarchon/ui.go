@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,12 +55,13 @@ ssh -L 8080:127.0.0.1:8080 HOST. A service can also serve the page itself: see p
 			if err != nil {
 				return err
 			}
-			page := status.New(s, status.Options{Title: plugin.desc.Product, Visitor: func(*http.Request) status.Visitor { return visitor }})
+			title := pageTitle(plugin.desc.Product, plugin.plugin.value)
+			page := status.New(s, status.Options{Title: title, Visitor: func(*http.Request) status.Visitor { return visitor }})
 			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port))))
 			if err != nil {
 				return fmt.Errorf("%w; choose another port with -port, or -port 0 for any free port", err)
 			}
-			fmt.Fprintf(cmd.OutOrStdout(), "http://%s/ shows the jobs, until Ctrl-C\n", l.Addr())
+			fmt.Fprintf(cmd.OutOrStdout(), "http://%s/ shows the jobs of %s, until Ctrl-C\n", l.Addr(), sanitize(title))
 			return serve(cmd.Context(), l, loopbackOnly(page))
 		},
 	}
@@ -68,6 +71,21 @@ ssh -L 8080:127.0.0.1:8080 HOST. A service can also serve the page itself: see p
 	f.BoolVar(&change, "change", false, "let the page run, pause and stop jobs")
 	f.StringVar(&by, "by", "", "the name recorded in the store with each change; default: user@host")
 	return cmd
+}
+
+// pageTitle names a store and its namespace, given the values of the plugin's options. It shows
+// only the host and path of a URL, because the other parts may hold credentials.
+func pageTitle(product string, option func(name string) string) string {
+	title := product
+	if path := option("path"); path != "" {
+		title += " at " + path
+	} else if u, err := url.Parse(option("url")); err == nil && u.Host != "" && !strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
+		title += " at " + u.Host + u.Path // a later @ would mean that a password was parsed as the host
+	}
+	if namespace := option("namespace"); namespace != "" {
+		title += ", namespace " + namespace
+	}
+	return title
 }
 
 // loopbackOnly rejects requests whose Host is not a loopback address. This prevents DNS rebinding,

@@ -22,64 +22,69 @@ type Hole struct {
 	First, Last int64
 	Slots       int
 	Behind      store.Attempt // for Overlap, the run that blocked the last slot
+	Pause       store.Pause   // for Paused, the pause of the job or the namespace
 }
 
-const (
-	// MaxSlots limits how many slots of a job are examined, newest first. Without a limit, an
-	// abandoned job that was due every second would take too long.
-	MaxSlots = 2000
-	// claimWindow is how long a slot can still be claimed with core's defaults, in milliseconds:
-	// MaxLate plus the clock tolerance.
-	claimWindow = int64(time.Minute/time.Millisecond) + int64(store.LateTolerance/time.Millisecond)
-	// jitter is core's default for the longest delay between a slot and its claim, in milliseconds.
-	jitter = 2000
-)
+// MaxSlots limits how many slots of a job are examined, newest first. Without a limit, an abandoned
+// job that was due every second would take too long.
+const MaxSlots = 2000
 
-// Holes returns the slots that did not run, newest first, as far back as attempts reaches. s is the
-// schedule of the last run, and attempts must be sorted newest first.
-func Holes(s core.Schedule, job *store.JobState, attempts []store.Attempt, lease bool, now int64) (holes []Hole) {
-	if !job.Granted {
+// FindHoles returns the slots that did not run, newest first, as far back as attempts reaches. For
+// a job whose whole history is known, or that has not run with its registered schedule, it goes
+// back to the registration. s is the parsed [Job.ScheduleText]. attempts must be sorted newest
+// first, and limit is how many were requested, or 0 if the history was not read.
+func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, lease bool) (holes []Hole) {
+	d := j.Definition()
+	if s == nil || !j.Granted && d == nil {
 		return nil
 	}
-	ran, from := grantedSlots(s, job, attempts)
-	proven := scheduleConfirmedFrom(s, ran)
+	ran, from := grantedSlots(s, &j.JobState, attempts)
+	missedFrom := min(j.Newest, scheduleConfirmedFrom(s, ran)) // earlier slots may not have been due
+	if d != nil {
+		missedFrom = d.Since
+		if !j.Granted || j.rescheduled(d) {
+			from = max(from, d.Since)
+		} else if n := len(attempts); lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize) {
+			from = min(from, d.Since)
+		}
+	}
 	extendsHole := false // the slot examined just before this one is part of the last entry in holes
-	at := s.Prev(store.Time(now))
+	at := s.Prev(store.Time(j.Now))
 	for range MaxSlots {
 		slot := at.UnixMilli()
 		if at.IsZero() || slot <= from {
 			break
 		}
 		at = s.Prev(at.Add(-time.Millisecond))
-		why, behind := skipReason(slot, job, attempts, lease)
-		if _, found := slices.BinarySearch(ran, slot); found || slot > job.Newest && now-slot < claimWindow && !definitelySkipped(slot, why, behind, job, now) {
+		h := j.explain(slot, attempts, lease)
+		if _, found := slices.BinarySearch(ran, slot); found || slot > j.Newest && j.Now-slot < j.ClaimWindow() && !j.definitelySkipped(h) {
 			extendsHole = false
 			continue
 		}
-		if why == Missed && slot < job.Newest && slot < proven {
-			why = Unknown
+		if h.Why == Missed && slot < missedFrom {
+			h.Why = Unknown
 		}
-		if i := len(holes) - 1; extendsHole && holes[i].Why == why {
+		if i := len(holes) - 1; extendsHole && holes[i].Why == h.Why && holes[i].Pause == h.Pause {
 			holes[i].First = slot
 			holes[i].Slots++
 		} else {
-			holes = append(holes, Hole{why, slot, slot, 1, behind})
+			holes = append(holes, h)
 		}
 		extendsHole = true
 	}
 	return holes
 }
 
-// definitelySkipped reports whether every instance has already claimed the slot and been refused
-// for the given reason.
-func definitelySkipped(slot int64, why string, behind store.Attempt, job *store.JobState, now int64) bool {
-	switch asked := slot + jitter; {
-	case now <= asked:
+// definitelySkipped reports whether every instance has already claimed the hole's only slot and
+// been refused for the hole's reason.
+func (j *Job) definitelySkipped(h Hole) bool {
+	switch asked := h.Last + j.jitter(); {
+	case j.Now <= asked:
 		return false
-	case why == Paused:
-		return asked < job.Pause.Until
-	case why == Overlap:
-		return behind.EndedAt > asked || behind.EndedAt == 0 && behind.Slot == job.Newest && job.End > asked
+	case h.Why == Paused:
+		return asked < h.Pause.Until
+	case h.Why == Overlap:
+		return h.Behind.EndedAt > asked || h.Behind.EndedAt == 0 && h.Behind.Slot == j.Newest && j.End > asked
 	}
 	return false
 }
@@ -113,27 +118,33 @@ func scheduleConfirmedFrom(s core.Schedule, ran []int64) int64 {
 	return store.MaxSlot
 }
 
-// skipReason returns why a slot did not run. For Overlap, behind is the run that blocked it.
-func skipReason(slot int64, job *store.JobState, attempts []store.Attempt, lease bool) (why string, behind store.Attempt) {
-	if p := job.Pause; p.Until != 0 && p.From-jitter <= slot && slot < p.Until {
-		return Paused, behind
+// explain returns the hole for one slot that did not run.
+func (j *Job) explain(slot int64, attempts []store.Attempt, lease bool) Hole {
+	h := Hole{Why: Missed, First: slot, Last: slot, Slots: 1}
+	if p, paused := j.pauseOver(slot); paused {
+		h.Why, h.Pause = Paused, p
+		return h
 	}
-	if !lease || job.Overlap == store.OverlapAllow {
-		return Missed, behind
+	if !lease || j.Overlap == store.OverlapAllow {
+		return h
 	}
+	asked := slot + j.jitter()
 	for i, a := range attempts {
 		end := a.EndedAt
-		if end == 0 && a.Slot == job.Newest {
-			end = job.End
+		if end == 0 && a.Slot == j.Newest {
+			end = j.End
 		}
-		if a.StartedAt > slot+jitter || end != 0 && end <= slot {
+		switch {
+		case a.StartedAt > asked && a.Slot < slot && a.Attempt > 1 && i == len(attempts)-1:
+			h.Why = Unknown // an earlier attempt, which is not in the list, may have held the job
+		case a.StartedAt > asked || end != 0 && end <= slot:
 			continue
+		case a.Status == store.StatusInterrupted && !a.HandedOver && i > 0 && attempts[i-1].StartedAt == end:
+			h.Why = Unknown // the run's lease may have expired long before the next run closed it
+		default:
+			h.Why, h.Behind = Overlap, a
 		}
-		// The run's lease may have expired long before the next run closed it.
-		if a.Status == store.StatusInterrupted && !a.HandedOver && i > 0 && attempts[i-1].StartedAt == end {
-			return Unknown, behind
-		}
-		return Overlap, a
+		break
 	}
-	return Missed, behind
+	return h
 }

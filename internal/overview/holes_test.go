@@ -87,7 +87,7 @@ func TestHoles(t *testing.T) {
 			}
 			var got []string
 			const layout = "2 15:04"
-			for _, h := range Holes(Schedule(c.schedule), &job, attempts, true, at(t, c.now)) {
+			for _, h := range (&Job{JobState: job, Now: at(t, c.now)}).FindHoles(Schedule(c.schedule), attempts, 0, true) {
 				got = append(got, fmt.Sprintf("%s %s to %s: %d", h.Why, store.Time(h.First).Format(layout), store.Time(h.Last).Format(layout), h.Slots))
 			}
 			if strings.Join(got, ", ") != c.want {
@@ -99,7 +99,8 @@ func TestHoles(t *testing.T) {
 
 // The work is bounded even for a job that was due every second and was removed years ago.
 func TestHolesIsBounded(t *testing.T) {
-	holes := Holes(Schedule("every 1s"), &store.JobState{Granted: true, Newest: 1}, nil, true, time.Now().UnixMilli())
+	j := Job{JobState: store.JobState{Granted: true, Newest: 1}, Now: time.Now().UnixMilli()}
+	holes := j.FindHoles(Schedule("every 1s"), nil, 0, true)
 	if len(holes) != 1 || holes[0].Slots < MaxSlots/2 || holes[0].Slots > MaxSlots {
 		t.Errorf("%+v", holes)
 	}

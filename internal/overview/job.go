@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // Job is a job's stored state together with the values derived from it.
@@ -17,6 +18,9 @@ type Job struct {
 	Running []store.UnfinishedRun // unfinished runs
 	Next    []int64               // the next slots, after the end of any active pause
 	Holes   []Hole                // newest first
+
+	Record    control.Job        // zero if the job has no control record
+	Namespace *control.Namespace // shared between jobs and never modified; may be nil
 }
 
 // nextSlots is the maximum length of Job.Next.
@@ -27,7 +31,7 @@ func (j *Job) Plan(s core.Schedule) {
 	j.Next = nil
 	after := j.Now
 	if j.Paused() {
-		after = j.Pause.Until - 1
+		after = j.ActivePause().Until - 1
 	}
 	if s == nil || after >= store.Forever-1 {
 		return
@@ -37,8 +41,8 @@ func (j *Job) Plan(s core.Schedule) {
 	}
 }
 
-// Paused reports whether the job is currently paused.
-func (j *Job) Paused() bool { return j.Pause.Stands(j.Now) }
+// Paused reports whether the job or its namespace is currently paused.
+func (j *Job) Paused() bool { return j.ActivePause().Stands(j.Now) }
 
 // Status returns a short description of the last run's outcome.
 func (j *Job) Status() string {

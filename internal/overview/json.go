@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // JobJSON is the JSON form of a job. Times are RFC 3339, UTC.
@@ -15,6 +16,30 @@ type JobJSON struct {
 	Next       []time.Time      `json:"next"`
 	Pause      *PauseJSON       `json:"pause"` // null if the job is not paused
 	Holes      []HoleJSON       `json:"holes"` // newest first
+
+	Request       *RequestJSON       `json:"request,omitempty"`       // the most recent request for a manual run
+	Cancellations []CancellationJSON `json:"cancellations,omitempty"` // of unfinished runs
+}
+
+// RequestJSON is the JSON form of a request for a manual run.
+type RequestJSON struct {
+	ID      time.Time  `json:"id"`
+	By      string     `json:"by"`
+	Why     string     `json:"why"`
+	State   string     `json:"state"`  // see [RequestState]
+	Detail  string     `json:"detail"` // see [DescribeRequest]
+	Expires time.Time  `json:"expires"`
+	Slot    *time.Time `json:"slot"`  // the slot of the run; null until an instance accepts the request
+	Rerun   *time.Time `json:"rerun"` // the slot that the run repeats, or null
+}
+
+// CancellationJSON is the JSON form of a request to stop a run.
+type CancellationJSON struct {
+	Slot           time.Time `json:"slot"`
+	By             string    `json:"by"`
+	Why            string    `json:"why"`
+	At             time.Time `json:"at"`
+	AcknowledgedBy string    `json:"acknowledgedBy"` // empty until the runner has cancelled the handler
 }
 
 // PauseJSON is the JSON form of a pause.
@@ -47,6 +72,9 @@ type AttemptJSON struct {
 	Ended      *time.Time   `json:"ended"`   // null while it runs
 	Error      string       `json:"error"`
 	ByHand     bool         `json:"byHand"` // the run was triggered manually
+
+	TriggeredBy string     `json:"triggeredBy,omitempty"` // who triggered a manual run and why
+	Rerun       *time.Time `json:"rerun,omitempty"`       // the slot that a manual run repeats
 }
 
 // UnfinishedJSON is the JSON form of an unfinished run.
@@ -63,22 +91,43 @@ type UnfinishedJSON struct {
 
 // JSON returns the JSON form of j.
 func (j *Job) JSON() JobJSON {
-	out := JobJSON{Job: j.Job, Schedule: j.Schedule, Unfinished: []UnfinishedJSON{}, Next: []time.Time{}, Holes: []HoleJSON{}}
+	out := JobJSON{Job: j.Job, Schedule: j.ScheduleText(), Unfinished: []UnfinishedJSON{}, Next: []time.Time{}, Holes: []HoleJSON{}}
 	if j.Last.Attempt != 0 {
-		out.Last = new(JSONOfAttempt(j.Job, j.Last))
+		out.Last = new(j.AttemptJSON(j.Last))
 	}
 	for _, r := range j.Running {
 		out.Unfinished = append(out.Unfinished, JSONOfUnfinished(r))
+		if c := j.Cancellation(r.Slot); c != nil {
+			out.Cancellations = append(out.Cancellations, CancellationJSON{store.Time(c.Slot), c.Who, c.Why, store.Time(c.At), c.AcknowledgedBy})
+		}
+	}
+	if r := j.LastRequest(); r != nil {
+		out.Request = requestJSON(r, j.Now)
 	}
 	for _, slot := range j.Next {
 		out.Next = append(out.Next, store.Time(slot))
 	}
 	if j.Paused() {
-		out.Pause = JSONOfPause(j.Pause)
+		out.Pause = JSONOfPause(j.ActivePause())
 	}
 	for _, h := range j.Holes {
 		out.Holes = append(out.Holes, HoleJSON{h.Why, store.Time(h.First), store.Time(h.Last), h.Slots})
 	}
+	return out
+}
+
+func requestJSON(r *control.Request, now int64) *RequestJSON {
+	return &RequestJSON{
+		ID: store.Time(r.ID), By: r.Who, Why: r.Why, State: RequestState(r, now), Detail: DescribeRequest(r, now),
+		Expires: store.Time(r.Expires), Slot: timeOrNull(r.Slot), Rerun: timeOrNull(r.Rerun),
+	}
+}
+
+// AttemptJSON returns the JSON form of an attempt of j, including the origin of a manual run.
+func (j *Job) AttemptJSON(a store.Attempt) AttemptJSON {
+	out := JSONOfAttempt(j.Job, a)
+	requester, rerun := j.Origin(a)
+	out.TriggeredBy, out.Rerun = requester, timeOrNull(rerun)
 	return out
 }
 

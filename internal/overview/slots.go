@@ -43,21 +43,25 @@ func Slots(attempts []store.Attempt, holes []Hole) []Slot {
 // neither a pause nor an overlap explains that. Otherwise it returns 0. It does not need the
 // history.
 func (j *Job) MissedLast(s core.Schedule, lease bool) int64 {
-	if s == nil || !j.Granted {
+	d := j.Definition()
+	if s == nil || !j.Granted && d == nil {
 		return 0
 	}
-	at := s.Prev(store.Time(j.Now - claimWindow))
-	if at.IsZero() || at.UnixMilli() <= j.Newest {
+	at := s.Prev(store.Time(j.Now - j.ClaimWindow()))
+	slot := at.UnixMilli()
+	if at.IsZero() || slot <= j.Newest || d != nil && slot <= d.Since || j.explain(slot, j.LastAttempts(), lease).Why != Missed {
 		return 0
 	}
-	var attempts []store.Attempt
-	if j.Last.Attempt != 0 {
-		attempts = append(attempts, j.Last)
+	return slot
+}
+
+// LastAttempts returns the part of the history that the job's state includes: its last attempt, if
+// that is known.
+func (j *Job) LastAttempts() []store.Attempt {
+	if j.Last.Attempt == 0 {
+		return nil
 	}
-	if why, _ := skipReason(at.UnixMilli(), &j.JobState, attempts, lease); why != Missed {
-		return 0
-	}
-	return at.UnixMilli()
+	return []store.Attempt{j.Last}
 }
 
 // MayRunNow reports whether a slot is due that has not been granted yet and can still be claimed.
@@ -66,5 +70,5 @@ func (j *Job) MayRunNow(s core.Schedule) bool {
 		return false
 	}
 	at := s.Prev(store.Time(j.Now))
-	return !at.IsZero() && at.UnixMilli() > j.Newest && j.Now-at.UnixMilli() < claimWindow
+	return !at.IsZero() && at.UnixMilli() > j.Newest && j.Now-at.UnixMilli() < j.ClaimWindow()
 }

@@ -1,0 +1,103 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// matchingJobs replaces each pattern among the arguments with the jobs that it matches. A pattern
+// that matches nothing is kept, and is then reported like any unknown name.
+func matchingJobs(ctx context.Context, s store.Store, args []string) ([]string, error) {
+	if !slices.ContainsFunc(args, overview.IsPattern) {
+		return args, nil
+	}
+	inventory, err := control.ReadInventory(ctx, s)
+	if errors.Is(err, store.ErrUnsupported) { // without a list of jobs, * can only be part of a name
+		return args, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("jobs: %w", err)
+	}
+	names, seen := inventory.Names(), map[string]bool{}
+	var jobs []string
+	for _, arg := range args {
+		matched := overview.Match(arg, names)
+		if len(matched) == 0 || inventory.Has(arg) {
+			matched = []string{arg}
+		}
+		for _, job := range matched {
+			if !seen[job] {
+				seen[job], jobs = true, append(jobs, job)
+			}
+		}
+	}
+	return jobs, nil
+}
+
+// jobCells returns the table cell of each job name. A long name is shortened in the middle, unless
+// the result would also stand for another of the names.
+func jobCells(names []string, maxLen int) map[string]string {
+	cells, uses := map[string]string{}, map[string]int{}
+	for _, name := range names {
+		if _, seen := cells[name]; !seen {
+			cells[name] = middleCell(name, maxLen)
+			uses[cells[name]]++
+		}
+	}
+	for name, short := range cells {
+		if uses[short] > 1 {
+			cells[name] = sanitize(name)
+		}
+	}
+	return cells
+}
+
+// originText returns who triggered a manual run and why, and which slot the run repeats. It returns
+// "" for a scheduled run.
+func (o runsOptions) originText(job *overview.Job, a store.Attempt) string {
+	requester, rerun := job.Origin(a)
+	if requester == "" {
+		return ""
+	}
+	return "triggered by " + cell(requester, 100) + o.rerunText(rerun)
+}
+
+func (o runsOptions) rerunText(slot int64) string {
+	if slot == 0 {
+		return ""
+	}
+	return " (repeats slot " + formatTime(slot, o.loc) + ")"
+}
+
+// requestText describes the job's open request for a manual run, or returns "" if there is none.
+func (o runsOptions) requestText(job *overview.Job) string {
+	r := job.OpenRequest()
+	if r == nil {
+		return ""
+	}
+	text := "manual run requested by " + cell(r.Who, 60)
+	if r.Why != "" {
+		text += ": " + cell(r.Why, 100)
+	}
+	return text + o.rerunText(r.Rerun) + "; " + cell(overview.DescribeRequest(r, job.Now), 200)
+}
+
+// namespacePauseText describes the active pause of the namespace, or returns "" if there is none.
+func (o runsOptions) namespacePauseText(n *control.Namespace, now int64) string {
+	p := overview.NamespacePause(n, "")
+	if !p.Stands(now) {
+		return ""
+	}
+	text := "The namespace is " + pauseText(p, o.loc) + "."
+	if exempt := len(n.Pause.Exempt); exempt > 0 {
+		text += " Jobs resumed individually: " + strconv.Itoa(exempt) + "."
+	}
+	return text
+}

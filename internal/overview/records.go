@@ -1,0 +1,177 @@
+package overview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// Records returns the namespace record and the records of the named jobs. The snapshot is empty if
+// the store keeps no control records.
+func Records(ctx context.Context, s store.Store, jobs ...string) (control.Snapshot, error) {
+	records, err := control.Read(ctx, s, jobs...)
+	if err != nil && !errors.Is(err, store.ErrUnsupported) {
+		return control.Snapshot{}, fmt.Errorf("control records: %w", err)
+	}
+	return records, nil
+}
+
+// List returns the named jobs with their control records, sorted by name. Without names it returns
+// all jobs that were not forgotten. Jobs that never ran are included if an instance has registered
+// them. The error matches [store.ErrUnsupported] if the store cannot list jobs.
+func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
+	states, now, err := Jobs(ctx, s, names)
+	if err != nil {
+		return nil, err
+	}
+	records, err := recordsOf(ctx, s, names, states)
+	if err != nil {
+		return nil, err
+	}
+	byName := make(map[string]store.JobState, len(states))
+	for name, record := range records.Jobs {
+		if record.Value.Definition != nil {
+			byName[name] = store.JobState{Job: name}
+		}
+	}
+	for _, state := range states {
+		byName[state.Job] = state
+	}
+	jobs := make([]Job, 0, len(byName))
+	for name, state := range byName {
+		j := Job{JobState: state, Now: now, Record: records.Jobs[name].Value, Namespace: &records.Namespace.Value}
+		if len(names) > 0 || !j.Forgotten() {
+			jobs = append(jobs, j)
+		}
+	}
+	slices.SortFunc(jobs, func(a, b Job) int { return strings.Compare(a.Job, b.Job) })
+	return jobs, nil
+}
+
+// recordsOf reads the records of the named jobs, or all records. If the store cannot list records,
+// it reads those of the jobs in states.
+func recordsOf(ctx context.Context, s store.Store, names []string, states []store.JobState) (control.Snapshot, error) {
+	if len(names) == 0 {
+		records, err := control.ReadAll(ctx, s)
+		if err == nil {
+			return records, nil
+		}
+		if !errors.Is(err, store.ErrUnsupported) {
+			return records, fmt.Errorf("control records: %w", err)
+		}
+		for i := range states {
+			names = append(names, states[i].Job)
+		}
+	}
+	return Records(ctx, s, names...)
+}
+
+// FromRecords returns a job of which only the control records are known.
+func FromRecords(name string, records *control.Snapshot) *Job {
+	return &Job{JobState: store.JobState{Job: name}, Now: records.Now, Record: records.Jobs[name].Value, Namespace: &records.Namespace.Value}
+}
+
+// Forgotten reports whether lists omit the job.
+func (j *Job) Forgotten() bool { return j.Record.Hidden(&j.JobState) }
+
+// Definition returns the job's registered definition. It returns nil if there is none, or if a run
+// of another schedule was granted after the registration, as happens after a rollback to a version
+// that does not register jobs.
+func (j *Job) Definition() *control.Definition {
+	d := j.Record.Definition
+	if d == nil || j.rescheduled(d) && j.Last.StartedAt > d.Since {
+		return nil
+	}
+	return d
+}
+
+// rescheduled reports whether the job's last run had another schedule than d.
+func (j *Job) rescheduled(d *control.Definition) bool {
+	return j.Schedule != "" && j.Schedule != d.Schedule
+}
+
+// ScheduleText returns the schedule of the job's definition, or else that of its last run.
+func (j *Job) ScheduleText() string {
+	if d := j.Definition(); d != nil {
+		return d.Schedule
+	}
+	return j.Schedule
+}
+
+// AllowsOverlap reports whether runs of the job may overlap.
+func (j *Job) AllowsOverlap() bool {
+	if d := j.Definition(); d != nil {
+		return d.Overlap == store.OverlapAllow.String()
+	}
+	return j.Overlap == store.OverlapAllow
+}
+
+// jitter returns the longest delay between a slot and its claim, in milliseconds. It is never less
+// than core's default, which leaves time for the claim to reach the store.
+func (j *Job) jitter() int64 {
+	longest := 2 * time.Second
+	if d := j.Definition(); d != nil {
+		longest = max(longest, d.Jitter)
+	}
+	return longest.Milliseconds()
+}
+
+// ClaimWindow returns how long after a slot the store grants a scheduled claim, in milliseconds.
+// Without a definition it assumes core's default for MaxLate.
+func (j *Job) ClaimWindow() int64 {
+	maxLate := time.Minute
+	if d := j.Definition(); d != nil {
+		maxLate = cmp.Or(d.MaxLate, maxLate)
+	}
+	return (maxLate + store.LateTolerance).Milliseconds()
+}
+
+// NamespacePause returns the namespace's active or most recent pause as it applies to a job, or to
+// the namespace as a whole if job is empty. Its author has the suffix [store.ForAll]. n may be nil.
+func NamespacePause(n *control.Namespace, job string) store.Pause {
+	if n == nil {
+		return store.Pause{}
+	}
+	p := n.Pause.For(job)
+	if p.By != "" && !p.IsForAll() {
+		p.By += store.ForAll
+	}
+	return p
+}
+
+// ActivePause returns the job's own pause or the namespace's, whichever is active and ends later.
+// The result is meaningful only if the job is paused.
+func (j *Job) ActivePause() store.Pause {
+	if all := NamespacePause(j.Namespace, j.Job); all.Stands(j.Now) && (!j.Pause.Stands(j.Now) || all.Until > j.Pause.Until) {
+		return all
+	}
+	return j.Pause
+}
+
+// pauseOver returns the pause of the job or the namespace that kept a slot from running. Earlier
+// pauses have neither an author nor a reason, because the records keep only their times.
+func (j *Job) pauseOver(slot int64) (store.Pause, bool) {
+	covers := func(from, until int64) bool { return from < until && from-j.jitter() <= slot && slot < until }
+	for _, p := range [...]store.Pause{j.Pause, NamespacePause(j.Namespace, j.Job)} {
+		if covers(p.From, p.Until) {
+			return p, true
+		}
+	}
+	earlier := j.Record.Pauses
+	if j.Namespace != nil {
+		earlier = slices.Concat(earlier, j.Namespace.Pauses)
+	}
+	for _, span := range earlier {
+		if covers(span.From, span.Until) {
+			return store.Pause{From: span.From, Until: span.Until}, true
+		}
+	}
+	return store.Pause{}, false
+}

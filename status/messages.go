@@ -1,0 +1,80 @@
+package status
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// Values of the query parameter "done" that are not the name of an action.
+const (
+	doneRequested      = "request"
+	donePauseNamespace = "pause-namespace"
+	donePauseKnownJobs = "pause-jobs"
+	doneStopDirectly   = "stop-directly"
+)
+
+// doneMessages maps the query parameter "done" to the message that confirms an action.
+var doneMessages = map[string]string{
+	"run":              "The run has started, or will start within seconds on an instance that has the job.",
+	doneRequested:      "The run was requested. Its status is shown under \"Manual run\".",
+	"withdraw":         "The request was withdrawn.",
+	"pause":            "Paused. Runs in progress continue.",
+	donePauseNamespace: "Paused. The pause takes effect on every instance within " + formatSpan(control.PauseDelay) + ". Runs in progress continue.",
+	donePauseKnownJobs: "The known jobs are paused, and runs in progress continue. This store keeps no control records, so a job that it does not know yet can still run.",
+	"resume":           "Resumed. Slots that fell due during the pause are not caught up.",
+	"stop":             "Stopped. The handler's context is cancelled, and the run is not taken over.",
+	doneStopDirectly:   "Stopped. The run was closed in the store without a confirmation from its runner, so the handler may continue until the runner's next heartbeat.",
+}
+
+// refusal is the reason why an action is not possible. It matches [core.ErrRefused].
+type refusal string
+
+func (r refusal) Error() string        { return string(r) }
+func (r refusal) Is(target error) bool { return target == core.ErrRefused }
+
+// notApplied is the error of a read that failed before an action changed anything. It matches
+// [store.ErrNotApplied], and also [store.ErrUnsupported] if the cause does.
+type notApplied struct{ cause error }
+
+func (e notApplied) Error() string { return e.cause.Error() }
+func (e notApplied) Is(target error) bool {
+	return target == store.ErrNotApplied || target == store.ErrUnsupported && errors.Is(e.cause, target)
+}
+
+// httpStatus returns the HTTP status code for a failed action.
+func httpStatus(err error) int {
+	switch {
+	case errors.Is(err, store.ErrUnknown):
+		return http.StatusServiceUnavailable
+	case errors.Is(err, core.ErrRefused):
+		return http.StatusConflict
+	case errors.Is(err, core.ErrUnknownJob):
+		return http.StatusNotFound
+	case errors.Is(err, store.ErrUnsupported):
+		return http.StatusNotImplemented
+	case errors.Is(err, store.ErrInvalid):
+		return http.StatusBadRequest
+	}
+	return http.StatusServiceUnavailable
+}
+
+// failureMessage describes a failed action, including whether it may have taken effect.
+func failureMessage(err error) string {
+	text := err.Error()
+	partial, isPartial := errors.AsType[*control.PartialError](err)
+	switch {
+	case errors.Is(err, errNotSkipped):
+		return "The run was accepted, but " + text
+	case isPartial && (partial.Namespace || partial.Done > 0):
+		return "The action took effect only in part: " + text
+	case errors.Is(err, store.ErrUnknown), httpStatus(err) == http.StatusServiceUnavailable && store.IsUnknown(err):
+		return "The action may or may not have taken effect. Check the job, or safely try again. " + text
+	case errors.Is(err, store.ErrUnsupported):
+		return "Nothing was changed: this store, or this version of its plugin, does not support the action. " + text
+	}
+	return "Nothing was changed: " + text
+}
