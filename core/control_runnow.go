@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -12,7 +13,7 @@ import (
 // run has started or was refused, and does not wait for the handler. If it is called before Run, it
 // waits for Run. RunNow respects Timing.Overlap: with OverlapSkip it is refused while a run of the
 // job is held, and the error names the holder. It ignores a pause, which stays active. Scheduled
-// slots are not affected.
+// slots are not affected: RunNow is refused while one is due or is about to be caught up.
 //
 // slot is the run's slot in Unix milliseconds, or 0 for the current time. It is the idempotency key
 // of the request: repeating the call with the same slot, on any instance, starts no second run and
@@ -25,7 +26,7 @@ func (s *Scheduler) RunNow(ctx context.Context, job string, slot int64, by By) e
 	if slot != 0 && !isSlot(slot) {
 		return controlError(job, fmt.Errorf("%w: slot %d is not a valid time in Unix milliseconds", store.ErrInvalid, slot))
 	}
-	req := &triggerRequest{job: job, slot: slot, by: by.String(), holder: manualHolderName(s.opts.Instance, by), reply: make(chan error, 1)}
+	req := &triggerRequest{job: job, slot: slot, by: by, holder: manualHolderName(s.opts.Instance, by), reply: make(chan error, 1)}
 	s.enqueue(inputFunc(func(m *machine, now instant) { m.runNow(now, req) }))
 	select {
 	case err := <-req.reply:
@@ -48,7 +49,20 @@ func (s *Scheduler) RunNow(ctx context.Context, job string, slot int64, by By) e
 }
 
 // refreshControl makes this instance read the namespace record immediately, so that a change made
-// through this Scheduler takes effect here without waiting for the next sweep.
+// through this Scheduler takes effect here without waiting for the next sweep. It waits for
+// the read, but no longer than callGrace.
 func (s *Scheduler) refreshControl() {
-	s.enqueue(inputFunc(func(m *machine, now instant) {}))
+	s.mu.Lock()
+	started := s.started
+	s.mu.Unlock()
+	if !started {
+		return // Run begins with a read
+	}
+	caller := &triggerRequest{reply: make(chan error, 1)}
+	s.enqueue(inputFunc(func(m *machine, now instant) { m.refreshControl(now, caller) }))
+	select {
+	case <-caller.reply:
+	case <-s.loopDone:
+	case <-time.After(callGrace):
+	}
 }

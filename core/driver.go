@@ -23,6 +23,7 @@ type driver struct {
 // loop passes inputs to the machine and performs its actions until a graceful shutdown is complete.
 // It returns the runs whose handlers did not return in time.
 func (d *driver) loop(ctx context.Context) []Run {
+	_, d.m.readsControl = d.store.(store.Controller)
 	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
 	d.handlerCtx = context.WithoutCancel(ctx)
 	base, cancel := context.WithCancel(d.handlerCtx)
@@ -112,6 +113,8 @@ func (d *driver) perform(a *action) {
 		send(d, a.timeout, &jobsMethod, a.query, store.JobsRequest{Jobs: a.query.names()})
 	case doVerifyFinish:
 		send(d, a.timeout, &verifyFinishMethod, a.attempt, store.HistoryRequest{Job: a.attempt.job.spec.Name, Limit: catchUpHistory})
+	case doReadControl, doWriteControl, doRequestHistory:
+		d.performControl(a)
 	case doStart:
 		d.startHandler(a.attempt)
 	case doCancel:

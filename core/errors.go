@@ -3,13 +3,16 @@ package core
 import (
 	"errors"
 	"fmt"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // The causes with which a handler's context is cancelled. Test for them with
 // errors.Is(context.Cause(ctx), core.ErrLost).
 var (
 	// ErrLost means that the store no longer accepts this attempt, because the run was taken over
-	// or ended. Any further writes of the handler must be fenced.
+	// or ended. Any further writes of the handler must be fenced. The cause also matches ErrLost if
+	// an operator has stopped the run; its text then says who and why.
 	ErrLost = errors.New("run lost: the store refused this attempt's token")
 	// ErrUnconfirmed means that the lease could not be renewed in time and the job uses
 	// [CancelHandler]. Another instance may have taken the run over.
@@ -37,7 +40,15 @@ var (
 	errRemoved           = errors.New("the job was removed from this instance")
 	errNewerSlotDue      = errors.New("the slot was reported as skipped, and a newer one is due")
 	errGrantResponseLost = errors.New("the store's answer was lost, and it is too late for a first attempt")
+	errNamespacePaused   = errors.New("all jobs were paused before the handler started")
+	errControlUnread     = errors.New("the namespace's control record could not be read in time")
 )
+
+// cancelledError is the cause and the result of a run that an operator has stopped.
+type cancelledError struct{ by By }
+
+func (e cancelledError) Error() string        { return store.StoppedBy + e.by.String() }
+func (e cancelledError) Is(target error) bool { return target == ErrLost }
 
 // PanicError is the error of a run whose handler panicked or called runtime.Goexit. In the latter
 // case Value is nil.

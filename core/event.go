@@ -81,8 +81,9 @@ type Unrecorded struct {
 }
 
 // Stuck reports that a handler is still running StopTimeout after its context was cancelled. If the
-// handler timed out, its run ends and a [Failed] event follows. Otherwise its lease is no longer
-// renewed, so that another instance can take the run over.
+// handler timed out, its run ends and a [Failed] event follows. If an operator stopped the run, an
+// [Interrupted] event follows. Otherwise the lease is no longer renewed, so that another instance
+// can take the run over.
 type Stuck struct {
 	Run   Run
 	Cause error // the cause of the cancellation
@@ -103,7 +104,7 @@ const (
 	SkipLate        SkipReason = "late"              // more than MaxLate has passed since the slot
 	SkipEarly       SkipReason = "early"             // the store's clock is behind by more than MaxLate
 	SkipOverlap     SkipReason = "overlap"           // another run of the job is held
-	SkipPaused      SkipReason = "paused"            // the job is paused in the store
+	SkipPaused      SkipReason = "paused"            // the job or its namespace is paused in the store
 	SkipSuperseded  SkipReason = "superseded"        // a newer slot is due or was granted first
 	SkipExhausted   SkipReason = "exhausted"         // the run has used all of its attempts
 	SkipCapacity    SkipReason = "capacity"          // MaxRuns was reached until it was too late, even for catch-up
@@ -160,9 +161,9 @@ type ProcessStalled struct {
 	Lease time.Duration // the shortest lease of any job, which is less than three times For
 }
 
-// StoreFailed reports that the store has started to fail or reject calls: reads (recall, history),
-// writes (claim, heartbeat, finish) or both. Until the next [StoreBack], it is emitted once for
-// each distinct error, at most eight times.
+// StoreFailed reports that the store has started to fail or reject calls: reads (recall, history,
+// control), writes (claim, heartbeat, finish) or both. Until the next [StoreBack], it is emitted
+// once for each distinct error, at most eight times.
 //
 // If Job is set, there is no outage. Either the store rejected a takeover or a history request for
 // that job as invalid, which means that the service and the plugin are incompatible; this is
@@ -207,7 +208,7 @@ type schedulerStarted struct {
 type schedulerStopped struct{ stuck int }
 
 // Warning reports a configuration that works but deserves attention. It is emitted when a job is
-// added or the store is opened.
+// added or the store is opened, and hourly while the namespace's control record is unusable.
 type Warning struct {
 	Job  string // empty if the warning is about the store
 	Text string

@@ -71,7 +71,7 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 	case Added:
 		return "job added", []slog.Attr{textAttr("job", e.Job)}
 	case Started:
-		return "run started", runAttrs(e.Run, lateAttr(e), textAttr("by", e.Run.By))
+		return "run started", runAttrs(e.Run, lateAttr(e), textAttr("by", e.Run.By), attrIf(e.Run.Rerun, slog.Bool("rerun", true)))
 	case Succeeded:
 		return "run succeeded", runAttrs(e.Run, tookAttr(e.Took), unprovenAttr(e.Unproven))
 	case Failed:
@@ -132,7 +132,7 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 func runAttrs(r Run, more ...slog.Attr) []slog.Attr {
 	return append([]slog.Attr{
 		slog.String("job", r.Job), slog.String("slot", slotText(r.Slot)), slog.Int("attempt", r.Attempt),
-		slog.Int64("token", int64(r.Token)), slog.String("reason", r.Reason.String()),
+		slog.Int64("token", int64(r.Token)), slog.String("reason", r.reasonLabel()),
 	}, more...)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/internal/inflight"
 	"github.com/anarchon-go/anarchon/core/internal/timerheap"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -30,6 +31,8 @@ import (
 //	recall     polling the store for unfinished runs
 //	catchup    running a missed slot; jobsquery reads the job state for it
 //	manual     runs requested with RunNow
+//	request    runs requested through the namespace record
+//	control    pauses and cancellations from the namespace record
 //	status     the snapshot for Scheduler.Jobs
 //	health     whether the store responds
 //	clocks     clock jumps, clock skew and process stalls
@@ -50,6 +53,9 @@ type machine struct {
 	failingClaims inflight.Limiter[*claim] // for claims of jobs whose last claim failed; see limiterFor
 	histories     inflight.Limiter[*job]
 
+	deferredTriggers []*triggerRequest // RunNow calls that wait for the catch-up check of their job
+
+	control           controlState
 	recall            recallState
 	health            healthState
 	clocks            clockState
@@ -65,6 +71,7 @@ type machineConfig struct {
 	instance          string
 	kind              store.Kind
 	supportsJobsQuery bool // false once the store has rejected the jobs query as unsupported
+	readsControl      bool // the store may keep control records
 	maxRuns           int  // Options.MaxRuns; 0 means no limit
 	maxInFlight       int  // limit of each claim limiter; 0 means maxInflightClaims
 	grace             time.Duration
@@ -89,7 +96,7 @@ const (
 )
 
 func newMachine(cfg machineConfig) *machine {
-	return &machine{
+	m := &machine{
 		machineConfig: cfg,
 		jobs:          make(map[string]*job),
 		recall:        recallState{watched: make(map[*standby]struct{})},
@@ -100,6 +107,8 @@ func newMachine(cfg machineConfig) *machine {
 		failingClaims: inflight.New[*claim](cmp.Or(cfg.maxInFlight, maxInflightClaims)),
 		histories:     inflight.New[*job](maxInflightHistories),
 	}
+	m.control.Controller = controller.New(controlHost{m}, cfg.instance, m.randN)
+	return m
 }
 
 // actionKind selects what the driver must do. The comment of each kind names the fields of action
@@ -107,17 +116,20 @@ func newMachine(cfg machineConfig) *machine {
 type actionKind uint8
 
 const (
-	doClaim        actionKind = iota + 1 // send claimRequest(claim); claimAnswered
-	doHeartbeat                          // send heartbeatRequest(attempt); heartbeatAnswered
-	doFinish                             // send finishRequest(attempt); finishAnswered
-	doRecall                             // list the unfinished runs of the jobs in names; recallAnswered
-	doHistory                            // read the newest attempts of job; historyAnswered
-	doVerifyFinish                       // read the newest attempts of attempt's job; verifyFinishAnswered
-	doJobs                               // read the stored state of query's jobs; jobsAnswered
-	doStart                              // start attempt's handler; handlerReturned
-	doCancel                             // cancel attempt's handler with cause
-	doEvent                              // deliver event
-	doReply                              // reply to trigger with cause
+	doClaim          actionKind = iota + 1 // send claimRequest(claim); claimAnswered
+	doHeartbeat                            // send heartbeatRequest(attempt); heartbeatAnswered
+	doFinish                               // send finishRequest(attempt); finishAnswered
+	doRecall                               // list the unfinished runs of the jobs in names; recallAnswered
+	doHistory                              // read the newest attempts of job; historyAnswered
+	doVerifyFinish                         // read the newest attempts of attempt's job; verifyFinishAnswered
+	doJobs                                 // read the stored state of query's jobs; jobsAnswered
+	doStart                                // start attempt's handler; handlerReturned
+	doCancel                               // cancel attempt's handler with cause
+	doEvent                                // deliver event
+	doReply                                // reply to trigger with cause
+	doReadControl                          // read the namespace record; controlReadAnswered
+	doWriteControl                         // write record; controlWriteAnswered
+	doRequestHistory                       // read the newest attempts of check's job; requestHistoryAnswered
 )
 
 // action is one instruction for the driver. Only the fields that its kind uses are set.
@@ -131,6 +143,8 @@ type action struct {
 	cause   error
 	event   Event
 	trigger *triggerRequest
+	record  *store.ControlRecord
+	check   *requestCheck
 	timeout time.Duration // for store calls
 }
 
@@ -185,6 +199,8 @@ func (m *machine) tick(now instant) {
 		}
 		p.onTimer(m, now) // reschedules or removes p's timer
 	}
+	m.retryDeferredTriggers(now)
+	m.control.Step(now.controlTime())
 	m.recallIfDue(now)
 	if m.stopping && m.graceEnd > 0 && now.mono >= m.graceEnd {
 		m.cancelAll(now)
@@ -202,6 +218,9 @@ func (m *machine) nextTimeout(now instant) time.Duration {
 		wait = min(wait, due-now.mono)
 	}
 	if due, ok := m.recallDue(); ok {
+		wait = min(wait, due-now.mono)
+	}
+	if due, ok := m.control.Due(); ok {
 		wait = min(wait, due-now.mono)
 	}
 	if m.stopping && m.graceEnd > 0 {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -20,10 +21,14 @@ type attempt struct {
 	runBase
 	id     store.ClaimID // of the claim that was granted
 	reason store.Reason
-	by     string // requester and reason of a manual run
+	manual *manualRun // nil unless the requester of the run is known
 	number int
 	token  store.Token
 	phase  attemptPhase
+
+	grantedAt    int64           // monotonic time at which the grant was received
+	grantMark    controller.Mark // the reads of the namespace record that were sent before then
+	cancellation error           // an operator's request to cancel the run; nil if there is none
 
 	// The lease is measured from when the successful request was sent, on whichever clock advanced
 	// more, so it expires here no later than in the store.
@@ -67,14 +72,15 @@ const (
 //	Won --> phaseConfirming --> phaseRunning --> phaseFinishing --> ended
 //	               |                                   ^
 //	               +-----------------------------------+
-//	                 shutdown, job removed, or too late
+//	                 shutdown, job removed, too late, paused or cancelled
 //
-// A grant with enough of its lease left leaves phaseConfirming immediately. A lost attempt ends
-// without a finish, once its handler is no longer running.
+// A grant with enough of its lease left leaves phaseConfirming immediately, unless admitAttempt
+// needs a read of the namespace record. A lost attempt ends without a finish, once its handler is
+// no longer running.
 type attemptPhase uint8
 
 const (
-	phaseConfirming attemptPhase = iota // the lease may have expired, so a heartbeat must succeed before the handler starts
+	phaseConfirming attemptPhase = iota // a heartbeat or a read of the namespace record must succeed before the handler starts
 	phaseRunning                        // the handler is running
 	phaseFinishing                      // the store must record the outcome; the handler returned, never started, or is stuck
 )
@@ -104,9 +110,7 @@ func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
 		runBase: newRunBase(c.job, c.slot), id: c.id, reason: c.reason, number: ans.Attempt, token: ans.Token,
 		// Never trust a lease longer than the one requested.
 		leaseFrom: c.sent, leaseLen: min(max(ans.Left, 0), c.job.spec.Timing.Lease),
-	}
-	if c.manual != nil {
-		a.by = c.manual.by
+		manual: c.manual, grantedAt: now.mono, grantMark: m.control.Mark(),
 	}
 	m.transition(c, a)
 	m.scheduleHeartbeat(a)
@@ -117,7 +121,7 @@ func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
 		m.releaseGrant(now, a, errRemoved)
 	case c.skipReported() && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTakeOver(now, &a.runBase):
 		m.startFinish(now, a, store.OutcomeInterrupted, errNewerSlotDue) // the newer slot has priority, and this one stays skipped
-	case c.fromStandby() && a.tooLateBy(now) > 0:
+	case c.fromStandby() && m.tooLateBy(now, a) > 0:
 		// The grant's response was lost, and it is now too late for a first attempt. Release the
 		// run, because a takeover has no such limit.
 		m.releaseGrant(now, a, errGrantResponseLost)
@@ -135,13 +139,12 @@ func (a *attempt) leaseLeft(now instant) time.Duration { return a.leaseLen - now
 
 // tooLateBy returns the time since the slot if a is a first attempt and it is too late to start it.
 // Otherwise it returns 0.
-func (a *attempt) tooLateBy(now instant) time.Duration {
-	t := &a.job.spec.Timing
-	bound := t.MaxLate
-	if a.reason == store.ReasonCatchUp {
-		bound = t.CatchUp
+func (m *machine) tooLateBy(now instant, a *attempt) time.Duration {
+	bound, ms := a.job.spec.Timing.maxLateFor(a.reason, a.manual), now.ms()
+	if a.manual.isRequested() {
+		ms = m.earlierClock(now) // the clock from which the slot was chosen
 	}
-	if by := elapsed(now.ms(), a.slot); a.number == 1 && a.reason != store.ReasonTakeover && by > bound+store.LateTolerance {
+	if by := elapsed(ms, a.slot); a.number == 1 && a.reason != store.ReasonTakeover && by > bound+store.LateTolerance {
 		return by
 	}
 	return 0
@@ -150,9 +153,12 @@ func (a *attempt) tooLateBy(now instant) time.Duration {
 // startAttempt starts the handler unless that would violate MaxLate, which is possible because
 // confirming a grant can take arbitrarily long.
 func (m *machine) startAttempt(now instant, a *attempt) {
-	if by := a.tooLateBy(now); by > 0 {
+	if by := m.tooLateBy(now, a); by > 0 {
 		m.emitEvent(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipLate, By: by})
 		m.startFinish(now, a, store.OutcomeInterrupted, fmt.Errorf("granted, but it could start only %s after the slot", store.FormatDuration(by)))
+		return
+	}
+	if !m.admitAttempt(now, a) {
 		return
 	}
 	m.setPhase(a, phaseRunning)
@@ -168,10 +174,18 @@ func (m *machine) startAttempt(now instant, a *attempt) {
 
 // publicRun returns the [Run] that the handler and events receive for a.
 func (m *machine) publicRun(a *attempt) Run {
-	return Run{
-		Job: a.job.spec.Name, Slot: a.slot, ScheduledAt: store.Time(a.slot),
-		Attempt: a.number, Token: a.token, Reason: a.reason, Instance: m.instance, By: a.by,
+	r := Run{
+		Job: a.job.spec.Name, Slot: a.slot,
+		Attempt: a.number, Token: a.token, Reason: a.reason, Instance: m.instance, Manual: a.byHand,
 	}
+	if a.manual != nil {
+		r.Manual, r.By = true, a.manual.by.String()
+		if a.manual.rerun != 0 {
+			r.Rerun, r.Slot = true, a.manual.rerun
+		}
+	}
+	r.ScheduledAt = store.Time(r.Slot)
+	return r
 }
 
 // scheduleHeartbeat sets the time of the next heartbeat. It rounds down to a multiple of an eighth
@@ -348,14 +362,19 @@ func (m *machine) cancelHandler(now instant, a *attempt, cause error) {
 
 // handleStuck gives up on a handler that ignores its cancelled context, so that it does not block
 // its job indefinitely. If the handler timed out, the run is recorded as failed, so that no
-// instance restarts it. Otherwise the lease is left to expire, so that another instance can take
-// the run over.
+// instance restarts it, and a run that an operator cancelled is recorded as interrupted. Otherwise
+// the lease is left to expire, so that another instance can take the run over.
 func (m *machine) handleStuck(now instant, a *attempt) {
 	a.stuckAt = 0
 	m.emitEvent(Stuck{Run: m.publicRun(a), Cause: a.cause})
 	if a.lease != leaseLost && errors.Is(a.cause, ErrTimeout) {
 		a.took = now.since(a.started)
 		m.startFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.job.spec.Timeout)))
+		return
+	}
+	if a.lease != leaseLost && a.cancellation != nil {
+		a.took = now.since(a.started)
+		m.startFinish(now, a, store.OutcomeInterrupted, a.cancellation)
 		return
 	}
 	if a.renewalStopped = true; a.lease == leaseLost {

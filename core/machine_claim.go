@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/internal/inflight"
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -38,7 +39,7 @@ type claim struct {
 	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
 	needsOverlapCheck bool       // became a catch-up while waiting for capacity; read the history before sending
 	pausedUntil       int64      // becomes standby.pausedUntil
-	manual            *manualRun // nil unless the claim comes from RunNow
+	manual            *manualRun // nil unless the claim is for the first attempt of a manual run
 
 	limiter *inflight.Limiter[*claim] // the limiter in which the claim is queued or counted as in flight
 }
@@ -47,7 +48,7 @@ type claim struct {
 type claimOrigin uint8
 
 const (
-	originNew      claimOrigin = iota // a due slot, a catch-up or RunNow
+	originNew      claimOrigin = iota // a due slot, a catch-up or a manual run
 	originOutage                      // the catch-up of a slot that this instance skipped during an outage
 	originTakeover                    // a standby whose watched lease has expired
 	originResend                      // a standby whose unknown claim turned out to be granted
@@ -62,6 +63,7 @@ func (c *claim) fromStandby() bool { return c.origin == originTakeover || c.orig
 // claimState says what a claim is waiting for. A new claim starts in claimBackoff. From every state
 // but claimInFlight, sendClaim moves the claim to the first of these states whose condition holds:
 //
+//	                 +--> claimAwaitingControl  the namespace record is stale; retried after a read
 //	                 +--> claimAtCapacity       MaxRuns is reached; retried by timer
 //	                 +--> claimCheckingOverlap  needsOverlapCheck; retried after the history read
 //	claimBackoff ----+--> claimQueued           the limiter is full; retried when it has room
@@ -75,6 +77,7 @@ type claimState uint8
 
 const (
 	claimBackoff         claimState = iota // waiting for its timer
+	claimAwaitingControl                   // waiting for a read of the namespace record
 	claimAtCapacity                        // waiting for its timer, because MaxRuns was reached
 	claimCheckingOverlap                   // waiting for the history, which shows whether overlap skipped the slot
 	claimQueued                            // waiting in its limiter, because too many claims are in flight
@@ -118,6 +121,9 @@ func (m *machine) startClaim(now instant, j *job, slot int64, reason store.Reaso
 // sendClaim sends c if it can, and otherwise puts it into the matching waiting state; see
 // claimState.
 func (m *machine) sendClaim(now instant, c *claim) {
+	if !m.admitClaim(now, c) {
+		return
+	}
 	if !c.reserved && m.atCapacity() {
 		if c.manual != nil && !c.maybeGranted { // fail fast, because the caller can try another instance
 			m.replyAll(c, refusedf("this instance is at capacity (MaxRuns is %d); wait for a run to end, or send the request to another instance", m.maxRuns))
@@ -180,10 +186,6 @@ func (m *machine) dispatchQueuedClaims(now instant) {
 // claimRequest builds the request for a doClaim action.
 func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 	t := &c.job.spec.Timing
-	maxLate := t.MaxLate
-	if c.reason == store.ReasonCatchUp {
-		maxLate = t.CatchUp
-	}
 	instance, early := m.instance, c.job.spec.maxEarly
 	if c.manual != nil { // a manual slot displaces no scheduled slot, so the widest tolerance is safe
 		instance, early = c.manual.holder, maxEarlyCap
@@ -191,10 +193,21 @@ func (m *machine) claimRequest(c *claim) store.ClaimRequest {
 	return store.ClaimRequest{
 		Job: c.job.spec.Name, Slot: c.slot, ID: c.id, After: c.after,
 		Instance: instance, ByHand: c.manual != nil, Reason: c.reason,
-		Lease: t.Lease, MaxEarly: early, MaxLate: maxLate,
+		Lease: t.Lease, MaxEarly: early, MaxLate: t.maxLateFor(c.reason, c.manual),
 		Overlap: t.Overlap, MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize,
 		Fingerprint: c.job.fingerprint(), Schedule: c.job.scheduleText(),
 	}
+}
+
+// maxLateFor returns how long after its slot a first attempt may start.
+func (t *Timing) maxLateFor(reason store.Reason, manual *manualRun) time.Duration {
+	switch {
+	case manual.isRequested():
+		return controller.MaxLate
+	case reason == store.ReasonCatchUp:
+		return t.CatchUp
+	}
+	return t.MaxLate
 }
 
 // onTimer sends a waiting claim, or ends it if it is no longer wanted.
@@ -267,6 +280,7 @@ func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, er
 		return
 	}
 	c.state = claimBackoff
+	m.reportManualClaim(c, ans.Verdict, err)
 	if err == nil {
 		c.job.updatePauseFromClaim(now, c, &ans)
 	}
@@ -344,6 +358,8 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 		reason = SkipRemoved
 	case c.state == claimAtCapacity || c.state == claimCheckingOverlap:
 		reason = SkipCapacity
+	case c.state == claimAwaitingControl:
+		c.lastErr = cmp.Or(m.health.control.err, c.lastErr, errControlUnread)
 	case c.state == claimQueued: // takes precedence over an earlier Early verdict
 		c.lastErr = cmp.Or(c.lastErr, errClaimQueueFull)
 	case c.early:

@@ -60,6 +60,8 @@ func (m *machine) outcomeOf(a *attempt, err error) (store.Outcome, error) {
 		return store.OutcomeFailed, fmt.Errorf("%w after %s: %w", ErrTimeout, store.FormatDuration(a.job.spec.Timeout), err)
 	case err == nil:
 		return store.OutcomeSuccess, nil
+	case a.cancellation != nil: // never released, because no instance may continue the run
+		return store.OutcomeInterrupted, a.cancellation
 	case a.cause != nil && a.job.spec.Timing.MaxAttempts == 1: // the handler has started and must not start again
 		return store.OutcomeInterrupted, err
 	case a.cause != nil: // cancelled by shutdown or an unconfirmed lease, so not a failure of the handler

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,10 +12,11 @@ import (
 // replica serves only reads and must not appear to recover with each of them.
 type healthState struct {
 	reads, writes  callHealth
-	inOutage       bool     // StoreFailed was emitted, and StoreBack has not followed yet
-	causes         []string // the errors reported in this outage, with digits removed
-	since          instant  // when the first failed call of the outage was sent
-	retryingWrites int      // run states with a failed write that will be retried
+	control        callHealth // reads of the namespace record, which can fail while other reads succeed
+	inOutage       bool       // StoreFailed was emitted, and StoreBack has not followed yet
+	causes         []string   // the errors reported in this outage, with digits removed
+	since          instant    // when the first failed call of the outage was sent
+	retryingWrites int        // run states with a failed write that will be retried
 
 	rejected map[rejectedCall]struct{} // already reported by emitRejected
 }
@@ -27,19 +29,18 @@ type callHealth struct {
 
 // err returns why the store is unhealthy, or nil.
 func (h *healthState) err() error {
-	if h.writes.err != nil {
-		return h.writes.err
-	}
-	return h.reads.err
+	return cmp.Or(h.writes.err, h.reads.err, h.control.err)
 }
 
 // recordStoreResult updates the store's health and clock skew from the result of a call that was
 // sent at sent. storeNow is the store's time in the response, or 0 if it has none.
 func (m *machine) recordStoreResult(now instant, verb string, sent instant, storeNow int64, err error) {
 	h := &m.health
-	reads := verb == "recall" || verb == "history"
+	reads := verb == "recall" || verb == "history" || verb == "control"
 	kind := &h.writes
-	if reads {
+	if verb == "control" {
+		kind = &h.control
+	} else if reads {
 		kind = &h.reads
 	}
 	if err != nil && sent.mono < kind.recoveredAt {

@@ -12,17 +12,22 @@ import (
 // triggerRequest is one call of [Scheduler.RunNow].
 type triggerRequest struct {
 	job    string
-	slot   int64      // the requested slot; 0 means now
-	by     string     // requester and reason
+	slot   int64 // the requested slot; 0 means now
+	by     By
 	holder string     // the instance name to store for the run; see manualHolderName
 	reply  chan error // has capacity 1; receives nil if the run has started, here or elsewhere
 }
 
-// manualRun holds the additional state of a claim that comes from RunNow.
+// manualRun describes a run that comes from RunNow or from a request in the namespace record.
 type manualRun struct {
-	by, holder string
-	waiters    []*triggerRequest // the requests that still need a reply
+	by        By
+	holder    string            // see manualHolderName
+	requested bool              // the run comes from the namespace record, and the controller tracks its progress
+	rerun     int64             // the slot that the handler sees instead of the claimed slot; 0 if there is none
+	waiters   []*triggerRequest // the RunNow calls that still need a reply
 }
+
+func (r *manualRun) isRequested() bool { return r != nil && r.requested }
 
 // runNow claims an unscheduled run. Requests with the same slot, on any instance, refer to the same
 // run.
@@ -59,7 +64,11 @@ func (m *machine) runNow(now instant, req *triggerRequest) {
 		m.reply(req, refusedf("%w", m.clocks.skewErr))
 		return
 	}
-	if j.hasPendingSlotBefore(now, slot) {
+	if m.control.Enforced() && m.catchUpUndecided(now, j) && m.missedSlot(now, j) < slot {
+		m.deferTrigger(req)
+		return
+	}
+	if j.hasPendingSlotBefore(now, slot) || m.control.Enforced() && m.storeReachedSlotBefore(now, j, slot) {
 		m.reply(req, errSlotPending)
 		return
 	}
@@ -71,10 +80,38 @@ func (m *machine) runNow(now instant, req *triggerRequest) {
 	if elapsed(now.ms(), slot) > j.spec.Timing.MaxLate {
 		reason = store.ReasonCatchUp
 	}
+	m.startManualClaim(now, j, slot, reason, &manualRun{by: req.by, holder: req.holder, waiters: []*triggerRequest{req}})
+}
+
+func (m *machine) startManualClaim(now instant, j *job, slot int64, reason store.Reason, manual *manualRun) {
 	c := m.newClaim(j, slot, reason, now.ms()+j.spec.Timing.Lease.Milliseconds())
-	c.manual = &manualRun{by: req.by, holder: req.holder, waiters: []*triggerRequest{req}}
+	c.manual, c.byHand = manual, true
 	m.beginRun(c)
 	m.sendClaim(now, c)
+}
+
+// deferTrigger makes a RunNow call wait for the catch-up check of its job, because the manual run
+// would supersede a missed slot. The check takes only a few store calls, unless the store fails.
+func (m *machine) deferTrigger(req *triggerRequest) {
+	if err := m.health.err(); err != nil {
+		m.reply(req, fmt.Errorf("%w: cannot check whether the job has a missed slot: %v", store.ErrNotApplied, err))
+		return
+	}
+	m.deferredTriggers = append(m.deferredTriggers, req)
+}
+
+func (m *machine) retryDeferredTriggers(now instant) {
+	deferred := m.deferredTriggers
+	m.deferredTriggers = nil
+	for _, req := range deferred {
+		m.runNow(now, req)
+	}
+}
+
+// storeReachedSlotBefore reports whether the job's next slot is older than slot and is due on the
+// store's clock, which may be ahead of this instance's.
+func (m *machine) storeReachedSlotBefore(now instant, j *job, slot int64) bool {
+	return j.slot != noSlot && j.slot < slot && j.slot <= now.ms()+m.clocks.storeOffset.Milliseconds()
 }
 
 // hasPendingSlotBefore reports whether a scheduled slot older than slot is due or being claimed.

@@ -18,6 +18,8 @@ var machineImports = []string{
 	"github.com/anarchon-go/anarchon/core/internal/splitmix",
 	"github.com/anarchon-go/anarchon/core/internal/timerheap",
 	"github.com/anarchon-go/anarchon/core/store",
+	"github.com/anarchon-go/anarchon/core/internal/controller",
+	"github.com/anarchon-go/anarchon/internal/control",
 }
 
 // TestMachineIsPure checks that the machine's files use no clock, goroutine, channel
@@ -28,6 +30,11 @@ func TestMachineIsPure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	controllerFiles, err := filepath.Glob("internal/controller/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files = append(files, controllerFiles...)
 	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
 	if len(files) == 0 {
 		t.Fatal("no file matches machine*.go")

@@ -18,6 +18,7 @@ type recallState struct {
 	heartbeats     minDurationSet
 	maxLates       minDurationSet
 	sweepAt        int64 // monotonic time of the next sweep
+	sweptAt        int64 // monotonic time at which the last sweep of all current jobs was answered
 	pollAt         int64 // monotonic time of the next poll
 	inFlight       recallKind
 	sweepRequested bool // sweepNow was called after the last sweep was sent
@@ -93,6 +94,7 @@ func (m *machine) recallIfDue(now instant) {
 	s.inFlight, s.sent, s.next = recallPoll, now, now.mono+int64(max(m.minWatchedHeartbeat(), s.took))
 	if now.mono >= s.sweepAt {
 		s.inFlight, s.sweepRequested = recallSweep, false
+		m.control.Poll(now.controlTime())
 	}
 	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping()), timeout: min(max(s.heartbeats.min, time.Second), 10*time.Second)})
 }
@@ -170,6 +172,8 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 		m.recordUnfinished(now, &ans.Runs[i])
 	}
 	if swept {
+		s.sweptAt = now.mono
+		m.control.SweepAnswered(ans)
 		m.catchUp(now, ans.Runs)
 	}
 }
@@ -194,7 +198,7 @@ func (m *machine) recordUnfinished(now instant, u *store.UnfinishedRun) {
 		return
 	}
 	if b := m.watchRun(now, j, u.Slot, u.Attempt, u.Holder, left); b != nil {
-		b.storeLeaseEnd, b.lastPolled = u.End, m.recall.sent.mono
+		b.storeLeaseEnd, b.lastPolled, b.byHand = u.End, m.recall.sent.mono, u.ByHand
 	}
 }
 

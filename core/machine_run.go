@@ -5,7 +5,7 @@ import "slices"
 // runState is this instance's involvement in one run. It is a [claim] while the instance requests
 // the run, an [attempt] while it holds the run, and a [standby] while another instance holds it.
 //
-//	slot due, catch-up, RunNow               recall lists the run
+//	slot due, catch-up, manual run           recall lists the run
 //	          |                                       |
 //	          v      held elsewhere, or abandoned     v
 //	      +-------+  with an unknown outcome     +---------+
@@ -39,6 +39,9 @@ type runBase struct {
 	handle   int32 // handle in machine.runTimers; -1 if no timer is set
 	ended    bool
 	retrying bool // a write failed and will be retried; counted in healthState.retryingWrites
+
+	byHand        bool // the run is known to be manual; passed on to the next state
+	awaitsControl bool // listed in controlState.waiting
 }
 
 func (r *runBase) HeapHandle() *int32 { return &r.handle }
@@ -77,6 +80,7 @@ func (m *machine) endRun(p runState) {
 func (m *machine) transition(p, next runState) {
 	j := p.base().job
 	j.runStates()[slices.Index(j.runStates(), p)] = next
+	next.base().byHand = p.base().byHand
 	m.retire(p)
 	next.adjustCounters(m, 1)
 }

@@ -136,6 +136,9 @@ func (m *machine) add(now instant, j *job, spec Job) {
 	m.scheduleSlot(j, m.nextSlot(j, now.ms()))
 	if m.hasLeases() {
 		m.recall.sweepNow(now)
+		if m.readsControl {
+			m.control.Enable()
+		}
 	}
 }
 

@@ -154,7 +154,7 @@ func (b *standby) onTimer(m *machine, now instant) {
 		m.runTimers.Set(b, b.takeoverAt)
 		return
 	}
-	if m.atCapacity() || !m.mayTakeOver(now, &b.runBase) || m.handlerStillRuns(&b.runBase) {
+	if m.atCapacity() || m.pauseBlocksTakeover(now, b) || !m.mayTakeOver(now, &b.runBase) || m.handlerStillRuns(&b.runBase) {
 		m.postponeTakeover(now, b)
 		return
 	}

@@ -17,6 +17,9 @@ func (m *machine) jobStatus(now instant) ([]JobStatus, []Schedule) {
 		if j.extra != nil {
 			j.extra.fillStatus(now, &status)
 		}
+		if p := m.namespacePause(now, j); p != nil && (status.Paused == "" || p.until.After(j.extra.paused.until)) {
+			p.fillStatus(&status) // show the pause that ends last
+		}
 		var schedule Schedule
 		if j.disabled() {
 			status.Schedule = j.scheduleText()
@@ -34,10 +37,14 @@ func (h *jobExtra) fillStatus(now instant, status *JobStatus) {
 		status.Skipped = &s
 	}
 	if p := h.paused; p != nil && p.until.After(now.time()) {
-		status.Paused = p.text
-		if p.until != pausedForever {
-			status.PausedUntil = p.until
-		}
+		p.fillStatus(status)
+	}
+}
+
+func (p *pauseInfo) fillStatus(status *JobStatus) {
+	status.Paused, status.PausedUntil = p.text, p.until
+	if p.until == pausedForever {
+		status.PausedUntil = time.Time{}
 	}
 }
 
@@ -83,16 +90,19 @@ var pausedForever = time.Unix(1<<55, 0)
 
 // recordPause records p as the job's pause, or clears the pause if p is not active.
 func (j *job) recordPause(now instant, p store.Pause, storeNow int64) {
-	switch {
-	case !p.Stands(storeNow):
-		if j.extra != nil {
-			j.extra.paused = nil
-		}
-	case p.Until == store.Forever:
-		j.ensureExtra().paused = &pauseInfo{p.String(), pausedForever, now.ms()}
-	default:
-		j.ensureExtra().paused = &pauseInfo{p.String(), now.time().Add(elapsed(p.Until, storeNow)), now.ms()}
+	if p.Stands(storeNow) {
+		j.ensureExtra().paused = newPauseInfo(now, p, storeNow)
+	} else if j.extra != nil {
+		j.extra.paused = nil
 	}
+}
+
+// newPauseInfo converts an active pause to this instance's clock.
+func newPauseInfo(now instant, p store.Pause, storeNow int64) *pauseInfo {
+	if p.Until == store.Forever {
+		return &pauseInfo{p.String(), pausedForever, now.ms()}
+	}
+	return &pauseInfo{p.String(), now.time().Add(elapsed(p.Until, storeNow)), now.ms()}
 }
 
 // updatePauseFromClaim updates the job's pause from the response to a claim.

@@ -87,7 +87,7 @@ var mutants = []mutant{
 		"", "", ruleAccounted},
 	{"own-grant-is-watched", "machine_standby.go", "if ⟦b.unknownClaim != nil && m.isOwnHolder(holder)⟧ {",
 		"bool", "false", "TestScripts/store-stands-still"},
-	{"late-own-grant-is-closed", "machine_attempt.go", "case ⟦c.fromStandby() && a.tooLateBy(now) > 0⟧:",
+	{"late-own-grant-is-closed", "machine_attempt.go", "case ⟦c.fromStandby() && m.tooLateBy(now, a) > 0⟧:",
 		"bool", "false", "TestScripts/unheard-until-too-late"},
 	{"reads-overtake-a-claim", "machine_recall.go", "!there && ⟦!m.mayStillBeGranted(now, b)⟧ {",
 		"bool", "true", "TestScripts/store-stands-still"},

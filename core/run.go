@@ -29,9 +29,24 @@ type Run struct {
 	Token    store.Token
 	Reason   store.Reason // scheduled, catch-up or takeover
 	Instance string
-	// By names the requester and the reason of a run started with [Scheduler.RunNow]. It is empty
-	// for other runs, and after a takeover.
+	// By names the requester and the reason of a manual run. It is empty for other runs. After a
+	// takeover, it is set only if the store keeps control records.
 	By string
+	// Manual is set if the run was triggered by an operator or with [Scheduler.RunNow]. Slot is then
+	// about the time at which the run started, unless Rerun is set.
+	Manual bool
+	// Rerun is set if an operator asked to run an earlier slot again. Slot and ScheduledAt are that
+	// slot, so a handler that skips the slots that it has completed may want to check Rerun.
+	Rerun bool
+}
+
+// reasonLabel returns the reason for logs, in which the first attempt of a manual run has a reason
+// of its own.
+func (r Run) reasonLabel() string {
+	if r.Manual && r.Reason != store.ReasonTakeover {
+		return "manual"
+	}
+	return r.Reason.String()
 }
 
 // LogValue groups the run's fields for slog.
@@ -41,6 +56,6 @@ func (r Run) LogValue() slog.Value {
 		slog.Time("slot", r.ScheduledAt),
 		slog.Int("attempt", r.Attempt),
 		slog.Int64("token", int64(r.Token)),
-		slog.String("reason", r.Reason.String()),
+		slog.String("reason", r.reasonLabel()),
 	)
 }

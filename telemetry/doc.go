@@ -21,7 +21,7 @@
 //	anarchon.runs.active               handlers currently running in this instance
 //	anarchon.run.duration              handler execution time; anarchon.outcome
 //	anarchon.start.lateness            delay from the slot to the handler's start; anarchon.reason:
-//	                                   scheduled, catch-up, takeover
+//	                                   scheduled, catch-up, takeover, manual
 //	anarchon.takeovers                 runs that this instance took over
 //	anarchon.skips                     slots that this instance did not run; anarchon.reason is a
 //	                                   core.SkipReason; slots skipped together count once

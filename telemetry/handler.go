@@ -24,7 +24,7 @@ func (t *Telemetry) Handler(h core.Handler) core.Handler {
 			attribute.String("anarchon.run.slot", run.ScheduledAt.Format(time.RFC3339Nano)),
 			attribute.Int("anarchon.run.attempt", run.Attempt),
 			attribute.Int64("anarchon.run.token", int64(run.Token)),
-			keyReason.String(run.Reason.String()),
+			reasonAttr(run),
 			attribute.String("anarchon.instance", run.Instance),
 		))
 		t.m.active.Add(ctx, 1, attrs)

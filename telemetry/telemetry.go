@@ -128,6 +128,15 @@ func (t *Telemetry) jobAttrs(job string, more ...attribute.KeyValue) metric.Meas
 	return metric.WithAttributeSet(attribute.NewSet(more...))
 }
 
+// reasonAttr returns why an attempt started. The first attempt of a manual run has a reason of its
+// own.
+func reasonAttr(run core.Run) attribute.KeyValue {
+	if run.Manual && run.Reason != store.ReasonTakeover {
+		return keyReason.String("manual")
+	}
+	return keyReason.String(run.Reason.String())
+}
+
 // OnEvent records the metrics for a scheduler event. Use it as [core.Options.OnEvent].
 func (t *Telemetry) OnEvent(e core.Event) {
 	ctx := context.Background()
@@ -135,8 +144,11 @@ func (t *Telemetry) OnEvent(e core.Event) {
 	case core.Added:
 		t.initCounters(e.Job)
 	case core.Started:
-		reason := keyReason.String(e.Run.Reason.String())
-		t.m.lateness.Record(ctx, e.At.Sub(e.Run.ScheduledAt).Seconds(), t.jobAttrs(e.Run.Job, reason))
+		lateness := e.At.Sub(e.Run.ScheduledAt)
+		if e.Run.Rerun { // the age of the slot says nothing about the scheduler
+			lateness = 0
+		}
+		t.m.lateness.Record(ctx, lateness.Seconds(), t.jobAttrs(e.Run.Job, reasonAttr(e.Run)))
 		if e.Run.Reason == store.ReasonTakeover {
 			t.m.takeovers.Add(ctx, 1, t.jobAttrs(e.Run.Job))
 		}

@@ -1,0 +1,252 @@
+// Package controller is the instance side of operator control. It keeps a copy of the namespace
+// record, serves the requests for manual runs in it, and tells the scheduling machine of package
+// core whether a run is paused or cancelled.
+//
+// Like the scheduling machine, a [Controller] is pure: it reads no clock and does no I/O. Its
+// methods are the inputs, and its outputs are calls of a [Host].
+//
+// A failed read leaves the copy stale, which holds scheduled runs back as any store outage does.
+// Nothing else here can stop them. A failed write delays only requests and acknowledgements, and a
+// record that can never be read, because it is damaged or the store rejects the read as invalid, is
+// treated as absent. Both are reported through [Host.Warn].
+package controller
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// Time is a reading of the wall clock and the monotonic clock, in nanoseconds.
+type Time struct{ Wall, Mono int64 }
+
+// since uses whichever clock advanced more, because the monotonic clock stops while a host is
+// suspended.
+func (t Time) since(u Time) time.Duration {
+	return time.Duration(max(t.Mono-u.Mono, t.Wall-u.Wall, 0))
+}
+
+// Run identifies a run by the slot under which the store keeps it.
+type Run struct {
+	Job  string
+	Slot int64
+}
+
+// Host is the scheduling machine, as a [Controller] sees it. Its methods must not call the
+// Controller's inputs. Every store call must receive exactly one response.
+type Host interface {
+	// ReadRecord reads the namespace record. The response goes to [Controller.ReadAnswered].
+	ReadRecord()
+	// WriteRecord writes the namespace record. The response goes to [Controller.WriteAnswered].
+	WriteRecord(store.ControlRecord)
+	// ReadHistory reads the history of the run's job. The response goes to
+	// [Controller.HistoryAnswered].
+	ReadHistory(Run)
+	// Warn reports a problem that is not an outage.
+	Warn(text string)
+
+	// HasJob reports whether this instance may start runs of the job.
+	HasJob(job string) bool
+	// ChooseSlot returns a slot for a manual run that displaces no other run of the job. If there
+	// is none yet, it returns 0 and, if an operator should know it, what the run must wait for.
+	ChooseSlot(now Time, job string, storeNow int64) (slot int64, waitingFor string)
+	// ClaimSlot claims the slot of a bound request, unless it reports that the run is known to
+	// exist. It may decline to claim. A verdict goes to [Controller.ClaimAnswered].
+	ClaimSlot(now Time, r control.Request) (exists bool)
+}
+
+// Controller is the control state of one instance. At most one read and one write are in flight.
+type Controller struct {
+	host     Host
+	instance string
+	randN    func(n int64) int64
+
+	mode   mode
+	record control.Versioned[control.Namespace] // never modified in place
+	reads  readState
+	writes writeState
+
+	needsStep   bool             // the record or the edits have changed since the last Step
+	inHistory   map[Run]bool     // superseded slots whose history is being read
+	explainAt   int64            // monotonic time before which no Request.WaitingFor is replaced
+	nextWarning map[string]int64 // monotonic time before which a warning is not repeated
+}
+
+// mode says whether the store's namespace record applies. After Enable, each successful or
+// permanently rejected read sets it again.
+type mode uint8
+
+const (
+	modeDisabled mode = iota // the record is never read
+	modeEnforced             // the record applies, or the first read has not been answered
+	modeAbsent               // the record is unsupported or unreadable; every sweep checks again
+)
+
+// Mark is a position in the sequence of reads. The zero value precedes all reads.
+type Mark uint64
+
+type readState struct {
+	dueAt    int64 // monotonic time of the next read, or never
+	retryAt  int64 // monotonic time before which no read is sent, after a failure
+	failures int
+	inFlight bool
+	sent     Time // when the latest read was sent
+	count    Mark // reads sent
+	last     observation
+}
+
+// observation describes the latest successful read.
+type observation struct {
+	number   Mark // 0 if there is none
+	sent     Time
+	received int64 // monotonic time
+	storeNow int64
+}
+
+const never = math.MaxInt64
+
+// New returns a disabled Controller, which permits every run and makes no calls. randN returns a
+// random number in [0, n).
+func New(host Host, instance string, randN func(n int64) int64) *Controller {
+	return &Controller{
+		host: host, instance: instance, randN: randN, reads: readState{dueAt: never},
+		inHistory: make(map[Run]bool), nextWarning: make(map[string]int64),
+	}
+}
+
+// Enable declares that the store may keep control records. It is idempotent.
+func (c *Controller) Enable() {
+	if c.mode == modeDisabled {
+		c.mode = modeEnforced
+	}
+}
+
+// Enforced reports whether the store keeps a usable namespace record, or may still turn out to.
+func (c *Controller) Enforced() bool { return c.mode == modeEnforced }
+
+// Poll reads the record, unless a read is in flight. Call it with every sweep.
+func (c *Controller) Poll(now Time) {
+	if !c.reads.inFlight {
+		c.Refresh(now)
+	}
+}
+
+// Refresh reads the record as soon as possible, even if a read is already in flight.
+func (c *Controller) Refresh(now Time) {
+	if c.mode != modeDisabled {
+		c.reads.dueAt = min(c.reads.dueAt, now.Mono)
+		c.readIfDue(now)
+	}
+}
+
+// Mark returns the current position in the sequence of reads.
+func (c *Controller) Mark() Mark { return c.reads.count }
+
+// ReadSent returns when the latest read was sent.
+func (c *Controller) ReadSent() Time { return c.reads.sent }
+
+// HasReadAfter reports whether a read that was sent after the mark has succeeded.
+func (c *Controller) HasReadAfter(mark Mark) bool { return c.reads.last.number > mark }
+
+// Due returns the monotonic time at which Step next has work to do; ok is false if it has none.
+func (c *Controller) Due() (due int64, ok bool) {
+	if c.needsStep {
+		return 0, true
+	}
+	return max(c.reads.dueAt, c.reads.retryAt), !c.reads.inFlight && c.reads.dueAt != never
+}
+
+// Step does whatever is due. It is cheap if nothing is.
+func (c *Controller) Step(now Time) {
+	if c.needsStep {
+		c.needsStep = false
+		c.serve(now)
+	}
+	c.readIfDue(now)
+}
+
+// needRead schedules a read for a caller that asks again after every read. If a read is in flight,
+// its response may be all that the caller needs.
+func (c *Controller) needRead(at int64) {
+	if !c.reads.inFlight {
+		c.reads.dueAt = min(c.reads.dueAt, at)
+	}
+}
+
+func (c *Controller) readIfDue(now Time) {
+	r := &c.reads
+	if r.inFlight || now.Mono < max(r.dueAt, r.retryAt) {
+		return
+	}
+	r.inFlight, r.sent, r.dueAt = true, now, never
+	r.count++
+	c.host.ReadRecord()
+}
+
+// maxReadBackoff bounds how long scheduled runs still wait once the store has recovered.
+const maxReadBackoff = 2 * time.Second
+
+// ReadAnswered handles the response to [Host.ReadRecord]. It returns err if the failure counts as a
+// store outage, and nil otherwise.
+func (c *Controller) ReadAnswered(now Time, ans store.GetControlAnswer, err error) (outage error) {
+	r := &c.reads
+	r.inFlight = false
+	if err != nil && !errors.Is(err, store.ErrInvalid) {
+		if c.mode == modeAbsent {
+			return nil // nothing waits for this read
+		}
+		r.failures++
+		r.dueAt, r.retryAt = now.Mono, now.Mono+c.backoff(r.failures, maxReadBackoff)
+		return err
+	}
+	r.failures = 0
+	r.last = observation{r.count, r.sent, now.Mono, cmp.Or(ans.Now, now.Wall/int64(time.Millisecond))}
+	var snapshot control.Snapshot
+	if err == nil {
+		err = snapshot.Add(ans)
+	}
+	if err != nil {
+		c.mode, c.record, c.writes.edits = modeAbsent, control.Versioned[control.Namespace]{}, nil
+		if !errors.Is(err, store.ErrUnsupported) {
+			c.warn(now, warnUnreadable, err)
+		}
+		return nil
+	}
+	// A read that crossed this instance's write may be older than the copy. Any other read replaces
+	// the copy, even with a lower version, because the store may have been restored from a backup.
+	if c.HasReadAfter(c.writes.answeredAt) || snapshot.Namespace.Version > c.record.Version {
+		c.record = snapshot.Namespace
+	}
+	c.mode, c.needsStep = modeEnforced, true
+	return nil
+}
+
+// storeTime returns a lower bound of the store's clock in Unix milliseconds.
+func (c *Controller) storeTime(now Time) int64 {
+	return c.reads.last.storeNow + (now.Mono-c.reads.last.received)/int64(time.Millisecond)
+}
+
+// backoff returns an exponential delay in nanoseconds that starts at 100 ms, is at most limit, and
+// is randomly shortened by up to half.
+func (c *Controller) backoff(failures int, limit time.Duration) int64 {
+	d := int64(min(100*time.Millisecond<<min(failures-1, 10), limit))
+	return d/2 + c.randN(d/2)
+}
+
+const (
+	warnUnreadable = "the namespace's control record is unreadable, so this instance ignores pauses of all jobs, triggers and stop requests"
+	warnUnwritable = "the namespace's control record cannot be written, so this instance cannot start triggered runs or acknowledge stop requests"
+
+	warningInterval = time.Hour
+)
+
+func (c *Controller) warn(now Time, text string, err error) {
+	if now.Mono >= c.nextWarning[text] {
+		c.nextWarning[text] = now.Mono + int64(warningInterval)
+		c.host.Warn(text + ": " + err.Error())
+	}
+}

@@ -1,0 +1,222 @@
+package controller
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// MaxLate replaces the job's own MaxLate for the slot of a request. It must be the same on all
+// instances, because one instance's verdict Late must prove that no other claim can be granted.
+const MaxLate = time.Minute
+
+const (
+	// pollInterval is the mean time between reads while a request for one of this instance's jobs
+	// is open. Each interval is random, so that instances rarely write at the same moment.
+	pollInterval = time.Second
+	// explainInterval limits the writes of instances that disagree about what a request waits for.
+	explainInterval = 10 * time.Second
+	// sweepMargin is how much older than a sweep an entry must be for the sweep to prove that the
+	// entry's run has ended. It exceeds the duration of any store call.
+	sweepMargin = time.Minute
+)
+
+// serve advances the open requests of this instance's jobs, and writes all changes at once. See
+// [control.Request] for the states of a request.
+func (c *Controller) serve(now Time) {
+	if !c.Enforced() || c.writes.inFlight != nil {
+		return
+	}
+	if !c.HasReadAfter(0) {
+		c.needRead(now.Mono)
+		return
+	}
+	n, storeNow := c.record.Value.Clone(), c.storeTime(now)
+	c.applyEdits(&n, storeNow)
+	carried := len(c.writes.edits)
+	changed := carried > 0
+	for i := range n.Requests {
+		r := &n.Requests[i]
+		if r.Outcome != "" || !c.host.HasJob(r.Job) {
+			continue
+		}
+		c.needRead(c.reads.last.received + int64(pollInterval)*7/10 + c.randN(int64(pollInterval)*6/10))
+		switch run := (Run{r.Job, r.Slot}); {
+		case !r.OpenAt(storeNow):
+			r.Outcome, r.ClosedAt, changed = control.Expired, r.Expires, true
+		case r.Slot == 0:
+			changed = c.bind(now, r) || changed
+		case !c.inHistory[run] && c.host.ClaimSlot(now, *r):
+			c.closeRequest(run, control.Started, "")
+		}
+	}
+	if changed {
+		c.write(now, n, carried)
+	}
+}
+
+// bind binds r to a slot, or else records what r waits for. It reports whether it changed r. The
+// slot is claimed only by a later step, when the binding is known to be stored.
+func (c *Controller) bind(now Time, r *control.Request) bool {
+	if !c.requireFresh(now, 0) {
+		return false
+	}
+	slot, waitingFor := c.host.ChooseSlot(now, r.Job, c.storeTime(now))
+	switch {
+	case slot != 0:
+		r.Slot, r.WaitingFor = slot, ""
+	case waitingFor == "" || waitingFor == r.WaitingFor || r.WaitingFor != "" && now.Mono < c.explainAt:
+		return false
+	default:
+		r.WaitingFor, c.explainAt = waitingFor, now.Mono+int64(explainInterval)
+	}
+	return true
+}
+
+// ClaimAnswered handles the verdict for a claim that [Host.ClaimSlot] sent. After Overlap, as
+// after no verdict, the same slot is claimed again, because a copy of the claim may still be
+// granted.
+func (c *Controller) ClaimAnswered(run Run, verdict store.Verdict) {
+	switch verdict {
+	case store.VerdictWon:
+		c.closeRequest(run, control.Started, c.instance)
+		c.needsStep = true // only the winner writes immediately
+	case store.VerdictRunning, store.VerdictFinished:
+		c.closeRequest(run, control.Started, "")
+	case store.VerdictOverlap:
+	case store.VerdictLate:
+		c.unbind(run)
+	case store.VerdictSuperseded:
+		if !c.inHistory[run] {
+			c.inHistory[run] = true
+			c.host.ReadHistory(run)
+		}
+	default: // Early means that the store's clock went back
+		c.ClaimRejected(run)
+	}
+}
+
+// ClaimRejected handles a claim of [Host.ClaimSlot] that can never be granted to this instance. The
+// outcome of the request is unknown, because another claim may have been granted.
+func (c *Controller) ClaimRejected(run Run) { c.closeRequest(run, control.Unknown, "") }
+
+// HistoryAnswered handles the response to [Host.ReadHistory]. size is the job's HistorySize.
+func (c *Controller) HistoryAnswered(run Run, size int, ans store.HistoryAnswer, err error) {
+	delete(c.inHistory, run)
+	switch {
+	case err != nil: // the next claim leads here again
+	case slices.ContainsFunc(ans.Attempts, func(a store.Attempt) bool { return a.Slot == run.Slot }):
+		c.closeRequest(run, control.Started, "")
+	case wouldRemember(run.Slot, size, ans):
+		c.unbind(run)
+	default:
+		c.closeRequest(run, control.Unknown, "")
+	}
+}
+
+// wouldRemember reports whether a run of the slot would appear in the history if it had been
+// granted: either the history still has a run that ended before the slot, or it was never trimmed.
+func wouldRemember(slot int64, size int, history store.HistoryAnswer) bool {
+	runs := 0
+	for i, a := range history.Attempts {
+		if i > 0 && a.Slot == history.Attempts[i-1].Slot {
+			continue // not the run's last attempt
+		}
+		if a.Slot < slot && a.EndedAt != 0 && a.EndedAt < slot && !a.HandedOver {
+			return true
+		}
+		runs++
+	}
+	return runs < size && history.Next == ""
+}
+
+// closeRequest closes the request that is bound to the run. The winner, which passes its name as
+// instance, also corrects what another instance has recorded.
+func (c *Controller) closeRequest(run Run, outcome control.Outcome, instance string) {
+	c.addEdit(func(n *control.Namespace, now int64) bool {
+		r := n.RequestOfRun(run.Job, run.Slot)
+		if r == nil || r.Outcome != "" && (instance == "" || r.Instance != "") {
+			return false
+		}
+		r.Outcome, r.ClosedAt, r.Instance = outcome, now, instance
+		return true
+	})
+}
+
+// unbind makes a request wait again. The run must never have been granted, nor ever be.
+func (c *Controller) unbind(run Run) {
+	c.addEdit(func(n *control.Namespace, _ int64) bool {
+		r := n.RequestOfRun(run.Job, run.Slot)
+		if r == nil || r.Outcome != "" {
+			return false
+		}
+		r.Slot = 0
+		return true
+	})
+}
+
+// RecordRun records who started a manual run that was granted without a request, so that a takeover
+// can tell its handler. The entry is closed from the start, so no other instance serves it.
+func (c *Controller) RecordRun(run Run, who, why string) {
+	c.addEdit(func(n *control.Namespace, now int64) bool {
+		if n.Request(run.Job, run.Slot) != nil || n.RequestOfRun(run.Job, run.Slot) != nil {
+			return false
+		}
+		next := n.Clone()
+		next.Requests = append(next.Requests, control.Request{
+			Job: run.Job, ID: run.Slot, Who: who, Why: why, Expires: now,
+			Slot: run.Slot, Outcome: control.Started, ClosedAt: now, Instance: c.instance,
+		})
+		if next.Prune(now) != nil {
+			return false
+		}
+		*n = next
+		return true
+	})
+	c.needsStep = c.Enforced()
+}
+
+// SweepAnswered handles a listing of the unfinished runs of all of this instance's jobs. It marks
+// the requests whose runs have ended, and removes the cancellations of such runs.
+func (c *Controller) SweepAnswered(ans store.UnfinishedAnswer) {
+	record := &c.record.Value
+	if len(record.Requests) == 0 && len(record.Cancellations) == 0 {
+		return
+	}
+	c.needsStep = true // a waiting request may have needed this sweep
+	hasEnded := func(run Run, recordedAt int64) bool {
+		return recordedAt < ans.Now-sweepMargin.Milliseconds() && c.host.HasJob(run.Job) &&
+			!slices.ContainsFunc(ans.Runs, func(u store.UnfinishedRun) bool { return Run{u.Job, u.Slot} == run })
+	}
+	for _, r := range record.Requests {
+		if run := (Run{r.Job, r.Slot}); r.Outcome == control.Started && r.EndedAt == 0 && hasEnded(run, r.ClosedAt) {
+			c.addEdit(markEnded(run))
+		}
+	}
+	for _, cancellation := range record.Cancellations {
+		if run := (Run{cancellation.Job, cancellation.Slot}); hasEnded(run, cancellation.At) {
+			c.addEdit(removeCancellation(run))
+		}
+	}
+}
+
+func markEnded(run Run) edit {
+	return func(n *control.Namespace, now int64) bool {
+		r := n.RequestOfRun(run.Job, run.Slot)
+		if r == nil || r.EndedAt != 0 {
+			return false
+		}
+		r.EndedAt = now
+		return true
+	}
+}
+
+func removeCancellation(run Run) edit {
+	return func(n *control.Namespace, _ int64) bool {
+		before := len(n.Cancellations)
+		n.Cancellations = slices.DeleteFunc(n.Cancellations, func(c control.Cancellation) bool { return Run{c.Job, c.Slot} == run })
+		return len(n.Cancellations) < before
+	}
+}

@@ -1,0 +1,227 @@
+package core
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/internal/controller"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// controlState connects the machine to its controller, which owns the namespace record. This file
+// applies the controller's pauses and cancellations; machine_request.go serves its manual runs. On
+// a store without control records, the controller permits everything.
+type controlState struct {
+	*controller.Controller
+	waiting   []runState // the states with awaitsControl set; may include ended ones
+	refreshes []refreshRequest
+}
+
+// refreshRequest is a caller that waits for a read that is sent after mark.
+type refreshRequest struct {
+	mark   controller.Mark
+	caller *triggerRequest
+}
+
+func (t instant) controlTime() controller.Time { return controller.Time{Wall: t.wall, Mono: t.mono} }
+
+func (r *runBase) controlRun() controller.Run {
+	return controller.Run{Job: r.job.spec.Name, Slot: r.slot}
+}
+
+// controlHost implements [controller.Host].
+type controlHost struct{ *machine }
+
+func (h controlHost) ReadRecord() {
+	h.emit(action{kind: doReadControl, timeout: h.controlTimeout()})
+}
+
+func (h controlHost) WriteRecord(r store.ControlRecord) {
+	h.emit(action{kind: doWriteControl, record: &r, timeout: h.controlTimeout()})
+}
+
+func (h controlHost) Warn(text string) { h.emitEvent(Warning{Text: text}) }
+
+// controlTimeout returns the timeout of the controller's calls. It is shorter than the time for
+// which a read stays fresh.
+func (m *machine) controlTimeout() time.Duration {
+	return min(max(m.recall.leases.min/3, time.Second), 10*time.Second)
+}
+
+// refreshControl reads the namespace record, and replies to caller when that read has succeeded.
+func (m *machine) refreshControl(now instant, caller *triggerRequest) {
+	m.observeClocks(now)
+	if m.control.Enforced() {
+		m.control.refreshes = append(m.control.refreshes, refreshRequest{m.control.Mark(), caller})
+	} else {
+		m.reply(caller, nil)
+	}
+	m.control.Refresh(now.controlTime())
+}
+
+// controlReadAnswered handles the response to a doReadControl action.
+func (m *machine) controlReadAnswered(now instant, ans store.GetControlAnswer, err error) {
+	m.observeClocks(now)
+	s := &m.control
+	sent := s.ReadSent()
+	outage := s.ReadAnswered(now.controlTime(), ans, err)
+	if err == nil || outage != nil || m.health.control.err != nil {
+		m.recordStoreResult(now, "control", instant{wall: sent.Wall, mono: sent.Mono}, ans.Now, outage)
+	}
+	s.refreshes = slices.DeleteFunc(s.refreshes, func(r refreshRequest) bool {
+		done := err != nil || s.HasReadAfter(r.mark)
+		if done {
+			m.reply(r.caller, nil)
+		}
+		return done
+	})
+	if outage != nil {
+		s.waiting = slices.DeleteFunc(s.waiting, func(p runState) bool { return p.base().ended })
+		return
+	}
+	m.cancelRequestedRuns(now)
+	m.resumeWaitingRuns(now)
+}
+
+// controlWriteAnswered handles the response to a doWriteControl action.
+func (m *machine) controlWriteAnswered(now instant, ans store.PutControlAnswer, err error) {
+	m.observeClocks(now)
+	m.control.WriteAnswered(now.controlTime(), len(ans.Written) == 1 && ans.Written[0], err)
+}
+
+// awaitControl makes resumeWaitingRuns continue p after the next successful read.
+func (m *machine) awaitControl(p runState) {
+	if r := p.base(); !r.awaitsControl {
+		r.awaitsControl = true
+		m.control.waiting = append(m.control.waiting, p)
+	}
+}
+
+func (m *machine) resumeWaitingRuns(now instant) {
+	waiting := m.control.waiting
+	m.control.waiting = nil
+	for _, p := range waiting {
+		p.base().awaitsControl = false
+		switch p := p.(type) {
+		case *claim:
+			if !p.ended && p.state == claimAwaitingControl {
+				p.onTimer(m, now)
+			}
+		case *attempt:
+			if !p.ended && p.phase == phaseConfirming && !p.beatInFlight { // otherwise the heartbeat's response continues it
+				m.handleConfirmed(now, p)
+			}
+		}
+	}
+}
+
+// admitClaim reports whether the namespace record permits sending c. If not, c waits for a read or
+// is ended. A claim that may have been granted is always sent, because only its response reveals
+// the grant; admitAttempt then applies the pause.
+func (m *machine) admitClaim(now instant, c *claim) bool {
+	var decision controller.Decision
+	switch {
+	case c.manual != nil || c.maybeGranted:
+	case c.fromStandby():
+		decision = m.control.CheckTakeover(now.controlTime(), c.controlRun(), c.byHand, 0)
+	default:
+		decision = m.control.CheckSlot(now.controlTime(), c.controlRun())
+	}
+	switch {
+	case decision == controller.Proceed:
+		return true
+	case decision == controller.Wait:
+		c.state = claimAwaitingControl
+		m.awaitControl(c)
+		m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
+	case c.fromStandby():
+		m.resumeWatching(now, c)
+	default:
+		m.emitSkipped(c, Skipped{Reason: SkipPaused, Holder: m.namespacePauseText(now, c.job)})
+		m.endRun(c)
+	}
+	return false
+}
+
+// admitAttempt reports whether the namespace record permits starting a's handler. If not, a waits
+// for a read or is finished. A takeover needs a read that was sent after its grant, because the
+// record says whether the run was requested or cancelled.
+func (m *machine) admitAttempt(now instant, a *attempt) bool {
+	var decision controller.Decision
+	switch {
+	case a.number > 1:
+		decision = m.control.CheckTakeover(now.controlTime(), a.controlRun(), a.byHand, a.grantMark)
+		if r := m.control.Request(a.controlRun()); r != nil {
+			a.manual = m.requestedRun(r)
+		}
+	case a.manual == nil:
+		decision = m.control.CheckSlot(now.controlTime(), a.controlRun())
+	}
+	switch {
+	case m.acceptCancellation(a):
+		m.startFinish(now, a, store.OutcomeInterrupted, a.cancellation)
+	case decision == controller.Proceed:
+		return true
+	case decision == controller.Wait && now.mono-a.grantedAt < int64(a.job.spec.Timing.Lease):
+		m.awaitControl(a)
+		a.onTimer(m, now) // keeps renewing the lease
+	case decision == controller.Wait:
+		m.releaseGrant(now, a, errControlUnread) // another instance may be able to read the record
+	case a.number > 1:
+		m.releaseGrant(now, a, errNamespacePaused)
+	default:
+		m.emitEvent(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipPaused, Holder: m.namespacePauseText(now, a.job)})
+		m.startFinish(now, a, store.OutcomeInterrupted, errNamespacePaused)
+	}
+	return false
+}
+
+// pauseBlocksTakeover reports whether b must wait for the end of a pause of the namespace. While it
+// must, the record is kept fresh.
+func (m *machine) pauseBlocksTakeover(now instant, b *standby) bool {
+	return m.control.PausesTakeover(b.controlRun(), b.byHand) &&
+		m.control.CheckTakeover(now.controlTime(), b.controlRun(), b.byHand, 0) != controller.Proceed
+}
+
+// namespacePause returns the namespace's active pause of the job, or nil.
+func (m *machine) namespacePause(now instant, j *job) *pauseInfo {
+	p, storeNow := m.control.Pause(now.controlTime(), j.spec.Name)
+	if !p.Stands(storeNow) {
+		return nil
+	}
+	if !p.IsForAll() {
+		p.By += store.ForAll
+	}
+	return newPauseInfo(now, p, storeNow)
+}
+
+// namespacePauseText returns Skipped.Holder for a slot that a pause of the namespace skips.
+func (m *machine) namespacePauseText(now instant, j *job) string {
+	if p := m.namespacePause(now, j); p != nil {
+		return p.text
+	}
+	return "all jobs were paused when the slot was due"
+}
+
+// cancelRequestedRuns cancels the running handlers that the record asks to cancel. Their leases are
+// renewed until they return or are stuck, so that the job's next run does not overlap them.
+func (m *machine) cancelRequestedRuns(now instant) {
+	if !m.control.HasCancellations() {
+		return
+	}
+	for _, a := range m.runningAttempts() {
+		if a.phase == phaseRunning && m.shouldRenew(a) && m.acceptCancellation(a) && a.cause == nil {
+			m.cancelHandler(now, a, a.cancellation)
+			a.onTimer(m, now)
+		}
+	}
+}
+
+// acceptCancellation sets a.cancellation from the record, and reports whether it is set.
+func (m *machine) acceptCancellation(a *attempt) bool {
+	if c := m.control.AcceptCancellation(a.controlRun()); c != nil {
+		a.cancellation = cmp.Or[error](a.cancellation, cancelledError{By{Who: c.Who, Why: c.Why}})
+	}
+	return a.cancellation != nil
+}

@@ -1,0 +1,177 @@
+package core
+
+import (
+	"github.com/anarchon-go/anarchon/core/internal/controller"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// This file holds the machine's part in serving a request from the namespace record: choosing a
+// slot and claiming it. The controller decides when, and what each verdict means.
+
+// What a request can wait for, as stored in [control.Request.WaitingFor].
+const (
+	waitingForRun      = "the job's current run to end"
+	waitingForTakeover = "the takeover of a crashed run"
+	waitingForSlot     = "the job's scheduled slot, which is due"
+	waitingForCapacity = "an instance that is below its MaxRuns"
+	waitingForClock    = "an instance whose clock agrees with the store's"
+)
+
+// requestHistory is how many attempts are read to find out whether a superseded request ran.
+const requestHistory = 1000
+
+// requestCheck is the subject of a doRequestHistory action.
+type requestCheck struct {
+	run         controller.Run
+	historySize int
+}
+
+func (h controlHost) HasJob(name string) bool { return !h.stopping && h.jobs[name] != nil }
+
+func (h controlHost) ChooseSlot(t controller.Time, name string, storeNow int64) (slot int64, waitingFor string) {
+	m, j, now := h.machine, h.jobs[name], instant{wall: t.Wall, mono: t.Mono}
+	if !m.requireRecentSweep(now) {
+		return 0, ""
+	}
+	// With the earlier of the two clocks, the slot precedes every scheduled slot that either this
+	// instance or the store considers to be in the future.
+	slot = min(now.ms(), storeNow)
+	switch blocker := j.blockingRun(now); {
+	case m.clocks.skewErr != 0 || elapsed(storeNow, slot) > controller.MaxLate:
+		return 0, waitingForClock
+	case blocker != "":
+		return 0, blocker
+	case m.catchUpUndecided(now, j):
+		return 0, ""
+	case m.slotUnsettled(now, j, slot):
+		return 0, waitingForSlot
+	case m.atCapacity():
+		return 0, waitingForCapacity
+	case slot == m.prevSlot(j, slot):
+		return 0, ""
+	case slot <= j.newestGranted && elapsed(j.newestGranted, slot) <= controller.MaxLate: // a later one was granted while a clock was ahead
+		return 0, ""
+	}
+	return slot, ""
+}
+
+// requireRecentSweep reports whether a recent sweep has covered all jobs, so that their run states
+// include every crashed run. If not, it makes sure that a sweep follows.
+func (m *machine) requireRecentSweep(now instant) bool {
+	s := &m.recall
+	if s.sweepRequested || s.sweeping() || s.tries > 0 {
+		return false
+	}
+	if now.mono-s.sweptAt > int64(control.PauseDelay) {
+		s.sweepNow(now)
+		return false
+	}
+	return true
+}
+
+// blockingRun returns what a new manual run must wait for among the job's run states, or "".
+func (j *job) blockingRun(now instant) string {
+	for _, p := range j.runStates() {
+		switch p := p.(type) {
+		case *claim:
+			switch {
+			case p.reason == store.ReasonTakeover:
+				return waitingForTakeover
+			case p.manual != nil:
+				return waitingForRun
+			}
+			return waitingForSlot
+		case *standby:
+			switch {
+			case p.unknownClaim != nil:
+				return waitingForSlot
+			case p.leaseExpiry <= now.mono:
+				return waitingForTakeover
+			}
+		}
+	}
+	if len(j.runStates()) > 0 && j.spec.Timing.Overlap == OverlapSkip {
+		return waitingForRun
+	}
+	return ""
+}
+
+// catchUpUndecided reports whether the job has a slot that this instance may still catch up.
+func (m *machine) catchUpUndecided(now instant, j *job) bool {
+	return (j.needsCatchUp || j.catchUpInFlight) && m.missedSlot(now, j) != noSlot
+}
+
+// slotUnsettled reports whether a scheduled slot up to the given time is waiting out its jitter,
+// either here or on an instance that had the job before this one.
+func (m *machine) slotUnsettled(now instant, j *job, upTo int64) bool {
+	if j.slot != noSlot && j.slot <= upTo && j.slot != j.newestGranted {
+		return true
+	}
+	t, last := &j.spec.Timing, m.prevSlot(j, upTo)
+	age := elapsed(now.ms(), last)
+	return last > j.newestGranted && last <= j.addedAt && age >= t.CatchUp && age <= min(t.MaxLate, t.Jitter+store.LateTolerance)
+}
+
+func (h controlHost) ClaimSlot(t controller.Time, r control.Request) (exists bool) {
+	m, j, now := h.machine, h.jobs[r.Job], instant{wall: t.Wall, mono: t.Mono}
+	switch p := j.stateOf(r.Slot).(type) {
+	case nil:
+	case *claim:
+		return p.reason == store.ReasonTakeover
+	case *standby:
+		if p.unknownClaim == nil {
+			return true
+		}
+		m.resendClaim(now, p)
+		return false
+	default:
+		return true
+	}
+	// A grant would close a run that has crashed since the slot was bound. Once the slot is too
+	// late to be granted, claim it anyway, because only the verdict unbinds the request.
+	if _, waits := j.runAwaitingTakeover(now, r.Slot); waits && elapsed(m.earlierClock(now), r.Slot) <= controller.MaxLate+store.LateTolerance {
+		return false
+	}
+	m.startManualClaim(now, j, r.Slot, store.ReasonScheduled, m.requestedRun(&r))
+	return false
+}
+
+// requestedRun returns the description of the manual run for a request.
+func (m *machine) requestedRun(r *control.Request) *manualRun {
+	by := By{Who: r.Who, Why: r.Why}
+	return &manualRun{by: by, holder: manualHolderName(m.instance, by), requested: true, rerun: r.Rerun}
+}
+
+// earlierClock returns the earlier of this instance's and the store's time in Unix milliseconds.
+func (m *machine) earlierClock(now instant) int64 {
+	return now.ms() + min(m.clocks.storeOffset.Milliseconds(), 0)
+}
+
+// reportManualClaim passes the response to a manual claim on to the controller.
+func (m *machine) reportManualClaim(c *claim, verdict store.Verdict, err error) {
+	switch {
+	case c.manual == nil:
+	case c.manual.requested && err == nil:
+		m.control.ClaimAnswered(c.controlRun(), verdict)
+	case c.manual.requested && classify(err).invalid():
+		m.emitRejected(c.job, "claim", err)
+		m.control.ClaimRejected(c.controlRun())
+	case err == nil && verdict == store.VerdictWon:
+		m.control.RecordRun(c.controlRun(), c.manual.by.Who, c.manual.by.Why)
+	}
+}
+
+func (h controlHost) ReadHistory(run controller.Run) {
+	check := &requestCheck{run: run}
+	if j := h.jobs[run.Job]; j != nil {
+		check.historySize = j.spec.Timing.HistorySize
+	}
+	h.emit(action{kind: doRequestHistory, check: check, timeout: h.controlTimeout()})
+}
+
+// requestHistoryAnswered handles the response to a doRequestHistory action.
+func (m *machine) requestHistoryAnswered(now instant, check *requestCheck, ans store.HistoryAnswer, err error) {
+	m.observeClocks(now)
+	m.control.HistoryAnswered(check.run, check.historySize, ans, err)
+}
