@@ -23,8 +23,9 @@ type cells struct {
 	stream      string
 	root        string      // prefix of the subjects; ends in a dot
 	direct      atomic.Bool // Get uses direct gets instead of the JetStream API
-	apiOnly     atomic.Bool // direct gets are ruled out: the probe failed, or a mirror serves them too
+	apiOnly     atomic.Bool // direct gets are ruled out: the probe failed, one was denied, or a mirror serves them too
 	writeDenied error       // the missing write permission, if create=false tolerated one
+	control     controlPermission
 
 	maxMsgSize atomic.Int32 // the stream's max_msg_size as last read; not positive if it has none
 
@@ -104,6 +105,11 @@ func (c *cells) Set(ctx context.Context, r records.Record, rev uint64) (uint64, 
 	defer cancel()
 	if len(r.Data) == 0 {
 		return 0, c.remove(ctx, r.Key, rev)
+	}
+	if strings.HasPrefix(r.Key, controlPrefix) {
+		if err := c.checkControlPermission(ctx, r.Key); err != nil {
+			return 0, err
+		}
 	}
 	m := conditionalPublish(c.root+r.Key, rev, c.stream, r.Data)
 	if rev == records.AnyRev {

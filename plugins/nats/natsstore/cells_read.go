@@ -25,7 +25,7 @@ func (c *cells) Get(ctx context.Context, keys []string) ([]records.Cell, error) 
 	if c.direct.Load() {
 		found, err := c.getWith(ctx, keys, c.directRequest, c.parseDirectReply)
 		switch {
-		case errors.Is(err, errMirror):
+		case errors.Is(err, errMirror), errors.Is(err, nats.ErrPermissionViolation): // the permission may cover only some keys
 			c.apiOnly.Store(true)
 			c.direct.Store(false)
 		case !errors.Is(err, nats.ErrNoResponders): // no responders: the stream has just changed, so fall back to the API

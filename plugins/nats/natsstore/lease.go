@@ -42,7 +42,7 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 	if err := b.connect(ctx, set); err != nil {
 		return nil, d, err
 	}
-	c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
+	c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root, control: controlPermission{log: log}}
 	version := b.expectedVersion()
 	have, err := b.setUpLease(ctx, c, version)
 	if errors.Is(err, errCreateDisabled) {

@@ -33,6 +33,7 @@ var (
 	_ storekit.Remover          = (*strategyBackend)(nil)
 	_ store.JobsRecaller        = (*strategyBackend)(nil)
 	_ store.Pauser              = (*strategyBackend)(nil)
+	_ store.Controller          = (*strategyBackend)(nil)
 )
 
 // Info returns the plugin's name, version and options. It may be called before Configure.
@@ -84,4 +85,14 @@ func (c *strategyBackend) Jobs(ctx context.Context, q store.JobsRequest) (store.
 // Pause sets or ends the pause of a job. Only the lease strategy supports it.
 func (c *strategyBackend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
 	return store.SetPause(ctx, c.Backend, q)
+}
+
+// GetControl reads control records. Only the lease strategy supports it.
+func (c *strategyBackend) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+	return store.GetControl(ctx, c.Backend, q)
+}
+
+// PutControl writes control records. Only the lease strategy supports it.
+func (c *strategyBackend) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+	return store.PutControl(ctx, c.Backend, q)
 }
