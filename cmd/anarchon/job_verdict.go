@@ -17,7 +17,7 @@ import (
 // jobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
 const jobsFileHelp = `
 Each job in the file may also set lease, heartbeat, jitter, max-late, catch-up, overlap,
-max-attempts, history-size and stop-timeout (see core.Timing):
+max-attempts, history-size, stop-timeout and no-catch-up-when-new (see core.Timing):
 
   jobs:
     - name: invoices/nightly

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -138,6 +139,20 @@ func (j Job) MarshalJSON() ([]byte, error) {
 
 func (j *Job) UnmarshalJSON(data []byte) (err error) {
 	type fields Job
+	// An instance decodes a record for each of its jobs, and a single pass suffices for a record
+	// without unknown fields. The outer Definition hides the embedded one and its UnmarshalJSON.
+	type definition Definition
+	var known struct {
+		fields
+		Definition *definition `json:"definition"`
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&known) == nil {
+		*j = Job(known.fields)
+		j.Definition = (*Definition)(known.Definition)
+		return nil
+	}
 	j.unknown, err = unmarshal(data, (*fields)(j))
 	return err
 }
