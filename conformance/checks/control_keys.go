@@ -37,7 +37,7 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 }, {
 	ID:       "control/largest",
 	Promises: []string{"R-CONTROL-4"},
-	Says:     "one request writes 1,024 records, and another writes almost 2 MiB in values of 40 KiB; each batch is read back in one request",
+	Says:     "one request writes almost 2 MiB in values of 40 KiB, and another has 1,024 records, of which 64 have the stored version; each batch is read back in one request",
 	Causes:   "the value column is too short; a statement or script has too many parameters; a query has a default limit; the batch is sent as one message that exceeds the store's limit",
 	Do: func(r *kit.Run) {
 		c := openControl(r, 1)[0]
@@ -53,7 +53,23 @@ var controlKeyChecks = only(promise.Lease, []kit.Check{{
 			large[i].Value = padded(`"`, store.MaxControlValue, fmt.Sprintf(`%d"`, i))
 		}
 		wantRecords(r, c, "after writing the largest values", mustWrite(r, c, large...))
-		wantRecords(r, c, "after writing the largest batch", mustWrite(r, c, numbered("small", store.MaxControlRecords)...))
+
+		// A store may sync each record separately, so no single call has to write 1,024 of them.
+		const writesPerCall = 64
+		batch := numbered("small", store.MaxControlRecords)
+		var stored []store.ControlRecord
+		for chunk := range slices.Chunk(batch, writesPerCall) {
+			stored = append(stored, mustWrite(r, c, chunk...)...)
+		}
+		for i := len(batch) - 1; i >= 0; i -= len(batch) / writesPerCall { // the other records keep version 0
+			batch[i].Version, stored[i].Version = 1, 2
+		}
+		for i, written := range c.PutControl(store.PutControlRequest{Records: batch}).Written {
+			if want := batch[i].Version == 1; written != want {
+				r.Fatalf("record %d of a batch of %d, with version %d for the stored version 1: want written=%v, got %v", i+1, len(batch), batch[i].Version, want, written)
+			}
+		}
+		wantRecords(r, c, "after the largest batch", stored)
 	},
 }, {
 	ID:       "control/list",
