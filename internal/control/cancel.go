@@ -35,6 +35,7 @@ type Fallback string
 const (
 	NoLease           Fallback = "no instance holds the run"
 	NoRecords         Fallback = "the store keeps no control records"
+	DamagedRecord     Fallback = "the control record of the namespace is damaged"
 	NoDefinition      Fallback = "no instance has registered the job"
 	NoSpace           Fallback = "too many cancellations are pending"
 	NoAcknowledgement Fallback = "no instance acknowledged the cancellation in time"
@@ -77,8 +78,13 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 	}
 	if err := o.storeCancellations(ctx, held); err != nil {
 		for _, r := range held {
-			if r.Fallback, r.Err = "", err; errors.Is(err, store.ErrUnsupported) {
+			switch {
+			case errors.Is(err, store.ErrUnsupported):
 				r.Fallback, r.Err = NoRecords, nil
+			case isDamaged(err):
+				r.Fallback, r.Err = DamagedRecord, nil
+			default:
+				r.Fallback, r.Err = "", err
 			}
 		}
 	}
@@ -86,6 +92,9 @@ func (o Operator) CancelRuns(ctx context.Context, runs []store.UnfinishedRun) []
 	held = slices.DeleteFunc(held, func(r *CancelResult) bool { return !r.pending() })
 	for i := range results { // in sequence, because ending a released run claims its job
 		o.finishDirectly(ctx, &results[i])
+	}
+	if o.OnWait != nil && len(held) > 0 {
+		o.OnWait()
 	}
 	o.awaitAcknowledgements(ctx, held)
 	forEach(len(held), func(i int) {

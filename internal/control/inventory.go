@@ -18,20 +18,22 @@ type Inventory struct {
 
 // ReadInventory reads the named jobs, or all jobs. The error matches [store.ErrUnsupported] if the
 // store cannot report the state of jobs. If the store cannot list control records, the inventory of
-// all jobs lacks the jobs that have only a definition.
+// all jobs lacks the jobs that have only a definition. If the namespace record is damaged, Records
+// is zero, so that jobs can still be paused and stopped by name.
 func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventory, error) {
 	states, now, err := readStates(ctx, s, jobs)
 	if err != nil {
 		return Inventory{}, err
 	}
 	inv := Inventory{States: states, Now: now}
-	if len(jobs) == 0 {
-		if inv.Records, err = ReadAll(ctx, s); !errors.Is(err, store.ErrUnsupported) {
-			return inv, err
-		}
-		jobs = slices.Collect(maps.Keys(states))
+	if len(jobs) > 0 {
+		inv.Records, err = Read(ctx, s, jobs...)
+	} else if inv.Records, err = ReadAll(ctx, s); errors.Is(err, store.ErrUnsupported) {
+		inv.Records, err = Read(ctx, s, slices.Collect(maps.Keys(states))...)
 	}
-	inv.Records, err = Read(ctx, s, jobs...)
+	if isDamaged(err) {
+		return inv, nil
+	}
 	return inv, ignoreUnsupported(err)
 }
 

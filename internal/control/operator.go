@@ -20,6 +20,8 @@ type Operator struct {
 	// NamespaceChanged, if not nil, is called after each update of the namespace record, before any
 	// waiting. An instance uses it to read the record without waiting for its next sweep.
 	NamespaceChanged func()
+	// OnWait, if not nil, is called before Cancel starts to wait for acknowledgements.
+	OnWait func()
 	// AckTimeout is how long Cancel waits for an acknowledgement. 0 means [DefaultAckTimeout].
 	AckTimeout time.Duration
 }

@@ -62,7 +62,7 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 		exempted = n.Pause
 		return err
 	})
-	if ignoreUnsupported(err) != nil {
+	if ignoreUnsupported(err) != nil && !isDamaged(err) {
 		return nil, err
 	}
 	inNamespace := err == nil && exempted.By != ""

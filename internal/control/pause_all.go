@@ -41,6 +41,17 @@ type AllResult struct {
 	EffectiveAt int64
 	// Effective is true if PauseAll has waited until EffectiveAt.
 	Effective bool
+
+	written time.Time // when the write of the namespace pause returned, on the local clock
+}
+
+// NeedsWait reports whether a namespace pause was stored that lasts beyond EffectiveAt.
+func (r *AllResult) NeedsWait() bool { return r.EffectiveAt != 0 && r.EffectiveAt < r.Pause.Until }
+
+// Wait waits until EffectiveAt and sets Effective, unless ctx ends first. It is for callers that
+// set NoWait in order to report the result before the wait.
+func (r *AllResult) Wait(ctx context.Context) {
+	r.Effective = sleep(ctx, PauseDelay-time.Since(r.written))
 }
 
 // PauseAll pauses the namespace for length, or until it is resumed if length is 0. It extends an
@@ -63,7 +74,6 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 	if ignoreUnsupported(err) != nil {
 		return AllResult{}, err
 	}
-	written := time.Now()
 	mark := store.PauseRequest{Until: res.Pause.Until, By: res.Pause.By, Why: res.Pause.Why}
 	if !res.Namespace {
 		if listErr != nil {
@@ -81,8 +91,8 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 	if err != nil {
 		return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
 	}
-	if res.Namespace && !opts.NoWait && res.EffectiveAt < res.Pause.Until {
-		res.Effective = sleep(ctx, PauseDelay-time.Since(written))
+	if !opts.NoWait && res.NeedsWait() {
+		res.Wait(ctx)
 	}
 	return res, nil
 }
@@ -101,7 +111,7 @@ func (o Operator) pauseNamespace(ctx context.Context, length time.Duration) (All
 	if err != nil {
 		return AllResult{}, err
 	}
-	res.EffectiveAt = now + PauseDelay.Milliseconds()
+	res.EffectiveAt, res.written = now+PauseDelay.Milliseconds(), time.Now()
 	return res, nil
 }
 

@@ -155,6 +155,12 @@ func ignoreUnsupported(err error) error {
 	return err
 }
 
+// isDamaged reports whether err is a [DamagedError].
+func isDamaged(err error) bool {
+	_, ok := errors.AsType[*DamagedError](err)
+	return ok
+}
+
 // sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {

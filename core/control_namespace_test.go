@@ -1,0 +1,69 @@
+package core_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// idleScheduler returns a scheduler that never runs, and its store. The scheduler has the job
+// "job". Another instance has registered the job "other", holds a run of it, and does not respond.
+func idleScheduler(t *testing.T) (*core.Scheduler, *model.Store) {
+	st := model.New(model.Options{})
+	s, err := core.New(st, core.Options{Logger: discard})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ok(t, s.Add(hourly(func(context.Context, core.Run) error { return nil })))
+	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h"}}}
+	_, err = st.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("other"))}})
+	ok(t, err)
+	_, err = st.Claim(t.Context(), store.JobState{}.ByHand("other", time.Now().UnixMilli(), 0, "b"))
+	ok(t, err)
+	return s, st
+}
+
+// TestControlWithShortDeadline checks that callers whose deadline is shorter than the waits of
+// PauseAll and Stop still succeed, on a scheduler that is not running.
+func TestControlWithShortDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, st := idleScheduler(t)
+		short := func() context.Context {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			t.Cleanup(cancel)
+			return ctx
+		}
+		ok(t, s.PauseAll(short(), 0, kim))
+		ok(t, s.Stop(short(), "other", kim))
+		ok(t, s.Resume(short(), "other", kim))
+		inv, err := control.ReadInventory(t.Context(), st)
+		ok(t, err)
+		for job, want := range map[string]bool{"job": true, "added later": true, "other": false} {
+			if _, paused := inv.Pause(job); paused != want {
+				t.Errorf("%s: paused = %t, want %t", job, paused, want)
+			}
+		}
+		if !inv.States["job"].Pause.IsForAll() || inv.States["other"].Last.Error != "stopped by kim: to see" {
+			t.Errorf("states = %+v", inv.States)
+		}
+	})
+}
+
+func TestSchedulerForget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, st := idleScheduler(t)
+		wantError(t, s.Forget(t.Context(), "job"), core.ErrRefused, "this instance has the job")
+		wantError(t, s.Forget(t.Context(), "ohter"), core.ErrUnknownJob)
+		wantError(t, s.Forget(t.Context(), ""), store.ErrInvalid)
+		ok(t, s.Forget(t.Context(), "other"))
+		if inv, err := control.ReadInventory(t.Context(), st); err != nil || len(inv.Names()) != 0 {
+			t.Errorf("visible jobs = %q, %v", inv.Names(), err)
+		}
+	})
+}

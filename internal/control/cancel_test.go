@@ -1,0 +1,98 @@
+package control_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+func TestCancel(t *testing.T) {
+	finish := func(outcome store.Outcome, text string) func(*fixture, store.UnfinishedRun) {
+		return func(f *fixture, run store.UnfinishedRun) {
+			f.check(f.store.Finish(f.ctx, store.FinishRequest{Job: run.Job, Slot: run.Slot, Token: run.Token, Outcome: outcome, Error: text}))
+		}
+	}
+	for name, c := range map[string]struct {
+		lease                   time.Duration
+		unregistered, oldPlugin bool
+		instance                func(*fixture, store.UnfinishedRun) // acts after 2.9 s
+		want                    control.CancelResult
+		took                    time.Duration
+		held                    bool // the run is still unfinished afterwards
+	}{
+		"acknowledged": {
+			instance: func(f *fixture, _ store.UnfinishedRun) {
+				f.edit(func(n *control.Namespace) { n.Cancellations[0].AcknowledgedBy = "web-1" })
+			},
+			want: control.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second, held: true,
+		},
+		"finished before the acknowledgement": {
+			instance: finish(store.OutcomeInterrupted, "stopped by kim: moving"),
+			want:     control.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second,
+		},
+		"ended by itself": {instance: finish(store.OutcomeSuccess, ""), took: 3 * time.Second},
+		"released":        {instance: finish(store.OutcomeReleased, ""), want: control.CancelResult{Stopped: true, Fallback: control.NoLease}, took: 3 * time.Second},
+		"lease expires":   {lease: 4900 * time.Millisecond, want: control.CancelResult{Stopped: true, Fallback: control.NoLease}, took: 5 * time.Second},
+		"old instance":    {want: control.CancelResult{Stopped: true, Fallback: control.NoAcknowledgement}, took: 20 * time.Second},
+		"no definition":   {unregistered: true, want: control.CancelResult{Stopped: true, Fallback: control.NoDefinition}},
+		"old plugin":      {oldPlugin: true, want: control.CancelResult{Stopped: true, Fallback: control.NoRecords}},
+	} {
+		withFixture(t, func(f *fixture) {
+			if !c.unregistered {
+				f.register("a")
+			}
+			if c.oldPlugin {
+				f.op.Store = f.store.FirstRelease()
+			}
+			run, start := f.start("a", c.lease), time.Now()
+			if c.instance != nil {
+				time.AfterFunc(2900*time.Millisecond, func() { c.instance(f, run) })
+			}
+			got, _ := f.op.Cancel(f.ctx, run)
+			if got.Run = (store.UnfinishedRun{}); got != c.want || time.Since(start) != c.took {
+				f.Errorf("%s: Cancel = %+v after %v, want %+v after %v", name, got, time.Since(start), c.want, c.took)
+			}
+			if state := f.inventory().States["a"]; state.Unfinished != c.held || c.want.Fallback != "" && state.Last.Error != "stopped by kim: moving" {
+				f.Errorf("%s: state = %+v", name, state)
+			}
+		})
+	}
+}
+
+func TestCancelInterruptedIsUnknown(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.register("a")
+		ctx, cancel := context.WithTimeout(f.ctx, time.Second)
+		defer cancel()
+		_, err := f.op.Cancel(ctx, f.start("a", time.Minute))
+		if !errors.Is(err, control.ErrUnacknowledged) || !store.IsUnknown(err) || len(f.namespace().Cancellations) != 1 {
+			f.Errorf("Cancel: %v; record = %+v", err, f.namespace())
+		}
+	})
+}
+
+// Cancellations that do not fit use the fallback, and those of ended runs free their space.
+func TestCancelManyRuns(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.op.Why, f.op.AckTimeout = strings.Repeat("w", 500), time.Second
+		var runs []store.UnfinishedRun
+		for i := range 61 {
+			f.register(fmt.Sprint(i))
+			runs = append(runs, f.start(fmt.Sprint(i), time.Minute))
+		}
+		results := f.op.CancelRuns(f.ctx, runs[:60])
+		if results[0].Fallback != control.NoAcknowledgement || results[59].Fallback != control.NoSpace || !results[59].Stopped {
+			f.Errorf("first = %+v, last = %+v", results[0], results[59])
+		}
+		f.check(f.op.Cancel(f.ctx, runs[60]))
+		if got := f.namespace().Cancellations; len(got) != 1 || got[0].Job != "60" {
+			f.Errorf("%d cancellations remain, want only the last", len(got))
+		}
+	})
+}

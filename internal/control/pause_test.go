@@ -1,0 +1,140 @@
+package control_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+func TestPauseAllWaitsForInstances(t *testing.T) {
+	for name, c := range map[string]struct {
+		length, timeout, want time.Duration
+		noWait                bool
+	}{
+		"default":      {timeout: time.Hour, want: control.PauseDelay},
+		"NoWait":       {timeout: time.Hour, noWait: true},
+		"short pause":  {timeout: time.Hour, length: 10 * time.Second},
+		"context ends": {timeout: time.Second, want: time.Second},
+	} {
+		withFixture(t, func(f *fixture) {
+			ctx, cancel := context.WithTimeout(f.ctx, c.timeout)
+			defer cancel()
+			start := time.Now()
+			res, err := f.op.PauseAll(ctx, c.length, control.PauseAllOptions{NoWait: c.noWait})
+			if took := time.Since(start); err != nil || took != c.want || res.Effective != (took == control.PauseDelay) || res.EffectiveAt != start.Add(control.PauseDelay).UnixMilli() {
+				f.Errorf("%s: PauseAll = %+v, %v after %v; want a wait of %v", name, res, err, took, c.want)
+			}
+			f.wantPaused("new")
+		})
+	}
+}
+
+// The marks are what older instances obey, so they must follow the namespace pause.
+func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
+	for _, records := range []bool{true, false} {
+		withFixture(t, func(f *fixture) {
+			f.inject(func(request any) error {
+				if _, get := request.(store.GetControlRequest); !records && (get || isPut(request)) {
+					return store.ErrUnsupported
+				}
+				return nil
+			})
+			f.start("a", time.Minute)
+			f.check(f.op.Pause(f.ctx, "own", time.Minute))
+			until := time.Now().Add(2 * time.Hour).UnixMilli()
+			for _, length := range []time.Duration{10 * time.Second, 2 * time.Hour, time.Minute} {
+				res, err := f.op.PauseAll(f.ctx, length, control.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
+				if err != nil || res.Namespace != records || res.AlreadyPaused != (records && length == time.Minute) || fmt.Sprint(res.Kept) != "[own]" {
+					f.Errorf("records %t: PauseAll(%v) = %+v, %v", records, length, res, err)
+				}
+			}
+			s := f.inventory().States
+			if s["a"].Pause.Until != until || s["local"].Pause.Until != until || s["own"].Pause.By != "kim" || records && f.namespace().Pause.Until != until {
+				f.Errorf("records %t: states = %+v, namespace = %+v", records, s, f.namespace())
+			}
+			f.check(f.op.ResumeAll(f.ctx))
+			f.wantPaused("own")
+		})
+	}
+}
+
+func TestResumeExemptsOneJob(t *testing.T) {
+	for _, noMarks := range []bool{false, true} {
+		withFixture(t, func(f *fixture) {
+			f.register("a", "b")
+			opts := control.PauseAllOptions{NoMarks: noMarks}
+			if res, err := f.op.PauseAll(f.ctx, 0, opts); err != nil || (len(res.Jobs) == 0) != noMarks {
+				f.Errorf("NoMarks %t: PauseAll = %+v, %v", noMarks, res, err)
+			}
+			if got, err := f.op.Resume(f.ctx, "a"); err != nil || got[0].Pause.By != "" || got[0].Pause.Until != time.Now().UnixMilli() {
+				f.Errorf("Resume = %+v, %v", got, err)
+			}
+			f.wantPaused("b new")
+			f.check(f.op.PauseAll(f.ctx, 0, opts))
+			f.wantPaused("a b new")
+		})
+	}
+}
+
+func TestResumeLimitsExemptions(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
+		var jobs []string
+		for i := range 120 {
+			jobs = append(jobs, fmt.Sprint(strings.Repeat("x", 190), i))
+		}
+		if _, err := f.op.ResumeJobs(f.ctx, jobs); !errors.Is(err, store.ErrInvalid) || len(f.namespace().Pause.Exempt) != 0 {
+			f.Errorf("ResumeJobs: %v", err)
+		}
+	})
+}
+
+func TestEndedPausesAreKept(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		first := time.Now().UnixMilli()
+		f.check(f.op.Pause(f.ctx, "a", time.Minute))
+		time.Sleep(time.Hour)
+		second := time.Now().UnixMilli()
+		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
+		f.check(f.op.ResumeAll(f.ctx))
+		time.Sleep(time.Hour)
+		f.check(f.op.Pause(f.ctx, "a", 0))
+		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
+		want := control.Spans{{first, first + 60_000}, {second, second + 15_000}}
+		if got := f.inventory().Records.Jobs["a"].Value.Pauses; fmt.Sprint(got) != fmt.Sprint(want) {
+			f.Errorf("spans of the job = %v, want %v", got, want)
+		}
+		if got := f.namespace().Pauses; fmt.Sprint(got) != fmt.Sprint(want[1:]) {
+			f.Errorf("spans of the namespace = %v, want %v", got, want[1:])
+		}
+	})
+}
+
+func TestPartialPauseIsTyped(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.register("a", "b", "c")
+		f.inject(func(request any) error {
+			if req, ok := request.(store.PauseRequest); ok && req.Job != "b" {
+				return store.ErrUnavailable
+			}
+			return nil
+		})
+		res, err := f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{})
+		p, ok := errors.AsType[*control.PartialError](err)
+		if !ok || !p.Namespace || p.Done != 1 || p.Total != 3 || !store.IsUnknown(err) || len(res.Jobs) != 1 {
+			f.Errorf("PauseAll = %+v, %v", res, err)
+		}
+		if _, err := f.op.PauseJobs(f.ctx, []string{"a", "c"}, 0); !errors.Is(err, store.ErrNotApplied) {
+			f.Errorf("pausing no job at all: %v, want not applied", err)
+		}
+		if _, err := f.op.Resume(f.ctx, "a"); !store.IsUnknown(err) {
+			f.Errorf("resuming with a stored exemption: %v, want an unknown outcome", err)
+		}
+	})
+}
