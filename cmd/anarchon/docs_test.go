@@ -179,6 +179,9 @@ func TestShownCommandsRun(t *testing.T) {
 				continue
 			}
 			ran++
+			if words[0] == "pause" && slices.Contains(words, "-all") {
+				words = append(words, "-no-wait") // TestPauseAllWaits covers the wait on a fake clock
+			}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			out := lineWriter{each: func(string, int) {
 				if slices.Contains(words, "-follow") {

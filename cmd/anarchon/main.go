@@ -32,7 +32,7 @@ Flags take one dash or two. Exit codes: 0 success; 1 a check or the command fail
 unreachable.`,
 		Version: version.String(),
 	}
-	root.AddCommand(demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())
+	root.AddCommand(demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), forgetCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())
 	for _, command := range kitCommands {
 		root.AddCommand(command())
 	}

@@ -17,12 +17,11 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/nearest"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // operator holds the flags and state shared by the commands that change jobs: pause, resume,
-// trigger, stop and close.
+// trigger, stop, close and forget.
 type operator struct {
 	cmd       *cobra.Command
 	store     store.Store
@@ -30,6 +29,14 @@ type operator struct {
 	by, why   string
 	all       bool // -all: act on all jobs instead of named ones
 	yes, json bool
+
+	namespace    string // for messages; empty if the plugin has no such option
+	allowUnknown bool   // -allow-unknown: accept names that the store does not know
+}
+
+// control returns the API through which the command changes the store.
+func (o *operator) control() control.Operator {
+	return control.Operator{Store: o.store, Who: o.by, Why: o.why}
 }
 
 // command adds the shared flags to cmd and makes it open the store and call do with the job names.
@@ -51,9 +58,9 @@ func (o *operator) command(cmd *cobra.Command, do func(ctx context.Context, jobs
 		}
 		defer s.Close()
 		if s.desc.Kind != store.KindLease {
-			return cli.Usagef("this backend (%s) has no leases, so it cannot pause, trigger, stop or close jobs", s.desc.Product)
+			return cli.Usagef("this backend (%s) has no leases, so it cannot pause, trigger, stop, close or forget jobs", s.desc.Product)
 		}
-		o.cmd, o.store = cmd, s.Client
+		o.cmd, o.store, o.namespace = cmd, s.Client, s.plugin.value("namespace")
 		if err = do(cmd.Context(), jobs); errors.Is(err, store.ErrUnsupported) {
 			return fmt.Errorf("this backend (%s), or this version of its plugin, can't %s jobs: %w", s.desc.Product, cmd.Name(), err)
 		}
@@ -159,31 +166,4 @@ func jobList(names []string) string {
 		shown = append(shown, cell(name, 60))
 	}
 	return strings.Join(shown, ", ")
-}
-
-// warnUnknownJobs warns about job names that the store has never seen. A likely typo is an error if
-// there is no terminal to confirm it, so that a script does not assume that it paused the intended
-// job.
-func (o *operator) warnUnknownJobs(ctx context.Context, unknown []string) error {
-	if len(unknown) == 0 {
-		return nil
-	}
-	question, likelyTypo := "is that right?", false
-	if all, _, err := overview.Jobs(ctx, o.store, nil); err == nil { // without a job list there are no suggestions
-		var known []string
-		for _, job := range all {
-			if job.Job != unknown[0] { // a job can be listed because it is paused, without ever having run
-				known = append(known, job.Job)
-			}
-		}
-		if near := nearest.Word(unknown[0], known); near != "" {
-			question, likelyTypo = "did you mean "+sanitize(near)+"?", true
-		}
-	}
-	text := fmt.Sprintf("the store has no record of a run of %s; %s", jobList(unknown), question)
-	if likelyTypo && !o.yes && !isTerminal(o.cmd.InOrStdin()) {
-		return cli.Usagef("%s If the name is right, add -yes", text)
-	}
-	o.warn("%s", text)
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -18,6 +19,7 @@ func pauseCommand() *cobra.Command {
 	var (
 		o    operator
 		span time.Duration
+		opts control.PauseAllOptions
 	)
 	cmd := &cobra.Command{
 		Use:   "pause JOB …",
@@ -26,7 +28,13 @@ func pauseCommand() *cobra.Command {
 starts and no crashed run is taken over; runs in progress continue. Slots that fall due
 are skipped and not caught up. The pause survives restarts and deploys.
 
-With -all it pauses every job in the store that is not already paused.
+JOB is a name, or a pattern in which * matches any text, such as 'invoices/*'. A name
+that the store does not know is an error, unless you give -allow-unknown.
+
+With -all it pauses the namespace, including jobs that never ran or are deployed later,
+and waits 15 s until every instance has seen the pause. Repeating it extends the pause
+but never shortens it. It also marks each known job as paused, because older instances
+ignore the pause of a namespace. Jobs that were paused by name keep their own pause.
 
 Plugins of version 0.1 ignore pauses. The command warns if a job's last run appears to
 have used one.`,
@@ -40,14 +48,25 @@ have used one.`,
 			if span < time.Second && cmd.Flags().Changed("for") {
 				return cli.Usagef("-for is %v; it must be at least 1s; omit it to pause indefinitely", span)
 			}
+			if (opts.NoWait || opts.NoMarks) && !o.all {
+				return cli.Usagef("-no-wait and -no-marks apply only to -all")
+			}
 			return nil
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&o.all, "all", false, "all jobs of the store")
-	f.DurationVar(&span, "for", 0, "length of the pause, such as 2h; default: until resumed")
+	f.BoolVar(&o.all, "all", false, "all jobs of the namespace")
+	f.BoolVar(&opts.NoWait, "no-wait", false, "with -all: exit without waiting until every instance has seen the pause")
+	f.BoolVar(&opts.NoMarks, "no-marks", false, "with -all: do not mark each job; faster, but older instances keep running jobs")
+	o.allowUnknownFlag(cmd)
+	f.Var((*daysDuration)(&span), "for", "length of the pause, such as 2h or 3d; default: until resumed")
 	f.StringVar(&o.why, "why", "", "the reason, at most 500 bytes; required")
-	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.pause(ctx, jobs, span) })
+	return o.command(cmd, func(ctx context.Context, jobs []string) error {
+		if o.all {
+			return o.pauseAll(ctx, span, opts)
+		}
+		return o.pause(ctx, jobs, span)
+	})
 }
 
 func resumeCommand() *cobra.Command {
@@ -57,105 +76,86 @@ func resumeCommand() *cobra.Command {
 		Short: "Resume paused jobs",
 		Long: `Resumes jobs from their next slot. Slots that fell due during the pause are not caught up.
 
-With -all it resumes the jobs paused by pause -all; jobs paused by name stay paused.`,
+JOB is a name, or a pattern in which * matches any text. After pause -all, only the
+given jobs are resumed. With -all it ends pause -all; jobs paused by name stay paused.`,
 		Example: `  anarchon resume -config path=jobs.db invoices/nightly
   anarchon resume -config path=jobs.db -all`,
 		Args: o.requireJobs,
 	}
 	cmd.Flags().BoolVar(&o.all, "all", false, "all jobs that pause -all has paused")
-	return o.command(cmd, o.resume)
+	o.allowUnknownFlag(cmd)
+	return o.command(cmd, func(ctx context.Context, jobs []string) error {
+		if o.all {
+			return o.resumeAll(ctx)
+		}
+		return o.resume(ctx, jobs)
+	})
 }
 
-// pause pauses jobs for span, or indefinitely if span is 0.
-func (o *operator) pause(ctx context.Context, names []string, span time.Duration) error {
-	states, now, err := overview.Jobs(ctx, o.store, names)
+// pause pauses the selected jobs for length, or indefinitely if length is 0.
+func (o *operator) pause(ctx context.Context, args []string, length time.Duration) error {
+	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
 		return err
 	}
-	jobs := slices.Compact(slices.Sorted(slices.Values(names)))
-	unknown := slices.Clone(jobs) // names that the store has never seen, possibly typos
-	var old []string              // instances that may ignore a pause
-	for _, s := range states {
-		if o.all {
-			if s.Pause.Stands(now) {
-				continue
-			}
-			jobs = append(jobs, s.Job)
-		}
-		unknown = slices.DeleteFunc(unknown, func(job string) bool { return job == s.Job })
+	if err := o.confirm(fmt.Sprintf("Pause %s %s?", jobList(jobs), pauseLengthText(length))); err != nil {
+		return err
+	}
+	updated, err := o.control().PauseJobs(ctx, jobs, length)
+	o.warnOldPlugins(&inv, updated)
+	return o.printPauses(updated, err)
+}
+
+func (o *operator) resume(ctx context.Context, args []string) error {
+	jobs, inv, err := o.selectJobs(ctx, args)
+	if err != nil {
+		return err
+	}
+	if inv.States == nil {
+		return store.ErrUnsupported
+	}
+	jobs = slices.DeleteFunc(jobs, func(job string) bool {
+		_, paused := inv.Pause(job)
+		return !paused
+	})
+	if len(jobs) == 0 {
+		return o.printResult(nothingPaused, "", nil)
+	}
+	if err := o.confirm(fmt.Sprintf("Resume %s?", jobList(jobs))); err != nil {
+		return err
+	}
+	return o.printPauses(o.control().ResumeJobs(ctx, jobs))
+}
+
+const nothingPaused = "No such job is paused."
+
+func pauseLengthText(length time.Duration) string {
+	if length == 0 {
+		return "indefinitely"
+	}
+	return "for " + store.FormatDuration(length)
+}
+
+// warnOldPlugins warns about the instances that may ignore the pauses of the updated jobs.
+func (o *operator) warnOldPlugins(inv *control.Inventory, updated []control.JobPause) {
+	var old []string
+	for _, u := range updated {
 		// Plugins that support pauses also store the schedule with each run.
-		if s.Last.Attempt != 0 && s.Schedule == "" && !slices.Contains(old, s.Last.Instance) {
+		if s := inv.States[u.Job]; s.Last.Attempt != 0 && s.Schedule == "" && !slices.Contains(old, s.Last.Instance) {
 			old = append(old, s.Last.Instance)
 		}
 	}
-	if len(jobs) == 0 {
-		return o.printResult("No jobs to pause: the store has no jobs, or all are already paused.", "", nil)
-	}
-	req, howLong := store.PauseRequest{Until: store.Forever, By: o.by, Why: o.why}, "indefinitely"
-	if span > 0 {
-		req.Until, howLong = min(now+span.Milliseconds(), store.Forever), "for "+store.FormatDuration(span)
-	}
-	if o.all {
-		req.By += store.ForAll
-	}
-	if err := o.warnUnknownJobs(ctx, unknown); err != nil {
-		return err
-	}
-	err = o.setPause(ctx, fmt.Sprintf("Pause %s %s?", jobList(jobs), howLong), jobs, req)
-	if err == nil && len(old) > 0 {
+	if len(old) > 0 {
 		o.warn("plugins of version 0.1 ignore pauses, and these instances may be using one: %s. Update them.", jobList(old))
 	}
-	return err
 }
 
-func (o *operator) resume(ctx context.Context, names []string) error {
-	states, now, err := overview.Jobs(ctx, o.store, names)
-	if err != nil {
-		return err
-	}
-	var jobs, kept []string
-	for _, job := range states {
-		switch {
-		case !job.Pause.Stands(now):
-		case o.all && !job.Pause.IsForAll():
-			kept = append(kept, job.Job)
-		default:
-			jobs = append(jobs, job.Job)
+// printPauses prints the jobs that an operation has updated, and returns the operation's error.
+func (o *operator) printPauses(updated []control.JobPause, err error) error {
+	for _, u := range updated {
+		if printErr := o.printPause(u.Job, u.Pause); printErr != nil {
+			return errors.Join(err, printErr)
 		}
-	}
-	if len(kept) > 0 {
-		o.warn("not resumed, because they were paused by name: %s", jobList(kept))
-	}
-	if len(jobs) == 0 {
-		return o.printResult("No such job is paused.", "", nil)
-	}
-	return o.setPause(ctx, fmt.Sprintf("Resume %s?", jobList(jobs)), jobs, store.PauseRequest{By: o.by})
-}
-
-// setPause prompts for confirmation, applies req to each job, and prints the jobs that were
-// updated.
-func (o *operator) setPause(ctx context.Context, question string, jobs []string, req store.PauseRequest) error {
-	if err := o.confirm(question); err != nil {
-		return err
-	}
-	answers := make([]store.PauseAnswer, len(jobs))
-	err := forEach(len(jobs), func(i int) error {
-		req := req
-		req.Job = jobs[i]
-		ans, err := store.SetPause(ctx, o.store, req)
-		if err != nil {
-			return fmt.Errorf("%s: %w", sanitize(req.Job), err)
-		}
-		answers[i] = ans
-		return nil
-	})
-	for i, ans := range answers {
-		if ans != (store.PauseAnswer{}) {
-			err = errors.Join(err, o.printPause(jobs[i], ans.Pause))
-		}
-	}
-	if err != nil && len(jobs) > 1 {
-		return fmt.Errorf("%w\njobs not listed above may be unchanged; run the command again", err)
 	}
 	return err
 }

@@ -9,24 +9,32 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // endAction is a way to end runs manually. done is its name in the output.
-type endAction struct{ verb, done, errorPrefix string }
+type endAction struct{ verb, done string }
 
 var (
-	stopping = endAction{"Stop", "stopped", store.StoppedBy} // ends runs that hold a lease
-	closing  = endAction{"Close", "closed", store.ClosedBy}  // ends runs that are waiting for a takeover
+	stopping = endAction{"Stop", "stopped"} // ends runs that hold a lease
+	closing  = endAction{"Close", "closed"} // ends runs that are waiting for a takeover
 )
 
 func stopCommand() *cobra.Command {
 	return endCommand(stopping, &cobra.Command{
 		Use:   "stop JOB …",
 		Short: "Stop a job's runs in progress",
-		Long: `Ends a job's runs in progress and records them as interrupted (lease backends only). The
-runner notices at its next heartbeat and cancels the handler's context. A stopped run is
-not taken over. The next slot runs as usual; to prevent that, use anarchon pause.`,
+		Long: `Cancels a job's runs in progress (lease backends only), and waits until the instance has
+cancelled the handler's context. The instance keeps the job until the handler returns,
+and records the run as interrupted unless the handler returns nil. A stopped run is not
+taken over. The next slot runs as usual; to prevent that, use anarchon pause.
+
+If the instance does not respond within 20 s, or cannot because it or the plugin is
+older, the command ends the run in the store and says so. The instance then notices at
+its next heartbeat, and the handler can overlap with the job's next run.
+
+JOB is a name, or a pattern in which * matches any text.`,
 		Example: `  anarchon stop -config path=jobs.db reindex -why "it fills the disk"`,
 	})
 }
@@ -50,7 +58,13 @@ func endCommand(how endAction, cmd *cobra.Command) *cobra.Command {
 }
 
 // end ends the unfinished runs that the action applies to and warns about the others.
-func (o *operator) end(ctx context.Context, how endAction, jobs []string) error {
+func (o *operator) end(ctx context.Context, how endAction, args []string) error {
+	jobs, _, err := o.selectJobs(ctx, args)
+	if unknown, ok := errors.AsType[*unknownJobsError](err); ok {
+		return unknown // a failure and not a usage error, like any other job without a run
+	} else if err != nil {
+		return err
+	}
 	unfinished, err := overview.Unfinished(ctx, o.store, jobs...)
 	if err != nil {
 		return err
@@ -70,36 +84,47 @@ func (o *operator) end(ctx context.Context, how endAction, jobs []string) error 
 		}
 	}
 	if len(runs) == 0 {
-		return fmt.Errorf("%s has no run to %s", jobList(jobs), strings.ToLower(how.verb))
+		return fmt.Errorf("%s has no run to %s", jobList(args), strings.ToLower(how.verb))
 	}
 	if err := o.confirm(fmt.Sprintf("%s\n%s?", strings.Join(lines, "\n"), how.verb)); err != nil {
 		return err
 	}
 	var errs []error
+	if how == stopping {
+		op := o.control()
+		op.OnWait = func() {
+			o.warn("waiting for the instance to cancel the handler, at most %s", store.FormatDuration(control.DefaultAckTimeout))
+		}
+		for _, res := range op.CancelRuns(ctx, runs) {
+			errs = append(errs, o.printEnded(how, res))
+		}
+		return errors.Join(errs...)
+	}
 	for _, r := range runs {
-		errs = append(errs, o.endRun(ctx, how, r))
+		ended, err := store.EndRun(ctx, o.store, r, o.by, store.ClosedBy+o.control().String())
+		errs = append(errs, o.printEnded(how, control.CancelResult{Run: r, Stopped: ended, Err: err}))
 	}
 	return errors.Join(errs...)
 }
 
-// endRun ends a run as interrupted, unless it has already ended, and prints the result.
-func (o *operator) endRun(ctx context.Context, how endAction, r store.UnfinishedRun) error {
-	reason := how.errorPrefix + o.by
-	if o.why != "" {
-		reason += ": " + o.why
-	}
-	ended, err := store.EndRun(ctx, o.store, r, o.by, reason)
-	text := how.done
+// printEnded prints the result of stopping or closing a run, or returns its error.
+func (o *operator) printEnded(how endAction, res control.CancelResult) error {
+	r, text := res.Run, how.done
 	switch {
-	case err != nil:
-		return fmt.Errorf("%s: %w", sanitize(r.Job), err)
-	case !ended:
+	case res.Err != nil:
+		return fmt.Errorf("%s: %w", sanitize(r.Job), res.Err)
+	case !res.Stopped:
 		text = "the run has already ended or was taken over; see anarchon runs"
-	case how == stopping:
+	case res.Fallback != "":
 		text += "; " + sanitize(r.Holder) + " will notice at its next heartbeat"
+		o.warn("the run of %s was ended in the store, because %s; its handler can overlap with the next run", sanitize(r.Job), res.Fallback)
+	case how == stopping:
+		text += "; " + sanitize(res.AcknowledgedBy) + " has cancelled the handler and keeps the job until the handler returns"
 	}
 	return o.printResult(fmt.Sprintf("%s, slot %s: %s", sanitize(r.Job), formatTime(r.Slot, o.loc), text), how.done, struct {
 		overview.UnfinishedJSON
-		Ended bool `json:"ended"` // false if the run had already ended or was taken over
-	}{overview.JSONOfUnfinished(r), ended})
+		Ended          bool             `json:"ended"`                    // false if the run had already ended or was taken over
+		AcknowledgedBy string           `json:"acknowledgedBy,omitempty"` // the instance that has cancelled the handler
+		Fallback       control.Fallback `json:"fallback,omitempty"`       // why the run was ended in the store instead
+	}{overview.JSONOfUnfinished(r), res.Stopped, res.AcknowledgedBy, res.Fallback})
 }

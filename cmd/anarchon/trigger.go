@@ -1,141 +1,161 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 func triggerCommand() *cobra.Command {
-	var o operator
+	var (
+		o    operator
+		req  overview.TriggerRequest
+		slot string
+	)
 	cmd := &cobra.Command{
 		Use:   "trigger JOB",
 		Short: "Run a job now, on one of its instances",
-		Long: `Creates a run of the job for the current time and hands it over to the instances (lease
-backends only). An instance that has the job takes the run within 10 s, or within one
-lease if it runs version 0.1. The command exits when the run has been taken. If no
-instance takes it, the command closes the run and fails.
+		Long: `Requests a manual run of the job (lease backends only), and exits when an instance that
+has the job has started the run. The request waits while another run of the job is
+unfinished or a scheduled slot is due, and the command shows what it waits for. After
+-timeout or an interrupt, the command withdraws the request and fails.
 
-Overlap rules apply as usual: the run is refused while another is in progress, and slots
-that fall due during it are skipped. It runs even if the job is paused; the pause remains.`,
-		Example: `  anarchon trigger -config path=jobs.db invoices/nightly`,
-		Args:    cobra.MatchAll(o.requireJobs, cli.One("name one job")),
+The run starts even if the job is paused; the pause remains. Unless the job allows
+overlap, a slot that falls due during the run is skipped. With -slot, the handler sees
+that past slot as its scheduled time.
+
+If the instances or the plugin are older, the command claims the run itself and hands it
+over. The run is then refused while another is in progress, and -slot is not available.`,
+		Example: `  anarchon trigger -config path=jobs.db invoices/nightly -why "the relay is back"
+  anarchon trigger -config path=jobs.db invoices/nightly -slot "2027-03-05 02:30"`,
+		Args: cobra.MatchAll(o.requireJobs, cli.One("name one job")),
+		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if req.Expiry < time.Second && cmd.Flags().Changed("timeout") {
+				return cli.Usagef("-timeout is %v; it must be at least 1s", req.Expiry)
+			}
+			if cmd.Flags().Changed("slot") {
+				req.Rerun, err = parseSlot(slot, o.loc)
+			}
+			return err
+		},
 	}
-	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.trigger(ctx, jobs[0]) })
+	f := cmd.Flags()
+	f.StringVar(&o.why, "why", "", "the reason, which the handler and the history receive; at most 500 bytes")
+	f.StringVar(&slot, "slot", "", "run this past slot again: a `time` such as \"2027-03-05 02:30\" in the zone of -tz, or RFC 3339")
+	f.DurationVar(&req.Expiry, "timeout", 0, "how long to wait for the run to start; default: 10m, or about 1m for a hand-over")
+	o.allowUnknownFlag(cmd)
+	return o.command(cmd, func(ctx context.Context, jobs []string) error {
+		req.Job = jobs[0]
+		return o.trigger(ctx, req)
+	})
 }
 
-func (o *operator) trigger(ctx context.Context, job string) error {
-	state, now, err := overview.State(ctx, o.store, job)
-	if err != nil {
-		return err
-	}
-	readAt := time.Now()
-	if !state.Granted {
-		if err := o.warnUnknownJobs(ctx, []string{job}); err != nil {
-			return err
+// parseSlot parses the -slot flag. It accepts times as anarchon runs prints them.
+func parseSlot(text string, loc *time.Location) (int64, error) {
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04"} {
+		if at, err := time.ParseInLocation(layout, text, loc); err == nil && at.UnixMilli() > 0 {
+			return at.UnixMilli(), nil
 		}
 	}
-	if err := o.confirm(o.triggerPrompt(job, &state, now)); err != nil {
-		return err
-	}
-	req := state.ByHand(job, now+time.Since(readAt).Milliseconds(), 0, o.by)
-	ans, err := overview.HandOver(ctx, o.store, req)
-	var older *overview.OlderSlot
-	switch {
-	case errors.As(err, &older) && older.Planned:
-		return fmt.Errorf("the scheduled slot %s of %s is due and must run first; try again in a moment", formatTime(older.Slot, o.loc), sanitize(job))
-	case older != nil:
-		return fmt.Errorf("the run of %s for slot %s is waiting for a takeover and must run first; to end it: anarchon close", sanitize(job), formatTime(older.Slot, o.loc))
-	case err != nil:
-		return err
-	case ans.Paused: // plugins of version 0.1 do not support manual runs
-		return fmt.Errorf("%s is %s, and this version of the plugin cannot trigger a paused job; resume it first: anarchon resume", sanitize(job), sanitize(ans.Holder))
-	case ans.Verdict == store.VerdictOverlap:
-		return fmt.Errorf("%s is already running: %s holds slot %s, with %s of its lease left; wait, or stop it: anarchon stop", sanitize(job), sanitize(ans.Holder), formatTime(ans.Slot, o.loc), tenths(ans.Left))
-	case ans.Verdict != store.VerdictWon:
-		return fmt.Errorf("the store refused a run of %s: %v", sanitize(job), ans.Verdict)
-	}
-	timeout := max(time.Minute, req.Lease+store.LateTolerance)
-	o.warn("the run is handed over; waiting for an instance to take it, at most %s", store.FormatDuration(timeout))
-	run, err := o.awaitTakeover(ctx, store.UnfinishedRun{Job: job, Slot: req.Slot, Attempt: ans.Attempt}, timeout)
+	return 0, cli.Usagef(`-slot is %q; it must be a time after 1970, such as "2027-03-05 02:30" or 2027-03-05T02:30:00Z`, text)
+}
+
+// trigger requests a run of the job that req.Job selects, and waits for the run to start.
+func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) error {
+	jobs, inv, err := o.selectJobs(ctx, []string{req.Job})
 	if err != nil {
 		return err
 	}
-	return o.printResult(fmt.Sprintf("%s, slot %s: taken by %s", sanitize(job), formatTime(run.Slot, o.loc), sanitize(run.Holder)), "triggered", struct {
+	if len(jobs) > 1 {
+		return cli.Usagef("%s matches %s; name one job", sanitize(req.Job), jobList(jobs))
+	}
+	req.Job = jobs[0]
+	o.warnTriggerEffects(req.Job, &inv)
+	question := fmt.Sprintf("Run %s now?", cell(req.Job, 60))
+	if req.Rerun != 0 {
+		question = fmt.Sprintf("Run slot %s of %s again now?", formatTime(req.Rerun, o.loc), cell(req.Job, 60))
+	}
+	if err := o.confirm(question); err != nil {
+		return err
+	}
+	triggered, err := overview.Trigger(ctx, o.control(), req)
+	if err != nil {
+		return o.explainTriggerError(req.Job, err)
+	}
+	state := "requested"
+	if triggered.HandedOver {
+		state = "handed over"
+	}
+	o.warn("the run is %s; waiting for an instance to take it, at most %s", state, store.FormatDuration(triggered.Timeout))
+	run, err := triggered.Await(ctx, o.control(), func(reason string) { o.warn("the request is waiting: %s", sanitize(reason)) })
+	if err != nil {
+		return fmt.Errorf("%s: %s", sanitize(req.Job), sanitize(err.Error()))
+	}
+	return o.printTriggered(req, run)
+}
+
+// warnTriggerEffects describes how a manual run relates to the job's pause and its next slot.
+func (o *operator) warnTriggerEffects(job string, inv *control.Inventory) {
+	if pause, paused := inv.Pause(job); paused {
+		o.warn("the job is %s and stays paused after this run", pauseText(pause, o.loc))
+		return
+	}
+	scheduleText, overlap := inv.States[job].Schedule, inv.States[job].Overlap.String()
+	if d := inv.Definition(job); d != nil {
+		scheduleText, overlap = d.Schedule, d.Overlap
+	}
+	if schedule := overview.Schedule(scheduleText); schedule != nil && overlap != store.OverlapAllow.String() {
+		if next := schedule.Next(store.Time(inv.Now)); !next.IsZero() {
+			o.warn("the next slot, %s, is skipped as an overlap if this run is in progress then", formatTime(next.UnixMilli(), o.loc))
+		}
+	}
+}
+
+// explainTriggerError adds the remedies of the command line to an error of [overview.Trigger].
+func (o *operator) explainTriggerError(job string, err error) error {
+	job = sanitize(job)
+	older, _ := errors.AsType[*overview.OlderSlot](err)
+	denied, _ := errors.AsType[*overview.ClaimDenied](err)
+	invalid, _ := errors.AsType[*store.InvalidError](err)
+	switch {
+	case older != nil && older.Planned:
+		return fmt.Errorf("the scheduled slot %s of %s is due and must run first; try again in a moment", formatTime(older.Slot, o.loc), job)
+	case older != nil:
+		return fmt.Errorf("the run of %s for slot %s is waiting for a takeover and must run first; to end it: anarchon close", job, formatTime(older.Slot, o.loc))
+	case denied != nil && !denied.Answer.Paused && denied.Answer.Verdict == store.VerdictOverlap:
+		a := denied.Answer
+		return fmt.Errorf("%s is already running: %s holds slot %s, with %s of its lease left; wait, or stop it: anarchon stop", job, sanitize(a.Holder), formatTime(a.Slot, o.loc), tenths(a.Left))
+	case denied != nil:
+		return fmt.Errorf("%s: %s", job, sanitize(err.Error()))
+	case invalid != nil && invalid.Field == "slot":
+		return cli.Usagef("-slot is %s; it must be %s", invalid.Value, invalid.Rule)
+	case store.IsUnknown(err):
+		return fmt.Errorf("%s: the run may have been requested; check anarchon runs before you try again: %w", job, err)
+	}
+	return fmt.Errorf("%s: %w", job, err)
+}
+
+func (o *operator) printTriggered(req overview.TriggerRequest, run overview.StartedRun) error {
+	line := struct {
 		Job      string    `json:"job"`
 		Slot     time.Time `json:"slot"`
 		Attempt  int       `json:"attempt"`
 		Instance string    `json:"instance"`
-	}{job, store.Time(run.Slot), run.Attempt, run.Holder})
-}
-
-// triggerPrompt returns the confirmation prompt, which points out that the schedule and any pause
-// are unaffected.
-func (o *operator) triggerPrompt(job string, state *store.JobState, now int64) string {
-	text := ""
-	if schedule := overview.Schedule(state.Schedule); schedule != nil {
-		if next := schedule.Next(store.Time(now)); !next.IsZero() {
-			text = fmt.Sprintf("The next scheduled run, at %s, is not affected.\n", formatTime(next.UnixMilli(), o.loc))
-		}
+		Rerun    time.Time `json:"rerun,omitzero"` // the slot that the handler sees, with -slot
+	}{Job: req.Job, Slot: store.Time(run.Slot), Attempt: run.Attempt, Instance: run.Instance}
+	text := fmt.Sprintf("%s, slot %s: taken by %s", sanitize(req.Job), formatTime(run.Slot, o.loc), sanitize(cmp.Or(run.Instance, "an instance")))
+	if req.Rerun != 0 {
+		line.Rerun = store.Time(req.Rerun)
+		text += ", as a re-run of slot " + formatTime(req.Rerun, o.loc)
 	}
-	if state.Pause.Stands(now) {
-		text += fmt.Sprintf("The job is %s and stays paused after this run.\n", pauseText(state.Pause, o.loc))
-	}
-	return fmt.Sprintf("%sRun %s now?", text, cell(job, 60))
-}
-
-// awaitTakeover waits until an instance has taken the run over and returns the new attempt. After
-// timeout it closes the run.
-func (o *operator) awaitTakeover(ctx context.Context, run store.UnfinishedRun, timeout time.Duration) (store.UnfinishedRun, error) {
-	for end := time.Now().Add(timeout); ; {
-		now, err := o.latestAttempt(ctx, run)
-		switch {
-		case ctx.Err() != nil:
-			return now, errors.New("no instance has taken the run yet, but one still may; to end it: anarchon close")
-		case err == nil && (now.Attempt > run.Attempt):
-			return now, nil
-		case err == nil && now.Attempt == 0:
-			return now, errors.New("the run was closed before an instance took it, either manually or because a newer slot of the job ran")
-		case time.Now().After(end):
-			if _, err := store.EndRun(ctx, o.store, run, o.by, store.ClosedBy+o.by+": no instance took it"); err != nil {
-				return now, fmt.Errorf("no instance took the run, and closing it failed: %w", err)
-			}
-			return now, fmt.Errorf("no instance took the run within %s, so it was closed; check that an instance with the job %s is running and has free capacity", store.FormatDuration(timeout), sanitize(run.Job))
-		}
-		_ = wait.For(ctx, 500*time.Millisecond) // the next iteration handles cancellation
-	}
-}
-
-// latestAttempt returns the current attempt of run if the run is unfinished. Otherwise it searches
-// the history for an attempt that took over from run.Attempt, and returns the zero value if there
-// is none.
-func (o *operator) latestAttempt(ctx context.Context, run store.UnfinishedRun) (store.UnfinishedRun, error) {
-	ans, err := o.store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{run.Job}})
-	if err != nil {
-		return run, err
-	}
-	for _, r := range ans.Runs {
-		if r.Slot == run.Slot {
-			return r, nil
-		}
-	}
-	attempts, err := overview.History(ctx, o.store, run.Job, 100)
-	if err != nil {
-		return run, err
-	}
-	for _, a := range attempts {
-		if a.Slot == run.Slot && a.Attempt > run.Attempt && !strings.HasPrefix(a.Error, store.ClosedBy) {
-			return store.UnfinishedRun{Job: run.Job, Slot: a.Slot, Attempt: a.Attempt, Holder: a.Instance}, nil
-		}
-	}
-	return store.UnfinishedRun{}, nil
+	return o.printResult(text, "triggered", line)
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
 // instance starts an instance with the job "n", which is not due during the test.
@@ -50,10 +52,23 @@ func newTestOperator(t *testing.T, s store.Store) (o *operator, out, errs *strin
 	return &operator{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
 }
 
+// withoutControl is a store that keeps no control records, so that runs are handed over.
+func withoutControl(s store.Store) store.Store {
+	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		switch request.(type) {
+		case store.GetControlRequest, store.PutControlRequest:
+			return nil, store.ErrUnsupported
+		}
+		return call(ctx)
+	}}
+}
+
 // An instance takes a manual run even if the job is paused, and the job stays paused. No second run
 // starts meanwhile, and stop cancels the handler's context.
-func TestTriggerAndStop(t *testing.T) {
-	s := coretest.NewStore(store.KindLease)
+func TestTriggerAndStop(t *testing.T) { synctest.Test(t, testTriggerAndStop) }
+
+func testTriggerAndStop(t *testing.T) {
+	s := withoutControl(coretest.NewStore(store.KindLease))
 	began, cause := make(chan core.Run, 10), make(chan error, 10)
 	instance(t, s, func(ctx context.Context, run core.Run) error {
 		began <- run
@@ -61,18 +76,18 @@ func TestTriggerAndStop(t *testing.T) {
 		cause <- context.Cause(ctx)
 		return ctx.Err()
 	})
-	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
+	if _, err := store.SetPause(t.Context(), s, store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
 		t.Fatal(err)
 	}
 	o, out, errs := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), "n"); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
-		!strings.HasPrefix(errs.String(), "anarchon: the store has no record of a run of n; is that right?\nanarchon: the run is handed over") {
+	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
+		!strings.HasPrefix(errs.String(), "anarchon: the job is paused by lee (indefinitely) and stays paused after this run\nanarchon: the run is handed over") {
 		t.Fatalf("%v, %s%s", err, out, errs)
 	}
 	if run := <-began; run.Attempt != 2 {
 		t.Errorf("%+v", run)
 	}
-	if err := o.trigger(t.Context(), "n"); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
+	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
 		t.Errorf("second trigger: %v; want an already running error", err)
 	}
 	o, out, errs = newTestOperator(t, s)
@@ -93,7 +108,10 @@ func TestTriggerAndStop(t *testing.T) {
 }
 
 // A run that no instance takes is closed, and the job's settings are unchanged.
-func TestTriggerWithoutInstances(t *testing.T) {
+func TestTriggerWithoutInstances(t *testing.T) { synctest.Test(t, testTriggerWithoutInstances) }
+
+func testTriggerWithoutInstances(t *testing.T) {
+	time.Sleep(40 * time.Second) // past the jitter of the slot at the start of the fake clock
 	s := coretest.NewStore(store.KindLease)
 	req := due("n")
 	req.Slot -= 1000
@@ -110,11 +128,10 @@ func TestTriggerWithoutInstances(t *testing.T) {
 		t.Fatal(err)
 	}
 	o, _, _ := newTestOperator(t, s)
-	run, err := handOverRun(t, s, "n")
-	if err != nil {
-		t.Fatal(err)
+	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, overview.ErrCannotRerun) {
+		t.Errorf("re-run without a definition: %v", err)
 	}
-	if _, err := o.awaitTakeover(t.Context(), run, time.Millisecond); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job n is running") {
+	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job is running") {
 		t.Error(err)
 	}
 	after, _, err := overview.State(t.Context(), s, "n")
@@ -183,7 +200,7 @@ func TestClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	o, _, _ := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), "old"); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
+	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "old"}); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
 		t.Errorf("before: %v", err)
 	}
 	o, _, errs := newTestOperator(t, s)
@@ -202,16 +219,16 @@ func TestClose(t *testing.T) {
 // A run that is closed while trigger waits does not count as taken.
 func TestTriggerAndClose(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
-	run, err := handOverRun(t, s, "old")
+	o, _, _ := newTestOperator(t, s)
+	triggered, err := overview.Trigger(t.Context(), o.control(), overview.TriggerRequest{Job: "old"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, _, _ := newTestOperator(t, s)
 	if err := o.end(t.Context(), closing, []string{"old"}); err != nil {
 		t.Fatal(err)
 	}
 	o.by = "lee"
-	if run, err := o.awaitTakeover(t.Context(), run, time.Minute); err == nil || !strings.Contains(err.Error(), "closed before an instance took it") {
+	if run, err := triggered.Await(t.Context(), o.control(), nil); err == nil || !strings.Contains(err.Error(), "closed before an instance took it") {
 		t.Errorf("%+v, %v", run, err)
 	}
 }
@@ -223,7 +240,8 @@ func TestStopOnSQLite(t *testing.T) {
 	const held = `"host\x1b[31m"`
 	runSteps(t, plugin, path, []step{
 		{`close n`, 1, "", "anarchon: n, slot T, attempt 1 is held by " + held + "; to end it: anarchon stop\nanarchon: n has no run to close\n"},
-		{`stop n -by kim`, 0, "n, slot T: stopped; " + held + " will notice at its next heartbeat\n", ""},
+		{`stop n -by kim`, 0, "n, slot T: stopped; " + held + " will notice at its next heartbeat\n",
+			"anarchon: the run of n was ended in the store, because no instance has registered the job; its handler can overlap with the next run\n"},
 		{`stop n`, 1, "", "anarchon: n has no run to stop\n"},
 		{`stop`, 2, "", "anarchon: name a job; see: anarchon stop --help\n"},
 		{`trigger a b`, 2, "", "anarchon: got 2 arguments; name one job\n"},

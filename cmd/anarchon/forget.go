@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+)
+
+func forgetCommand() *cobra.Command {
+	var o operator
+	return o.command(&cobra.Command{
+		Use:   "forget JOB …",
+		Short: "Hide jobs that were removed from the service",
+		Long: `Hides jobs from anarchon runs and the status page, so that their slots are no longer
+reported as missed (lease backends only). A job reappears when an instance registers or
+runs it. Nothing is deleted, because the store must remember which slots have run.
+
+JOB is a name, or a pattern in which * matches any text. A job with an unfinished run
+cannot be forgotten; stop or close the run first.`,
+		Example: `  anarchon forget -config path=jobs.db 'tenants/acme/*'`,
+		Args:    o.requireJobs,
+	}, o.forget)
+}
+
+func (o *operator) forget(ctx context.Context, args []string) error {
+	jobs, inv, err := o.selectJobs(ctx, args)
+	if err != nil {
+		return err
+	}
+	var unfinished []string
+	for _, job := range jobs {
+		if inv.States[job].Unfinished {
+			unfinished = append(unfinished, job)
+		}
+	}
+	if len(unfinished) > 0 {
+		return fmt.Errorf("nothing was forgotten, because a run of %s is unfinished; to end it: anarchon stop, or anarchon close", jobList(unfinished))
+	}
+	if err := o.confirm(fmt.Sprintf("Forget %s?", jobList(jobs))); err != nil {
+		return err
+	}
+	if err := o.control().Forget(ctx, jobs...); err != nil {
+		return err
+	}
+	for _, job := range jobs {
+		if err := o.printResult(sanitize(job)+": forgotten", "forgotten", map[string]string{"job": job}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

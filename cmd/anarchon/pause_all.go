@@ -1,0 +1,85 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// pauseAll pauses the namespace for length, or indefinitely if length is 0.
+func (o *operator) pauseAll(ctx context.Context, length time.Duration, opts control.PauseAllOptions) error {
+	inv, err := o.readNamespace(ctx)
+	if err != nil {
+		return err
+	}
+	if err := o.confirm(fmt.Sprintf("Pause all jobs of %s %s?", o.namespaceText(), pauseLengthText(length))); err != nil {
+		return err
+	}
+	wait := !opts.NoWait
+	opts.NoWait = true // print the result first
+	res, err := o.control().PauseAll(ctx, length, opts)
+	o.warnOldPlugins(&inv, res.Jobs)
+	if err := o.printAll(res, err); err != nil {
+		return err
+	}
+	if res.AlreadyPaused {
+		o.warn("all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first")
+	}
+	effectiveAt := formatTime((res.EffectiveAt+999)/1000*1000, o.loc) // rounded up to a second
+	switch {
+	case !res.Namespace:
+		o.warn("this store keeps no control records, so jobs that never ran or are deployed later are not paused; update the plugin and the store's schema")
+		if len(res.Jobs) == 0 {
+			return o.printResult("No jobs to pause: the store has no jobs, or all are already paused.", "", nil)
+		}
+	case !res.NeedsWait():
+		o.warn("instances need up to %s to see the pause, so jobs that are not marked may run during it", control.PauseDelay)
+	case !wait:
+		o.warn("every instance will have seen the pause by %s", effectiveAt)
+	default:
+		o.warn("waiting %s until every instance has seen the pause", control.PauseDelay)
+		if res.Wait(ctx); !res.Effective {
+			return fmt.Errorf("the wait was interrupted; the pause is stored, and every instance will have seen it by %s", effectiveAt)
+		}
+	}
+	return nil
+}
+
+func (o *operator) resumeAll(ctx context.Context) error {
+	if _, err := o.readNamespace(ctx); err != nil {
+		return err
+	}
+	if err := o.confirm(fmt.Sprintf("Resume all jobs of %s, except those paused by name?", o.namespaceText())); err != nil {
+		return err
+	}
+	res, err := o.control().ResumeAll(ctx)
+	if len(res.Kept) > 0 {
+		o.warn("not resumed, because they were paused by name: %s", jobList(res.Kept))
+	}
+	if err == nil && !res.Namespace && len(res.Jobs) == 0 {
+		return o.printResult(nothingPaused, "", nil)
+	}
+	return o.printAll(res, err)
+}
+
+// printAll prints what pausing or resuming all jobs has changed, and returns the operation's error.
+func (o *operator) printAll(res control.AllResult, err error) error {
+	if err = o.printPauses(res.Jobs, err); !res.Namespace {
+		return err
+	}
+	line := struct {
+		Paused      bool                `json:"paused"`
+		Pause       *overview.PauseJSON `json:"pause"`                // the active pause, or the one that just ended
+		EffectiveAt time.Time           `json:"effectiveAt,omitzero"` // when every instance has seen the pause
+	}{Paused: res.Pause.By != "", Pause: overview.JSONOfPause(res.Pause)}
+	text := "resumed"
+	if line.Paused {
+		text, line.EffectiveAt = pauseText(res.Pause, o.loc), store.Time(res.EffectiveAt)
+	}
+	return errors.Join(err, o.printResult("All jobs: "+text, "namespace", line))
+}

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// storeWithDefinitions returns a store in which hourly jobs are registered.
+func storeWithDefinitions(t *testing.T, jobs ...string) store.Store {
+	s := model.New(model.Options{})
+	for _, job := range jobs {
+		record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", Overlap: "skip"}}}
+		if _, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey(job))}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+// editNamespace changes the namespace record as an instance does.
+func editNamespace(t *testing.T, s store.Store, change func(*control.Namespace)) {
+	records, err := control.Read(t.Context(), s)
+	if err == nil {
+		change(&records.Namespace.Value)
+		_, err = store.PutControl(t.Context(), s, store.PutControlRequest{Records: []store.ControlRecord{records.Namespace.Encode(control.NamespaceKey)}})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTriggerRequest(t *testing.T) {
+	const notices = `anarchon: the next slot, T, is skipped as an overlap if this run is in progress then
+anarchon: the run is requested; waiting for an instance to take it, at most 10m
+anarchon: the request is waiting: a run is unfinished
+`
+	for name, c := range map[string]struct {
+		instance  func(*control.Request) // acts after 5.1 s
+		interrupt bool
+		want      string // the output or the error
+		outcome   control.Outcome
+	}{
+		"started": {
+			instance: func(r *control.Request) { r.Slot, r.Outcome, r.Instance = r.ID, control.Started, "web-1" },
+			want:     `{"triggered":{"job":"n","slot":"T","attempt":1,"instance":"web-1","rerun":"T"}}`, outcome: control.Started,
+		},
+		"refused": {
+			instance: func(r *control.Request) { r.Outcome, r.WaitingFor = control.Refused, "the job is disabled" },
+			want:     "refused the request: the job is disabled", outcome: control.Refused,
+		},
+		"timeout":     {want: "within 10m, so the request was withdrawn; it was still waiting: a run is unfinished", outcome: control.Expired},
+		"interrupted": {interrupt: true, want: "withdrawn before the run started", outcome: control.Withdrawn},
+		"bound":       {instance: func(r *control.Request) { r.Slot = r.ID }, interrupt: true, want: "the run may still start"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := storeWithDefinitions(t, "n")
+			o, out, errs := newTestOperator(t, s)
+			o.json, o.why = true, "again"
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go func() {
+				time.Sleep(1100 * time.Millisecond)
+				editNamespace(t, s, func(n *control.Namespace) { n.Requests[0].WaitingFor = "a run is unfinished" })
+				time.Sleep(4 * time.Second)
+				if c.instance != nil {
+					editNamespace(t, s, func(n *control.Namespace) { c.instance(&n.Requests[0]) })
+				}
+				if c.interrupt {
+					cancel()
+				}
+			}()
+			rerun := time.Now().Add(-3 * time.Hour).UnixMilli()
+			if err := o.trigger(ctx, overview.TriggerRequest{Job: "n", Rerun: rerun}); err != nil {
+				out.WriteString(err.Error())
+			}
+			if !strings.Contains(untimed(out.String()), c.want) || untimed(errs.String()) != notices {
+				t.Errorf("%s: got\n%s%s\nwant %s", name, errs, out, c.want)
+			}
+			editNamespace(t, s, func(n *control.Namespace) {
+				if r := n.Requests[0]; r.Outcome != c.outcome || r.Rerun != rerun || r.Who != "kim" || r.Why != "again" {
+					t.Errorf("%s: request = %+v", name, r)
+				}
+			})
+		})
+	}
+}
+
+func TestTriggerRejectsSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, _, _ := newTestOperator(t, storeWithDefinitions(t, "n"))
+		for text, want := range map[string]string{
+			"1999-12-31 02:30":          `of its schedule "every 1h", such as 1999-12-31T02:00:00Z`,
+			"2000-01-01T03:00:00+01:00": "-slot is 2000-01-01T02:00:00Z; it must be between 1970 and the store's time",
+			"1970-01-01 00:00:00":       "a time after 1970",
+			"yesterday":                 `-slot is "yesterday"`,
+		} {
+			slot, err := parseSlot(text, time.UTC)
+			if err == nil {
+				err = o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: slot})
+			}
+			if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want %s", text, err, want)
+			}
+		}
+	})
+}
+
+func TestStopWaitsForAcknowledgement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storeWithDefinitions(t, "a/new", "a/old")
+		for _, job := range []string{"a/new", "a/old"} {
+			if _, err := s.Claim(t.Context(), due(job)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.AfterFunc(time.Second, func() {
+			editNamespace(t, s, func(n *control.Namespace) { n.Cancellations[0].AcknowledgedBy = "host-b" })
+		})
+		o, out, errs := newTestOperator(t, s)
+		const want = `a/new, slot T: stopped; host-b has cancelled the handler and keeps the job until the handler returns
+a/old, slot T: stopped; host-b will notice at its next heartbeat
+`
+		err := o.end(t.Context(), stopping, []string{"a/*"})
+		if err != nil || untimed(out.String()) != want || !strings.Contains(errs.String(), "a/old was ended in the store, because no instance acknowledged") {
+			t.Errorf("%v\n%s%s", err, out, errs)
+		}
+	})
+}
