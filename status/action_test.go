@@ -223,7 +223,7 @@ func TestRunRefusedWhileRunning(t *testing.T) {
 // A pause records its author, reason and end. It does not affect a run in progress, survives a
 // manual run, and ends on resume.
 func TestPause(t *testing.T) {
-	s := coretest.NewStore(store.KindLease)
+	s := newStoreWithoutRecords()
 	a := newService(t, s, Options{Visitor: kim})
 	if err := a.RunNow(t.Context(), "j", 0, core.By{Who: "lee"}); err != nil {
 		t.Fatal(err)
@@ -392,7 +392,7 @@ func TestStop(t *testing.T) {
 	f.Set("why", "it fills the disk")
 	r, text := post(a.page, "?job=j&do=stop", f)
 	wantRedirect(t, r, text)
-	await.Until(t, "the handler returns", func() bool { return a.ended.Load() == 1 })
+	await.Until(t, "the handler returns and the run ends", func() bool { return a.ended.Load() == 1 && !jobOf(t, s).Unfinished })
 	if last := jobOf(t, s).Last; last.Status != store.StatusInterrupted || last.Error != "stopped by kim: it fills the disk" {
 		t.Errorf("%+v", last)
 	}

@@ -297,3 +297,25 @@ func TestListJSONAndSearchByStatus(t *testing.T) {
 		}
 	})
 }
+
+// A page whose scheduler lacks the job requests a run, which an instance starts once.
+func TestInstanceServesRequest(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		s := coretest.NewStore(store.KindLease)
+		a := newService(t, s, Options{})
+		close(a.hold)
+		time.Sleep(time.Minute)
+		page := pageOf(t, s, asKim)
+		const run = "?job=j&do=run"
+		f := form(t, page, run)
+		f.Set("why", "first try")
+		for range 2 {
+			submit(t, page, run, f)
+			time.Sleep(time.Minute)
+		}
+		if n := a.began.Load(); n != 1 {
+			t.Errorf("the job ran %d times", n)
+		}
+		wantText(t, pageText(get(t, page, "?job=j")), "started on "+a.Instance(), "succeeded, manual", "was granted the run, triggered by kim: first try")
+	})
+}

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -21,16 +22,18 @@ var shots = flag.String("shots", "", "write pictures of the pages into this `dir
 func TestInABrowser(t *testing.T) {
 	tab, host := browser(t)
 	db := filepath.Join(t.TempDir(), "jobs.db")
-	a, b := start(t, "shop-a", db, host), start(t, "shop-b", db, host)
+	a := start(t, "shop-a", db, host)
 
 	do(t, tab,
 		chromedp.Navigate(a.page), shows("reports/yearly", "never ran", "clocks in sync", "Live"),
 		click(`a[href="?job=reports%2fyearly"]`), shows("Not running."),
-		click("#do-run"), shows("Run reports/yearly now?", "The run starts immediately"),
+		click("#do-run"), shows("Run reports/yearly now?", "An instance that has the job starts the run"),
 		write("#why", "the board asks"+kb.Enter), // by keyboard alone
-		shows("The run has started", "running", "shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
+		shows("The run was requested", "started on shop-a", "running", "shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
 	)
-	// From the other instance's page: the same run, then its takeover.
+	// From the other instance's page: the same run, then its takeover. It starts only now,
+	// because any instance may serve a request.
+	b := start(t, "shop-b", db, host)
 	do(t, tab,
 		chromedp.Navigate(b.page+"?job=reports/yearly"), shows("shop-a holds the run scheduled for", "shop-a was granted the run, triggered by kim: the board asks"),
 		chromedp.Evaluate[chromedp.Void](`window.same = "page"`),
@@ -49,13 +52,16 @@ func TestInABrowser(t *testing.T) {
 
 	do(t, tab,
 		click("#do-stop"), shows("cancels the handler's context"),
-		click("#do"), shows("Stopped.", "Not running.", "stopped by kim"),
+		click("#do"), shows("Stopped.", "Not running.", "stopped by kim", "Run this slot again"),
 		click("#do-pause"), shows("Pause reports/yearly?"),
 		write("#why", "the books are open"), click("#do"), shows("paused by kim", "the books are open"),
 		click("#do-resume"), shows("Resume reports/yearly?"),
 		click("#do"), shows("Resumed."), chromedp.WaitVisible(chromedp.CSS("#do-pause")),
 	)
 	do(t, tab, chromedp.Navigate(b.page), shows("mail/send", "cat.png: unexpected end of file"))
+	if text, err := chromedp.Run(tab, chromedp.Evaluate[string](`document.querySelector("time").textContent`)); err != nil || !strings.Contains(text, "UTC") {
+		t.Errorf("the time %q does not name the browser's zone, %v", text, err)
+	}
 	picture(t, tab, "list")
 }
 
@@ -82,7 +88,7 @@ func TestWithoutScript(t *testing.T) {
 		chromedp.Navigate(a.page), shows("reports/yearly", "UTC", "Refresh"),
 		click(`a[href="?job=reports%2fyearly"]`), shows("Not running."),
 		click("#do-run"), shows("Run reports/yearly now?"),
-		click("#do"), shows("The run has started", "triggered by kim"),
+		click("#do"), shows("The run was requested", "Requested by kim"),
 	)
 }
 

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/status"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -89,8 +91,20 @@ func serve(name, db, host string) error {
 		page.ServeHTTP(w, r)
 	})
 	go http.Serve(l, mux)
-	fmt.Printf("http://%s/admin/jobs/\n", l.Addr())
+	go func() {
+		awaitRegistration(ctx, plugin, "reports/yearly")
+		fmt.Printf("http://%s/admin/jobs/\n", l.Addr())
+	}()
 	return s.Run(ctx)
+}
+
+// awaitRegistration waits until the store has a job's definition, on which the page's actions depend.
+func awaitRegistration(ctx context.Context, s store.Store, job string) {
+	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+		if records, err := control.Read(ctx, s, job); err == nil && records.Jobs[job].Value.Definition != nil {
+			return
+		}
+	}
 }
 
 // instance is a process that runs serve.
