@@ -37,7 +37,7 @@ func TestAgainstModel(t *testing.T) {
 			modelwalk.Compare(t, modelwalk.Suite{Seeds: 30, Steps: 300, New: func(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 				mem, s := newStore()
 				return newWalk(t, p, mem, s)
-			}}, modelwalk.LeaseAnswers())
+			}}, append(modelwalk.LeaseAnswers(), modelwalk.ControlAnswers()...))
 		})
 	}
 }
