@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // link is the connection from an instance to its store. It can inject faults.
@@ -15,6 +16,8 @@ type link struct {
 	store.Store
 	over <-chan struct{}
 	dead atomic.Bool // the process was killed, so responses in flight are dropped
+
+	failControlReads, failControlWrites atomic.Bool // see controlLink
 
 	mu    sync.Mutex
 	fault fault
@@ -117,4 +120,34 @@ func (l *link) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnsw
 
 func (l *link) History(ctx context.Context, q store.HistoryRequest) (store.HistoryAnswer, error) {
 	return through(ctx, l, "history", l.Store.History, q)
+}
+
+// controlLink is a link that also passes control records. A plain link acts as a plugin without
+// them.
+type controlLink struct{ *link }
+
+func (l controlLink) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+	name := "get jobs"
+	if len(q.Keys) == 1 && q.Keys[0] == control.NamespaceKey {
+		name = "get namespace"
+	}
+	return through(ctx, l.link, name, func(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+		if l.failControlReads.Load() {
+			return store.GetControlAnswer{}, fmt.Errorf("shard is down: %w", store.ErrNotApplied)
+		}
+		return store.GetControl(ctx, l.Store, q)
+	}, q)
+}
+
+func (l controlLink) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+	name := "put jobs"
+	if q.Records[0].Key == control.NamespaceKey {
+		name = "put namespace"
+	}
+	return through(ctx, l.link, name, func(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+		if l.failControlWrites.Load() {
+			return store.PutControlAnswer{}, fmt.Errorf("disk is full: %w", store.ErrNotApplied)
+		}
+		return store.PutControl(ctx, l.Store, q)
+	}, q)
 }

@@ -24,6 +24,8 @@ type world struct {
 	st *model.Store
 	wg sync.WaitGroup
 
+	withControl bool // instances can reach the control records; see controlLink
+
 	over chan struct{} // closed at the end of the test, to unblock killed and hung goroutines
 
 	mu   sync.Mutex
@@ -66,7 +68,11 @@ func (w *world) start(o core.Options, jobs ...core.Job) *instance {
 		o.OnEvent = in.note
 	}
 	o.Logger = discard
-	s, err := core.New(in.link, o)
+	var st store.Store = in.link
+	if w.withControl {
+		st = controlLink{in.link}
+	}
+	s, err := core.New(st, o)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -1,0 +1,52 @@
+package control
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+func TestNamespaceSubmit(t *testing.T) {
+	const now = 100_000_000
+	many := func(n int, r Request) (all []Request) {
+		for i := range n {
+			r.Job, r.ID = fmt.Sprint("other", i), int64(i+1)
+			all = append(all, r)
+		}
+		return all
+	}
+	open := Request{Job: "job", ID: 7, Expires: now + 1}
+	for _, tt := range []struct {
+		name        string
+		before      Namespace
+		id          int64
+		err         error
+		requests    int
+		droppedUpTo int64
+	}{
+		{"first", Namespace{}, now, nil, 1, 0},
+		{"repeat", Namespace{Requests: []Request{open}}, 7, nil, 1, 0},
+		{"another is open", Namespace{Requests: []Request{open}}, now, ErrRequestOpen, 1, 0},
+		{"another has expired", Namespace{Requests: []Request{{Job: "job", ID: 7, Expires: now}}}, now, nil, 2, 0},
+		{"dropped id", Namespace{DroppedUpTo: 7}, 7, ErrRequestTooOld, 0, 7},
+		{"id in the future", Namespace{}, 2 * now, store.ErrInvalid, 0, 0},
+		{"ended long ago", Namespace{Requests: many(3, Request{Outcome: Started, EndedAt: 1})}, now, nil, 1, 3},
+		{"still running", Namespace{Requests: many(3, Request{Outcome: Started, ClosedAt: 1})}, now, nil, 4, 0},
+		{"full of ended runs", Namespace{Requests: many(100, Request{Outcome: Started, EndedAt: now})}, now, nil, 100, 1},
+		{"full of running re-runs", Namespace{Requests: many(100, Request{Outcome: Started, ClosedAt: now, Rerun: 1})}, now, ErrRecordFull, 100, 0},
+		{"too large", Namespace{Requests: many(60, Request{Expires: now + 1, Why: strings.Repeat("x", 500)})}, now, ErrRecordFull, 60, 0},
+	} {
+		n := tt.before.Clone()
+		err := n.Submit(Request{Job: "job", ID: tt.id}, now)
+		if !errors.Is(err, tt.err) || len(n.Requests) != tt.requests || n.DroppedUpTo != tt.droppedUpTo {
+			t.Errorf("%s: got %v, %d requests, DroppedUpTo %d; want %v, %d, %d", tt.name, err, len(n.Requests), n.DroppedUpTo, tt.err, tt.requests, tt.droppedUpTo)
+		}
+		if err != nil && !reflect.DeepEqual(n, tt.before) {
+			t.Errorf("%s: a refused request changed the record", tt.name)
+		}
+	}
+}
