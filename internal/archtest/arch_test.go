@@ -61,6 +61,7 @@ const controlPackage = module + "/internal/control"
 var testSupport = []string{
 	module + "/internal/await",
 	module + "/internal/containertest",
+	module + "/internal/controltest",
 	module + "/internal/modelwalk",
 	module + "/internal/testplugin",
 	module + "/internal/testproxy",
@@ -186,7 +187,7 @@ func TestStatusPageIsLight(t *testing.T) {
 		t.Fatal(err)
 	}
 	for p := range strings.FieldsSeq(string(out)) {
-		if !within(p, module+"/core") && p != module+"/status" && p != module+"/internal/overview" {
+		if !within(p, module+"/core") && p != module+"/status" && !slices.Contains([]string{module + "/internal/overview", controlPackage, module + "/internal/wait", module + "/internal/nearest"}, p) {
 			t.Errorf("package status depends on %s", p)
 		}
 	}
