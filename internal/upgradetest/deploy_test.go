@@ -51,29 +51,39 @@ func TestDeploy(t *testing.T) {
 		}
 		f.during(func() { f.replace(0, today) })
 		f.during(func() { f.replace(1, today) })
+		checkControlIsOptional(t, f.instances[1].now.Load())
 		s.midway(t, f)
+		records := writeControl(t, f.instances[1].now.Load())
 		f.during(func() { f.replace(0, old) }) // a rollback
 		for _, i := range []int{2, 3, 0} {
 			f.during(func() { f.replace(i, today) })
 		}
 		f.verify()
+		checkControl(t, f.instances[0].now.Load(), records)
 	})
 }
 
 func newSite(t *testing.T, release *version, plugin string) site {
+	var config map[string]any
 	switch plugin {
 	case "postgres":
 		return postgresSite(t, release)
 	case "redis":
 		return redisSite(t, release)
+	case "mysql":
+		config = mysqlConfig(t, release)
+	case "nats":
+		config = natsConfig(t)
+	default:
+		config = leaseStore(t, plugin)
 	}
-	return site{same(leaseStore(t, plugin)), func(t *testing.T, f *fleet) {
+	return site{same(config), func(t *testing.T, f *fleet) {
 		checkJobState(t, f, release, store.PauseRequest{Job: "paused", Until: store.Forever, By: "ann", Why: "bad data"})
 	}}
 }
 
 // TestMixedVersions runs two released and two current plugins on one store, which either
-// the released or the current plugin created.
+// the released or the current plugin created. The store holds control records throughout.
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
 	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
@@ -84,7 +94,12 @@ func TestMixedVersions(t *testing.T) {
 				for i := range f.instances {
 					f.replace(i, plugins[i%2])
 				}
+				old, today := slices.Index(order[:], release), slices.Index(order[:], current)
+				records := writeControl(t, f.instances[today].now.Load())
+				f.replace(old, plugins[old]) // The released plugin must also start on such a store.
+				checkControlIsInvisible(t, f.instances[old].now.Load())
 				f.verify()
+				checkControl(t, f.instances[today].now.Load(), records)
 			})
 		}
 	})

@@ -30,14 +30,10 @@ var stores = map[string]func(t *testing.T) map[string]any{
 		return map[string]any{"url": postgresURL("postgres", start(t, postgres))}
 	},
 	"mysql": func(t *testing.T) map[string]any {
-		c := start(t, containers.Spec{
-			Image: "mariadb-11.8", Port: 3306, Ready: "port: 3306 ",
-			Env: map[string]string{"MARIADB_ROOT_PASSWORD": "upgrade", "MARIADB_DATABASE": "jobs"},
-		})
-		return map[string]any{"url": "mysql://root:upgrade@" + c.Addr() + "/jobs"}
+		return map[string]any{"url": mysqlURL("root", start(t, mariadb))}
 	},
 	"nats": func(t *testing.T) map[string]any {
-		c := start(t, containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js", "-sd", "/data"}, Ready: "Server is ready"})
+		c := start(t, containers.Spec{Image: natsImage, Port: 4222, Command: []string{"-js", "-sd", "/data"}, Ready: "Server is ready"})
 		return map[string]any{"url": "nats://" + c.Addr()}
 	},
 	"rabbitmq": func(t *testing.T) map[string]any {
@@ -46,7 +42,19 @@ var stores = map[string]func(t *testing.T) map[string]any{
 	},
 }
 
-const redisImage = "redis-8.6"
+const (
+	redisImage = "redis-8.6"
+	natsImage  = "nats-2.15"
+)
+
+var mariadb = containers.Spec{
+	Image: "mariadb-11.8", Port: 3306, Ready: "port: 3306 ",
+	Env: map[string]string{"MARIADB_ROOT_PASSWORD": "upgrade", "MARIADB_DATABASE": "jobs"},
+}
+
+func mysqlURL(user string, c *containers.Container) string {
+	return "mysql://" + user + ":upgrade@" + c.Addr() + "/jobs"
+}
 
 var postgres = containers.Spec{
 	Image: "postgres-18", Port: 5432, Ready: "database system is ready to accept connections",

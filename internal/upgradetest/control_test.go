@@ -1,0 +1,70 @@
+package upgradetest
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// checkControlIsOptional checks today's plugin on a store that has only the schema and the
+// privileges of a release. Each call must succeed or return [store.ErrUnsupported], because any
+// other error counts as an outage and stops scheduled jobs.
+func checkControlIsOptional(t *testing.T, today *storekit.Client) {
+	t.Helper()
+	_, putErr := store.PutControl(t.Context(), today, store.PutControlRequest{Records: []store.ControlRecord{{Key: control.JobKey("early"), Value: "{}"}}})
+	_, readErr := store.GetControl(t.Context(), today, store.GetControlRequest{Keys: []string{control.NamespaceKey}})
+	_, listErr := store.GetControl(t.Context(), today, store.GetControlRequest{Limit: 10})
+	for call, err := range map[string]error{"writing": putErr, "reading": readErr, "listing": listErr} {
+		if err != nil && !errors.Is(err, store.ErrUnsupported) {
+			t.Errorf("%s control records with the release's privileges: %v; want success or ErrUnsupported", call, err)
+		}
+	}
+}
+
+// writeControl writes the records of the namespace, of a job that the fleet runs, and of a job that
+// never runs. It returns the records as they are stored.
+func writeControl(t *testing.T, today *storekit.Client) []store.ControlRecord {
+	t.Helper()
+	records := []store.ControlRecord{
+		{Key: control.NamespaceKey, Value: `{"later": "é"}`},
+		{Key: control.JobKey("j0-0"), Value: `{"forgottenAt": 1}`},
+		{Key: control.JobKey("never ran"), Value: `{}`},
+	}
+	if a := must(store.PutControl(t.Context(), today, store.PutControlRequest{Records: records}))(t); slices.Contains(a.Written, false) {
+		t.Fatalf("new control records were not all written: %v", a.Written)
+	}
+	for i := range records {
+		records[i].Version++
+	}
+	return records
+}
+
+// checkControl checks that the records are unchanged.
+func checkControl(t *testing.T, today *storekit.Client, records []store.ControlRecord) {
+	t.Helper()
+	for _, want := range records {
+		got := must(store.GetControl(t.Context(), today, store.GetControlRequest{Keys: []string{want.Key}}))(t).Records
+		if len(got) != 1 || got[0] != want {
+			t.Errorf("after the released plugin used the store, the control record is %+v; want %+v", got, want)
+		}
+	}
+}
+
+// checkControlIsInvisible checks that a released plugin finds neither jobs nor runs in a store that
+// holds only control records.
+func checkControlIsInvisible(t *testing.T, old *storekit.Client) {
+	t.Helper()
+	if a, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 100}); len(a.Jobs) > 0 || err != nil && !errors.Is(err, store.ErrUnsupported) {
+		t.Errorf("the released plugin lists the jobs %+v, %v; want none", a.Jobs, err)
+	}
+	if a := must(old.Unfinished(t.Context(), store.UnfinishedRequest{}))(t); len(a.Runs) > 0 {
+		t.Errorf("the released plugin lists the unfinished runs %+v; want none", a.Runs)
+	}
+	if _, err := store.GetControl(t.Context(), old, store.GetControlRequest{Keys: []string{control.NamespaceKey}}); !errors.Is(err, store.ErrUnsupported) {
+		t.Errorf("reading a control record through the released plugin: %v; want ErrUnsupported", err)
+	}
+}

@@ -1,0 +1,33 @@
+package upgradetest
+
+import (
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+)
+
+// natsServerConfig defines a user with the permissions that the documentation of 139b418 requires
+// to create the streams and to run jobs with the lease strategy.
+const natsServerConfig = `
+jetstream: {store_dir: /data}
+authorization: {users: [{user: app, password: upgrade, permissions: {
+	subscribe: "_INBOX.>"
+	publish: [
+		"$JS.API.STREAM.NAMES"
+		"$JS.API.STREAM.CREATE.anarchon_default_lease"
+		"$JS.API.STREAM.INFO.anarchon_default_lease"
+		"$JS.API.STREAM.MSG.GET.anarchon_default_lease"
+		"$JS.API.STREAM.PURGE.anarchon_default_lease"
+		"anarchon.default.>"
+	]
+}}]}
+`
+
+// natsConfig starts a server and returns the configuration of its restricted user.
+func natsConfig(t *testing.T) map[string]any {
+	c := start(t, containers.Spec{
+		Image: natsImage, Port: 4222, Ready: "Server is ready",
+		Command: []string{"-c", "/nats.conf"}, Files: map[string]string{"/nats.conf": natsServerConfig},
+	})
+	return map[string]any{"url": "nats://" + c.Addr(), "user": "app", "password": "upgrade", "strategy": "lease"}
+}
