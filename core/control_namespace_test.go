@@ -2,6 +2,7 @@ package core_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,42 @@ func TestControlWithShortDeadline(t *testing.T) {
 		}
 		if !inv.States["job"].Pause.IsForAll() || inv.States["other"].Last.Error != "stopped by kim: to see" {
 			t.Errorf("states = %+v", inv.States)
+		}
+	})
+}
+
+// TestPauseAllCoversLaterJobs checks that PauseAll also applies to a job that is deployed during
+// the pause and to a job whose own pause ends, and that Resume exempts one job.
+func TestPauseAllCoversLaterJobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, model.Options{})
+		at(6 * time.Minute)
+		job := hourly(w.working(0))
+		start := func(jobs ...string) *core.Scheduler {
+			s, err := core.New(w.st, core.Options{Logger: discard})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, name := range jobs {
+				ok(t, s.Add(named(job, name)))
+			}
+			stopped := make(chan error, 1)
+			go func() { stopped <- s.Run(t.Context()) }()
+			t.Cleanup(func() { ok(t, <-stopped) })
+			return s
+		}
+		a := start("timed", "exempt")
+		ok(t, a.Pause(t.Context(), "timed", time.Minute, kim))
+		ok(t, a.PauseAll(t.Context(), 0, kim))
+		ok(t, a.Resume(t.Context(), "exempt", kim))
+		start("later")
+		at(time.Hour + time.Minute)
+		ok(t, a.ResumeAll(t.Context(), kim))
+		at(2*time.Hour + time.Minute)
+		for job, want := range map[string]bool{"timed": false, "later": false, "exempt": true} {
+			if got := w.history(job); slices.Contains(got, "1h0m0s/1 success") != want || !slices.Contains(got, "2h0m0s/1 success") {
+				t.Errorf("history of %s is %q", job, got)
+			}
 		}
 	})
 }

@@ -96,7 +96,7 @@ func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) err
 		state = "handed over"
 	}
 	o.warn("the run is %s; waiting for an instance to take it, at most %s", state, store.FormatDuration(triggered.Timeout))
-	run, err := triggered.Await(ctx, o.control(), func(reason string) { o.warn("the request is waiting: %s", sanitize(reason)) })
+	run, err := triggered.Await(ctx, o.control(), func(reason string) { o.warn("the request is waiting for %s", sanitize(reason)) })
 	if err != nil {
 		return fmt.Errorf("%s: %s", sanitize(req.Job), sanitize(err.Error()))
 	}

@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
@@ -41,7 +44,7 @@ func editNamespace(t *testing.T, s store.Store, change func(*control.Namespace))
 func TestTriggerRequest(t *testing.T) {
 	const notices = `anarchon: the next slot, T, is skipped as an overlap if this run is in progress then
 anarchon: the run is requested; waiting for an instance to take it, at most 10m
-anarchon: the request is waiting: a run is unfinished
+anarchon: the request is waiting for a run to end
 `
 	for name, c := range map[string]struct {
 		instance  func(*control.Request) // acts after 5.1 s
@@ -57,7 +60,7 @@ anarchon: the request is waiting: a run is unfinished
 			instance: func(r *control.Request) { r.Outcome, r.WaitingFor = control.Refused, "the job is disabled" },
 			want:     "refused the request: the job is disabled", outcome: control.Refused,
 		},
-		"timeout":     {want: "within 10m, so the request was withdrawn; it was still waiting: a run is unfinished", outcome: control.Expired},
+		"timeout":     {want: "within 10m, so the request was withdrawn; it was still waiting for a run to end", outcome: control.Expired},
 		"interrupted": {interrupt: true, want: "withdrawn before the run started", outcome: control.Withdrawn},
 		"bound":       {instance: func(r *control.Request) { r.Slot = r.ID }, interrupt: true, want: "the run may still start"},
 	} {
@@ -69,7 +72,7 @@ anarchon: the request is waiting: a run is unfinished
 			defer cancel()
 			go func() {
 				time.Sleep(1100 * time.Millisecond)
-				editNamespace(t, s, func(n *control.Namespace) { n.Requests[0].WaitingFor = "a run is unfinished" })
+				editNamespace(t, s, func(n *control.Namespace) { n.Requests[0].WaitingFor = "a run to end" })
 				time.Sleep(4 * time.Second)
 				if c.instance != nil {
 					editNamespace(t, s, func(n *control.Namespace) { c.instance(&n.Requests[0]) })
@@ -132,6 +135,45 @@ a/old, slot T: stopped; host-b will notice at its next heartbeat
 		err := o.end(t.Context(), stopping, []string{"a/*"})
 		if err != nil || untimed(out.String()) != want || !strings.Contains(errs.String(), "a/old was ended in the store, because no instance acknowledged") {
 			t.Errorf("%v\n%s%s", err, out, errs)
+		}
+	})
+}
+
+// With a real instance, a run that is triggered after stop waits until the stopped handler has
+// returned, and a re-run shows the handler the requested slot.
+func TestTriggerAfterStopWaitsForHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := model.New(model.Options{})
+		runs := make(chan core.Run, 2)
+		var running atomic.Int32
+		instance(t, s, func(ctx context.Context, run core.Run) error {
+			if running.Add(1) > 1 {
+				t.Error("two handlers run together")
+			}
+			defer running.Add(-1)
+			runs <- run
+			<-ctx.Done()
+			time.Sleep(3 * time.Second)
+			return ctx.Err()
+		})
+		time.Sleep(time.Minute) // the instance registers the job
+		o, out, errs := newTestOperator(t, s)
+		o.why = "again"
+		rerun := core.Every(10_000 * time.Hour).Prev(time.Now()).UnixMilli()
+		err := errors.Join(
+			o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}),
+			o.end(t.Context(), stopping, []string{"n"}),
+			o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: rerun}),
+		)
+		const want = `n, slot T: taken by host-a
+n, slot T: stopped; host-a has cancelled the handler and keeps the job until the handler returns
+n, slot T: taken by host-a, as a re-run of slot T
+`
+		if err != nil || untimed(out.String()) != want {
+			t.Fatalf("%v\n%s%s", err, out, errs)
+		}
+		if first, second := <-runs, <-runs; first.Attempt != 1 || first.By != "kim: again" || second.Slot != rerun {
+			t.Errorf("runs = %+v, %+v", first, second)
 		}
 	})
 }

@@ -91,7 +91,7 @@ func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request
 	case control.Expired:
 		advice := "check that an instance with the job is running, is up to date and has free capacity"
 		if r.WaitingFor != "" {
-			advice = "it was still waiting: " + r.WaitingFor
+			advice = "it was still waiting for " + r.WaitingFor
 		}
 		return StartedRun{}, refusal{fmt.Errorf("no instance started the run within %s, so the request was withdrawn; %s", store.FormatDuration(t.Timeout), advice)}
 	case control.Withdrawn:
