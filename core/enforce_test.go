@@ -52,6 +52,11 @@ func (w *world) editNamespace(change func(n *control.Namespace, now int64)) {
 	}
 }
 
+func (w *world) damageNamespaceRecord() {
+	_, err := w.st.PutControl(w.t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: control.NamespaceKey, Value: `{"pause":7}`}}})
+	ok(w.t, err)
+}
+
 // pauseNamespace pauses the namespace without marking any job.
 func (w *world) pauseNamespace() {
 	w.editNamespace(func(n *control.Namespace, now int64) {
@@ -168,10 +173,7 @@ func TestFailedControlReadIsAnOutage(t *testing.T) {
 
 func TestUnusableNamespaceRecordDoesNotStopJobs(t *testing.T) {
 	for warning, spoil := range map[string]func(*world, *instance){
-		"is damaged": func(w *world, _ *instance) {
-			_, err := w.st.PutControl(w.t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: control.NamespaceKey, Value: `{"pause":7}`}}})
-			ok(w.t, err)
-		},
+		"is damaged": func(w *world, _ *instance) { w.damageNamespaceRecord() },
 		"acknowledge stop requests: disk is full": func(w *world, in *instance) {
 			in.link.failControlWrites.Store(true)
 			w.submit(0)
@@ -188,6 +190,17 @@ func TestUnusableNamespaceRecordDoesNotStopJobs(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCatchUpWithADamagedNamespaceRecord(t *testing.T) {
+	inControlWorld(t, func(t *testing.T, w *world) {
+		w.damageNamespaceRecord()
+		at(time.Hour + time.Minute)
+		a := w.start(core.Options{}, w.hourlyWithCatchUp())
+		time.Sleep(time.Minute)
+		w.wantHistory("job", "1h0m0s/1 success")
+		ok(t, a.Healthy())
+	})
 }
 
 func TestNamespaceRecordIsReadOncePerSweep(t *testing.T) {

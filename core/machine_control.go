@@ -41,7 +41,18 @@ func (h controlHost) WriteRecord(r store.ControlRecord) {
 	h.emit(action{kind: doWriteControl, record: &r, timeout: h.controlTimeout()})
 }
 
-func (h controlHost) Warn(text string) { h.emitEvent(Warning{Text: text}) }
+func (h controlHost) Warn(p controller.Problem, err error) {
+	switch p {
+	case controller.Unreadable:
+		h.warn("the namespace's control record is unreadable, so this instance ignores the namespace's pause, triggers and stop requests", err)
+	case controller.Unwritable:
+		h.warn("the namespace's control record cannot be written, so this instance cannot start triggered runs or acknowledge stop requests", err)
+	}
+}
+
+func (h controlHost) warn(text string, err error) {
+	h.emitEvent(Warning{Text: text + ": " + err.Error()})
+}
 
 // controlTimeout returns the timeout of the controller's calls. It is shorter than the time for
 // which a read stays fresh.

@@ -180,6 +180,14 @@ func TestSeed(t *testing.T) {
 	})
 }
 
+func TestManualRunsHaveTheirOwnReason(t *testing.T) {
+	for reason, want := range map[store.Reason]string{store.ReasonScheduled: "manual", store.ReasonCatchUp: "manual", store.ReasonTakeover: "takeover"} {
+		if got := reasonAttr(core.Run{Manual: true, Reason: reason}).Value.AsString(); got != want {
+			t.Errorf("a manual run with the reason %v has the label %q; want %q", reason, got, want)
+		}
+	}
+}
+
 // Each event must update the metric that the package documentation describes.
 func TestEvents(t *testing.T) {
 	p := newProbe(t, Config{NoJobNames: true})

@@ -46,8 +46,8 @@ type Host interface {
 	// ReadHistory reads the history of the run's job. The response goes to
 	// [Controller.HistoryAnswered].
 	ReadHistory(Run)
-	// Warn reports a problem that is not an outage.
-	Warn(text string)
+	// Warn reports a problem, at most once per hour.
+	Warn(Problem, error)
 
 	// HasJob reports whether this instance may start runs of the job.
 	HasJob(job string) bool
@@ -70,10 +70,10 @@ type Controller struct {
 	reads  readState
 	writes writeState
 
-	needsStep   bool             // the record or the edits have changed since the last Step
-	inHistory   map[Run]bool     // superseded slots whose history is being read
-	explainAt   int64            // monotonic time before which no Request.WaitingFor is replaced
-	nextWarning map[string]int64 // monotonic time before which a warning is not repeated
+	needsStep   bool              // the record or the edits have changed since the last Step
+	inHistory   map[Run]bool      // superseded slots whose history is being read
+	explainAt   int64             // monotonic time before which no Request.WaitingFor is replaced
+	nextWarning map[Problem]int64 // monotonic time before which a warning is not repeated
 }
 
 // mode says whether the store's namespace record applies. After Enable, each successful or
@@ -114,7 +114,7 @@ const never = math.MaxInt64
 func New(host Host, instance string, randN func(n int64) int64) *Controller {
 	return &Controller{
 		host: host, instance: instance, randN: randN, reads: readState{dueAt: never},
-		inHistory: make(map[Run]bool), nextWarning: make(map[string]int64),
+		inHistory: make(map[Run]bool), nextWarning: make(map[Problem]int64),
 	}
 }
 
@@ -212,7 +212,7 @@ func (c *Controller) ReadAnswered(now Time, ans store.GetControlAnswer, err erro
 	if err != nil {
 		c.mode, c.record, c.writes.edits = modeAbsent, control.Versioned[control.Namespace]{}, nil
 		if !errors.Is(err, store.ErrUnsupported) {
-			c.warn(now, warnUnreadable, err)
+			c.reportProblem(now, Unreadable, err)
 		}
 		return nil
 	}
@@ -237,16 +237,19 @@ func (c *Controller) backoff(failures int, limit time.Duration) int64 {
 	return d/2 + c.randN(d/2)
 }
 
-const (
-	warnUnreadable = "the namespace's control record is unreadable, so this instance ignores pauses of all jobs, triggers and stop requests"
-	warnUnwritable = "the namespace's control record cannot be written, so this instance cannot start triggered runs or acknowledge stop requests"
+// Problem is a lasting problem with the record that is not an outage.
+type Problem uint8
 
-	warningInterval = time.Hour
+const (
+	Unreadable Problem = iota // the record is damaged, or the store rejects the read as invalid
+	Unwritable                // writes fail although reads succeed
 )
 
-func (c *Controller) warn(now Time, text string, err error) {
-	if now.Mono >= c.nextWarning[text] {
-		c.nextWarning[text] = now.Mono + int64(warningInterval)
-		c.host.Warn(text + ": " + err.Error())
+const warningInterval = time.Hour
+
+func (c *Controller) reportProblem(now Time, p Problem, err error) {
+	if now.Mono >= c.nextWarning[p] {
+		c.nextWarning[p] = now.Mono + int64(warningInterval)
+		c.host.Warn(p, err)
 	}
 }

@@ -32,7 +32,7 @@ func newFixture(t *testing.T) *fixture {
 
 func (f *fixture) ReadRecord()          { f.calls = append(f.calls, "read") }
 func (f *fixture) ReadHistory(Run)      { f.calls = append(f.calls, "history") }
-func (f *fixture) Warn(string)          { f.calls = append(f.calls, "warn") }
+func (f *fixture) Warn(Problem, error)  { f.calls = append(f.calls, "warn") }
 func (f *fixture) HasJob(j string) bool { return j == "job" }
 
 func (f *fixture) ChooseSlot(_ Time, _ string, storeNow int64) (int64, string) { return storeNow, "" }

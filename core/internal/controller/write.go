@@ -72,7 +72,7 @@ func (c *Controller) WriteAnswered(now Time, written bool, err error) {
 		w.retries++
 		w.retryAt = now.Mono + c.backoff(w.retries, maxErrorBackoff)
 		if w.errors++; w.errors >= errorsBeforeWarning {
-			c.warn(now, warnUnwritable, err)
+			c.reportProblem(now, Unwritable, err)
 		}
 	case !written:
 		w.retries, w.errors = w.retries+1, 0
