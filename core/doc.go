@@ -62,6 +62,14 @@
 // Each grant carries a fencing token that is greater than all earlier tokens of the
 // job. The store rejects requests from a stale holder by their token.
 //
+// # Operator control
+//
+// On a lease backend, operators can pause jobs ([Scheduler.Pause], [Scheduler.PauseAll]),
+// start a manual run ([Scheduler.RunNow]), cancel a run ([Scheduler.Stop]) and hide a
+// removed job ([Scheduler.Forget]). If the store keeps control records, each instance
+// registers the definitions of its jobs there, and polls the namespace's record for a
+// pause and for the requests of other processes.
+//
 // # How it fits together
 //
 // [Scheduler] is a thin driver (driver_*.go) that owns one goroutine, one timer, the
