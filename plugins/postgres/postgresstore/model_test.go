@@ -18,7 +18,7 @@ func TestAgainstModel(t *testing.T) {
 		suite.Seeds = 4
 	}
 	shared.URL(t) // Skip the test if there is no server.
-	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(newestBelowHighest))
+	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(append(modelwalk.ControlAnswers(), newestBelowHighest)...))
 }
 
 var everyFault = flag.Bool("every-fault", false, "let the walk look for every fault of the model")

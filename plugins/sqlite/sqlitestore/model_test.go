@@ -14,7 +14,7 @@ func TestAgainstModel(t *testing.T) {
 	if testing.Short() {
 		suite.Seeds = 6
 	}
-	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers())
+	modelwalk.Compare(t, suite, modelwalk.LeaseAnswers(modelwalk.ControlAnswers()...))
 }
 
 // TestWalkFindsFaults checks that the walk of TestAgainstModel can fail.
