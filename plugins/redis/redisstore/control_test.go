@@ -122,11 +122,15 @@ func TestControlStoredData(t *testing.T) {
 
 	c.HSet(bg, b.keys.control("damaged"), "version", "hello", "value", "{}")
 	c.Set(bg, b.keys.control("string"), "hello", 0)
-	for key, word := range map[string]string{"damaged": "DAMAGED", "string": "WRONGTYPE"} {
-		wantClass(t, getError(b, key), store.ErrNotApplied, word)
-		wantClass(t, putRecords(b, 0, "new", key), store.ErrNotApplied, word)
+	for _, key := range []string{"damaged", "string"} { // A failed read would stop all scheduled runs.
+		want := []store.ControlRecord{{Key: key, Value: `"damaged"`, Version: 1}}
+		if got, err := b.GetControl(bg, store.GetControlRequest{Keys: []string{key}}); err != nil || !slices.Equal(got.Records, want) {
+			t.Errorf("GetControl(%q) = %v, %v; want %v", key, got.Records, err, want)
+		}
 	}
-	mustPutRecords(t, b, 0, "new") // The failed batches wrote nothing.
+	mustPutRecords(t, b, 1, "damaged")
+	wantClass(t, putRecords(b, 0, "new", "string"), store.ErrNotApplied, "WRONGTYPE")
+	mustPutRecords(t, b, 0, "new") // The failed batch wrote nothing.
 }
 
 func TestControlNeedsLeases(t *testing.T) {

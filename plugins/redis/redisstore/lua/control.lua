@@ -21,13 +21,18 @@ local function require_primary()
 end
 
 -- read_record returns the version and the value of a record. The version of a record that
--- does not exist is '0'.
-local function read_record(key)
+-- does not exist is '0'. A malformed record does not fail the call, because a failed read
+-- stops all scheduled runs. It has a value that readers treat as damaged, and a version that
+-- lets a writer replace it. call is redis.call, or redis.pcall to treat a key of another type
+-- as malformed.
+local function read_record(key, call)
   require_permission('HMGET', key, 'version')
-  local version, value = unpack(redis.call('HMGET', key, 'version', 'value'))
-  if not version and not value then return '0' end
+  local fields = call('HMGET', key, 'version', 'value')
+  if fields.err and not string.find(fields.err, 'WRONGTYPE', 1, true) then error(fields) end
+  local version, value = fields[1], fields[2]
+  if not version and not value and not fields.err then return '0' end
   if not version or not value or #version > 16 or not string.find(version, '^[1-9]%d*$') then
-    error(redis.error_reply('DAMAGED the control record ' .. key .. ' is malformed'))
+    return '1', '"damaged"'
   end
   return version, value
 end
@@ -35,7 +40,7 @@ end
 -- append_records appends the key, version and value of each existing record to answer.
 local function append_records(answer, keys)
   for _, key in ipairs(keys) do
-    local version, value = read_record(key)
+    local version, value = read_record(key, redis.pcall)
     if value then
       local n = #answer
       answer[n + 1], answer[n + 2], answer[n + 3] = key, version, value

@@ -8,7 +8,7 @@
 local answer = {now_text}
 for i, key in ipairs(KEYS) do
   require_permission('HSET', key, 'version', '1')
-  answer[i + 1] = read_record(key) == ARGV[3 * i - 2] and '1' or '0'
+  answer[i + 1] = read_record(key, redis.call) == ARGV[3 * i - 2] and '1' or '0'
 end
 for i, key in ipairs(KEYS) do
   if answer[i + 1] == '1' then redis.call('HSET', key, 'version', ARGV[3 * i - 1], 'value', ARGV[3 * i]) end
