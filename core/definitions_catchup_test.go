@@ -90,6 +90,12 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 			w.editJobRecord("job", func(j *control.Job) { j.Pauses = control.Spans{spanOfHours(122, 124)} })
 			w.checkRestart(h(171.5), w.st, w.daily(3), "missed 27-27, missed 75-99, missed 147-147")
 		},
+		"earlier pause of the job, and a damaged namespace record": func(w *world) {
+			w.runBetween(h(2.9), h(3.1), w.st, w.daily(3))
+			w.editJobRecord("job", func(j *control.Job) { j.Pauses = control.Spans{spanOfHours(26.9, 27.1)} })
+			w.putRecord(store.ControlRecord{Key: control.NamespaceKey, Value: "[]"})
+			w.checkRestart(h(27.4), w.st, w.daily(3), "")
+		},
 		"exempt from the pause of the namespace": func(w *world) {
 			p := spanOfHours(1, 2)
 			putNamespace(w, control.Namespace{Pause: control.NamespacePause{From: p.From, Until: spanOfHours(1, 3.2).Until, Exempt: map[string]int64{"job": p.Until}}})

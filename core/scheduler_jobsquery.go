@@ -27,8 +27,9 @@ func readJobs(s store.Store, ctx context.Context, req store.JobsRequest) (r jobs
 	if r.states, err = store.Jobs(ctx, s, req); err != nil {
 		return r, err
 	}
-	if r.records, err = control.Read(ctx, s, req.Jobs...); errors.Is(err, store.ErrUnsupported) {
-		err = nil
+	r.records, err = control.Read(ctx, s, req.Jobs...)
+	if _, damaged := errors.AsType[*control.DamagedError](err); damaged || errors.Is(err, store.ErrUnsupported) {
+		err = nil // the controller warns about a damaged namespace record
 	}
 	return r, err
 }

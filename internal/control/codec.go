@@ -40,7 +40,7 @@ func (v Versioned[R]) Encode(key string) store.ControlRecord {
 	return store.ControlRecord{Key: key, Value: string(data), Version: v.Version}
 }
 
-// DamagedError reports a stored record that cannot be decoded.
+// DamagedError reports a stored record that cannot be decoded. It matches [store.ErrNotApplied].
 type DamagedError struct {
 	Key string
 	Err error
@@ -49,6 +49,9 @@ type DamagedError struct {
 func (e *DamagedError) Error() string {
 	return fmt.Sprintf("the control record %q is damaged: %v; restore it from a backup, or delete it with the store's own tools", e.Key, e.Err)
 }
+
+// Is reports whether target is [store.ErrNotApplied].
+func (e *DamagedError) Is(target error) bool { return target == store.ErrNotApplied }
 
 // unknownFields holds the members of a JSON object that this version does not know.
 type unknownFields map[string]json.RawMessage

@@ -18,8 +18,8 @@ type Inventory struct {
 
 // ReadInventory reads the named jobs, or all jobs. The error matches [store.ErrUnsupported] if the
 // store cannot report the state of jobs. If the store cannot list control records, the inventory of
-// all jobs lacks the jobs that have only a definition. If the namespace record is damaged, Records
-// is zero, so that jobs can still be paused and stopped by name.
+// all jobs lacks the jobs that have only a definition. If the namespace record is damaged, it counts
+// as empty, so that jobs can still be paused and stopped by name.
 func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventory, error) {
 	states, now, err := readStates(ctx, s, jobs)
 	if err != nil {

@@ -62,7 +62,7 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 		exempted = n.Pause
 		return err
 	})
-	if ignoreUnsupported(err) != nil && !isDamaged(err) {
+	if err := resumeError(err, exempted.By != ""); err != nil {
 		return nil, err
 	}
 	inNamespace := err == nil && exempted.By != ""
@@ -73,6 +73,19 @@ func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, er
 		}
 	}
 	return updated, (&PartialError{Namespace: inNamespace, Done: len(updated), Total: len(jobs), Err: err}).orNil()
+}
+
+// resumeError returns the error with which resuming must stop after an update of the namespace
+// record returned err. paused is true if the update found an active namespace pause. The result is
+// nil if instances ignore the record, because then only the pauses of the jobs need to end.
+func resumeError(err error, paused bool) error {
+	switch unsupported := errors.Is(err, store.ErrUnsupported); {
+	case unsupported && paused: // the user may read the record, but not write it
+		return fmt.Errorf("%w: all jobs are paused, and the namespace's control record cannot be written: %v", store.ErrNotApplied, err)
+	case unsupported, isDamaged(err):
+		return nil
+	}
+	return err
 }
 
 // ValidatePause is like [Operator.Validate], and also checks the length of a pause.

@@ -143,7 +143,7 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 		}
 		return nil
 	})
-	if ignoreUnsupported(err) != nil {
+	if err := resumeError(err, res.Namespace); err != nil {
 		return AllResult{}, err
 	}
 	hasRecords := err == nil

@@ -138,3 +138,41 @@ func TestPartialPauseIsTyped(t *testing.T) {
 		}
 	})
 }
+
+// A user may be allowed to read control records but not to write them.
+func TestResumeFailsIfTheNamespacePauseCannotBeChanged(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.start("a", time.Minute)
+		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{NoWait: true}))
+		f.inject(func(request any) error {
+			if isPut(request) {
+				return store.ErrUnsupported
+			}
+			return nil
+		})
+		_, oneErr := f.op.Resume(f.ctx, "a")
+		_, allErr := f.op.ResumeAll(f.ctx)
+		if !errors.Is(oneErr, store.ErrNotApplied) || !errors.Is(allErr, store.ErrNotApplied) {
+			f.Errorf("Resume = %v, ResumeAll = %v; want ErrNotApplied from both", oneErr, allErr)
+		}
+		if p := f.inventory().States["a"].Pause; p.By == "" {
+			f.Errorf("the job's mark was ended: %+v", p)
+		}
+	})
+}
+
+// Instances ignore a damaged namespace record, so only the marks keep the jobs paused.
+func TestResumeAllEndsMarksDespiteDamagedRecord(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		f.start("a", time.Minute)
+		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{NoWait: true}))
+		damaged := store.ControlRecord{Key: control.NamespaceKey, Value: "[]", Version: f.inventory().Records.Namespace.Version}
+		f.check(store.PutControl(f.ctx, f.op.Store, store.PutControlRequest{Records: []store.ControlRecord{damaged}}))
+		if _, err := control.Read(f.ctx, f.op.Store); !errors.Is(err, store.ErrNotApplied) {
+			f.Errorf("Read = %v; want ErrNotApplied", err)
+		}
+		if res, err := f.op.ResumeAll(f.ctx); err != nil || res.Namespace || len(res.Jobs) != 1 {
+			f.Errorf("ResumeAll = %+v, %v; want one resumed job", res, err)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -19,39 +20,39 @@ type Snapshot struct {
 }
 
 // Read returns the namespace record and the records of the named jobs. The error matches
-// [store.ErrUnsupported] if the store keeps no control records.
+// [store.ErrUnsupported] if the store keeps no control records. With a [DamagedError] for the
+// namespace record, the snapshot still holds the job records.
 func Read(ctx context.Context, s store.Store, jobs ...string) (Snapshot, error) {
 	keys := []string{NamespaceKey}
 	for _, job := range jobs {
 		keys = append(keys, JobKey(job))
 	}
 	var snapshot Snapshot
+	var damaged error
 	for batch := range slices.Chunk(keys, store.MaxControlRecords) {
 		ans, err := store.GetControl(ctx, s, store.GetControlRequest{Keys: batch})
-		if err == nil {
-			err = snapshot.Add(ans)
-		}
 		if err != nil {
 			return Snapshot{}, err
 		}
+		damaged = cmp.Or(snapshot.Add(ans), damaged)
 	}
-	return snapshot, nil
+	return snapshot, damaged
 }
 
 // ReadAll is like [Read] for all jobs. The error also matches [store.ErrUnsupported] if the store
 // can read records only by key.
 func ReadAll(ctx context.Context, s store.Store) (Snapshot, error) {
 	var snapshot Snapshot
+	var damaged error
 	for req := (store.GetControlRequest{Limit: store.MaxControlRecords}); ; {
 		ans, err := store.GetControl(ctx, s, req)
-		if err == nil {
-			err = snapshot.Add(ans)
-		}
-		switch {
-		case err != nil:
+		if err != nil {
 			return Snapshot{}, err
+		}
+		damaged = cmp.Or(snapshot.Add(ans), damaged)
+		switch {
 		case ans.Next == "":
-			return snapshot, nil
+			return snapshot, damaged
 		case ans.Next == req.Page:
 			return Snapshot{}, fmt.Errorf("the plugin returned page %q as its own next page; report this bug to the plugin's author", ans.Next)
 		}

@@ -116,7 +116,7 @@ func (o Operator) updateNamespace(ctx context.Context, change func(n *Namespace,
 	_, now, err := update(ctx, o.Store, []string{NamespaceKey}, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
 		v, err := Decode[Namespace](stored)
 		if err != nil {
-			return stored, notApplied{err}
+			return stored, err
 		}
 		return editRecord(stored, v, func(n *Namespace) error { return change(n, now) })
 	})
