@@ -223,3 +223,10 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		}
 	})
 }
+
+// A disabled command must not look like an outage.
+func TestControlOnServerWithoutScan(t *testing.T) {
+	p := startServer(t, "--rename-command", "SCAN", "SCAN-RENAMED")
+	b := open(t, options{"addrs": p.addr(), "callTimeout": "20s"})
+	wantClass(t, getError(b), store.ErrUnsupported)
+}

@@ -2,9 +2,12 @@
 -- "version" and "value". Unknown fields are preserved.
 
 -- require_permission fails with NOPERM unless the user may run the command. Without this
--- check, the server would report a generic error whose text depends on its version.
+-- check, the server would report a generic error whose text depends on its version. A
+-- command that the server has disabled or renamed counts as denied, because any other error
+-- would look like an outage and stop all scheduled runs.
 local function require_permission(command, ...)
-  if not redis.acl_check_cmd(command, ...) then
+  local known, allowed = pcall(redis.acl_check_cmd, command, ...)
+  if not known or not allowed then
     error(redis.error_reply('NOPERM the user may not run ' .. command))
   end
 end
