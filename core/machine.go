@@ -122,7 +122,7 @@ const (
 	doRecall                               // list the unfinished runs of the jobs in names; recallAnswered
 	doHistory                              // read the newest attempts of job; historyAnswered
 	doVerifyFinish                         // read the newest attempts of attempt's job; verifyFinishAnswered
-	doJobs                                 // read the stored state of query's jobs; jobsAnswered
+	doJobs                                 // read the stored state of query's jobs; jobsAndRecordsAnswered
 	doStart                                // start attempt's handler; handlerReturned
 	doCancel                               // cancel attempt's handler with cause
 	doEvent                                // deliver event

@@ -51,11 +51,6 @@ func (m *machine) recordJobsQueryResult(l *jobsQuery, err error) {
 	}
 }
 
-// jobsAnswered handles the response to a doJobs action from a store without control records.
-func (m *machine) jobsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, err error) {
-	m.jobsAndRecordsAnswered(now, l, ans, control.Snapshot{}, err)
-}
-
 // jobsAndRecordsAnswered handles the response to a doJobs action.
 func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, records control.Snapshot, err error) {
 	m.observeClocks(now)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // A query for many jobs is split into several calls. If an outage fails them all, that counts as
@@ -54,4 +55,9 @@ func TestManyJobsFailOnce(t *testing.T) {
 			t.Errorf("after failure %d %d jobs are caught up; want %d", times+1, judged, want)
 		}
 	}
+}
+
+// jobsAnswered handles the response to a doJobs action from a store without control records.
+func (m *machine) jobsAnswered(now instant, l *jobsQuery, ans store.JobsAnswer, err error) {
+	m.jobsAndRecordsAnswered(now, l, ans, control.Snapshot{}, err)
 }
