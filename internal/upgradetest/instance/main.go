@@ -1,0 +1,65 @@
+// Command instance runs three jobs on a SQLite store until its standard input is closed, and prints
+// a line for each event that TestOperatorWithReleasedInstance checks. It must compile with the
+// packages of every release that has pauses.
+//
+// Usage: instance NAME PLUGIN DATABASE
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+func main() {
+	name, plugin, database := os.Args[1], os.Args[2], os.Args[3]
+	client, err := storekit.Open(context.Background(), storekit.Plugin{Path: plugin, Config: map[string]any{"path": database}})
+	check(err)
+	defer client.Close()
+	s, err := core.New(client, core.Options{
+		Instance: name, OnEvent: printEvent,
+		Timing: core.Timing{Jitter: core.Disabled, Lease: time.Minute, Heartbeat: time.Second},
+	})
+	check(err)
+	check(s.Add(core.Job{Name: name + "/frequent", Schedule: core.Every(time.Second), Handler: func(context.Context, core.Run) error { return nil }}))
+	for _, job := range []string{name + "/long", "shared"} {
+		// These jobs catch up one slot at startup, and otherwise run only if they are triggered.
+		const interval = 5000 * time.Hour
+		check(s.Add(core.Job{Name: job, Schedule: core.Every(interval), Handler: untilCancelled, Timing: core.Timing{CatchUp: interval}}))
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		cancel()
+	}()
+	check(s.Run(ctx))
+}
+
+func untilCancelled(ctx context.Context, run core.Run) error {
+	<-ctx.Done()
+	fmt.Println("cancelled", run.Job, run.Slot)
+	return context.Cause(ctx)
+}
+
+func printEvent(e core.Event) {
+	switch e := e.(type) {
+	case core.Started:
+		fmt.Println("started", e.Run.Job, e.Run.Slot)
+	case core.Skipped:
+		if e.Reason == "paused" {
+			fmt.Println("paused", e.Job, e.Last)
+		}
+	}
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
