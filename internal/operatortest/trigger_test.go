@@ -75,9 +75,9 @@ func checkTriggerKeepsSlot(f *fixture, jitter, clockBehind time.Duration) {
 	f.startWithClock("a", func() time.Time { return time.Now().Add(-clockBehind) }, job, frequentSweeps)
 	f.awaitTime(slot)
 	f.trigger("now")
-	f.awaitSlot(slot)
-	if runs := f.runs.all(); len(runs) != 2 {
-		f.Errorf("runs = %+v, want the scheduled run and the manual run", runs)
+	await.Until(f, "the slot to run or be skipped", func() bool { return len(f.runs.all())+len(eventsOf[core.Skipped](f)) >= 2 })
+	if runs := f.runs.all(); len(runs) != 2 || runs[0].Slot != slot && runs[1].Slot != slot {
+		f.Errorf("runs = %+v, skipped = %+v; want the scheduled run and the manual run", runs, eventsOf[core.Skipped](f))
 	}
 }
 
