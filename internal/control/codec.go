@@ -98,6 +98,22 @@ func (n Namespace) MarshalJSON() ([]byte, error) {
 
 func (n *Namespace) UnmarshalJSON(data []byte) (err error) {
 	type fields Namespace
+	// Instances decode the record in their scheduling loop, and a single pass suffices for a record
+	// without unknown fields. The outer Requests hides the embedded one and its UnmarshalJSON.
+	type request Request
+	var known struct {
+		fields
+		Requests []request `json:"requests"`
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(&known) == nil {
+		*n = Namespace(known.fields)
+		for _, r := range known.Requests {
+			n.Requests = append(n.Requests, Request(r))
+		}
+		return nil
+	}
 	n.unknown, err = unmarshal(data, (*fields)(n))
 	return err
 }

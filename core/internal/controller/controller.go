@@ -15,6 +15,7 @@ import (
 	"cmp"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -97,6 +98,9 @@ type readState struct {
 	sent     Time // when the latest read was sent
 	count    Mark // reads sent
 	last     observation
+
+	encoded []store.ControlRecord // the latest response that was decoded
+	decoded control.Versioned[control.Namespace]
 }
 
 // observation describes the latest successful read.
@@ -205,9 +209,9 @@ func (c *Controller) ReadAnswered(now Time, ans store.GetControlAnswer, err erro
 	}
 	r.failures = 0
 	r.last = observation{r.count, r.sent, now.Mono, cmp.Or(ans.Now, now.Wall/int64(time.Millisecond))}
-	var snapshot control.Snapshot
+	var record control.Versioned[control.Namespace]
 	if err == nil {
-		err = snapshot.Add(ans)
+		record, err = r.decode(ans)
 	}
 	if err != nil {
 		c.mode, c.record, c.writes.edits = modeAbsent, control.Versioned[control.Namespace]{}, nil
@@ -218,11 +222,24 @@ func (c *Controller) ReadAnswered(now Time, ans store.GetControlAnswer, err erro
 	}
 	// A read that crossed this instance's write may be older than the copy. Any other read replaces
 	// the copy, even with a lower version, because the store may have been restored from a backup.
-	if c.HasReadAfter(c.writes.answeredAt) || snapshot.Namespace.Version > c.record.Version {
-		c.record = snapshot.Namespace
+	if c.HasReadAfter(c.writes.answeredAt) || record.Version > c.record.Version {
+		c.record = record
 	}
 	c.mode, c.needsStep = modeEnforced, true
 	return nil
+}
+
+// decode returns the record in a response. Most reads find the record unchanged, and decoding a
+// full one would delay the scheduling loop with every sweep.
+func (r *readState) decode(ans store.GetControlAnswer) (control.Versioned[control.Namespace], error) {
+	if !slices.Equal(ans.Records, r.encoded) {
+		var snapshot control.Snapshot
+		if err := snapshot.Add(ans); err != nil {
+			return snapshot.Namespace, err
+		}
+		r.encoded, r.decoded = ans.Records, snapshot.Namespace
+	}
+	return r.decoded, nil
 }
 
 // storeTime returns a lower bound of the store's clock in Unix milliseconds.
