@@ -43,7 +43,7 @@ func (n *Namespace) Submit(r Request, now int64) error {
 	if r.ID <= 0 || r.ID > now+maxIDLead.Milliseconds() {
 		return fmt.Errorf("%w: request id %d; it must be the time of the request in Unix milliseconds, and the store's time is %d", store.ErrInvalid, r.ID, now)
 	}
-	if r.ID <= n.DroppedUpTo {
+	if r.ID <= n.droppedUpToAt(now) {
 		return ErrRequestTooOld
 	}
 	if open := n.OpenRequest(r.Job, now); open != nil {
@@ -72,6 +72,7 @@ func (n *Namespace) Clone() Namespace {
 // still too large, Prune drops closed entries early, and returns [ErrRecordFull] if that is not
 // enough. Call it after adding an entry.
 func (n *Namespace) Prune(now int64) error {
+	defer func() { n.DroppedUpTo = n.droppedUpToAt(now) }()
 	for i := len(n.Requests) - 1; i >= 0; i-- {
 		r := &n.Requests[i]
 		if r.Outcome == "" && !r.OpenAt(now) {
@@ -95,6 +96,16 @@ func (n *Namespace) Prune(now int64) error {
 		}
 	}
 	return nil
+}
+
+// droppedUpToAt returns DroppedUpTo, unless that id was issued while the store's clock was ahead
+// and would refuse every request until the clock reaches it again. It then returns a time in the
+// recent past.
+func (n *Namespace) droppedUpToAt(now int64) int64 {
+	if lead := maxIDLead.Milliseconds(); n.DroppedUpTo > now+lead {
+		return now - lead
+	}
+	return n.DroppedUpTo
 }
 
 // end returns when the request ceased to matter to instances, or 0 if it still does.

@@ -50,3 +50,17 @@ func TestNamespaceSubmit(t *testing.T) {
 		}
 	}
 }
+
+func TestSubmitAfterTheStoreClockWasAhead(t *testing.T) {
+	const now, day = 1_767_225_600_000, 24 * 3600_000
+	for name, n := range map[string]Namespace{
+		"dropped while ahead": {DroppedUpTo: now + day},
+		"dropped afterwards":  {Requests: []Request{{Job: "b", ID: now + day, Outcome: Withdrawn, ClosedAt: now - day}}},
+	} {
+		for id := int64(now); id < now+2; id++ {
+			if err := n.Submit(Request{Job: string(rune('x' + id - now)), ID: id}, id); err != nil || n.DroppedUpTo >= now {
+				t.Errorf("%s: Submit = %v with DroppedUpTo %d at time %d", name, err, n.DroppedUpTo, id)
+			}
+		}
+	}
+}
