@@ -195,6 +195,12 @@ func (m *machine) pauseBlocksTakeover(now instant, b *standby) bool {
 		m.control.CheckTakeover(now.controlTime(), b.controlRun(), b.byHand, 0) != controller.Proceed
 }
 
+// heldByPause reports whether c is waiting to find out if an active pause of the namespace lasts
+// until its slot. That takes as long as this instance's clock is ahead of the store's.
+func (m *machine) heldByPause(now instant, c *claim) bool {
+	return c.state == claimAwaitingControl && m.control.CheckTakeover(now.controlTime(), c.controlRun(), false, 0) == controller.Paused
+}
+
 // namespacePause returns the namespace's active pause of the job, or nil.
 func (m *machine) namespacePause(now instant, j *job) *pauseInfo {
 	p, storeNow := m.control.Pause(now.controlTime(), j.spec.Name)

@@ -188,7 +188,7 @@ func (m *machine) mayTakeOver(now instant, r *runBase) bool {
 		return false // a newer slot is due and not claimed yet
 	}
 	for _, p := range j.runStates() {
-		if c, isClaim := p.(*claim); isClaim && c.slot > r.slot && !c.early {
+		if c, isClaim := p.(*claim); isClaim && c.slot > r.slot && !c.early && !m.heldByPause(now, c) {
 			return false
 		}
 	}
