@@ -74,6 +74,8 @@ func (p *simProcess) do(a action) {
 		}, func(err error) simReply {
 			return func(m *machine, now instant) { m.verifyFinishAnswered(now, r, store.HistoryAnswer{}, err) }
 		})
+	case doReadControl, doWriteControl, doRequestHistory:
+		p.doControl(a)
 	case doStart:
 		p.startHandler(r)
 	case doCancel:
@@ -86,7 +88,7 @@ func (p *simProcess) do(a action) {
 }
 
 func (p *simProcess) startHandler(r *attempt) {
-	d := p.m.publicRun(r)
+	d := p.w.storedRun(p.m.publicRun(r))
 	h := &simHandler{p: p, r: r, run: d, beganAt: p.w.now, renewedAt: p.checks.sent[r.id]}
 	work := p.w.plan.jobs[p.w.jobNo[d.Job]].work.draw(p.w, &d)
 	if p.w.healed {

@@ -15,6 +15,7 @@ const simClockSlack = jumpBound + 100*time.Millisecond
 func (h *simHandler) checkRunning() {
 	p, now := h.p, h.p.w.now
 	spec := &h.r.job.spec
+	h.checkCancelled()
 	if spec.Timeout > 0 && h.cause == nil && now-h.beganAt-h.pausedFor > int64(spec.Timeout+simClockSlack) {
 		p.fail(ruleTimeout, h.r, "runs the handler for %v, although its timeout is %v", time.Duration(now-h.beganAt-h.pausedFor), spec.Timeout)
 	}
@@ -79,7 +80,7 @@ func (h *simHandler) checkUnconfirmed() {
 // recordReturn records the outcome that the process must report for a handler that has returned.
 func (p *simProcess) recordReturn(h *simHandler) {
 	if _, finished := p.checks.ended[h.r]; finished {
-		return // the attempt was already finished because the handler ignored its timeout
+		return // the attempt was already finished because the handler ignored its timeout or its cancellation
 	}
 	var panicked *PanicError
 	out := store.OutcomeFailed
@@ -87,6 +88,8 @@ func (p *simProcess) recordReturn(h *simHandler) {
 	case errors.As(h.result, &panicked), errors.Is(h.cause, ErrTimeout):
 	case h.result == nil:
 		out = store.OutcomeSuccess
+	case h.grant.run.cancelled && h.r.cancellation != nil:
+		out = store.OutcomeInterrupted
 	case h.cause != nil && p.w.plan.kind == store.KindLease && h.r.job.spec.Timing.MaxAttempts == 1:
 		return // ruleBegunOnce covers this case
 	case h.cause != nil && p.w.plan.kind == store.KindLease:
@@ -105,7 +108,7 @@ type simEnded struct {
 }
 
 func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
-	if h := p.handler(r); h != nil && !(h.stuck && errors.Is(h.cause, ErrTimeout)) {
+	if h := p.handler(r); h != nil && !(h.stuck && (errors.Is(h.cause, ErrTimeout) || h.grant.run.cancelled)) {
 		p.fail(ruleReturned, r, "finishes the attempt as %v while its handler is still running", req.Outcome)
 	}
 	if p.checks.lost[r] {

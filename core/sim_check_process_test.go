@@ -48,6 +48,9 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 			p.fail(ruleCapacity, r, "sends a claim although it has %d runs and MaxRuns is %d", busy-1, p.maxRuns)
 		}
 	}
+	if req.ByHand {
+		return // the remaining checks concern the job's schedule
+	}
 	if x := v.l.runs[req.Slot]; r.fromStandby() && req.Reason != store.ReasonTakeover && x != nil && slices.ContainsFunc(x.attempts, func(a *simAttempt) bool { return a.proc == p }) {
 		return // the process may be reclaiming its own grant, whose response was lost
 	}
@@ -101,6 +104,9 @@ func (p *simProcess) checkCatchUp(v *simJobView, r *claim, req *store.ClaimReque
 func (p *simProcess) checkNewerFirst(v *simJobView, r *claim, ms int64) {
 	if p.w.plan.kind != store.KindLease {
 		p.fail(ruleClaimOnly, r, "takes over")
+	}
+	if p.w.now < p.w.operator.pauseNoticedUntil(v.l.no) {
+		return // the newer slot may be waiting for the end of the pause
 	}
 	newest := v.prev(ms)
 	missed := newest > v.l.newest && newest == v.settled && v.unanswered(newest) && v.caughtUp != newest
@@ -160,7 +166,7 @@ func (p *simProcess) recordClaimResponse(r *claim, req *store.ClaimRequest, ans 
 	case store.VerdictEarly:
 		v.early[req.Slot] = true
 	}
-	if req.Reason != store.ReasonTakeover {
+	if req.Reason != store.ReasonTakeover && !req.ByHand {
 		delete(v.pendingClaims, req.Slot)
 		v.settled = max(v.settled, req.Slot)
 	}
@@ -247,11 +253,12 @@ func (p *simProcess) checkStart(h *simHandler) {
 		}
 	}
 	a.handlerStarted = true
+	w.operator.checkStart(h)
 	if a.confirmed {
 		w.coverage.StartsConfirmedFirst++
 	}
 	v := p.view(h.run.Job)
-	if a.reason == store.ReasonScheduled && a.number == 1 {
+	if a.reason == store.ReasonScheduled && a.number == 1 && x.request == nil {
 		if by := elapsed(p.instant().ms(), h.run.Slot); by > v.spec.Timing.MaxLate+store.LateTolerance {
 			p.fail(ruleLate, r, "starts a first attempt %v after the slot", by)
 		}

@@ -71,6 +71,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	v.settled = max(v.settled, e.Last)
 	delete(v.pendingClaims, e.Slot)
 	p.w.record(simEntry{actor: p.name, what: "skips the slot: {text} {err}", job: e.Job, slot: e.Slot, text: string(e.Reason), err: e.Err})
+	if e.Reason == SkipPaused || e.Reason == SkipOverlap || e.Reason == SkipLate || e.Reason == SkipEarly {
+		v.l.declined[e.Last] = true
+	}
 	if v.absent {
 		return // the job was removed here, so the other instances are responsible for it
 	}
@@ -81,6 +84,11 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	case SkipOverlap:
 		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.overlappingRun(e.Last) == nil {
 			p.w.fail(ruleCatchUp, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot for overlap, but no run was unfinished at the slot's time", p.name)
+		}
+		return
+	case SkipPaused:
+		if !p.w.operator.pausedSince(e.Job, e.Last) && !p.w.store.wentBackSince(p.w.now-int64(time.Minute)) {
+			p.w.fail(rulePauseSkips, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot as paused, but the job was not paused at or after the slot", p.name)
 		}
 		return
 	case SkipStopped, SkipRemoved:
@@ -188,7 +196,9 @@ func (p *simProcess) auditClaims() {
 			v.claimCursor = slot
 			_, asking := v.pendingClaims[slot]
 			_, waits := v.early[slot]
-			if r := v.l.runs[slot]; slot <= v.settled || asking || waits || v.unanswered(slot) || r.knownTo(p) {
+			due := slot*int64(time.Millisecond) - simEpoch - n.offset
+			paused := p.w.operator.pausedSince(v.spec.Name, slot) || due < p.w.operator.pauseNoticedUntil(v.l.no)
+			if r := v.l.runs[slot]; slot <= v.settled || asking || waits || paused || v.unanswered(slot) || r.knownTo(p) {
 				continue
 			}
 			p.w.fail(ruleClaims, p.w.now-int64(2*time.Minute), v.spec.Name, slot, "%s, healthy since %s, has not claimed the slot", p.name, simClock(since))
@@ -222,6 +232,9 @@ func (v *simJobView) expectCaughtUp(slot int64) {
 		}
 		if skip := v.lastSkip(slot); skip != nil && !skip.mayCatchUp {
 			return // the skip is final
+		}
+		if w.operator.pausedSince(v.spec.Name, slot) {
+			return
 		}
 		since, ok := p.healthySince()
 		need := t.Jitter + 3*time.Second
@@ -270,7 +283,15 @@ func (l *simLedger) findOlderRun(slot int64, match func(*simRun) bool) *simRun {
 	}
 	job := l.w.plan.spec(l.no, 0)
 	kept := job.Timing.HistorySize
-	prev := func(slot int64) int64 { return job.Schedule.Prev(time.UnixMilli(slot - 1)).UnixMilli() }
+	prev := func(slot int64) int64 {
+		older := job.Schedule.Prev(time.UnixMilli(slot - 1)).UnixMilli()
+		for _, manual := range l.manualSlots {
+			if manual < slot {
+				older = max(older, manual)
+			}
+		}
+		return older
+	}
 	for older := prev(slot); l.granted && kept > 0 && older >= l.oldest; older = prev(older) { // a handler may run for hours
 		if r := l.runs[older]; r != nil && r.ended {
 			if match(r) {

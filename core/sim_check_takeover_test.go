@@ -114,6 +114,12 @@ func (l *simLedger) checkTakeover(r *simRun, q *simProcess) {
 		over = max(over, min(o.last().endTrue(w), w.now))
 	}
 	over = max(over, l.lastEnd) // another run may have blocked the takeover until then
+	if end := w.operator.pauseNoticedUntil(l.no); r.request == nil {
+		if end > w.now {
+			w.coverage.TakeoversPaused++
+		}
+		over = max(over, end)
+	}
 	beat := q.shortestBeat()
 	known := max(a.at, since) + int64(q.sweepPeriod()+beat)
 	if at := r.awareSince(q); at != 0 && at < known {
@@ -154,7 +160,7 @@ func (w *simWorld) checkOnlyHeldBy(p *simProcess) {
 	ans, _ := w.store.unfinished(nil)
 	for i := range ans.Runs {
 		u := &ans.Runs[i]
-		if u.Holder != p.name || !u.Open || u.Left == 0 {
+		if !p.m.isOwnHolder(u.Holder) || !u.Open || u.Left == 0 {
 			w.fail(ruleNothingLeft, w.now-int64(5*time.Minute), u.Job, u.Slot, "attempt %d of %s is unfinished, %v left, and %s has been up for %v", u.Attempt, u.Holder, u.Left, p.name, time.Duration(w.now-p.started).Round(time.Second))
 		}
 	}

@@ -25,6 +25,12 @@ type simCoverage struct {
 	SkippedLate, SkippedEarly, SkippedOverlap, SkippedSuperseded, SkippedExhausted                       int
 	SkippedCapacity, SkippedUnreachable, SkippedUnknown, SkippedStopped                                  int
 	StartsConfirmedFirst, GrantsGivenBack, Timeouts, Panics                                              int
+
+	// Operator control.
+	ControlConflicts, ControlWritesFailed                                                         int
+	RequestsStarted, RequestsWithdrawn, RequestsExpired, RequestsUnbound, Reruns, ManualTakeovers int
+	CancellationsAcknowledged, HandlersCancelled, CancelledAndStuck, CancelledBeforeStart         int
+	SkippedPaused, StartsWhileExempt, ManualStartsWhilePaused, TakeoversPaused                    int
 }
 
 func (c *simCoverage) add(o *simCoverage) {

@@ -10,7 +10,7 @@ import (
 func (p *simProcess) event(e Event) {
 	w, seen := p.w, p.w.coverage
 	note := func(r Run, what string, err error) {
-		w.record(simEntry{actor: p.name, what: what, job: r.Job, slot: r.Slot, n: int64(r.Attempt), err: err})
+		w.record(simEntry{actor: p.name, what: what, job: r.Job, slot: w.storedRun(r).Slot, n: int64(r.Attempt), err: err})
 	}
 	switch e := e.(type) {
 	case Started:
@@ -36,6 +36,9 @@ func (p *simProcess) event(e Event) {
 		if e.HandedOver {
 			seen.HandedOver++
 		}
+		if _, is := errors.AsType[cancelledError](e.Err); is && e.Took == 0 {
+			seen.CancelledBeforeStart++
+		}
 		if e.Took == 0 && errors.Is(e.Err, ErrStopped) {
 			seen.GrantsGivenBack++
 		}
@@ -47,6 +50,7 @@ func (p *simProcess) event(e Event) {
 			seen.LostByHeartbeat++
 		}
 		note(e.Run, "emits: attempt {n} lost", nil)
+		e.Run = w.storedRun(e.Run)
 		p.checkLost(&e)
 	case Unconfirmed:
 		seen.Unconfirmed++
@@ -61,10 +65,14 @@ func (p *simProcess) event(e Event) {
 		note(e.Run, "emits: attempt {n} confirmed again", nil)
 	case Unrecorded:
 		seen.Unrecorded++
+		e.Run = w.storedRun(e.Run)
 		p.checkUnrecorded(&e)
 		note(e.Run, "emits: outcome of attempt {n} not recorded: {err}", e.Err)
 	case Stuck:
 		seen.Stuck++
+		if _, is := errors.AsType[cancelledError](e.Cause); is {
+			seen.CancelledAndStuck++
+		}
 		p.handlerSaid(e.Run, func(h *simHandler) { h.stuck = true })
 		note(e.Run, "emits: handler of attempt {n} is stuck", nil)
 	case Standby:
@@ -100,7 +108,7 @@ func (p *simProcess) event(e Event) {
 
 func (p *simProcess) handlerSaid(r Run, note func(*simHandler)) {
 	for _, h := range p.handlers {
-		if h.run == r {
+		if h.run == p.w.storedRun(r) {
 			note(h)
 		}
 	}
@@ -117,7 +125,7 @@ func (p *simProcess) countSkip(e *Skipped) {
 	*map[SkipReason]*int{
 		SkipLate: &s.SkippedLate, SkipEarly: &s.SkippedEarly, SkipOverlap: &s.SkippedOverlap, SkipSuperseded: &s.SkippedSuperseded,
 		SkipExhausted: &s.SkippedExhausted, SkipCapacity: &s.SkippedCapacity, SkipUnreachable: &s.SkippedUnreachable,
-		SkipUnknown: &s.SkippedUnknown, SkipStopped: &s.SkippedStopped, SkipRefused: new(int), SkipRemoved: new(int),
+		SkipUnknown: &s.SkippedUnknown, SkipStopped: &s.SkippedStopped, SkipPaused: &s.SkippedPaused, SkipRefused: new(int), SkipRemoved: new(int),
 	}[e.Reason]++
 	if e.Reason == SkipRefused {
 		p.w.fail(ruleValid, p.w.now, e.Job, e.Slot, "%s skips it as refused: %v", p.name, e.Err)

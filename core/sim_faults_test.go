@@ -34,6 +34,8 @@ func (f *simFaults) next(rate simFaultRate, r *rand.Rand) {
 		}
 		if strike := simNodeFaults[rate.kind]; strike != nil {
 			f.injectOrDefer(strike, r)
+		} else if act := simOperatorActions[rate.kind]; act != nil {
+			act(f.w.operator, r)
 		} else {
 			simWorldFaults[rate.kind](f.w, r)
 		}

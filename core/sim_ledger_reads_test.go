@@ -10,7 +10,7 @@ import (
 // matchesHolder reports whether a response has the run's holder and remaining lease.
 func (l *simLedger) matchesHolder(ans *store.ClaimAnswer, r *simRun, now int64) bool {
 	a := r.last()
-	return ans.Holder == a.proc.name && ans.Left == a.left(now)
+	return ans.Holder == a.holder && ans.Left == a.left(now)
 }
 
 // left returns the attempt's remaining lease as the store must report it.
@@ -38,7 +38,7 @@ func (l *simLedger) checkRecallResponse(runs []store.UnfinishedRun) {
 			return
 		}
 		a := r.last()
-		if u.Attempt != a.number || u.Open != a.isOpen || u.Holder != a.proc.name || u.Token != a.token || u.Left != a.left(now) || u.Counted != r.counted || !l.isNewest(u.Newest, now) {
+		if u.Attempt != a.number || u.Open != a.isOpen || u.Holder != a.holder || u.Token != a.token || u.Left != a.left(now) || u.Counted != r.counted || !l.isNewest(u.Newest, now) {
 			l.fail(ruleRecall, u.Slot, "is recalled as %+v, but %s", *u, l.describe(r, now))
 			return
 		}
@@ -98,8 +98,8 @@ func (l *simLedger) checkHistoryResponse(got []store.Attempt, limit int) {
 	for _, r := range l.retainedRuns() {
 		for i := len(r.attempts) - 1; i >= 0 && len(want) < limit; i-- {
 			a := r.attempts[i]
-			want = append(want, store.Attempt{Slot: r.slot, Attempt: a.number, Token: a.token, Instance: a.proc.name, Reason: a.reason,
-				Status: a.status(), HandedOver: a.released, StartedAt: a.startedAt, EndedAt: a.endedAt, Error: a.text})
+			want = append(want, store.Attempt{Slot: r.slot, Attempt: a.number, Token: a.token, Instance: a.holder, Reason: a.reason,
+				Status: a.status(), HandedOver: a.released, StartedAt: a.startedAt, EndedAt: a.endedAt, Error: a.text, ByHand: r.request != nil})
 		}
 	}
 	if len(got) != len(want) {

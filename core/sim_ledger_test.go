@@ -27,6 +27,9 @@ type simLedger struct {
 	lastEnd   int64 // true time when a run last ended or a handler last returned
 	tooEarly  map[simEarlyCatchUp]bool
 
+	declined    map[int64]bool        // slots that the store denied or an instance skipped, with no catch-up to follow
+	manualSlots map[store.Token]int64 // the slot of each attempt of a manual run
+
 	historySize int // HistorySize of the most recent claim
 }
 
@@ -46,6 +49,9 @@ type simRun struct {
 	firstAt      int64 // firstAt and endedAt are on the store's clock
 	endedAt      int64
 	aware        []simAware
+
+	request                 *simRequest // nil for a scheduled run
+	cancelled, acknowledged bool        // the namespace record has a cancellation, and an acknowledgement of it
 }
 
 // simAware records when a process learned of a run that another process holds.
@@ -60,6 +66,7 @@ type simAttempt struct {
 	token  store.Token
 	id     store.ClaimID
 	proc   *simProcess
+	holder string // the name of proc, and the requester of a manual run
 	reason store.Reason
 	skip   bool
 
@@ -82,7 +89,8 @@ type simAttempt struct {
 }
 
 func newSimLedger(w *simWorld, no int) *simLedger {
-	return &simLedger{w: w, no: no, job: w.plan.jobs[no].name, runs: map[int64]*simRun{}, ids: map[store.ClaimID]*simAttempt{}, tooEarly: map[simEarlyCatchUp]bool{}}
+	return &simLedger{w: w, no: no, job: w.plan.jobs[no].name, runs: map[int64]*simRun{}, ids: map[store.ClaimID]*simAttempt{}, tooEarly: map[simEarlyCatchUp]bool{},
+		declined: map[int64]bool{}, manualSlots: map[store.Token]int64{}}
 }
 
 func (a *simAttempt) live(now int64) bool { return a.isOpen && now < a.end }
@@ -158,10 +166,12 @@ func (l *simLedger) checkClaimResponse(p *simProcess, c *simCall, req *store.Cla
 		way := l.runs[ans.Slot]
 		justified = ans.Slot != req.Slot && way.live(now) && (way.last().skip || req.Overlap == store.OverlapSkip) && l.matchesHolder(ans, way, now)
 		l.w.coverage.Overlaps++
+		l.declined[req.Slot] = true
 	case store.VerdictFinished:
 		justified = r != nil && (r.ended || l.w.plan.kind == store.KindClaimOnly) && (ans.Status == 0 || ans.Status == r.last().status())
 	case store.VerdictSuperseded:
 		justified = l.granted && req.Slot < l.newest && !live
+		l.checkSuperseded(p, c, req)
 		if unfinished {
 			l.close(r, now)
 			if r.last().released {
@@ -175,6 +185,7 @@ func (l *simLedger) checkClaimResponse(p *simProcess, c *simCall, req *store.Cla
 			l.close(r, now)
 		}
 	case store.VerdictLate:
+		l.declined[req.Slot] = true
 		justified = (r == nil || l.forgotten(r.last())) && now-req.Slot > (req.MaxLate+store.LateTolerance).Milliseconds()
 	case store.VerdictEarly:
 		justified = (r == nil || l.forgotten(r.last())) && req.Slot-now > req.MaxEarly.Milliseconds()
@@ -239,9 +250,15 @@ func (l *simLedger) recordGrant(p *simProcess, c *simCall, req *store.ClaimReque
 		r = &simRun{slot: req.Slot, max: req.MaxAttempts, firstAt: now}
 		l.runs[req.Slot] = r
 		l.open = append(l.open, r)
+		if req.ByHand {
+			l.w.operator.checkManualGrant(r, req)
+		}
+	}
+	if r.request != nil {
+		l.manualSlots[ans.Token] = r.slot
 	}
 	length := req.Lease.Milliseconds()
-	a := &simAttempt{run: r, number: number, token: ans.Token, id: req.ID, proc: p, reason: req.Reason,
+	a := &simAttempt{run: r, number: number, token: ans.Token, id: req.ID, proc: p, holder: req.Instance, reason: req.Reason,
 		skip: req.Overlap == store.OverlapSkip, end: now + length, length: length, isOpen: true, at: l.w.now, startedAt: now}
 	if before != nil && before.isOpen {
 		l.closeAttempt(before)

@@ -23,6 +23,7 @@ type simPlan struct {
 	specs  [][2]*Job // cache for spec, indexed by job and version
 	grace  time.Duration
 
+	control   bool // the store keeps control records, and an operator uses them
 	claimOnly model.ClaimOnly
 	fault     model.Fault
 

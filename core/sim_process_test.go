@@ -43,7 +43,7 @@ func newSimProcess(n *simNode, name string) *simProcess {
 	p := &simProcess{w: w, node: n, name: name, started: w.now, origin: n.mono() - int64(time.Second), rand: w.random(name), maxRuns: w.plan.maxRuns[n.no], version: n.deployed}
 	p.checks.lost, p.checks.ended, p.checks.sent = map[*attempt]bool{}, map[*attempt]simEnded{}, map[store.ClaimID]int64{}
 	p.m = newMachine(machineConfig{
-		instance: name, kind: w.plan.kind, supportsJobsQuery: w.plan.seed%2 == 0, maxRuns: p.maxRuns, maxInFlight: w.plan.maxInFlight, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
+		instance: name, kind: w.plan.kind, readsControl: w.plan.control, supportsJobsQuery: w.plan.seed%2 == 0, maxRuns: p.maxRuns, maxInFlight: w.plan.maxInFlight, grace: w.plan.grace, maxSweepInterval: maxSweepInterval,
 		rand: w.random(name + " machine"), seed: fnv64(name), newID: p.newID,
 	})
 	return p
@@ -245,6 +245,9 @@ func (h *simHandler) cancel(cause error) {
 		return
 	}
 	h.cause, h.cancelledAt = cause, h.p.node.mono()
+	if h.cancelledByOperator() {
+		h.p.w.coverage.HandlersCancelled++
+	}
 	h.p.w.record(simEntry{actor: h.p.name, what: "handler is cancelled: {err}", job: h.run.Job, slot: h.run.Slot, err: cause})
 	if h.obeys == ignores && !h.p.w.healed {
 		return

@@ -59,7 +59,24 @@ const (
 	ruleOnce        = "catch-up runs the newest missed slot, once"
 	ruleSkipped     = "catch-up does not run what overlap skipped"
 	ruleNothingLeft = "nothing stays running once all have stopped and one has started again"
+
+	ruleRequestOnce    = "a request leads to at most one run"
+	ruleRequestStarted = "a started request has a run"
+	ruleRequestDropped = "a withdrawn or expired request has no run"
+	ruleRequestKept    = "every attempt of a manual run has its requester and its re-run slot"
+	ruleServed         = "a healthy instance serves requests"
+	ruleManualYields   = "a manual run does not supersede a scheduled slot"
+	rulePause          = "no scheduled handler starts once a pause has lasted 15 s"
+	rulePauseSkips     = "only a pause skips a slot as paused"
+	ruleCancelFinal    = "a run does not continue or start again after an acknowledged cancellation"
+	ruleCancelHolds    = "a cancelled run keeps its lease until the handler returns or the stop timeout passes"
 )
+
+// controlRules lists the invariants that only seeds with operator control can violate.
+var controlRules = []string{
+	ruleRequestOnce, ruleRequestStarted, ruleRequestDropped, ruleRequestKept, ruleServed,
+	ruleManualYields, rulePause, rulePauseSkips, ruleCancelFinal, ruleCancelHolds,
+}
 
 // simViolation describes a violated invariant.
 type simViolation struct {

@@ -33,7 +33,27 @@ func planForSeed(seed uint64, length time.Duration) *simPlan {
 		p.addJobs(r)
 	}
 	p.addFaults(r, seed%8)
+	if seedHasControl(seed) && p.kind == store.KindLease {
+		p.addOperator()
+	}
 	return p
+}
+
+// seedHasControl selects every fifth group of eight seeds, so that operator control meets every
+// fault profile.
+func seedHasControl(seed uint64) bool { return seed/8%5 == 4 }
+
+// addOperator enables control records and the operator's actions. Reading the record makes each
+// sweep expensive, so the simulation is shorter and its faults are more frequent.
+func (p *simPlan) addOperator() {
+	p.control, p.length = true, min(p.length, 2*time.Hour)
+	for i := range p.faults {
+		p.faults[i].every /= 2
+	}
+	if len(p.faults) > 0 {
+		p.faults = append(p.faults, simFaultRate{"binding", 30 * time.Minute})
+	}
+	p.faults = append(p.faults, simFaultRate{"request", 4 * time.Minute}, simFaultRate{"cancel", 4 * time.Minute}, simFaultRate{"pause", 20 * time.Minute})
 }
 
 func oneOf[T any](r *rand.Rand, of ...T) T { return of[r.IntN(len(of))] }

@@ -14,6 +14,7 @@ type simStore struct {
 	w           *simWorld
 	model       *model.Store
 	offset      int64 // its clock − true time
+	setBackAt   int64 // true time when its clock last went back
 	disturbedAt int64 // true time of the last fault that affected the store
 
 	outage simOutage
@@ -83,6 +84,10 @@ func (s *simStore) jump(by time.Duration) {
 	s.offset += int64(by)
 	s.disturbedAt = s.w.now
 	s.w.coverage.StoreJumps++
+	s.w.operator.updatePauseEnds()
+	if by < 0 {
+		s.setBackAt = s.w.now
+	}
 	if by > 0 {
 		for _, l := range s.w.ledger {
 			l.markClockJump()
@@ -119,7 +124,7 @@ func (s *simStore) receive(c *simCall, f simFate) {
 		c.awaitDeadline()
 		return
 	case outageLocked:
-		if c.verb != "recall" && c.verb != "history" && c.verb != "jobs" {
+		if c.verb != "recall" && c.verb != "history" && c.verb != "jobs" && c.verb != "control read" {
 			c.refused = true
 			s.w.after(f.responseDelay, func() { c.resolve(c.fail(errSimLocked)) })
 			return

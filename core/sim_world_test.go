@@ -21,12 +21,13 @@ type simWorld struct {
 	queue []simEvent
 	seq   uint64
 
-	nodes  []*simNode
-	store  *simStore
-	net    *simNet
-	faults *simFaults
-	ledger []*simLedger // by job
-	jobNo  map[string]int
+	nodes    []*simNode
+	store    *simStore
+	net      *simNet
+	faults   *simFaults
+	operator *simOperator
+	ledger   []*simLedger // by job
+	jobNo    map[string]int
 
 	trace     simTrace
 	coverage  *simCoverage
@@ -58,6 +59,7 @@ func newSimWorld(plan *simPlan, seen *simCoverage) *simWorld {
 	for i := range plan.nodes {
 		w.nodes = append(w.nodes, newSimNode(w, i))
 	}
+	w.operator = newSimOperator(w)
 	w.faults = &simFaults{w: w}
 	return w
 }
@@ -172,6 +174,7 @@ func (w *simWorld) finish() {
 	last.start()
 	w.run(w.now + int64(w.plan.maxLease()+w.plan.maxHeartbeat()*2+time.Minute))
 	w.checkOnlyHeldBy(last.proc)
+	w.operator.checkRecovery()
 	last.proc.stop()
 	w.run(w.now + int64(time.Minute))
 	w.checkNothingUnfinished()
@@ -180,6 +183,9 @@ func (w *simWorld) finish() {
 func (w *simWorld) heal() {
 	w.healed = true
 	w.store.heal()
+	if w.plan.control {
+		w.operator.resume()
+	}
 	for _, n := range w.nodes {
 		n.heal()
 	}

@@ -1,0 +1,267 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/internal/controller"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// observe reads the namespace record after a write and verifies the changes.
+func (o *simOperator) observe() {
+	o.record = o.read().Value
+	for _, stored := range o.record.Requests {
+		o.observeRequest(o.requests[stored.Who], stored)
+	}
+	for _, c := range o.record.Cancellations {
+		l := o.w.store.ledgerOf(c.Job)
+		if r := l.runs[c.Slot]; c.AcknowledgedBy != "" && !r.acknowledged {
+			l.checkAcknowledgement(r, c.AcknowledgedBy)
+		}
+	}
+	o.updatePauseEnds()
+}
+
+// updatePauseEnds must be called when the record or the store's clock has changed.
+func (o *simOperator) updatePauseEnds() {
+	for _, l := range o.w.ledger {
+		if o.isPaused(l.job) {
+			left := min(o.record.Pause.For(l.job).Until-o.w.store.now(), 1000*simHour)
+			o.pauseEndAt[l.no] = o.w.now + left*int64(time.Millisecond)
+		} else {
+			o.pauseEndAt[l.no] = min(o.pauseEndAt[l.no], o.w.now)
+		}
+	}
+}
+
+func (o *simOperator) observeRequest(q *simRequest, stored control.Request) {
+	seen, before := o.w.coverage, q.Request
+	if q.Request = stored; stored.Slot == before.Slot && stored.Outcome == before.Outcome {
+		return
+	}
+	slot := "no slot"
+	if stored.Slot != 0 {
+		slot = simSlot(stored.Slot)
+	}
+	o.w.record(simEntry{actor: "store", what: "records {text}", job: q.Job, text: q.Who + " with " + slot + " as " + string(cmp.Or(q.Outcome, "open"))})
+	switch q.Outcome {
+	case "":
+		if q.Slot == 0 {
+			seen.RequestsUnbound++
+		} else if inject := o.atBinding; inject != nil {
+			o.atBinding = nil
+			inject()
+		}
+	case control.Started:
+		seen.RequestsStarted++
+	case control.Withdrawn:
+		seen.RequestsWithdrawn++
+	case control.Expired:
+		seen.RequestsExpired++
+	}
+	o.checkOutcome(q)
+}
+
+// checkOutcome verifies that the stored outcome of a request agrees with the grants.
+func (o *simOperator) checkOutcome(q *simRequest) {
+	switch {
+	case q.Outcome == control.Started && (q.run == nil || q.run.slot != q.Slot) && !o.w.store.wentBackSince(q.at):
+		o.w.fail(ruleRequestStarted, q.at, q.Job, 0, "%s is recorded as started, but its slot %s was not granted for it", q.Who, simSlot(q.Slot))
+	case (q.Outcome == control.Withdrawn || q.Outcome == control.Expired) && q.run != nil && !o.w.store.wentBackSince(q.at):
+		o.w.fail(ruleRequestDropped, q.at, q.Job, 0, "%s is recorded as %s, but slot %s was granted for it", q.Who, q.Outcome, simSlot(q.run.slot))
+	}
+}
+
+// wentBackSince reports whether the store's clock was set back after the given true time. The
+// verdicts Late and Superseded are then not final, so a delayed claim of a slot that was unbound
+// may still be granted.
+func (s *simStore) wentBackSince(at int64) bool { return s.setBackAt > at }
+
+// checkManualGrant verifies the first grant of a manual run.
+func (o *simOperator) checkManualGrant(r *simRun, req *store.ClaimRequest) {
+	_, by, _ := strings.Cut(req.Instance, store.AskedBy)
+	who, _, _ := strings.Cut(by, ":")
+	q := o.requests[who]
+	if q.run != nil && !o.w.store.wentBackSince(q.at) {
+		o.w.fail(ruleRequestOnce, q.at, q.Job, 0, "%s is granted slot %s after slot %s", q.Who, simSlot(r.slot), simSlot(q.run.slot))
+	}
+	q.run, r.request = r, q
+	o.checkOutcome(q)
+}
+
+// checkSuperseded verifies that a scheduled slot is not lost only because of a manual run. A slot
+// that was already denied or skipped is not lost in that way.
+func (l *simLedger) checkSuperseded(p *simProcess, c *simCall, req *store.ClaimRequest) {
+	tooLate := elapsed(l.w.store.now(), req.Slot) > req.MaxLate
+	if !l.w.plan.control || req.ByHand || l.runs[req.Slot] != nil || l.declined[req.Slot] || tooLate || c.isDuplicate || c.done {
+		return
+	}
+	if !p.view(l.job).clocksAgree() {
+		return // the claim may have been too early or too late when the other instances sent theirs
+	}
+	var manual *simRun
+	for _, slot := range l.slotsDescending() {
+		if slot < req.Slot {
+			break
+		}
+		if manual = l.runs[slot]; manual.request == nil {
+			return
+		}
+	}
+	if manual != nil && !l.w.store.wentBackSince(manual.request.at) {
+		l.w.fail(ruleManualYields, manual.request.at, l.job, 0, "%s's claim of slot %s is superseded by the manual run %s", p.name, simSlot(req.Slot), simSlot(manual.slot))
+	}
+}
+
+// checkStart verifies a starting handler against the pause, the cancellations and its request.
+func (o *simOperator) checkStart(h *simHandler) {
+	w, p, r := o.w, h.p, h.grant.run
+	no, paused := w.jobNo[h.run.Job], o.isPaused(h.run.Job)
+	if r.acknowledged {
+		p.fail(ruleCancelFinal, h.r, "starts attempt %d after the run's cancellation was acknowledged", h.run.Attempt)
+	}
+	switch {
+	case r.request != nil:
+		o.checkManualStart(h, r.request)
+	case paused:
+		since := max(o.pausedAt[no], w.store.setBackAt) // a clock that goes back can revive a pause
+		if age := time.Duration(w.now - since); age > control.PauseDelay && !p.node.clocksMissedTime(since-int64(control.PauseDelay)) {
+			p.fail(rulePause, h.r, "starts a scheduled handler %v after all jobs were paused", age)
+		}
+	case o.isPaused(""):
+		w.coverage.StartsWhileExempt++
+	}
+}
+
+func (o *simOperator) checkManualStart(h *simHandler, q *simRequest) {
+	seen := o.w.coverage
+	if o.isPaused(q.Job) {
+		seen.ManualStartsWhilePaused++
+	}
+	if h.run.Attempt > 1 {
+		seen.ManualTakeovers++
+	}
+	if q.Rerun != 0 {
+		seen.Reruns++
+	}
+	got := h.p.m.publicRun(h.r)
+	if (!got.Manual || !strings.HasPrefix(got.By, q.Who+":") || got.Slot != cmp.Or(q.Rerun, h.r.slot)) && !o.w.store.wentBackSince(q.at) {
+		h.p.fail(ruleRequestKept, h.r, "starts attempt %d of %s with Manual %v, By %q and Slot %s", got.Attempt, q.Who, got.Manual, got.By, simSlot(got.Slot))
+	}
+}
+
+// checkAcknowledgement verifies that the instance that acknowledged a cancellation has cancelled
+// its handler of the run.
+func (l *simLedger) checkAcknowledgement(r *simRun, by string) {
+	r.acknowledged = true
+	l.w.coverage.CancellationsAcknowledged++
+	l.w.record(simEntry{actor: "store", what: "records that {text} acknowledged the cancellation", job: l.job, slot: r.slot, text: by})
+	for _, a := range r.attempts {
+		if h := a.proc.handlerOf(a); a.proc.name == by && h != nil && h.cause == nil {
+			l.fail(ruleCancelFinal, r.slot, "%s acknowledged the cancellation, but has not cancelled its handler", by)
+		}
+	}
+}
+
+func (h *simHandler) cancelledByOperator() bool {
+	_, is := errors.AsType[cancelledError](h.cause)
+	return is
+}
+
+// checkCancelled verifies that a handler that the operator cancelled keeps its lease for
+// StopTimeout.
+func (h *simHandler) checkCancelled() {
+	if !h.cancelledByOperator() || h.r.lease == leaseLost {
+		return
+	}
+	waited, timeout := time.Duration(h.p.node.mono()-h.cancelledAt), h.r.job.spec.Timing.StopTimeout
+	if waited < timeout && (h.r.renewalStopped || h.r.phase != phaseRunning) {
+		h.p.fail(ruleCancelHolds, h.r, "gives up its lease %v after cancelling a handler that still runs; StopTimeout is %v", waited, timeout)
+	}
+}
+
+// pausedSince reports whether a pause has applied to the slot, or to the job after the slot.
+func (o *simOperator) pausedSince(job string, slot int64) bool {
+	return o.record.PausedAt(job, slot) || o.record.Pause.For(job).Until > slot
+}
+
+// pauseNoticedUntil returns the true time until which an instance may act on the job's latest
+// pause, or 0 if there was none.
+func (o *simOperator) pauseNoticedUntil(job int) int64 {
+	if o.pauseEndAt[job] == 0 {
+		return 0
+	}
+	return o.pauseEndAt[job] + int64(control.PauseDelay)
+}
+
+// expectServed polls until the request is closed. It fails if the job stays idle for too long while
+// an instance is healthy.
+func (o *simOperator) expectServed(q *simRequest) {
+	w, l := o.w, o.w.store.ledgerOf(q.Job)
+	w.after(5*time.Second, func() {
+		if !q.OpenAt(w.store.now()) {
+			return
+		}
+		if l.repeatsTime() {
+			q.blockedAt = w.now
+		}
+		for _, n := range w.nodes {
+			p := n.proc
+			if p == nil || p.maxRuns > 0 || len(l.open) > 0 || p.jobs[l.no].absent || !p.jobs[l.no].clocksAgree() {
+				continue
+			}
+			since, ok := p.healthySince()
+			limit := 2*p.sweepPeriod() + controller.MaxLate + 30*time.Second
+			if idle := time.Duration(w.now - max(since, q.at, q.blockedAt, l.lastEnd)); ok && idle > limit {
+				w.fail(ruleServed, q.at, q.Job, 0, "%s is open and waits for %q, although %s has been healthy and the job idle for %v", q.Who, q.WaitingFor, p.name, idle)
+			}
+		}
+		o.expectServed(q)
+	})
+}
+
+// repeatsTime reports whether the store's clock has reached the slots that were granted while all
+// clocks were ahead. Those slots supersede every claim until the clock has passed them.
+func (l *simLedger) repeatsTime() bool {
+	now := l.w.store.now()
+	return l.ahead[0]-2*time.Minute.Milliseconds() <= now && now <= l.ahead[1]
+}
+
+// checkRecovery verifies, after all faults have ended, that the only instance closes the remaining
+// requests and then serves a new request for every job.
+func (o *simOperator) checkRecovery() {
+	w := o.w
+	if !w.plan.control {
+		return
+	}
+	wait := int64(2*w.plan.maxLease() + 2*time.Minute)
+	w.run(w.now + wait)
+	var requests []*simRequest
+	for _, l := range w.ledger {
+		q := o.submit(control.Request{Job: l.job})
+		if q != nil {
+			requests = append(requests, q)
+		} else if open := o.record.OpenRequest(l.job, w.store.now()); open != nil && o.requests[open.Who].blockedAt == 0 {
+			w.fail(ruleServed, w.now-wait, l.job, 0, "%s is still open after the faults have ended", open.Who)
+		}
+	}
+	w.run(w.now + wait)
+	for _, q := range requests {
+		if q.Outcome != control.Started && q.blockedAt == 0 {
+			w.fail(ruleServed, q.at, q.Job, 0, "%s was submitted after the faults had ended; its outcome is %q and it waits for %q", q.Who, q.Outcome, q.WaitingFor)
+		}
+	}
+}
+
+// storedRun returns r with the slot under which the store keeps the run, which differs from the
+// handler's slot for a re-run.
+func (w *simWorld) storedRun(r Run) Run {
+	if r.Rerun {
+		r.Slot = w.store.ledgerOf(r.Job).manualSlots[r.Token]
+	}
+	return r
+}

@@ -1,0 +1,202 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// simOperator changes the namespace record as a person would, and keeps the state that the
+// invariants of operator control need. Its calls reach the store immediately; the calls of the
+// instances cross the simulated network. It does nothing unless simPlan.control is set.
+type simOperator struct {
+	w         *simWorld
+	record    control.Namespace      // as it is stored now
+	requests  map[string]*simRequest // by Request.Who, which is unique
+	atBinding func()                 // a fault to inject when the next request is bound; may be nil
+
+	// By job, in true time.
+	pausedAt   []int64 // when the job's latest pause was written
+	pauseEndAt []int64 // when that pause ends or has ended
+}
+
+// simRequest is a request for a manual run that the store has recorded.
+type simRequest struct {
+	control.Request         // as it was last stored
+	at              int64   // true time of the submission
+	blockedAt       int64   // true time when simLedger.repeatsTime last held for the open request
+	run             *simRun // nil until a slot is granted for the request
+}
+
+func newSimOperator(w *simWorld) *simOperator {
+	jobs := len(w.plan.jobs)
+	return &simOperator{w: w, requests: map[string]*simRequest{}, pausedAt: make([]int64, jobs), pauseEndAt: make([]int64, jobs)}
+}
+
+// simOperatorActions are scheduled like faults, so that shrinking can remove each kind.
+var simOperatorActions = map[string]func(*simOperator, *rand.Rand){
+	"request": func(o *simOperator, r *rand.Rand) {
+		l := oneOf(r, o.w.ledger...)
+		req := control.Request{Job: l.job, Expires: o.w.store.now() + oneOf(r, 5*time.Second, time.Minute, control.DefaultExpiry).Milliseconds()}
+		if r.IntN(4) == 0 && l.granted {
+			req.Rerun = l.newest
+		}
+		withdraws, after := r.IntN(4) == 0, shortBiased(r, 30*time.Second)
+		if q := o.submit(req); q != nil && withdraws {
+			o.w.after(after, func() { o.withdraw(q) })
+		}
+	},
+	"binding": func(o *simOperator, r *rand.Rand) { // an outage that begins between binding a slot and claiming it
+		o.atBinding = func() {
+			if !o.w.healed && !o.w.store.down() {
+				o.w.store.fail(oneOf(r, outageRefuses, outageSilent, outageMute, outageStalled, outageLocked), between(r, time.Second, 2*time.Minute))
+			}
+		}
+	},
+	"cancel": func(o *simOperator, r *rand.Rand) {
+		if l := oneOf(r, o.w.ledger...); len(l.open) > 0 {
+			o.cancel(l, oneOf(r, l.open...))
+		}
+	},
+	"pause": func(o *simOperator, r *rand.Rand) {
+		length := time.Second + shortBiased(r, 10*time.Minute)
+		if r.IntN(2) == 0 {
+			o.pause(length)
+		} else {
+			o.pause(0)
+			o.w.after(length, o.resume)
+		}
+		if job := oneOf(r, o.w.ledger...).job; r.IntN(2) == 0 {
+			o.w.after(between(r, 0, length), func() { o.exempt(job) })
+		}
+	},
+}
+
+func (o *simOperator) as(who string) control.Operator {
+	return control.Operator{Store: o.w.store.model, Who: who, Why: "simulation"}
+}
+
+// finishAction traces an action of the operator and reads its effect.
+func (o *simOperator) finishAction(e simEntry, err error) {
+	e.actor = "kim"
+	o.w.record(e)
+	if err != nil {
+		o.w.fail(ruleValid, o.w.now, e.job, 0, "the operator's call failed: %v", err)
+	}
+	o.observe()
+}
+
+// submit returns nil if the job already has an open request.
+func (o *simOperator) submit(req control.Request) *simRequest {
+	who := fmt.Sprint("request-", len(o.requests)+1)
+	stored, err := o.as(who).Submit(simContext, req)
+	if errors.Is(err, control.ErrRequestOpen) || err == nil && stored.Who != who {
+		return nil
+	}
+	q := &simRequest{Request: stored, at: o.w.now}
+	o.requests[who] = q
+	o.finishAction(simEntry{what: "submits {text}", job: req.Job, text: who}, err)
+	o.expectServed(q)
+	return q
+}
+
+func (o *simOperator) withdraw(q *simRequest) {
+	if _, err := o.as("kim").Withdraw(simContext, q.Job, q.ID); !errors.Is(err, control.ErrNoRequest) {
+		o.finishAction(simEntry{what: "tries to withdraw {text}", job: q.Job, text: q.Who}, err)
+	}
+}
+
+// cancel writes the record itself, because [control.Operator.Cancel] waits in real time.
+func (o *simOperator) cancel(l *simLedger, r *simRun) {
+	if r.cancelled {
+		return
+	}
+	r.cancelled = true
+	v := o.read()
+	v.Value.Cancellations = append(v.Value.Cancellations, control.Cancellation{Job: l.job, Slot: r.slot, Who: "kim", At: o.w.store.now()})
+	_, err := o.w.store.model.PutControl(simContext, store.PutControlRequest{Records: []store.ControlRecord{v.Encode(control.NamespaceKey)}})
+	o.finishAction(simEntry{what: "cancels the run", job: l.job, slot: r.slot}, err)
+}
+
+func (o *simOperator) pause(length time.Duration) {
+	for _, l := range o.w.ledger {
+		if !o.isPaused(l.job) {
+			o.pausedAt[l.no] = o.w.now
+		}
+	}
+	_, err := o.as("kim").PauseAll(simContext, length, control.PauseAllOptions{NoWait: true, NoMarks: true})
+	o.clampLeases(o.w.ledger...)
+	o.finishAction(simEntry{what: "pauses all jobs for {d} (0s: until resumed)", d: length}, err)
+}
+
+func (o *simOperator) resume() {
+	_, err := o.as("kim").ResumeAll(simContext)
+	o.clampLeases(o.w.ledger...)
+	o.finishAction(simEntry{what: "resumes all jobs"}, err)
+}
+
+func (o *simOperator) exempt(job string) {
+	_, err := o.as("kim").Resume(simContext, job)
+	o.clampLeases(o.w.store.ledgerOf(job))
+	o.finishAction(simEntry{what: "resumes {text}", text: job}, err)
+}
+
+// clampLeases updates the ledgers of the jobs that a call of the operator has read or changed.
+func (o *simOperator) clampLeases(ledgers ...*simLedger) {
+	for _, l := range ledgers {
+		l.clampLeases(o.w.store.now())
+	}
+}
+
+func (o *simOperator) read() control.Versioned[control.Namespace] {
+	snapshot, err := control.Read(simContext, o.w.store.model)
+	if err != nil {
+		o.w.fail(ruleValid, o.w.now, "", 0, "reading the namespace record: %v", err)
+	}
+	return snapshot.Namespace
+}
+
+func (o *simOperator) isPaused(job string) bool {
+	return o.record.Pause.For(job).Stands(o.w.store.now())
+}
+
+// doControl executes an action of the controller.
+func (p *simProcess) doControl(a action) {
+	w := p.w
+	switch a.kind {
+	case doReadControl:
+		p.call("control read", "", a.timeout, func(*simCall) simReply {
+			ans, err := w.store.model.GetControl(simContext, store.GetControlRequest{Keys: []string{control.NamespaceKey}})
+			return func(m *machine, now instant) { m.controlReadAnswered(now, ans, err) }
+		}, func(err error) simReply {
+			return func(m *machine, now instant) { m.controlReadAnswered(now, store.GetControlAnswer{}, err) }
+		})
+	case doWriteControl:
+		p.call("control write", "", a.timeout, func(c *simCall) simReply {
+			ans, err := w.store.model.PutControl(simContext, store.PutControlRequest{Records: []store.ControlRecord{*a.record}})
+			switch {
+			case err != nil:
+				w.fail(ruleValid, w.now, "", 0, "%s's write of the namespace record: %v", p.name, err)
+			case ans.Written[0]:
+				w.operator.observe()
+			default:
+				w.coverage.ControlConflicts++
+			}
+			return func(m *machine, now instant) { m.controlWriteAnswered(now, ans, err) }
+		}, func(err error) simReply {
+			w.coverage.ControlWritesFailed++
+			return func(m *machine, now instant) { m.controlWriteAnswered(now, store.PutControlAnswer{}, err) }
+		})
+	case doRequestHistory:
+		p.call("history", a.check.run.Job, a.timeout, func(*simCall) simReply {
+			ans, err := w.store.history(a.check.run.Job, requestHistory)
+			return func(m *machine, now instant) { m.requestHistoryAnswered(now, a.check, ans, err) }
+		}, func(err error) simReply {
+			return func(m *machine, now instant) { m.requestHistoryAnswered(now, a.check, store.HistoryAnswer{}, err) }
+		})
+	}
+}
