@@ -16,6 +16,8 @@ type inspector struct {
 	empty         *emptystore.Error // nil if the backend opened its store
 }
 
+var _ store.Controller = (*inspector)(nil)
+
 func (i *inspector) Info() Info { return i.backend.Info() }
 
 func (i *inspector) Configure(ctx context.Context, cfg Config) error {
@@ -51,6 +53,18 @@ func (i *inspector) Jobs(ctx context.Context, req store.JobsRequest) (store.Jobs
 		return store.JobsAnswer{Now: i.empty.Now()}, nil
 	}
 	return store.Jobs(ctx, i.backend, req)
+}
+
+func (i *inspector) GetControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
+	if i.empty != nil {
+		return store.GetControlAnswer{Now: i.empty.Now()}, nil
+	}
+	return store.GetControl(ctx, i.backend, req)
+}
+
+// PutControl rejects the write. It exists because [store.Controller] requires both methods.
+func (i *inspector) PutControl(context.Context, store.PutControlRequest) (store.PutControlAnswer, error) {
+	return store.PutControlAnswer{}, store.ErrUnsupported
 }
 
 func (i *inspector) Close(ctx context.Context) error {
