@@ -137,6 +137,15 @@ func (h *handler) stop(ctx context.Context, op control.Operator, job string) (do
 	return done, err
 }
 
+// unknownJobError is the name of a job that neither the store nor this instance knows.
+type unknownJobError string
+
+func (e unknownJobError) Error() string {
+	return fmt.Sprintf("there is no job %q in this namespace; check the name in the list of jobs", string(e))
+}
+
+func (unknownJobError) Unwrap() error { return core.ErrUnknownJob }
+
 // checkJob returns an error unless the store or this instance knows the job.
 func (h *handler) checkJob(ctx context.Context, job string) error {
 	known, err := control.ReadInventory(ctx, h.scheduler.Store(), job)
@@ -144,7 +153,7 @@ func (h *handler) checkJob(ctx context.Context, job string) error {
 		return notApplied{err}
 	}
 	if !known.Has(job) && h.localJob(job) == nil {
-		return fmt.Errorf("%w: %q", core.ErrUnknownJob, job)
+		return unknownJobError(job)
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ func (q *confirmation) describeRun(j *row, name string, rerun int64) {
 	switch request := j.OpenRequest(); {
 	case q.Refused != "":
 	case request != nil:
-		q.Refused = fmt.Sprintf("%s has already requested a run (%s). Wait for that run, or withdraw the request.", request.Who, overview.DescribeRequest(request, j.Now))
+		q.Refused = fmt.Sprintf("%s has already requested a run (%s). Wait for that run, or choose Withdraw the request on the job's page.", request.Who, overview.DescribeRequest(request, j.Now))
 	case !registered && rerun != 0:
 		q.Refused = "A past slot can be run only if the store keeps control records and an instance has registered the job."
 	case !registered && obstacle != "":

@@ -118,6 +118,11 @@ func TestListUsesDefinitions(t *testing.T) {
 		wantText(t, pageText(get(t, page, "")), "0 failing", "1 jobs")
 		wantText(t, pageText(get(t, byKey, "")), "0 jobs")
 		wantText(t, pageText(get(t, page, "?job=j")), "j failed forgotten")
+		if _, err := (control.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
+			t.Fatal(err)
+		}
+		h.advance(refreshInterval)
+		wantText(t, pageText(get(t, page, "")), "2 jobs")
 	})
 }
 
@@ -318,4 +323,12 @@ func TestInstanceServesRequest(t *testing.T) {
 		}
 		wantText(t, pageText(get(t, page, "?job=j")), "started on "+a.Instance(), "succeeded, manual", "was granted the run, triggered by kim: first try")
 	})
+}
+
+func TestUnknownJobErrorIsNotFound(t *testing.T) {
+	err := unknownJobError("dayly")
+	wantText(t, err.Error(), `there is no job "dayly"`)
+	if got := httpStatus(err); got != 404 {
+		t.Errorf("HTTP status = %d, want 404", got)
+	}
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 )
@@ -17,7 +18,8 @@ reported as missed (lease backends only). A job reappears when an instance regis
 runs it. Nothing is deleted, because the store must remember which slots have run.
 
 JOB is a name, or a pattern in which * matches any text. A job with an unfinished run
-cannot be forgotten; stop or close the run first.`,
+cannot be forgotten; stop or close the run first. A job that is paused by name stays
+listed until its pause ends.`,
 		Example: `  anarchon forget -config path=jobs.db 'tenants/acme/*'`,
 		Args:    o.requireJobs,
 	}, o.forget)
@@ -28,14 +30,27 @@ func (o *operator) forget(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	var unfinished []string
+	var unfinished, paused, recent []string
 	for _, job := range jobs {
-		if inv.States[job].Unfinished {
+		state := inv.States[job]
+		if state.Unfinished {
 			unfinished = append(unfinished, job)
+		}
+		if state.Pause.Stands(inv.Now) && !state.Pause.IsForAll() {
+			paused = append(paused, job)
+		}
+		if inv.Now-state.Last.StartedAt < (24 * time.Hour).Milliseconds() {
+			recent = append(recent, job)
 		}
 	}
 	if len(unfinished) > 0 {
 		return fmt.Errorf("nothing was forgotten, because a run of %s is unfinished; to end it: anarchon stop, or anarchon close", jobList(unfinished))
+	}
+	if len(recent) > 0 {
+		o.warn("%s ran in the last 24 hours; forgetting does not stop a job, and the job reappears if an instance still runs it", jobList(recent))
+	}
+	if len(paused) > 0 {
+		o.warn("a paused job stays listed until its pause ends; to end the pause of %s: anarchon resume", jobList(paused))
 	}
 	if err := o.confirm(fmt.Sprintf("Forget %s?", jobList(jobs))); err != nil {
 		return err

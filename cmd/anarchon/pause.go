@@ -103,6 +103,13 @@ func (o *operator) pause(ctx context.Context, args []string, length time.Duratio
 	}
 	updated, err := o.control().PauseJobs(ctx, jobs, length)
 	o.warnOldPlugins(&inv, updated)
+	var short []string
+	for _, u := range updated {
+		if all := overview.NamespacePause(&inv.Records.Namespace.Value, u.Job); all.Stands(inv.Now) && u.Pause.Until < all.Until {
+			short = append(short, u.Job)
+		}
+	}
+	o.warnShortPauses(short)
 	return o.printPauses(updated, err)
 }
 
@@ -114,12 +121,16 @@ func (o *operator) resume(ctx context.Context, args []string) error {
 	if inv.States == nil {
 		return store.ErrUnsupported
 	}
+	notPaused := "Nothing to resume: " + jobList(jobs) + " is not paused."
+	if len(jobs) > 1 {
+		notPaused = "Nothing to resume: " + jobList(jobs) + " are not paused."
+	}
 	jobs = slices.DeleteFunc(jobs, func(job string) bool {
 		_, paused := inv.Pause(job)
 		return !paused
 	})
 	if len(jobs) == 0 {
-		return o.printResult(nothingPaused, "", nil)
+		return o.printResult(notPaused, "", nil)
 	}
 	if err := o.confirm(fmt.Sprintf("Resume %s?", jobList(jobs))); err != nil {
 		return err
@@ -127,7 +138,13 @@ func (o *operator) resume(ctx context.Context, args []string) error {
 	return o.printPauses(o.control().ResumeJobs(ctx, jobs))
 }
 
-const nothingPaused = "No such job is paused."
+// warnShortPauses warns about jobs whose own pause ends before the pause of the namespace. The
+// store keeps one pause per job, so it does not deny the claims of these jobs afterwards.
+func (o *operator) warnShortPauses(jobs []string) {
+	if len(jobs) > 0 {
+		o.warn("the pause of %s ends before the pause of all jobs; older instances ignore the pause of all jobs, and the others need up to %s to see it, so pause by name for longer to be sure", jobList(jobs), control.PauseDelay)
+	}
+}
 
 func pauseLengthText(length time.Duration) string {
 	if length == 0 {

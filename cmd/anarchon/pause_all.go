@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // pauseAll pauses the namespace for length, or indefinitely if length is 0.
@@ -27,6 +26,9 @@ func (o *operator) pauseAll(ctx context.Context, length time.Duration, opts cont
 	if err := o.printAll(res, err); err != nil {
 		return err
 	}
+	o.warnShortPauses(slices.DeleteFunc(slices.Clone(res.Kept), func(job string) bool {
+		return inv.States[job].Pause.Until >= res.Pause.Until
+	}))
 	if res.AlreadyPaused {
 		o.warn("all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first")
 	}
@@ -38,7 +40,11 @@ func (o *operator) pauseAll(ctx context.Context, length time.Duration, opts cont
 			return o.printResult("No jobs to pause: the store has no jobs, or all are already paused.", "", nil)
 		}
 	case !res.NeedsWait():
-		o.warn("instances need up to %s to see the pause, so jobs that are not marked may run during it", control.PauseDelay)
+		delayed := "jobs that the store does not know yet"
+		if opts.NoMarks {
+			delayed = "any job"
+		}
+		o.warn("instances need up to %s to see the pause, so %s may still run during it", control.PauseDelay, delayed)
 	case !wait:
 		o.warn("every instance will have seen the pause by %s", effectiveAt)
 	default:
@@ -62,7 +68,7 @@ func (o *operator) resumeAll(ctx context.Context) error {
 		o.warn("not resumed, because they were paused by name: %s", jobList(res.Kept))
 	}
 	if err == nil && !res.Namespace && len(res.Jobs) == 0 {
-		return o.printResult(nothingPaused, "", nil)
+		return o.printResult("Nothing to resume: no pause of all jobs is active.", "", nil)
 	}
 	return o.printAll(res, err)
 }
@@ -72,14 +78,12 @@ func (o *operator) printAll(res control.AllResult, err error) error {
 	if err = o.printPauses(res.Jobs, err); !res.Namespace {
 		return err
 	}
-	line := struct {
-		Paused      bool                `json:"paused"`
-		Pause       *overview.PauseJSON `json:"pause"`                // the active pause, or the one that just ended
-		EffectiveAt time.Time           `json:"effectiveAt,omitzero"` // when every instance has seen the pause
-	}{Paused: res.Pause.By != "", Pause: overview.JSONOfPause(res.Pause)}
 	text := "resumed"
-	if line.Paused {
-		text, line.EffectiveAt = pauseText(res.Pause, o.loc), store.Time(res.EffectiveAt)
+	if res.Pause.By != "" {
+		text = pauseText(res.Pause, o.loc)
 	}
-	return errors.Join(err, o.printResult("All jobs: "+text, "namespace", line))
+	if o.json { // scripts expect one job on each line of standard output
+		o.warn("all jobs: %s", text)
+	}
+	return errors.Join(err, o.printResult("All jobs: "+text, "", nil))
 }

@@ -73,9 +73,8 @@ func TestPause(t *testing.T) {
 			"anarchon: the namespace \"default\" has no job mail yet\n"},
 		{`pause -all -by lee -why moving -for 2d -no-wait`, 0,
 			"n: paused by lee, all jobs: moving (until T)\nAll jobs: paused by lee, all jobs: moving (until T)\n", old + seenBy},
-		{`pause -all -by lee -why again -for 47h -no-wait -json`, 0,
-			`{"namespace":{"paused":true,"pause":{"from":"T","until":"T","by":"lee, all jobs","why":"moving"},"effectiveAt":"T"}}` + "\n",
-			"anarchon: all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first\n" + seenBy},
+		{`pause -all -by lee -why again -for 47h -no-wait -json`, 0, "",
+			"anarchon: all jobs: paused by lee, all jobs: moving (until T)\nanarchon: all jobs were already paused for longer; to shorten the pause, run anarchon resume -all first\n" + seenBy},
 	})
 	s := open(t, plugin, path)
 	if ans, err := s.Claim(t.Context(), due("n")); err != nil || !ans.Paused {
@@ -83,10 +82,10 @@ func TestPause(t *testing.T) {
 	}
 	runSteps(t, plugin, path, []step{
 		{`resume -all -by lee`, 0, "n: resumed\nAll jobs: resumed\n", "anarchon: not resumed, because they were paused by name: mail\n"},
-		{`resume -all`, 0, "No such job is paused.\n", "anarchon: not resumed, because they were paused by name: mail\n"},
+		{`resume -all`, 0, "Nothing to resume: no pause of all jobs is active.\n", "anarchon: not resumed, because they were paused by name: mail\n"},
 		{`resume mail n -by lee -json`, 0,
 			`{"pause":{"job":"mail","paused":false,"pause":{"from":"T","until":"T","by":"","why":"paused by kim: the relay is down; ended by lee"}}}` + "\n", ""},
-		{`resume mail`, 0, "No such job is paused.\n", ""},
+		{`resume mail`, 0, "Nothing to resume: mail is not paused.\n", ""},
 	})
 	if ans, err := s.Claim(t.Context(), due("n")); err != nil || ans.Verdict != store.VerdictWon {
 		t.Errorf("claim of a resumed job: %+v, %v", ans, err)

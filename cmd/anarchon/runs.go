@@ -148,8 +148,12 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 		if err != nil {
 			return err
 		}
-		if err := o.printHistory(out, overview.FromRecords(job, &records), attempts); err != nil {
+		view := overview.FromRecords(job, &records)
+		if err := o.printHistory(out, view, attempts); err != nil {
 			return err
+		}
+		if len(attempts) == 0 && view.Record.Definition == nil && !o.json {
+			suggestJob(ctx, out, s, job)
 		}
 	}
 	return nil

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/nearest"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -39,6 +41,17 @@ func matchingJobs(ctx context.Context, s store.Store, args []string) ([]string, 
 		}
 	}
 	return jobs, nil
+}
+
+// suggestJob prints the known job whose name is closest to an unknown name, if there is one.
+func suggestJob(ctx context.Context, out io.Writer, s store.Store, name string) {
+	inventory, err := control.ReadInventory(ctx, s)
+	if err != nil || inventory.Has(name) { // a suggestion is optional
+		return
+	}
+	if near := nearest.Word(name, inventory.Names()); near != "" {
+		fmt.Fprintf(out, "Did you mean %s?\n", sanitize(near))
+	}
 }
 
 // jobCells returns the table cell of each job name. A long name is shortened in the middle, unless

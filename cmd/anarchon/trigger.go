@@ -79,6 +79,11 @@ func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) err
 		return cli.Usagef("%s matches %s; name one job", sanitize(req.Job), jobList(jobs))
 	}
 	req.Job = jobs[0]
+	if d := inv.Definition(req.Job); d != nil { // reject a bad slot before any warning or prompt
+		if err := overview.CheckRerun(ctx, o.store, req, d.Schedule, inv.Now); err != nil {
+			return o.explainTriggerError(req.Job, err)
+		}
+	}
 	o.warnTriggerEffects(req.Job, &inv)
 	question := fmt.Sprintf("Run %s now?", cell(req.Job, 60))
 	if req.Rerun != 0 {
@@ -114,7 +119,10 @@ func (o *operator) warnTriggerEffects(job string, inv *control.Inventory) {
 		scheduleText, overlap = d.Schedule, d.Overlap
 	}
 	if schedule := overview.Schedule(scheduleText); schedule != nil && overlap != store.OverlapAllow.String() {
-		if next := schedule.Next(store.Time(inv.Now)); !next.IsZero() {
+		// Mention only a slot that the run might reach, judging by the length of the last run.
+		last := inv.States[job].Last
+		horizon := inv.Now + max(time.Hour.Milliseconds(), 2*(last.EndedAt-last.StartedAt))
+		if next := schedule.Next(store.Time(inv.Now)); !next.IsZero() && next.UnixMilli() <= horizon {
 			o.warn("the next slot, %s, is skipped as an overlap if this run is in progress then", formatTime(next.UnixMilli(), o.loc))
 		}
 	}

@@ -74,7 +74,7 @@ func (inv *Inventory) Names() []string {
 	names := slices.AppendSeq(slices.Collect(maps.Keys(inv.States)), maps.Keys(inv.Records.Jobs))
 	return slices.DeleteFunc(distinct(names), func(job string) bool {
 		state, record := inv.States[job], inv.Records.Jobs[job].Value
-		return !inv.Has(job) || record.Hidden(&state)
+		return !inv.Has(job) || record.Hidden(&state, inv.Now)
 	})
 }
 

@@ -23,9 +23,11 @@ type Job struct {
 }
 
 // Hidden reports whether tools omit the job, because it was forgotten and has not been granted a
-// run since.
-func (j *Job) Hidden(state *store.JobState) bool {
-	return j.ForgottenAt != 0 && state.Last.StartedAt <= j.ForgottenAt
+// run since. A job that is paused by name at the store's time now stays visible, because an
+// instance may still have the job, and the pause would then prevent its runs unnoticed.
+func (j *Job) Hidden(state *store.JobState, now int64) bool {
+	pausedByName := state.Pause.Stands(now) && !state.Pause.IsForAll()
+	return j.ForgottenAt != 0 && !pausedByName && state.Last.StartedAt <= j.ForgottenAt
 }
 
 // Definition holds the schedule and the effective settings with which instances run a job.

@@ -30,7 +30,7 @@ const (
 var (
 	ErrRequestOpen   = errors.New("the job already has an open request for a manual run")
 	ErrRequestTooOld = errors.New("the request is too old to be told apart from a repeat; send a new request")
-	ErrRecordFull    = errors.New("the namespace has too many unfinished manual runs and cancellations; wait for some to end, or withdraw a request")
+	ErrRecordFull    = errors.New("the namespace has too many unfinished manual runs and cancellations; wait for some to end, or withdraw a request on the status page")
 )
 
 // Submit adds a request at the store's time now. If the job already has a request with the same id,
@@ -47,7 +47,7 @@ func (n *Namespace) Submit(r Request, now int64) error {
 		return ErrRequestTooOld
 	}
 	if open := n.OpenRequest(r.Job, now); open != nil {
-		return fmt.Errorf("%w, from %q; wait for that run, or withdraw the request", ErrRequestOpen, open.Who)
+		return fmt.Errorf("%w, from %q; wait for that run, or withdraw the request on the job's status page or by interrupting the anarchon trigger that made it", ErrRequestOpen, open.Who)
 	}
 	if r.Expires == 0 {
 		r.Expires = now + DefaultExpiry.Milliseconds()

@@ -79,7 +79,7 @@ func FromRecords(name string, records *control.Snapshot) *Job {
 }
 
 // Forgotten reports whether lists omit the job.
-func (j *Job) Forgotten() bool { return j.Record.Hidden(&j.JobState) }
+func (j *Job) Forgotten() bool { return j.Record.Hidden(&j.JobState, j.Now) }
 
 // Definition returns the job's registered definition. It returns nil if there is none, or if a run
 // of another schedule was granted after the registration, as happens after a rollback to a version

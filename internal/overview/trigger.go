@@ -32,6 +32,8 @@ type Triggered struct {
 	// HandedOver is true if the run was claimed and released for an instance to take over.
 	HandedOver bool
 	Timeout    time.Duration // how long [Triggered.Await] waits
+
+	allowsOverlap bool // a run in progress does not delay the request
 }
 
 // ErrCannotRerun is the error for a re-run of a job whose instances may not serve requests.
@@ -64,7 +66,7 @@ func Trigger(ctx context.Context, op control.Operator, req TriggerRequest) (Trig
 		}
 		return triggerByHandOver(ctx, op, req, state, now)
 	}
-	if err := checkRerun(ctx, op.Store, req, definition.Schedule, records.Now); err != nil {
+	if err := CheckRerun(ctx, op.Store, req, definition.Schedule, records.Now); err != nil {
 		return Triggered{}, err
 	}
 	expiry := cmp.Or(req.Expiry, control.DefaultExpiry)
@@ -72,12 +74,12 @@ func Trigger(ctx context.Context, op control.Operator, req TriggerRequest) (Trig
 	if errors.Is(err, control.ErrRequestOpen) || errors.Is(err, control.ErrRequestTooOld) || errors.Is(err, control.ErrRecordFull) {
 		err = refusal{err}
 	}
-	return Triggered{Request: stored, Timeout: expiry}, err
+	return Triggered{Request: stored, Timeout: expiry, allowsOverlap: definition.Overlap == store.OverlapAllow.String()}, err
 }
 
-// checkRerun checks that the slot to run again is in the past, and belongs to the job's schedule or
+// CheckRerun checks that the slot to run again is in the past, and belongs to the job's schedule or
 // is in the job's history. It accepts any past slot if it cannot compute the schedule.
-func checkRerun(ctx context.Context, s store.Store, req TriggerRequest, scheduleText string, now int64) error {
+func CheckRerun(ctx context.Context, s store.Store, req TriggerRequest, scheduleText string, now int64) error {
 	invalid := &store.InvalidError{Field: "slot", Value: utcText(req.Rerun), Rule: "between 1970 and the store's time, " + utcText(now)}
 	schedule := Schedule(scheduleText)
 	switch {

@@ -89,10 +89,7 @@ func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request
 		}
 		return run, nil
 	case control.Expired:
-		advice := "check that an instance with the job is running, is up to date and has free capacity"
-		if r.WaitingFor != "" {
-			advice = "it was still waiting for " + r.WaitingFor
-		}
+		advice := t.explainExpiry(ctx, s, r)
 		return StartedRun{}, refusal{fmt.Errorf("no instance started the run within %s, so the request was withdrawn; %s", store.FormatDuration(t.Timeout), advice)}
 	case control.Withdrawn:
 		return StartedRun{}, refusal{errors.New("the request was withdrawn before the run started")}
@@ -102,6 +99,22 @@ func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request
 		return StartedRun{}, fmt.Errorf("%w: an instance has accepted the request, so it cannot be withdrawn and the run may still start; check the job's history", store.ErrUnknown)
 	}
 	return StartedRun{}, fmt.Errorf("%w: the request was closed as %q, so the run may or may not have started; check the job's history", store.ErrUnknown, r.Outcome)
+}
+
+// explainExpiry returns why a request expired. It checks for a run in progress itself, because a
+// request with a short timeout can expire before any instance has reported a reason.
+func (t Triggered) explainExpiry(ctx context.Context, s store.Store, r control.Request) string {
+	runs, _ := Unfinished(ctx, s, r.Job) // after an error, the explanation is only less specific
+	for _, run := range runs {
+		if run.Open && run.Left > 0 && !t.allowsOverlap {
+			instance, _ := SplitHolder(run.Holder)
+			return fmt.Sprintf("the run of slot %s is still in progress on %s; wait longer, or stop that run", utcText(run.Slot), instance)
+		}
+	}
+	if r.WaitingFor != "" {
+		return "it was still waiting for " + r.WaitingFor
+	}
+	return "check that an instance with the job is running, is up to date and has free capacity"
 }
 
 // awaitTakeover waits until an instance has taken over a run that was handed over.
