@@ -39,8 +39,9 @@ func TestOperatorWithReleasedInstance(t *testing.T) {
 		anarchon("pause", "-all", "-no-wait", "-why", "maintenance")
 		paused := time.Now().UnixMilli()
 		for _, in := range both {
-			in.await("paused", in.name+"/frequent", paused)
-			if n := in.count("started", in.name+"/frequent", paused); n != 0 {
+			job := in.name + "/frequent"
+			await.Until(t, "a slot of "+job, func() bool { return in.count("paused", job, paused)+in.count("started", job, paused) > 0 })
+			if n := in.count("started", job, paused); n != 0 {
 				t.Errorf("instance %s started %d runs during the pause", in.name, n)
 			}
 		}
