@@ -85,6 +85,7 @@ var exitCases = []struct {
 	{"trigger", cli.ExitUsage},
 	{"stop", cli.ExitUsage},
 	{"close", cli.ExitUsage},
+	{"forget", cli.ExitUsage},
 
 	{"plugin", cli.ExitOK},
 	{"plugin nfo", cli.ExitUsage},

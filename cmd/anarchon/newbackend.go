@@ -50,7 +50,7 @@ With -cells, the backend uses MongoDB instead, and its test needs a container en
 Start from that template if your store can compare-and-set only one record at a time.`,
 		Example: `  anarchon new-backend mysql -anarchon ../anarchon
   anarchon new-backend -cells etcd`,
-		Args:    cli.One("give the new backend's name, such as mysql"),
+		Args: cli.One("give the new backend's name, such as mysql"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			template := storeTemplate
 			if cells {
