@@ -90,7 +90,7 @@ func TestListFallsBack(t *testing.T) {
 		record := control.Job{Definition: &control.Definition{Schedule: "every 1h"}, ForgottenAt: forgottenAt}
 		_, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{control.Versioned[control.Job]{Value: record}.Encode(control.JobKey(job))}})
 		if err == nil && job != "new" {
-			_, err = s.Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "kim"})
+			_, err = s.Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "kim" + store.ForAll})
 		}
 		if err != nil {
 			t.Fatal(err)
