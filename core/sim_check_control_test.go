@@ -203,7 +203,7 @@ func (o *simOperator) pauseNoticedUntil(job int) int64 {
 func (o *simOperator) expectServed(q *simRequest) {
 	w, l := o.w, o.w.store.ledgerOf(q.Job)
 	w.after(5*time.Second, func() {
-		if !q.OpenAt(w.store.now()) {
+		if !q.OpenAt(w.store.now()) || o.record.Request(q.Job, q.ID) == nil { // after a clock jump, one write can expire and drop it
 			return
 		}
 		if l.repeatsTime() {

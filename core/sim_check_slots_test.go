@@ -109,6 +109,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		(!v.l.wentBack(p.w.store.now()) || v.l.ahead[0] <= e.Last && e.Last <= v.l.ahead[1]) {
 		return // the newer slot was granted early, while the store's clock was ahead
 	}
+	if e.Reason == SkipSuperseded && v.l.declined[e.Last] && v.l.runs[v.l.newest].request != nil {
+		return // another instance skipped the slot, and a manual run followed
+	}
 	if p.maxRuns > 0 {
 		return // the process may have waited for capacity, while the others skipped the slot for overlap
 	}
