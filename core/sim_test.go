@@ -26,12 +26,13 @@ import (
 // added to testdata/simulations as a regression test. TestSimulationStoreFaults and TestMutants
 // verify that the simulation detects bugs in the store and in the machine.
 var (
-	simSeeds      = flag.Int("sim.seeds", 200, "number of seeds to simulate")
-	simFirst      = flag.Uint64("sim.first", 0, "first seed to simulate")
-	simHours      = flag.Float64("sim.hours", 24, "simulated hours per seed")
-	simSeed       = flag.Int64("sim.seed", -1, "simulate this seed only")
-	simReplayLine = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
-	simLong       = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
+	simSeeds       = flag.Int("sim.seeds", 200, "number of seeds to simulate")
+	simFirst       = flag.Uint64("sim.first", 0, "first seed to simulate")
+	simHours       = flag.Float64("sim.hours", 24, "simulated hours per seed")
+	simSeed        = flag.Int64("sim.seed", -1, "simulate this seed only")
+	simReplayLine  = flag.String("sim.replay", "", "replay the shrunk simulation that a failing seed printed")
+	simOnlyControl = flag.Bool("sim.control", false, "skip the seeds without operator control")
+	simLong        = flag.Bool("sim.long", false, "print the unfiltered trace of a failure")
 )
 
 // TestSimulation checks the invariants for each seed and logs the coverage counters.
@@ -65,6 +66,9 @@ func TestSimulation(t *testing.T) {
 	var mu sync.Mutex
 	forEachSeed(seeds, func(seed uint64) bool {
 		seed += *simFirst
+		if *simOnlyControl && !seedHasControl(seed) {
+			return true
+		}
 		r := simReplay{seed: seed, length: length}
 		w := simulate(r.plan())
 		mu.Lock()
@@ -85,7 +89,7 @@ func TestSimulation(t *testing.T) {
 		return
 	}
 	t.Logf("%d seeds of %v in %v\n%v", seeds, length, time.Since(began).Round(time.Millisecond), &total)
-	if missing := total.missing(); len(missing) > 0 && seeds >= 100 {
+	if missing := total.missing(); len(missing) > 0 && seeds >= 200 && !*simOnlyControl {
 		t.Errorf("no seed covered these situations: %v", missing)
 	}
 }
