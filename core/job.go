@@ -28,8 +28,17 @@ type Job struct {
 	// Name identifies the job, in 1 to 200 bytes of UTF-8. It is the key in the store, so a renamed
 	// job is a different job. Required.
 	Name string
-	// Schedule determines when the job is due; see [Every] and package core/cron. Required.
+	// Schedule determines when the job is due; see [Every], [At], [Manual] and package core/cron.
+	// Required.
 	Schedule Schedule
+	// Start is the earliest time of a slot. Earlier slots are not run, caught up or reported as
+	// missed. Use a stored time, such as when the user created the schedule, because time.Now at
+	// startup would prevent every catch-up. The zero time means no limit.
+	Start time.Time
+	// End is the latest time of a slot; a slot exactly at End is run. End does not stop a run, its
+	// takeover or its catch-up, and neither Start nor End restricts manual runs. The zero time means
+	// no limit.
+	End time.Time
 	// Handler executes each run of the job. Required.
 	Handler Handler
 	// Timeout limits how long the handler may run. When it expires, the handler's context is

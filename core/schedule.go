@@ -11,8 +11,11 @@ import (
 // several goroutines, including the one that renews leases, so they must return immediately. A
 // method that panics disables only its job; a method that hangs blocks the whole scheduler.
 //
-// Slots are whole milliseconds, and finer times are truncated. Use [Every] or package core/cron for
-// the built-in schedules.
+// Slots are whole milliseconds, and finer times are truncated. The built-in schedules are [Every],
+// [At], [Manual] and those of package core/cron.
+//
+// A schedule may also have the method Warnings() []string. [Scheduler.Add] reports its results like
+// the warnings about the job's timing.
 type Schedule interface {
 	// Next returns the first slot strictly after the given time, or the zero time if there is none.
 	Next(after time.Time) time.Time
@@ -60,6 +63,52 @@ func (e every) MinGap() time.Duration { return time.Duration(e) }
 // compare it.
 func (e every) Fingerprint() string { return "every " + time.Duration(e).String() }
 func (e every) String() string      { return "every " + store.FormatDuration(time.Duration(e)) }
+
+// At returns a schedule whose only slot is t, truncated to milliseconds. The job runs once, also
+// if every instance adds it again after a restart. On a lease backend, a job that is added after t
+// is caught up within [Timing.CatchUp], and is reported as [Missed] after that unless it has run.
+// A claim-only backend runs the job only if an instance has it at t.
+//
+// Every instance must pass the same time, so t must not be derived from time.Now at startup. The
+// job stays in the scheduler until it is removed.
+func At(t time.Time) Schedule { return once(t.UnixMilli()) }
+
+// once is the slot of an At schedule in Unix milliseconds.
+type once int64
+
+func (o once) slot() time.Time { return time.UnixMilli(int64(o)).UTC() }
+
+func (o once) Next(after time.Time) time.Time {
+	if o.slot().After(after) {
+		return o.slot()
+	}
+	return time.Time{}
+}
+
+func (o once) Prev(at time.Time) time.Time {
+	if o.slot().After(at) {
+		return time.Time{}
+	}
+	return o.slot()
+}
+
+func (once) MinGap() time.Duration { return noGap }
+func (o once) String() string      { return "at " + o.slot().Format(time.RFC3339Nano) }
+
+// Manual is a schedule without slots. The job runs only when it is triggered, for example by
+// [Scheduler.RunNow], which needs a lease backend.
+var Manual Schedule = manualOnly{}
+
+type manualOnly struct{}
+
+func (manualOnly) Next(time.Time) time.Time { return time.Time{} }
+func (manualOnly) Prev(time.Time) time.Time { return time.Time{} }
+func (manualOnly) MinGap() time.Duration    { return noGap }
+func (manualOnly) String() string           { return "manual" }
+
+// noGap is the MinGap of a schedule with fewer than two slots. It is large enough for every timing
+// rule.
+const noGap = 3 * store.MaxBound
 
 // floorDiv divides and rounds towards negative infinity, which matters for times before 1970.
 // time.Truncate is no substitute, because it aligns to the year 1 instead of the epoch.
