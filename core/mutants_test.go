@@ -139,7 +139,10 @@ func tryMutant(t *testing.T, binary string, i int) *caught {
 		run = "^(TestScripts|TestSimulation|TestSimulationCases)$"
 	}
 	cmd := exec.CommandContext(t.Context(), binary, "-test.run="+run, "-test.timeout=2m",
-		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i))
+		fmt.Sprintf("-sim.seeds=%d", seeds), "-sim.hours=6", fmt.Sprintf("-mutant.on=%d", i), fmt.Sprintf("-mutant.controller=%d", i))
+	if i < len(mutants) && slices.Contains(controlRules, mutants[i].by) {
+		cmd.Args = append(cmd.Args, "-sim.control", "-sim.seeds=640") // 128 of these seeds have operator control
+	}
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1") // run the seeds in order, so that the same ones fail every time
 	out, err := cmd.CombinedOutput()
 	if *mutantNamed != "" && i < len(mutants) {
@@ -175,11 +178,12 @@ func buildMutants(t *testing.T) string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		replaced[absolute] = filepath.Join(dir, file)
+		replaced[absolute] = filepath.Join(dir, filepath.Base(file))
 		if err := os.WriteFile(replaced[absolute], []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+	addControllerSwitch(t, dir, replaced)
 	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
 	if err != nil {
 		t.Fatal(err)
@@ -192,6 +196,19 @@ func buildMutants(t *testing.T) string {
 		t.Fatalf("a mutant does not compile: %v\n%s", err, out)
 	}
 	return binary
+}
+
+// addControllerSwitch adds a file with the flag that enables a mutant of package controller.
+func addControllerSwitch(t *testing.T, dir string, replaced map[string]string) {
+	const source = `package controller; import "flag"; var mutantOn = flag.Int("mutant.controller", -1, "")`
+	absolute, err := filepath.Abs("internal/controller/mutant.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	replaced[absolute] = filepath.Join(dir, "mutant.go")
+	if err := os.WriteFile(replaced[absolute], []byte(source), 0o644); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func mutatedFiles() []string {
