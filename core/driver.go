@@ -25,8 +25,8 @@ type driver struct {
 func (d *driver) loop(ctx context.Context) []Run {
 	_, d.m.readsControl = d.store.(store.Controller)
 	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
-	d.handlerCtx = context.WithoutCancel(ctx)
-	base, cancel := context.WithCancel(d.handlerCtx)
+	d.handlerCtx = context.WithValue(context.WithoutCancel(ctx), inboxKey{}, &d.inbox)
+	base, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer d.waitForCalls()
 	defer cancel()
 	timer := time.NewTimer(0)

@@ -24,6 +24,9 @@ type execution struct {
 func (d *driver) startHandler(a *attempt) {
 	e := &execution{driver: d, attempt: a, handler: a.job.spec.Handler, info: d.m.publicRun(a)}
 	e.ctx, e.cancel = context.WithCancelCause(d.handlerCtx)
+	if chain := d.opts.middlewareChain; chain != nil {
+		e.ctx, e.handler = context.WithValue(e.ctx, jobHandlerKey{}, e.handler), chain
+	}
 	a.execution = e
 	go e.run()
 }

@@ -2,6 +2,7 @@ package core
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -11,15 +12,43 @@ import (
 // types of this package. Later versions may add types.
 type Event interface{ level() slog.Level }
 
+// CombineListeners returns a function for [Options.OnEvent] that passes each event to all the
+// listeners, in order. Nil listeners are ignored. If a listener panics, the remaining listeners
+// receive the event before the panic continues.
+func CombineListeners(listeners ...func(Event)) func(Event) {
+	listeners = slices.Clone(listeners)
+	return func(e Event) {
+		for _, listener := range slices.Backward(listeners) {
+			if listener != nil {
+				defer listener(e) // deferred calls run in reverse order, even during a panic
+			}
+		}
+	}
+}
+
 // Added reports that a job was added to this instance, which may or may not ever run it. Use it to
 // initialize metrics, because a counter that first appears with its first failure shows no
 // increase.
 type Added struct{ Job string }
 
+// Removed reports that a job was removed from this instance. Use it to delete the job's metrics.
+// Events about a run that was in progress, or about a slot that was due, may still follow.
+type Removed struct{ Job string }
+
 // Started reports that a handler has started.
 type Started struct {
 	Run Run
 	At  time.Time
+}
+
+// Retrying reports that a call of a handler under [Retry] failed, and that the handler will be
+// called again after Delay unless its context is done first. The last call is reported by the
+// run's outcome instead.
+type Retrying struct {
+	Run   Run
+	Call  int // the number of the failed call within this attempt, starting at 1
+	Err   error
+	Delay time.Duration
 }
 
 // Succeeded reports that a handler returned nil and the store recorded the outcome.

@@ -23,6 +23,7 @@ func logEvent(log *slog.Logger, e Event) {
 // a skip because of overlap, is logged as information so that it triggers no alert.
 
 func (Added) level() slog.Level            { return slog.LevelDebug }
+func (Removed) level() slog.Level          { return slog.LevelDebug }
 func (Standby) level() slog.Level          { return slog.LevelDebug }
 func (Started) level() slog.Level          { return slog.LevelInfo }
 func (Succeeded) level() slog.Level        { return slog.LevelInfo }
@@ -30,6 +31,7 @@ func (Confirmed) level() slog.Level        { return slog.LevelInfo }
 func (StoreBack) level() slog.Level        { return slog.LevelInfo }
 func (schedulerStarted) level() slog.Level { return slog.LevelInfo }
 func (schedulerStopped) level() slog.Level { return slog.LevelInfo }
+func (Retrying) level() slog.Level         { return slog.LevelWarn }
 func (Interrupted) level() slog.Level      { return slog.LevelWarn }
 func (Lost) level() slog.Level             { return slog.LevelWarn }
 func (Unconfirmed) level() slog.Level      { return slog.LevelWarn }
@@ -70,8 +72,12 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 	switch e := e.(type) {
 	case Added:
 		return "job added", []slog.Attr{textAttr("job", e.Job)}
+	case Removed:
+		return "job removed", []slog.Attr{textAttr("job", e.Job)}
 	case Started:
 		return "run started", runAttrs(e.Run, lateAttr(e), textAttr("by", e.Run.By), attrIf(e.Run.Rerun, slog.Bool("rerun", true)))
+	case Retrying:
+		return "handler failed and will be retried", runAttrs(e.Run, slog.Int("call", e.Call), slog.Duration("delay", e.Delay.Round(time.Millisecond)), errAttr(e.Err))
 	case Succeeded:
 		return "run succeeded", runAttrs(e.Run, tookAttr(e.Took), unprovenAttr(e.Unproven))
 	case Failed:

@@ -27,6 +27,16 @@ type Options struct {
 	// Grace is how long running handlers may continue after Run's context is done, before their
 	// contexts are cancelled with [ErrStopped]. 0 cancels them immediately.
 	Grace time.Duration
+	// IdlePoll is the time between polls of the store while this instance is idle, that is, while
+	// it neither holds nor watches a run and has no trigger request to serve. A long interval lets
+	// a serverless database sleep. It delays triggers from other processes, and the takeover of a
+	// run that no instance watches, by up to the interval. It must be between 10 s and 24 h. 0 means
+	// the interval of a busy instance: 10 s, or the shortest Lease if that is shorter.
+	IdlePoll time.Duration
+	// Middleware wraps the handler of every job. The first element is the outermost: with {a, b}, a
+	// run calls a(b(handler)). Each function is called once, by [New], and the handler that it returns
+	// serves all jobs concurrently. That handler must pass on its context, or one derived from it.
+	Middleware []func(Handler) Handler
 	// Logger receives a line when Run starts and returns, and one for each event. The default is
 	// slog.Default().
 	Logger *slog.Logger
@@ -36,7 +46,12 @@ type Options struct {
 	// Now returns the wall-clock time that slots are compared with. The default is time.Now. It is
 	// meant for testing jobs at a different time; timers still run in real time.
 	Now func() time.Time
+
+	middlewareChain Handler // set by validate; see chainMiddleware
 }
+
+// maxIdlePoll is the upper limit of Options.IdlePoll.
+const maxIdlePoll = 24 * time.Hour
 
 func (o Options) validate() (Options, error) {
 	if o.Instance == "" {
@@ -51,6 +66,15 @@ func (o Options) validate() (Options, error) {
 	if o.Grace < 0 {
 		return o, fmt.Errorf("core: options: grace is %v; it must be positive, or 0 to cancel handlers immediately", store.FormatDuration(o.Grace))
 	}
+	if o.IdlePoll != 0 && (o.IdlePoll < maxSweepInterval || o.IdlePoll > maxIdlePoll) {
+		return o, fmt.Errorf("core: options: IdlePoll is %v; it must be between %v and %v, or 0 for the default",
+			store.FormatDuration(o.IdlePoll), store.FormatDuration(maxSweepInterval), store.FormatDuration(maxIdlePoll))
+	}
+	chain, err := chainMiddleware(o.Middleware)
+	if err != nil {
+		return o, fmt.Errorf("core: options: %w", err)
+	}
+	o.middlewareChain = chain
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}

@@ -11,14 +11,15 @@ import (
 // maxRetryDelay caps the growth of the delay in [Retry].
 const maxRetryDelay = 5 * time.Minute
 
-// Retry returns a handler that calls h until it succeeds, up to the given number of times in total.
+// Retry returns a handler that calls h until it succeeds, up to the given number of times per attempt.
 // The delay between calls starts at pause and doubles up to 5 minutes. Each delay is randomly
-// shortened by up to half, so that handlers that failed together do not retry together.
+// shortened by up to half, so that handlers that failed together do not retry together. Each
+// failed call that is retried is logged and emitted as a [Retrying] event.
 //
-// All calls belong to one attempt, with one lease and one token, so the store and other instances
-// see a single run. [Job.Timeout] covers all calls together. No further call is made once the
-// context is done; after [ErrStopped] the run is handed over as usual. Panics and errors wrapped
-// with [Permanent] are not retried.
+// The calls share the attempt's lease and token, and [Job.Timeout] covers all of them together. No
+// further call is made once the context is done; after [ErrStopped] the run is handed over as usual.
+// The count and the delay are not stored, so both restart when another instance takes the run over.
+// Panics and errors wrapped with [Permanent] are not retried.
 func Retry(times int, pause time.Duration, h Handler) Handler {
 	if h == nil {
 		return nil // Scheduler.Add rejects a nil handler
@@ -30,7 +31,9 @@ func Retry(times int, pause time.Duration, h Handler) Handler {
 			if err == nil || call >= times || errors.As(err, new(*permanentError)) {
 				return err
 			}
-			timer := time.NewTimer(wait - rand.N(wait/2+1))
+			delay := wait - rand.N(wait/2+1)
+			emitRetrying(ctx, Retrying{Run: run, Call: call, Err: err, Delay: delay})
+			timer := time.NewTimer(delay)
 			select {
 			case <-timer.C:
 			case <-ctx.Done():
@@ -41,6 +44,18 @@ func Retry(times int, pause time.Duration, h Handler) Handler {
 			}
 			wait = max(wait, min(2*wait, maxRetryDelay))
 		}
+	}
+}
+
+// inboxKey is the context key under which a handler's context holds the scheduler's inbox.
+type inboxKey struct{}
+
+// emitRetrying emits e, unless ctx is done or does not come from a scheduler. The event passes
+// through the machine, so that it follows the run's Started event and precedes its outcome.
+func emitRetrying(ctx context.Context, e Retrying) {
+	if in, ok := ctx.Value(inboxKey{}).(*inbox); ok && ctx.Err() == nil {
+		e.Err = snapshotError(e.Err)
+		in.put(inputFunc(func(m *machine, _ instant) { m.emitEvent(e) }))
 	}
 }
 
