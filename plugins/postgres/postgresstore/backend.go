@@ -86,8 +86,8 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 		return errs.NotApplied("start", err)
 	}
 	b.schema.Store(found)
-	b.claims = &caller{claims, set.callTimeout, explicit}
-	b.renewals = &caller{renewals, set.callTimeout, explicit}
+	b.claims = &caller{pool: claims, timeout: set.callTimeout, explicit: explicit}
+	b.renewals = &caller{pool: renewals, timeout: set.callTimeout, explicit: explicit}
 	if set.guard != nil {
 		b.stopHostChecks = set.guard.monitor(set, b.hostCheckInterval)
 	}

@@ -21,6 +21,7 @@ type caller struct {
 	// explicit means that statements need an explicit transaction, because the server's default
 	// isolation is not read committed. All callers of a backend share it.
 	explicit *atomic.Bool
+	borrowed bool // the pool belongs to the service
 }
 
 // query runs one statement in its own transaction, in one round trip, and calls row for each row.
@@ -41,9 +42,10 @@ func (c *caller) query(ctx context.Context, text string, args []any, row func(pg
 func (c *caller) queryOnce(ctx context.Context, explicit bool, text string, args []any, row func(pgx.Rows) error) error {
 	conn, err := c.pool.Acquire(ctx)
 	if err != nil {
-		return errs.NotApplied("connect", err)
+		return errs.NotApplied("connect", explainExhausted(c.pool, err))
 	}
 	defer func() { release(ctx, conn, err) }()
+	takeWarning(conn.Conn()) // a warning about the service's own commit does not concern this call
 	send := autocommit
 	if explicit {
 		send = inTransaction
@@ -61,7 +63,7 @@ func (c *caller) queryOnce(ctx context.Context, explicit bool, text string, args
 	switch {
 	case err != nil:
 		if sqlState(err) == readOnly { // probably a failover; reconnect to find the new primary
-			c.pool.Reset()
+			c.reconnect(ctx, conn)
 		}
 		return errs.Call("call", err)
 	case warning != "":
@@ -72,6 +74,16 @@ func (c *caller) queryOnce(ctx context.Context, explicit bool, text string, args
 	return nil
 }
 
+// reconnect discards the connections to a server that has become read-only. In a service's pool it
+// discards only conn, because the service may still read through the others.
+func (c *caller) reconnect(ctx context.Context, conn *pgxpool.Conn) {
+	if c.borrowed {
+		_ = conn.Conn().Close(ctx)
+		return
+	}
+	c.pool.Reset()
+}
+
 // release returns a connection to the pool, or closes it if preparing a statement failed. PgBouncer
 // keeps the statement's name anyway, and disconnects a client that prepares it again.
 func release(ctx context.Context, conn *pgxpool.Conn, err error) {
@@ -79,6 +91,14 @@ func release(ctx context.Context, conn *pgxpool.Conn, err error) {
 		_ = conn.Conn().Close(ctx)
 	}
 	conn.Release()
+}
+
+// explainExhausted adds a remedy to a timeout while all of the pool's connections are in use.
+func explainExhausted(pool *pgxpool.Pool, err error) error {
+	if stat := pool.Stat(); errors.Is(err, context.DeadlineExceeded) && stat.AcquiredConns() >= stat.MaxConns() {
+		return fmt.Errorf("%w; all %d connections of the pool are in use: check for slow queries, or enlarge the pool", err, stat.MaxConns())
+	}
+	return err
 }
 
 // autocommit sends the statement alone, so it runs at the server's default isolation level.

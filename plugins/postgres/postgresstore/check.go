@@ -80,6 +80,10 @@ func (f *facts) describe(set settings) store.Description {
 	if f.standbysUnknown {
 		standbys = "unknown (permission denied)"
 	}
+	heartbeatPool := fmt.Sprint(set.heartbeatPoolSize)
+	if set.borrowed {
+		heartbeatPool = "none (the service's pool is shared)"
+	}
 	return store.Description{
 		Kind: store.KindLease, Memory: store.Memory{Forever: true}, Clock: store.ClockStore,
 		Fenced: true, History: true,
@@ -93,7 +97,7 @@ func (f *facts) describe(set settings) store.Description {
 			setting("namespace", set.namespace),
 			setting("connection", f.connection()),
 			setting("poolSize", fmt.Sprint(set.poolSize)),
-			setting("heartbeatPoolSize", fmt.Sprint(set.heartbeatPoolSize)),
+			setting("heartbeatPoolSize", heartbeatPool),
 			setting("synchronous_commit", commit),
 			setting("synchronous_standby_names", f.standbyNames),
 			setting("standbys", standbys),

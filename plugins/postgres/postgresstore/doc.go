@@ -22,6 +22,7 @@
 //   - operations.go, claim.go, renew.go, recall.go and control.go map requests to the SQL functions.
 //   - batch.go splits batches, call.go runs a statement, and errors.go classifies errors.
 //   - connect.go, connstring.go, parameters.go and primary.go set up connections.
+//   - frompool.go runs the backend on a pool that belongs to the service.
 //   - setup.go creates and upgrades the schema, and revision.go handles an outdated schema.
 //   - facts.go, check.go and privileges.go have the startup checks.
 //

@@ -92,11 +92,17 @@ func (f *inspection) queryMissing(ctx context.Context, file string, functions []
 func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) (*schema, error) {
 	conn, err := pool.Acquire(ctx)
 	if err != nil {
-		return nil, b.set.explainWithheld(connectError(err))
+		return nil, b.set.explainWithheld(connectError(explainExhausted(pool, err)))
 	}
 	defer func() { release(ctx, conn, err) }()
 	f := inspection{conn: conn.Conn(), sqlTemplates: sqlTemplates{b.set.schema, b.now}}
-	if err = f.prepare(ctx, create); err == nil {
+	if b.set.borrowed {
+		err = f.checkBorrowed(ctx)
+	}
+	if err == nil {
+		err = f.prepare(ctx, create)
+	}
+	if err == nil {
 		err = f.checkTables(f.schema)
 	}
 	if err == nil {

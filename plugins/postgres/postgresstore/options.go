@@ -101,6 +101,7 @@ type settings struct {
 	connectTimeout, callTimeout time.Duration
 	maxConnLifetime             time.Duration
 	noCreate                    bool
+	borrowed                    bool // the pool belongs to the service; see FromPool
 
 	guard   *primaryGuard              // nil unless the url names several hosts
 	current func(option string) string // returns an option's current value; if nil, the fields above are used

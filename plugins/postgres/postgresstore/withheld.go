@@ -47,6 +47,9 @@ func givenParameters(connString string) map[string]bool {
 // withheldVariables returns the libpq variables that are set in the service and would apply to
 // the plugin's connection if the service passed them.
 func (s settings) withheldVariables() []string {
+	if s.borrowed {
+		return nil
+	}
 	connString, _ := s.connString() // parse reports the error
 	given := givenParameters(connString)
 	return slices.DeleteFunc(withheldenv.Names(), func(name string) bool {

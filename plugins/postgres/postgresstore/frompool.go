@@ -1,0 +1,129 @@
+package postgresstore
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/anarchon-go/anarchon/internal/connoptions"
+	"github.com/anarchon-go/anarchon/storekit"
+	"github.com/anarchon-go/anarchon/storekit/backend"
+)
+
+// FromPool returns a factory for [storekit.Plugin].InProcess whose backend uses the service's own
+// pool, so that the pool's credentials, dialer and tracer apply. The backend never closes the pool
+// and changes no session settings. Close the pool after the plugin.
+//
+// The options schema, namespace, callTimeout and create apply; connection options are refused. The
+// pool must name one host. If the server has synchronous standbys, the pool's connections must pass
+// their notices to [RecordNotice].
+//
+// Heartbeats wait for a connection like any other query. If the service holds all connections
+// for as long as a lease, running jobs lose their leases.
+func FromPool(pool *pgxpool.Pool) storekit.Factory {
+	return func(env storekit.Env) storekit.Backend { return &poolBackend{newBackend(env), pool} }
+}
+
+// RecordNotice lets a backend from [FromPool] detect a commit that stopped waiting for the
+// synchronous standbys, which PostgreSQL reports only as a warning. Assign it to the pool's
+// ConnConfig.OnNotice, or call it from the service's own handler.
+func RecordNotice(conn *pgconn.PgConn, notice *pgconn.Notice) {
+	if notice.Code == noticeProbe {
+		conn.CustomData()[notReplicated] = notice.Message
+	}
+	recordWarning(conn, notice)
+}
+
+// noticeProbe is the SQLSTATE of the warning that tests whether RecordNotice is installed.
+const noticeProbe = "01ZA1"
+
+func poolOptions() connoptions.Filter {
+	return connoptions.Filter{
+		Constructor: "postgresstore.FromPool", Options: Info().Options,
+		Keep: []string{"schema", "namespace", "callTimeout", "create"},
+	}
+}
+
+// poolBackend is a Backend on a pool that belongs to the service.
+type poolBackend struct {
+	*Backend
+	pool *pgxpool.Pool
+}
+
+func (b *poolBackend) Info() storekit.Info {
+	info := Info()
+	info.Options = poolOptions().Schema()
+	return info
+}
+
+func (b *poolBackend) Configure(ctx context.Context, cfg storekit.Config) error {
+	if b.pool == nil {
+		return backend.Invalid("postgres: the pool is nil; pass the result of pgxpool.New to FromPool")
+	}
+	if err := poolOptions().Check(cfg); err != nil {
+		return err
+	}
+	if err := checkSingleHost(b.pool.Config().ConnConfig); err != nil {
+		return err
+	}
+	set, err := readSettings(cfg)
+	if err != nil {
+		return err
+	}
+	set.borrowed = true
+	set.poolSize = int(b.pool.Stat().MaxConns())
+	b.set = set
+	found, err := b.inspect(ctx, b.pool, !set.noCreate)
+	if err != nil {
+		return err
+	}
+	b.schema.Store(found)
+	b.claims = &caller{pool: b.pool, timeout: set.callTimeout, explicit: &atomic.Bool{}, borrowed: true}
+	b.renewals = b.claims
+	return nil
+}
+
+// Close leaves the pool open. The backend holds connections only during calls.
+func (b *poolBackend) Close(context.Context) error { return nil }
+
+// checkSingleHost rejects several hosts, because primaryGuard cannot control which of them the
+// service's pool connects to.
+func checkSingleHost(c *pgx.ConnConfig) error {
+	if !hasSeveralHosts(c) {
+		return nil
+	}
+	return backend.Invalid("postgres: the pool names several hosts; FromPool needs one, because instances that connect to different primaries would each run every slot: " +
+		"use one address that always leads to the primary, or use postgresstore.New with the option url, which checks the hosts")
+}
+
+// checkBorrowed verifies on a service's connection what newPool configures on the plugin's own.
+func (f *inspection) checkBorrowed(ctx context.Context) error {
+	cfg := f.conn.Config() // the pool's BeforeConnect may have changed it
+	if err := checkSingleHost(cfg); err != nil {
+		return err
+	}
+	var byteaOutput, standbyNames string
+	err := f.conn.QueryRow(ctx, "SELECT current_setting('bytea_output'), current_setting('synchronous_standby_names')").Scan(&byteaOutput, &standbyNames)
+	if err != nil {
+		return err
+	}
+	mode := cfg.DefaultQueryExecMode
+	if byteaOutput != "hex" && (mode == pgx.QueryExecModeExec || mode == pgx.QueryExecModeSimpleProtocol) {
+		return backend.Invalid("postgres: bytea_output is %s, which pgx cannot decode in the pool's query mode (%s): set bytea_output = hex, or use another default_query_exec_mode", byteaOutput, mode)
+	}
+	if standbyNames == "" {
+		return nil
+	}
+	takeWarning(f.conn)
+	if _, err := f.conn.Exec(ctx, "DO $$BEGIN RAISE WARNING 'anarchon: testing the notice handler' USING ERRCODE = '"+noticeProbe+"'; END$$"); err != nil {
+		return err
+	}
+	if takeWarning(f.conn) == "" {
+		return backend.Invalid("postgres: the server has synchronous standbys, but the pool does not report the warning that a commit did not reach them: " +
+			"set ConnConfig.OnNotice to postgresstore.RecordNotice in the pool's configuration, and keep client_min_messages at warning or lower")
+	}
+	return nil
+}
