@@ -1,6 +1,7 @@
 package cron_test
 
 import (
+	"runtime"
 	"testing"
 	"time"
 
@@ -100,5 +101,38 @@ func TestNoAllocation(t *testing.T) {
 		if n := testing.AllocsPerRun(100, func() { at = s.Prev(at.Add(-1)) }); n != 0 {
 			t.Errorf("%s %s: Prev allocates %v times", row.expr, row.zone, n)
 		}
+	}
+}
+
+// BenchmarkZonePerJob creates one schedule per job, as a service does that stores a zone name for
+// each tenant. It includes loading the zone, and reports the memory that each schedule keeps alive.
+func BenchmarkZonePerJob(b *testing.B) {
+	for name, load := range map[string]func(string) (*time.Location, error){
+		"time.LoadLocation": time.LoadLocation,
+		"cron.LoadLocation": cron.LoadLocation,
+	} {
+		b.Run(name, func(b *testing.B) {
+			liveBytes := func() float64 {
+				var stats runtime.MemStats
+				for range 3 { // cleanups run after one collection and free memory for the next
+					runtime.GC()
+					time.Sleep(50 * time.Millisecond)
+				}
+				runtime.ReadMemStats(&stats)
+				return float64(stats.HeapAlloc)
+			}
+			before := liveBytes()
+			var kept []*cron.Schedule
+			b.ReportAllocs()
+			for b.Loop() {
+				loc, err := load("America/New_York")
+				if err != nil {
+					b.Fatal(err)
+				}
+				kept = append(kept, cron.MustParse("30 2 * * *", loc))
+			}
+			b.ReportMetric((liveBytes()-before)/float64(len(kept)), "live-B/op")
+			runtime.KeepAlive(kept)
+		})
 	}
 }

@@ -79,7 +79,7 @@ func TestCases(t *testing.T) {
 			at := c.from
 			for i, want := range c.want {
 				next := s.Next(at)
-				if got := next.Format(caseTime); got != want.In(loc).Format(caseTime) || next.Location() != loc {
+				if got := next.Format(caseTime); got != want.In(loc).Format(caseTime) || next.Location().String() != loc.String() {
 					t.Fatalf("run %d after %s is %s, want %s (%s)", i+1, at, got, want.Format(caseTime), c.note)
 				}
 				if i > 0 {

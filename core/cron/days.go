@@ -20,6 +20,7 @@ type calendar struct {
 	zone    *zone
 	seconds uint64 // bits 0 to 59
 	minGap  time.Duration
+	warning string // see Schedule.Warnings; empty for most schedules
 }
 
 // calendars interns the calendars that are in use. Most programs need only a few.

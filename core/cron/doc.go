@@ -9,7 +9,7 @@
 // # Expressions
 //
 // An expression has five fields, or six with the seconds first. With five fields, the
-// schedule fires at second 0.
+// schedule fires at second 0. A seventh field, Quartz's year, is accepted if it is *.
 //
 //	second        0-59
 //	minute        0-59
@@ -25,6 +25,7 @@
 //	22-2       a range that wraps: 22, 23, 0, 1, 2; likewise FRI-MON, NOV-FEB, 25-5
 //	*/15       every fifteenth value from the field's minimum: 0, 15, 30, 45
 //	10-40/15   the same in a range: 10, 25, 40
+//	5/15       the same from a value to the end of the field: 5, 20, 35, 50; the week ends on Saturday
 //
 // A step restarts with each cycle of its field: */7 in the minute field fires at minute 56
 // and then at minute 0, four minutes later. For an interval that does not divide its field
@@ -40,6 +41,8 @@
 //	5#3    day of week: the third Friday of the month, 1 to 5; also FRI#3
 //
 // The macros are @yearly (or @annually), @monthly, @weekly, @daily (or @midnight) and @hourly.
+//
+// A prefix names the time zone, as in "CRON_TZ=Europe/Athens 30 2 * * *". TZ= is the same.
 //
 // # Two day fields
 //
@@ -73,15 +76,12 @@
 // [Parse] rejects expressions that are ambiguous or almost certainly a mistake. Its errors
 // suggest a correction.
 //
-//   - A step without a range, such as 5/15. Other parsers read it as 5-59/15 or as 5, or
-//     reject it. Write the range.
 //   - A step larger than its field, an empty list element, or * in a list.
 //   - An expression that can never fire, such as 30 February, or an interval job whose times
 //     all fall in a gap. The error matches [ErrNever].
-//   - @every, which counts from process start, so that instances would disagree.
+//   - @every, which is an interval. core.ParseSchedule accepts it.
 //   - @reboot, which has no scheduled time.
-//   - CRON_TZ= and TZ=. Pass the time zone as an argument.
-//   - A year field. AWS and some packages read the last of six fields as the year, but this
+//   - A year other than a seventh field of *. AWS and some packages read the last of six fields as the year, but this
 //     package reads the first of six as the seconds.
 //   - The rest of a crontab line: a user, a command or a comment.
 //   - Typographic characters, such as an en dash or a non-breaking space.
@@ -89,6 +89,7 @@
 //
 // # Pitfalls
 //
+//   - Spring and Quartz read some day fields differently. See [Schedule.Warnings].
 //   - In cronie, a day must match both day fields if either starts with *, so
 //     "0 0 */31,1-7 * MON" means the first Monday of the month. In this package, as in most
 //     others, it means each of the first seven days and every Monday. Write MON#1.

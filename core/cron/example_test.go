@@ -33,13 +33,13 @@ func ExampleParse_error() {
 	if errors.As(err, &parseErr) {
 		fmt.Println(parseErr.Column, parseErr.Hint)
 	}
-	_, err = cron.Parse("5/15 * * * *", time.UTC)
+	_, err = cron.Parse("0 24 * * *", time.UTC)
 	fmt.Println(err)
 	_, err = cron.Parse("0 0 30 2 *", time.UTC)
 	fmt.Println(errors.Is(err, cron.ErrNever))
 	// Output:
 	// 8 use 1 to 24; for an interval that cron cannot express, use core.Every
-	// cron: "5/15 * * * *", column 1: "5/15" has a step but no range: write 5-59/15 to continue to the end of the field, or */15
+	// cron: "0 24 * * *", column 3: 24 is out of range for the hour field: use 0 to 23
 	// true
 }
 

@@ -77,15 +77,11 @@ func (p *parser) parseItem(f *fieldSpec, text string, at int) (item, error) {
 		if !hasStep {
 			return item{kind: kindRange, lo: f.fold(lo), hi: f.fold(lo)}, nil
 		}
-		step, err := p.parseStep(f, text, at, "*")
-		if err != nil {
-			return item{}, err
+		if lo > f.max {
+			return item{}, p.fail(at, fmt.Sprintf("%q starts at 7, which is the end of the week", truncate(text)), "write 0 or SUN to start on Sunday")
 		}
-		hint := fmt.Sprintf("write %s, or */%d", truncate(base), step)
-		if int(step) <= f.max-int(f.fold(lo)) {
-			hint = fmt.Sprintf("write %s-%d/%d to continue to the end of the field, or */%d", truncate(base), f.max, step, step)
-		}
-		return item{}, p.fail(at, fmt.Sprintf("%q has a step but no range", truncate(text)), hint)
+		step, err := p.parseStep(f, text, at, truncate(base))
+		return item{kind: kindRange, lo: uint8(lo), hi: uint8(f.max), step: step}, err
 	}
 	hiAt := at + len(loText) + 1
 	if i := strings.IndexByte(hiText, '-'); i >= 0 {

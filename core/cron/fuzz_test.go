@@ -19,7 +19,8 @@ func FuzzParse(f *testing.F) {
 	for i, expr := range refused {
 		f.Add(expr, uint8(i), int64(i)*1e7)
 	}
-	for i, expr := range []string{"*/2 * * * * *", "55-5/2 22-2 25-5 NOV-FEB FRI-MON", "0 0 L,LW,15W,L-3 * 5L,FRI#3", "@hourly", "0 0 * 2 MON#5", "59 59 23 31 12 ?"} {
+	for i, expr := range []string{"*/2 * * * * *", "55-5/2 22-2 25-5 NOV-FEB FRI-MON", "0 0 L,LW,15W,L-3 * 5L,FRI#3", "@hourly", "0 0 * 2 MON#5", "59 59 23 31 12 ?",
+		"0/5 1/7 * 1/1 * ? *", "CRON_TZ=Asia/Tokyo 0 9 * * MON/2", "0 0 9 ? * 2-6,7L,1#2", "0 0 9 1-7 * MON", "0 9 ? * 0-7/2"} {
 		f.Add(expr, uint8(i), int64(1710054000))
 	}
 	locs := loadAll(f, fuzzZones)
@@ -38,7 +39,8 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		checkNormal(t, s, loc)
+		checkNormal(t, s, s.Location())
+		checkWarnings(t, s)
 		if s.MinGap() < time.Second {
 			t.Fatalf("%s: MinGap is %s", s, s.MinGap())
 		}

@@ -26,6 +26,7 @@ type oracleExpr struct {
 
 func newOracle(text string) *oracleExpr {
 	fields := strings.Fields(text)
+	fields = fields[:min(len(fields), 6)] // a seventh field is always *
 	o := &oracleExpr{text: text, bySeconds: len(fields) == 6, dayMemo: map[int32]bool{}}
 	if len(fields) == 5 {
 		fields = append([]string{"0"}, fields...)
@@ -76,6 +77,8 @@ func allows(list string, value, lowest, highest int, names []string) bool {
 			last = first
 			if isRange {
 				last = number(to)
+			} else if stepText != "" {
+				last = highest
 			}
 		}
 		for v, n := first, 0; ; n++ {

@@ -3,6 +3,7 @@ package cron
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // maxLength limits the length of an expression, and so the cost of parsing untrusted input.
@@ -15,7 +16,11 @@ type fieldItems [fieldCount][]item
 var secondZero = []item{{kind: kindRange}}
 
 // A parser parses one expression, which its errors quote.
-type parser struct{ expr string }
+type parser struct {
+	expr    string
+	loc     *time.Location // replaced by the zone of a CRON_TZ= or TZ= prefix
+	warning string         // see Schedule.Warnings
+}
 
 func (p *parser) fail(at int, msg, hint string) error {
 	return &ParseError{Expr: p.expr[:min(len(p.expr), maxLength)], Column: at + 1, Msg: msg, Hint: hint}
@@ -47,9 +52,10 @@ func (p *parser) parse() (fieldItems, error) {
 			return fields, p.invalidCharError(i)
 		}
 	}
-	text, at := p.expr, 0
-	for at < len(text) && isSpace(text[at]) {
-		at++
+	text := p.expr
+	at, err := p.parseZonePrefix(p.skipSpace(0))
+	if err != nil {
+		return fields, err
 	}
 	switch {
 	case at == len(text):
@@ -61,10 +67,28 @@ func (p *parser) parse() (fieldItems, error) {
 		}
 		return (&parser{expr: full}).parse()
 	}
-	if head, _, ok := strings.Cut(text[at:], "="); ok && (strings.EqualFold(head, "TZ") || strings.EqualFold(head, "CRON_TZ")) {
-		return fields, p.fail(at, head+"= is not part of an expression", "give the time zone as the location argument")
-	}
 	return p.parseFields(at)
+}
+
+// parseZonePrefix parses an optional CRON_TZ= or TZ= prefix, and returns the offset of the next word.
+func (p *parser) parseZonePrefix(at int) (int, error) {
+	end := p.skipWord(at)
+	key, name, ok := strings.Cut(p.expr[at:end], "=")
+	if !ok || !strings.EqualFold(key, "TZ") && !strings.EqualFold(key, "CRON_TZ") {
+		return at, nil
+	}
+	const hint = "use a name from the tz database, such as Europe/Athens or UTC"
+	at += len(key) + 1
+	name = strings.Trim(name, `"'`)
+	if name == "" || name == "Local" {
+		return 0, p.fail(at, fmt.Sprintf("the time zone %q is not the same on every machine", name), hint)
+	}
+	loc, err := LoadLocation(name)
+	if err != nil {
+		return 0, p.fail(at, fmt.Sprintf("the time zone %q is unknown", truncate(name)), hint+", and import time/tzdata if the machine has no time zone data")
+	}
+	p.loc = loc
+	return p.skipSpace(end), nil
 }
 
 func (p *parser) parseMacro(at int) (string, error) {
@@ -85,18 +109,14 @@ func (p *parser) parseMacro(at int) (string, error) {
 }
 
 func (p *parser) parseFields(at int) (fields fieldItems, err error) {
-	var tokens [fieldCount + 1]token
+	var tokens [fieldCount + 2]token // the year, and one more to detect excess fields
 	n := 0
 	for i := at; i < len(p.expr) && n < len(tokens); {
 		from := i
-		for i < len(p.expr) && !isSpace(p.expr[i]) {
-			i++
-		}
+		i = p.skipWord(i)
 		tokens[n] = token{from, i}
 		n++
-		for i < len(p.expr) && isSpace(p.expr[i]) {
-			i++
-		}
+		i = p.skipSpace(i)
 	}
 	if err := p.checkQuoting(tokens[:n]); err != nil {
 		return fields, err
@@ -105,14 +125,17 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 		return fields, err
 	}
 	switch {
-	case n > fieldCount:
-		return fields, p.fail(tokens[fieldCount].from, "more than six fields", "write five, or six with the seconds first; there is no field for the year")
+	case n > fieldCount+1:
+		return fields, p.fail(tokens[fieldCount+1].from, "more than seven fields", "write five, or six with the seconds first")
+	case n > fieldCount && p.expr[tokens[fieldCount].from:tokens[fieldCount].to] != "*":
+		return fields, p.fail(tokens[fieldCount].from, "the seventh field, the year, must be *", "leave it out; to limit a job to certain years, set its start and end times")
 	case n < fieldCount-1:
 		return fields, p.fail(len(p.expr), fmt.Sprintf("only %d of five fields", n), "write minute, hour, day of month, month, day of week; with six fields the seconds come first")
 	}
 	if err := p.checkYear(tokens[:n]); err != nil {
 		return fields, err
 	}
+	n = min(n, fieldCount) // ignore the year
 	items := make([]item, 0, 16)
 	for i := range n {
 		f := fieldCount - n + i // with five fields the first is the minute
@@ -126,6 +149,7 @@ func (p *parser) parseFields(at int) (fields fieldItems, err error) {
 	if n < fieldCount {
 		fields[fieldSecond] = secondZero
 	}
+	p.warning = p.ambiguityWarning(tokens[:n])
 	return fields, nil
 }
 
@@ -149,6 +173,22 @@ func (p *parser) parseList(f *fieldSpec, text string, at int, items []item) ([]i
 		at += len(elem) + 1
 	}
 	return sortItems(items, start), nil
+}
+
+// skipSpace returns the offset of the first byte from at onwards that is not white space.
+func (p *parser) skipSpace(at int) int {
+	for at < len(p.expr) && isSpace(p.expr[at]) {
+		at++
+	}
+	return at
+}
+
+// skipWord returns the offset at which the word that starts at at ends.
+func (p *parser) skipWord(at int) int {
+	for at < len(p.expr) && !isSpace(p.expr[at]) {
+		at++
+	}
+	return at
 }
 
 func isSpace(c byte) bool { return c == ' ' || c >= '\t' && c <= '\r' }

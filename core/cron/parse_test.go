@@ -40,6 +40,11 @@ func TestNormalForm(t *testing.T) {
 		{"55-5/2 22-2 25-5 NOV-FEB FRI-MON", "55-5/2 22-2 25-5 11-2 5-1"},
 		{"0 0 l,lw,15w,l-3 * *", "0 0 L,L-3,15W,LW * *"},
 		{"0 0 * * fril,7l,5#3,SUN#1", "0 0 * * 0L,5L,0#1,5#3"},
+		{"5/15 * * * *", "5-59/15 * * * *"},
+		{"0/5 59/2 1/6 1/1 FEB/3 MON/2", "0-59/5 59-59/2 1-23/6 1-31/1 2-12/3 1-6/2"},
+		{"0 0 12 1/1 * ? *", "0 12 1-31/1 * *"},
+		{"tz=UTC @daily", "0 0 * * *"},
+		{" CRON_TZ='UTC'\t0 30 2 * * * *", "30 2 * * *"},
 		{"@hourly", "0 * * * *"},
 		{" @Daily ", "0 0 * * *"},
 		{"@midnight", "0 0 * * *"},
@@ -82,13 +87,14 @@ var refused = []string{
 	"1,,2 * * * *", ",1 * * * *", "1, * * * *", ", * * * *", "*,5 * * * *", "0 0 1,? * *",
 	"*/0 * * * *", "*/ * * * *", "*/61 * * * *", "*/90 * * * *", "* */25 * * *", "0 0 */32 * *", "0 0 * */13 *", "0 0 * * */8",
 	"*/-5 * * * *", "*/5/5 * * * *", "*/x * * * *", "/5 * * * *", "** * * * *", "*5 * * * *",
-	"5/15 * * * *", "0 0 * * 1/2", "0 MON/2 * * *", "5/ * * * *", "10-20/61 * * * *", "10-20/0 * * * *",
+	"5/61 * * * *", "0 0 * * 7/2", "0 MON/2 * * *", "5/ * * * *", "10-20/61 * * * *", "10-20/0 * * * *",
 	"? * * * *", "0 ? * * *", "0 0 * ? *", "0 0 ?/2 * *",
 	"0 0 * FOO *", "0 0 * MONDAY *", "0 0 * * MONDAY", "0 0 * * ONT", "MON * * * *", "0 0 * JANFEB *",
 	"0 0 L-0 * *", "0 0 L-31 * *", "0 0 L- * *", "0 0 L3 * *", "0 0 LL * *", "0 0 W * *", "0 0 0W * *", "0 0 32W * *", "0 0 1-5W * *", "0 0 L-3W * *",
 	"0 0 5L * *", "0 0 5#3 * *", "0 0 L/2 * *", "0 0 * * L", "0 0 * * 8L", "0 0 * * LW", "0 0 * * 15W", "0 0 * * 5#0", "0 0 * * 5#6", "0 0 * * 5#", "0 0 * * #3",
 	"0 0 * * 5#3#1", "0 0 * * 1-5L", "0 0 * * 1-5#2", "0 L * * *", "0 0 * L *",
-	"@every 5m", "@reboot", "@fortnightly", "@", "@daily 5", "CRON_TZ=Europe/Athens 30 2 * * *", "tz=UTC @daily",
+	"@every 5m", "@reboot", "@fortnightly", "@", "@daily 5",
+	"CRON_TZ=Mars/Olympus 30 2 * * *", "tz=Local @daily", "TZ= 30 2 * * *", "TZ=UTC", "TZ=UTC 61 * * * *", "TZ=UTC TZ=UTC @daily", "0 30 2 * * * * *",
 	"30 2 * * *\x00", "30 2 * * * é", "30 2 * * *\u00a0", "30 2 * * \u2013", "H 2 * * *",
 	"0 1\u20135 * * *", "30\u00a02 * * *", "30 2 * * \uff0a", "\u201c30 2 * * *\u201d", "30 2 * * \uff15", "30 2 * * \ufeff*", "30 2 * * \xe9",
 	"\"30 2 * * *\"", "30 2 \\* \\* \\*", "cron(0 10 * * ? *)", "rate(5 minutes)",
@@ -213,5 +219,14 @@ func TestZeroSchedule(t *testing.T) {
 	var s cron.Schedule
 	if !s.Next(time.Now()).IsZero() || !s.Prev(time.Now()).IsZero() || s.MinGap() != 0 || s.String() == "" || s.Fingerprint() != "" {
 		t.Error("the zero Schedule returned a non-zero result")
+	}
+}
+
+func TestZonePrefixOverridesLocation(t *testing.T) {
+	want := cron.MustParse("30 2 * * *", mustLoad(t, "Asia/Tokyo"))
+	for _, expr := range []string{"CRON_TZ=Asia/Tokyo 30 2 * * *", `TZ="Asia/Tokyo" 0 30 2 * * ? *`} {
+		if got := cron.MustParse(expr, time.UTC); got.String() != want.String() || got.Fingerprint() != want.Fingerprint() {
+			t.Errorf("%q is %s, want %s", expr, got, want)
+		}
 	}
 }

@@ -23,7 +23,8 @@ type Schedule struct {
 }
 
 // Parse parses an expression whose times are in loc. The package documentation describes the
-// syntax.
+// syntax. A CRON_TZ= or TZ= prefix takes precedence over loc. To accept intervals and the other
+// kinds of schedule too, use core.ParseSchedule.
 //
 // Every error is a [*ParseError]. The error wraps [ErrNever] if the expression can never fire,
 // either because its date does not exist or, for an interval job, because the location's clock
@@ -32,7 +33,7 @@ type Schedule struct {
 // time.Local is accepted, but it differs between machines. Instances that must agree should name
 // their zone.
 func Parse(expr string, loc *time.Location) (*Schedule, error) {
-	p := parser{expr: expr}
+	p := parser{expr: expr, loc: loc}
 	if loc == nil {
 		return nil, p.fail(0, "the location is nil", "pass time.UTC or the result of time.LoadLocation")
 	}
@@ -40,10 +41,11 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 	if err != nil {
 		return nil, err
 	}
+	loc = sharedLocation(p.loc)
 	s := &Schedule{expr: normalForm(&fields, expr)}
 	s.compile(&fields, loc)
 	if !s.days.fires(s.months) {
-		return nil, p.neverFiresError("none of its months has such a day", "correct the day-of-month or the month field")
+		return nil, p.neverFiresError("none of its months has such a day", "correct the day-of-month or the month field; for a job that runs only when triggered, use core.Manual")
 	}
 	if !s.fixed {
 		if _, ok := s.next(fingerprintFrom); !ok {
@@ -51,7 +53,7 @@ func Parse(expr string, loc *time.Location) (*Schedule, error) {
 				"choose another hour, or write the hours and minutes without * and /, so that a skipped time runs after the gap")
 		}
 	}
-	s.minGap = s.nominalGap()
+	s.minGap, s.warning = s.nominalGap(), p.warning
 	s.calendar = s.calendar.intern()
 	return s, nil
 }
@@ -74,6 +76,16 @@ func (s *Schedule) String() string {
 		return "never"
 	}
 	return s.expr + " " + s.loc.String()
+}
+
+// Location returns the schedule's time zone, or nil for the zero Schedule. Schedules share identical
+// locations, so the result has the name and the rules of the location that was passed to [Parse] or
+// named in a prefix, but may be a different pointer.
+func (s *Schedule) Location() *time.Location {
+	if s.calendar == nil {
+		return nil
+	}
+	return s.loc
 }
 
 // compile turns the items into bit sets.

@@ -131,20 +131,21 @@ func randomExpr(rng *rand.Rand, near time.Time, seconds bool) string {
 	}
 	list := func(value, spread, lowest, count int) string {
 		one := func() string { return around(value, spread, lowest, count) }
-		return pick("*", "*", "*", one(), one(), one()+","+one(), one()+"-"+one(), one()+"-"+one()+"/1",
+		return pick("*", "*", "*", one(), one(), one()+","+one(), one()+"-"+one(), one()+"-"+one()+"/1", one()+"/"+strconv.Itoa(1+rng.IntN(count)),
 			"*/"+strconv.Itoa(1+rng.IntN(count)), fmt.Sprintf("%d-%d/%d", lowest, lowest+count-1, 1+rng.IntN(count)))
 	}
 	minute := pick(list(near.Minute(), 30, 0, 60), "0", "30", "15,45", "*/20", "59", "50-10", "*/7")
 	hour := pick(list(near.Hour(), 2, 0, 24), around(near.Hour(), 2, 0, 24), around(near.Hour(), 1, 0, 24), "*", "22-2", "0", "23")
 	dom := pick("*", "*", "*", "?", list(near.Day(), 1, 1, 31), "L", "L-1", "LW", around(near.Day(), 1, 1, 31)+"W", "*/2", "*/9,5")
-	month := pick("*", "*", "*", around(int(near.Month()), 1, 1, 12), "OCT-MAR", "*/2")
-	dow := pick("*", "*", "*", "?", around(int(near.Weekday()), 1, 0, 7), "SAT-MON", "5-7", "SUN", "0#1,0#2", "7L", "MON-FRI", "*/2")
+	month := pick("*", "*", "*", around(int(near.Month()), 1, 1, 12), "OCT-MAR", "*/2", "FEB/2")
+	dow := pick("*", "*", "*", "?", around(int(near.Weekday()), 1, 0, 7), "SAT-MON", "5-7", "SUN", "0#1,0#2", "7L", "MON-FRI", "*/2", "MON/2", "0/3")
 	if month != "*" {
 		dom = "*" // avoid dates that do not exist
 	}
 	fields := []string{minute, hour, dom, month, dow}
 	if seconds {
 		fields = append([]string{pick(list(near.Second(), 30, 0, 60), "0", "*/13", "30,59", "58-2")}, fields...)
+		fields = append(fields, pick("", "*"))
 	}
 	return strings.Join(fields, " ")
 }

@@ -66,8 +66,8 @@ func zoneOf(loc *time.Location) *zone {
 	return z.(*zone)
 }
 
-// tables maps a hash to a zone table, so that equal locations share one table. Every call of
-// time.LoadLocation returns a new Location, and a table takes up to about 40 KB.
+// tables maps a hash to a zone table, so that locations with equal offsets share one table, even if
+// their names differ. A table takes up to about 40 KB.
 var (
 	tables    sync.Map // uint64 -> weak.Pointer[zone]
 	tableSeed = maphash.MakeSeed()

@@ -85,7 +85,7 @@ func TestZonesAreForgotten(t *testing.T) {
 	}
 }
 
-// Each call of LoadLocation returns a new Location, but equal locations must share one table.
+// Each call of time.LoadLocation returns a new Location, but schedules must share one, and its table.
 func TestEqualZonesShareATable(t *testing.T) {
 	load := func(name string) *Schedule {
 		loc, err := time.LoadLocation(name)
@@ -95,13 +95,13 @@ func TestEqualZonesShareATable(t *testing.T) {
 		return MustParse("30 2 * * *", loc)
 	}
 	a, b, other := load("Europe/Athens"), load("Europe/Athens"), load("Europe/Helsinki")
-	if a.loc == b.loc || a.zone != b.zone {
+	if a.loc != b.loc || a.zone != b.zone {
 		t.Errorf("locations %p and %p have the tables %p and %p", a.loc, b.loc, a.zone, b.zone)
 	}
 	if a.zone == other.zone {
 		t.Error("Athens and Helsinki share a zone table; want separate tables")
 	}
-	// The table outlives its first location and is freed with the last.
+	// The table outlives its first schedule and is freed with the last.
 	kept := weak.Make(a.zone)
 	a, other = nil, nil
 	runtime.GC()

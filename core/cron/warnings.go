@@ -1,0 +1,103 @@
+package cron
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Warnings describes how another scheduler would read the expression differently, and gives the
+// unambiguous spellings. It returns nil for most expressions. core.Scheduler.Add reports the
+// warnings. There are two:
+//
+//   - The expression has a seconds field and restricts both day fields. Spring requires both to
+//     match, but this package requires only one.
+//   - The day of the month is ? and a weekday is a number. Quartz counts from Sunday = 1, but this
+//     package counts from Sunday = 0.
+func (s *Schedule) Warnings() []string {
+	if s.calendar == nil || s.warning == "" {
+		return nil
+	}
+	return []string{s.warning}
+}
+
+// ambiguityWarning returns the warning for the five or six fields of a valid expression, or "".
+func (p *parser) ambiguityWarning(tokens []token) string {
+	text := func(t token) string { return p.expr[t.from:t.to] }
+	dom, dow := text(tokens[len(tokens)-3]), text(tokens[len(tokens)-1])
+	if dom == "*" || dow == "*" || dow == "?" {
+		return ""
+	}
+	fields := strings.Fields(p.expr[tokens[0].from:tokens[len(tokens)-1].to])
+	switch {
+	case dom == "?":
+		return weekdayNumberWarning(fields)
+	case len(fields) == fieldCount:
+		return bothDaysWarning(fields)
+	}
+	return ""
+}
+
+// withDays returns the expression with other day fields.
+func withDays(fields []string, dom, dow string) string {
+	fields = slices.Clone(fields)
+	fields[len(fields)-3], fields[len(fields)-1] = dom, dow
+	return strings.Join(fields, " ")
+}
+
+func weekdayNumberWarning(fields []string) string {
+	dow := fields[len(fields)-1]
+	ours, _ := nameWeekdays(dow, 0)
+	if ours == dow {
+		return ""
+	}
+	warning := fmt.Sprintf("%q has a numeric weekday beside ?; weekdays count from Sunday = 0 here, but from Sunday = 1 in Quartz; write %q to keep the current meaning",
+		strings.Join(fields, " "), withDays(fields, "?", ours))
+	if quartz, ok := nameWeekdays(dow, 1); ok {
+		warning += fmt.Sprintf(", or %q for the Quartz meaning", withDays(fields, "?", quartz))
+	}
+	return warning
+}
+
+// nameWeekdays replaces the weekday numbers of a day-of-week field with names, given the number of
+// Sunday. It returns false if a number is less than sunday.
+func nameWeekdays(field string, sunday int) (string, bool) {
+	elems := strings.Split(field, ",")
+	for i, elem := range elems {
+		end := strings.IndexAny(elem+"/", "/#Ll") // no weekday name contains an L
+		days := strings.Split(elem[:end], "-")
+		for k, day := range days {
+			n, isNumber := parseNumber(day)
+			if !isNumber {
+				continue
+			}
+			if n < sunday {
+				return "", false
+			}
+			n -= sunday
+			if first, _, _ := strings.Cut(elem, "-"); k == 1 && n == 7 && (strings.Trim(first, "0") == "" || strings.EqualFold(first, "SUN")) {
+				n = 6 // 0-7 is the whole week, but SUN-SUN is one day
+			}
+			days[k] = fieldSpecs[fieldDow].names[n%7*3:][:3]
+		}
+		elems[i] = strings.Join(days, "-") + elem[end:]
+	}
+	return strings.Join(elems, ","), true
+}
+
+// weeksOfMonth lists the day-of-month ranges that select the first to the fifth of each weekday.
+var weeksOfMonth = []string{"1-7", "8-14", "15-21", "22-28", "29-31"}
+
+func bothDaysWarning(fields []string) string {
+	dom, dow := fields[fieldDom], fields[fieldDow]
+	either := fmt.Sprintf("write %q", strings.Join(fields[fieldMinute:], " "))
+	if second, ok := parseNumber(fields[fieldSecond]); !ok || second != 0 {
+		either = fmt.Sprintf("use two jobs, %q and %q,", withDays(fields, dom, "*"), withDays(fields, "*", dow))
+	}
+	both := fmt.Sprintf("write %q and check the weekday in the handler", withDays(fields, dom, "*"))
+	if week := slices.Index(weeksOfMonth, dom); week >= 0 && !strings.ContainsAny(dow, ",-/#Ll") {
+		both = fmt.Sprintf("write %q", withDays(fields, "*", fmt.Sprintf("%s#%d", dow, week+1)))
+	}
+	return fmt.Sprintf("%q restricts both day fields; a day needs to match only one of them here, but both in Spring; %s to keep the current meaning, or %s for the Spring meaning",
+		strings.Join(fields, " "), either, both)
+}
