@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -55,8 +56,8 @@ type Job struct {
 	Timing Timing
 }
 
-// validate returns the job with all defaults filled in and any warnings, or an error that lists
-// every problem.
+// validate returns the job with all defaults filled in and its schedule limited to Start and End,
+// and any warnings, or an error that lists every problem.
 func (j Job) validate(defaults Timing, d store.Description) (Job, []string, error) {
 	var errs []error
 	addError := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -72,10 +73,18 @@ func (j Job) validate(defaults Timing, d store.Description) (Job, []string, erro
 	if j.OnUnconfirmed > CancelHandler {
 		addError("OnUnconfirmed is %d; it must be core.ContinueHandler or core.CancelHandler", j.OnUnconfirmed)
 	}
+	if err := j.checkWindow(); err != nil {
+		errs = append(errs, err)
+	}
+	j.Schedule, _ = splitWindow(j.Schedule) // j may have been validated before
 	var warnings []string
 	var gap time.Duration
 	var err error
-	if panicked := safeCall(func() { gap, err = checkSchedule(j.Schedule) }); panicked != "" {
+	if panicked := safeCall(func() {
+		if gap, err = checkSchedule(j.Schedule); err == nil {
+			warnings = scheduleWarnings(j.Schedule)
+		}
+	}); panicked != "" {
 		err = fmt.Errorf("schedule %T panicked: %s; check that it is not nil and that cron.Parse returned no error", j.Schedule, panicked)
 	}
 	if err != nil {
@@ -85,12 +94,20 @@ func (j Job) validate(defaults Timing, d store.Description) (Job, []string, erro
 		if err != nil {
 			errs = append(errs, err)
 		}
-		j.Timing, warnings = full, warns
+		j.Timing, warnings = full, slices.Concat(warnings, warns)
 	}
 	if len(errs) > 0 {
 		return j, nil, fmt.Errorf("core: job %q cannot be added:\n%w", clipName(j.Name), errors.Join(errs...))
 	}
+	j.Schedule = withWindow(j.Schedule, j.window())
 	return j, warnings, nil
+}
+
+func scheduleWarnings(s Schedule) []string {
+	if w, ok := s.(interface{ Warnings() []string }); ok {
+		return w.Warnings()
+	}
+	return nil
 }
 
 // checkSchedule validates a schedule and returns its smallest gap between slots. A schedule is
@@ -101,6 +118,9 @@ func checkSchedule(s Schedule) (time.Duration, error) {
 	}
 	if e, ok := s.(every); ok && (time.Duration(e) < time.Millisecond || time.Duration(e)%time.Millisecond != 0) {
 		return 0, fmt.Errorf("schedule is %v; it must be a whole number of milliseconds, at least 1 s", e)
+	}
+	if o, ok := s.(once); ok && (o <= 0 || int64(o) > lastSlot) {
+		return 0, fmt.Errorf("schedule is %v; the time must be between 1970 and 2262, so check that it was set", o)
 	}
 	gap := s.MinGap()
 	if gap <= 0 {

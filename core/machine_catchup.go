@@ -125,17 +125,23 @@ func (m *machine) dispatchHistoryReads(now instant) {
 	}
 }
 
-// jobsNeedingCatchUp returns the jobs with needsCatchUp set, sorted by name to keep the machine
-// deterministic.
+// jobsNeedingCatchUp returns the jobs that need a check for missed slots, sorted by name to keep
+// the machine deterministic.
 func (m *machine) jobsNeedingCatchUp() []*job {
 	var jobs []*job
 	for _, j := range m.jobs {
-		if j.needsCatchUp {
+		if j.needsCatchUp || m.needsMissedReportOnly(j) {
 			jobs = append(jobs, j)
 		}
 	}
 	slices.SortFunc(jobs, func(a, b *job) int { return cmp.Compare(a.spec.Name, b.spec.Name) })
 	return jobs
+}
+
+// needsMissedReportOnly reports whether a job without catch-up still needs the jobs query, which
+// then serves only to emit Missed.
+func (m *machine) needsMissedReportOnly(j *job) bool {
+	return !j.missedReported && !j.catchUpInFlight && m.supportsJobsQuery && j.spec.Timing.CatchUp == 0 && !j.disabled()
 }
 
 // missedSlot returns the job's newest past slot if it is a candidate for catch-up: it is younger

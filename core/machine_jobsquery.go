@@ -59,7 +59,7 @@ func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.Jo
 		m.supportsJobsQuery, err = false, nil
 	}
 	m.recordStoreResult(now, "recall", l.sent, ans.Now, err)
-	complete := err == nil
+	complete := err == nil && !unsupported
 	if m.recordJobsQueryResult(l, err); m.jobsQueryFailures >= maxJobsQueryFailures {
 		err = nil // a store that fails only this query must not block catch-up
 	}
@@ -79,7 +79,9 @@ func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.Jo
 				j.recordPause(now, stored.state.Pause, cmp.Or(ans.Now, now.ms()))
 			}
 			if complete { // without the records, paused slots would be reported as missed
-				m.emitMissed(now, j, &stored)
+				m.emitMissed(now, l.sent, j, &stored)
+			} else if j.spec.Timing.CatchUp == 0 {
+				j.missedReported = true // do not repeat a failing query with every sweep
 			}
 			m.evaluateCatchUp(now, j, l.unfinished[j], &stored)
 		}
@@ -125,12 +127,24 @@ func (s *storedJob) scheduledSince(j *job) (since int64, ok bool) {
 	return s.definition.InEffectSince(j.scheduleText(), j.fingerprint(), s.state)
 }
 
+// widenedAt returns the time up to which slots may have been outside the job's Start and End when
+// they were due, or noSlot.
+func (s *storedJob) widenedAt(now instant, j *job) int64 {
+	_, window := splitWindow(j.spec.Schedule)
+	return cmp.Or(s.definition.LastWidened(window, now.ms()), noSlot)
+}
+
 // outsideSchedule reports whether slot does not count as missed, because it may predate the
 // deployment of the job's current schedule. That cannot be so if this instance itself missed the
 // slot in an outage, or if the schedule was registered before the slot. Otherwise it is assumed for
 // a job that never ran if NoCatchUpWhenNew is set, and for a slot older than MaxLate if the job
-// last ran with a different schedule.
+// last ran with a different schedule, unless it is a one-off job. Widening the job's Start or End
+// counts as a change of schedule.
 func (m *machine) outsideSchedule(now instant, j *job, slot int64, stored *storedJob) bool {
+	late := elapsed(now.ms(), slot) > j.spec.Timing.MaxLate
+	if late && slot <= stored.widenedAt(now, j) && slot != j.outageSlot() {
+		return true
+	}
 	if since, ok := stored.scheduledSince(j); ok && since < slot || slot == j.outageSlot() {
 		return false
 	}
@@ -138,11 +152,12 @@ func (m *machine) outsideSchedule(now instant, j *job, slot int64, stored *store
 	if !control.HasRun(s) {
 		return j.spec.Timing.NoCatchUpWhenNew
 	}
-	return s.Schedule != "" && s.Schedule != j.scheduleText() && elapsed(now.ms(), slot) > j.spec.Timing.MaxLate
+	return s.Schedule != "" && s.Schedule != j.scheduleText() && late && !j.isOneOff()
 }
 
 // missedAfter returns the time after which every slot of the job's schedule should have run. ok is
-// false if neither the last run nor the definition shows that the schedule was in effect.
+// false if neither the last run nor the definition shows that the schedule was in effect. The slot
+// of a one-off job should have run even if no instance had the job at the time.
 func (s *storedJob) missedAfter(j *job) (from int64, ok bool) {
 	from = noSlot
 	if state := s.state; state != nil && state.Granted {
@@ -154,22 +169,39 @@ func (s *storedJob) missedAfter(j *job) (from int64, ok bool) {
 			return from, true
 		}
 	}
+	if j.isOneOff() {
+		return from, true
+	}
 	since, ok := s.scheduledSince(j)
 	return max(from, since), ok
 }
 
 // emitMissed reports, once per job, the slots that no instance ran and that are too old to catch
-// up. It omits the slots during a pause, but not those before it.
-func (m *machine) emitMissed(now instant, j *job, stored *storedJob) {
+// up. It omits the slots during a pause, but not those before it. readAt is when stored was
+// requested.
+func (m *machine) emitMissed(now, readAt instant, j *job, stored *storedJob) {
 	if j.missedReported {
 		return
 	}
+	j.missedReported = true
 	from, ok := stored.missedAfter(j)
 	if !ok {
 		return
 	}
-	j.missedReported = true
-	until := min(now.ms(), j.addedAt) - j.spec.Timing.CatchUp.Milliseconds()
+	from = max(from, stored.widenedAt(now, j))
+	t := &j.spec.Timing
+	// Other instances may still claim a younger slot. This instance reports the slots after addedAt
+	// as Skipped.
+	until := min(j.addedAt, readAt.ms()-max(t.CatchUp, t.MaxLate+store.LateTolerance).Milliseconds())
+	switch first := m.nextSlot(j, from); {
+	case first == noSlot || first > j.addedAt:
+		return
+	case first > until:
+		if elapsed(now.ms(), first) >= t.CatchUp { // this instance will not run it, so check again
+			j.missedReported, j.needsCatchUp = false, true
+		}
+		return
+	}
 	for _, p := range stored.pauses {
 		if from >= p.Until {
 			continue

@@ -8,15 +8,15 @@ import (
 )
 
 // Register updates the record for an instance that runs the job as d describes, and reports whether
-// the record changed. It ignores d.Since. state is the job's stored state, or nil if there is none,
-// and now is the store's time.
+// the record changed. It ignores d.Since and d.WidenedAt. state is the job's stored state, or nil if
+// there is none, and now is the store's time.
 //
 // Since restarts at now if the schedule differs, or if a run of another schedule was granted after
 // Since. The latter happens during a rolling deploy, and after a rollback to a release that does
 // not register jobs.
 func (j *Job) Register(d Definition, state *store.JobState, now int64) (changed bool) {
 	old := j.Definition
-	d.Since = now
+	d.Since, d.WidenedAt = now, old.LastWidened(d.Window(), now)
 	if old != nil {
 		d.unknown = old.unknown
 	}

@@ -37,6 +37,13 @@ type Definition struct {
 	Fingerprint string `json:"fingerprint"`
 	Since       int64  `json:"since"` // when Schedule took effect
 
+	// Start and End are the job's [Window].
+	Start int64 `json:"start,omitempty"`
+	End   int64 `json:"end,omitempty"`
+	// WidenedAt is when the window was last changed to include times that had already passed, or 0.
+	// Earlier slots do not count as missed, because they may have been outside the window when due.
+	WidenedAt int64 `json:"widenedAt,omitempty"`
+
 	Jitter      time.Duration `json:"jitter"`
 	Lease       time.Duration `json:"lease"`
 	Heartbeat   time.Duration `json:"heartbeat"`
