@@ -147,8 +147,8 @@ func (r *row) isInactive() bool {
 		return false
 	}
 	since := r.Newest
-	if d := r.Definition(); d != nil { // count from the first missed slot, so that a monthly job is flagged
-		since = r.schedule.Next(store.Time(max(since, d.Since))).UnixMilli()
+	if r.Definition() != nil { // count from the first missed slot, so that a monthly job is flagged
+		since = r.schedule.Next(store.Time(max(since, r.DueAfter()))).UnixMilli()
 	}
 	return r.Now-since > inactiveAfter.Milliseconds()
 }

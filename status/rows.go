@@ -107,7 +107,7 @@ func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
 		}
 		r.Schedule = r.local.Schedule
 	}
-	r.schedule = h.schedule(r.Schedule)
+	r.schedule = overview.Within(h.schedule(r.Schedule), r.Window())
 	r.Plan(r.schedule)
 	if r.local != nil && r.schedule == nil && !r.Paused() { // a custom schedule, which only the scheduler can compute
 		for _, at := range r.local.Next {

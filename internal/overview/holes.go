@@ -41,13 +41,14 @@ func (j *Job) FindHoles(s core.Schedule, attempts []store.Attempt, limit int, le
 	ran, from := grantedSlots(s, &j.JobState, attempts)
 	missedFrom := min(j.Newest, scheduleConfirmedFrom(s, ran)) // earlier slots may not have been due
 	if d != nil {
-		missedFrom = d.Since
+		missedFrom = j.DueAfter()
 		if !j.Granted || j.rescheduled(d) {
-			from = max(from, d.Since)
+			from = max(from, missedFrom)
 		} else if n := len(attempts); lease && n > 0 && n < min(limit, j.HistorySize, d.HistorySize) {
-			from = min(from, d.Since)
+			from = min(from, missedFrom)
 		}
 	}
+	s = Within(s, d.Window())
 	extendsHole := false // the slot examined just before this one is part of the last entry in holes
 	at := s.Prev(store.Time(j.Now))
 	for range MaxSlots {

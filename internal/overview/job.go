@@ -18,6 +18,9 @@ type Job struct {
 	Running []store.UnfinishedRun // unfinished runs
 	Next    []int64               // the next slots, after the end of any active pause
 	Holes   []Hole                // newest first
+	// NoMoreSlots is true if the schedule is known and has no future slot: the job is manual, or its
+	// only slot or its end has passed.
+	NoMoreSlots bool
 
 	Record    control.Job        // zero if the job has no control record
 	Namespace *control.Namespace // shared between jobs and never modified; may be nil
@@ -26,9 +29,10 @@ type Job struct {
 // nextSlots is the maximum length of Job.Next.
 const nextSlots = 3
 
-// Plan sets j.Next from s, which is nil if the schedule is unknown.
+// Plan sets j.Next and j.NoMoreSlots from s, which is nil if the schedule is unknown.
 func (j *Job) Plan(s core.Schedule) {
-	j.Next = nil
+	s = Within(s, j.Window())
+	j.Next, j.NoMoreSlots = nil, s != nil && s.Next(store.Time(j.Now)).IsZero()
 	after := j.Now
 	if j.Paused() {
 		after = j.ActivePause().Until - 1

@@ -17,6 +17,8 @@ type JobJSON struct {
 	Pause      *PauseJSON       `json:"pause"` // null if the job is not paused
 	Holes      []HoleJSON       `json:"holes"` // newest first
 
+	Start         *time.Time         `json:"start,omitempty"`         // the earliest time of a slot
+	End           *time.Time         `json:"end,omitempty"`           // the latest time of a slot
 	Request       *RequestJSON       `json:"request,omitempty"`       // the most recent request for a manual run
 	Cancellations []CancellationJSON `json:"cancellations,omitempty"` // of unfinished runs
 }
@@ -92,6 +94,12 @@ type UnfinishedJSON struct {
 // JSON returns the JSON form of j.
 func (j *Job) JSON() JobJSON {
 	out := JobJSON{Job: j.Job, Schedule: j.ScheduleText(), Unfinished: []UnfinishedJSON{}, Next: []time.Time{}, Holes: []HoleJSON{}}
+	if start := j.Window().Start; start != 0 {
+		out.Start = new(store.Time(start))
+	}
+	if end := j.Window().End; end != 0 {
+		out.End = new(store.Time(end))
+	}
 	if j.Last.Attempt != 0 {
 		out.Last = new(j.AttemptJSON(j.Last))
 	}

@@ -41,6 +41,10 @@ func TestMissedSlotsWithRecords(t *testing.T) {
 		"not due yet":                     {func(j *Job) { j.JobState, j.Now = store.JobState{Job: "j"}, on("00:50") }, false, ""},
 		"first slot, and a run since":     {func(j *Job) { runAt(j, "02:00") }, false, "missed 01:00"},
 		"first slot no longer in history": {func(j *Job) { runAt(j, "02:00"); j.HistorySize = 1 }, false, ""},
+		"after the end":                   {func(j *Job) { j.Record.Definition.End = on("01:59") }, false, ""},
+		"at the end":                      {func(j *Job) { j.Now, j.Record.Definition.End = on("05:30"), on("02:00") }, true, "missed 02:00"},
+		"before the start":                {func(j *Job) { j.JobState, j.Record.Definition.Start = store.JobState{Job: "j"}, on("02:01") }, false, ""},
+		"end extended afterwards":         {func(j *Job) { j.Record.Definition.WidenedAt = on("02:10") }, false, "not known 02:00"},
 		"earlier pause of the job":        {func(j *Job) { j.Record.Pauses = spans }, false, "paused 02:00"},
 		"earlier pause of the namespace":  {func(j *Job) { j.Namespace.Pauses = spans }, false, "paused 02:00"},
 		"namespace pause": {func(j *Job) {

@@ -12,26 +12,17 @@ import (
 // schedules that this process cannot compute: custom implementations, and those in the zone
 // "Local", which differs between machines.
 func Schedule(text string) core.Schedule {
-	if span, ok := strings.CutPrefix(text, "every "); ok {
-		d, err := time.ParseDuration(span)
-		if err != nil || d < time.Second || d%time.Millisecond != 0 {
-			return nil
-		}
-		return core.Every(d)
-	}
-	i := strings.LastIndexByte(text, ' ')
-	if i < 0 || text[i+1:] == "" || text[i+1:] == "Local" {
-		return nil
-	}
-	loc, err := time.LoadLocation(text[i+1:])
+	s, err := core.ParseSchedule(text, time.UTC)
 	if err != nil {
 		return nil
 	}
-	s, err := cron.Parse(text[:i], loc)
-	if err != nil {
-		return nil
+	// ParseSchedule also accepts forms that only a custom schedule can have stored, such as a cron
+	// expression without a zone.
+	if c, isCron := s.(*cron.Schedule); isCron && strings.HasSuffix(text, " "+c.Location().String()) ||
+		strings.HasPrefix(text, "every ") || s.String() == text {
+		return s
 	}
-	return s
+	return nil
 }
 
 // After returns the next n slots; fewer if the schedule ends.

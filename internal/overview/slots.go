@@ -47,9 +47,9 @@ func (j *Job) MissedLast(s core.Schedule, lease bool) int64 {
 	if s == nil || !j.Granted && d == nil {
 		return 0
 	}
-	at := s.Prev(store.Time(j.Now - j.ClaimWindow()))
+	at := d.Window().Prev(s, store.Time(j.Now-j.ClaimWindow()))
 	slot := at.UnixMilli()
-	if at.IsZero() || slot <= j.Newest || d != nil && slot <= d.Since || j.explain(slot, j.LastAttempts(), lease).Why != Missed {
+	if at.IsZero() || slot <= j.Newest || slot <= j.DueAfter() || j.explain(slot, j.LastAttempts(), lease).Why != Missed {
 		return 0
 	}
 	return slot
@@ -69,6 +69,6 @@ func (j *Job) MayRunNow(s core.Schedule) bool {
 	if s == nil || j.Paused() {
 		return false
 	}
-	at := s.Prev(store.Time(j.Now))
+	at := j.Window().Prev(s, store.Time(j.Now))
 	return !at.IsZero() && at.UnixMilli() > j.Newest && j.Now-at.UnixMilli() < j.ClaimWindow()
 }

@@ -1,0 +1,42 @@
+package overview
+
+import (
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+type windowed struct {
+	core.Schedule
+	window control.Window
+}
+
+func (w windowed) Next(after time.Time) time.Time { return w.window.Next(w.Schedule, after) }
+func (w windowed) Prev(at time.Time) time.Time    { return w.window.Prev(w.Schedule, at) }
+
+// Within returns s without the slots outside w, or nil if s is nil.
+func Within(s core.Schedule, w control.Window) core.Schedule {
+	if s == nil || w == (control.Window{}) {
+		return s
+	}
+	return windowed{s, w}
+}
+
+// Window returns the registered start and end of the job.
+func (j *Job) Window() control.Window { return j.Definition().Window() }
+
+// DueAfter returns the time after which every slot of the registered schedule should have run, or 0
+// without a definition. The slot of a one-off job is due even if the job was registered later, once
+// the instances have had time to catch it up.
+func (j *Job) DueAfter() int64 {
+	switch d := j.Definition(); {
+	case d == nil:
+		return 0
+	case strings.HasPrefix(d.Schedule, "at ") && j.Now-d.Since >= j.ClaimWindow():
+		return d.WidenedAt
+	default:
+		return max(d.Since, d.WidenedAt)
+	}
+}
