@@ -24,6 +24,7 @@ type driver struct {
 // It returns the runs whose handlers did not return in time.
 func (d *driver) loop(ctx context.Context) []Run {
 	_, d.m.readsControl = d.store.(store.Controller)
+	d.m.idlePoll = d.opts.IdlePoll
 	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
 	d.handlerCtx = context.WithValue(context.WithoutCancel(ctx), inboxKey{}, &d.inbox)
 	base, cancel := context.WithCancel(context.WithoutCancel(ctx))

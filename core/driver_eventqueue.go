@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 )
@@ -21,8 +22,9 @@ type eventQueue struct {
 	started bool // delivery has started
 	closed  bool
 
-	batch []Event // taken from events; used only by deliver
-	done  chan struct{}
+	batch            []Event // taken from events; used only by deliver
+	missedSummarized bool    // batch includes a missedSummary; used only by deliver
+	done             chan struct{}
 }
 
 // maxQueued bounds the events that wait for a slow callback, so that a callback that never returns
@@ -68,7 +70,17 @@ func (q *eventQueue) deliver() {
 		if drained = !q.fetchBatch(); drained {
 			return
 		}
+		var summary missedSummary
+		if summary, q.missedSummarized = summarizeMissed(q.batch); q.missedSummarized {
+			first := slices.IndexFunc(q.batch, isMissed)
+			q.batch = slices.Insert(q.batch, first, Event(summary))
+		}
 	}
+}
+
+func isMissed(e Event) bool {
+	_, ok := e.(Missed)
+	return ok
 }
 
 // fetchBatch waits for events and moves them to q.batch. It returns false once the queue is closed
@@ -90,12 +102,16 @@ func (q *eventQueue) fetchBatch() (ok bool) {
 // dispatch logs an event and calls the callback. A panic in either affects neither the other nor
 // later events.
 func (q *eventQueue) dispatch(e Event) {
-	safeCall(func() { logEvent(q.log, e) })
+	if q.missedSummarized && isMissed(e) {
+		safeCall(func() { logEventAt(q.log, slog.LevelDebug, e) })
+	} else {
+		safeCall(func() { logEvent(q.log, e) })
+	}
 	if q.onEvent == nil {
 		return
 	}
 	switch e.(type) {
-	case schedulerStarted, schedulerStopped:
+	case schedulerStarted, schedulerStopped, missedSummary:
 		return
 	}
 	if v := safeCall(func() { q.onEvent(e) }); v != "" {

@@ -11,9 +11,11 @@ import (
 )
 
 // logEvent logs an event if its level is enabled.
-func logEvent(log *slog.Logger, e Event) {
+func logEvent(log *slog.Logger, e Event) { logEventAt(log, e.level(), e) }
+
+func logEventAt(log *slog.Logger, level slog.Level, e Event) {
 	ctx := context.Background()
-	if level := e.level(); log.Enabled(ctx, level) {
+	if log.Enabled(ctx, level) {
 		msg, attrs := logLine(e)
 		log.LogAttrs(ctx, level, msg, slices.DeleteFunc(attrs, func(a slog.Attr) bool { return a.Key == "" })...)
 	}
@@ -36,6 +38,7 @@ func (Interrupted) level() slog.Level      { return slog.LevelWarn }
 func (Lost) level() slog.Level             { return slog.LevelWarn }
 func (Unconfirmed) level() slog.Level      { return slog.LevelWarn }
 func (Missed) level() slog.Level           { return slog.LevelWarn }
+func (missedSummary) level() slog.Level    { return slog.LevelWarn }
 func (ClockJump) level() slog.Level        { return slog.LevelWarn }
 func (StoreClockBack) level() slog.Level   { return slog.LevelWarn }
 func (ProcessStalled) level() slog.Level   { return slog.LevelWarn }
@@ -101,6 +104,8 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 			attrIf(e.By != 0, slog.Duration("by", e.By)), textAttr("holder", e.Holder), errAttr(e.Err))
 	case Missed:
 		return "slots were missed: no instance was running, and they are too old to catch up", slotAttrs(e.Job, e.First, lastAttr(e.First, e.Last))
+	case missedSummary:
+		return "slots were missed by several jobs", e.attrs()
 	case ClockJump:
 		return "the wall clock jumped, or the machine was suspended", []slog.Attr{slog.Duration("by", e.By)}
 	case ClockSkew:

@@ -29,6 +29,7 @@ import (
 //	attempt    executing a granted run; finish records its outcome
 //	standby    watching a run that another instance holds
 //	recall     polling the store for unfinished runs
+//	idle       skipping polls while there is nothing to do
 //	catchup    running a missed slot; jobsquery reads the job state for it
 //	manual     runs requested with RunNow
 //	request    runs requested through the namespace record
@@ -76,6 +77,7 @@ type machineConfig struct {
 	maxInFlight       int  // limit of each claim limiter; 0 means maxInflightClaims
 	grace             time.Duration
 	maxSweepInterval  time.Duration // upper bound of the time between sweeps; 0 means the shortest lease
+	idlePoll          time.Duration // Options.IdlePoll; 0 means that no sweep is skipped
 	rand              *rand.Rand
 	seed              uint64 // per instance; varies the jitter offset and the order of jobs due together (0: no shuffling)
 	newID             func() store.ClaimID
@@ -201,6 +203,7 @@ func (m *machine) tick(now instant) {
 	}
 	m.retryDeferredTriggers(now)
 	m.control.Step(now.controlTime())
+	m.skipIdleSweep(now)
 	m.recallIfDue(now)
 	if m.stopping && m.graceEnd > 0 && now.mono >= m.graceEnd {
 		m.cancelAll(now)

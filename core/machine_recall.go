@@ -12,14 +12,16 @@ import (
 // recallState schedules recalls, which list unfinished runs. There are two kinds. A sweep covers
 // all jobs and is sent once per shortest lease, at least every maxSweepInterval. A poll covers the
 // jobs with watched runs, each at least once per Heartbeat. At most one recall is in flight.
+// An idle instance may skip sweeps; see skipIdleSweep.
 type recallState struct {
 	watched        map[*standby]struct{}
 	leases         minDurationSet
 	heartbeats     minDurationSet
 	maxLates       minDurationSet
-	sweepAt        int64 // monotonic time of the next sweep
-	sweptAt        int64 // monotonic time at which the last sweep of all current jobs was answered
-	pollAt         int64 // monotonic time of the next poll
+	sweepAt        int64   // monotonic time of the next sweep
+	sweptAt        int64   // monotonic time at which the last sweep of all current jobs was answered
+	sweepSent      instant // when the last sweep was sent
+	pollAt         int64   // monotonic time of the next poll
 	inFlight       recallKind
 	sweepRequested bool // sweepNow was called after the last sweep was sent
 	sent           instant
@@ -94,6 +96,7 @@ func (m *machine) recallIfDue(now instant) {
 	s.inFlight, s.sent, s.next = recallPoll, now, now.mono+int64(max(m.minWatchedHeartbeat(), s.took))
 	if now.mono >= s.sweepAt {
 		s.inFlight, s.sweepRequested = recallSweep, false
+		s.sweepSent = now
 		m.control.Poll(now.controlTime())
 	}
 	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping()), timeout: min(max(s.heartbeats.min, time.Second), 10*time.Second)})

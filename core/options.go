@@ -37,8 +37,8 @@ type Options struct {
 	// run calls a(b(handler)). Each function is called once, by [New], and the handler that it returns
 	// serves all jobs concurrently. That handler must pass on its context, or one derived from it.
 	Middleware []func(Handler) Handler
-	// Logger receives a line when Run starts and returns, and one for each event. The default is
-	// slog.Default().
+	// Logger receives a line when Run starts and returns, and one for each event. [Missed] events
+	// of several jobs share one warning. The default is slog.Default().
 	Logger *slog.Logger
 	// OnEvent is called for each event, sequentially and in order, on a dedicated goroutine. A
 	// callback that blocks delays later events, but not claims or lease renewals.

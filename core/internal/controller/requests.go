@@ -57,6 +57,12 @@ func (c *Controller) serve(now Time) {
 	}
 }
 
+// HasOpenRequest reports whether the latest read showed an open request for one of this instance's
+// jobs.
+func (c *Controller) HasOpenRequest() bool {
+	return slices.ContainsFunc(c.record.Value.Requests, func(r control.Request) bool { return r.Outcome == "" && c.host.HasJob(r.Job) })
+}
+
 // bind binds r to a slot, or else records what r waits for. It reports whether it changed r. The
 // slot is claimed only by a later step, when the binding is known to be stored.
 func (c *Controller) bind(now Time, r *control.Request) bool {

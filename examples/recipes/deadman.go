@@ -1,0 +1,49 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+)
+
+// deadMansSwitch returns middleware that requests a job's URL after each successful run. urls maps
+// job names to URLs. A failed ping is logged and does not fail the run, because the work is done.
+func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logger) func(core.Handler) core.Handler {
+	return func(next core.Handler) core.Handler {
+		return func(ctx context.Context, run core.Run) error {
+			err := next(ctx, run)
+			// A run that exceeded Job.Timeout fails even if its handler returns nil.
+			succeeded := err == nil && !errors.Is(context.Cause(ctx), core.ErrTimeout)
+			if url := urls[run.Job]; succeeded && url != "" {
+				if err := ping(ctx, client, url); err != nil {
+					log.Warn("cannot ping the monitor", "job", run.Job, "err", err)
+				}
+			}
+			return err
+		}
+	}
+}
+
+// ping requests url, even if a shutdown has canceled ctx.
+func ping(ctx context.Context, client *http.Client, url string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode >= 300 {
+		return fmt.Errorf("the monitor responded with %s", resp.Status)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package recipes
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/coretest"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// fakeMonitor is an HTTP transport that records the path of each request. The path /down returns 502.
+type fakeMonitor chan string
+
+func (m fakeMonitor) RoundTrip(req *http.Request) (*http.Response, error) {
+	m <- req.URL.Path
+	resp := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(""))}
+	if req.URL.Path == "/down" {
+		resp.StatusCode, resp.Status = http.StatusBadGateway, "502 Bad Gateway"
+	}
+	return resp, nil
+}
+
+func TestDeadMansSwitch(t *testing.T) {
+	succeed := func(context.Context, core.Run) error { return nil }
+	for name, c := range map[string]struct {
+		handler          core.Handler
+		url, log         string
+		pings, succeeded int
+	}{
+		"success":      {succeed, "http://monitor.test/up", "", 1, 1},
+		"no URL":       {succeed, "", "", 0, 1},
+		"monitor down": {succeed, "http://monitor.test/down", "502 Bad Gateway", 1, 1},
+		"failure":      {func(context.Context, core.Run) error { return errors.New("no space left") }, "http://monitor.test/up", "", 0, 0},
+		"timeout":      {func(ctx context.Context, _ core.Run) error { <-ctx.Done(); return nil }, "http://monitor.test/up", "", 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				monitor := make(fakeMonitor, 10)
+				var log strings.Builder
+				succeeded := 0
+				middleware := deadMansSwitch(&http.Client{Transport: monitor}, map[string]string{"backup": c.url}, slog.New(slog.NewTextHandler(&log, nil)))
+				s, err := core.New(coretest.NewStore(store.KindLease), core.Options{
+					Logger:     slog.New(slog.DiscardHandler),
+					Middleware: []func(core.Handler) core.Handler{middleware},
+					OnEvent: func(e core.Event) {
+						if _, ok := e.(core.Succeeded); ok {
+							succeeded++
+						}
+					},
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				time.Sleep(30 * time.Minute) // virtual time starts at midnight; make that slot too old for catch-up
+				ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+				defer cancel()
+				if err := errors.Join(s.Add(core.Job{Name: "backup", Schedule: core.Every(time.Hour), Timeout: time.Minute, Handler: c.handler}), s.Run(ctx)); err != nil {
+					t.Fatal(err)
+				}
+				if len(monitor) != c.pings || succeeded != c.succeeded {
+					t.Errorf("%d pings and %d successful runs, want %d and %d", len(monitor), succeeded, c.pings, c.succeeded)
+				}
+				if got := log.String(); !strings.Contains(got, c.log) || c.log == "" && got != "" {
+					t.Errorf("log = %q, want %q", got, c.log)
+				}
+			})
+		})
+	}
+}
