@@ -2,29 +2,33 @@
 // library package imports it, so a service that does not use it does not link it.
 //
 //	tel, err := telemetry.New(telemetry.Config{}) // the global providers
-//	plugin, err := storekit.Open(ctx, storekit.Plugin{Name: "redis", OnEvent: tel.OnPluginEvent, …})
-//	s, err := core.New(tel.Store(plugin), core.Options{OnEvent: tel.OnEvent})
-//	err = s.Add(core.Job{Handler: tel.Handler(send), …})
+//	s, err := core.New(tel.Attach(plugin, core.Options{}))
 //
-// Each of the four hooks is optional. Omitting a hook omits only the data that it provides.
+// Set [Telemetry.OnPluginEvent] as the plugin's OnEvent to count its starts and failures too.
+// To record only a part of the data, use [Telemetry.OnEvent], [Telemetry.Store] or
+// [Telemetry.Handler] instead of [Telemetry.Attach].
 //
 // # Metrics
 //
 // Durations are in seconds. Every per-job metric has the attribute anarchon.job.name,
-// unless [Config.NoJobNames] is set.
+// unless [Config.NoJobNames] is set. [NewGrouped] gives several jobs the same value.
 //
 //	anarchon.runs                      ended runs; anarchon.outcome: success, failed, handed_over,
 //	                                   interrupted, lost, unrecorded
 //	anarchon.job.last_success          Unix time of the job's last successful run that this instance
 //	                                   executed or that [Telemetry.Seed] read from the store;
 //	                                   always has the job name
+//	anarchon.job.last_missed           Unix time at which this instance last found missed slots;
+//	                                   always has the job name
+//	anarchon.retries                   failed handler calls for which core.Retry scheduled another
 //	anarchon.runs.active               handlers currently running in this instance
 //	anarchon.run.duration              handler execution time; anarchon.outcome
 //	anarchon.start.lateness            delay from the slot to the handler's start; anarchon.reason:
 //	                                   scheduled, catch-up, takeover, manual
 //	anarchon.takeovers                 runs that this instance took over
 //	anarchon.skips                     slots that this instance did not run; anarchon.reason is a
-//	                                   core.SkipReason; slots skipped together count once
+//	                                   core.SkipReason, or missed for core.Missed; slots skipped
+//	                                   together count once
 //	anarchon.unconfirmed               running handlers whose lease expired before it was renewed
 //	anarchon.stuck                     handlers that were still running after StopTimeout
 //	anarchon.store.operation.duration  duration of a store call; anarchon.store.operation, and
@@ -44,9 +48,13 @@
 // keeps 2000 series per metric and merges any others into one series without a job name. If
 // you have several hundred jobs, raise the MeterProvider's limit with WithCardinalityLimit.
 //
+// The counters and gauges of a removed job disappear five minutes after its removal or their
+// last update, whichever is later. Its histograms remain under cumulative temporality, because
+// the SDK cannot delete them. Use [NewGrouped] if job names keep changing.
+//
 // # Traces
 //
-// [Telemetry.Handler] starts a span for each run and puts it in the handler's context, so
+// Each run gets a span, which is put in the handler's context, so
 // the handler's own spans become its children. The span is named "run JOB" and has the
 // slot, attempt, token and reason as attributes. An error or a panic sets its status to
 // Error. If the context is cancelled, the cause is recorded as a span event.

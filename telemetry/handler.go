@@ -13,12 +13,27 @@ import (
 
 // Handler wraps h so that each run gets a span and is counted in anarchon.runs.active. The span
 // reflects the handler's own result. The metrics reflect the outcome that the store recorded.
+// [Telemetry.Attach] does the same for all jobs.
 func (t *Telemetry) Handler(h core.Handler) core.Handler {
 	if h == nil {
 		return nil // let core.Scheduler.Add report the nil handler
 	}
+	traced := t.traceHandler(h)
+	return func(ctx context.Context, run core.Run) error {
+		if t.attached.Load() {
+			return h(ctx, run)
+		}
+		return traced(ctx, run)
+	}
+}
+
+func (t *Telemetry) addActive(job string, n int) {
+	t.series.addRunning(job, n)
+	t.series.add(&t.m.active, job, noAttr, int64(n))
+}
+
+func (t *Telemetry) traceHandler(h core.Handler) core.Handler {
 	return func(ctx context.Context, run core.Run) (err error) {
-		attrs := t.jobAttrs(run.Job)
 		ctx, span := t.tracer.Start(ctx, "run "+run.Job, trace.WithSpanKind(trace.SpanKindConsumer), trace.WithAttributes(
 			keyJob.String(run.Job),
 			attribute.String("anarchon.run.slot", run.ScheduledAt.Format(time.RFC3339Nano)),
@@ -27,10 +42,10 @@ func (t *Telemetry) Handler(h core.Handler) core.Handler {
 			reasonAttr(run),
 			attribute.String("anarchon.instance", run.Instance),
 		))
-		t.m.active.Add(ctx, 1, attrs)
+		t.addActive(run.Job, 1)
 		returned := false
 		defer func() {
-			t.m.active.Add(ctx, -1, attrs)
+			t.addActive(run.Job, -1)
 			if cause := context.Cause(ctx); cause != nil {
 				span.AddEvent("context cancelled", trace.WithAttributes(attribute.String("anarchon.cause", cause.Error())))
 			}

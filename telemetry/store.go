@@ -13,12 +13,17 @@ import (
 )
 
 // Store returns a wrapper that measures the calls to s. Pass the wrapper to core.New instead of s.
-// Requests and responses pass through unchanged.
+// Requests and responses pass through unchanged. [Telemetry.Attach] makes the wrapper unnecessary.
 func (t *Telemetry) Store(s store.Store) store.Store {
 	if s == nil {
 		return nil // let core.New report the nil store
 	}
-	return wrap.Observe(s, newStoreObserver(t).onResponse)
+	observer := newStoreObserver(t)
+	return wrap.Observe(s, func(ctx context.Context, sent time.Time, request, response any, err error) {
+		if !t.attached.Load() {
+			observer.onResponse(ctx, sent, request, response, err)
+		}
+	})
 }
 
 // storeObserver records metrics for the calls to a store.
@@ -82,7 +87,7 @@ func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request,
 	case store.ClaimRequest:
 		m.recordDuration(ctx, "claim", sent, err)
 		if err == nil {
-			m.recordClaim(ctx, q, a.(store.ClaimAnswer), sent)
+			m.recordClaim(q, a.(store.ClaimAnswer), sent)
 		}
 	case store.HeartbeatRequest:
 		m.recordDuration(ctx, "heartbeat", sent, err)
@@ -103,8 +108,8 @@ func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request,
 	}
 }
 
-func (m *storeObserver) recordClaim(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
-	m.t.m.claims.Add(ctx, 1, m.t.jobAttrs(req.Job, keyVerdict.String(ans.Verdict.String())))
+func (m *storeObserver) recordClaim(req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
+	m.t.series.add(&m.t.m.claims, req.Job, keyVerdict.String(ans.Verdict.String()), 1)
 	if ans.Verdict == store.VerdictWon && ans.Token != 0 {
 		m.trackLease(attemptKey{req.Job, req.Slot, ans.Token}, lease{sent, ans.Left})
 	}

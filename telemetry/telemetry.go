@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -26,50 +25,41 @@ type Config struct {
 	MeterProvider  metric.MeterProvider // nil means the global provider
 	TracerProvider trace.TracerProvider // nil means the global provider
 	// NoJobNames omits the attribute anarchon.job.name from the metrics. Set it if the service has
-	// too many jobs for one series per job.
+	// too many jobs for one series per job. [NewGrouped] keeps one series per group of jobs.
 	NoJobNames bool
 }
 
 // Telemetry records metrics and spans for one scheduler. Its methods are safe for concurrent use.
 type Telemetry struct {
-	cfg    Config
+	series *jobSeries
 	tracer trace.Tracer
 	m      instruments
 
-	failing atomic.Bool // the scheduler has reported a store outage that has not ended
-
-	zeroed *zeroedJobs
-}
-
-// zeroedJobs is the set of jobs whose counters have been initialized to 0. Telemetry holds it by
-// pointer so that Telemetry remains a comparable type.
-type zeroedJobs struct {
-	mu   sync.Mutex
-	jobs map[string]struct{}
-}
-
-// add adds job to the set. It returns false if job is already present or the set is full.
-func (z *zeroedJobs) add(job string) bool {
-	z.mu.Lock()
-	defer z.mu.Unlock()
-	if _, done := z.jobs[job]; done || len(z.jobs) == maxZeroedJobs {
-		return false
-	}
-	z.jobs[job] = struct{}{}
-	return true
+	failing  atomic.Bool // the scheduler has reported a store outage that has not ended
+	attached atomic.Bool // Attach was called, so the individual hooks record nothing
 }
 
 // New creates the metric instruments. It fails only if the MeterProvider refuses an instrument.
 func New(cfg Config) (*Telemetry, error) {
+	return NewGrouped(cfg, nil)
+}
+
+// NewGrouped is like [New], but the metrics have group(job) as their anarchon.job.name, so that the
+// jobs of a group share their series. Spans keep the job's own name. The function must be fast, be
+// safe for concurrent use, and always return the same result for a name. A nil group keeps all names.
+func NewGrouped(cfg Config, group func(job string) string) (*Telemetry, error) {
+	if group == nil {
+		group = func(job string) string { return job }
+	}
 	if cfg.MeterProvider == nil {
 		cfg.MeterProvider = otel.GetMeterProvider()
 	}
 	if cfg.TracerProvider == nil {
 		cfg.TracerProvider = otel.GetTracerProvider()
 	}
-	t := &Telemetry{zeroed: &zeroedJobs{jobs: map[string]struct{}{}}, cfg: cfg, tracer: cfg.TracerProvider.Tracer(scope)}
+	t := &Telemetry{series: newJobSeries(group, cfg.NoJobNames), tracer: cfg.TracerProvider.Tracer(scope)}
 	var err error
-	if t.m, err = newInstruments(cfg.MeterProvider.Meter(scope)); err != nil {
+	if t.m, err = newInstruments(cfg.MeterProvider.Meter(scope), t.series.observe); err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
 	}
 	ctx := context.Background()
@@ -84,28 +74,26 @@ func New(cfg Config) (*Telemetry, error) {
 // configuration calls for.
 var abnormalSkips = []core.SkipReason{
 	core.SkipLate, core.SkipEarly, core.SkipCapacity, core.SkipUnreachable, core.SkipUnknown, core.SkipRefused, core.SkipExhausted,
+	skipMissed,
 }
 
-// maxZeroedJobs limits the number of jobs whose counters initCounters initializes. The SDK keeps
-// 2000 series per counter and merges later ones without the job name, so the zero series must leave
-// room for the series of real events.
-const maxZeroedJobs = 100
+// skipMissed is the reason under which anarchon.skips counts a [core.Missed] event.
+const skipMissed core.SkipReason = "missed"
 
 // initCounters initializes the job's alerting counters to 0, because a series that first appears
 // with the value 1 shows no increase.
 func (t *Telemetry) initCounters(job string) {
-	if !t.zeroed.add(job) {
+	if !t.series.markZeroed(job) {
 		return
 	}
-	ctx := context.Background()
 	for _, outcome := range []string{"success", "failed", "handed_over", "interrupted", "lost", "unrecorded"} {
-		t.m.runs.Add(ctx, 0, t.jobAttrs(job, keyOutcome.String(outcome)))
+		t.series.add(&t.m.runs, job, keyOutcome.String(outcome), 0)
 	}
 	for _, reason := range abnormalSkips {
-		t.m.skips.Add(ctx, 0, t.jobAttrs(job, keyReason.String(string(reason))))
+		t.series.add(&t.m.skips, job, keyReason.String(string(reason)), 0)
 	}
-	for _, c := range []metric.Int64Counter{t.m.takeovers, t.m.unconfirmed, t.m.stuck, t.m.refusals} {
-		c.Add(ctx, 0, t.jobAttrs(job))
+	for _, c := range []*metric.Int64Observable{&t.m.retries, &t.m.takeovers, &t.m.unconfirmed, &t.m.stuck, &t.m.refusals} {
+		t.series.add(c, job, noAttr, 0)
 	}
 }
 
@@ -119,11 +107,11 @@ const (
 	keyError     = attribute.Key("error.type") // from the OpenTelemetry semantic conventions
 )
 
-// jobAttrs returns the attributes of a per-job measurement: more, and the job name unless
+// jobAttrs returns the attributes of a per-job histogram: more, and the job's label unless
 // NoJobNames is set.
 func (t *Telemetry) jobAttrs(job string, more ...attribute.KeyValue) metric.MeasurementOption {
-	if !t.cfg.NoJobNames {
-		more = append(more, keyJob.String(job))
+	if !t.series.noJobNames {
+		more = append(more, keyJob.String(t.series.group(job)))
 	}
 	return metric.WithAttributeSet(attribute.NewSet(more...))
 }
@@ -137,12 +125,24 @@ func reasonAttr(run core.Run) attribute.KeyValue {
 	return keyReason.String(run.Reason.String())
 }
 
-// OnEvent records the metrics for a scheduler event. Use it as [core.Options.OnEvent].
+// OnEvent records the metrics for a scheduler event. Use it as [core.Options.OnEvent], unless
+// you use [Telemetry.Attach].
 func (t *Telemetry) OnEvent(e core.Event) {
+	if !t.attached.Load() {
+		t.recordEvent(e)
+	}
+}
+
+func (t *Telemetry) recordEvent(e core.Event) {
 	ctx := context.Background()
 	switch e := e.(type) {
 	case core.Added:
+		t.series.addJob(e.Job)
 		t.initCounters(e.Job)
+	case core.Removed:
+		t.series.removeJob(e.Job)
+	case core.Retrying:
+		t.series.add(&t.m.retries, e.Run.Job, noAttr, 1)
 	case core.Started:
 		lateness := e.At.Sub(e.Run.ScheduledAt)
 		if e.Run.Rerun { // the age of the slot says nothing about the scheduler
@@ -150,11 +150,11 @@ func (t *Telemetry) OnEvent(e core.Event) {
 		}
 		t.m.lateness.Record(ctx, lateness.Seconds(), t.jobAttrs(e.Run.Job, reasonAttr(e.Run)))
 		if e.Run.Reason == store.ReasonTakeover {
-			t.m.takeovers.Add(ctx, 1, t.jobAttrs(e.Run.Job))
+			t.series.add(&t.m.takeovers, e.Run.Job, noAttr, 1)
 		}
 	case core.Succeeded:
 		t.recordRunEnd(e.Run.Job, "success", e.Took)
-		t.recordSuccess(e.Run.Job, time.Now())
+		t.series.setTime(&t.m.lastSuccess, e.Run.Job, time.Now())
 	case core.Failed:
 		t.recordRunEnd(e.Run.Job, "failed", e.Took)
 	case core.Interrupted:
@@ -164,19 +164,24 @@ func (t *Telemetry) OnEvent(e core.Event) {
 		}
 		t.recordRunEnd(e.Run.Job, outcome, e.Took)
 	case core.Lost:
-		t.m.runs.Add(ctx, 1, t.jobAttrs(e.Run.Job, keyOutcome.String("lost")))
+		t.series.add(&t.m.runs, e.Run.Job, keyOutcome.String("lost"), 1)
 	case core.Unrecorded:
-		t.m.runs.Add(ctx, 1, t.jobAttrs(e.Run.Job, keyOutcome.String("unrecorded")))
+		t.series.add(&t.m.runs, e.Run.Job, keyOutcome.String("unrecorded"), 1)
 	case core.Skipped:
-		t.m.skips.Add(ctx, 1, t.jobAttrs(e.Job, keyReason.String(string(e.Reason))))
+		t.series.add(&t.m.skips, e.Job, keyReason.String(string(e.Reason)), 1)
+	case core.Missed:
+		t.series.add(&t.m.skips, e.Job, keyReason.String(string(skipMissed)), 1)
+		// Missed usually precedes the first collection, so the counter shows no increase. Alerts
+		// use the gauge.
+		t.series.setTime(&t.m.lastMissed, e.Job, time.Now())
 	case core.Unconfirmed:
-		t.m.unconfirmed.Add(ctx, 1, t.jobAttrs(e.Run.Job))
+		t.series.add(&t.m.unconfirmed, e.Run.Job, noAttr, 1)
 	case core.Stuck:
-		t.m.stuck.Add(ctx, 1, t.jobAttrs(e.Run.Job))
+		t.series.add(&t.m.stuck, e.Run.Job, noAttr, 1)
 	case core.StoreFailed:
 		switch {
 		case e.Job != "":
-			t.m.refusals.Add(ctx, 1, t.jobAttrs(e.Job))
+			t.series.add(&t.m.refusals, e.Job, noAttr, 1)
 		case !t.failing.Swap(true): // count an outage once, even if its cause changes
 			t.m.outages.Add(ctx, 1)
 			t.m.failing.Add(ctx, 1)
@@ -191,14 +196,8 @@ func (t *Telemetry) OnEvent(e core.Event) {
 }
 
 func (t *Telemetry) recordRunEnd(job, outcome string, took time.Duration) {
-	ctx := context.Background()
-	how := t.jobAttrs(job, keyOutcome.String(outcome))
-	t.m.runs.Add(ctx, 1, how)
-	t.m.duration.Record(ctx, took.Seconds(), how)
-}
-
-func (t *Telemetry) recordSuccess(job string, at time.Time) {
-	t.m.lastSuccess.Record(context.Background(), float64(at.UnixMilli())/1000, metric.WithAttributes(keyJob.String(job)))
+	t.series.add(&t.m.runs, job, keyOutcome.String(outcome), 1)
+	t.m.duration.Record(context.Background(), took.Seconds(), t.jobAttrs(job, keyOutcome.String(outcome)))
 }
 
 // seedHistoryLimit is the number of a job's most recent attempts that Seed searches for a success.
@@ -216,7 +215,7 @@ func (t *Telemetry) Seed(ctx context.Context, s store.Store, jobs ...string) err
 	for _, job := range jobs {
 		t.initCounters(job)
 		for _, outcome := range []string{"success", "failed"} {
-			t.m.runs.Add(ctx, 0, t.jobAttrs(job, keyOutcome.String(outcome)))
+			t.series.add(&t.m.runs, job, keyOutcome.String(outcome), 0)
 		}
 		if !d.History {
 			continue
@@ -227,7 +226,7 @@ func (t *Telemetry) Seed(ctx context.Context, s store.Store, jobs ...string) err
 		}
 		for _, a := range ans.Attempts {
 			if a.Status == store.StatusSuccess && a.EndedAt != 0 {
-				t.recordSuccess(job, store.Time(a.EndedAt))
+				t.series.advanceTime(&t.m.lastSuccess, job, store.Time(a.EndedAt))
 				break
 			}
 		}

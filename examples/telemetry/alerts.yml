@@ -26,7 +26,11 @@ groups:
           summary: "no running instance has registered the job hello"
       - alert: SlotsNotRun
         # Skips with the reasons overlap, superseded and stopped are expected, so they are excluded.
-        expr: sum by (anarchon_job_name, anarchon_reason) (increase(anarchon_skips_total{anarchon_reason=~"late|early|capacity|store unreachable|outcome unknown|refused|exhausted"}[1h])) > 0
+        # The part after "or" covers slots that were missed while no instance was running. An
+        # instance reports them at startup, before its first scrape, so no counter shows an increase.
+        expr: >-
+          sum by (anarchon_job_name, anarchon_reason) (increase(anarchon_skips_total{anarchon_reason=~"late|early|capacity|store unreachable|outcome unknown|refused|exhausted"}[1h])) > 0
+          or label_replace(time() - max by (anarchon_job_name) (max_over_time(anarchon_job_last_missed_seconds[1h])) < 3600, "anarchon_reason", "missed", "", "")
         labels: {severity: warn}
         annotations:
           summary: "slots of {{ $labels.anarchon_job_name }} were not run: {{ $labels.anarchon_reason }}"

@@ -60,7 +60,20 @@ func TestAlertsFire(t *testing.T) {
 			s.wait(24 * time.Hour)
 			s.start("a", job{every: 24 * time.Hour})
 			s.wait(24 * time.Hour)
-		}, map[string]string{"36h": "", "37h": "NobodyRunsTheJob", "50h": "JobDidNotSucceed NobodyRunsTheJob", "61h": "JobDidNotSucceed", "73h": ""}},
+		}, map[string]string{"36h": "", "37h": "NobodyRunsTheJob", "50h": "JobDidNotSucceed NobodyRunsTheJob", "60h30m": "JobDidNotSucceed SlotsNotRun", "62h": "JobDidNotSucceed", "73h": ""}},
+
+		// The skip counter is 1 in every scrape after the first restart, so it never increases.
+		{"slots are missed in two outages of the same instance", func(s *scenario) {
+			hourly := job{every: time.Hour, catchUp: time.Minute * 10}
+			a := s.start("a", hourly)
+			s.wait(90*time.Minute + 30*time.Second)
+			for range 2 {
+				a.stop()
+				s.wait(time.Hour)
+				a = s.start("a", hourly)
+				s.wait(2 * time.Hour)
+			}
+		}, map[string]string{"1h29m": "", "2h35m": "SlotsNotRun", "3h35m": "", "5h35m": "SlotsNotRun", "6h35m": ""}},
 
 		{"the store is down for 40 s, and for 10 minutes", func(s *scenario) {
 			a := s.start("a", job{every: 24 * time.Hour})
@@ -163,11 +176,11 @@ func (s *scenario) start(name string, j job) *instance {
 	}
 	i := &instance{name: name, metrics: metrics}
 	conn := connection{s.store, i, j.noHistory}
-	scheduler, err := core.New(tel.Store(conn), core.Options{OnEvent: tel.OnEvent, Timing: core.Timing{CatchUp: j.catchUp}})
+	scheduler, err := core.New(tel.Attach(conn, core.Options{Timing: core.Timing{CatchUp: j.catchUp}}))
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if err := scheduler.Add(core.Job{Name: "hello", Schedule: core.Every(j.every), Timing: core.Timing{Lease: j.lease}, Handler: tel.Handler(j.work)}); err != nil {
+	if err := scheduler.Add(core.Job{Name: "hello", Schedule: core.Every(j.every), Timing: core.Timing{Lease: j.lease}, Handler: j.work}); err != nil {
 		s.t.Fatal(err)
 	}
 	seed(s.t, tel, conn)
@@ -279,7 +292,7 @@ func (s *scenario) scrape() {
 			if !found || !strings.HasPrefix(name, "anarchon_") {
 				continue
 			}
-			if strings.HasPrefix(name, "anarchon_job_last_success_seconds") {
+			if strings.HasPrefix(name, "anarchon_job_last_") {
 				value = s.toElapsedSeconds(value)
 			}
 			name += fmt.Sprintf(`,instance="%s"}`, i.name)

@@ -63,7 +63,7 @@ func serve(ctx context.Context) error {
 	}
 	defer plugin.Close()
 
-	s, err := core.New(tel.Store(plugin), core.Options{OnEvent: tel.OnEvent})
+	s, err := core.New(tel.Attach(plugin, core.Options{}))
 	if err != nil {
 		return err
 	}
@@ -71,10 +71,10 @@ func serve(ctx context.Context) error {
 		Name:     "hello",
 		Schedule: core.Every(10 * time.Second),
 		Timing:   core.Timing{Lease: 5 * time.Second},
-		Handler: tel.Handler(func(ctx context.Context, run core.Run) error {
+		Handler: func(ctx context.Context, run core.Run) error {
 			fmt.Println("run of", run.ScheduledAt.Format(time.TimeOnly))
 			return nil
-		}),
+		},
 	})
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ func scrape(t *testing.T) string {
 	run := core.Run{Job: "hello", ScheduledAt: time.Now(), Reason: store.ReasonTakeover}
 	for _, e := range []core.Event{
 		core.Added{Job: "hello"}, core.Started{Run: run, At: time.Now()}, core.Succeeded{Run: run}, core.Failed{Run: run}, core.Lost{Run: run}, core.Unrecorded{Run: run},
-		core.Unconfirmed{Run: run}, core.Stuck{Run: run}, core.EventsDropped{Count: 1},
+		core.Unconfirmed{Run: run}, core.Stuck{Run: run}, core.EventsDropped{Count: 1}, core.Missed{Job: "hello"}, core.Retrying{Run: run},
 	} {
 		tel.OnEvent(e)
 	}
@@ -63,7 +63,7 @@ func scrape(t *testing.T) string {
 // checkSelected reports an error for each metric or label value that query selects but scraped does
 // not contain. It ignores values that contain a dashboard variable.
 func checkSelected(t *testing.T, source, query, scraped string) {
-	names := regexp.MustCompile(`anarchon_\w+_(total|count|bucket|last_success_seconds|failing|active)\b`).FindAllString(query, -1)
+	names := regexp.MustCompile(`anarchon_\w+_(total|count|bucket|last_success_seconds|last_missed_seconds|failing|active)\b`).FindAllString(query, -1)
 	if len(names) == 0 {
 		t.Errorf("%s selects no metric", source)
 	}

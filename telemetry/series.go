@@ -1,0 +1,202 @@
+package telemetry
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+)
+
+// retention is how long the series of a removed job outlive the removal and their last update, so
+// that their final values are collected.
+const retention = 5 * time.Minute
+
+// maxZeroedLabels limits the number of job labels whose counters are initialized to 0. The SDK
+// keeps 2000 series per counter and merges later ones without the job name, so the zero series must
+// leave room for the series of real events.
+const maxZeroedLabels = 100
+
+// jobSeries holds the values of the per-job counters and gauges. They are observable instruments,
+// because the SDK drops a series that a callback no longer reports, but cannot delete a series of a
+// synchronous instrument.
+type jobSeries struct {
+	group      func(job string) string // maps a job's name to its label
+	noJobNames bool
+
+	mu     sync.Mutex
+	labels map[string]*jobLabel
+	index  map[seriesKey]*series
+	// all is in order of creation. The SDK applies its cardinality limit again in each collection, so
+	// a changing order would change which series it merges.
+	all     []*series
+	zeroed  int // the number of labels that are zeroed
+	sweptAt time.Time
+}
+
+// jobLabel is the state of one value of anarchon.job.name, which stands for a job or a group.
+type jobLabel struct {
+	jobs    map[string]struct{} // the jobs that were added and not removed
+	removed bool                // the last job was removed; false if no job was ever added
+	zeroed  bool                // the alerting counters were initialized
+	running int                 // handlers that have not returned
+	updated time.Time
+}
+
+func (l *jobLabel) expired(now time.Time) bool {
+	return l.removed && l.running == 0 && now.Sub(l.updated) >= retention
+}
+
+type seriesKey struct {
+	// Either counter or gauge is set. They are pointers because an instrument need not be comparable.
+	counter *metric.Int64Observable
+	gauge   *metric.Float64Observable
+	owner   *jobLabel // nil for a series without a job name, which never expires
+	extra   attribute.KeyValue
+}
+
+type series struct {
+	seriesKey
+	attrs metric.ObserveOption
+	value int64 // a count, or Unix milliseconds for a gauge
+}
+
+// noAttr is the extra attribute of a series that has only the job name.
+var noAttr attribute.KeyValue
+
+func newJobSeries(group func(string) string, noJobNames bool) *jobSeries {
+	return &jobSeries{group: group, noJobNames: noJobNames, labels: map[string]*jobLabel{}, index: map[seriesKey]*series{}}
+}
+
+// withLabel calls f with s.mu held and the label of job, which it creates if necessary.
+func (s *jobSeries) withLabel(job string, f func(name string, l *jobLabel)) {
+	name := s.group(job) // user-supplied, so it is called without the lock
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l := s.labels[name]
+	if l == nil {
+		l = &jobLabel{jobs: map[string]struct{}{}}
+		s.labels[name] = l
+	}
+	l.updated = time.Now()
+	f(name, l)
+}
+
+// findOrCreate returns the series for key. The caller must hold s.mu.
+func (s *jobSeries) findOrCreate(key seriesKey, name string) *series {
+	if found := s.index[key]; found != nil {
+		return found
+	}
+	var attrs []attribute.KeyValue
+	if key.extra.Valid() {
+		attrs = append(attrs, key.extra)
+	}
+	if key.owner != nil {
+		attrs = append(attrs, keyJob.String(name))
+	}
+	created := &series{seriesKey: key, attrs: metric.WithAttributeSet(attribute.NewSet(attrs...))}
+	s.index[key] = created
+	s.all = append(s.all, created)
+	return created
+}
+
+// add adds n to a counter of job.
+func (s *jobSeries) add(counter *metric.Int64Observable, job string, extra attribute.KeyValue, n int64) {
+	s.withLabel(job, func(name string, l *jobLabel) {
+		if s.noJobNames {
+			l = nil
+		}
+		s.findOrCreate(seriesKey{counter: counter, owner: l, extra: extra}, name).value += n
+	})
+}
+
+// setTime sets a gauge of job to at. The gauges have the job name even with NoJobNames.
+func (s *jobSeries) setTime(gauge *metric.Float64Observable, job string, at time.Time) {
+	s.withLabel(job, func(name string, l *jobLabel) {
+		s.findOrCreate(seriesKey{gauge: gauge, owner: l}, name).value = at.UnixMilli()
+	})
+}
+
+// advanceTime is like setTime, but keeps a later value.
+func (s *jobSeries) advanceTime(gauge *metric.Float64Observable, job string, at time.Time) {
+	s.withLabel(job, func(name string, l *jobLabel) {
+		found := s.findOrCreate(seriesKey{gauge: gauge, owner: l}, name)
+		found.value = max(found.value, at.UnixMilli())
+	})
+}
+
+// addRunning adds n to the number of running handlers, which keep the series of job from expiring.
+func (s *jobSeries) addRunning(job string, n int) {
+	s.withLabel(job, func(_ string, l *jobLabel) { l.running += n })
+}
+
+// markZeroed reports whether the caller should initialize the counters of job. It returns true once
+// per label, for at most maxZeroedLabels labels at a time.
+func (s *jobSeries) markZeroed(job string) (marked bool) {
+	s.withLabel(job, func(_ string, l *jobLabel) {
+		if marked = !l.zeroed && s.zeroed < maxZeroedLabels; marked {
+			l.zeroed = true
+			s.zeroed++
+		}
+	})
+	return marked
+}
+
+func (s *jobSeries) addJob(job string) {
+	s.withLabel(job, func(_ string, l *jobLabel) {
+		l.jobs[job] = struct{}{}
+		l.removed = false
+	})
+}
+
+func (s *jobSeries) removeJob(job string) {
+	s.withLabel(job, func(_ string, l *jobLabel) {
+		delete(l.jobs, job)
+		l.removed = len(l.jobs) == 0
+		if time.Since(s.sweptAt) >= retention { // free the memory even if nothing collects the metrics
+			s.sweep()
+		}
+	})
+}
+
+// sweep deletes the expired labels and their series. The caller must hold s.mu.
+func (s *jobSeries) sweep() {
+	now := time.Now()
+	s.sweptAt = now
+	for name, l := range s.labels {
+		if l.expired(now) {
+			delete(s.labels, name)
+			if l.zeroed {
+				s.zeroed--
+			}
+		}
+	}
+	s.all = slices.DeleteFunc(s.all, func(e *series) bool {
+		expired := e.owner != nil && e.owner.expired(now)
+		if expired {
+			delete(s.index, e.seriesKey)
+		}
+		return expired
+	})
+}
+
+// observe is the SDK's callback. It reports a copy of the series, because store calls wait for s.mu.
+func (s *jobSeries) observe(_ context.Context, o metric.Observer) error {
+	s.mu.Lock()
+	s.sweep()
+	snapshot := make([]series, len(s.all))
+	for i, e := range s.all {
+		snapshot[i] = *e
+	}
+	s.mu.Unlock()
+	for _, e := range snapshot {
+		if e.counter != nil {
+			o.ObserveInt64(*e.counter, e.value, e.attrs)
+		} else {
+			o.ObserveFloat64(*e.gauge, float64(e.value)/1000, e.attrs)
+		}
+	}
+	return nil
+}
