@@ -37,7 +37,14 @@ var otherVariables = []string{
 	"rpl_semi_sync_source_enabled", "rpl_semi_sync_source_wait_point", "rpl_semi_sync_source_timeout", "rpl_semi_sync_source_wait_no_replica",
 }
 
-func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
+// querier is a *sql.DB or a *sql.Conn.
+type querier interface {
+	ExecContext(context.Context, string, ...any) (sql.Result, error)
+	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
+	QueryRowContext(context.Context, string, ...any) *sql.Row
+}
+
+func inspect(ctx context.Context, db querier, name string) (*server, error) {
 	s := &server{vars: map[string]string{}}
 	const engine = "SELECT COALESCE(ENGINE, 'a view') FROM information_schema.TABLES WHERE TABLE_SCHEMA = DATABASE() AND TABLE_NAME = ? LIMIT 1"
 	err := db.QueryRowContext(ctx, "SELECT @@version, COALESCE(DATABASE(), ''), CURRENT_USER(), COALESCE(("+engine+"), '')", name).Scan(&s.version, &s.database, &s.user, &s.engine)
@@ -69,7 +76,7 @@ func inspect(ctx context.Context, db *sql.DB, name string) (*server, error) {
 }
 
 // show runs a SHOW statement and returns each row as a map from column name to value.
-func show(ctx context.Context, db *sql.DB, what string) (all []map[string]string, err error) {
+func show(ctx context.Context, db querier, what string) (all []map[string]string, err error) {
 	rows, err := db.QueryContext(ctx, "SHOW "+what)
 	if err != nil {
 		return nil, err
@@ -84,6 +91,7 @@ func show(ctx context.Context, db *sql.DB, what string) (all []map[string]string
 		err = rows.Scan(values...)
 		row := map[string]string{}
 		for i, name := range columns {
+			name = name[strings.LastIndexByte(name, '.')+1:] // the driver's columnsWithAlias prepends the table
 			row[name] = values[i].(*sql.NullString).String
 		}
 		all = append(all, row)
@@ -182,13 +190,17 @@ func (s *server) describe(cfg storekit.Config) store.Description {
 	if cipher := s.vars["ssl_cipher"]; cipher != "" {
 		secure = "TLS, " + cipher
 	}
+	poolSize := "that of the service's pool"
+	if n := cfg.Int("poolSize"); n > 0 {
+		poolSize = strconv.Itoa(n)
+	}
 	d := store.Description{Product: name + " " + version, Warnings: s.warnings(), Settings: []store.Setting{
 		{Name: "database", Value: s.database},
 		{Name: "table", Value: cfg.String("table")},
 		{Name: "namespace", Value: cfg.String("namespace")},
 		{Name: "user", Value: s.user},
 		{Name: "connection", Value: secure},
-		{Name: "poolSize", Value: fmt.Sprint(cfg.Int("poolSize"))},
+		{Name: "poolSize", Value: poolSize},
 		{Name: "replicas", Value: fmt.Sprint(s.replicas)},
 	}}
 	for _, name := range settings {

@@ -10,6 +10,8 @@
 //	monitor.go   periodic checks in the background
 //	check.go     validation of the server's version and settings
 //	open.go      startup
+//	fromdb.go    the backend on a pool that belongs to the service
+//	borrow.go    setting and restoring the session of a borrowed connection
 //	setup.go     SQL that creates the table and grants privileges
 //	table.go     reads and transactions
 //	errors.go    classification of errors, and hints for operators

@@ -53,6 +53,9 @@ type host struct {
 // innodb_read_only, and tx_read_only is the name of transaction_read_only before MariaDB 11.1.
 var readOnlyVariables = []string{"read_only", "innodb_read_only", "transaction_read_only", "tx_read_only"}
 
+// isEnabled reports whether a variable's value means "on", for which MariaDB has several words.
+func isEnabled(value string) bool { return value != "" && value != "0" && value != "OFF" }
+
 var errReadOnly = errors.New("the server is read-only")
 
 // writeError returns the reason why the host does not accept writes, or nil.
@@ -86,7 +89,7 @@ func (h *host) startSession(ctx context.Context) error {
 	}
 	h.id = identity{UUID: h.vars["server_uuid"], ServerID: h.vars["server_id"], Host: h.vars["hostname"] + ":" + h.vars["port"]}
 	for _, name := range readOnlyVariables {
-		if value := h.vars[name]; value != "" && value != "0" && value != "OFF" { // MariaDB has several words for "on"
+		if isEnabled(h.vars[name]) {
 			h.readOnly = cmp.Or(h.readOnly, name)
 		}
 	}

@@ -13,6 +13,7 @@ const monitorInterval = 15 * time.Second
 type monitor struct {
 	connector *connector
 	db        *sql.DB
+	borrowed  bool // db belongs to the service, so there are no hosts to check
 	semiSync  bool // semi-synchronous replication was enabled at the start
 	fellBack  bool // replication was asynchronous at the last check
 }
@@ -34,7 +35,9 @@ func (m *monitor) run(ctx context.Context) {
 func (m *monitor) check(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, monitorInterval)
 	defer cancel()
-	_ = m.connector.checkHosts(ctx)
+	if !m.borrowed {
+		_ = m.connector.checkHosts(ctx)
+	}
 	if !m.semiSync {
 		return
 	}

@@ -2,7 +2,6 @@ package mysqlstore
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"log/slog"
 	"regexp"
@@ -51,7 +50,7 @@ func openStore(ctx context.Context, cfg storekit.Config, log *slog.Logger) (reco
 }
 
 // inspectAndCreate validates the server, and creates the table if it is missing.
-func inspectAndCreate(ctx context.Context, pool *sql.DB, cfg storekit.Config) (*server, error) {
+func inspectAndCreate(ctx context.Context, pool querier, cfg storekit.Config) (*server, error) {
 	name := cfg.String("table")
 	s, err := inspect(ctx, pool, name)
 	if err == nil {

@@ -19,6 +19,7 @@ type table struct {
 	connector       *connector
 	name            string // quoted
 	splitStatements bool   // send each statement separately; see packets
+	borrowed        bool   // db belongs to the service; see borrowedTable
 }
 
 // packets splits query into the packets to send: normally one, but one per statement on Galera. If
@@ -61,9 +62,7 @@ type readResult struct {
 }
 
 // read runs query, whose last statement must be [clockSQL], and collects all result sets.
-func (t *table) read(ctx context.Context, on interface {
-	QueryContext(context.Context, string, ...any) (*sql.Rows, error)
-}, query string, args []any) (s readResult, err error) {
+func (t *table) read(ctx context.Context, on querier, query string, args []any) (s readResult, err error) {
 	for query, args := range t.packets(query, args) {
 		rows, err := on.QueryContext(ctx, query, args...)
 		if err == nil {
@@ -177,32 +176,42 @@ func (t *table) Step(ctx context.Context, lock []string, ranges []record.Range, 
 	defer func() {
 		if !committed {
 			if _, err := conn.ExecContext(ctx, rollback); err != nil { // discard the connection; the server rolls back when it closes
-				_ = conn.Raw(func(any) error { return driver.ErrBadConn })
+				discard(conn)
 			}
 		}
 		conn.Close()
 		dropIdleIfDemoted(t.db, err)
 	}()
+	committed, err = t.transact(ctx, conn, lock, ranges, decide)
+	return err
+}
+
+// discard closes conn instead of returning it to the pool.
+func discard(conn *sql.Conn) {
+	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
+}
+
+// transact runs a step on conn. The caller must roll back unless committed is true.
+func (t *table) transact(ctx context.Context, conn *sql.Conn, lock []string, ranges []record.Range, decide record.Decide) (committed bool, err error) {
 	query, args := t.lockSQL(lock, ranges)
 	s, err := t.read(ctx, conn, query, args)
 	if err != nil {
-		return explain("lock and read", err)
+		return false, explain("lock and read", err)
 	}
 	unlocked := missingKeys(lock, s.found)
 	if err := t.checkStillMissing(ctx, conn, unlocked); err != nil {
-		return err
+		return false, err
 	}
 	write, err := decide(applyLimits(s.found, ranges), s.now)
 	if err != nil || len(write) == 0 {
-		return err
+		return false, err
 	}
 	for query, args := range t.packets(t.writeSQL(unlocked, write)) {
 		if _, err := conn.ExecContext(ctx, query, args...); err != nil {
-			return explain("write", err)
+			return false, explain("write", err)
 		}
 	}
-	committed = true
-	return nil
+	return true, nil
 }
 
 // lockSQL returns statements that start a transaction, lock and read the keys in lock, and then
@@ -266,6 +275,10 @@ func missingKeys(lock []string, found []record.Record) map[string]bool {
 	return keys
 }
 
+// maxDeleteKeys keeps a DELETE that trims many histories within the limit on the parameters of a
+// prepared statement, which a service's pool may use.
+const maxDeleteKeys = 65535
+
 // writeSQL returns statements that write the records and commit. Records that were missing use a
 // plain INSERT, so that a concurrent insert causes a duplicate key error and the step is retried.
 func (t *table) writeSQL(missing map[string]bool, write []record.Record) (string, []any) {
@@ -287,8 +300,11 @@ func (t *table) writeSQL(missing map[string]bool, write []record.Record) (string
 				[]string{"; ", " ON DUPLICATE KEY UPDATE data = VALUES(data); "}[i]
 		}
 	}
-	if n := len(drop); n > 0 {
-		query += "DELETE t" + t.fromKeysSQL(n) + "; "
+	for keys := range slices.Chunk(drop, maxDeleteKeys) {
+		query += "DELETE t" + t.fromKeysSQL(len(keys)) + "; "
+	}
+	if t.borrowed { // the short wait_timeout must last until the separately sent COMMIT
+		return query + "COMMIT", slices.Concat(add, put, drop)
 	}
 	return query + commit, slices.Concat(add, put, drop)
 }

@@ -1,0 +1,208 @@
+package mysqlstore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/storekit/backend"
+)
+
+// borrowedVariables are the settings of [sessionSQL], as session variables. No server has all of
+// them. The character set of the connection follows from its collation.
+var borrowedVariables = map[string]string{
+	"character_set_client": "utf8mb4", "character_set_results": "utf8mb4", "collation_connection": "utf8mb4_general_ci",
+	"transaction_isolation": "READ-COMMITTED", "tx_isolation": "READ-COMMITTED",
+	"completion_type": "NO_CHAIN", "sql_mode": "STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION",
+	"sql_select_limit": "18446744073709551615", "sql_safe_updates": "0", "sql_big_selects": "1",
+	"innodb_lock_wait_timeout": "1", "lock_wait_timeout": "5", "net_read_timeout": "2", "net_write_timeout": "2",
+	"idle_transaction_timeout": "0", "idle_readonly_transaction_timeout": "0", "idle_write_transaction_timeout": "0",
+}
+
+// observedVariables are read from every borrowed connection, in addition to those that are set.
+var observedVariables = slices.Concat([]string{"autocommit", "wait_timeout", "server_uuid", "server_id", "hostname", "port"}, readOnlyVariables)
+
+// sessionProfile lists the variables that apply to one kind of server.
+type sessionProfile struct {
+	want map[string]string // the values to set
+	read []string          // the names in want, and the observedVariables that the server has
+}
+
+// newSessionProfile returns the profile for a server with the given variables.
+func newSessionProfile(has map[string]string) sessionProfile {
+	want := maps.Clone(borrowedVariables)
+	switch { // as in host.startSession
+	case isEnabled(has["wsrep_on"]):
+		want["wsrep_sync_wait"] = "7"
+	case has["group_replication_group_name"] != "":
+		want["group_replication_consistency"] = "BEFORE"
+	}
+	lacks := func(name string) bool { _, ok := has[name]; return !ok }
+	maps.DeleteFunc(want, func(name, _ string) bool { return lacks(name) })
+	return sessionProfile{want, slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(want)), observedVariables), lacks)}
+}
+
+// statements returns the SQL that sets the profile's values, and the SQL that restores the values
+// in found. The latter also undoes the wait_timeout of [begin].
+func (p sessionProfile) statements(found map[string]sql.NullString) (set, restore string) {
+	var sets, restores []string
+	for _, name := range p.read {
+		want, isSet := p.want[name]
+		if isSet {
+			sets = append(sets, assignment(name, sql.NullString{String: want, Valid: true}))
+		}
+		if isSet || name == "wait_timeout" {
+			restores = append(restores, assignment(name, found[name]))
+		}
+	}
+	return "SET " + strings.Join(sets, ", "), "SET " + strings.Join(restores, ", ")
+}
+
+// assignment formats one item of a SET statement. The values are numbers and names that the server
+// defines, so they need no escaping.
+func assignment(name string, value sql.NullString) string {
+	literal := "'" + value.String + "'"
+	if !value.Valid {
+		literal = "NULL"
+	} else if _, err := strconv.ParseUint(value.String, 10, 64); err == nil {
+		literal = value.String
+	}
+	return "SESSION " + name + " = " + literal
+}
+
+// readProfile records the pool's database and the variables that the server has.
+func (t *borrowedTable) readProfile(ctx context.Context) error {
+	conn, err := t.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if err := conn.QueryRowContext(ctx, "SELECT COALESCE(DATABASE(), '') LIMIT 1").Scan(&t.database); err != nil {
+		return err
+	}
+	if t.database == "" {
+		return backend.Invalid("mysql: the pool selects no database; add the database to its DSN, as in user@tcp(host)/database")
+	}
+	// One query per name, because sql_select_limit may truncate a longer result.
+	has := map[string]string{}
+	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency"}
+	for _, name := range slices.Concat(slices.Collect(maps.Keys(borrowedVariables)), observedVariables, cluster) {
+		var value sql.NullString
+		switch err := conn.QueryRowContext(ctx, "SELECT @@"+name+" LIMIT 1").Scan(&value); {
+		case err == nil:
+			has[name] = value.String
+		case !hasNumber(err, 1193): // unknown variable
+			return err
+		}
+	}
+	t.profile = newSessionProfile(has)
+	return nil
+}
+
+// acquire takes a connection from the pool, and explains a timeout if the pool is exhausted.
+func (t *borrowedTable) acquire(ctx context.Context) (*sql.Conn, error) {
+	conn, err := t.table.db.Conn(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		if stats := t.table.db.Stats(); stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections {
+			err = fmt.Errorf("%w; all %d connections of the pool are in use: check for slow queries, or raise SetMaxOpenConns", err, stats.MaxOpenConnections)
+		}
+	}
+	return conn, err
+}
+
+// unusableSession explains why the state in which the service keeps a connection is not usable.
+type unusableSession string
+
+func (e unusableSession) Error() string { return string(e) }
+
+func isUnusableSession(err error) bool { return errors.As(err, new(unusableSession)) }
+
+// borrowedConn is a connection of the service's pool with the backend's session settings.
+type borrowedConn struct {
+	*sql.Conn
+	restore string // the statement that restores the service's settings
+}
+
+// borrow takes a connection from the pool, checks it and applies the profile. The caller must
+// release the result.
+func (t *borrowedTable) borrow(ctx context.Context) (*borrowedConn, error) {
+	conn, err := t.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	restore, err := t.prepareSession(ctx, conn)
+	if err != nil {
+		if !isUnusableSession(err) { // the session may be half set up, or its server read-only
+			discard(conn)
+		}
+		conn.Close()
+		return nil, err
+	}
+	return &borrowedConn{conn, restore}, nil
+}
+
+func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (restore string, err error) {
+	found, err := t.readSession(ctx, conn)
+	if err != nil {
+		return "", err
+	}
+	if found["autocommit"].String != "1" {
+		return "", unusableSession("autocommit is off on the pool's connections, so they can hold open transactions of the service: add autocommit=1 to the DSN")
+	}
+	for _, name := range readOnlyVariables {
+		if isEnabled(found[name].String) {
+			return "", fmt.Errorf("%w (%s is on)", errReadOnly, name)
+		}
+	}
+	// This statement fails inside a transaction, which START TRANSACTION would silently commit.
+	if _, err := conn.ExecContext(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"); hasNumber(err, 1568) {
+		return "", unusableSession("a connection was returned to the pool inside a transaction: start the service's transactions with BeginTx, not with Exec")
+	} else if err != nil {
+		return "", err
+	}
+	id := identity{UUID: found["server_uuid"].String, ServerID: found["server_id"].String, Host: found["hostname"].String + ":" + found["port"].String}
+	t.table.connector.logServerChange(&host{addr: "the service's pool", id: id})
+	set, restore := t.profile.statements(found)
+	_, err = conn.ExecContext(ctx, set)
+	return restore, err
+}
+
+// readSession returns the current values of the profile's variables, and checks the database.
+func (t *borrowedTable) readSession(ctx context.Context, conn *sql.Conn) (map[string]sql.NullString, error) {
+	var database sql.NullString
+	values := make([]sql.NullString, len(t.profile.read))
+	row := []any{&database}
+	for i := range values {
+		row = append(row, &values[i])
+	}
+	if err := conn.QueryRowContext(ctx, "SELECT DATABASE(), @@"+strings.Join(t.profile.read, ", @@")+" LIMIT 1").Scan(row...); err != nil {
+		return nil, err
+	}
+	if database.String != t.database {
+		return nil, unusableSession(fmt.Sprintf("a connection of the pool uses database %q instead of %q: do not run USE on the pool's connections", database.String, t.database))
+	}
+	found := make(map[string]sql.NullString, len(values))
+	for i, name := range t.profile.read {
+		found[name] = values[i]
+	}
+	return found, nil
+}
+
+// execOrDiscard runs a cleanup statement. If the statement fails, as it does after a timeout, the
+// connection is closed, and the server rolls back and drops the session.
+func (c *borrowedConn) execOrDiscard(ctx context.Context, statement string) {
+	if _, err := c.ExecContext(ctx, statement); err != nil {
+		discard(c.Conn)
+	}
+}
+
+// release restores the service's session settings and returns the connection to the pool.
+func (c *borrowedConn) release(ctx context.Context) {
+	c.execOrDiscard(ctx, c.restore)
+	c.Close()
+}

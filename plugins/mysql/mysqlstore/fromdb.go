@@ -1,0 +1,121 @@
+package mysqlstore
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"log/slog"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/connoptions"
+	"github.com/anarchon-go/anarchon/storekit"
+	"github.com/anarchon-go/anarchon/storekit/backend"
+	"github.com/anarchon-go/anarchon/storekit/record"
+)
+
+// FromDB returns a factory for [storekit.Plugin].InProcess whose backend uses the service's own
+// pool, so that the pool's credentials, dialer and tracing apply. The pool must use the driver
+// github.com/go-sql-driver/mysql, which may be wrapped. Its connections must have autocommit on,
+// select one database, and lead to one server at a time.
+//
+// The backend never closes db; close db after the plugin. Each call sets the session variables that
+// it needs and then restores them, or closes the connection if it cannot. A call therefore takes
+// more round trips than with [New].
+//
+// The options table, namespace and create apply; connection options are refused.
+//
+// Heartbeats wait for a connection like any other query. If the service holds all connections
+// for as long as a lease, running jobs lose their leases.
+func FromDB(db *sql.DB) storekit.Factory {
+	options := connoptions.Filter{Constructor: "mysqlstore.FromDB", Options: Plugin.Options, Keep: []string{"table", "create"}}
+	return func(env storekit.Env) storekit.Backend {
+		p := Plugin
+		p.Options = options.Schema()
+		p.Open = func(ctx context.Context, cfg storekit.Config) (record.Store, store.Description, error) {
+			if db == nil {
+				return nil, store.Description{}, backend.Invalid("mysql: the pool is nil; pass the result of sql.Open to FromDB")
+			}
+			if err := cmp.Or(options.Check(cfg), checkTable(cfg.String("table"))); err != nil {
+				return nil, store.Description{}, err
+			}
+			return openBorrowed(ctx, db, cfg, cmp.Or(env.Logger, slog.Default()))
+		}
+		return p.New(env)
+	}
+}
+
+// borrowedTable implements [record.Store] on a pool that belongs to the service. It sends each
+// statement separately, because such a pool rarely allows several in a packet. It uses only
+// [sql.Conn], on which package sql never resends a statement.
+type borrowedTable struct {
+	table    table // its connector only logs server changes and runs the monitor
+	database string
+	profile  sessionProfile
+}
+
+// openBorrowed is like openStore for a service's pool.
+func openBorrowed(ctx context.Context, db *sql.DB, cfg storekit.Config, log *slog.Logger) (record.Store, store.Description, error) {
+	c := newConnector(cfg, log)
+	t := &borrowedTable{table: table{db: db, connector: c, name: quote(cfg.String("table")), splitStatements: true, borrowed: true}}
+	s, err := t.start(ctx, cfg)
+	if err != nil {
+		c.stop()
+		return nil, store.Description{}, explainStart(err)
+	}
+	m := &monitor{connector: c, db: db, borrowed: true, semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON"}
+	c.background.Go(func() { m.run(c.life) })
+	return t, s.describe(cfg), nil
+}
+
+// start validates the pool and the server, and creates the table if it is missing.
+func (t *borrowedTable) start(ctx context.Context, cfg storekit.Config) (*server, error) {
+	if err := t.readProfile(ctx); err != nil {
+		return nil, err
+	}
+	conn, err := t.borrow(ctx)
+	if isUnusableSession(err) {
+		return nil, backend.Invalid("mysql: %v", err)
+	} else if err != nil {
+		return nil, err
+	}
+	defer conn.release(ctx)
+	return inspectAndCreate(ctx, conn, cfg)
+}
+
+// Close stops the background checks and leaves the pool open.
+func (t *borrowedTable) Close() error {
+	t.table.connector.stop()
+	return nil
+}
+
+// Read is like [table.Read].
+func (t *borrowedTable) Read(ctx context.Context, ranges []record.Range) ([]record.Record, int64, error) {
+	conn, err := t.borrow(ctx)
+	if err != nil {
+		return nil, 0, explain("connect", err)
+	}
+	defer conn.release(ctx)
+	query, args := t.table.selectSQL(ranges)
+	s, err := t.table.read(ctx, conn, query+clockSQL, args)
+	return applyLimits(s.found, ranges), s.now, explain("read", err)
+}
+
+// Step is like [table.Step].
+func (t *borrowedTable) Step(ctx context.Context, lock []string, ranges []record.Range, decide record.Decide) (err error) {
+	conn, err := t.borrow(ctx)
+	if err != nil {
+		return explain("connect", err)
+	}
+	committed := false
+	defer func() {
+		if !committed {
+			conn.execOrDiscard(ctx, "ROLLBACK")
+		}
+		if demoted(err) {
+			discard(conn.Conn)
+		}
+		conn.release(ctx)
+	}()
+	committed, err = t.table.transact(ctx, conn.Conn, lock, ranges, decide)
+	return err
+}
