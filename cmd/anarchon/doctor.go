@@ -179,7 +179,11 @@ func (r doctorReport) print(out io.Writer) {
 	fmt.Fprintln(out)
 	t = newTable("job", "schedule", "smallest gap", "must be remembered", "verdict")
 	for _, j := range r.Jobs {
-		t.row(cell(j.Name, 50), cell(j.Schedule, 40), seconds(j.Gap), seconds(j.Need), j.label("ok"))
+		gap := "-"
+		if repeats(j.Schedule) {
+			gap = seconds(j.Gap)
+		}
+		t.row(cell(j.Name, 50), cell(j.Schedule, 40), gap, seconds(j.Need), j.label("ok"))
 	}
 	t.print(out)
 	for _, j := range r.Jobs {

@@ -17,11 +17,12 @@ import (
 // jobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
 const jobsFileHelp = `
 Each job in the file may also set lease, heartbeat, jitter, max-late, catch-up, overlap,
-max-attempts, history-size, stop-timeout and no-catch-up-when-new (see core.Timing):
+max-attempts, history-size, stop-timeout and no-catch-up-when-new (see core.Timing), and
+start and end (RFC 3339 times). YAML aliases and merge keys are resolved.
 
   jobs:
     - name: invoices/nightly
-      schedule: 30 2 * * *   # or: every 5m
+      schedule: 30 2 * * *   # or: every 5m, at 2027-03-27T09:00:00Z, manual
       zone: Europe/Athens    # default: UTC
 `
 

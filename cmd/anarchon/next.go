@@ -29,7 +29,8 @@ func nextCommand() *cobra.Command {
 		Short: "Show the next scheduled times of a cron expression or interval",
 		Long: `Shows the slots (scheduled times) of a cron expression in a time zone, or of an interval
 ("every 5m"), as every instance computes them. Clock changes between the slots, such as
-daylight saving time, are shown too.`,
+daylight saving time, are shown too. The expression may name its own zone, with a CRON_TZ=
+prefix. "@every 1h30m", "at 2027-03-27T09:00:00Z" and "manual" are also accepted.`,
 		Example: `  anarchon next "30 2 * * *" -tz Europe/Athens -n 5
   anarchon next "30 3 * * *" -tz Europe/Athens -from 2027-03-27
   anarchon next "every 90s"`,
@@ -42,12 +43,17 @@ daylight saving time, are shown too.`,
 			if err != nil {
 				return cli.Usagef("-tz: %w", err)
 			}
-			if inside := jobsfile.ZoneIn(args[0]); inside != "" {
-				return cli.Usagef("the expression must not contain a time zone; remove it and add -tz %s", inside)
-			}
 			s, err := jobsfile.Schedule(args[0], loc)
 			if err != nil {
 				return cli.Usage(err)
+			}
+			if expr, ok := s.(*cron.Schedule); ok {
+				if loc = expr.Location(); cmd.Flags().Changed("tz") && loc.String() != zone {
+					return cli.Usagef("-tz is %s, but the expression names the zone %s; remove one of them", zone, loc)
+				}
+				for _, warning := range expr.Warnings() {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", warning)
+				}
 			}
 			at := time.Now()
 			if from != "" {
@@ -126,7 +132,11 @@ func changesBetween(from, to time.Time, loc *time.Location) (changes []string) {
 // printSlots prints each slot with its distance from the previous slot, and any clock changes
 // between the two.
 func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Time, loc *time.Location) {
-	fmt.Fprintf(out, "%v; smallest gap %v; after %s\n", s, store.FormatDuration(s.MinGap()), from.In(loc).Format(slotLayout))
+	title := s.String()
+	if repeats(title) {
+		title += "; smallest gap " + store.FormatDuration(s.MinGap())
+	}
+	fmt.Fprintf(out, "%s; after %s\n", title, from.In(loc).Format(slotLayout))
 	if usesBothDayFields(s) {
 		fmt.Fprintln(out, "Both day fields are set, so a day matches if either field matches. For the first Monday of a month, write MON#1.")
 	}
@@ -160,6 +170,12 @@ func printSlots(out io.Writer, s core.Schedule, from time.Time, slots []time.Tim
 		row(slot.In(loc).Format(slotLayout), slot.UTC().Format("2006-01-02 15:04:05Z"), gap)
 		last = slot
 	}
+}
+
+// repeats reports whether the built-in schedule with this text has more than one slot. The MinGap of
+// the other schedules is a placeholder, which is not worth printing.
+func repeats(schedule string) bool {
+	return schedule != core.Manual.String() && !strings.HasPrefix(schedule, "at ")
 }
 
 // usesBothDayFields reports whether s restricts both the day of the month and the day of the week.

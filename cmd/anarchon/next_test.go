@@ -49,17 +49,29 @@ func TestNext(t *testing.T) {
 		}
 	}
 	for expr, want := range map[string]string{
-		"CRON_TZ=Asia/Tokyo 0 0 * * *": "add -tz Asia/Tokyo",
-		"30 3 * * * Europe/Athens":     "add -tz Europe/Athens", // the format in which next prints a schedule
-		"*/90 * * * *":                 "every 90m",
+		"0 0 31 2 *":   "write: manual",
+		"*/90 * * * *": "every 90m",
 	} {
 		if code, _, errs := runCommand(t, "next", expr); code != cli.ExitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d, %s", expr, code, errs)
 		}
 	}
+	for expr, want := range map[string]string{
+		"CRON_TZ=Asia/Tokyo 0 0 * * *": "2027-03-27 00:00:00 JST",
+		"30 3 * * * Europe/Athens":     "2027-03-27 03:30:00 EET", // the format in which next prints a schedule
+		"@every 1h30m":                 "every 1h30m; smallest gap 1h30m",
+		"at 2027-04-01T09:00:00Z":      "at 2027-04-01T09:00:00Z; after",
+		"manual":                       "no later slots",
+		"0 0 9 ? * 2":                  `"0 0 9 ? * MON" for the Quartz meaning`,
+	} {
+		if code, out, errs := runCommand(t, "next", expr, "-from", "2027-03-27"); code != cli.ExitOK || !strings.Contains(out+errs, want) {
+			t.Errorf("%s: exit code %d, want %s, got\n%s%s", expr, code, want, out, errs)
+		}
+	}
 	for _, bad := range [][]string{
 		{"next"}, {"next", "30", "2", "*"}, {"next", "61 * * * *"}, {"next", "0 2 * * *", "-tz", "Mars"}, {"next", "0 2 * * *", "-tz", "Local"},
 		{"next", "0 2 * * *", "-n0"}, {"next", "0 2 * * *", "-from", "yesterday"}, {"next", "0 2 30 2 *"},
+		{"next", "TZ=Asia/Tokyo 0 2 * * *", "-tz", "UTC"},
 	} {
 		if code, _, errs := runCommand(t, bad...); code != cli.ExitUsage || errs == "" {
 			t.Errorf("%q: exit code %d, %q", bad, code, errs)

@@ -7,8 +7,10 @@
 //	  lease: 1m
 //	jobs:
 //	  - name: invoices/nightly
-//	    schedule: 30 2 * * *   # or: every 5m
+//	    schedule: 30 2 * * *   # or: every 5m, at 2027-03-27T09:00:00Z, manual
 //	    zone: Europe/Athens    # of a cron expression; default UTC
+//	    start: 2027-01-01T00:00:00Z
+//	    end: 2027-12-31T23:59:59+02:00
 //	    jitter: 2s             # or: disabled
 //	    max-late: 1m
 //	    lease: 30s
@@ -20,7 +22,8 @@
 //	    stop-timeout: 30s
 //	    no-catch-up-when-new: false
 //
-// Only name and schedule are required. An omitted or empty key takes core's default.
+// Only name and schedule are required. An omitted or empty key takes core's default. The schedule
+// is any text that core.ParseSchedule accepts. YAML aliases and merge keys (<<) are resolved.
 package jobsfile
 
 import (
@@ -45,10 +48,16 @@ type Job struct {
 	Line     int // line on which the entry starts
 	Schedule core.Schedule
 	Timing   core.Timing // the job's settings merged over the file's defaults; zero where neither sets a value
+
+	Start, End time.Time // as in core.Job; zero means no limit
 }
 
-// maxSize is the size limit of a jobs file in bytes. A larger file is probably the wrong file.
-const maxSize = 4 << 20
+const (
+	// maxSize is the size limit of a jobs file in bytes. A larger file is probably the wrong file.
+	maxSize = 16 << 20
+	// maxExpandedSize is the limit for the file with every alias replaced by its value.
+	maxExpandedSize = 64 << 20
+)
 
 // ReadFile is like [Read] for the file at path. The error includes the path.
 func ReadFile(path string) ([]Job, error) {
@@ -87,6 +96,9 @@ func Read(r io.Reader) ([]Job, error) {
 	}
 	if doc == nil {
 		return nil, errors.New("the file is empty; it must have a list \"jobs\"")
+	}
+	if err := yamlkeys.Expand(doc, maxExpandedSize); err != nil {
+		return nil, err
 	}
 	if doc.Kind == yaml.SequenceNode {
 		return nil, fmt.Errorf("line %d: the file begins with a list; begin with \"jobs:\", and put the list below it", doc.Line)
@@ -132,12 +144,12 @@ func readJobs(nodes []*yaml.Node, defaults core.Timing) ([]Job, error) {
 	return jobs, errors.Join(faults...)
 }
 
-var jobKeys = append([]string{"name", "schedule", "zone"}, timingKeys...)
+var jobKeys = append([]string{"name", "schedule", "zone", "start", "end"}, timingKeys...)
 
 func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 	j := Job{Line: node.Line, Timing: defaults}
 	var schedule, zone *yaml.Node
-	err := yamlkeys.Each(node, jobKeys, func(key string, value *yaml.Node) error {
+	err := yamlkeys.Each(node, jobKeys, func(key string, value *yaml.Node) (err error) {
 		if isEmpty(value) {
 			return nil
 		}
@@ -148,11 +160,18 @@ func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 			schedule = value
 		case "zone":
 			zone = value
+		case "start":
+			j.Start, err = parseTime(key, value)
+		case "end":
+			j.End, err = parseTime(key, value)
 		default:
-			return setTiming(&j.Timing, key, value)
+			err = setTiming(&j.Timing, key, value)
 		}
-		return nil
+		return err
 	})
+	if err == nil && !j.Start.IsZero() && !j.End.IsZero() && j.End.Before(j.Start) {
+		err = fmt.Errorf("line %d: end is %s; it must not be before start, %s", j.Line, j.End.Format(time.RFC3339Nano), j.Start.Format(time.RFC3339Nano))
+	}
 	if err == nil {
 		if err = store.CheckName("name", j.Name); err != nil {
 			err = fmt.Errorf("line %d: %w", j.Line, err)
@@ -162,7 +181,7 @@ func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 		j.Schedule, err = readSchedule(j, schedule, zone)
 	}
 	if err != nil && j.Name != "" {
-		err = fmt.Errorf("job %q: %w", j.Name, err)
+		err = fmt.Errorf("job %s: %w", yamlkeys.Quote(j.Name), err)
 	}
 	return j, err
 }
@@ -178,15 +197,20 @@ func readSchedule(j Job, schedule, zone *yaml.Node) (core.Schedule, error) {
 			return nil, fmt.Errorf("line %d: %w", zone.Line, err)
 		}
 	}
-	if name := ZoneIn(schedule.Value); name != "" {
-		return nil, fmt.Errorf("line %d: the time zone must not be part of the expression; write it on its own line, as zone: %s", schedule.Line, name)
-	}
 	s, err := Schedule(schedule.Value, loc)
 	if err != nil {
 		return nil, fmt.Errorf("line %d: %w", schedule.Line, err)
 	}
-	if _, cronExpr := s.(*cron.Schedule); zone != nil && !cronExpr {
+	if zone == nil {
+		return s, nil
+	}
+	switch expr, isCron := s.(*cron.Schedule); {
+	case isCron && expr.Location().String() != zone.Value:
+		return nil, fmt.Errorf("line %d: zone is %s, but the schedule names the zone %s; remove one of them", zone.Line, zone.Value, expr.Location())
+	case isCron:
+		return s, nil
+	case s == core.Every(s.MinGap()):
 		return nil, fmt.Errorf("line %d: zone is for cron expressions; %v is aligned to the Unix epoch in every zone", zone.Line, s)
 	}
-	return s, nil
+	return nil, fmt.Errorf("line %d: zone is for cron expressions; remove it, because the schedule %q is the same in every zone", zone.Line, s)
 }

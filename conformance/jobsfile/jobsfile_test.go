@@ -52,6 +52,29 @@ func TestRead(t *testing.T) {
 	}
 }
 
+func TestReadAcceptsEveryKindOfSchedule(t *testing.T) {
+	jobs, err := Read(strings.NewReader(`
+jobs:
+  - {name: a, schedule: "CRON_TZ=Asia/Tokyo 0 0 9 ? * 2 *"}
+  - {name: b, schedule: "@every 90m", start: 2027-01-01T02:00:00+02:00, end: 2027-02-01T00:00:00Z}
+  - {name: c, schedule: at 2027-03-27T09:00:00Z}
+  - {name: d, schedule: manual}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	judged := Judge(jobs, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}})
+	for i, want := range []string{"0 9 * * 2 Asia/Tokyo", "every 1h30m", "at 2027-03-27T09:00:00Z", "manual"} {
+		j := judged[i]
+		if warned := strings.Contains(strings.Join(j.Warnings, ""), "Quartz"); j.Job.Schedule.String() != want || !j.OK() || warned != (i == 0) {
+			t.Errorf("got %+v; want a valid job with the schedule %s", j, want)
+		}
+	}
+	if start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC); !jobs[1].Start.Equal(start) || !jobs[1].End.Equal(start.AddDate(0, 1, 0)) {
+		t.Errorf("got start %s and end %s; want January 2027", jobs[1].Start, jobs[1].End)
+	}
+}
+
 func TestReadRejectsInvalidFiles(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"", "the file is empty"},
@@ -80,9 +103,12 @@ func TestReadRejectsInvalidFiles(t *testing.T) {
 		{"jobs:\n- name: a\n  schedule: */5 * * * *", "begins with * must be in quotes"},
 		{"jobs:\n- name: a\n  schedule: * * * * *", "begins with * must be in quotes"},
 		{"jobs:\n- name: a\n  schedule: @daily", "begins with @ must be in quotes"},
-		{strings.Repeat("#", maxSize+1), "larger than 4 MB"},
-		{"jobs:\n- name: a\n  schedule: CRON_TZ=Asia/Tokyo 0 0 * * *", "line 3: the time zone must not be part of the expression; write it on its own line, as zone: Asia/Tokyo"},
-		{"jobs:\n- name: a\n  schedule: 0 0 * * * Asia/Tokyo", "as zone: Asia/Tokyo"},
+		{strings.Repeat("#", maxSize+1), "larger than 16 MB"},
+		{"jobs:\n- name: a\n  schedule: CRON_TZ=Asia/Tokyo 0 0 * * *\n  zone: UTC", "line 4: zone is UTC, but the schedule names the zone Asia/Tokyo"},
+		{"jobs:\n- name: a\n  schedule: manual\n  zone: UTC", "the same in every zone"},
+		{"jobs:\n- name: a\n  schedule: 0 0 31 2 *", "write: manual"},
+		{"jobs:\n- name: a\n  schedule: manual\n  start: 2027-01-01", `line 4: start: "2027-01-01" must be an RFC 3339 time`},
+		{"jobs:\n- {name: a, schedule: manual, start: 2027-01-02T00:00:00Z, end: 2027-01-01T00:00:00Z}", "must not be before start"},
 		{"jobs:\n- name: a\n  schedule: '*/90 * * * *'", "write an interval as: every 90m"},
 		{"jobs:\n- name: a\n  schedule:\n", "the job has no schedule"},
 		{"jobs:\n- name:\n  schedule: every 5s\n", "name is empty"},
@@ -163,6 +189,7 @@ jobs:
 
 func FuzzRead(f *testing.F) {
 	f.Add(good)
+	f.Add(withAliases)
 	f.Add("jobs:\n- name: a\n  schedule: every 5s\n  <<: *x")
 	f.Add("a: &a [*a]\njobs: *a")
 	f.Fuzz(func(t *testing.T, text string) {

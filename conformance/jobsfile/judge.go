@@ -29,6 +29,9 @@ func Judge(jobs []Job, d store.Description) []Judgement {
 	for _, j := range jobs {
 		gap := j.Schedule.MinGap()
 		full, warnings, err := core.CheckTiming(j.Timing, gap, d)
+		if s, ok := j.Schedule.(interface{ Warnings() []string }); ok {
+			warnings = append(warnings, s.Warnings()...)
+		}
 		out = append(out, Judgement{
 			Job: j, Gap: gap, Timing: full, Need: core.MemoryNeed(full), Warnings: warnings, Faults: ruleErrors(err),
 		})

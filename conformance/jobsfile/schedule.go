@@ -2,7 +2,6 @@ package jobsfile
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -10,28 +9,15 @@ import (
 	"github.com/anarchon-go/anarchon/core/cron"
 )
 
-// Schedule parses a cron expression or an interval such as "every 5m".
+// Schedule is like [core.ParseSchedule], but its errors suggest the syntax of a jobs file instead of
+// the Go API. It also accepts an interval that is written in full-width characters.
 func Schedule(text string, loc *time.Location) (core.Schedule, error) {
-	words := strings.Fields(foldFullWidth(text))
-	if len(words) < 2 || !strings.EqualFold(words[0], "every") {
-		bare := strings.TrimPrefix(strings.TrimSpace(text), "@every ")
-		if _, err := time.ParseDuration(bare); err == nil {
-			return nil, fmt.Errorf("schedule %q: an interval is written as: every %s", text, bare)
-		}
-		s, err := cron.Parse(text, loc)
-		if err != nil {
-			return nil, withFileHint(err)
-		}
-		return s, nil
+	folded := foldFullWidth(text)
+	if words := strings.Fields(folded); len(words) > 0 && strings.EqualFold(words[0], "every") {
+		text = folded
 	}
-	d, err := time.ParseDuration(strings.Join(words[1:], ""))
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("schedule %q: invalid interval; write it as: every 1h30m", text)
-	case d < time.Second || d%time.Millisecond != 0:
-		return nil, fmt.Errorf("schedule %q: an interval must be a whole number of milliseconds, at least 1 s", text)
-	}
-	return core.Every(d), nil
+	s, err := core.ParseSchedule(text, loc)
+	return s, withFileHint(err)
 }
 
 // withFileHint rewrites the hint of a cron.ParseError to refer to the jobs file syntax instead of
@@ -43,5 +29,6 @@ func withFileHint(err error) error {
 	}
 	hinted := *parseErr
 	hinted.Hint = strings.ReplaceAll(hinted.Hint, "use core.Every", "write an interval as: every 90m")
+	hinted.Hint = strings.ReplaceAll(hinted.Hint, "use core.Manual", "write: manual")
 	return &hinted
 }

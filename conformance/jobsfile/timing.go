@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/internal/yamlkeys"
 )
 
 // timingKeys are the keys that are allowed both in a job and under "defaults".
@@ -38,7 +39,9 @@ func setTiming(t *core.Timing, key string, node *yaml.Node) error {
 	case "no-catch-up-when-new":
 		t.NoCatchUpWhenNew, err = parseBool(node)
 	case "overlap":
-		err = t.Overlap.UnmarshalText([]byte(keyword(node)))
+		if t.Overlap.UnmarshalText([]byte(keyword(node))) != nil {
+			err = fmt.Errorf("%s must be skip or allow", yamlkeys.Quote(node.Value))
+		}
 	case "max-attempts":
 		t.MaxAttempts, err = parseCount(node)
 	case "history-size":
@@ -62,15 +65,24 @@ func parseDuration(node *yaml.Node, mayBeOff bool) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(foldFullWidth(node.Value))
 	if err != nil || d <= 0 {
-		return 0, fmt.Errorf("%q must be %s", node.Value, rule)
+		return 0, fmt.Errorf("%s must be %s", yamlkeys.Quote(node.Value), rule)
 	}
 	return d, nil
+}
+
+// parseTime parses the value of the key start or end.
+func parseTime(key string, node *yaml.Node) (time.Time, error) {
+	t, err := time.Parse(time.RFC3339, foldFullWidth(node.Value))
+	if err != nil {
+		return t, fmt.Errorf("line %d: %s: %s must be an RFC 3339 time with a UTC offset, such as 2027-03-27T09:00:00Z", node.Line, key, yamlkeys.Quote(node.Value))
+	}
+	return t, nil
 }
 
 func parseCount(node *yaml.Node) (int, error) {
 	n, err := strconv.Atoi(foldFullWidth(node.Value))
 	if err != nil || n < 1 {
-		return 0, fmt.Errorf("%q must be a whole number of at least 1", node.Value)
+		return 0, fmt.Errorf("%s must be a whole number of at least 1", yamlkeys.Quote(node.Value))
 	}
 	return n, nil
 }
@@ -78,7 +90,7 @@ func parseCount(node *yaml.Node) (int, error) {
 func parseBool(node *yaml.Node) (bool, error) {
 	word := keyword(node)
 	if word != "true" && word != "false" {
-		return false, fmt.Errorf("%q must be true or false", node.Value)
+		return false, fmt.Errorf("%s must be true or false", yamlkeys.Quote(node.Value))
 	}
 	return word == "true", nil
 }

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/cron"
+	"github.com/anarchon-go/anarchon/internal/yamlkeys"
 )
 
 // Zone returns the named time zone. It rejects "Local" and the empty name, so that every machine
 // uses the same explicitly named zone.
-func Zone(name string) (*time.Location, error) { return loadZone(time.LoadLocation, name) }
+func Zone(name string) (*time.Location, error) { return loadZone(cron.LoadLocation, name) }
 
 func loadZone(load func(string) (*time.Location, error), name string) (*time.Location, error) {
 	const known = "Europe/Athens"
@@ -20,12 +23,12 @@ func loadZone(load func(string) (*time.Location, error), name string) (*time.Loc
 		return loc, nil
 	}
 	if _, none := load(known); none != nil {
-		return nil, fmt.Errorf("zone %q can't be looked up: this machine has no time zone data; install it (the package tzdata), or import time/tzdata into the program: %w", name, err)
+		return nil, fmt.Errorf("zone %s can't be looked up: this machine has no time zone data; install it (the package tzdata), or import time/tzdata into the program: %w", yamlkeys.Quote(name), err)
 	}
-	return nil, fmt.Errorf("zone %q is unknown; it must be a name from the tz database, such as %s or UTC: %w", name, known, err)
+	return nil, fmt.Errorf("zone %s is unknown; it must be a name from the tz database, such as %s or UTC: %w", yamlkeys.Quote(name), known, err)
 }
 
-// ZoneIn returns the name of a time zone that was mistakenly written into a schedule, either before
+// ZoneIn returns the name of a time zone that is written into a schedule, either before
 // the expression (CRON_TZ=Asia/Tokyo) or after it. It returns "" if there is none.
 func ZoneIn(schedule string) string {
 	words := strings.Fields(schedule)

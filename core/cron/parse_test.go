@@ -81,7 +81,7 @@ var update = flag.Bool("cron.update", false, "rewrite the golden file of error m
 
 // refused lists expressions that Parse rejects. testdata/errors.golden has the messages.
 var refused = []string{
-	"", "   ", "30", "30 2 * *", "0 30 2 * * * 2026", "30 2 * * * * ? x",
+	"", "   ", "30", "30 2 * *", "0 30 2 * * * 2026", "0 30 2 * * ? * x",
 	"60 * * * *", "* 24 * * *", "* * 0 * *", "* * 32 * *", "* * * 0 *", "* * * 13 *", "* * * * 8", "60 0 0 * * *",
 	"-5 * * * *", "5- * * * *", "1-5-7 * * * *", "1--5 * * * *", "+5 * * * *", "1.5 * * * *", "0x5 * * * *", "99999999999999999999 * * * *",
 	"1,,2 * * * *", ",1 * * * *", "1, * * * *", ", * * * *", "*,5 * * * *", "0 0 1,? * *",

@@ -18,16 +18,25 @@ func Document(b []byte) (*yaml.Node, error) {
 	case errors.Is(err, io.EOF):
 		return nil, nil
 	case err != nil:
-		return nil, explainSyntaxError(b, err)
+		return nil, explainSyntaxError(b, truncateError(err))
 	}
 	switch err := d.Decode(&second); {
 	case err == nil:
 		return nil, fmt.Errorf("line %d: a second document begins; only one YAML document is allowed, so remove the %q", second.Line, "---")
 	case !errors.Is(err, io.EOF):
-		return nil, explainSyntaxError(b, err)
+		return nil, explainSyntaxError(b, truncateError(err))
 	}
 	if len(first.Content) == 0 {
 		return nil, nil
 	}
 	return first.Content[0], nil
+}
+
+// truncateError shortens an error of the YAML parser, which quotes an unknown anchor in full.
+func truncateError(err error) error {
+	const maxLength = 300
+	if len(err.Error()) <= maxLength {
+		return err
+	}
+	return fmt.Errorf("%.*s…", maxLength, err)
 }

@@ -35,9 +35,9 @@ func Each(node *yaml.Node, known []string, f func(key string, value *yaml.Node) 
 			if near := nearest.Word(key.Value, known); near != "" {
 				return fmt.Errorf("line %d: unknown key %q; did you mean %q?", key.Line, key.Value, near)
 			}
-			return fmt.Errorf("line %d: unknown key %q; valid keys are %s", key.Line, key.Value, strings.Join(known, ", "))
+			return fmt.Errorf("line %d: unknown key %s; valid keys are %s", key.Line, Quote(key.Value), strings.Join(known, ", "))
 		case seen[key.Value]:
-			return fmt.Errorf("line %d: duplicate key %q", key.Line, key.Value)
+			return fmt.Errorf("line %d: duplicate key %s", key.Line, Quote(key.Value))
 		}
 		seen[key.Value] = true
 		if err := f(key.Value, node.Content[i+1]); err != nil {
