@@ -60,6 +60,7 @@ func (m *machine) internPolicy(j Job, gap time.Duration) *jobPolicy {
 // jobExtra holds the rarely used state of a job.
 type jobExtra struct {
 	removed             bool
+	unresolvedSlot      int64      // set on removal; see resumeSlot
 	disabled            bool       // the schedule panicked, so no more slots are scheduled
 	lastClaimFailed     bool       // the job's last claim returned an error
 	storeBehindSlot     bool       // needsCatchUp is set only because the store's clock had not reached the slot
@@ -151,6 +152,7 @@ func (m *machine) remove(now instant, name string) {
 	}
 	delete(m.jobs, name)
 	j.ensureExtra().removed = true
+	j.extra.unresolvedSlot = j.unresolvedSlot()
 	m.recall.removeJob(&j.spec.Timing)
 	m.unschedule(now, j, SkipRemoved)
 }

@@ -26,10 +26,12 @@ type Scheduler struct {
 
 	mu               sync.Mutex
 	desc             store.Description
-	storeUnavailable bool            // Describe has not succeeded yet, and desc is [unknownStore]
-	deferredJobs     []*Job          // jobs added while storeUnavailable, in order
-	added            map[string]*job // all added jobs by name; their other fields belong to the machine
-	unregistered     []*job          // added jobs that the registrar has not queued yet
+	storeUnavailable bool                   // Describe has not succeeded yet, and desc is [unknownStore]
+	deferredJobs     map[string]*Job        // jobs added or replaced while storeUnavailable, by name
+	added            map[string]*job        // all added jobs by name; their other fields belong to the machine
+	versions         map[string]*jobVersion // what Replace or Sync last passed to the machine, by name
+	removed          map[string]*job        // jobs removed within removedRetention, by name
+	unregistered     []*job                 // added jobs that the registrar has not queued yet
 	health           error
 	started          bool
 	stopping         bool
@@ -61,6 +63,7 @@ func New(s store.Store, opts Options) (*Scheduler, error) {
 	sch := &Scheduler{
 		store: s, opts: opts, start: time.Now(),
 		added: make(map[string]*job), loopDone: make(chan struct{}), registerSignal: make(chan struct{}, 1),
+		deferredJobs: make(map[string]*Job), versions: make(map[string]*jobVersion), removed: make(map[string]*job),
 	}
 	sch.desc, err = sch.describe(context.Background())
 	if sch.storeUnavailable = errors.Is(err, store.ErrUnavailable); sch.storeUnavailable {
@@ -110,30 +113,57 @@ func (s *Scheduler) Add(j Job) error {
 		return fmt.Errorf("core: job %q cannot be added any more: %w", clipName(j.Name), ErrStopped)
 	}
 	if s.added[j.Name] != nil {
-		return fmt.Errorf("core: job %q: %w; Remove it first to replace it", clipName(j.Name), ErrDuplicateJob)
+		return fmt.Errorf("core: job %q: %w; use Replace to change it", clipName(j.Name), ErrDuplicateJob)
 	}
-	s.added[j.Name] = newJob(j.Name)
-	s.events.put(Added{Job: j.Name})
-	if unavailable {
-		s.deferredJobs = append(s.deferredJobs, &j)
-	} else {
-		s.submitJob(full, warnings)
-	}
+	s.putJob(j, full, warnings)
 	return nil
 }
 
+// putJob adds or replaces j, given the results of its validation. s.mu must be held.
+func (s *Scheduler) putJob(j, full Job, warnings []string) {
+	if s.added[j.Name] == nil {
+		s.added[j.Name] = newJob(j.Name)
+		s.events.put(Added{Job: j.Name})
+	}
+	if s.storeUnavailable {
+		s.deferredJobs[j.Name] = &j
+	} else {
+		s.submitJob(full, warnings)
+	}
+}
+
 // Remove removes a job, so that this instance no longer claims it. A running handler continues and
-// finishes normally. A slot that is due but not yet granted is reported as [Skipped].
+// finishes normally. A slot that is due but not yet granted is reported as [Skipped]. If the job
+// is added again within a minute and within MaxLate of that slot, the slot is still claimed.
 func (s *Scheduler) Remove(name string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.added[name] == nil {
 		return fmt.Errorf("core: job %q: %w", clipName(name), ErrUnknownJob)
 	}
-	delete(s.added, name)
-	s.dropDeferred(name)
-	s.inbox.put(inputFunc(func(m *machine, now instant) { m.remove(now, name) }))
+	s.removeJob(name)
 	return nil
+}
+
+// removedRetention is how long a removed job is kept for [machine.resumeSlot].
+const removedRetention = time.Minute
+
+// removeJob removes a job that was added. s.mu must be held.
+func (s *Scheduler) removeJob(name string) {
+	j := s.added[name]
+	delete(s.added, name)
+	delete(s.deferredJobs, name)
+	delete(s.versions, name)
+	s.removed[name] = j
+	time.AfterFunc(removedRetention, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.removed[name] == j {
+			delete(s.removed, name)
+		}
+	})
+	s.events.put(Removed{Job: name})
+	s.inbox.put(inputFunc(func(m *machine, now instant) { m.remove(now, name) }))
 }
 
 // History returns up to limit stored attempts of a job, newest first. limit must be between 1 and

@@ -3,6 +3,7 @@ package core
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -73,21 +74,32 @@ func (s *Scheduler) addDeferredJobs(desc store.Description) {
 		s.events.put(Warning{Text: w})
 	}
 	for len(s.deferredJobs) > 0 {
-		j := s.deferredJobs[0]
-		s.mu.Unlock() // validate calls the user's schedule
-		full, warnings, err := j.validate(s.opts.Timing, desc)
-		s.mu.Lock()
-		if len(s.deferredJobs) == 0 || s.deferredJobs[0] != j {
-			continue // removed while the lock was released
+		for _, name := range slices.Sorted(maps.Keys(s.deferredJobs)) {
+			s.addDeferredJob(name)
 		}
-		s.deferredJobs = s.deferredJobs[1:]
-		if err != nil {
-			s.events.put(StoreFailed{During: "add", Job: j.Name, Err: err})
-			continue
-		}
-		s.submitJob(full, warnings)
 	}
 	s.storeUnavailable = false
+}
+
+// addDeferredJob validates and submits one deferred job. s.mu must be held, and is released during
+// the validation, which calls the user's schedule.
+func (s *Scheduler) addDeferredJob(name string) {
+	j, desc := s.deferredJobs[name], s.desc
+	if j == nil {
+		return
+	}
+	s.mu.Unlock()
+	full, warnings, err := j.validate(s.opts.Timing, desc)
+	s.mu.Lock()
+	if s.deferredJobs[name] != j {
+		return // removed or replaced while the lock was released
+	}
+	delete(s.deferredJobs, name)
+	if err != nil {
+		s.events.put(StoreFailed{During: "add", Job: name, Err: err})
+		return
+	}
+	s.submitJob(full, warnings)
 }
 
 // submitJob emits a job's warnings and passes the job to the machine. s.mu must be held.
@@ -95,19 +107,26 @@ func (s *Scheduler) submitJob(j Job, warnings []string) {
 	for _, w := range warnings {
 		s.events.put(Warning{Job: j.Name, Text: w})
 	}
-	s.inbox.put(addJobInput{s.added[j.Name], j})
+	s.inbox.put(addJobInput{job: s.added[j.Name], spec: j, removed: s.removed[j.Name]})
+	delete(s.removed, j.Name)
 	s.requestRegistration(s.added[j.Name])
 }
 
-// addJobInput is the input that adds a job. The machine that applies it takes ownership of job.
+// addJobInput is the input that adds a job, or replaces it if the machine already has the name. The
+// machine that applies it takes ownership of job.
 type addJobInput struct {
-	job  *job
-	spec Job
+	job     *job
+	spec    Job
+	removed *job // a recently removed job of the same name, or nil
 }
 
-func (a addJobInput) apply(m *machine, now instant) { m.add(now, a.job, a.spec) }
-
-// dropDeferred removes a job from s.deferredJobs. s.mu must be held.
-func (s *Scheduler) dropDeferred(name string) {
-	s.deferredJobs = slices.DeleteFunc(s.deferredJobs, func(j *Job) bool { return j.Name == name })
+func (a addJobInput) apply(m *machine, now instant) {
+	if j := m.jobs[a.spec.Name]; j != nil {
+		m.replace(now, j, a.spec)
+		return
+	}
+	m.add(now, a.job, a.spec)
+	if a.removed != nil {
+		m.resumeSlot(now, a.job, a.removed)
+	}
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -44,15 +45,16 @@ type RunStatus struct {
 // [store.Jobs] and [Scheduler.History] for the runs of all instances.
 func (s *Scheduler) Jobs() []JobStatus {
 	s.mu.Lock()
-	waiting := slices.Clone(s.deferredJobs)
+	waiting := maps.Clone(s.deferredJobs)
 	s.mu.Unlock()
 	var jobs []JobStatus
 	var schedules []Schedule
 	s.withMachine(func(m *machine, now instant) { jobs, schedules = m.jobStatus(now) })
-	for _, j := range waiting { // the machine may have received them since they were copied
-		if !slices.ContainsFunc(jobs, func(has JobStatus) bool { return has.Name == j.Name }) {
-			jobs, schedules = append(jobs, JobStatus{Name: j.Name}), append(schedules, j.Schedule)
-		}
+	for i := range jobs { // the machine may have received waiting jobs since they were copied
+		delete(waiting, jobs[i].Name)
+	}
+	for _, j := range waiting {
+		jobs, schedules = append(jobs, JobStatus{Name: j.Name}), append(schedules, j.Schedule)
 	}
 	for i, schedule := range schedules { // done here so that many schedules do not delay lease renewals
 		if schedule != nil {
@@ -75,7 +77,7 @@ func (s *Scheduler) withMachine(f func(*machine, instant)) {
 	if !started {
 		for _, in := range queuedInputs { // inputs call user schedules, so s.mu must not be held
 			if a, adds := in.(addJobInput); adds { // the original job value belongs to the real machine
-				in = addJobInput{newJob(a.spec.Name), a.spec}
+				in = addJobInput{job: newJob(a.spec.Name), spec: a.spec}
 			}
 			in.apply(m, s.now())
 		}

@@ -1,0 +1,103 @@
+package core
+
+import (
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// replace gives j the schedule, handler and settings of spec. The job's claims, standbys and
+// attempts continue.
+func (m *machine) replace(now instant, j *job, spec Job) {
+	m.observeClocks(now)
+	if m.stopping {
+		return
+	}
+	var gap time.Duration
+	var rescheduled bool
+	panicked := safeCall(func() {
+		gap = spec.Schedule.MinGap()
+		rescheduled = j.disabled() || !sameSlots(j.spec.Schedule, spec.Schedule, time.UnixMilli(now.ms()))
+	})
+	policy := m.internPolicy(spec, gap)
+	changed := rescheduled || *policy != *j.spec.jobPolicy
+	if changed && j.slot != noSlot && j.slot <= now.ms() {
+		// Cut the jitter short, because the new version may lack the slot or consider it late.
+		m.slotDue(now, j)
+	}
+	m.recall.removeJob(&j.spec.Timing)
+	j.spec.Schedule, j.spec.Handler, j.spec.jobPolicy = spec.Schedule, spec.Handler, policy
+	m.recall.addJob(&j.spec.Timing)
+	switch {
+	case panicked != "":
+		m.disableJob(j, panicked)
+	case rescheduled:
+		m.restartSchedule(now, j)
+	case changed:
+		m.scheduleSlot(j, j.slot) // draws the delay from the new Jitter
+	}
+	if changed && m.hasLeases() {
+		m.recall.sweepNow(now)
+	}
+}
+
+// sameSlots reports whether a and b are the same schedule around now. The neighbouring slots are
+// compared too, because they also depend on Job.Start and Job.End.
+func sameSlots(a, b Schedule, now time.Time) bool {
+	return a.String() == b.String() && fingerprint(a) == fingerprint(b) &&
+		a.Prev(now).Equal(b.Prev(now)) && a.Next(now).Equal(b.Next(now))
+}
+
+// restartSchedule treats j's changed schedule like that of a job that was just added, so that
+// Replace catches up the same slots as a deploy.
+func (m *machine) restartSchedule(now instant, j *job) {
+	if j.disabled() {
+		j.extra.disabled = false
+	}
+	j.addedAt, j.needsCatchUp = now.ms(), j.spec.Timing.CatchUp > 0
+	j.hasWon, j.missedReported = false, false
+	after := now.ms()
+	if !m.hasLeases() { // see rescheduleAll
+		after = max(after, j.newestGranted)
+	}
+	m.scheduleSlot(j, m.nextSlot(j, after))
+}
+
+// unresolvedSlot returns the scheduled slot that j is claiming, or else its next slot.
+func (j *job) unresolvedSlot() int64 {
+	for _, p := range slices.Backward(j.runStates()) {
+		if c, isClaim := p.(*claim); isClaim && c.isScheduled() {
+			return c.slot
+		}
+	}
+	return j.slot
+}
+
+// isScheduled reports whether c is the regular claim of a due slot.
+func (c *claim) isScheduled() bool {
+	return c.reason == store.ReasonScheduled && c.origin == originNew && c.manual == nil
+}
+
+// resumeSlot passes the slot that a removed job left unresolved to j, which was just added under
+// the same name. Otherwise only catch-up could run the slot. The slot cannot run twice, because it
+// is claimed within MaxLate, while the store remembers it.
+func (m *machine) resumeSlot(now instant, j, removed *job) {
+	if m.stopping || !removed.removed() {
+		return
+	}
+	slot := removed.extra.unresolvedSlot
+	if slot <= removed.newestGranted || slot != m.prevSlot(j, now.ms()) || elapsed(now.ms(), slot) > j.spec.Timing.MaxLate {
+		return
+	}
+	c, inFlight := removed.stateOf(slot).(*claim)
+	if !inFlight {
+		m.scheduleSlot(j, slot)
+		return
+	}
+	// Move the claim to j, because a grant for a removed job is released.
+	m.detach(c)
+	c.adjustCounters(m, -1)
+	c.job = j
+	m.beginRun(c)
+}

@@ -1,0 +1,205 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Replace updates the job that has j's name, before or during Run. It returns [ErrUnknownJob] if
+// there is no such job, and [ErrStopped] once the scheduler is shutting down. If j is invalid,
+// Replace returns the same error as [Scheduler.Add], and the old version stays in place.
+//
+// A running handler continues with the settings that it started with, and later runs use j.Handler.
+// A slot that is already due is still claimed, even if the new schedule does not contain it. A
+// changed schedule is caught up as it would be after a restart. Like Add, Replace affects only this
+// instance.
+func (s *Scheduler) Replace(j Job) error {
+	updates := []jobUpdate{newJobUpdate(&j)}
+	s.lockValidated(updates)
+	defer s.mu.Unlock()
+	switch {
+	case updates[0].err != nil:
+		return updates[0].err
+	case s.stopping:
+		return fmt.Errorf("core: job %q cannot be replaced any more: %w", clipName(j.Name), ErrStopped)
+	case s.added[j.Name] == nil:
+		return fmt.Errorf("core: job %q: %w; use Add for a new job", clipName(j.Name), ErrUnknownJob)
+	}
+	s.applyUpdates(updates)
+	return nil
+}
+
+// Sync makes the jobs whose names start with prefix equal to jobs, before or during Run. It adds
+// the new jobs, updates the others as [Scheduler.Replace] does, and removes those that are not in
+// the list. An empty prefix selects all jobs. A job whose schedule and settings are unchanged only
+// receives its new handler, so Sync is cheap enough to call periodically.
+//
+// The error joins one error for each job that is invalid, lacks the prefix, or is listed more than
+// once ([ErrDuplicateJob]). Such a job keeps its old version if it has one, and the rest of the list
+// is applied. Once the scheduler is shutting down, Sync changes nothing and returns [ErrStopped].
+// Concurrent calls take effect one after the other, each as a whole.
+//
+// Sync affects only this instance. It does not hide removed jobs from tools, because other instances
+// may still have them; see [Scheduler.Forget].
+func (s *Scheduler) Sync(prefix string, jobs []Job) error {
+	updates, listed := planSync(prefix, jobs)
+	s.lockValidated(updates)
+	defer s.mu.Unlock()
+	if s.stopping {
+		return fmt.Errorf("core: the jobs with the prefix %q cannot be changed any more: %w", clipName(prefix), ErrStopped)
+	}
+	var unlisted []string
+	for name := range s.added {
+		if strings.HasPrefix(name, prefix) && listed[name] == nil {
+			unlisted = append(unlisted, name)
+		}
+	}
+	slices.Sort(unlisted)
+	for _, name := range unlisted {
+		s.removeJob(name)
+	}
+	s.applyUpdates(updates)
+	var errs []error
+	for i := range updates {
+		if err := updates[i].err; err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// planSync returns one update for each distinct name in jobs, in order and by name.
+func planSync(prefix string, jobs []Job) ([]jobUpdate, map[string]*jobUpdate) {
+	updates := make([]jobUpdate, 0, len(jobs)) // never grows, so pointers into it stay valid
+	byName := make(map[string]*jobUpdate, len(jobs))
+	for i := range jobs {
+		name := jobs[i].Name
+		if first := byName[name]; first != nil {
+			// Neither entry is applied, because instances may list them in different orders.
+			first.err = fmt.Errorf("core: job %q is listed more than once: %w; give each job its own name", clipName(name), ErrDuplicateJob)
+			continue
+		}
+		updates = append(updates, newJobUpdate(&jobs[i]))
+		u := &updates[len(updates)-1]
+		byName[name] = u
+		if !strings.HasPrefix(name, prefix) {
+			u.err = fmt.Errorf("core: job %q does not start with the prefix %q; rename the job, or pass it to Add", clipName(name), clipName(prefix))
+		}
+	}
+	return updates, byName
+}
+
+// jobVersion holds the comparable parts of a [Job], which are all but the handler. The zero value
+// belongs to no valid job.
+type jobVersion struct {
+	schedule, fingerprint string
+	start, end            time.Time // in UTC and without a monotonic reading, so that == works
+	timeout               time.Duration
+	onUnconfirmed         OnUnconfirmed
+	timing                Timing
+}
+
+// jobUpdate is one job of a call of Replace or Sync.
+type jobUpdate struct {
+	job     *Job
+	version jobVersion    // zero if the job lacks a handler or a working schedule
+	valid   *validatedJob // nil if the job is unchanged, invalid or not validated yet
+	err     error         // why the job is not applied
+}
+
+// validatedJob is the result of a successful [Job.validate].
+type validatedJob struct {
+	full        Job
+	warnings    []string
+	provisional bool // validated against unknownStore
+}
+
+// newJobUpdate calls the user's schedule, so Scheduler.mu must not be held.
+func newJobUpdate(j *Job) jobUpdate {
+	u := jobUpdate{job: j}
+	if j.Handler != nil && j.Schedule != nil {
+		safeCall(func() { // validation reports a panic
+			u.version = jobVersion{j.Schedule.String(), fingerprint(j.Schedule), j.Start.UTC(), j.End.UTC(), j.Timeout, j.OnUnconfirmed, j.Timing}
+		})
+	}
+	return u
+}
+
+// lockValidated locks s.mu at a moment when every update is unchanged, invalid, or validated
+// against the store's current description. Validation calls user code and so runs without the lock,
+// while other calls may change the jobs. The loop ends, because an update is validated at most twice.
+func (s *Scheduler) lockValidated(updates []jobUpdate) {
+	for {
+		s.mu.Lock()
+		var pending []*jobUpdate
+		for i := range updates {
+			if s.needsValidation(&updates[i]) {
+				pending = append(pending, &updates[i])
+			}
+		}
+		if len(pending) == 0 {
+			return
+		}
+		desc, unavailable := s.desc, s.storeUnavailable
+		s.mu.Unlock()
+		for _, u := range pending {
+			full, warnings, err := u.job.validate(s.opts.Timing, desc)
+			if u.valid, u.err = nil, err; err == nil {
+				u.valid = &validatedJob{full, warnings, unavailable}
+			}
+		}
+	}
+}
+
+// needsValidation reports whether u must be validated before it is applied. s.mu must be held.
+func (s *Scheduler) needsValidation(u *jobUpdate) bool {
+	switch {
+	case u.err != nil:
+		return false
+	case u.valid != nil:
+		return u.valid.provisional && !s.storeUnavailable
+	}
+	current := s.versions[u.job.Name]
+	return current == nil || *current != u.version
+}
+
+// applyUpdates adds or replaces the jobs of the updates that have no error. s.mu must have been
+// locked by lockValidated.
+func (s *Scheduler) applyUpdates(updates []jobUpdate) {
+	handlers := make(setHandlersInput, 0, len(updates))
+	for i := range updates {
+		switch u := &updates[i]; {
+		case u.err != nil:
+		case u.valid == nil:
+			handlers = append(handlers, namedHandler{u.job.Name, u.job.Handler})
+		default:
+			s.putJob(*u.job, u.valid.full, u.valid.warnings)
+			if version := u.version; !s.storeUnavailable && version != (jobVersion{}) {
+				s.versions[u.job.Name] = &version
+			}
+		}
+	}
+	if len(handlers) > 0 {
+		s.inbox.put(handlers)
+	}
+}
+
+// setHandlersInput is the input that gives unchanged jobs their new handlers. Functions cannot be
+// compared, so every handler counts as new.
+type setHandlersInput []namedHandler
+
+type namedHandler struct {
+	job     string
+	handler Handler
+}
+
+func (in setHandlersInput) apply(m *machine, _ instant) {
+	for _, h := range in {
+		if j := m.jobs[h.job]; j != nil {
+			j.spec.Handler = h.handler
+		}
+	}
+}
