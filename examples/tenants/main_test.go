@@ -1,0 +1,79 @@
+package main
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/containertest"
+)
+
+//go:embed schema.sql
+var schema string
+
+// TestReplicasFollowTheTable changes the table while three replicas run.
+func TestReplicasFollowTheTable(t *testing.T) {
+	db := containertest.Start(t, containers.Spec{
+		Image: "postgres-18", Port: 5432, Env: map[string]string{"POSTGRES_PASSWORD": "secret"},
+		Command: []string{"postgres"}, Ready: "database system is ready to accept",
+	})
+	url := "postgres://postgres:secret@" + db.Addr() + "/postgres"
+	pool, err := pgxpool.New(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pool.Close()
+	await.Success(t, "PostgreSQL to accept connections", func() error { return pool.Ping(t.Context()) })
+	exec := func(sql string) {
+		t.Helper()
+		if _, err := pool.Exec(t.Context(), sql); err != nil {
+			t.Fatal(err)
+		}
+	}
+	count := func(message string) (n int) {
+		t.Helper()
+		if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM deliveries WHERE message = $1`, message).Scan(&n); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	exec(schema)
+
+	ctx, stop := context.WithCancel(t.Context())
+	var replicas sync.WaitGroup
+	defer replicas.Wait()
+	defer stop()
+	for range 3 {
+		replicas.Go(func() {
+			for ctx.Err() == nil { // restart like a supervisor, because a stalled machine can make the startup time out
+				if err := run(ctx, url, 200*time.Millisecond); err != nil && !errors.Is(err, context.Canceled) {
+					t.Log(err)
+					time.Sleep(time.Second)
+				}
+			}
+		})
+	}
+
+	exec(`INSERT INTO schedules (tenant, message, schedule, remind_at) VALUES
+		('a', 'invalid', 'sometimes', NULL), ('a', 'report', 'every 1s', NULL), ('b', 'reminder', NULL, now() + interval '1 second')`)
+	// The newest slot of this schedule is within CatchUp, but precedes starts_at.
+	exec(`INSERT INTO schedules (tenant, message, schedule, starts_at) VALUES ('c', 'not started', 'every 1h', now() + interval '1 day')`)
+	await.Until(t, "the report and the reminder", func() bool { return count("report") > 0 && count("reminder") > 0 })
+
+	exec(`UPDATE schedules SET message = 'new text' WHERE message = 'report'`)
+	exec(`UPDATE schedules SET schedule = 'every 1s', message = 'corrected', starts_at = now() WHERE message = 'invalid'`)
+	await.Until(t, "the changed rows to take effect", func() bool { return count("new text") > 0 && count("corrected") > 0 })
+
+	for message, want := range map[string]int{"reminder": 1, "invalid": 0, "not started": 0} {
+		if got := count(message); got != want {
+			t.Errorf("%q was delivered %d times, want %d", message, got, want)
+		}
+	}
+}
