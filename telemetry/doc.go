@@ -48,9 +48,10 @@
 // keeps 2000 series per metric and merges any others into one series without a job name. If
 // you have several hundred jobs, raise the MeterProvider's limit with WithCardinalityLimit.
 //
-// The counters and gauges of a removed job disappear five minutes after its removal or their
-// last update, whichever is later. Its histograms remain under cumulative temporality, because
-// the SDK cannot delete them. Use [NewGrouped] if job names keep changing.
+// With [Config.DropRemovedJobs], the counters and gauges of a removed job disappear five minutes
+// after its removal or their last update, whichever is later. Its histograms remain under
+// cumulative temporality, because the SDK cannot delete them. Use [NewGrouped] if job names keep
+// changing.
 //
 // # Traces
 //

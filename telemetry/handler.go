@@ -27,9 +27,9 @@ func (t *Telemetry) Handler(h core.Handler) core.Handler {
 	}
 }
 
-func (t *Telemetry) addActive(job string, n int) {
+func (t *Telemetry) addActive(ctx context.Context, job string, n int) {
 	t.series.addRunning(job, n)
-	t.series.add(&t.m.active, job, noAttr, int64(n))
+	t.series.add(ctx, &t.m.active, job, noAttr, int64(n))
 }
 
 func (t *Telemetry) traceHandler(h core.Handler) core.Handler {
@@ -42,10 +42,10 @@ func (t *Telemetry) traceHandler(h core.Handler) core.Handler {
 			reasonAttr(run),
 			attribute.String("anarchon.instance", run.Instance),
 		))
-		t.addActive(run.Job, 1)
+		t.addActive(ctx, run.Job, 1)
 		returned := false
 		defer func() {
-			t.addActive(run.Job, -1)
+			t.addActive(ctx, run.Job, -1)
 			if cause := context.Cause(ctx); cause != nil {
 				span.AddEvent("context cancelled", trace.WithAttributes(attribute.String("anarchon.cause", cause.Error())))
 			}

@@ -1,6 +1,7 @@
 package telemetry
 
 import (
+	"context"
 	"errors"
 
 	"go.opentelemetry.io/otel/metric"
@@ -8,13 +9,27 @@ import (
 
 // instruments holds the metric instruments. The package documentation describes each metric.
 type instruments struct {
-	// jobSeries holds the values of the observable instruments.
-	runs, retries, takeovers, skips, unconfirmed, stuck, claims, refusals, active metric.Int64Observable
-	lastSuccess, lastMissed                                                       metric.Float64Observable
+	runs, retries, takeovers, skips, unconfirmed, stuck, claims, refusals, active jobCounter
+	lastSuccess, lastMissed                                                       jobGauge
 
 	outages, pluginStarts, pluginFailures, dropped   metric.Int64Counter
 	failing                                          metric.Int64UpDownCounter
 	duration, lateness, operation, margin, remaining metric.Float64Histogram
+}
+
+// jobCounter is a per-job counter or up-down counter. With DropRemovedJobs, observable is set and
+// jobSeries holds the values. Otherwise synchronous is set.
+type jobCounter struct {
+	synchronous interface {
+		Add(context.Context, int64, ...metric.AddOption)
+	}
+	observable metric.Int64Observable
+}
+
+// jobGauge is a per-job gauge of a Unix time. One of its fields is set, as in jobCounter.
+type jobGauge struct {
+	synchronous metric.Float64Gauge
+	observable  metric.Float64Observable
 }
 
 // Histogram bucket boundaries, in seconds except for fractionBounds. Runs take milliseconds to
@@ -28,19 +43,40 @@ var (
 	marginBounds    = []float64{0, 1, 2, 5, 10, 15, 20, 25, 30, 60, 120}
 )
 
-// newInstruments creates the instruments, and registers observe as the callback of the observable ones.
-func newInstruments(m metric.Meter, observe metric.Callback) (i instruments, err error) {
+// newInstruments creates the instruments. If the per-job counters and gauges are observable, it
+// registers their callback.
+func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error) {
 	var errs []error
 	var observables []metric.Observable
-	jobCounter := func(into *metric.Int64Observable, name, unit, text string) {
+	perJob := func(into *jobCounter, name, unit, text string) {
 		var err error
-		*into, err = m.Int64ObservableCounter(name, metric.WithUnit(unit), metric.WithDescription(text))
-		errs, observables = append(errs, err), append(observables, *into)
+		if series.observable {
+			into.observable, err = m.Int64ObservableCounter(name, metric.WithUnit(unit), metric.WithDescription(text))
+			observables = append(observables, into.observable)
+		} else {
+			into.synchronous, err = m.Int64Counter(name, metric.WithUnit(unit), metric.WithDescription(text))
+		}
+		errs = append(errs, err)
 	}
-	jobTime := func(into *metric.Float64Observable, name, text string) {
+	upDownPerJob := func(into *jobCounter, name, unit, text string) {
 		var err error
-		*into, err = m.Float64ObservableGauge(name, metric.WithUnit("s"), metric.WithDescription(text))
-		errs, observables = append(errs, err), append(observables, *into)
+		if series.observable {
+			into.observable, err = m.Int64ObservableUpDownCounter(name, metric.WithUnit(unit), metric.WithDescription(text))
+			observables = append(observables, into.observable)
+		} else {
+			into.synchronous, err = m.Int64UpDownCounter(name, metric.WithUnit(unit), metric.WithDescription(text))
+		}
+		errs = append(errs, err)
+	}
+	timePerJob := func(into *jobGauge, name, text string) {
+		var err error
+		if series.observable {
+			into.observable, err = m.Float64ObservableGauge(name, metric.WithUnit("s"), metric.WithDescription(text))
+			observables = append(observables, into.observable)
+		} else {
+			into.synchronous, err = m.Float64Gauge(name, metric.WithUnit("s"), metric.WithDescription(text))
+		}
+		errs = append(errs, err)
 	}
 	counter := func(into *metric.Int64Counter, name, unit, text string) {
 		var err error
@@ -52,32 +88,31 @@ func newInstruments(m metric.Meter, observe metric.Callback) (i instruments, err
 		*into, err = m.Float64Histogram(name, metric.WithUnit(unit), metric.WithDescription(text), metric.WithExplicitBucketBoundaries(bounds...))
 		errs = append(errs, err)
 	}
-	jobCounter(&i.runs, "anarchon.runs", "{run}", "Runs that ended, by outcome.")
-	jobCounter(&i.retries, "anarchon.retries", "{retry}", "Failed handler calls for which core.Retry scheduled another call.")
-	jobCounter(&i.takeovers, "anarchon.takeovers", "{run}", "Runs that this instance took over.")
-	jobCounter(&i.skips, "anarchon.skips", "{slot}", "Slots that this instance did not run, by reason.")
-	jobCounter(&i.unconfirmed, "anarchon.unconfirmed", "{run}", "Running handlers whose lease expired before it was renewed.")
-	jobCounter(&i.stuck, "anarchon.stuck", "{run}", "Handlers that ignored their cancelled context past the stop timeout.")
-	jobCounter(&i.claims, "anarchon.claims", "{claim}", "Claims that received a verdict, by verdict.")
+	perJob(&i.runs, "anarchon.runs", "{run}", "Runs that ended, by outcome.")
+	perJob(&i.retries, "anarchon.retries", "{retry}", "Failed handler calls for which core.Retry scheduled another call.")
+	perJob(&i.takeovers, "anarchon.takeovers", "{run}", "Runs that this instance took over.")
+	perJob(&i.skips, "anarchon.skips", "{slot}", "Slots that this instance did not run, by reason.")
+	perJob(&i.unconfirmed, "anarchon.unconfirmed", "{run}", "Running handlers whose lease expired before it was renewed.")
+	perJob(&i.stuck, "anarchon.stuck", "{run}", "Handlers that ignored their cancelled context past the stop timeout.")
+	perJob(&i.claims, "anarchon.claims", "{claim}", "Claims that received a verdict, by verdict.")
 	counter(&i.outages, "anarchon.store.outages", "{outage}", "Store outages that this instance observed.")
-	jobCounter(&i.refusals, "anarchon.store.refusals", "{job}", "Jobs for which the store refuses a valid takeover or history request.")
+	perJob(&i.refusals, "anarchon.store.refusals", "{job}", "Jobs for which the store refuses a valid takeover or history request.")
 	counter(&i.pluginStarts, "anarchon.plugin.starts", "{start}", "Times that the plugin's process became ready.")
 	counter(&i.pluginFailures, "anarchon.plugin.failures", "{failure}", "Times that the plugin died, hung or did not start.")
 	counter(&i.dropped, "anarchon.events.dropped", "{event}", "Events that were dropped because their consumer was too slow.")
-	i.active, err = m.Int64ObservableUpDownCounter("anarchon.runs.active", metric.WithUnit("{run}"), metric.WithDescription("Handlers currently running in this instance."))
-	errs, observables = append(errs, err), append(observables, i.active)
+	upDownPerJob(&i.active, "anarchon.runs.active", "{run}", "Handlers currently running in this instance.")
 	i.failing, err = m.Int64UpDownCounter("anarchon.store.failing", metric.WithUnit("{store}"), metric.WithDescription("1 while this instance's store calls are failing, otherwise 0."))
 	errs = append(errs, err)
-	jobTime(&i.lastSuccess, "anarchon.job.last_success", "Unix time of the job's last successful run known to this instance.")
-	jobTime(&i.lastMissed, "anarchon.job.last_missed", "Unix time at which this instance last found missed slots of the job.")
+	timePerJob(&i.lastSuccess, "anarchon.job.last_success", "Unix time of the job's last successful run known to this instance.")
+	timePerJob(&i.lastMissed, "anarchon.job.last_missed", "Unix time at which this instance last found missed slots of the job.")
 	histogram(&i.duration, "anarchon.run.duration", "s", "Time from a handler's start to its end.", runBounds)
 	histogram(&i.lateness, "anarchon.start.lateness", "s", "Time from a slot to its handler's start.", latenessBounds)
 	histogram(&i.operation, "anarchon.store.operation.duration", "s", "Duration of a store call.", operationBounds)
 	histogram(&i.margin, "anarchon.lease.margin", "s", "Time left on a lease when its renewal was confirmed.", marginBounds)
 	histogram(&i.remaining, "anarchon.lease.remaining", "1", "Fraction of a lease left when its renewal was confirmed.", fractionBounds)
-	if err := errors.Join(errs...); err != nil {
+	if err := errors.Join(errs...); err != nil || !series.observable {
 		return i, err
 	}
-	_, err = m.RegisterCallback(observe, observables...)
+	_, err = m.RegisterCallback(series.observe, observables...)
 	return i, err
 }

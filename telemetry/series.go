@@ -19,12 +19,13 @@ const retention = 5 * time.Minute
 // leave room for the series of real events.
 const maxZeroedLabels = 100
 
-// jobSeries holds the values of the per-job counters and gauges. They are observable instruments,
-// because the SDK drops a series that a callback no longer reports, but cannot delete a series of a
-// synchronous instrument.
+// jobSeries records the per-job counters and gauges. With DropRemovedJobs they are observable
+// instruments whose values jobSeries holds, because the SDK drops a series that a callback no longer
+// reports, but cannot delete a series of a synchronous instrument.
 type jobSeries struct {
 	group      func(job string) string // maps a job's name to its label
 	noJobNames bool
+	observable bool
 
 	mu     sync.Mutex
 	labels map[string]*jobLabel
@@ -50,24 +51,31 @@ func (l *jobLabel) expired(now time.Time) bool {
 }
 
 type seriesKey struct {
-	// Either counter or gauge is set. They are pointers because an instrument need not be comparable.
-	counter *metric.Int64Observable
-	gauge   *metric.Float64Observable
+	// Either counter or gauge is set.
+	counter *jobCounter
+	gauge   *jobGauge
 	owner   *jobLabel // nil for a series without a job name, which never expires
 	extra   attribute.KeyValue
 }
 
 type series struct {
 	seriesKey
-	attrs metric.ObserveOption
+	attrs metric.MeasurementOption
 	value int64 // a count, or Unix milliseconds for a gauge
+}
+
+func (e *series) setGauge(unixMilli int64) {
+	e.value = unixMilli
+	if e.gauge.synchronous != nil {
+		e.gauge.synchronous.Record(context.Background(), float64(unixMilli)/1000, e.attrs)
+	}
 }
 
 // noAttr is the extra attribute of a series that has only the job name.
 var noAttr attribute.KeyValue
 
-func newJobSeries(group func(string) string, noJobNames bool) *jobSeries {
-	return &jobSeries{group: group, noJobNames: noJobNames, labels: map[string]*jobLabel{}, index: map[seriesKey]*series{}}
+func newJobSeries(group func(string) string, cfg Config) *jobSeries {
+	return &jobSeries{group: group, noJobNames: cfg.NoJobNames, observable: cfg.DropRemovedJobs, labels: map[string]*jobLabel{}, index: map[seriesKey]*series{}}
 }
 
 // withLabel calls f with s.mu held and the label of job, which it creates if necessary.
@@ -84,26 +92,36 @@ func (s *jobSeries) withLabel(job string, f func(name string, l *jobLabel)) {
 	f(name, l)
 }
 
+// attrsOf returns the attributes of a series: extra unless it is noAttr, and the job label if named
+// is set.
+func attrsOf(label string, named bool, extra attribute.KeyValue) metric.MeasurementOption {
+	var attrs []attribute.KeyValue
+	if extra.Valid() {
+		attrs = append(attrs, extra)
+	}
+	if named {
+		attrs = append(attrs, keyJob.String(label))
+	}
+	return metric.WithAttributeSet(attribute.NewSet(attrs...))
+}
+
 // findOrCreate returns the series for key. The caller must hold s.mu.
 func (s *jobSeries) findOrCreate(key seriesKey, name string) *series {
 	if found := s.index[key]; found != nil {
 		return found
 	}
-	var attrs []attribute.KeyValue
-	if key.extra.Valid() {
-		attrs = append(attrs, key.extra)
-	}
-	if key.owner != nil {
-		attrs = append(attrs, keyJob.String(name))
-	}
-	created := &series{seriesKey: key, attrs: metric.WithAttributeSet(attribute.NewSet(attrs...))}
+	created := &series{seriesKey: key, attrs: attrsOf(name, key.owner != nil, key.extra)}
 	s.index[key] = created
 	s.all = append(s.all, created)
 	return created
 }
 
 // add adds n to a counter of job.
-func (s *jobSeries) add(counter *metric.Int64Observable, job string, extra attribute.KeyValue, n int64) {
+func (s *jobSeries) add(ctx context.Context, counter *jobCounter, job string, extra attribute.KeyValue, n int64) {
+	if !s.observable {
+		counter.synchronous.Add(ctx, n, attrsOf(s.group(job), !s.noJobNames, extra))
+		return
+	}
 	s.withLabel(job, func(name string, l *jobLabel) {
 		if s.noJobNames {
 			l = nil
@@ -113,17 +131,17 @@ func (s *jobSeries) add(counter *metric.Int64Observable, job string, extra attri
 }
 
 // setTime sets a gauge of job to at. The gauges have the job name even with NoJobNames.
-func (s *jobSeries) setTime(gauge *metric.Float64Observable, job string, at time.Time) {
+func (s *jobSeries) setTime(gauge *jobGauge, job string, at time.Time) {
 	s.withLabel(job, func(name string, l *jobLabel) {
-		s.findOrCreate(seriesKey{gauge: gauge, owner: l}, name).value = at.UnixMilli()
+		s.findOrCreate(seriesKey{gauge: gauge, owner: l}, name).setGauge(at.UnixMilli())
 	})
 }
 
 // advanceTime is like setTime, but keeps a later value.
-func (s *jobSeries) advanceTime(gauge *metric.Float64Observable, job string, at time.Time) {
+func (s *jobSeries) advanceTime(gauge *jobGauge, job string, at time.Time) {
 	s.withLabel(job, func(name string, l *jobLabel) {
 		found := s.findOrCreate(seriesKey{gauge: gauge, owner: l}, name)
-		found.value = max(found.value, at.UnixMilli())
+		found.setGauge(max(found.value, at.UnixMilli()))
 	})
 }
 
@@ -168,7 +186,7 @@ func (s *jobSeries) sweep() {
 	for name, l := range s.labels {
 		if l.expired(now) {
 			delete(s.labels, name)
-			if l.zeroed {
+			if l.zeroed && s.observable { // otherwise the SDK still has the zero series
 				s.zeroed--
 			}
 		}
@@ -193,9 +211,9 @@ func (s *jobSeries) observe(_ context.Context, o metric.Observer) error {
 	s.mu.Unlock()
 	for _, e := range snapshot {
 		if e.counter != nil {
-			o.ObserveInt64(*e.counter, e.value, e.attrs)
+			o.ObserveInt64(e.counter.observable, e.value, e.attrs)
 		} else {
-			o.ObserveFloat64(*e.gauge, float64(e.value)/1000, e.attrs)
+			o.ObserveFloat64(e.gauge.observable, float64(e.value)/1000, e.attrs)
 		}
 	}
 	return nil

@@ -39,7 +39,7 @@ func (p probe) metricsOf(t *testing.T, label string) []string {
 func TestRemovedJobKeepsOnlyHistograms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const successes = "anarchon.runs{anarchon.job.name=j,anarchon.outcome=success}"
-		p := newProbe(t, Config{})
+		p := newProbe(t, Config{DropRemovedJobs: true})
 		run := core.Run{Job: "j"}
 		p.OnEvent(core.Added{Job: "j"})
 		go p.Handler(func(context.Context, core.Run) error { time.Sleep(time.Hour); return nil })(t.Context(), run)
@@ -72,7 +72,7 @@ func TestGroupSharesSeriesUntilItsLastJobIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := probe{reader: sdkmetric.NewManualReader()}
 		var err error
-		p.Telemetry, err = NewGrouped(Config{MeterProvider: sdkmetric.NewMeterProvider(sdkmetric.WithReader(p.reader))}, func(job string) string {
+		p.Telemetry, err = NewGrouped(Config{DropRemovedJobs: true, MeterProvider: sdkmetric.NewMeterProvider(sdkmetric.WithReader(p.reader))}, func(job string) string {
 			group, _, _ := strings.Cut(job, "/")
 			return group
 		})
@@ -107,7 +107,7 @@ func TestGroupSharesSeriesUntilItsLastJobIsRemoved(t *testing.T) {
 }
 
 func TestSameSeriesOverflowInEveryCollection(t *testing.T) {
-	p := newProbe(t, Config{})
+	p := newProbe(t, Config{DropRemovedJobs: true})
 	for n := range 2100 {
 		p.OnEvent(core.Stuck{Run: core.Run{Job: fmt.Sprint("j", n)}})
 	}
@@ -118,4 +118,25 @@ func TestSameSeriesOverflowInEveryCollection(t *testing.T) {
 	if !maps.Equal(first, p.read(t)) {
 		t.Error("two collections returned different series")
 	}
+}
+
+func TestDropRemovedJobsKeepsNamesAndValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, noJobNames := range []bool{false, true} {
+			record := func(drop bool) map[string]float64 {
+				p := newProbe(t, Config{NoJobNames: noJobNames, DropRemovedJobs: drop})
+				run := core.Run{Job: "j"}
+				for _, e := range []core.Event{core.Added{Job: "j"}, core.Missed{Job: "j"}, core.Retrying{Run: run}, core.Succeeded{Run: run}} {
+					p.OnEvent(e)
+				}
+				if err := p.Handler(func(context.Context, core.Run) error { return nil })(t.Context(), run); err != nil {
+					t.Fatal(err)
+				}
+				return p.read(t)
+			}
+			if got, want := record(true), record(false); !maps.Equal(got, want) {
+				t.Errorf("NoJobNames %v: got %v, want %v", noJobNames, got, want)
+			}
+		}
+	})
 }

@@ -87,7 +87,7 @@ func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request,
 	case store.ClaimRequest:
 		m.recordDuration(ctx, "claim", sent, err)
 		if err == nil {
-			m.recordClaim(q, a.(store.ClaimAnswer), sent)
+			m.recordClaim(ctx, q, a.(store.ClaimAnswer), sent)
 		}
 	case store.HeartbeatRequest:
 		m.recordDuration(ctx, "heartbeat", sent, err)
@@ -108,8 +108,8 @@ func (m *storeObserver) onResponse(ctx context.Context, sent time.Time, request,
 	}
 }
 
-func (m *storeObserver) recordClaim(req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
-	m.t.series.add(&m.t.m.claims, req.Job, keyVerdict.String(ans.Verdict.String()), 1)
+func (m *storeObserver) recordClaim(ctx context.Context, req store.ClaimRequest, ans store.ClaimAnswer, sent time.Time) {
+	m.t.series.add(ctx, &m.t.m.claims, req.Job, keyVerdict.String(ans.Verdict.String()), 1)
 	if ans.Verdict == store.VerdictWon && ans.Token != 0 {
 		m.trackLease(attemptKey{req.Job, req.Slot, ans.Token}, lease{sent, ans.Left})
 	}
@@ -127,7 +127,7 @@ func (m *storeObserver) recordHeartbeat(ctx context.Context, req store.Heartbeat
 	m.mu.Unlock()
 	if known && ans.Renewed {
 		left := before.length - time.Since(before.sent)
-		m.t.m.margin.Record(ctx, left.Seconds(), m.t.jobAttrs(req.Job))
-		m.t.m.remaining.Record(ctx, max(left.Seconds(), 0)/before.length.Seconds(), m.t.jobAttrs(req.Job))
+		m.t.m.margin.Record(ctx, left.Seconds(), m.t.jobAttrs(req.Job, noAttr))
+		m.t.m.remaining.Record(ctx, max(left.Seconds(), 0)/before.length.Seconds(), m.t.jobAttrs(req.Job, noAttr))
 	}
 }

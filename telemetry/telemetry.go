@@ -27,6 +27,10 @@ type Config struct {
 	// NoJobNames omits the attribute anarchon.job.name from the metrics. Set it if the service has
 	// too many jobs for one series per job. [NewGrouped] keeps one series per group of jobs.
 	NoJobNames bool
+	// DropRemovedJobs makes the counters and gauges of a removed job disappear. They then become
+	// observable instruments, which have the same names, attributes and Prometheus types but no
+	// exemplars. Views and temporality selectors that match on the instrument kind are affected.
+	DropRemovedJobs bool
 }
 
 // Telemetry records metrics and spans for one scheduler. Its methods are safe for concurrent use.
@@ -57,9 +61,9 @@ func NewGrouped(cfg Config, group func(job string) string) (*Telemetry, error) {
 	if cfg.TracerProvider == nil {
 		cfg.TracerProvider = otel.GetTracerProvider()
 	}
-	t := &Telemetry{series: newJobSeries(group, cfg.NoJobNames), tracer: cfg.TracerProvider.Tracer(scope)}
+	t := &Telemetry{series: newJobSeries(group, cfg), tracer: cfg.TracerProvider.Tracer(scope)}
 	var err error
-	if t.m, err = newInstruments(cfg.MeterProvider.Meter(scope), t.series.observe); err != nil {
+	if t.m, err = newInstruments(cfg.MeterProvider.Meter(scope), t.series); err != nil {
 		return nil, fmt.Errorf("telemetry: %w", err)
 	}
 	ctx := context.Background()
@@ -86,14 +90,15 @@ func (t *Telemetry) initCounters(job string) {
 	if !t.series.markZeroed(job) {
 		return
 	}
+	ctx := context.Background()
 	for _, outcome := range []string{"success", "failed", "handed_over", "interrupted", "lost", "unrecorded"} {
-		t.series.add(&t.m.runs, job, keyOutcome.String(outcome), 0)
+		t.series.add(ctx, &t.m.runs, job, keyOutcome.String(outcome), 0)
 	}
 	for _, reason := range abnormalSkips {
-		t.series.add(&t.m.skips, job, keyReason.String(string(reason)), 0)
+		t.series.add(ctx, &t.m.skips, job, keyReason.String(string(reason)), 0)
 	}
-	for _, c := range []*metric.Int64Observable{&t.m.retries, &t.m.takeovers, &t.m.unconfirmed, &t.m.stuck, &t.m.refusals} {
-		t.series.add(c, job, noAttr, 0)
+	for _, c := range []*jobCounter{&t.m.takeovers, &t.m.unconfirmed, &t.m.stuck, &t.m.refusals} {
+		t.series.add(ctx, c, job, noAttr, 0)
 	}
 }
 
@@ -107,13 +112,9 @@ const (
 	keyError     = attribute.Key("error.type") // from the OpenTelemetry semantic conventions
 )
 
-// jobAttrs returns the attributes of a per-job histogram: more, and the job's label unless
-// NoJobNames is set.
-func (t *Telemetry) jobAttrs(job string, more ...attribute.KeyValue) metric.MeasurementOption {
-	if !t.series.noJobNames {
-		more = append(more, keyJob.String(t.series.group(job)))
-	}
-	return metric.WithAttributeSet(attribute.NewSet(more...))
+// jobAttrs returns the attributes of a per-job histogram.
+func (t *Telemetry) jobAttrs(job string, extra attribute.KeyValue) metric.MeasurementOption {
+	return attrsOf(t.series.group(job), !t.series.noJobNames, extra)
 }
 
 // reasonAttr returns why an attempt started. The first attempt of a manual run has a reason of its
@@ -142,7 +143,7 @@ func (t *Telemetry) recordEvent(e core.Event) {
 	case core.Removed:
 		t.series.removeJob(e.Job)
 	case core.Retrying:
-		t.series.add(&t.m.retries, e.Run.Job, noAttr, 1)
+		t.series.add(ctx, &t.m.retries, e.Run.Job, noAttr, 1)
 	case core.Started:
 		lateness := e.At.Sub(e.Run.ScheduledAt)
 		if e.Run.Rerun { // the age of the slot says nothing about the scheduler
@@ -150,7 +151,7 @@ func (t *Telemetry) recordEvent(e core.Event) {
 		}
 		t.m.lateness.Record(ctx, lateness.Seconds(), t.jobAttrs(e.Run.Job, reasonAttr(e.Run)))
 		if e.Run.Reason == store.ReasonTakeover {
-			t.series.add(&t.m.takeovers, e.Run.Job, noAttr, 1)
+			t.series.add(ctx, &t.m.takeovers, e.Run.Job, noAttr, 1)
 		}
 	case core.Succeeded:
 		t.recordRunEnd(e.Run.Job, "success", e.Took)
@@ -164,24 +165,24 @@ func (t *Telemetry) recordEvent(e core.Event) {
 		}
 		t.recordRunEnd(e.Run.Job, outcome, e.Took)
 	case core.Lost:
-		t.series.add(&t.m.runs, e.Run.Job, keyOutcome.String("lost"), 1)
+		t.series.add(ctx, &t.m.runs, e.Run.Job, keyOutcome.String("lost"), 1)
 	case core.Unrecorded:
-		t.series.add(&t.m.runs, e.Run.Job, keyOutcome.String("unrecorded"), 1)
+		t.series.add(ctx, &t.m.runs, e.Run.Job, keyOutcome.String("unrecorded"), 1)
 	case core.Skipped:
-		t.series.add(&t.m.skips, e.Job, keyReason.String(string(e.Reason)), 1)
+		t.series.add(ctx, &t.m.skips, e.Job, keyReason.String(string(e.Reason)), 1)
 	case core.Missed:
-		t.series.add(&t.m.skips, e.Job, keyReason.String(string(skipMissed)), 1)
+		t.series.add(ctx, &t.m.skips, e.Job, keyReason.String(string(skipMissed)), 1)
 		// Missed usually precedes the first collection, so the counter shows no increase. Alerts
 		// use the gauge.
 		t.series.setTime(&t.m.lastMissed, e.Job, time.Now())
 	case core.Unconfirmed:
-		t.series.add(&t.m.unconfirmed, e.Run.Job, noAttr, 1)
+		t.series.add(ctx, &t.m.unconfirmed, e.Run.Job, noAttr, 1)
 	case core.Stuck:
-		t.series.add(&t.m.stuck, e.Run.Job, noAttr, 1)
+		t.series.add(ctx, &t.m.stuck, e.Run.Job, noAttr, 1)
 	case core.StoreFailed:
 		switch {
 		case e.Job != "":
-			t.series.add(&t.m.refusals, e.Job, noAttr, 1)
+			t.series.add(ctx, &t.m.refusals, e.Job, noAttr, 1)
 		case !t.failing.Swap(true): // count an outage once, even if its cause changes
 			t.m.outages.Add(ctx, 1)
 			t.m.failing.Add(ctx, 1)
@@ -196,8 +197,9 @@ func (t *Telemetry) recordEvent(e core.Event) {
 }
 
 func (t *Telemetry) recordRunEnd(job, outcome string, took time.Duration) {
-	t.series.add(&t.m.runs, job, keyOutcome.String(outcome), 1)
-	t.m.duration.Record(context.Background(), took.Seconds(), t.jobAttrs(job, keyOutcome.String(outcome)))
+	ctx := context.Background()
+	t.series.add(ctx, &t.m.runs, job, keyOutcome.String(outcome), 1)
+	t.m.duration.Record(ctx, took.Seconds(), t.jobAttrs(job, keyOutcome.String(outcome)))
 }
 
 // seedHistoryLimit is the number of a job's most recent attempts that Seed searches for a success.
@@ -215,7 +217,7 @@ func (t *Telemetry) Seed(ctx context.Context, s store.Store, jobs ...string) err
 	for _, job := range jobs {
 		t.initCounters(job)
 		for _, outcome := range []string{"success", "failed"} {
-			t.series.add(&t.m.runs, job, keyOutcome.String(outcome), 0)
+			t.series.add(ctx, &t.m.runs, job, keyOutcome.String(outcome), 0)
 		}
 		if !d.History {
 			continue
