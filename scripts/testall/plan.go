@@ -51,7 +51,7 @@ func (t task) commandLine(command []string) string {
 }
 
 // modules lists the nested modules that have tests.
-var modules = []string{"examples/mongodb", "examples/mybackend", "status/browsertest"}
+var modules = []string{"examples/mongodb", "examples/mybackend", "examples/telemetry", "status/browsertest"}
 
 // pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
 // their conformance.yaml. The plugins under storekit/record test that package and are named

@@ -75,7 +75,7 @@ func TestPlan(t *testing.T) {
 	if first := []string{all[0].name, all[1].name}; !slices.Equal(first, []string{"github.com/anarchon-go/anarchon/core/store", vet.name}) {
 		t.Errorf("the first tasks are %q, want core/store and go vet", first)
 	}
-	for _, want := range []string{"github.com/anarchon-go/anarchon/core", "github.com/anarchon-go/anarchon/plugins/redis/redisstore", "go vet ./...", "examples/mongodb", "examples/mybackend", "status/browsertest", "redis/default"} {
+	for _, want := range []string{"github.com/anarchon-go/anarchon/core", "github.com/anarchon-go/anarchon/plugins/redis/redisstore", "go vet ./...", "examples/mongodb", "examples/mybackend", "examples/telemetry", "status/browsertest", "redis/default"} {
 		if !slices.ContainsFunc(all, func(t task) bool { return t.name == want }) {
 			t.Errorf("%s is not tested", want)
 		}
