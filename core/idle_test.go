@@ -34,13 +34,16 @@ func TestIdlePollCallsPerDay(t *testing.T) {
 		idleWorld(t, time.Second, func(t *testing.T, w *world, job core.Job) {
 			job.Schedule = core.Every(24 * time.Hour)
 			in := w.start(core.Options{IdlePoll: idlePoll}, job)
-			at(time.Hour + 10*time.Minute)
-			before := in.link.total()
-			at(25*time.Hour + 10*time.Minute)
+			at(time.Hour + 10*time.Minute + 5*time.Second) // between two sweeps
+			before, recalls := in.link.total(), in.link.called("recall")
+			time.Sleep(24 * time.Hour)
 			calls := in.link.total() - before
 			t.Logf("IdlePoll %v: %d calls a day", idlePoll, calls)
 			if calls < want.min || calls > want.max {
 				t.Errorf("IdlePoll %v: %d calls a day, want %d to %d", idlePoll, calls, want.min, want.max)
+			}
+			if got, want := in.link.called("recall")-recalls, int(24*time.Hour/max(idlePoll, 10*time.Second)); got != want {
+				t.Errorf("IdlePoll %v: %d sweeps a day, want %d", idlePoll, got, want)
 			}
 			w.wantHistory("job", "24h0m0s/1 success")
 		})

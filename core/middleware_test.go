@@ -32,11 +32,13 @@ func TestMiddlewareWrapsEveryJobInOrder(t *testing.T) {
 		}
 		in := w.start(core.Options{Middleware: middlewareList{wrapError("outer"), wrapError("inner")}}, failing("first"))
 		at(10 * time.Minute)
-		ok(t, in.Add(failing("later")))
+		ok(t, in.Add(named(hourly(w.working(0)), "replaced")))
+		ok(t, in.Replace(failing("replaced")))
+		ok(t, in.Sync("tenant/", []core.Job{failing("tenant/1")}))
 		at(time.Hour + time.Minute)
 		failed := eventsOf[core.Failed](in)
-		if len(failed) != 2 || built != 2 {
-			t.Errorf("%d runs failed and middleware was built %d times, want 2 and 2", len(failed), built)
+		if len(failed) != 3 || built != 2 {
+			t.Errorf("%d runs failed and middleware was built %d times, want 3 and 2", len(failed), built)
 		}
 		for _, e := range failed {
 			if want := "outer: inner: " + e.Run.Job; e.Err.Error() != want {
