@@ -41,7 +41,7 @@ type attempt struct {
 	beatErr      error   // error of the last heartbeat
 
 	lease          leaseState
-	renewalStopped bool  // no more heartbeats are sent, because the handler is stuck or the finish may be recorded
+	renewalStopped bool  // no more heartbeats are sent, because the handler is stuck or the finish is overdue or may be recorded
 	cause          error // why the handler's context was cancelled; nil if it was not
 	started        instant
 	timeoutAt      int64 // monotonic time at which Job.Timeout expires; 0 if there is none
@@ -155,7 +155,11 @@ func (m *machine) tooLateBy(now instant, a *attempt) time.Duration {
 func (m *machine) startAttempt(now instant, a *attempt) {
 	if by := m.tooLateBy(now, a); by > 0 {
 		m.emitEvent(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipLate, By: by})
-		m.startFinish(now, a, store.OutcomeInterrupted, fmt.Errorf("granted, but it could start only %s after the slot", store.FormatDuration(by)))
+		outcome := store.OutcomeInterrupted
+		if by < a.job.spec.Timing.CatchUp && !a.byHand && a.manual == nil {
+			outcome = m.handOverOutcome() // a granted slot cannot be caught up, but it can be taken over
+		}
+		m.startFinish(now, a, outcome, fmt.Errorf("granted, but it could start only %s after the slot", store.FormatDuration(by)))
 		return
 	}
 	if !m.admitAttempt(now, a) {

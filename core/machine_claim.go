@@ -38,6 +38,7 @@ type claim struct {
 	early             bool       // the store's clock had not reached the slot; cleared when the claim is resent
 	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
 	needsOverlapCheck bool       // became a catch-up while waiting for capacity; read the history before sending
+	ignoresResults    bool       // the next request need not wait for unrecorded results; see resumeHeldClaims
 	pausedUntil       int64      // becomes standby.pausedUntil
 	manual            *manualRun // nil unless the claim is for the first attempt of a manual run
 
@@ -49,7 +50,7 @@ type claimOrigin uint8
 
 const (
 	originNew      claimOrigin = iota // a due slot, a catch-up or a manual run
-	originOutage                      // the catch-up of a slot that this instance skipped during an outage
+	originOutage                      // the catch-up of a slot that this instance skipped during an outage or a stall
 	originTakeover                    // a standby whose watched lease has expired
 	originResend                      // a standby whose unknown claim turned out to be granted
 )
@@ -63,6 +64,7 @@ func (c *claim) fromStandby() bool { return c.origin == originTakeover || c.orig
 // claimState says what a claim is waiting for. A new claim starts in claimBackoff. From every state
 // but claimInFlight, sendClaim moves the claim to the first of these states whose condition holds:
 //
+//	                 +--> claimAwaitingFinish   a result of the job is unrecorded; retried after its finish
 //	                 +--> claimAwaitingControl  the namespace record is stale; retried after a read
 //	                 +--> claimAtCapacity       MaxRuns is reached; retried by timer
 //	                 +--> claimCheckingOverlap  needsOverlapCheck; retried after the history read
@@ -77,6 +79,7 @@ type claimState uint8
 
 const (
 	claimBackoff         claimState = iota // waiting for its timer
+	claimAwaitingFinish                    // waiting for the store to record a result of the same job
 	claimAwaitingControl                   // waiting for a read of the namespace record
 	claimAtCapacity                        // waiting for its timer, because MaxRuns was reached
 	claimCheckingOverlap                   // waiting for the history, which shows whether overlap skipped the slot
@@ -121,7 +124,7 @@ func (m *machine) startClaim(now instant, j *job, slot int64, reason store.Reaso
 // sendClaim sends c if it can, and otherwise puts it into the matching waiting state; see
 // claimState.
 func (m *machine) sendClaim(now instant, c *claim) {
-	if !m.admitClaim(now, c) {
+	if m.holdForResults(now, c) || !m.admitClaim(now, c) {
 		return
 	}
 	if !c.reserved && m.atCapacity() {
@@ -153,7 +156,7 @@ func (m *machine) sendClaim(now instant, c *claim) {
 		return
 	}
 	m.reserveCapacity(c)
-	c.state, c.early, c.sent = claimInFlight, false, now
+	c.state, c.early, c.ignoresResults, c.sent = claimInFlight, false, false, now
 	c.limiter.Acquire()
 	m.emit(action{kind: doClaim, claim: c, timeout: callTimeout(c.job)})
 }
@@ -324,10 +327,14 @@ func (m *machine) handleClaimError(now instant, c *claim, err error) {
 // ends the standbys of unknown claims that can no longer be granted, so that a long outage does not
 // accumulate one per slot.
 func (m *machine) abandonOlderClaims(now instant, j *job, slot int64) {
+	unknown := 0
 	for i := len(j.runStates()) - 1; i >= 0; i-- {
 		switch p := j.runStates()[i].(type) {
 		case *standby:
-			if p.unknownClaim != nil && !m.mayStillBeGranted(now, p) {
+			if p.unknownClaim == nil {
+				continue
+			}
+			if unknown++; unknown > maxUnknownClaims || !m.mayStillBeGranted(now, p) {
 				m.endRun(p)
 			}
 		case *claim:
@@ -369,11 +376,7 @@ func (m *machine) abandonClaim(now instant, c *claim) {
 	}
 	m.skipClaim(c, reason, 0)
 	if c.manual == nil && (reason == SkipUnreachable || reason == SkipUnknown) {
-		if p := c.job.ensureExtra(); p.outageSlot < c.slot || p.outageSlot > now.ms() { // a slot in the future was recorded while the clock was ahead
-			p.outageSlot = c.slot
-		}
-		c.job.extra.storeBehindSlot = false
-		c.job.needsCatchUp = c.job.spec.Timing.CatchUp > 0 // checked after the next successful sweep
+		c.job.markMissed(now, c.slot)
 	}
 	if c.maybeGranted && m.hasLeases() && !c.job.removed() {
 		m.watchUnknownClaim(now, c)
@@ -389,6 +392,9 @@ func (m *machine) skipClaim(c *claim, reason SkipReason, by time.Duration) {
 // emitSkipped reports why c's slot is not run on this instance. It emits nothing for a claim
 // created by a standby, whose slot has already run or been reported.
 func (m *machine) emitSkipped(c *claim, s Skipped) {
+	if c.maybeGranted {
+		m.health.newestUnknownSlot = max(m.health.newestUnknownSlot, c.slot)
+	}
 	if c.manual != nil { // a manual run is no scheduled slot, so reply to the caller instead
 		m.replyAll(c, triggerError(s))
 		return

@@ -20,6 +20,7 @@ func (m *machine) slotDue(now instant, j *job) {
 	m.scheduleSlot(j, following)
 	if by := elapsed(ms, slot); by > j.spec.Timing.MaxLate {
 		m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: slot, Reason: SkipLate, By: by})
+		m.catchUpLateSlot(now, j, slot)
 		return
 	}
 	if j.stateOf(slot) != nil {
@@ -30,4 +31,23 @@ func (m *machine) slotDue(now instant, j *job) {
 		until = min(until, j.slot)
 	}
 	m.startClaim(now, j, slot, store.ReasonScheduled, until)
+}
+
+// markMissed makes a slot that this instance could not claim in time a candidate for catch-up,
+// which is checked after the next successful sweep.
+func (j *job) markMissed(now instant, slot int64) {
+	if p := j.ensureExtra(); p.outageSlot < slot || p.outageSlot > now.ms() { // a slot in the future was recorded while the clock was ahead
+		p.outageSlot = slot
+	}
+	j.extra.storeBehindSlot = false
+	j.needsCatchUp = j.spec.Timing.CatchUp > 0
+}
+
+// catchUpLateSlot starts the catch-up check for a slot that passed MaxLate while the process was
+// stalled or its host was suspended, as a restart would.
+func (m *machine) catchUpLateSlot(now instant, j *job, slot int64) {
+	if elapsed(now.ms(), slot) < j.spec.Timing.CatchUp {
+		j.markMissed(now, slot)
+		m.recall.sweepNow(now)
+	}
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // finishState is the state of an attempt in phaseFinishing. The finish request is retried until the
-// store responds or StopTimeout has passed.
+// store responds. After StopTimeout the result is overdue, and keepsResult decides whether retries
+// continue.
 type finishState struct {
 	outcome        store.Outcome
 	result         error // the handler's error, or the reason why the handler never started
@@ -19,7 +20,8 @@ type finishState struct {
 	finishSent     instant
 	finishUnknown  bool  // an earlier finish had an unknown outcome and may have been recorded
 	finishAt       int64 // monotonic time of the next retry
-	finishDeadline int64 // monotonic time at which retries stop
+	finishDeadline int64 // monotonic time at which the result becomes overdue
+	overdue        bool  // Unrecorded was emitted, so no further event is
 	finishTries    int
 	finishErr      error // error of the last try
 }
@@ -111,15 +113,19 @@ func (m *machine) finishRequest(a *attempt) store.FinishRequest {
 	return req
 }
 
-// retryFinishIfDue resends the finish when its backoff has elapsed, or gives up at its deadline. It
-// reports whether the attempt has ended.
+// retryFinishIfDue resends the finish when its backoff has elapsed, and marks the result as overdue
+// at its deadline. It reports whether the attempt has ended.
 func (m *machine) retryFinishIfDue(now instant, a *attempt) bool {
 	switch {
 	case a.finishInFlight || now.mono < a.finishAt:
-	case now.mono >= a.finishDeadline:
+	case now.mono < a.finishDeadline:
+		m.sendFinishRequest(now, a)
+	case !m.keepsResult(a):
 		m.endAsUnrecorded(now, a)
+		m.resumeHeldClaims(now, a)
 		return true
 	default:
+		m.markOverdue(a)
 		m.sendFinishRequest(now, a)
 	}
 	return false
@@ -129,7 +135,7 @@ func (a *attempt) finishDueAt() int64 {
 	if a.finishInFlight {
 		return never
 	}
-	return min(a.finishAt, a.finishDeadline)
+	return a.finishAt
 }
 
 // finishAnswered handles the response to a doFinish action.
@@ -142,27 +148,44 @@ func (m *machine) finishAnswered(now instant, a *attempt, ans store.FinishAnswer
 	a.finishInFlight = false
 	switch {
 	case err != nil:
-		a.finishErr = err
-		a.finishUnknown = a.finishUnknown || classify(err).unknown()
-		if classify(err).invalid() || now.mono >= a.finishDeadline {
-			m.endAsUnrecorded(now, a)
-			return
-		}
-		a.finishTries++
-		a.finishAt = min(now.mono+int64(m.backoff(a.finishTries, a.job.spec.Timing.Heartbeat)), a.finishDeadline)
-		a.onTimer(m, now)
+		m.handleFinishError(now, a, err)
 	case ans.Recorded:
 		m.endAsRecorded(now, a, false)
+	case a.overdue: // no event follows, so it does not matter whether an earlier finish was recorded
+		m.endAsLost(now, a)
 	case a.finishUnknown && m.hasLeases():
 		// Either an earlier finish was recorded and has since been trimmed, or the run was taken
 		// over before that finish arrived. The history shows which.
 		a.finishInFlight, a.finishSent, a.renewalStopped = true, now, true
 		m.emit(action{kind: doVerifyFinish, attempt: a, timeout: callTimeout(a.job)})
+		return
 	case a.finishUnknown:
 		m.endAsRecorded(now, a, true)
 	default:
 		m.endAsLost(now, a)
 	}
+	m.resumeHeldClaims(now, a)
+}
+
+// handleFinishError schedules the retry of a failed finish, or ends the attempt.
+func (m *machine) handleFinishError(now instant, a *attempt, err error) {
+	a.finishErr = err
+	a.finishUnknown = a.finishUnknown || classify(err).unknown()
+	a.finishTries++
+	beat := a.job.spec.Timing.Heartbeat
+	switch {
+	case classify(err).invalid() || now.mono >= a.finishDeadline && !m.keepsResult(a):
+		m.endAsUnrecorded(now, a)
+		return
+	case now.mono >= a.finishDeadline:
+		// Retry as often as a failed heartbeat, because other instances can take the run over as
+		// soon as the store returns.
+		m.markOverdue(a)
+		a.finishAt = now.mono + int64(m.backoff(a.finishTries, beat/4))
+	default:
+		a.finishAt = min(now.mono+int64(m.backoff(a.finishTries, beat)), a.finishDeadline)
+	}
+	a.onTimer(m, now)
 }
 
 // verifyFinishAnswered handles the response to a doVerifyFinish action.
@@ -180,22 +203,27 @@ func (m *machine) verifyFinishAnswered(now instant, a *attempt, ans store.Histor
 	} else {
 		m.endAsRecorded(now, a, true)
 	}
+	m.resumeHeldClaims(now, a)
 }
 
 // endAsLost ends an attempt whose finish was rejected because of its token.
 func (m *machine) endAsLost(now instant, a *attempt) {
-	m.emitEvent(Lost{Run: m.publicRun(a), During: "finish"})
+	if !a.overdue {
+		m.emitEvent(Lost{Run: m.publicRun(a), During: "finish"})
+	}
 	m.endRun(a)
 	m.watchRun(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
 }
 
-// endAsRecorded ends an attempt whose outcome the store recorded, and emits the outcome.
+// endAsRecorded ends an attempt whose outcome the store recorded, and emits the outcome unless
+// it is overdue.
 func (m *machine) endAsRecorded(now instant, a *attempt, unproven bool) {
 	d := m.publicRun(a)
-	switch a.outcome {
-	case store.OutcomeSuccess:
+	switch {
+	case a.overdue:
+	case a.outcome == store.OutcomeSuccess:
 		m.emitEvent(Succeeded{Run: d, Took: a.took, Unproven: unproven})
-	case store.OutcomeFailed:
+	case a.outcome == store.OutcomeFailed:
 		m.emitEvent(Failed{Run: d, Err: a.result, Took: a.took, Unproven: unproven})
 	default:
 		m.emitEvent(Interrupted{Run: d, HandedOver: a.outcome == store.OutcomeReleased, Err: a.result, Took: a.took, Unproven: unproven})
@@ -206,10 +234,10 @@ func (m *machine) endAsRecorded(now instant, a *attempt, unproven bool) {
 	}
 }
 
-// endAsUnrecorded ends an attempt whose outcome could not be recorded in time. The run stays open
+// endAsUnrecorded ends an attempt whose result is abandoned. The run stays open
 // in the store until its lease expires.
 func (m *machine) endAsUnrecorded(now instant, a *attempt) {
-	m.emitEvent(Unrecorded{Run: m.publicRun(a), Outcome: a.outcome, Err: a.finishErr})
+	m.markOverdue(a)
 	m.endRun(a)
 	m.watchRun(now, a.job, a.slot, a.number, m.instance, a.job.spec.Timing.Lease)
 }

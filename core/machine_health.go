@@ -18,6 +18,10 @@ type healthState struct {
 	since          instant    // when the first failed call of the outage was sent
 	retryingWrites int        // run states with a failed write that will be retried
 
+	// newestUnknownSlot is the newest slot, of any job, that was skipped after a request with an
+	// unknown outcome; 0 if there is none.
+	newestUnknownSlot int64
+
 	rejected map[rejectedCall]struct{} // already reported by emitRejected
 }
 

@@ -16,7 +16,7 @@ import "slices"
 //	          v                                       |
 //	     +---------+  lost, stuck, released, or       |
 //	     | attempt | ---------------------------------+
-//	     +---------+  outcome not recorded
+//	     +---------+  result abandoned
 //
 // Any state can also end without a successor. Invariants:
 //

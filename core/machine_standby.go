@@ -132,12 +132,23 @@ func hasUnknownClaim(p runState) bool {
 
 // mayStillBeGranted reports whether the store could still apply b's unknown claim. A stalled store
 // may serve reads before it processes the queued claim, so a recall that omits the run proves
-// nothing until the claim would be rejected as late. It returns false for a slot that catch-up is
-// about to claim again.
+// nothing until the claim would be rejected as late or, for a catch-up, as superseded. It returns
+// false for a slot that catch-up is about to claim again.
 func (m *machine) mayStillBeGranted(now instant, b *standby) bool {
 	j := b.job
-	return b.unknownClaim != nil && elapsed(now.ms(), b.slot) <= j.spec.Timing.MaxLate+2*store.LateTolerance && !(j.needsCatchUp && b.slot == m.missedSlot(now, j))
+	if b.unknownClaim == nil {
+		return false
+	}
+	limit := j.spec.Timing.MaxLate
+	if b.unknownClaim.reason == store.ReasonCatchUp && j.newestGranted <= b.slot {
+		limit = max(limit, j.spec.Timing.CatchUp)
+	}
+	return elapsed(now.ms(), b.slot) <= limit+2*store.LateTolerance && !(j.needsCatchUp && b.slot == m.missedSlot(now, j))
 }
+
+// maxUnknownClaims bounds the unknown claims that are kept per job. If the store grants one that
+// was dropped, the next slot waits for its lease to expire; see isOrphanedGrant.
+const maxUnknownClaims = 64
 
 // resendClaim resends b's unknown claim with the same claim id. If the claim was granted, the store
 // responds with the same grant.

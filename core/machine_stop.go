@@ -19,6 +19,7 @@ func (m *machine) stop(now instant) {
 				m.releaseGrant(now, a, ErrStopped)
 			}
 		}
+		m.flushResults(now, j) // the last try for an overdue result
 	}
 	m.graceEnd = now.mono + int64(m.grace)
 	if m.grace == 0 {

@@ -22,7 +22,7 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 		m.standBy(now, c, ans.Attempt, ans.Holder, left)
 	case store.VerdictOverlap:
 		stillWanted := !m.stopping && !j.removed() && !c.abandoned
-		if stillWanted && m.isOwnHolder(ans.Holder) && ans.Slot < c.slot && isBeingReleased(j.stateOf(ans.Slot)) {
+		if stillWanted && m.isOwnHolder(ans.Holder) && ans.Slot < c.slot && (isBeingReleased(j.stateOf(ans.Slot)) || m.isOrphanedGrant(j, ans.Slot)) {
 			m.watchRun(now, j, ans.Slot, 0, ans.Holder, ans.Left)
 			c.tries, c.lastErr = 0, errBlockedByOwnRun
 			m.retryClaim(now, c)
@@ -59,6 +59,10 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 	case store.VerdictLate:
 		m.emitSkipped(c, Skipped{Reason: SkipLate, By: ans.By})
 		m.endRun(c)
+		// If the slot is late only on the store's clock, the cause is clock skew and not a stall.
+		if c.reason == store.ReasonScheduled && c.manual == nil && elapsed(now.ms(), c.slot) > j.spec.Timing.MaxLate {
+			m.catchUpLateSlot(now, j, c.slot)
+		}
 	case store.VerdictEarly:
 		m.handleEarly(now, c, ans.By)
 	default:
@@ -70,17 +74,25 @@ func (m *machine) handleDenial(now instant, c *claim, ans store.ClaimAnswer) {
 
 // isBeingReleased reports whether p is a run that the store may show as held by this instance, but
 // that is about to be finished or released: its handler has returned, or its slot was reported as
-// skipped.
+// skipped or will be unless the request in flight succeeds.
 func isBeingReleased(p runState) bool {
 	switch p := p.(type) {
 	case *claim:
-		return p.skipReported()
+		return p.skipReported() || p.abandoned
 	case *standby:
 		return p.unknownClaim != nil
 	case *attempt:
 		return p.phase == phaseFinishing
 	}
 	return false
+}
+
+// isOrphanedGrant reports whether a run that the store shows as held by this instance may stem from
+// an unknown claim whose id this instance no longer has. No handler executes such a run, and it
+// cannot be released, so a newer slot must wait for its lease to expire.
+func (m *machine) isOrphanedGrant(j *job, slot int64) bool {
+	_, held := j.stateOf(slot).(*attempt)
+	return slot <= m.health.newestUnknownSlot && !held && !m.handlerStillRuns(&runBase{job: j, slot: slot})
 }
 
 // handleInvalidClaim ends a claim that the store rejected as invalid or answered with an unknown

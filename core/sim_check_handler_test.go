@@ -122,7 +122,8 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	}
 }
 
-// checkUnrecorded verifies that a finish was retried for StopTimeout before it was abandoned.
+// checkUnrecorded verifies that a finish was retried for StopTimeout before it was reported, and
+// that the result is kept unless the process is stopping or a newer slot has closed the run.
 func (p *simProcess) checkUnrecorded(e *Unrecorded) {
 	if a := p.w.store.ledgerOf(e.Run.Job).runs[e.Run.Slot].attempt(e.Run.Token); a != nil {
 		a.finishAbandoned = true
@@ -132,6 +133,22 @@ func (p *simProcess) checkUnrecorded(e *Unrecorded) {
 			if tried := time.Duration(p.node.mono() - ended.at); tried < r.job.spec.Timing.StopTimeout && !ended.once {
 				p.fail(ruleRepeat, r, "abandons its finish after %v; the stop timeout is %v", tried, r.job.spec.Timing.StopTimeout)
 			}
+			if r.ended && !p.stopping && r.job.newestGranted <= r.slot {
+				p.fail(ruleResultKept, r, "drops the result of attempt %d", r.number)
+			}
+		}
+	}
+}
+
+// checkResultsFirst verifies that a claim is not sent while a result of its job is unrecorded,
+// unless the store serves reads or the claim is manual.
+func (p *simProcess) checkResultsFirst(c *claim) {
+	if p.w.plan.kind != store.KindLease || c.manual != nil || p.m.health.reads.err == nil {
+		return
+	}
+	for _, s := range c.job.runStates() {
+		if a, granted := s.(*attempt); granted && a.finishErr != nil {
+			p.fail(ruleResultKept, c, "claims before it has recorded the result of %s", simSlot(a.slot))
 		}
 	}
 }

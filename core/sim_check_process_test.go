@@ -37,6 +37,7 @@ func (p *simProcess) checkClaim(r *claim, req *store.ClaimRequest) {
 	if p.stopping {
 		p.fail(ruleStopped, r, "claims")
 	}
+	p.checkResultsFirst(r)
 	if p.maxRuns > 0 {
 		busy := len(p.handlers) + 1
 		for _, c := range p.calls {
@@ -162,7 +163,7 @@ func (p *simProcess) recordClaimResponse(r *claim, req *store.ClaimRequest, ans 
 		v.l.markAware(p, req.Slot)
 	case store.VerdictOverlap:
 		v.l.markAware(p, ans.Slot)
-		v.overlapped = req.Slot
+		v.overlapped, v.blockedBy = req.Slot, ans.Slot
 	case store.VerdictEarly:
 		v.early[req.Slot] = true
 	}

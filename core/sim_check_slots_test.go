@@ -23,8 +23,9 @@ type simJobView struct {
 	settled       int64                   // the newest slot that got a verdict or was skipped
 	catchUps      int                     // number of slots that the process tried to catch up
 	caughtUp      int64                   // the last slot that the process tried to catch up
-	recoveries    int                     // number of justified catch-ups: one for the start and one per skip caused by an outage
+	recoveries    int                     // number of justified catch-ups: one for the start and one per skip caused by an outage or a stall
 	overlapped    int64                   // the last slot that got VerdictOverlap
+	blockedBy     int64                   // the slot that this verdict named
 	absent        bool                    // the job is currently removed
 }
 
@@ -63,7 +64,8 @@ func (v *simJobView) clocksAgree() bool {
 // healthy instance must not skip a slot that no other instance runs.
 func (v *simJobView) checkSkipped(e *Skipped) {
 	p := v.p
-	again := e.Reason == SkipUnreachable || e.Reason == SkipUnknown
+	stalled := e.Reason == SkipLate && v.l.runs[e.Last] == nil && elapsed(p.instant().ms(), e.Last) > v.spec.Timing.MaxLate
+	again := e.Reason == SkipUnreachable || e.Reason == SkipUnknown || stalled && e.Slot == e.Last && e.Last == v.prev(p.instant().ms())
 	if before := v.lastSkip(e.Last); before != nil && before.overlap {
 		again = false // the claim is from before the job was removed and added again
 	}
@@ -81,7 +83,15 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	case SkipUnreachable, SkipUnknown:
 		v.recoveries++
 		v.expectCaughtUp(e.Last)
+	case SkipLate:
+		v.recoveries++
+		if again {
+			v.expectCaughtUp(e.Last)
+		}
 	case SkipOverlap:
+		if r := v.l.runs[v.blockedBy]; v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
+			p.w.fail(ruleOwnGrant, p.w.now-int64(3*time.Minute), e.Job, e.Last, "%s skips the slot for overlap with its own grant of %s, which it never received", p.name, simSlot(r.slot))
+		}
 		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.overlappingRun(e.Last) == nil {
 			p.w.fail(ruleCatchUp, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot for overlap, but no run was unfinished at the slot's time", p.name)
 		}

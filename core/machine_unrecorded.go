@@ -1,0 +1,86 @@
+package core
+
+import "slices"
+
+// This file handles results that the store has not recorded yet. The instance keeps such a result
+// and sends it before any claim of the same job, because granting a newer slot closes a run whose
+// lease has expired, and the store would then reject the result.
+
+// maxOverdueResults bounds the overdue results that are kept per job. An outage adds none beyond
+// the runs that were already granted, but a store that grants claims and fails every finish would
+// add one per slot.
+const maxOverdueResults = 100
+
+// markOverdue emits Unrecorded, which is the attempt's last event. Heartbeats stop, because a store
+// that could renew the lease could also record the result.
+func (m *machine) markOverdue(a *attempt) {
+	if !a.overdue {
+		a.overdue, a.renewalStopped = true, true
+		m.emitEvent(Unrecorded{Run: m.publicRun(a), Outcome: a.outcome, Err: a.finishErr})
+	}
+}
+
+// keepsResult reports whether the finish of an overdue attempt is still to be retried.
+func (m *machine) keepsResult(a *attempt) bool {
+	j := a.job
+	if m.stopping || m.hasLeases() && j.spec.Timing.Overlap == OverlapSkip && j.newestGranted > a.slot {
+		return false // the grant of the newer slot has closed the run
+	}
+	newer := 0
+	for _, other := range j.unrecordedAttempts() {
+		if other.overdue && other.slot > a.slot {
+			newer++
+		}
+	}
+	return newer < maxOverdueResults
+}
+
+// unrecordedAttempts returns the job's attempts whose finish has failed at least once.
+func (j *job) unrecordedAttempts() []*attempt {
+	var attempts []*attempt
+	for _, p := range j.runStates() {
+		if a, granted := p.(*attempt); granted && a.finishErr != nil {
+			attempts = append(attempts, a)
+		}
+	}
+	return attempts
+}
+
+// flushResults resends the job's unrecorded results without waiting for their backoff.
+func (m *machine) flushResults(now instant, j *job) {
+	for _, a := range j.unrecordedAttempts() {
+		if !a.finishInFlight {
+			m.sendFinishRequest(now, a)
+			a.onTimer(m, now)
+		}
+	}
+}
+
+// holdForResults reports whether c must wait until the job's results are recorded, and if so, sends
+// the results.
+func (m *machine) holdForResults(now instant, c *claim) bool {
+	unrecorded := c.job.unrecordedAttempts()
+	if len(unrecorded) == 0 || !m.hasLeases() || c.ignoresResults {
+		return false
+	}
+	c.state, c.lastErr = claimAwaitingFinish, unrecorded[0].finishErr
+	m.retryClaimAfter(now, c, maxSleep) // the timer only enforces the deadline
+	m.flushResults(now, c.job)
+	return true
+}
+
+// resumeHeldClaims continues the claims that waited for a's finish, which has ended or failed.
+// After a failure they keep waiting, with two exceptions. If the store serves reads, the failure
+// may concern only this result, which must not block the job. A manual claim has a caller that
+// expects a prompt error.
+func (m *machine) resumeHeldClaims(now instant, a *attempt) {
+	reads := &m.health.reads
+	servesReads := reads.err == nil && a.finishSent.mono >= reads.recoveredAt
+	for _, p := range slices.Clone(a.job.runStates()) {
+		c, isClaim := p.(*claim)
+		if isClaim && !c.ended && c.state == claimAwaitingFinish && (a.ended || servesReads || c.manual != nil) {
+			c.ignoresResults = !a.ended
+			c.onTimer(m, now)
+		}
+	}
+}
