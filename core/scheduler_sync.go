@@ -17,7 +17,7 @@ import (
 // changed schedule is caught up as it would be after a restart. Like Add, Replace affects only this
 // instance.
 func (s *Scheduler) Replace(j Job) error {
-	updates := []jobUpdate{newJobUpdate(&j)}
+	updates := []jobUpdate{s.newJobUpdate(&j)}
 	s.lockValidated(updates)
 	defer s.mu.Unlock()
 	switch {
@@ -35,7 +35,8 @@ func (s *Scheduler) Replace(j Job) error {
 // Sync makes the jobs whose names start with prefix equal to jobs, before or during Run. It adds
 // the new jobs, updates the others as [Scheduler.Replace] does, and removes those that are not in
 // the list. An empty prefix selects all jobs. A job whose schedule and settings are unchanged only
-// receives its new handler, so Sync is cheap enough to call periodically.
+// receives its new handler, so Sync is cheap enough to call periodically. A schedule counts as
+// unchanged if its String and its first slot after [New] are the same.
 //
 // The error joins one error for each job that is invalid, lacks the prefix, or is listed more than
 // once ([ErrDuplicateJob]). Such a job keeps its old version if it has one, and the rest of the list
@@ -45,7 +46,7 @@ func (s *Scheduler) Replace(j Job) error {
 // Sync affects only this instance. It does not hide removed jobs from tools, because other instances
 // may still have them; see [Scheduler.Forget].
 func (s *Scheduler) Sync(prefix string, jobs []Job) error {
-	updates, listed := planSync(prefix, jobs)
+	updates, listed := s.planSync(prefix, jobs)
 	s.lockValidated(updates)
 	defer s.mu.Unlock()
 	if s.stopping {
@@ -72,7 +73,7 @@ func (s *Scheduler) Sync(prefix string, jobs []Job) error {
 }
 
 // planSync returns one update for each distinct name in jobs, in order and by name.
-func planSync(prefix string, jobs []Job) ([]jobUpdate, map[string]*jobUpdate) {
+func (s *Scheduler) planSync(prefix string, jobs []Job) ([]jobUpdate, map[string]*jobUpdate) {
 	updates := make([]jobUpdate, 0, len(jobs)) // never grows, so pointers into it stay valid
 	byName := make(map[string]*jobUpdate, len(jobs))
 	for i := range jobs {
@@ -82,7 +83,7 @@ func planSync(prefix string, jobs []Job) ([]jobUpdate, map[string]*jobUpdate) {
 			first.err = fmt.Errorf("core: job %q is listed more than once: %w; give each job its own name", clipName(name), ErrDuplicateJob)
 			continue
 		}
-		updates = append(updates, newJobUpdate(&jobs[i]))
+		updates = append(updates, s.newJobUpdate(&jobs[i]))
 		u := &updates[len(updates)-1]
 		byName[name] = u
 		if !strings.HasPrefix(name, prefix) {
@@ -95,11 +96,14 @@ func planSync(prefix string, jobs []Job) ([]jobUpdate, map[string]*jobUpdate) {
 // jobVersion holds the comparable parts of a [Job], which are all but the handler. The zero value
 // belongs to no valid job.
 type jobVersion struct {
-	schedule, fingerprint string
-	start, end            time.Time // in UTC and without a monotonic reading, so that == works
-	timeout               time.Duration
-	onUnconfirmed         OnUnconfirmed
-	timing                Timing
+	schedule string
+	// firstSlot is the first slot after Scheduler.start, in Unix milliseconds. It tells apart time zones
+	// of the same name, at a fraction of the cost of a fingerprint.
+	firstSlot     int64
+	start, end    time.Time // in UTC and without a monotonic reading, so that == works
+	timeout       time.Duration
+	onUnconfirmed OnUnconfirmed
+	timing        Timing
 }
 
 // jobUpdate is one job of a call of Replace or Sync.
@@ -117,12 +121,12 @@ type validatedJob struct {
 	provisional bool // validated against unknownStore
 }
 
-// newJobUpdate calls the user's schedule, so Scheduler.mu must not be held.
-func newJobUpdate(j *Job) jobUpdate {
+// newJobUpdate calls the user's schedule, so s.mu must not be held.
+func (s *Scheduler) newJobUpdate(j *Job) jobUpdate {
 	u := jobUpdate{job: j}
 	if j.Handler != nil && j.Schedule != nil {
 		safeCall(func() { // validation reports a panic
-			u.version = jobVersion{j.Schedule.String(), fingerprint(j.Schedule), j.Start.UTC(), j.End.UTC(), j.Timeout, j.OnUnconfirmed, j.Timing}
+			u.version = jobVersion{j.Schedule.String(), j.Schedule.Next(s.start).UnixMilli(), j.Start.UTC(), j.End.UTC(), j.Timeout, j.OnUnconfirmed, j.Timing}
 		})
 	}
 	return u

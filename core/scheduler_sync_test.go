@@ -218,35 +218,17 @@ func TestReplaceRegistersTheNewDefinition(t *testing.T) {
 	})
 }
 
-// BenchmarkSyncUnchanged measures a Sync of 100,000 unchanged jobs until the machine has applied it.
-// Every iteration passes freshly parsed schedules, as a service that reads them from a table does.
-func BenchmarkSyncUnchanged(b *testing.B) {
-	zone, err := time.LoadLocation("Europe/Berlin")
-	mustChange(b, err)
-	s, err := core.New(model.New(model.Options{}), core.Options{Logger: discard})
-	mustChange(b, err)
-	go func() { _ = s.Run(b.Context()) }()
-	var l runLog
-	jobs := make([]core.Job, 100_000)
-	load := func() {
-		for i := range jobs {
-			jobs[i] = l.job(fmt.Sprintf("tenant/%06d", i), "v", 0)
-			jobs[i].Schedule, err = cron.Parse(fmt.Sprintf("%d %d 1 6 *", i%60, i%24), zone)
-			mustChange(b, err)
+func TestSyncAppliesANewOffsetOfTheSameZoneName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l runLog
+		in := newWorld(t, model.Options{}).start(core.Options{})
+		for _, offset := range []int{0, 3600} {
+			schedule, err := cron.Parse("0 2 * * *", time.FixedZone("user", offset))
+			job := l.job("job", "v", 0)
+			job.Schedule = schedule
+			mustChange(t, err, in.Sync("", []core.Job{job}))
 		}
-	}
-	syncAll := func() {
-		mustChange(b, s.Sync("tenant/", jobs))
-		if err := s.RunNow(b.Context(), "unknown", 0, core.By{Who: "test"}); !errors.Is(err, core.ErrUnknownJob) { // waits for the machine
-			b.Fatal(err)
-		}
-	}
-	load()
-	syncAll()
-	for b.Loop() {
-		b.StopTimer()
-		load()
-		b.StartTimer()
-		syncAll()
-	}
+		at(3 * time.Hour)
+		l.check(t, "job v 1h0m0s")
+	})
 }
