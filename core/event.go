@@ -157,8 +157,8 @@ type Skipped struct {
 }
 
 // Missed reports that the slots from First to Last were not run, because no instance was running,
-// and are too old to catch up. It is emitted when an instance starts, if catch-up is enabled and
-// the store records the job's schedule. Slots before and after a pause are reported separately.
+// and are too old to catch up. It is emitted when an instance starts or adds the job, on a lease
+// backend that records the job's schedule. Slots before and after a pause are reported separately.
 type Missed struct {
 	Job         string
 	First, Last int64 // Unix milliseconds; equal for a single slot

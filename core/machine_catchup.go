@@ -138,6 +138,18 @@ func (m *machine) jobsNeedingCatchUp() []*job {
 	return jobs
 }
 
+// firstSlot returns the slot to schedule for a job that is added at the given time. Without
+// catch-up, that includes the slot of a one-off job that has just passed. It cannot run twice,
+// because the store remembers a grant for longer than MaxLate.
+func (m *machine) firstSlot(j *job, at int64) int64 {
+	if t := &j.spec.Timing; t.CatchUp == 0 && j.isOneOff() {
+		if slot := m.prevSlot(j, at); slot > j.newestGranted && elapsed(at, slot) < t.MaxLate {
+			return slot
+		}
+	}
+	return m.nextSlot(j, at)
+}
+
 // needsMissedReportOnly reports whether a job without catch-up still needs the jobs query, which
 // then serves only to emit Missed.
 func (m *machine) needsMissedReportOnly(j *job) bool {

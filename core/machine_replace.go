@@ -61,7 +61,7 @@ func (m *machine) restartSchedule(now instant, j *job) {
 	if !m.hasLeases() { // see rescheduleAll
 		after = max(after, j.newestGranted)
 	}
-	m.scheduleSlot(j, m.nextSlot(j, after))
+	m.scheduleSlot(j, m.firstSlot(j, after))
 }
 
 // unresolvedSlot returns the scheduled slot that j is claiming, or else its next slot.

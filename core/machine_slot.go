@@ -134,7 +134,7 @@ func (m *machine) add(now instant, j *job, spec Job) {
 		m.disableJob(j, panicked)
 	}
 	m.recall.addJob(&j.spec.Timing)
-	m.scheduleSlot(j, m.nextSlot(j, now.ms()))
+	m.scheduleSlot(j, m.firstSlot(j, now.ms()))
 	if m.hasLeases() {
 		m.recall.sweepNow(now)
 		if m.readsControl {

@@ -42,8 +42,12 @@ func TestAtStartEndAndMissed(t *testing.T) {
 			w.checkRestart(h(2.99), w.st, w.oneOff(3), "ran 3")
 			w.checkRestart(h(5.5), w.st, w.oneOff(5), "ran 5")
 		},
-		"At just missed without catch-up": func(w *world) {
-			w.checkRestart(h(3)+5*time.Second, w.st, noCatchUp(w.oneOff(3)), "missed 3-3")
+		"At added within MaxLate without catch-up": func(w *world) {
+			w.checkRestart(h(3)+5*time.Second, w.st, noCatchUp(w.oneOff(3)), "ran 3")
+		},
+		"just missed without catch-up": func(w *world) {
+			w.checkRestart(h(1), w.st, noCatchUp(w.daily(3)), "")
+			w.checkRestart(h(3)+5*time.Second, w.st, noCatchUp(w.daily(3)), "missed 3-3")
 		},
 		"created after today's slot": func(w *world) {
 			job := w.daily(9)
@@ -64,6 +68,15 @@ func TestAtStartEndAndMissed(t *testing.T) {
 			w.checkRestart(h(8.99), w.st, job, "ran 9")
 			w.checkRestart(h(56.99), w.st, job, "missed 33-33")
 			w.checkRestart(h(81.5), w.st, job, "missed 33-33")
+		},
+		"end extended after it has passed": func(w *world) {
+			job := w.daily(9)
+			job.End = midnight.Add(h(10))
+			w.checkRestart(h(8.99), w.st, job, "ran 9")
+			job.End = time.Time{}
+			w.checkRestart(h(57.5), w.st, job, "")
+			w.checkRestart(h(57.7), w.st, job, "")
+			w.checkRestart(h(90), w.st, job, "missed 81-81")
 		},
 		"first slot without catch-up": func(w *world) {
 			w.checkRestart(h(10), w.st, noCatchUp(w.daily(9)), "") // a new job
@@ -86,7 +99,11 @@ func TestAtStartEndAndMissed(t *testing.T) {
 func TestAtOnAStoreThatForgets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{ClaimOnly: &model.ClaimOnly{Memory: store.Memory{Window: 2 * time.Minute}}})
-		w.checkRestart(hoursAfterMidnight(2.99), w.st, w.oneOff(3), "ran 3")
+		w.runBetween(3*time.Hour+5*time.Second, 3*time.Hour+10*time.Second, w.st, w.oneOff(3))
+		if n := len(w.ran()); n != 1 {
+			t.Errorf("the job that was added 5 s late ran %d times; want 1", n)
+		}
+		w.checkRestart(3*time.Hour+30*time.Second, w.st, w.oneOff(3), "")
 		w.checkRestart(hoursAfterMidnight(3.1), w.st, w.oneOff(3), "")
 		w.checkRestart(hoursAfterMidnight(9), w.st, w.oneOff(3), "")
 	})

@@ -179,9 +179,11 @@ func (s *Scheduler) definitions(jobs map[string]*job) map[string]control.Definit
 	definitions := make(map[string]control.Definition, len(jobs))
 	for _, spec := range s.readSpecs(s.stillAdded(maps.Values(jobs))) {
 		t := &spec.Timing
+		_, window := splitWindow(spec.Schedule)
 		safeCall(func() {
 			definitions[spec.Name] = control.Definition{
 				Schedule: scheduleText(spec.Schedule), Fingerprint: fingerprint(spec.Schedule),
+				Start: window.Start, End: window.End,
 				Jitter: t.Jitter, Lease: t.Lease, Heartbeat: t.Heartbeat, MaxLate: t.MaxLate,
 				CatchUp: t.CatchUp, StopTimeout: t.StopTimeout, Overlap: t.Overlap.String(),
 				MaxAttempts: t.MaxAttempts, HistorySize: t.HistorySize,

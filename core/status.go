@@ -12,6 +12,8 @@ type JobStatus struct {
 	Name     string
 	Schedule string      // the schedule as text, with its time zone
 	Next     []time.Time // up to three upcoming slots, in the schedule's time zone
+	Start    time.Time   // [Job.Start] in UTC, truncated to milliseconds
+	End      time.Time   // [Job.End] in UTC, truncated to milliseconds
 	Runs     []RunStatus // the runs that the instance is involved in, oldest slot first
 	// Paused gives the requester and the reason of the job's pause, as in "paused by kim: the relay
 	// is down", or is empty if this instance knows of no pause. The instance learns of a pause when
@@ -54,7 +56,7 @@ func (s *Scheduler) Jobs() []JobStatus {
 		delete(waiting, jobs[i].Name)
 	}
 	for _, j := range waiting {
-		jobs, schedules = append(jobs, JobStatus{Name: j.Name}), append(schedules, j.Schedule)
+		jobs, schedules = append(jobs, JobStatus{Name: j.Name}), append(schedules, withWindow(j.Schedule, j.window()))
 	}
 	for i, schedule := range schedules { // done here so that many schedules do not delay lease renewals
 		if schedule != nil {
@@ -96,9 +98,16 @@ func (s *Scheduler) withMachine(f func(*machine, instant)) {
 	}
 }
 
-// fillSchedule sets j.Schedule and j.Next from s.
+// fillSchedule sets j.Schedule, j.Next, j.Start and j.End from s.
 func (j *JobStatus) fillSchedule(s Schedule, now time.Time) {
 	j.Schedule = s.String()
+	_, window := splitWindow(s)
+	if window.Start != 0 {
+		j.Start = time.UnixMilli(window.Start).UTC()
+	}
+	if window.End != 0 {
+		j.End = time.UnixMilli(window.End).UTC()
+	}
 	for at := now; len(j.Next) < 3; {
 		next := s.Next(at)
 		if !next.After(at) {

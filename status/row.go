@@ -58,6 +58,20 @@ type row struct {
 // Name is the job's name.
 func (r *row) Name() string { return r.Job.Job }
 
+// Window returns the job's start and end: the registered ones, or else this instance's.
+func (r *row) Window() (w control.Window) {
+	if r.Definition() != nil || r.local == nil {
+		return r.Job.Window()
+	}
+	if !r.local.Start.IsZero() {
+		w.Start = r.local.Start.UnixMilli()
+	}
+	if !r.local.End.IsZero() {
+		w.End = r.local.End.UnixMilli()
+	}
+	return w
+}
+
 // NeedsAttention reports whether the job has a problem that an operator should check.
 func (r *row) NeedsAttention() bool { return r.Why != "" }
 

@@ -107,6 +107,7 @@ func (h *handler) plan(r *row, attempts []store.Attempt, lease bool) {
 		}
 		r.Schedule = r.local.Schedule
 	}
+	r.storedSchedule = overview.Within(r.storedSchedule, r.Window())
 	r.schedule = overview.Within(h.schedule(r.Schedule), r.Window())
 	r.Plan(r.schedule)
 	if r.local != nil && r.schedule == nil && !r.Paused() { // a custom schedule, which only the scheduler can compute

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -29,5 +30,19 @@ func TestJobsWithoutFurtherSlots(t *testing.T) {
 		wantText(t, pageText(get(t, page, "")), "2 failing", "export manual never ran", "Z missed", "trial "+hourly+" never ran", " none ")
 		wantText(t, pageText(get(t, page, "?job=export")), "Run now", "No run is scheduled.")
 		wantText(t, pageText(get(t, page, "?job=trial")), "until 2000-01-05 11:", "No run is scheduled.")
+	})
+}
+
+func TestEndOfAJobWithoutDefinition(t *testing.T) {
+	atNoon(t, func(t *testing.T) {
+		s, err := core.New(failedJob(t).Store, core.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		job := core.Job{Name: "trial", Schedule: core.Every(time.Hour), End: time.Now(), Handler: func(context.Context, core.Run) error { return nil }}
+		if err := s.Add(job); err != nil {
+			t.Fatal(err)
+		}
+		wantText(t, pageText(get(t, New(s, asKim), "?job=trial")), "until 2000-01-05 12:", "No run is scheduled.")
 	})
 }

@@ -154,6 +154,8 @@ func nextText(v *overview.Job, loc *time.Location) string {
 	switch {
 	case len(v.Next) > 0:
 		return formatTime(v.Next[0], loc)
+	case v.NoMoreSlots:
+		return "none"
 	case v.Paused():
 		return "paused"
 	}

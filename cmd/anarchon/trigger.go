@@ -118,7 +118,7 @@ func (o *operator) warnTriggerEffects(job string, inv *control.Inventory) {
 	if d := inv.Definition(job); d != nil {
 		scheduleText, overlap = d.Schedule, d.Overlap
 	}
-	if schedule := overview.Schedule(scheduleText); schedule != nil && overlap != store.OverlapAllow.String() {
+	if schedule := overview.Within(overview.Schedule(scheduleText), inv.Definition(job).Window()); schedule != nil && overlap != store.OverlapAllow.String() {
 		// Mention only a slot that the run might reach, judging by the length of the last run.
 		last := inv.States[job].Last
 		horizon := inv.Now + max(time.Hour.Milliseconds(), 2*(last.EndedAt-last.StartedAt))

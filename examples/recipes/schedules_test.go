@@ -37,7 +37,7 @@ func TestOnce(t *testing.T) {
 			var runs atomic.Int32
 			job := core.Job{
 				Name:     "launch",
-				Schedule: once{time.Now().Add(offset)},
+				Schedule: core.At(time.Now().Add(offset)),
 				Handler:  func(context.Context, core.Run) error { runs.Add(1); return nil },
 			}
 			mem := coretest.NewStore(store.KindLease)
