@@ -16,9 +16,9 @@ import (
 const (
 	registerBatch   = 256              // jobs per store call
 	registerTimeout = 30 * time.Second // for the calls of one batch
-	// registerInterval is the maximum time between two registrations of a job. Only this timer makes
-	// an instance revisit a job that it has registered, so versions that disagree about a definition
-	// overwrite each other about once an hour.
+	// registerInterval is the maximum time between two registrations of a job, unless
+	// Options.IdlePoll extends it. Only this timer makes an instance revisit a job that it has
+	// registered, so versions that disagree about a definition overwrite each other about once an hour.
 	registerInterval = time.Hour
 	// registerMinDelay is the delay after a pass, which collects consecutive Add calls in one batch.
 	// It doubles with each consecutive failure, up to registerMaxDelay.
@@ -63,7 +63,7 @@ func (s *Scheduler) registerJobs(ctx context.Context) {
 		case <-calls.Done():
 		}
 	})()
-	r := registrar{Scheduler: s, refreshAt: nextRefresh()}
+	r := registrar{Scheduler: s, refreshAt: s.nextRefresh()}
 	for ctx.Err() == nil {
 		r.fillQueue()
 		r.recordResult(ctx, r.registerQueue(calls))
@@ -76,7 +76,10 @@ func (s *Scheduler) registerJobs(ctx context.Context) {
 }
 
 // nextRefresh varies the interval, so that instances that started together do not stay in step.
-func nextRefresh() time.Time { return time.Now().Add(registerInterval - rand.N(registerInterval/6)) }
+// With Options.IdlePoll, the refresh waits for the next idle poll, so that it does not wake the store.
+func (s *Scheduler) nextRefresh() time.Time {
+	return nextIdlePoll(time.Now().Add(registerInterval-rand.N(registerInterval/6)), s.opts.IdlePoll)
+}
 
 // fillQueue queues the jobs that were added since the last pass, or all jobs if a refresh is due.
 func (r *registrar) fillQueue() {
@@ -86,7 +89,7 @@ func (r *registrar) fillQueue() {
 	if time.Now().Before(r.refreshAt) {
 		return
 	}
-	r.refreshAt = nextRefresh()
+	r.refreshAt = r.nextRefresh()
 	if r.desc.Kind == store.KindLease {
 		r.queue = slices.AppendSeq(make([]*job, 0, len(r.added)), maps.Values(r.added))
 	}
@@ -136,7 +139,7 @@ func (r *registrar) recordResult(ctx context.Context, err error) {
 	case err == nil:
 		r.failures = 0
 	case unsupported: // until the plugin is upgraded or the store is migrated
-		r.failures, r.queue, r.refreshAt = 0, nil, time.Now().Add(registerMaxDelay)
+		r.failures, r.queue, r.refreshAt = 0, nil, nextIdlePoll(time.Now().Add(registerMaxDelay), r.opts.IdlePoll)
 	default:
 		if r.failures++; r.failures == registerWarnAfter && ctx.Err() == nil {
 			r.events.put(Warning{Text: "cannot register the job definitions; jobs still run, but tools may show outdated settings until a retry succeeds: " + err.Error()})
