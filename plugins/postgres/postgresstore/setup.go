@@ -156,6 +156,13 @@ func (f *facts) needsToSetUp(schema string) string {
 // checkComplete returns an error that names the tables and functions that are missing although the
 // schema's revision includes them.
 func (f *inspection) checkComplete(ctx context.Context, names []string) error {
+	// The tables were listed before the revision was read, and another instance may have committed
+	// an upgrade in between.
+	if f.revision >= controlRevision && !slices.Contains(f.tables, controlTable) {
+		if err := f.readFacts(ctx); err != nil {
+			return err
+		}
+	}
 	missing := slices.DeleteFunc(slices.Clone(tableNames), func(name string) bool {
 		return slices.Contains(f.tables, name) || name == controlTable && f.revision < controlRevision
 	})
