@@ -27,6 +27,7 @@ type Backend struct {
 	time        []any  // command that reads the clock; tests replace it
 	settings    settings
 	keys        keyspace
+	service     *serviceClient // nil unless the backend was created by FromClient
 	pools       pools
 	strategy    *strategy
 	scripts     struct{ setup, record, rights, open *script }
@@ -59,15 +60,25 @@ func newBackend(env storekit.Env) *Backend {
 }
 
 // Info returns the plugin's name, version and options.
-func (b *Backend) Info() storekit.Info { return Info() }
+func (b *Backend) Info() storekit.Info {
+	if b.service != nil {
+		return b.service.info()
+	}
+	return Info()
+}
 
 // Configure connects, checks that the server is safe to use, and initializes the namespace if it is
 // new. It takes at most dialTimeout plus callTimeout. The error matches [store.ErrStoreFormat] if
 // the stored format is too new, [store.ErrInvalid] if the options are invalid, and
 // [store.ErrNotApplied] otherwise.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
-	disableDriverLog()
-	set, err := readSettings(cfg)
+	read := readSettings
+	if b.service != nil {
+		read = b.service.readSettings
+	} else {
+		disableDriverLog()
+	}
+	set, err := read(cfg)
 	if err != nil {
 		return err
 	}
@@ -81,9 +92,16 @@ func (b *Backend) start(ctx context.Context, set settings) error {
 
 	ctx, cancel := context.WithTimeout(ctx, set.dialTimeout+set.callTimeout)
 	defer cancel()
-	b.pools = newPools(&b.settings, b.keys.meta())
+	if b.service != nil {
+		b.pools = b.service.newPools(&b.settings, b.keys.meta())
+	} else {
+		b.pools = newPools(&b.settings, b.keys.meta())
+	}
 	if err := b.prepare(ctx); err != nil {
 		err = b.settings.addACLHint(errs.Connect("connect to "+set.target.String(), err, set.target.tls != nil))
+		if b.service != nil {
+			err = fmt.Errorf("%w (with FromClient, connection settings belong in the client's options)", err)
+		}
 		return errors.Join(err, b.pools.close())
 	}
 	return nil
@@ -123,7 +141,9 @@ func (b *Backend) prepare(ctx context.Context) error {
 		}
 	}
 	b.description = b.describe(srv)
-	b.description.Warnings = append(b.description.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
+	if b.service == nil {
+		b.description.Warnings = append(b.description.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
+	}
 	return nil
 }
 
@@ -174,7 +194,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	return nil
 }
 
-// Close closes all connections.
+// Close closes all connections, except those of a client that was passed to [FromClient].
 func (b *Backend) Close(context.Context) error {
 	if b.pools.claims == nil {
 		return nil

@@ -28,6 +28,9 @@ type pool struct {
 	key       string               // any key of the namespace
 	semaphore chan struct{}        // semaphore with one token per connection
 	explain   func(error) error    // adds the ACL SETUSER command to a permission error
+
+	borrowed    bool          // the client belongs to the service; see FromClient
+	callTimeout time.Duration // set only if borrowed
 }
 
 func newPool(s *settings, dialer *dialer, key string) *pool {
@@ -98,6 +101,9 @@ func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
 	select {
 	case p.semaphore <- struct{}{}:
 	case <-ctx.Done():
+		if p.borrowed {
+			return nil, fmt.Errorf("%w: redis: the call was not sent because %d earlier calls were still waiting: %w; check the server and the client's pool", store.ErrNotApplied, cap(p.semaphore), context.Cause(ctx))
+		}
 		return nil, fmt.Errorf("%w: redis: the call was not sent because all %d connections were busy: %w; raise poolSize, unless the server itself is slow", store.ErrNotApplied, cap(p.semaphore), context.Cause(ctx))
 	}
 	if p.single != nil {
@@ -114,6 +120,9 @@ func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
 func (p *pool) release() { <-p.semaphore }
 
 func (p *pool) close() error {
+	if p.borrowed {
+		return nil
+	}
 	if p.cluster != nil {
 		return p.cluster.Close()
 	}
@@ -122,9 +131,9 @@ func (p *pool) close() error {
 
 // pools holds two separate pools so that heartbeats and finishes never wait behind claims.
 type pools struct {
-	claims  *pool // claims and recalls
-	updates *pool // heartbeats, finishes and pauses
-	dialer  *dialer
+	claims  *pool   // claims and recalls
+	updates *pool   // heartbeats, finishes and pauses
+	dialer  *dialer // nil with the service's client
 }
 
 func newPools(s *settings, key string) pools {
@@ -136,7 +145,7 @@ func newPools(s *settings, key string) pools {
 // driver would try the nodes sequentially, and two unresponsive nodes would use up the startup
 // timeout.
 func (p pools) discoverCluster(ctx context.Context) error {
-	if p.claims.cluster == nil {
+	if p.claims.cluster == nil || p.claims.borrowed {
 		return nil
 	}
 	done, err := p.dialer.preferFirstResponder(ctx)

@@ -8,5 +8,5 @@
 // strategy.go selects the scripts and builds their arguments, and answer.go and
 // record.go decode their replies. connect.go manages connections, send.go sends
 // pipelines, and errors.go classifies errors. check.go, permissions.go and format.go
-// contain the startup checks.
+// contain the startup checks. client.go adapts the service's own client; see [FromClient].
 package redisstore

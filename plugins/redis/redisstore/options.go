@@ -136,6 +136,15 @@ type settings struct {
 // readSettings reads the options and makes the checks that the schema cannot express. It also loads
 // the TLS certificate files.
 func readSettings(cfg storekit.Config) (settings, error) {
+	s, err := readStoreSettings(cfg)
+	if err == nil {
+		s.target, err = readTarget(cfg)
+	}
+	return s, err
+}
+
+// readStoreSettings is readSettings without the target.
+func readStoreSettings(cfg storekit.Config) (settings, error) {
 	s := settings{
 		namespace:    cfg.String("namespace"),
 		strategy:     cfg.String("strategy"),
@@ -160,9 +169,7 @@ func readSettings(cfg storekit.Config) (settings, error) {
 	if s.waitReplicas > 0 && s.waitTimeout >= s.callTimeout {
 		return s, backend.Invalid("waitTimeout is %v and callTimeout %v; waitTimeout must be less, or calls would time out while waiting for replicas", store.FormatDuration(s.waitTimeout), store.FormatDuration(s.callTimeout))
 	}
-	var err error
-	s.target, err = readTarget(cfg)
-	return s, err
+	return s, nil
 }
 
 // memory returns the strategy's memory window.

@@ -78,6 +78,11 @@ func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []
 		return slices.Repeat([]reply{{err: err}}, len(calls))
 	}
 	defer p.release()
+	if p.borrowed { // the service's client has other timeouts
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, p.callTimeout)
+		defer cancel()
+	}
 
 	replies := make([]reply, len(calls))
 	all := make([]int, len(calls))
@@ -105,20 +110,14 @@ func (p *pool) send(ctx context.Context, calls []call, confirm *redis.IntCmd) []
 // pipeline sends the calls whose indexes are in which and stores their results in replies. It
 // returns the indexes of the calls that a Cluster node redirected.
 func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call, which []int, replies []reply, evalsha bool, confirm *redis.IntCmd) (elsewhere []int) {
-	pipe := client.Pipeline()
-	cmds := make([]noRetryCmd, len(which))
-	for n, i := range which {
-		cmds[n] = newCommand(ctx, &calls[i], evalsha)
-		_ = pipe.Process(ctx, cmds[n]) // only queues the command
+	exec := execPipeline
+	if p.borrowed {
+		exec = execBorrowed
 	}
-	if confirm != nil {
-		_ = pipe.Process(ctx, noRetryIntCmd{confirm})
-	}
-	_, _ = pipe.Exec(ctx) // each command has its own error
-
 	var unknown []int
-	for n, i := range which {
-		replies[i] = readReply(&calls[i], cmds[n].Cmd)
+	for n, r := range exec(ctx, client, calls, which, evalsha, confirm) {
+		i := which[n]
+		replies[i] = r
 		switch err := replies[i].err; {
 		case err == nil:
 		case evalsha && redis.HasErrorPrefix(err, "NOSCRIPT"):
@@ -131,6 +130,33 @@ func (p *pool) pipeline(ctx context.Context, client *redis.Client, calls []call,
 		elsewhere = append(elsewhere, p.pipeline(ctx, client, calls, unknown, replies, false, confirm)...)
 	}
 	return elsewhere
+}
+
+// execPipeline sends the calls whose indexes are in which once, and returns one reply per index.
+func execPipeline(ctx context.Context, client *redis.Client, calls []call, which []int, evalsha bool, confirm *redis.IntCmd) []reply {
+	cmds := make([]noRetryCmd, len(which))
+	for n, i := range which {
+		cmds[n] = newCommand(ctx, &calls[i], evalsha)
+	}
+	_ = execCommands(ctx, client, cmds, confirm) // each command has its own error
+	replies := make([]reply, len(which))
+	for n, i := range which {
+		replies[n] = readReply(&calls[i], cmds[n].Cmd)
+	}
+	return replies
+}
+
+// execCommands sends cmds and then confirm, unless it is nil, in one pipeline.
+func execCommands(ctx context.Context, client *redis.Client, cmds []noRetryCmd, confirm *redis.IntCmd) error {
+	pipe := client.Pipeline()
+	for _, cmd := range cmds {
+		_ = pipe.Process(ctx, cmd) // only queues the command
+	}
+	if confirm != nil {
+		_ = pipe.Process(ctx, noRetryIntCmd{confirm})
+	}
+	_, err := pipe.Exec(ctx)
+	return err
 }
 
 // followRedirects resends redirected calls through the Cluster client, which follows the redirect

@@ -1,0 +1,151 @@
+package redisstore
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+	"github.com/anarchon-go/anarchon/storekit/backend"
+)
+
+// FromClient returns a factory for [storekit.Plugin.InProcess] whose backend uses the service's own
+// client, with its connections, dialer, credentials and hooks. The backend neither modifies nor
+// closes the client; close the client after the plugin.
+//
+// The client must be a [redis.Client] or a [redis.ClusterClient]. Its default options are safe,
+// because the backend prevents retries and enforces deadlines for its own scripts. With a
+// ClusterClient, add hooks to the nodes with [redis.ClusterClient.OnNewNode], because the backend
+// sends its commands directly to a node.
+//
+// [storekit.Open] returns an error that matches [store.ErrInvalid] if the client is unsuitable, or
+// if a connection option such as url or poolSize is set.
+//
+// Heartbeats share the client's connections with the service. If the service occupies all of them
+// for longer than a lease, running jobs lose their leases.
+func FromClient(client redis.UniversalClient) storekit.Factory {
+	return func(env storekit.Env) storekit.Backend {
+		b := newBackend(env)
+		b.service = &serviceClient{client}
+		return b
+	}
+}
+
+// serviceClient is the argument of [FromClient].
+type serviceClient struct{ client redis.UniversalClient }
+
+// servicePoolSize limits the concurrent calls of each of the two pools. Together they fit into the
+// driver's default pipeline pool, so a heartbeat does not wait behind claims.
+const servicePoolSize = 4
+
+// unsetDB is the default of the option db with [FromClient], where even 0 must be refused.
+const unsetDB = -1
+
+// isConnectionOption reports whether the service's client replaces the option.
+func isConnectionOption(name string) bool {
+	names := []string{"url", "addrs", "username", "password", "db", "sentinelMaster", "sentinelUsername", "sentinelPassword", "cluster", "dialTimeout", "poolSize"}
+	return slices.Contains(names, name) || slices.ContainsFunc(backend.TLSOptions("rediss"), func(o storekit.Option) bool { return o.Name == name })
+}
+
+// info returns [Info] without the defaults of the connection options. The options stay in the
+// schema so that readSettings can explain why they are refused.
+func (*serviceClient) info() storekit.Info {
+	info := Info()
+	for i := range info.Options {
+		if o := &info.Options[i]; isConnectionOption(o.Name) {
+			o.Default, o.Min, o.Help = "", nil, "Not allowed with FromClient; configure the client instead."
+			if o.Name == "db" {
+				o.Default = fmt.Sprint(unsetDB)
+			}
+		}
+	}
+	return info
+}
+
+// isSet reports whether cfg has a value for a connection option.
+func isSet(cfg storekit.Config, o storekit.Option) bool {
+	switch o.Type {
+	case storekit.TypeStrings:
+		return len(cfg.Strings(o.Name)) > 0
+	case storekit.TypeBool:
+		return cfg.Bool(o.Name)
+	case storekit.TypeDuration:
+		return cfg.Duration(o.Name) != 0
+	case storekit.TypeInt:
+		if o.Name == "db" {
+			return cfg.Int(o.Name) != unsetDB
+		}
+		return cfg.Int(o.Name) != 0
+	}
+	return cfg.String(o.Name) != ""
+}
+
+// readSettings validates the options and the client. The target only describes the client, for
+// messages and startup checks.
+func (c *serviceClient) readSettings(cfg storekit.Config) (settings, error) {
+	for _, o := range Info().Options {
+		if isConnectionOption(o.Name) && isSet(cfg, o) {
+			return settings{}, backend.Invalid("the option %s is set, but with FromClient the client determines how to connect; remove the option and configure the client instead", o.Name)
+		}
+	}
+	s, err := readStoreSettings(cfg)
+	if err != nil {
+		return s, err
+	}
+	s.poolSize = servicePoolSize
+	switch client := c.client.(type) {
+	case nil:
+	case *redis.Client:
+		if client != nil {
+			o := client.Options()
+			s.dialTimeout = o.DialTimeout
+			s.target = target{addrs: []string{o.Addr}, login: usernameOnly(o.Username), db: o.DB, tls: o.TLSConfig}
+			return s, checkTimeouts(&s, o.ReadTimeout, o.WriteTimeout, o.ContextTimeoutEnabled)
+		}
+	case *redis.ClusterClient:
+		if client != nil {
+			o := client.Options()
+			s.dialTimeout = o.DialTimeout
+			s.target = target{addrs: o.Addrs, login: usernameOnly(o.Username), cluster: true, tls: o.TLSConfig}
+			if o.ReadOnly { // RouteByLatency and RouteRandomly set ReadOnly
+				return s, backend.Invalid("the client has ReadOnly, RouteByLatency or RouteRandomly set, so it may read outdated data from a replica; pass a client without these options")
+			}
+			return s, checkTimeouts(&s, o.ReadTimeout, o.WriteTimeout, o.ContextTimeoutEnabled)
+		}
+	case *redis.Ring:
+		return s, backend.Invalid("the client is a *redis.Ring, which moves keys to another shard when a shard is down, so slots would run again; pass a *redis.Client for one of the shards")
+	default:
+		return s, backend.Invalid("the client is a %T, whose retries and routing the backend cannot control; pass the underlying *redis.Client or *redis.ClusterClient", client)
+	}
+	return s, backend.Invalid("the client is nil; pass a *redis.Client or a *redis.ClusterClient to FromClient")
+}
+
+func usernameOnly(username string) login { return func() (string, string) { return username, "" } }
+
+// checkTimeouts validates the client's timeouts, which the driver has normalized: 0 means no timeout,
+// and a negative value means that no deadlines are set at all.
+func checkTimeouts(s *settings, read, write time.Duration, contextTimeout bool) error {
+	switch {
+	case read < 0 || write < 0:
+		return backend.Invalid("the client's ReadTimeout or WriteTimeout is -2, so a call to an unresponsive server would occupy its connection forever; set a positive timeout")
+	case (read == 0 || write == 0) && !contextTimeout:
+		return backend.Invalid("the client's ReadTimeout or WriteTimeout is -1, so a call to an unresponsive server would occupy its connection forever; set ContextTimeoutEnabled or a positive timeout")
+	case s.waitReplicas > 0 && read > 0 && read <= s.waitTimeout:
+		return backend.Invalid("waitTimeout is %v and the client's ReadTimeout %v; waitTimeout must be less, or calls would time out while waiting for replicas", store.FormatDuration(s.waitTimeout), store.FormatDuration(read))
+	}
+	return nil
+}
+
+// newPools returns pools that share the client. readSettings must have accepted the client.
+func (c *serviceClient) newPools(s *settings, key string) pools {
+	newPool := func() *pool {
+		p := &pool{key: key, semaphore: make(chan struct{}, s.poolSize), explain: s.addACLHint, borrowed: true, callTimeout: s.callTimeout}
+		p.single, _ = c.client.(*redis.Client)
+		p.cluster, _ = c.client.(*redis.ClusterClient)
+		return p
+	}
+	return pools{claims: newPool(), updates: newPool()}
+}

@@ -1,0 +1,108 @@
+package redisstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// execBorrowed is execPipeline for the service's client. It returns when ctx is done, even if the
+// client ignores deadlines, as it does by default. The abandoned pipeline keeps its connection until
+// the client's own timeout. (redis.Client.WithTimeout is no alternative, because it drops the hooks.)
+func execBorrowed(ctx context.Context, client *redis.Client, calls []call, which []int, evalsha bool, confirm *redis.IntCmd) []reply {
+	// The goroutine may outlive this call, so it works on copies.
+	copies, guards := make([]call, len(which)), make([]*writeGuard, len(which))
+	cmds := make([]noRetryCmd, len(which))
+	for n, i := range which {
+		copies[n] = calls[i]
+		copies[n].args = slices.Clone(calls[i].args)
+		cmds[n] = newCommand(ctx, &copies[n], evalsha)
+		if args := cmds[n].Args(); calls[i].script != nil {
+			guards[n] = &writeGuard{text: args[1].(string)}
+			args[1] = guards[n]
+		}
+	}
+	var wait *redis.IntCmd
+	if confirm != nil {
+		wait = redis.NewIntCmd(ctx, confirm.Args()...)
+	}
+	done := make(chan error, 1)
+	go func() {
+		defer func() {
+			if r := recover(); r != nil {
+				done <- fmt.Errorf("the client or one of its hooks panicked: %v", r)
+			}
+		}()
+		done <- execCommands(ctx, client, cmds, wait)
+	}()
+
+	replies := make([]reply, len(which))
+	select {
+	case execErr := <-done:
+		for n := range replies {
+			replies[n] = readReply(&copies[n], cmds[n].Cmd)
+			if errors.Is(replies[n].err, errReply) && execErr != nil {
+				replies[n].err = execErr // a hook failed without setting the command's error
+			}
+		}
+		if confirm != nil {
+			confirm.SetVal(wait.Val())
+			confirm.SetErr(wait.Err())
+		}
+	case <-ctx.Done():
+		for n := range replies {
+			replies[n].err = ctx.Err()
+		}
+		if confirm != nil {
+			confirm.SetErr(ctx.Err())
+		}
+	}
+	for n, guard := range guards {
+		if guard != nil {
+			replies[n].err = classifyScriptError(copies[n].name(), replies[n].err, guard.seal())
+		}
+	}
+	return replies
+}
+
+// writeGuard is a command argument that lets the driver write its command at most once, and records
+// whether it did. With the service's client, an error alone does not show whether a script was sent:
+// a dialer, a limiter or a credentials provider may return any error, and a hook may retry.
+type writeGuard struct {
+	text string
+	used atomic.Bool
+}
+
+var errResend = errors.New("the client tried to send the command again; hooks must not repeat a command whose NoRetry method returns true")
+
+// MarshalBinary is called by the driver when it writes the command to a connection.
+func (g *writeGuard) MarshalBinary() ([]byte, error) {
+	if g.used.Swap(true) {
+		return nil, errResend
+	}
+	return []byte(g.text), nil
+}
+
+// String returns the argument for hooks that log or trace commands.
+func (g *writeGuard) String() string { return g.text }
+
+// seal prevents any later write, and reports whether the command was written.
+func (g *writeGuard) seal() (written bool) { return g.used.Swap(true) }
+
+// classifyScriptError classifies err, which may be nil, by whether the script was written. It leaves
+// the server's reply to a written script unclassified.
+func classifyScriptError(name string, err error, written bool) error {
+	switch {
+	case written && isReply(err):
+		return err
+	case written:
+		return errs.Unknown(name, err) // even a dial error may come from a hook's retry
+	case errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted), err == context.DeadlineExceeded:
+		err = fmt.Errorf("the client provided no connection: %w; if the server is reachable, raise the client's PipelinePoolSize or PoolSize", err)
+	}
+	return errs.NotApplied(name, err)
+}
