@@ -86,6 +86,14 @@ func (b *poolBackend) Configure(ctx context.Context, cfg storekit.Config) error 
 	return nil
 }
 
+// Remove overrides [Backend.Remove], which would open connections of its own.
+func (b *poolBackend) Remove(ctx context.Context, cfg storekit.Config) error {
+	if err := b.Configure(ctx, cfg); err != nil {
+		return err
+	}
+	return b.removeNamespace(ctx)
+}
+
 // Close leaves the pool open. The backend holds connections only during calls.
 func (b *poolBackend) Close(context.Context) error { return nil }
 

@@ -131,6 +131,23 @@ func TestFromPoolHeartbeatWaitsForExhaustedPool(t *testing.T) {
 	mustRenew(t, b.Backend, beat)
 }
 
+func TestFromPoolRemovesNamespace(t *testing.T) {
+	set := testSettings(t)
+	pool := servicePool(t, set.url, nil)
+	b := openOn(t, pool, set)
+	mustClaim(t, b.Backend, claimOf("job", time.Now().UnixMilli()), store.VerdictWon)
+	cfg, err := storekit.ReadConfig(b.Info().Options, map[string]any{"schema": set.schema, "callTimeout": "1m"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := FromPool(pool)(testEnv(t)).(storekit.Remover).Remove(t.Context(), cfg); err != nil {
+		t.Fatal(err)
+	}
+	if left := history(t, b.Backend, "job"); len(left) != 0 {
+		t.Errorf("%d attempts remain", len(left))
+	}
+}
+
 func TestFromPoolRefusals(t *testing.T) {
 	set := testSettings(t)
 	for want, c := range map[string]struct {

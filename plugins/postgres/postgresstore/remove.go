@@ -15,6 +15,10 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
 	}
+	return b.removeNamespace(ctx)
+}
+
+func (b *Backend) removeNamespace(ctx context.Context) error {
 	schema := quoteName(b.set.schema)
 	for _, statement := range []string{
 		"DELETE FROM " + schema + ".attempt WHERE job IN (SELECT id FROM " + schema + ".job WHERE namespace = $1)",
