@@ -88,8 +88,12 @@ func copyExample(t *testing.T, release *version, source string) string {
 	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
 		t.Fatal(err)
 	}
-	writeFile(t, filepath.Join(dir, "go.mod"), readFile(t, filepath.Join(root, "go.mod")))
-	writeFile(t, filepath.Join(dir, "go.sum"), readFile(t, filepath.Join(root, "go.sum"))+readFile(t, filepath.Join(release.dir(t), "go.sum")))
+	requirements := root
+	if filepath.Base(source) == "telemetry" { // the root module does not require the Prometheus exporter
+		requirements = filepath.Join(root, "examples", "telemetry")
+	}
+	writeFile(t, filepath.Join(dir, "go.mod"), readFile(t, filepath.Join(requirements, "go.mod")))
+	writeFile(t, filepath.Join(dir, "go.sum"), readFile(t, filepath.Join(requirements, "go.sum"))+readFile(t, filepath.Join(release.dir(t), "go.sum")))
 	run(t, dir, "go", "mod", "edit", "-module=example.org/"+filepath.Base(source), "-require="+module+"@v0.0.0", "-replace="+module+"="+root)
 
 	if strings.Contains(run(t, dir, "go", "list", "-e", "-f", "{{.Imports}} {{.TestImports}} {{.XTestImports}}", "./..."), "github.com/mattn/go-sqlite3") {
