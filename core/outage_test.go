@@ -22,7 +22,8 @@ func TestMissedInAnOutage(t *testing.T) {
 					for i := range 5 { // which call succeeds first is random
 						synctest.Test(t, func(t *testing.T) {
 							got := afterAnOutage(t, core.Options{MaxRuns: maxRuns}, away, back+time.Duration(i)*2*time.Second)
-							if got != "1h0m0s/1 interrupted, 2h0m0s/1 success" {
+							// The old run is interrupted if the other instance reaches the store before its result does.
+							if got != "1h0m0s/1 success, 2h0m0s/1 success" && got != "1h0m0s/1 interrupted, 2h0m0s/1 success" {
 								t.Errorf("history is %s", got)
 							}
 						})
