@@ -55,10 +55,14 @@ var modules = []string{"examples/mongodb", "examples/mybackend", "examples/telem
 
 // pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
 // their conformance.yaml. The plugins under storekit/record test that package and are named
-// record-postgres and so on.
-var pluginPatterns = []string{"plugins/*", "examples/python-backend", "storekit/record/testdata/*"}
+// record-postgres and so on. Those that run a backend on a service's pool are named postgres-pool
+// and so on.
+var pluginPatterns = []string{"plugins/*", "plugins/*/testdata/pool", "examples/python-backend", "storekit/record/testdata/*"}
 
 func pluginName(dir string) string {
+	if parts := strings.Split(filepath.ToSlash(dir), "/"); len(parts) == 4 && parts[0] == "plugins" {
+		return parts[1] + "-" + parts[3]
+	}
 	if filepath.Base(filepath.Dir(dir)) == "testdata" {
 		return "record-" + filepath.Base(dir)
 	}
