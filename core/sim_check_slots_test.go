@@ -89,7 +89,8 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 			v.expectCaughtUp(e.Last)
 		}
 	case SkipOverlap:
-		if r := v.l.runs[v.blockedBy]; v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
+		wanted := !p.stopping && e.Last > v.since && e.Last >= v.prev(p.instant().ms())
+		if r := v.l.runs[v.blockedBy]; wanted && v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
 			p.w.fail(ruleOwnGrant, p.w.now-int64(3*time.Minute), e.Job, e.Last, "%s skips the slot for overlap with its own grant of %s, which it never received", p.name, simSlot(r.slot))
 		}
 		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.overlappingRun(e.Last) == nil {
