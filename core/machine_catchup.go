@@ -138,11 +138,11 @@ func (m *machine) jobsNeedingCatchUp() []*job {
 	return jobs
 }
 
-// firstSlot returns the slot to schedule for a job that is added at the given time. Without
-// catch-up, that includes the slot of a one-off job that has just passed. It cannot run twice,
-// because the store remembers a grant for longer than MaxLate.
+// firstSlot returns the slot to schedule for a job that is added at the given time. That includes
+// the slot of a one-off job that has just passed, if catch-up would not run it. The slot cannot run
+// twice, because the store remembers a grant for longer than MaxLate.
 func (m *machine) firstSlot(j *job, at int64) int64 {
-	if t := &j.spec.Timing; t.CatchUp == 0 && j.isOneOff() {
+	if t := &j.spec.Timing; (t.CatchUp == 0 || t.NoCatchUpWhenNew) && j.isOneOff() {
 		if slot := m.prevSlot(j, at); slot > j.newestGranted && elapsed(at, slot) < t.MaxLate {
 			return slot
 		}

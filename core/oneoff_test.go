@@ -45,6 +45,11 @@ func TestAtStartEndAndMissed(t *testing.T) {
 		"At added within MaxLate without catch-up": func(w *world) {
 			w.checkRestart(h(3)+5*time.Second, w.st, noCatchUp(w.oneOff(3)), "ran 3")
 		},
+		"At added within MaxLate with NoCatchUpWhenNew": func(w *world) {
+			job := w.oneOff(3)
+			job.Timing.NoCatchUpWhenNew = true
+			w.checkRestart(h(3)+5*time.Second, w.st, job, "ran 3")
+		},
 		"just missed without catch-up": func(w *world) {
 			w.checkRestart(h(1), w.st, noCatchUp(w.daily(3)), "")
 			w.checkRestart(h(3)+5*time.Second, w.st, noCatchUp(w.daily(3)), "missed 3-3")

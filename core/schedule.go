@@ -67,7 +67,8 @@ func (e every) String() string      { return "every " + store.FormatDuration(tim
 // At returns a schedule whose only slot is t, truncated to milliseconds. The job runs once, also
 // if every instance adds it again after a restart. On a lease backend, a job that is added after t
 // is caught up within [Timing.CatchUp], and is reported as [Missed] after that unless it has run.
-// Without catch-up, as on a claim-only backend, it runs if it is added within [Timing.MaxLate].
+// Without catch-up, as on a claim-only backend, or with [Timing.NoCatchUpWhenNew], a new job runs
+// only if it is added within [Timing.MaxLate].
 //
 // Every instance must pass the same time, so t must not be derived from time.Now at startup. The
 // job stays in the scheduler until it is removed.
