@@ -34,11 +34,11 @@ type Job struct {
 	Schedule Schedule
 	// Start is the earliest time of a slot. Earlier slots are not run, caught up or reported as
 	// missed. Use a stored time, such as when the user created the schedule, because time.Now at
-	// startup would prevent every catch-up. The zero time means no limit.
+	// startup would prevent every catch-up. The default is no limit.
 	Start time.Time
 	// End is the latest time of a slot; a slot exactly at End is run. End does not stop a run, its
-	// takeover or its catch-up, and neither Start nor End restricts manual runs. The zero time means
-	// no limit.
+	// takeover or its catch-up, and neither Start nor End restricts manual runs. The default is no
+	// limit.
 	End time.Time
 	// Handler executes each run of the job. Required.
 	Handler Handler
