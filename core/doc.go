@@ -8,6 +8,10 @@
 //	err = s.Add(core.Job{Name: "invoices/nightly", Schedule: cron.MustParse("30 2 * * *", athens), Handler: send})
 //	err = s.Run(ctx) // until ctx is done; then running jobs are handed over
 //
+// A schedule is a cron expression, an interval ([Every]), a single time ([At]) or
+// [Manual]; [ParseSchedule] reads any of them from text. [Scheduler.Replace] and
+// [Scheduler.Sync] change this instance's jobs while the scheduler runs.
+//
 // # Your duties
 //
 //   - Make handlers idempotent. A run can be executed more than once: an instance
@@ -31,7 +35,9 @@
 //   - That every slot runs. A slot is skipped, with a [Skipped] event that gives the
 //     reason, if the previous run is still held, if it is too late, if the store is
 //     unreachable until it is too late, or if a newer slot was granted first. A
-//     handler should process whatever work is pending; slots are not a queue.
+//     handler should process whatever work is pending; slots are not a queue. On a
+//     lease backend, slots that passed while no instance was running and are not
+//     caught up are reported as [Missed].
 //   - Exact start times. A run starts between its slot and slot + Jitter, or later if
 //     its claim is delayed. A scheduled first attempt never starts later than MaxLate
 //     after its slot, plus 10 s of tolerance for clock skew.
