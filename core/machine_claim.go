@@ -38,7 +38,7 @@ type claim struct {
 	early             bool       // the store's clock had not reached the slot; cleared when the claim is resent
 	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
 	needsOverlapCheck bool       // became a catch-up while waiting for capacity; read the history before sending
-	ignoresResults    bool       // the next request need not wait for unrecorded results; see resumeHeldClaims
+	ignoresResults    bool       // set only while resumeHeldClaims sends the claim despite an unrecorded result
 	pausedUntil       int64      // becomes standby.pausedUntil
 	manual            *manualRun // nil unless the claim is for the first attempt of a manual run
 
@@ -156,7 +156,7 @@ func (m *machine) sendClaim(now instant, c *claim) {
 		return
 	}
 	m.reserveCapacity(c)
-	c.state, c.early, c.ignoresResults, c.sent = claimInFlight, false, false, now
+	c.state, c.early, c.sent = claimInFlight, false, now
 	c.limiter.Acquire()
 	m.emit(action{kind: doClaim, claim: c, timeout: callTimeout(c.job)})
 }

@@ -81,6 +81,7 @@ func (m *machine) resumeHeldClaims(now instant, a *attempt) {
 		if isClaim && !c.ended && c.state == claimAwaitingFinish && (a.ended || servesReads || c.manual != nil) {
 			c.ignoresResults = !a.ended
 			c.onTimer(m, now)
+			c.ignoresResults = false // if the claim had to wait again, the result goes first again
 		}
 	}
 }
