@@ -101,8 +101,10 @@ type Unconfirmed struct {
 // the run over.
 type Confirmed struct{ Run Run }
 
-// Unrecorded reports that the store did not record an attempt's outcome within StopTimeout. The run
-// stays open until its lease expires and may then be executed again.
+// Unrecorded reports that the store did not record an attempt's outcome within StopTimeout. It is
+// the attempt's last event. Unless the instance is shutting down or the store rejected the outcome
+// as invalid, the instance keeps the outcome and records it when the store responds again. Until
+// then the run stays open, and once its lease has expired another instance may execute it again.
 type Unrecorded struct {
 	Run     Run
 	Outcome store.Outcome

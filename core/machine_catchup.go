@@ -80,7 +80,7 @@ func (m *machine) catchUpCandidate(now instant, j *job) (slot int64, ok bool) {
 // If there is no such run, it queues a history read to check the runs that have ended.
 func (m *machine) checkOverlapInSweep(j *job, slot int64, unfinished []*store.UnfinishedRun) {
 	switch u := overlappingRun(slot, unfinished); {
-	case u == nil:
+	case u == nil || j.endedBefore(u.Slot, u.Attempt, slot):
 		j.ensureExtra().historySlot = slot
 		m.queueHistoryRead(j)
 	case u.End != 0 && u.End-u.Left.Milliseconds() < slot: // the run may still end before the slot
@@ -253,7 +253,7 @@ func (m *machine) checkOverlapInHistory(now instant, j *job, ans store.HistoryAn
 		return
 	}
 	older := attemptsUpTo(slot, ans.Attempts)
-	if len(older) > 0 && releasedAfterExpiry(j, &older[0], slot) {
+	if len(older) > 0 && (releasedAfterExpiry(j, &older[0], slot) || j.endedBefore(older[0].Slot, older[0].Attempt, slot)) {
 		older = attemptsUpTo(older[0].Slot-1, older)
 	}
 	switch {

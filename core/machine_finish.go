@@ -169,6 +169,9 @@ func (m *machine) finishAnswered(now instant, a *attempt, ans store.FinishAnswer
 
 // handleFinishError schedules the retry of a failed finish, or ends the attempt.
 func (m *machine) handleFinishError(now instant, a *attempt, err error) {
+	if a.finishErr == nil && a.outcome != store.OutcomeReleased {
+		a.job.ensureExtra().lateResult = &lateResult{a.slot, a.number, a.finishSent.ms()}
+	}
 	a.finishErr = err
 	a.finishUnknown = a.finishUnknown || classify(err).unknown()
 	a.finishTries++

@@ -60,17 +60,18 @@ func (m *machine) internPolicy(j Job, gap time.Duration) *jobPolicy {
 // jobExtra holds the rarely used state of a job.
 type jobExtra struct {
 	removed             bool
-	unresolvedSlot      int64      // set on removal; see resumeSlot
-	disabled            bool       // the schedule panicked, so no more slots are scheduled
-	lastClaimFailed     bool       // the job's last claim returned an error
-	storeBehindSlot     bool       // needsCatchUp is set only because the store's clock had not reached the slot
-	outageSlot          int64      // newest slot that was skipped because the store was unreachable, or noSlot
-	historySlot         int64      // the missed slot for which the history is being read
-	historySent         instant    // when the history request was sent
-	needsFullHistory    bool       // slots in the future, from a clock that was ahead, fill the newest history entries
-	reportedFingerprint string     // the fingerprint last reported in a ScheduleMismatch event
-	skipped             Event      // the last [Skipped], or nil
-	paused              *pauseInfo // the pause that the store last reported, or nil
+	unresolvedSlot      int64       // set on removal; see resumeSlot
+	disabled            bool        // the schedule panicked, so no more slots are scheduled
+	lastClaimFailed     bool        // the job's last claim returned an error
+	storeBehindSlot     bool        // needsCatchUp is set only because the store's clock had not reached the slot
+	outageSlot          int64       // newest slot that was skipped because the store was unreachable, or noSlot
+	lateResult          *lateResult // the newest run whose finish failed, or nil
+	historySlot         int64       // the missed slot for which the history is being read
+	historySent         instant     // when the history request was sent
+	needsFullHistory    bool        // slots in the future, from a clock that was ahead, fill the newest history entries
+	reportedFingerprint string      // the fingerprint last reported in a ScheduleMismatch event
+	skipped             Event       // the last [Skipped], or nil
+	paused              *pauseInfo  // the pause that the store last reported, or nil
 }
 
 // ensureExtra returns j.extra, allocating it if necessary.

@@ -85,3 +85,21 @@ func (m *machine) resumeHeldClaims(now instant, a *attempt) {
 		}
 	}
 }
+
+// lateResult records when a run really ended. The store dates the end to the arrival of the finish,
+// so after an outage the run would appear to overlap the slots that were missed.
+type lateResult struct {
+	slot    int64
+	number  int
+	endedAt int64 // in Unix milliseconds
+}
+
+// endedBefore reports whether this instance knows that a run, whose last attempt has the given
+// number, had ended when slot became due.
+func (j *job) endedBefore(runSlot int64, number int, slot int64) bool {
+	if j.extra == nil || j.extra.lateResult == nil {
+		return false
+	}
+	r := j.extra.lateResult
+	return r.slot == runSlot && r.number == number && runSlot < slot && r.endedAt < slot
+}

@@ -75,7 +75,7 @@ var mutants = []mutant{
 		"", "m.endRun(c)", "TestScripts/backup-takes-over"},
 	{"overlap-is-not-watched", "machine_verdict.go", "if !ans.Paused {\n\t\t\t⟦m.watchRun(now, j, ans.Slot, 0, ans.Holder, ans.Left)⟧",
 		"", "", "TestScripts/overlap-is-watched"},
-	{"stays-in-its-own-way", "machine_verdict.go", "ans.Slot < c.slot && ⟦isBeingReleased(j.stateOf(ans.Slot))⟧ {",
+	{"stays-in-its-own-way", "machine_verdict.go", "ans.Slot < c.slot && ⟦(isBeingReleased(j.stateOf(ans.Slot)) || m.isOrphanedGrant(j, ans.Slot))⟧ {",
 		"bool", "false", "TestScripts/claims-are-held"},
 	{"finish-under-way-skips", "machine_verdict.go", "return ⟦p.phase == phaseFinishing⟧",
 		"bool", "false", "TestScripts/finish-under-way"},
@@ -95,19 +95,19 @@ var mutants = []mutant{
 		"", "m.standBy(now, c, 0, m.instance, c.job.spec.Timing.Lease)", ruleTakesReal},
 
 	// Slots.
-	{"passed-over-without-a-name", "machine_slot.go", "⟦m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: max(m.prevSlot(j, newest-1), slot), Reason: reason, By: elapsed(ms, slot)})⟧",
+	{"passed-over-without-a-name", "machine_due.go", "⟦m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: max(m.prevSlot(j, newest-1), slot), Reason: reason, By: elapsed(ms, slot)})⟧",
 		"", "", ruleAccounted},
 	{"removed-without-a-name", "machine_slot.go", "⟦m.skipClaim(p, skipReasonOrUnknown(p, reason), 0)⟧",
 		"", "", "TestScripts/removed-in-odd-moments"},
 	{"jitter-ends-without-a-name", "machine_slot.go", "⟦m.emitEvent(Skipped{Job: j.spec.Name, Slot: slot, Last: last, Reason: reason})⟧",
 		"", "", "TestScripts/stop-in-the-jitter"},
-	{"late-is-claimed", "machine_slot.go", "if by := elapsed(ms, slot); ⟦by > j.spec.Timing.MaxLate⟧ {",
+	{"late-is-claimed", "machine_due.go", "if by := elapsed(ms, slot); ⟦by > j.spec.Timing.MaxLate⟧ {",
 		"bool", "false", ruleLate},
 	{"lateness-wraps-around", "machine_slot.go", "by := ⟦max(-far, min(nowMs, far)) - max(-far, min(slot, far))⟧",
 		"int64", "nowMs - slot", "TestScripts/before-1970"},
 	{"runs-ahead-hide-the-history", "machine_catchup.go", "return ⟦j.extra.needsFullHistory && !wasFull⟧",
 		"bool", "false", "TestScripts/catch-up-under-runs-ahead"},
-	{"missed-ahead-hides-missed-now", "machine_claim.go", "|| ⟦p.outageSlot > now.ms()⟧ {",
+	{"missed-ahead-hides-missed-now", "machine_due.go", "|| ⟦p.outageSlot > now.ms()⟧ {",
 		"bool", "false", "TestScripts/missed-while-a-clock-was-ahead"},
 	{"caught-up-after-a-slow-history", "machine_catchup.go", "⟦c.onTimer(m, now)⟧",
 		"", "m.sendClaim(now, c)", "TestScripts/capacity-and-a-slow-history"},
@@ -195,7 +195,7 @@ var mutants = []mutant{
 		"int64", "state.Newest", "TestScripts/missed-nights"},
 	{"handed-over-is-over", "machine_catchup.go", "if ⟦i > 0 && a.HandedOver⟧ {",
 		"bool", "false", "TestScripts/catch-up-was-skipped"},
-	{"no-catch-up-after-an-outage", "machine_claim.go", "c.job.needsCatchUp = ⟦c.job.spec.Timing.CatchUp > 0⟧",
+	{"no-catch-up-after-an-outage", "machine_due.go", "j.needsCatchUp = ⟦j.spec.Timing.CatchUp > 0⟧",
 		"bool", "c.job.needsCatchUp", ruleCatchUp},
 
 	// Finishing and stopping.
@@ -205,7 +205,7 @@ var mutants = []mutant{
 		"store.Outcome", "store.OutcomeFailed", ruleOutcome},
 	{"begun-once-is-handed-over", "machine_finish.go", "case ⟦a.cause != nil && a.job.spec.Timing.MaxAttempts == 1⟧:",
 		"bool", "false", ruleBegunOnce},
-	{"finish-is-not-repeated", "machine_finish.go", "if ⟦classify(err).invalid() || now.mono >= a.finishDeadline⟧ {",
+	{"finish-is-not-repeated", "machine_finish.go", "case ⟦classify(err).invalid() || now.mono >= a.finishDeadline && !m.keepsResult(a)⟧:",
 		"bool", "true", ruleRepeat},
 	{"unproven-is-lost", "machine_finish.go", "if ⟦err == nil && takenOver⟧ {",
 		"bool", "true", "TestSimulationCases/finish-is-trimmed"},
@@ -239,7 +239,7 @@ var mutants = []mutant{
 		"", "", "TestScripts/refused-reads-and-takeovers"},
 	{"invalid-after-unknown-is-refused", "machine_verdict.go", "if ⟦c.maybeGranted⟧ {",
 		"bool", "false", "TestScripts/refused-reads-and-takeovers"},
-	{"unrecorded-names-the-heartbeat", "machine_finish.go", "Err: ⟦a.finishErr⟧})",
+	{"unrecorded-names-the-heartbeat", "machine_unrecorded.go", "Err: ⟦a.finishErr⟧})",
 		"error", "a.beatErr", "TestScripts/unrecorded-says-why"},
 
 	// User-supplied code.

@@ -114,6 +114,9 @@ func (p *simProcess) checkFinish(r *attempt, req *store.FinishRequest) {
 	if p.checks.lost[r] {
 		p.fail(ruleLost, r, "reports %v after the store reported the run as lost", req.Outcome)
 	}
+	if a := p.w.store.ledgerOf(req.Job).runs[req.Slot].attempt(req.Token); a != nil && a.finishSentAt == 0 {
+		a.finishSentAt = p.instant().ms()
+	}
 	e, ok := p.checks.ended[r]
 	if !ok { // its handler never started
 		p.checks.ended[r] = simEnded{req.Outcome, p.node.mono(), p.stopping && r.renewalStopped}

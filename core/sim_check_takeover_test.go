@@ -13,7 +13,7 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 		l.w.coverage.CatchUps++
 	}
 	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] {
-		if o := l.heldAt(a.run.slot); o != nil && a.skip {
+		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) {
 			l.fail(ruleSkipped, a.run.slot, "%s catches up the slot, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
 		}
 	}
@@ -41,6 +41,13 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 	if before == nil {
 		l.watch(a.run)
 	}
+}
+
+// returnedBefore reports whether p held the run last, and had sent its finish when slot became due
+// on p's clock.
+func (r *simRun) returnedBefore(p *simProcess, slot int64) bool {
+	a := r.last()
+	return a.proc == p && a.finishSentAt != 0 && a.finishSentAt < slot
 }
 
 // checkReplaced verifies that a takeover did not replace a holder that was healthy for its whole

@@ -61,6 +61,8 @@ type simAware struct {
 }
 
 type simAttempt struct {
+	finishSentAt int64 // when the holder first sent its finish, in Unix milliseconds on its wall clock; 0 if it has not
+
 	run    *simRun
 	number int
 	token  store.Token
