@@ -95,6 +95,9 @@ func (j Job) validate(defaults Timing, d store.Description) (Job, []string, erro
 			errs = append(errs, err)
 		}
 		j.Timing, warnings = full, slices.Concat(warnings, warns)
+		if o, ok := j.Schedule.(once); ok && withWindow(o, j.window()).Prev(time.UnixMilli(int64(o))).IsZero() {
+			warnings = append(warnings, fmt.Sprintf("the job never runs, because its schedule, %v, is outside Start and End; a one-off job needs neither", o))
+		}
 	}
 	if len(errs) > 0 {
 		return j, nil, fmt.Errorf("core: job %q cannot be added:\n%w", clipName(j.Name), errors.Join(errs...))
@@ -114,7 +117,7 @@ func scheduleWarnings(s Schedule) []string {
 // user-supplied code and may return anything.
 func checkSchedule(s Schedule) (time.Duration, error) {
 	if s == nil {
-		return 0, errors.New("schedule is nil; use core.Every or cron.Parse")
+		return 0, errors.New("schedule is nil; use core.Every, cron.Parse or core.ParseSchedule")
 	}
 	if e, ok := s.(every); ok && (time.Duration(e) < time.Millisecond || time.Duration(e)%time.Millisecond != 0) {
 		return 0, fmt.Errorf("schedule is %v; it must be a whole number of milliseconds, at least 1 s", e)

@@ -134,3 +134,14 @@ func TestCut(t *testing.T) {
 		}
 	}
 }
+
+func TestOneOffJobOutsideItsWindowWarns(t *testing.T) {
+	at := time.Date(2030, 1, 1, 9, 0, 0, 0, time.UTC)
+	for start, want := range map[time.Time]bool{{}: false, at: false, at.Add(time.Second): true} {
+		job := Job{Name: "reminder", Schedule: At(at), Start: start, Handler: func(context.Context, Run) error { return nil }}
+		_, warnings, err := job.validate(Timing{}, unknownStore)
+		if got := strings.Contains(strings.Join(warnings, "\n"), "never runs"); err != nil || got != want {
+			t.Errorf("Start %v: warnings %q, error %v; want a warning: %v", start, warnings, err, want)
+		}
+	}
+}

@@ -25,6 +25,7 @@ type attempt struct {
 	number int
 	token  store.Token
 	phase  attemptPhase
+	policy *jobPolicy // the settings at the time of the grant, which Replace does not change
 
 	grantedAt    int64           // monotonic time at which the grant was received
 	grantMark    controller.Mark // the reads of the namespace record that were sent before then
@@ -110,7 +111,7 @@ func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
 		runBase: newRunBase(c.job, c.slot), id: c.id, reason: c.reason, number: ans.Attempt, token: ans.Token,
 		// Never trust a lease longer than the one requested.
 		leaseFrom: c.sent, leaseLen: min(max(ans.Left, 0), c.job.spec.Timing.Lease),
-		manual: c.manual, grantedAt: now.mono, grantMark: m.control.Mark(),
+		manual: c.manual, grantedAt: now.mono, grantMark: m.control.Mark(), policy: c.job.spec.jobPolicy,
 	}
 	m.transition(c, a)
 	m.scheduleHeartbeat(a)
@@ -119,13 +120,13 @@ func (m *machine) handleGrant(now instant, c *claim, ans store.ClaimAnswer) {
 		m.releaseGrant(now, a, ErrStopped)
 	case a.job.removed():
 		m.releaseGrant(now, a, errRemoved)
-	case c.skipReported() && a.job.spec.Timing.Overlap == OverlapSkip && !m.mayTakeOver(now, &a.runBase):
+	case c.skipReported() && a.policy.Timing.Overlap == OverlapSkip && !m.mayTakeOver(now, &a.runBase):
 		m.startFinish(now, a, store.OutcomeInterrupted, errNewerSlotDue) // the newer slot has priority, and this one stays skipped
 	case c.fromStandby() && m.tooLateBy(now, a) > 0:
 		// The grant's response was lost, and it is now too late for a first attempt. Release the
 		// run, because a takeover has no such limit.
 		m.releaseGrant(now, a, errGrantResponseLost)
-	case m.hasLeases() && a.leaseLeft(now) < a.job.spec.Timing.Heartbeat:
+	case m.hasLeases() && a.leaseLeft(now) < a.policy.Timing.Heartbeat:
 		// The response was slow or this process stalled, so another instance may hold the run by
 		// now. Confirm the lease before starting the handler.
 		m.sendHeartbeat(now, a)
@@ -140,7 +141,7 @@ func (a *attempt) leaseLeft(now instant) time.Duration { return a.leaseLen - now
 // tooLateBy returns the time since the slot if a is a first attempt and it is too late to start it.
 // Otherwise it returns 0.
 func (m *machine) tooLateBy(now instant, a *attempt) time.Duration {
-	bound, ms := a.job.spec.Timing.maxLateFor(a.reason, a.manual), now.ms()
+	bound, ms := a.policy.Timing.maxLateFor(a.reason, a.manual), now.ms()
 	if a.manual.isRequested() {
 		ms = m.earlierClock(now) // the clock from which the slot was chosen
 	}
@@ -156,7 +157,7 @@ func (m *machine) startAttempt(now instant, a *attempt) {
 	if by := m.tooLateBy(now, a); by > 0 {
 		m.emitEvent(Skipped{Job: a.job.spec.Name, Slot: a.slot, Last: a.slot, Reason: SkipLate, By: by})
 		outcome := store.OutcomeInterrupted
-		if by < a.job.spec.Timing.CatchUp && !a.byHand && a.manual == nil {
+		if by < a.policy.Timing.CatchUp && !a.byHand && a.manual == nil {
 			outcome = m.handOverOutcome() // a granted slot cannot be caught up, but it can be taken over
 		}
 		m.startFinish(now, a, outcome, fmt.Errorf("granted, but it could start only %s after the slot", store.FormatDuration(by)))
@@ -168,8 +169,8 @@ func (m *machine) startAttempt(now instant, a *attempt) {
 	m.setPhase(a, phaseRunning)
 	m.handlers[a] = struct{}{}
 	a.started = now
-	if a.job.spec.Timeout > 0 {
-		a.timeoutAt = now.mono + int64(a.job.spec.Timeout)
+	if a.policy.Timeout > 0 {
+		a.timeoutAt = now.mono + int64(a.policy.Timeout)
 	}
 	m.emitEvent(Started{Run: m.publicRun(a), At: now.time()})
 	m.emit(action{kind: doStart, attempt: a})
@@ -195,19 +196,19 @@ func (m *machine) publicRun(a *attempt) Run {
 // scheduleHeartbeat sets the time of the next heartbeat. It rounds down to a multiple of an eighth
 // of the interval, so that heartbeats due at similar times are sent in one batch.
 func (m *machine) scheduleHeartbeat(a *attempt) {
-	beat := int64(a.job.spec.Timing.Heartbeat)
+	beat := int64(a.policy.Timing.Heartbeat)
 	grid := max(beat/8, 1)
 	a.beatAt = (a.leaseFrom.mono + beat) / grid * grid
 }
 
 func (m *machine) sendHeartbeat(now instant, a *attempt) {
 	a.beatInFlight, a.beatSent = true, now
-	m.emit(action{kind: doHeartbeat, attempt: a, timeout: callTimeout(a.job)})
+	m.emit(action{kind: doHeartbeat, attempt: a, timeout: a.policy.callTimeout()})
 }
 
 // heartbeatRequest builds the request for a doHeartbeat action.
 func (m *machine) heartbeatRequest(a *attempt) store.HeartbeatRequest {
-	return store.HeartbeatRequest{Job: a.job.spec.Name, Slot: a.slot, Token: a.token, Lease: a.job.spec.Timing.Lease}
+	return store.HeartbeatRequest{Job: a.job.spec.Name, Slot: a.slot, Token: a.token, Lease: a.policy.Timing.Lease}
 }
 
 // onTimer does whatever is due for the attempt: it cancels a handler that timed out, gives up on a
@@ -234,7 +235,7 @@ func (a *attempt) onTimer(m *machine, now instant) {
 		}
 		if expired {
 			a.lease = leaseUnconfirmed
-			cancels := a.job.spec.OnUnconfirmed == CancelHandler && a.cause == nil
+			cancels := a.policy.OnUnconfirmed == CancelHandler && a.cause == nil
 			m.emitEvent(Unconfirmed{Run: m.publicRun(a), Err: a.beatErr, Cancelled: cancels})
 			if cancels {
 				m.cancelHandler(now, a, ErrUnconfirmed)
@@ -297,7 +298,7 @@ func (m *machine) heartbeatAnswered(now instant, a *attempt, ans store.Heartbeat
 	case err != nil:
 		a.beatErr = err
 		// An error does not mean that the run is lost. Let the handler continue and retry soon.
-		a.beatAt = max(a.beatAt, now.mono+int64(a.job.spec.Timing.Heartbeat)/4)
+		a.beatAt = max(a.beatAt, now.mono+int64(a.policy.Timing.Heartbeat)/4)
 		if m.stopping && a.phase == phaseConfirming {
 			m.releaseGrant(now, a, ErrStopped)
 			return
@@ -305,7 +306,7 @@ func (m *machine) heartbeatAnswered(now instant, a *attempt, ans store.Heartbeat
 	case ans.Renewed:
 		a.beatErr = nil
 		m.updateRetrying(a)
-		a.leaseFrom, a.leaseLen = a.beatSent, a.job.spec.Timing.Lease
+		a.leaseFrom, a.leaseLen = a.beatSent, a.policy.Timing.Lease
 		m.scheduleHeartbeat(a)
 		if a.lease == leaseUnconfirmed {
 			a.lease = leaseHeld
@@ -333,7 +334,7 @@ func (m *machine) handleConfirmed(now instant, a *attempt) {
 		m.releaseGrant(now, a, ErrStopped)
 	case a.job.removed():
 		m.releaseGrant(now, a, errRemoved)
-	case a.leaseLeft(now) < a.job.spec.Timing.Heartbeat:
+	case a.leaseLeft(now) < a.policy.Timing.Heartbeat:
 		m.sendHeartbeat(now, a) // this response was also too slow
 	default:
 		m.startAttempt(now, a)
@@ -354,13 +355,13 @@ func (m *machine) loseAttempt(now instant, a *attempt, during string) {
 	} else {
 		m.endRun(a)
 	}
-	m.watchRun(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
+	m.watchRun(now, a.job, a.slot, 0, "", a.policy.Timing.Lease)
 }
 
 // cancelHandler cancels the handler's context. The handler then has StopTimeout to return.
 func (m *machine) cancelHandler(now instant, a *attempt, cause error) {
 	a.cause = cause
-	a.stuckAt = now.mono + int64(a.job.spec.Timing.StopTimeout)
+	a.stuckAt = now.mono + int64(a.policy.Timing.StopTimeout)
 	m.emit(action{kind: doCancel, attempt: a, cause: cause})
 }
 
@@ -373,7 +374,7 @@ func (m *machine) handleStuck(now instant, a *attempt) {
 	m.emitEvent(Stuck{Run: m.publicRun(a), Cause: a.cause})
 	if a.lease != leaseLost && errors.Is(a.cause, ErrTimeout) {
 		a.took = now.since(a.started)
-		m.startFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.job.spec.Timeout)))
+		m.startFinish(now, a, store.OutcomeFailed, fmt.Errorf("%w after %s, and its handler still runs", ErrTimeout, store.FormatDuration(a.policy.Timeout)))
 		return
 	}
 	if a.lease != leaseLost && a.cancellation != nil {

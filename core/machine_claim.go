@@ -408,8 +408,10 @@ func (m *machine) emitSkipped(c *claim, s Skipped) {
 
 // callTimeout returns the timeout of a store call for the job. Several calls must fit into one
 // lease.
-func callTimeout(j *job) time.Duration {
-	return min(max(j.spec.Timing.Lease/3, 250*time.Millisecond), 10*time.Second)
+func callTimeout(j *job) time.Duration { return j.spec.callTimeout() }
+
+func (p *jobPolicy) callTimeout() time.Duration {
+	return min(max(p.Timing.Lease/3, 250*time.Millisecond), 10*time.Second)
 }
 
 const never = math.MaxInt64

@@ -57,14 +57,14 @@ func (m *machine) outcomeOf(a *attempt, err error) (store.Outcome, error) {
 		return store.OutcomeFailed, err
 	case errors.Is(a.cause, ErrTimeout):
 		if err == nil || returned != nil && returned.timedOut {
-			return store.OutcomeFailed, fmt.Errorf("%w after %s", ErrTimeout, store.FormatDuration(a.job.spec.Timeout))
+			return store.OutcomeFailed, fmt.Errorf("%w after %s", ErrTimeout, store.FormatDuration(a.policy.Timeout))
 		}
-		return store.OutcomeFailed, fmt.Errorf("%w after %s: %w", ErrTimeout, store.FormatDuration(a.job.spec.Timeout), err)
+		return store.OutcomeFailed, fmt.Errorf("%w after %s: %w", ErrTimeout, store.FormatDuration(a.policy.Timeout), err)
 	case err == nil:
 		return store.OutcomeSuccess, nil
 	case a.cancellation != nil: // never released, because no instance may continue the run
 		return store.OutcomeInterrupted, a.cancellation
-	case a.cause != nil && a.job.spec.Timing.MaxAttempts == 1: // the handler has started and must not start again
+	case a.cause != nil && a.policy.Timing.MaxAttempts == 1: // the handler has started and must not start again
 		return store.OutcomeInterrupted, err
 	case a.cause != nil: // cancelled by shutdown or an unconfirmed lease, so not a failure of the handler
 		return m.handOverOutcome(), err
@@ -91,7 +91,7 @@ func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, re
 	m.setPhase(a, phaseFinishing)
 	a.outcome, a.result = outcome, result
 	a.stuckAt, a.timeoutAt = 0, 0
-	a.finishDeadline = now.mono + int64(a.job.spec.Timing.StopTimeout)
+	a.finishDeadline = now.mono + int64(a.policy.Timing.StopTimeout)
 	if m.stopping && a.renewalStopped { // shutdown already gave up on this handler; do not delay it again
 		a.finishDeadline = now.mono
 	}
@@ -101,7 +101,7 @@ func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, re
 
 func (m *machine) sendFinishRequest(now instant, a *attempt) {
 	a.finishInFlight, a.finishSent = true, now
-	m.emit(action{kind: doFinish, attempt: a, timeout: callTimeout(a.job)})
+	m.emit(action{kind: doFinish, attempt: a, timeout: a.policy.callTimeout()})
 }
 
 // finishRequest builds the request for a doFinish action.
@@ -157,7 +157,7 @@ func (m *machine) finishAnswered(now instant, a *attempt, ans store.FinishAnswer
 		// Either an earlier finish was recorded and has since been trimmed, or the run was taken
 		// over before that finish arrived. The history shows which.
 		a.finishInFlight, a.finishSent, a.renewalStopped = true, now, true
-		m.emit(action{kind: doVerifyFinish, attempt: a, timeout: callTimeout(a.job)})
+		m.emit(action{kind: doVerifyFinish, attempt: a, timeout: a.policy.callTimeout()})
 		return
 	case a.finishUnknown:
 		m.endAsRecorded(now, a, true)
@@ -175,7 +175,7 @@ func (m *machine) handleFinishError(now instant, a *attempt, err error) {
 	a.finishErr = err
 	a.finishUnknown = a.finishUnknown || classify(err).unknown()
 	a.finishTries++
-	beat := a.job.spec.Timing.Heartbeat
+	beat := a.policy.Timing.Heartbeat
 	switch {
 	case classify(err).invalid() || now.mono >= a.finishDeadline && !m.keepsResult(a):
 		m.endAsUnrecorded(now, a)
@@ -215,7 +215,7 @@ func (m *machine) endAsLost(now instant, a *attempt) {
 		m.emitEvent(Lost{Run: m.publicRun(a), During: "finish"})
 	}
 	m.endRun(a)
-	m.watchRun(now, a.job, a.slot, 0, "", a.job.spec.Timing.Lease)
+	m.watchRun(now, a.job, a.slot, 0, "", a.policy.Timing.Lease)
 }
 
 // endAsRecorded ends an attempt whose outcome the store recorded, and emits the outcome unless
@@ -242,5 +242,5 @@ func (m *machine) endAsRecorded(now instant, a *attempt, unproven bool) {
 func (m *machine) endAsUnrecorded(now instant, a *attempt) {
 	m.markOverdue(a)
 	m.endRun(a)
-	m.watchRun(now, a.job, a.slot, a.number, m.instance, a.job.spec.Timing.Lease)
+	m.watchRun(now, a.job, a.slot, a.number, m.instance, a.policy.Timing.Lease)
 }

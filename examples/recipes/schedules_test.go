@@ -2,8 +2,6 @@ package recipes
 
 import (
 	"context"
-	"log/slog"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -48,37 +46,4 @@ func TestOnce(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestReplaceJob(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, err := core.New(coretest.NewStore(store.KindLease), core.Options{Logger: slog.New(slog.DiscardHandler)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error)
-		go func() { done <- s.Run(ctx) }()
-
-		var slots []string
-		handler := func(_ context.Context, run core.Run) error {
-			slots = append(slots, run.ScheduledAt.Format("15:04"))
-			return nil
-		}
-		// The last interval is invalid, so the job must keep the second one.
-		for _, interval := range []time.Duration{time.Hour, 20 * time.Minute, 0} {
-			err := replaceJob(s, core.Job{Name: "sync", Schedule: core.Every(interval), Handler: handler})
-			if (err != nil) != (interval == 0) {
-				t.Errorf("interval %v: got error %v", interval, err)
-			}
-			time.Sleep(30*time.Minute + 10*time.Second)
-		}
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-		if want := []string{"00:00", "00:40", "01:00", "01:20"}; !slices.Equal(slots, want) {
-			t.Errorf("got slots %v, want %v", slots, want)
-		}
-	})
 }

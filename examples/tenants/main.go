@@ -79,10 +79,11 @@ func syncJobs(ctx context.Context, s *core.Scheduler, pool *pgxpool.Pool) error 
 	}
 	jobs, errs := make([]core.Job, len(rows)), make([]error, len(rows))
 	for i, r := range rows {
-		jobs[i] = core.Job{Name: fmt.Sprint("schedule/", r.ID), Start: r.StartsAt, Handler: r.deliver(pool)}
+		jobs[i] = core.Job{Name: fmt.Sprint("schedule/", r.ID), Handler: r.deliver(pool)}
 		if r.RemindAt != nil {
 			jobs[i].Schedule = core.At(*r.RemindAt)
 		} else {
+			jobs[i].Start = r.StartsAt
 			jobs[i].Schedule, errs[i] = core.ParseSchedule(r.Schedule, time.UTC)
 		}
 	}
