@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/anarchon-go/anarchon/core/cron"
 )
 
 // Replace updates the job that has j's name, before or during Run. It returns [ErrUnknownJob] if
@@ -36,7 +38,8 @@ func (s *Scheduler) Replace(j Job) error {
 // the new jobs, updates the others as [Scheduler.Replace] does, and removes those that are not in
 // the list. An empty prefix selects all jobs. A job whose schedule and settings are unchanged only
 // receives its new handler, so Sync is cheap enough to call periodically. A schedule counts as
-// unchanged if its String and its first slot after [New] are the same.
+// unchanged if its String and its first slot after [New] are the same and, for a custom
+// [Fingerprinter], its fingerprint too.
 //
 // The error joins one error for each job that is invalid, lacks the prefix, or is listed more than
 // once ([ErrDuplicateJob]). Such a job keeps its old version if it has one, and the rest of the list
@@ -96,7 +99,8 @@ func (s *Scheduler) planSync(prefix string, jobs []Job) ([]jobUpdate, map[string
 // jobVersion holds the comparable parts of a [Job], which are all but the handler. The zero value
 // belongs to no valid job.
 type jobVersion struct {
-	schedule string
+	schedule    string
+	fingerprint string // of a custom schedule; see customFingerprint
 	// firstSlot is the first slot after Scheduler.start, in Unix milliseconds. It tells apart time zones
 	// of the same name, at a fraction of the cost of a fingerprint.
 	firstSlot     int64
@@ -126,10 +130,24 @@ func (s *Scheduler) newJobUpdate(j *Job) jobUpdate {
 	u := jobUpdate{job: j}
 	if j.Handler != nil && j.Schedule != nil {
 		safeCall(func() { // validation reports a panic
-			u.version = jobVersion{j.Schedule.String(), j.Schedule.Next(s.start).UnixMilli(), j.Start.UTC(), j.End.UTC(), j.Timeout, j.OnUnconfirmed, j.Timing}
+			u.version = jobVersion{
+				schedule: j.Schedule.String(), fingerprint: customFingerprint(j.Schedule), firstSlot: j.Schedule.Next(s.start).UnixMilli(),
+				start: j.Start.UTC(), end: j.End.UTC(), timeout: j.Timeout, onUnconfirmed: j.OnUnconfirmed, timing: j.Timing,
+			}
 		})
 	}
 	return u
+}
+
+// customFingerprint returns the fingerprint of a user's [Fingerprinter], or "". The fingerprints of
+// the built-in schedules are too slow to compute for every job of a Sync.
+func customFingerprint(s Schedule) string {
+	switch s := s.(type) {
+	case every, *cron.Schedule:
+	case Fingerprinter:
+		return s.Fingerprint()
+	}
+	return ""
 }
 
 // lockValidated locks s.mu at a moment when every update is unchanged, invalid, or validated
