@@ -196,7 +196,7 @@ var mutants = []mutant{
 	{"handed-over-is-over", "machine_catchup.go", "if ⟦i > 0 && a.HandedOver⟧ {",
 		"bool", "false", "TestScripts/catch-up-was-skipped"},
 	{"no-catch-up-after-an-outage", "machine_due.go", "j.needsCatchUp = ⟦j.spec.Timing.CatchUp > 0⟧",
-		"bool", "c.job.needsCatchUp", ruleCatchUp},
+		"bool", "j.needsCatchUp", ruleCatchUp},
 
 	// Finishing and stopping.
 	{"release-before-the-handler-returned", "machine_stop.go", "⟦m.cancelHandler(now, a, ErrStopped)⟧",
