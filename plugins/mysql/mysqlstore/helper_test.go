@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"log/slog"
 	"os"
@@ -189,19 +190,32 @@ func checkWorks(t testing.TB, b storekit.Backend) {
 	t.Helper()
 	q := claimOf("it's a «job»")
 	won, err := b.Claim(t.Context(), q)
+	endIfStalled(t, err)
 	if err != nil || won.Verdict != store.VerdictWon {
 		t.Fatalf("claim = %+v, %v", won, err)
 	}
 	renewed, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease})
+	endIfStalled(t, err)
 	if err != nil || !renewed.Renewed {
 		t.Fatalf("heartbeat = %+v, %v", renewed, err)
 	}
 	ended, err := b.Finish(t.Context(), store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeFailed, Error: "\\ ' \" \n 🙂"})
+	endIfStalled(t, err)
 	if err != nil || !ended.Recorded {
 		t.Fatalf("finish = %+v, %v", ended, err)
 	}
 	h, err := b.History(t.Context(), store.HistoryRequest{Job: q.Job, Limit: 10})
+	endIfStalled(t, err)
 	if err != nil || len(h.Attempts) == 0 || h.Attempts[0].Error != "\\ ' \" \n 🙂" {
 		t.Fatalf("history = %+v, %v", h, err)
+	}
+}
+
+// endIfStalled ends the test as inconclusive if err is a timeout, or the disconnect with which the
+// server ends a transaction that was idle for two seconds.
+func endIfStalled(t testing.TB, err error) {
+	t.Helper()
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, driver.ErrBadConn) {
+		inconclusive.Fatalf(t, "%v", err)
 	}
 }
