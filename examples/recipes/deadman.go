@@ -13,6 +13,7 @@ import (
 
 // deadMansSwitch returns middleware that requests a job's URL after each successful run. urls maps
 // job names to URLs. A failed ping is logged and does not fail the run, because the work is done.
+// The ping counts towards Job.Timeout, so leave five seconds for it.
 func deadMansSwitch(client *http.Client, urls map[string]string, log *slog.Logger) func(core.Handler) core.Handler {
 	return func(next core.Handler) core.Handler {
 		return func(ctx context.Context, run core.Run) error {

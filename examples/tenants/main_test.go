@@ -39,12 +39,17 @@ func TestReplicasFollowTheTable(t *testing.T) {
 	}
 	count := func(message string) (n int) {
 		t.Helper()
-		if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM deliveries WHERE message = $1`, message).Scan(&n); err != nil {
+		if err := pool.QueryRow(t.Context(), `SELECT count(*) FROM calls WHERE message = $1`, message).Scan(&n); err != nil {
 			t.Fatal(err)
 		}
 		return n
 	}
 	exec(schema)
+	// Count the handlers' calls, because the primary key of deliveries hides a repeat.
+	exec(`CREATE TABLE calls (message text);
+		CREATE FUNCTION record_call() RETURNS trigger LANGUAGE plpgsql AS
+			'BEGIN INSERT INTO calls VALUES (NEW.message); RETURN NEW; END';
+		CREATE TRIGGER record_call BEFORE INSERT ON deliveries FOR EACH ROW EXECUTE FUNCTION record_call()`)
 
 	ctx, stop := context.WithCancel(t.Context())
 	var replicas sync.WaitGroup
