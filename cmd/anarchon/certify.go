@@ -46,6 +46,7 @@ Exit codes: 0 if the store behaves as declared and every job is safe on it; 1 if
   anarchon certify -plugin redis -config url=redis://localhost:6379 -config strategy=script -full`,
 		Args: cli.NoArguments,
 	}
+	c.url.IgnoreEnv = true
 	c.add(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&c.full, "full", false, "measure the configured memory window, however long that takes")

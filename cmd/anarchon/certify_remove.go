@@ -131,7 +131,7 @@ func (n *tempNamespaces) removeAll(ctx context.Context, out io.Writer) {
 	defer cancel()
 	for _, name := range n.remaining() {
 		if err := storekit.Remove(ctx, n.created[name]); err != nil {
-			fmt.Fprintf(out, "%s: %v\nto try again: anarchon certify … -remove %s (with the same -plugin and -config)\n", n.leftBehind(name), err, name)
+			fmt.Fprintf(out, "%s: %v\nto try again: anarchon certify … -remove %s (with the same -store, -plugin and -config)\n", n.leftBehind(name), err, name)
 			continue
 		}
 		delete(n.created, name)

@@ -60,6 +60,7 @@ the scheduler and the plugin are logged to standard error; use 2>FILE to separat
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.Name, "name", "A", "the instance's name")
+	where.url.IgnoreEnv = true
 	where.add(cmd)
 	f.StringArrayVar(&jobs, "job", nil, "a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; repeatable; default: the demo's")
 	f.DurationVar(&c.Lease, "lease", 6*time.Second, "lease of a run")

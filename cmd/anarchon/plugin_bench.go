@@ -23,7 +23,7 @@ func pluginBenchCommand() *cobra.Command {
 		callers int
 	)
 	cmd := &cobra.Command{
-		Use:   "bench NAME|PATH",
+		Use:   "bench [NAME|PATH]",
 		Short: "Measure the latency of a plugin's claim, heartbeat and finish calls",
 		Long: `Sends claim, heartbeat and finish calls through a plugin, first from one caller and then
 from many concurrently, and prints their latency in milliseconds.
@@ -49,7 +49,7 @@ namespace anarchon-bench, unless -config names another.`,
 	bench := func(ctx context.Context, p inspectedPlugin) (*benchReport, error) {
 		return benchPlugin(ctx, p, length, callers)
 	}
-	return withPluginReport(bench, cmd)
+	return withPluginReport(&storeFlags{url: cli.Store{IgnoreEnv: true}}, bench, cmd)
 }
 
 // benchReport is the result of plugin bench.

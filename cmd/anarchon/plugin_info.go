@@ -26,21 +26,22 @@ func pluginCommand() *cobra.Command {
 }
 
 func pluginInfoCommand() *cobra.Command {
-	return withPluginReport(inspect, &cobra.Command{
-		Use:   "info NAME|PATH",
-		Short: "Show a plugin's version and options and, with -config, its store",
+	return withPluginReport(&storeFlags{}, inspect, &cobra.Command{
+		Use:   "info [NAME|PATH]",
+		Short: "Show a plugin's version and options and, with -store or -config, its store",
 		Example: `  anarchon plugin info sqlite
   anarchon plugin info ./bin/anarchon-plugin-redis -config url=redis://localhost:6379`,
 	})
 }
 
-// withPluginReport makes cmd print a report about the plugin that its argument names.
-func withPluginReport[R report](collect func(context.Context, inspectedPlugin) (R, error), cmd *cobra.Command) *cobra.Command {
-	var where storeFlags
+// withPluginReport makes cmd print a report about the plugin that its argument or its store's URL names.
+func withPluginReport[R report](where *storeFlags, collect func(context.Context, inspectedPlugin) (R, error), cmd *cobra.Command) *cobra.Command {
 	where.addOptions(cmd)
-	cmd.Args = cli.OnePlugin
+	cmd.Args = where.url.PluginArgument
 	return withReport(cmd, func(ctx context.Context, args []string) (report, error) {
-		where.plugin = args[0]
+		if err := where.resolveArgument(args); err != nil {
+			return nil, err
+		}
 		p, err := where.find(ctx)
 		if err != nil {
 			return nil, err

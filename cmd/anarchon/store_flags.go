@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
@@ -23,22 +24,29 @@ type storeFlags struct {
 	plugin string
 	config cli.Config
 	env    []string
+	url    cli.Store
+
+	flags      *pflag.FlagSet
+	resolved   bool // plugin and config already include the URL
+	fromScheme bool // the URL's scheme selected the plugin
 }
 
 func (s *storeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin's name, executable or source directory, or the path of a service that embeds its plugin")
+	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin's name, executable or source directory, or the path of a service that embeds its plugin; the scheme of -store overrides the default")
 	s.addOptions(cmd)
 }
 
 // addOptions is like add but omits -plugin, for commands that take the plugin as an argument.
 func (s *storeFlags) addOptions(cmd *cobra.Command) {
+	s.flags = cmd.Flags()
+	s.url.Add(cmd)
 	s.config.Add(cmd)
 	cmd.Flags().StringArrayVar(&s.env, "env", nil, "pass an environment variable to the plugin, `NAME` or NAME=value, such as the one that selects a service's backend; repeatable")
 }
 
 // find locates the plugin, builds it if necessary, and reads its metadata.
 func (s *storeFlags) find(ctx context.Context) (p inspectedPlugin, err error) {
-	if p.Path, err = cli.Plugin(ctx, s.plugin); err != nil {
+	if p.Path, err = s.executable(ctx); err != nil {
 		return p, err
 	}
 	p.Config, p.Env = s.config.Values(), s.env
@@ -175,6 +183,9 @@ func (p inspectedPlugin) addHint(err error, noStore string) error {
 	}
 	switch {
 	case err != nil && len(lacking) > 0:
+		if p.Config["url"] == nil && p.Config["path"] == nil && (p.has("url") || p.has("path")) {
+			err = fmt.Errorf("%w\nno store is selected; give -store URL, or", err)
+		}
 		return fmt.Errorf("%w\ngive %s", err, strings.Join(lacking, " "))
 	case p.isUnset("create") && isMissingStore(err):
 		return fmt.Errorf("%w\n%s", err, noStore)

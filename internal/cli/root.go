@@ -57,7 +57,7 @@ func Run(ctx context.Context, root *cobra.Command, args []string, out, errs io.W
 	root.SetErr(errs)
 	err := root.ExecuteContext(ctx)
 	if err = cmp.Or(w.err, err); err != nil {
-		fmt.Fprintln(errs, "anarchon:", err)
+		fmt.Fprintln(errs, "anarchon:", redactURLs(err.Error(), append([]string{os.Getenv(StoreEnv)}, args...)))
 	}
 	return ExitCode(err)
 }
@@ -119,6 +119,8 @@ func NoArguments(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
 		return nil
+	case schemePattern.MatchString(args[0]) && cmd.Flags().Lookup("store") != nil:
+		return Usagef("unexpected argument %q; give a store's URL with -store", args[0])
 	case strings.Contains(args[0], "=") && cmd.Flags().Lookup("config") != nil:
 		return Usagef("unexpected argument %q; did you mean -config %s?", args[0], args[0])
 	}

@@ -29,6 +29,7 @@ type conformOptions struct {
 	path    string
 	variant string
 	config  cli.Config
+	url     cli.Store
 	report  string
 	only    string
 	seed    uint64
@@ -36,14 +37,15 @@ type conformOptions struct {
 }
 
 func conformCommand() *cobra.Command {
-	var o conformOptions
+	o := conformOptions{url: cli.Store{IgnoreEnv: true}}
 	cmd := &cobra.Command{
 		Use:   "conform PLUGIN",
 		Short: "Check that a plugin conforms to the protocol",
 		Long: `Runs the conformance suite on a plugin. PLUGIN is a directory with a Go main package
 (which is built first), an executable in any language, or a name such as sqlite. The
 conformance.yaml next to the plugin defines its variants and the servers they need.
--config overrides options; if it gives a server's address, no container is started.
+-config overrides options. If -store or -config gives a server's address, no container is
+started. With -store, PLUGIN defaults to the plugin for the URL's scheme.
 
 This is the same suite as go test ./conformance -plugin=PLUGIN, but does not need Go.
 
@@ -54,7 +56,7 @@ selected checks); 1 if the plugin does not conform or could not be tested.`,
   anarchon conform ./bin/anarchon-plugin-redis -config url=redis://localhost:6379
   anarchon conform -explain R-CLAIM-7`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 && (o.explain == "" || len(args) != 0) {
+			if len(args) != 1 && (o.explain == "" && !o.url.HasURL() || len(args) != 0) {
 				return cli.Usagef("got %d arguments; name one plugin by its directory, file or name", len(args))
 			}
 			return nil
@@ -63,12 +65,16 @@ selected checks); 1 if the plugin does not conform or could not be tested.`,
 			if o.explain != "" {
 				return explain(cmd.OutOrStdout(), o.explain)
 			}
-			o.path = args[0]
+			var err error
+			if o.path, o.config, err = o.url.ResolveArgument(args, o.config); err != nil {
+				return err
+			}
 			return o.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.variant, "variant", "", "the variant of the plugin's conformance.yaml; default: the only one, or \"default\"")
+	o.url.Add(cmd)
 	o.config.Add(cmd)
 	f.StringVar(&o.report, "report", "", "write the certificate, an HTML page and JUnit into this directory")
 	f.StringVar(&o.only, "run", "", "run only the checks that match this regular expression, e.g. '^lease/'; the verdict is then partial")
@@ -82,6 +88,9 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 	only, err := regexp.Compile(o.only)
 	if err != nil {
 		return cli.Usagef("-run: %w", err)
+	}
+	if strings.Contains(o.path, "://") {
+		return cli.Usagef("the argument must be a plugin; give a store's URL with -store")
 	}
 	if !cli.Exists(o.path) {
 		if o.path, err = cli.PluginSource(ctx, o.path); err != nil {

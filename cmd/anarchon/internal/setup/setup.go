@@ -53,30 +53,35 @@ var provisioners = map[string]provisioner{
 func storeSetupCommand() *cobra.Command {
 	var (
 		config    cli.Config
+		url       cli.Store
 		role      string
 		run, echo bool
 	)
 	cmd := &cobra.Command{
-		Use:   "setup PLUGIN",
+		Use:   "setup [PLUGIN]",
 		Short: "Print or run the SQL that creates a plugin's tables, for services that lack the privileges",
 		Long: `For postgres, prints a psql script that creates or upgrades the plugin's schema. For
 mysql, prints a script for the mysql or mariadb client that creates the plugin's table.
-With -run it connects using -config and executes the script. With -role it also grants
-that role or user the privileges that a service needs, none of which allow schema
+With -run it connects using -store or -config and executes the script. With -role it also
+grants that role or user the privileges that a service needs, none of which allow schema
 changes. Without -role it lists those privileges.
 
 The other plugins create what they need when they first start.`,
 		Example: `  anarchon store setup postgres -role billing | psql -v ON_ERROR_STOP=1 "$OWNER_URL"
   anarchon store setup postgres -run -role billing -config url=@owner-url.txt
   anarchon store setup mysql -role billing@10.0.0.% | mysql -u root -p billing`,
-		Args: cli.OnePlugin,
+		Args: url.PluginArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if run && echo {
 				return cli.Usagef("-print and -run exclude each other")
 			}
-			s, known := provisioners[args[0]]
+			plugin, config, err := url.ResolveArgument(args, config)
+			if err != nil {
+				return err
+			}
+			s, known := provisioners[plugin]
 			if !known {
-				return nothingToSetUp(args[0])
+				return nothingToSetUp(plugin)
 			}
 			values := config.Values()
 			for _, o := range s.info().Options {
@@ -114,6 +119,7 @@ The other plugins create what they need when they first start.`,
 	f.BoolVar(&echo, "print", false, "print the SQL (the default); only the -config options schema and table are used")
 	f.BoolVar(&run, "run", false, "execute the SQL")
 	f.StringVar(&role, "role", "", "an existing role or user to grant access to")
+	url.Add(cmd)
 	config.Add(cmd)
 	return cmd
 }

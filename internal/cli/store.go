@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// StoreEnv is the environment variable that provides the default of -store.
+const StoreEnv = "ANARCHON_STORE"
+
+// Store is the flag -store, which selects a plugin and its store with one URL.
+type Store struct {
+	// IgnoreEnv makes the command ignore StoreEnv. Commands that write test data or inject faults
+	// set it before Add, because the variable usually names a production store.
+	IgnoreEnv bool
+
+	urls []string // the values of the flag
+}
+
+// Add adds the flag -store to cmd.
+func (s *Store) Add(cmd *cobra.Command) {
+	byDefault := "default: $" + StoreEnv
+	if s.IgnoreEnv {
+		byDefault = "this command ignores $" + StoreEnv
+	}
+	cmd.Flags().StringArrayVar(&s.urls, "store", nil, "the store's `URL`, such as postgres://host/database or sqlite:jobs.db, or @file; "+byDefault)
+}
+
+// HasFlag reports whether the command line has -store.
+func (s *Store) HasFlag() bool { return len(s.urls) > 0 }
+
+// HasURL reports whether -store or StoreEnv provides a URL, even if the command ignores StoreEnv.
+func (s *Store) HasURL() bool { return s.HasFlag() || os.Getenv(StoreEnv) != "" }
+
+// Resolve applies the URL to the plugin and the options from the command line, and returns both.
+// plugin is "" if the user named none, and is returned as "" if there is no URL either. StoreEnv
+// applies only if the command line selects neither a plugin nor a store. All errors are usage
+// errors, and none contains the URL.
+func (s *Store) Resolve(plugin string, config Config) (string, Config, error) {
+	source, text := StoreEnv, os.Getenv(StoreEnv)
+	switch {
+	case len(s.urls) > 1:
+		return "", nil, Usagef("-store is given %d times; give one store", len(s.urls))
+	case s.HasFlag():
+		source, text = "-store", s.urls[0]
+	case text == "" || plugin != "" || config.Locator() != "":
+		return plugin, config, nil
+	case s.IgnoreEnv:
+		return "", nil, Usagef(`this command ignores %[1]s because it writes test data; to use that store anyway, give -store "$%[1]s"`, StoreEnv)
+	}
+	if option := config.Locator(); option != "" {
+		return "", nil, Usagef("-store and -config %s=… both select a store; give only one of them", option)
+	}
+	u, err := readStoreURL(text, plugin)
+	if err != nil {
+		return "", nil, Usagef("%s: %w", source, err)
+	}
+	resolved := Config{u.option: u.value}
+	maps.Copy(resolved, config)
+	return u.plugin, resolved, nil
+}
+
+// PluginArgument is like [OnePlugin], but makes the argument optional if there is a URL.
+func (s *Store) PluginArgument(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 && s.HasURL() {
+		return nil
+	}
+	return OnePlugin(cmd, args)
+}
+
+// ResolveArgument is Resolve for commands whose optional argument names the plugin.
+func (s *Store) ResolveArgument(args []string, config Config) (string, Config, error) {
+	named := ""
+	if len(args) > 0 {
+		named = args[0]
+	}
+	plugin, config, err := s.Resolve(named, config)
+	if err == nil && plugin == "" {
+		err = Usagef("no plugin is selected; name one, give its path, or give -store URL")
+	}
+	return plugin, config, err
+}
+
+// Locator returns the name of the option in c that locates a store, or "" if there is none.
+func (c Config) Locator() string {
+	for _, option := range []string{"url", "path", "addrs"} {
+		if _, ok := c[option]; ok {
+			return option
+		}
+	}
+	return ""
+}
+
+// Schemes lists the URL schemes of the bundled plugins, for messages.
+func Schemes() string {
+	return strings.Join(slices.Sorted(maps.Keys(schemePlugins)), ", ")
+}
