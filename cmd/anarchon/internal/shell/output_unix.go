@@ -1,0 +1,143 @@
+//go:build linux || darwin
+
+package shell
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	// maxLineBytes is the size at which a line is split into several log records.
+	maxLineBytes = 8 << 10
+	// maxTailBytes leaves room for the exit status and a cause within the 2,000 characters that
+	// the history keeps of an error.
+	maxTailBytes = 1500
+)
+
+// output logs what a command writes to the pipes stdout and stderr.
+type output struct {
+	stdout, stderr *os.File
+	stderrTail     tail
+	done           chan struct{} // closed when both streams have ended
+}
+
+func captureOutput(log *slog.Logger) (*output, error) {
+	stdoutReader, stdout, err := os.Pipe()
+	if err != nil {
+		return nil, err
+	}
+	stderrReader, stderr, err := os.Pipe()
+	if err != nil {
+		stdoutReader.Close()
+		stdout.Close()
+		return nil, err
+	}
+	o := &output{stdout: stdout, stderr: stderr, done: make(chan struct{})}
+	logStream := func(name string, r io.Reader) {
+		readLines(r, func(line string) { log.Info("command output", "stream", name, "line", line) })
+	}
+	go func() {
+		var stdoutDone sync.WaitGroup
+		stdoutDone.Go(func() {
+			logStream("stdout", stdoutReader)
+			stdoutReader.Close()
+		})
+		logStream("stderr", io.TeeReader(stderrReader, &o.stderrTail))
+		stderrReader.Close()
+		stdoutDone.Wait()
+		close(o.done)
+	}()
+	return o, nil
+}
+
+// closeWriters closes this process's copies of the pipes, so that the streams can end.
+func (o *output) closeWriters() {
+	o.stdout.Close()
+	o.stderr.Close()
+}
+
+// wait waits up to timeout for the streams to end. Logging continues afterwards, because closing
+// the pipes would kill a daemon with SIGPIPE.
+func (o *output) wait(timeout time.Duration) {
+	select {
+	case <-o.done:
+	case <-time.After(timeout):
+	}
+}
+
+// readLines calls emit with each line of r as printable text, until r ends.
+func readLines(r io.Reader, emit func(string)) {
+	scanner := bufio.NewScanner(r)
+	scanner.Split(splitLine)
+	for scanner.Scan() {
+		emit(printable(scanner.Bytes()))
+	}
+}
+
+// splitLine is like bufio.ScanLines, but splits a line longer than maxLineBytes between characters.
+func splitLine(data []byte, atEOF bool) (int, []byte, error) {
+	if len(data) <= maxLineBytes || bytes.IndexByte(data[:maxLineBytes+1], '\n') >= 0 {
+		return bufio.ScanLines(data, atEOF)
+	}
+	end := maxLineBytes
+	for end > maxLineBytes-(utf8.UTFMax-1) && !utf8.RuneStart(data[end]) {
+		end--
+	}
+	return end, data[:end], nil
+}
+
+// printable replaces invalid UTF-8 and control characters, except tab and newline, with \xNN.
+func printable(data []byte) string {
+	var text strings.Builder
+	text.Grow(len(data))
+	for len(data) > 0 {
+		r, size := utf8.DecodeRune(data)
+		if r == utf8.RuneError && size == 1 || unicode.IsControl(r) && r != '\t' && r != '\n' {
+			for _, b := range data[:size] {
+				fmt.Fprintf(&text, `\x%02x`, b)
+			}
+		} else {
+			text.Write(data[:size])
+		}
+		data = data[size:]
+	}
+	return text.String()
+}
+
+// tail keeps the end of what is written to it. It is safe for concurrent use.
+type tail struct {
+	mu   sync.Mutex
+	data []byte
+}
+
+func (t *tail) Write(p []byte) (int, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.data = append(t.data, p...)
+	// Keep more than String returns, so that String can detect truncation after trimming.
+	if excess := len(t.data) - 2*maxTailBytes; excess > 0 {
+		t.data = t.data[:copy(t.data, t.data[excess:])]
+	}
+	return len(p), nil
+}
+
+// String returns up to maxTailBytes of printable text, after an ellipsis if there was more.
+func (t *tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	text := printable(bytes.TrimSpace(t.data))
+	if len(text) <= maxTailBytes {
+		return text
+	}
+	return "…" + strings.ToValidUTF8(text[len(text)-maxTailBytes:], "")
+}
