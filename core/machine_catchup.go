@@ -78,9 +78,13 @@ func (m *machine) catchUpCandidate(now instant, j *job) (slot int64, ok bool) {
 
 // checkOverlapInSweep skips a missed slot if a run that is still unfinished overlapped it.
 // If there is no such run, it queues a history read to check the runs that have ended.
+//
+// An unfinished run counts even if it started after the slot, because the store would have denied a
+// claim at the time of the sweep. A grant that this instance never received does not count, because
+// no handler executes it; the catch-up claim waits for its lease to expire.
 func (m *machine) checkOverlapInSweep(j *job, slot int64, unfinished []*store.UnfinishedRun) {
 	switch u := overlappingRun(slot, unfinished); {
-	case u == nil || j.endedBefore(u.Slot, u.Attempt, slot):
+	case u == nil || j.endedBefore(u.Slot, u.Attempt, slot) || m.mayBeUnreceivedGrant(j, u):
 		j.ensureExtra().historySlot = slot
 		m.queueHistoryRead(j)
 	case u.End != 0 && u.End-u.Left.Milliseconds() < slot: // the run may still end before the slot
@@ -88,6 +92,12 @@ func (m *machine) checkOverlapInSweep(j *job, slot int64, unfinished []*store.Un
 	default:
 		m.skipForOverlap(j, slot, u.Holder)
 	}
+}
+
+// mayBeUnreceivedGrant reports whether u may be a first attempt that was granted to an unknown claim
+// of this instance. It can also be a run that finished after the sweep, which the history shows.
+func (m *machine) mayBeUnreceivedGrant(j *job, u *store.UnfinishedRun) bool {
+	return u.Open && u.Attempt == 1 && m.isOwnHolder(u.Holder) && m.isOrphanedGrant(j, u.Slot)
 }
 
 // awaitStoreClock defers the catch-up check to the next sweep, because the store's

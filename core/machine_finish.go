@@ -90,6 +90,9 @@ func (m *machine) releaseGrant(now instant, a *attempt, why error) {
 func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, result error) {
 	m.setPhase(a, phaseFinishing)
 	a.outcome, a.result = outcome, result
+	if a.closesUnusedGrant() {
+		a.job.ensureExtra().lateResult = &lateResult{a.slot, a.number, a.slot}
+	}
 	a.stuckAt, a.timeoutAt = 0, 0
 	a.finishDeadline = now.mono + int64(a.policy.Timing.StopTimeout)
 	if m.stopping && a.renewalStopped { // shutdown already gave up on this handler; do not delay it again
@@ -98,6 +101,10 @@ func (m *machine) startFinish(now instant, a *attempt, outcome store.Outcome, re
 	m.sendFinishRequest(now, a)
 	a.onTimer(m, now)
 }
+
+// closesUnusedGrant reports whether a's finish closes a run that no handler has executed, to make
+// way for a newer slot. Such a run overlaps no slot, although the history shows it as held.
+func (a *attempt) closesUnusedGrant() bool { return a.number == 1 && a.result == errNewerSlotDue }
 
 func (m *machine) sendFinishRequest(now instant, a *attempt) {
 	a.finishInFlight, a.finishSent = true, now
@@ -169,7 +176,7 @@ func (m *machine) finishAnswered(now instant, a *attempt, ans store.FinishAnswer
 
 // handleFinishError schedules the retry of a failed finish, or ends the attempt.
 func (m *machine) handleFinishError(now instant, a *attempt, err error) {
-	if a.finishErr == nil && a.outcome != store.OutcomeReleased {
+	if a.finishErr == nil && a.outcome != store.OutcomeReleased && !a.closesUnusedGrant() {
 		a.job.ensureExtra().lateResult = &lateResult{a.slot, a.number, a.finishSent.ms()}
 	}
 	a.finishErr = err

@@ -93,7 +93,7 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 		if r := v.l.runs[v.blockedBy]; wanted && v.overlapped == e.Last && v.blockedBy < e.Last && r != nil && r.last().proc == p && !r.last().grantReceived && v.unanswered(r.slot) {
 			p.w.fail(ruleOwnGrant, p.w.now-int64(3*time.Minute), e.Job, e.Last, "%s skips the slot for overlap with its own grant of %s, which it never received", p.name, simSlot(r.slot))
 		}
-		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.overlappingRun(e.Last) == nil {
+		if v.overlapped != e.Last && p.maxRuns == 0 && !v.l.mixed && v.l.overlappingRun(e.Last) == nil && !v.heldDuringSweep(e.Last) {
 			p.w.fail(ruleCatchUp, p.w.now-int64(time.Minute), e.Job, e.Last, "%s skips the slot for overlap, but no run was unfinished at the slot's time", p.name)
 		}
 		return
@@ -129,6 +129,17 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	if ok && since < due-int64(2*time.Second) && v.clocksAgree() && v.l.runs[e.Last] == nil {
 		p.w.fail(ruleStarve, due, e.Job, e.Last, "%s, healthy since %s, skips the slot (%s), and no instance runs it", p.name, simClock(since), e.Reason)
 	}
+}
+
+// heldDuringSweep reports whether an older run ended after both the slot's time and the start of the
+// process's last sweep. The sweep may have listed that run as held, and the store would have denied
+// a claim at that moment, even if the run started after the slot's time.
+func (v *simJobView) heldDuringSweep(slot int64) bool {
+	p := v.p
+	sent := p.w.now - int64(p.instant().since(p.m.recall.sweepSent))
+	return v.l.findOlderRun(slot, func(r *simRun) bool {
+		return r.ended && r.endedAt > slot && r.last().closedAt >= sent
+	}) != nil
 }
 
 // lastSkip returns the most recent skip that covers the slot, or nil.

@@ -13,7 +13,7 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 		l.w.coverage.CatchUps++
 	}
 	if a.reason == store.ReasonCatchUp && !l.tooEarly[simEarlyCatchUp{p, a.run.slot}] {
-		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) {
+		if o := l.heldAt(a.run.slot); o != nil && a.skip && !o.returnedBefore(p, a.run.slot) && !o.neverStartedBy(p) {
 			l.fail(ruleSkipped, a.run.slot, "%s catches up the slot, but slot %s was held at its time: from %s to %s on the store's clock", p.name, simSlot(o.slot), simSlot(o.firstAt), simSlot(o.endedAt))
 		}
 	}
@@ -48,6 +48,12 @@ func (l *simLedger) checkGrant(a, before *simAttempt, p *simProcess, now int64) 
 func (r *simRun) returnedBefore(p *simProcess, slot int64) bool {
 	a := r.last()
 	return a.proc == p && a.finishSentAt != 0 && a.finishSentAt < slot
+}
+
+// neverStartedBy reports whether the run's first attempt was granted to p and its handler was never
+// started. Only p can know that such a run overlapped nothing.
+func (r *simRun) neverStartedBy(p *simProcess) bool {
+	return r.attempts[0].proc == p && !r.attempts[0].handlerStarted
 }
 
 // checkReplaced verifies that a takeover did not replace a holder that was healthy for its whole
