@@ -42,6 +42,7 @@ type claim struct {
 	pausedUntil       int64      // becomes standby.pausedUntil
 	manual            *manualRun // nil unless the claim is for the first attempt of a manual run
 
+	grant   *store.ClaimAnswer        // set only in claimAwaitingAdd
 	limiter *inflight.Limiter[*claim] // the limiter in which the claim is queued or counted as in flight
 }
 
@@ -84,6 +85,7 @@ const (
 	claimAtCapacity                        // waiting for its timer, because MaxRuns was reached
 	claimCheckingOverlap                   // waiting for the history, which shows whether overlap skipped the slot
 	claimQueued                            // waiting in its limiter, because too many claims are in flight
+	claimAwaitingAdd                       // granted after the job was removed; see holdGrantForAdd
 	// waiting for the store's response
 	claimInFlight
 )
@@ -217,6 +219,8 @@ func (t *Timing) maxLateFor(reason store.Reason, manual *manualRun) time.Duratio
 func (c *claim) onTimer(m *machine, now instant) {
 	m.runTimers.Remove(c)
 	switch {
+	case c.state == claimAwaitingAdd:
+		m.handleGrant(now, c, *c.grant)
 	case c.reason == store.ReasonTakeover && !m.mayTakeOver(now, &c.runBase):
 		m.deferTakeover(now, c)
 	case c.slotIsRescheduled():
@@ -288,7 +292,9 @@ func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, er
 		c.job.updatePauseFromClaim(now, c, &ans)
 	}
 	if err == nil && ans.Verdict == store.VerdictWon {
-		m.handleGrant(now, c, ans)
+		if !m.holdGrantForAdd(now, c, ans) {
+			m.handleGrant(now, c, ans)
+		}
 		return
 	}
 	if err != nil {
