@@ -21,6 +21,13 @@
 //	    history-size: 100
 //	    stop-timeout: 30s
 //	    no-catch-up-when-new: false
+//	    command: invoice --all # for "anarchon cron"
+//	    timeout: 1h            # or: disabled
+//	    retries: 2
+//	    retry-delay: 10s
+//
+// A job with a command has the defaults of "anarchon cron": max-attempts is 1, no-catch-up-when-new
+// is true, and max-late is shorter if slots are less than a minute apart.
 //
 // Only name and schedule are required. An omitted or empty key takes core's default. The schedule
 // is any text that core.ParseSchedule accepts. YAML aliases and merge keys (<<) are resolved.
@@ -39,6 +46,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/cron"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/jobsettings"
 	"github.com/anarchon-go/anarchon/internal/yamlkeys"
 )
 
@@ -47,9 +55,14 @@ type Job struct {
 	Name     string
 	Line     int // line on which the entry starts
 	Schedule core.Schedule
-	Timing   core.Timing // the job's settings merged over the file's defaults; zero where neither sets a value
+	Timing   core.Timing // the job's settings merged over the file's defaults; zero selects core's default
 
 	Start, End time.Time // as in core.Job; zero means no limit
+
+	Command    string        // the shell command that "anarchon cron" runs; empty if the job has none
+	Timeout    time.Duration // as in core.Job; zero means no limit
+	Retries    int           // how often a failed command is repeated after its first start
+	RetryDelay time.Duration // the delay before the first retry
 }
 
 const (
@@ -104,7 +117,7 @@ func Read(r io.Reader) ([]Job, error) {
 		return nil, fmt.Errorf("line %d: the file begins with a list; begin with \"jobs:\", and put the list below it", doc.Line)
 	}
 	var (
-		defaults core.Timing
+		defaults jobsettings.Settings
 		list     *yaml.Node
 	)
 	err = yamlkeys.Each(doc, []string{"defaults", "jobs"}, func(key string, value *yaml.Node) error {
@@ -112,7 +125,7 @@ func Read(r io.Reader) ([]Job, error) {
 			list = value // the defaults may come after them
 			return nil
 		}
-		return yamlkeys.Each(value, timingKeys, func(key string, value *yaml.Node) error { return setTiming(&defaults, key, value) })
+		return yamlkeys.Each(value, jobsettings.Keys, func(key string, value *yaml.Node) error { return set(&defaults, key, value) })
 	})
 	switch {
 	case err != nil:
@@ -123,7 +136,7 @@ func Read(r io.Reader) ([]Job, error) {
 	return readJobs(list.Content, defaults)
 }
 
-func readJobs(nodes []*yaml.Node, defaults core.Timing) ([]Job, error) {
+func readJobs(nodes []*yaml.Node, defaults jobsettings.Settings) ([]Job, error) {
 	var (
 		jobs   []Job
 		faults []error
@@ -144,10 +157,10 @@ func readJobs(nodes []*yaml.Node, defaults core.Timing) ([]Job, error) {
 	return jobs, errors.Join(faults...)
 }
 
-var jobKeys = append([]string{"name", "schedule", "zone", "start", "end"}, timingKeys...)
+var jobKeys = append([]string{"name", "schedule", "zone", "start", "end", "command"}, jobsettings.Keys...)
 
-func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
-	j := Job{Line: node.Line, Timing: defaults}
+func readJob(node *yaml.Node, defaults jobsettings.Settings) (Job, error) {
+	j, settings := Job{Line: node.Line}, defaults
 	var schedule, zone *yaml.Node
 	err := yamlkeys.Each(node, jobKeys, func(key string, value *yaml.Node) (err error) {
 		if isEmpty(value) {
@@ -158,6 +171,8 @@ func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 			j.Name = value.Value
 		case "schedule":
 			schedule = value
+		case "command":
+			j.Command, err = readCommand(value)
 		case "zone":
 			zone = value
 		case "start":
@@ -165,7 +180,7 @@ func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 		case "end":
 			j.End, err = parseTime(key, value)
 		default:
-			err = setTiming(&j.Timing, key, value)
+			err = set(&settings, key, value)
 		}
 		return err
 	})
@@ -180,6 +195,10 @@ func readJob(node *yaml.Node, defaults core.Timing) (Job, error) {
 	if err == nil {
 		j.Schedule, err = readSchedule(j, schedule, zone)
 	}
+	if err == nil && j.Command != "" {
+		settings = settings.ForCommand(j.Schedule.MinGap())
+	}
+	j.Timing, j.Timeout, j.Retries, j.RetryDelay = settings.Timing, settings.Timeout, settings.Retries, settings.RetryDelay
 	if err != nil && j.Name != "" {
 		err = fmt.Errorf("job %s: %w", yamlkeys.Quote(j.Name), err)
 	}

@@ -7,12 +7,13 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/cron"
+	"github.com/anarchon-go/anarchon/internal/jobsettings"
 )
 
 // Schedule is like [core.ParseSchedule], but its errors suggest the syntax of a jobs file instead of
 // the Go API. It also accepts an interval that is written in full-width characters.
 func Schedule(text string, loc *time.Location) (core.Schedule, error) {
-	folded := foldFullWidth(text)
+	folded := jobsettings.FoldFullWidth(text)
 	if words := strings.Fields(folded); len(words) > 0 && strings.EqualFold(words[0], "every") {
 		text = folded
 	}

@@ -1,0 +1,132 @@
+// Package crontab reads the jobs of "anarchon cron" from a crontab or a YAML jobs file. The format
+// is described in docs/reference/crontab.md.
+//
+// The arguments of a command and the values of variables may be secrets, so they appear in no job
+// name, error or warning.
+package crontab
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core"
+)
+
+const (
+	maxSize      = 1 << 20  // the size limit of a crontab in bytes
+	maxRead      = 16 << 20 // the size limit of a jobs file, which package jobsfile enforces
+	maxVariables = 256      // bounds memory use, because each job may have its own environment
+
+	defaultShell = "/bin/sh"
+	utf8BOM      = "\ufeff"
+)
+
+// Options selects how a crontab is read. The options do not affect a jobs file.
+type Options struct {
+	System bool           // each line has a user column, as in /etc/crontab
+	Zone   *time.Location // the zone of lines without CRON_TZ; nil means the host's zone
+}
+
+// File is the content of a valid file.
+type File struct {
+	Jobs     []Job    // in file order; a crontab may have none
+	Warnings []string // each starts with the path
+}
+
+// Job is one job with its effective settings.
+type Job struct {
+	Name       string
+	Line       int
+	Schedule   core.Schedule
+	Timing     core.Timing   // includes the defaults for commands; a zero field selects core's default
+	Timeout    time.Duration // zero means no limit
+	Retries    int           // repeats after the first start, so core.Retry takes Retries + 1
+	RetryDelay time.Duration // positive if a command has retries
+	Start, End time.Time     // zero means no limit
+
+	Command string   // empty only for an entry of a jobs file that has no command
+	Shell   string   // the value of SHELL, or /bin/sh
+	User    string   // empty unless Options.System is set
+	Env     []string // the file's variables as NAME=value; shared between jobs, so read-only
+}
+
+// Load reads a crontab or a YAML jobs file. The error reports every invalid line.
+func Load(path string, o Options) (*File, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxRead+1))
+	if err != nil {
+		return nil, err
+	}
+	if isJobsFile(path, data) {
+		return parseJobsFile(path, data)
+	}
+	return parse(path, string(data), o, isUserButNoProgram)
+}
+
+// isUserButNoProgram reports whether this host has a user with the given name, but no program.
+func isUserButNoProgram(name string) bool {
+	if _, err := exec.LookPath(name); err == nil {
+		return false
+	}
+	_, err := user.Lookup(name)
+	return err == nil
+}
+
+// yamlStart matches the first line of a YAML document, but no line of a crontab.
+var yamlStart = regexp.MustCompile(`^(---|%|[{\[&!]|[-?]\s|["']?[\w<-]+["']?\s*:)`)
+
+// isJobsFile reports whether the file is YAML, by its extension or else by its first line that is
+// not blank or a comment.
+func isJobsFile(path string, data []byte) bool {
+	if ext := strings.ToLower(filepath.Ext(path)); ext == ".yaml" || ext == ".yml" {
+		return true
+	}
+	// Removing NUL bytes and the byte order mark makes UTF-16, which YAML allows, recognizable.
+	data = bytes.ReplaceAll(bytes.TrimLeft(data, utf8BOM+"\xff\xfe"), []byte{0}, nil)
+	for line := range bytes.FieldsFuncSeq(data, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		if line = bytes.TrimSpace(line); len(line) > 0 && line[0] != '#' {
+			return yamlStart.Match(line)
+		}
+	}
+	return false
+}
+
+func parseJobsFile(path string, data []byte) (*File, error) {
+	jobs, err := jobsfile.Read(bytes.NewReader(data))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	f := new(File)
+	for _, j := range jobs {
+		f.Jobs = append(f.Jobs, Job{
+			Name: j.Name, Line: j.Line, Schedule: j.Schedule, Timing: j.Timing, Start: j.Start, End: j.End,
+			Timeout: j.Timeout, Retries: j.Retries, RetryDelay: j.RetryDelay, Command: j.Command, Shell: defaultShell,
+		})
+	}
+	return f, nil
+}
+
+// Entries returns the jobs in the form that [jobsfile.Judge] validates.
+func (f *File) Entries() []jobsfile.Job {
+	var entries []jobsfile.Job
+	for _, j := range f.Jobs {
+		entries = append(entries, jobsfile.Job{
+			Name: j.Name, Line: j.Line, Schedule: j.Schedule, Timing: j.Timing, Start: j.Start, End: j.End,
+			Timeout: j.Timeout, Retries: j.Retries, RetryDelay: j.RetryDelay, Command: j.Command,
+		})
+	}
+	return entries
+}

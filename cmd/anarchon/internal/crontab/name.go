@@ -1,0 +1,104 @@
+package crontab
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// assignNames names each job that has no name after its program.
+//
+// Jobs with the same program are numbered in the sort order of their commands. Unlike file order,
+// that order survives reordering, and unlike a hash, it cannot confirm a guess at a secret argument.
+func (p *parser) assignNames() {
+	taken := map[string]int{} // the line of each name
+	groups := map[string][]*Job{}
+	for i := range p.jobs {
+		j := &p.jobs[i]
+		if j.Name == "" {
+			program := programName(j.Command)
+			groups[program] = append(groups[program], j)
+		} else if line, ok := taken[j.Name]; ok {
+			p.failf(j.Line, "the job on line %d is also named %q; give each job its own name", line, j.Name)
+		} else {
+			taken[j.Name] = j.Line
+		}
+	}
+	for _, program := range slices.Sorted(maps.Keys(groups)) {
+		jobs := groups[program]
+		slices.SortStableFunc(jobs, func(a, b *Job) int {
+			return cmp.Or(compareCommands(a, b), cmp.Compare(a.Schedule.String(), b.Schedule.String()))
+		})
+		n := 0
+		for i, j := range jobs {
+			for j.Name == "" || taken[j.Name] != 0 {
+				if n++; n == 1 {
+					j.Name = program
+				} else {
+					j.Name = fmt.Sprintf("%s:%d", program, n)
+				}
+			}
+			if i > 0 && compareCommands(jobs[i-1], j) == 0 {
+				p.warnf(j.Line, `job %s has the same command as line %d, so editing their schedules, or reordering them if the schedules are equal, can swap their names; put "# anarchon: name=NAME" above each`, j.Name, jobs[i-1].Line)
+			} else if n > 1 {
+				p.warnf(j.Line, `job %s is numbered because another job is named %s, so adding, removing or editing one of these commands can rename the others; put "# anarchon: name=NAME" above each`, j.Name, program)
+			}
+		}
+	}
+}
+
+func compareCommands(a, b *Job) int {
+	return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.User, b.User), slices.Compare(a.Env, b.Env))
+}
+
+// plainText matches an escape or a variable, whose end is certain without parsing nested shell syntax.
+const plainText = `\\.|\$\w+|\$\{\w+\}`
+
+var (
+	// shellToken matches a separator, or a word together with the character that ends it.
+	shellToken = regexp.MustCompile(`^[ \t]*(?:(&&|\|\||;|\()|((?:` + plainText + `|[<>]&|'[^']*'|"(?:` + plainText + "|[^\"\\\\$`])*\"|[^ \\t'\"\\\\$`;&|()])+)([ \\t;&|)]|$))")
+	assignment = regexp.MustCompile(`^\w+=`)
+	// programFile matches the file names that are used as job names. They contain no colon, so they
+	// cannot collide with a numbered name.
+	programFile = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.+-]{0,47}$`)
+
+	// preludes are commands that usually only prepare or guard the command after them.
+	preludes = []string{"cd", "test", "[", "command", "sleep", "export", "set", "umask", "source", "."}
+)
+
+// programName returns the file name of the first program in a shell command, skipping assignments
+// and preludes. It stops at any syntax that it does not fully understand, such as a command
+// substitution, because it could otherwise mistake an argument for a program.
+func programName(command string) string {
+	fallback, inArguments := "", false
+	for {
+		m := shellToken.FindStringSubmatch(command)
+		if m == nil || strings.HasPrefix(m[2], "#") || m[1] == "(" && inArguments {
+			return cmp.Or(fallback, "job")
+		}
+		command = command[len(m[0])-len(m[3]):]
+		word := m[2]
+		if word == "" || inArguments || word == "{" || assignment.MatchString(word) {
+			inArguments = inArguments && word != ""
+			continue
+		}
+		name := path.Base(strings.Trim(word, `"'`))
+		// A quoted word with blanks may be a whole command line that was quoted by mistake.
+		isValid := programFile.MatchString(name) && !strings.ContainsAny(word, "<>= \t")
+		switch {
+		case slices.Contains(preludes, word):
+			inArguments = true
+			if isValid {
+				fallback = cmp.Or(fallback, name)
+			}
+		case isValid:
+			return name
+		default:
+			return cmp.Or(fallback, "job")
+		}
+	}
+}

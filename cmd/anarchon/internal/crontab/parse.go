@@ -1,0 +1,181 @@
+package crontab
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A parser holds the state that earlier lines of a crontab pass to later lines.
+type parser struct {
+	options Options
+	isUser  func(name string) bool // reports whether a word is a user and not a program
+
+	line     int            // the number of the current line
+	env      []string       // replaced on each change, because jobs share it
+	shell    string         // the value of SHELL
+	zone     *time.Location // the value of CRON_TZ, or nil
+	settings comment        // the settings for the next line
+
+	jobs             []Job
+	errors, warnings []finding
+}
+
+// A finding is an error or a warning about one line.
+type finding struct {
+	line int
+	text string
+}
+
+func (p *parser) failf(line int, format string, args ...any) {
+	p.errors = append(p.errors, finding{line, fmt.Sprintf(format, args...)})
+}
+
+func (p *parser) warnf(line int, format string, args ...any) {
+	p.warnings = append(p.warnings, finding{line, fmt.Sprintf(format, args...)})
+}
+
+// formatFindings returns the findings in line order, each prefixed with its position.
+func formatFindings(path string, findings []finding) (lines []string) {
+	slices.SortStableFunc(findings, func(a, b finding) int { return a.line - b.line })
+	for _, f := range findings {
+		lines = append(lines, fmt.Sprintf("%s:%d: %s", path, f.line, f.text))
+	}
+	return lines
+}
+
+// parse parses the text of a crontab. path is used only in messages, and isUser only for warnings.
+func parse(path, text string, o Options, isUser func(string) bool) (*File, error) {
+	switch {
+	case len(text) > maxSize:
+		return nil, fmt.Errorf("%s: the file is larger than %d MB, the limit for a crontab; move long commands into scripts", path, maxSize>>20)
+	case strings.Contains(text, "\x00"):
+		return nil, fmt.Errorf("%s: the file contains NUL bytes, so it is binary or UTF-16; save it as UTF-8 text", path)
+	}
+	p := &parser{options: o, isUser: isUser}
+	for line := range strings.Lines(text) {
+		p.line++
+		p.parseLine(strings.TrimLeft(strings.TrimRight(line, "\r\n"), blanks+utf8BOM))
+	}
+	p.rejectUnusedSettings()
+	p.assignNames()
+	if len(p.errors) > 0 {
+		return nil, errors.New(strings.Join(formatFindings(path, p.errors), "\n"))
+	}
+	f := &File{Jobs: p.jobs, Warnings: formatFindings(path, p.warnings)}
+	if len(f.Jobs) == 0 {
+		f.Warnings = append(f.Warnings, path+": the file defines no jobs")
+	}
+	return f, nil
+}
+
+// blanks are the characters that separate the columns of a line.
+const blanks = " \t"
+
+// cutWord returns the first word of text, and the remainder without leading blanks.
+func cutWord(text string) (word, rest string) {
+	if i := strings.IndexAny(text, blanks); i >= 0 {
+		return text[:i], strings.TrimLeft(text[i:], blanks)
+	}
+	return text, ""
+}
+
+func (p *parser) parseLine(line string) {
+	if strings.Contains(line, "\r") {
+		p.failf(p.line, "the line contains a carriage return; save the file with LF or CRLF line endings")
+		return
+	}
+	if line == "" {
+		p.rejectUnusedSettings()
+	} else if line[0] == '#' {
+		p.parseComment(line)
+	} else if m := variableLine.FindStringSubmatch(line); m != nil {
+		p.rejectUnusedSettings()
+		p.setVariable(m[1], strings.Trim(m[2], blanks))
+	} else {
+		if err := p.parseJob(line); err != nil {
+			p.failf(p.line, "%v", err)
+		}
+		p.settings = comment{}
+	}
+}
+
+func (p *parser) parseJob(line string) error {
+	schedule, command, err := cutSchedule(line, cmp.Or(p.zone, p.options.Zone, time.Local), p.options.System)
+	if err != nil {
+		return err
+	}
+	user, command, err := p.cutUser(command)
+	switch {
+	case err != nil:
+		return err
+	case command == "" || command[0] == '#':
+		return errors.New("the line has no command; write one after the schedule")
+	case trailingSettings.MatchString(command):
+		return errors.New("a settings comment after the command has no effect; move it to the line above")
+	case (len(command)-len(strings.TrimRight(command, `\`)))%2 == 1:
+		return errors.New("the line ends with a backslash, but a crontab has no continuation lines; write the command on one line")
+	}
+	command, hasBarePercent := unescapePercent(command)
+	if hasBarePercent {
+		p.warnf(p.line, `the command contains a bare %%, which is passed to the shell, whereas cron would end the command there; write \%% for a percent sign, or use a pipe to supply input`)
+	}
+	c := p.settings
+	s := c.ForCommand(schedule.MinGap())
+	p.jobs = append(p.jobs, Job{
+		Name: c.name, Line: p.line, Schedule: schedule, Timing: s.Timing, Start: c.start, End: c.end,
+		Timeout: s.Timeout, Retries: s.Retries, RetryDelay: s.RetryDelay,
+		Command: command, Shell: cmp.Or(p.shell, defaultShell), User: user, Env: p.env,
+	})
+	if !c.start.IsZero() && !c.end.IsZero() && c.end.Before(c.start) {
+		return fmt.Errorf("end is %s; it must not be before start, %s", c.end.Format(time.RFC3339), c.start.Format(time.RFC3339))
+	}
+	return nil
+}
+
+var (
+	userName = regexp.MustCompile(`^\w[\w.@-]*\$?$`)
+	// commonUsers are the usual values of the user column that are unlikely to be programs.
+	commonUsers = []string{"root", "www-data", "nobody"}
+)
+
+// cutUser removes the user column of a system crontab. In any other crontab it reports a first
+// word that seems to be a user. A user that only this host knows is a warning and not an error, so
+// that a file is valid on all hosts or on none.
+func (p *parser) cutUser(text string) (user, command string, err error) {
+	word, rest := cutWord(text)
+	hasUser := rest != "" && rest[0] != '-' && userName.MatchString(word)
+	const remedy = "use -system for a file with a user column, or write the program's path if it is the command"
+	switch {
+	case p.options.System && !hasUser:
+		return "", "", errors.New("with -system, the schedule must be followed by a user name and a command; add the user, or omit -system")
+	case p.options.System:
+		return word, rest, nil
+	case hasUser && slices.Contains(commonUsers, word):
+		return "", "", fmt.Errorf("%q seems to be a user, not a program; %s", word, remedy)
+	case hasUser && p.isUser(word):
+		p.warnf(p.line, "%q is a user on this host, but is run as a program; %s", word, remedy)
+	}
+	return "", text, nil
+}
+
+// unescapePercent replaces \% by %, and reports whether the command has a % without a backslash.
+func unescapePercent(command string) (unescaped string, hasBare bool) {
+	var b strings.Builder
+	for i := 0; i < len(command); i++ {
+		switch {
+		case command[i] == '%':
+			hasBare = true
+		case command[i] == '\\' && i+1 < len(command):
+			if i++; command[i] != '%' {
+				b.WriteByte('\\')
+			}
+		}
+		b.WriteByte(command[i])
+	}
+	return b.String(), hasBare
+}

@@ -1,0 +1,70 @@
+package crontab
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+)
+
+var (
+	variableLine = regexp.MustCompile(`^([A-Za-z_][\w.-]*)[ \t]*=(.*)$`)
+	// jobInValue matches a value that is followed by a schedule and a command.
+	jobInValue = regexp.MustCompile(`^\S+\s+(@[a-z]+|[\d*][\d*,/-]*(\s+[\d*][\d*,/-]*){2}\s+\S+\s+\S+)\s+\S`)
+)
+
+// setVariable handles a NAME=value line, which applies to the lines below it.
+func (p *parser) setVariable(name, value string) {
+	switch last := len(value) - 1; {
+	case last >= 0 && (value[0] == '"' || value[0] == '\''):
+		if last == 0 || value[last] != value[0] {
+			p.failf(p.line, "the value of %s begins with a quote but does not end with it; close the quote, and put any comment on its own line", name)
+			return
+		}
+		value = value[1:last]
+	case jobInValue.MatchString(value):
+		p.failf(p.line, "the value of %s seems to be followed by a job; put the job on its own line, or put the whole value in quotes", name)
+		return
+	case strings.Contains(value, " #") || strings.Contains(value, "\t#"):
+		p.warnf(p.line, "the text after # is part of the value of %s; put a comment on its own line, or put the value in quotes", name)
+	}
+	switch name {
+	case "MAILTO", "MAILFROM":
+		p.warnf(p.line, "%s is ignored, because anarchon sends no mail; the output of commands is logged", name)
+		return
+	case "RANDOM_DELAY":
+		p.warnf(p.line, "RANDOM_DELAY does not delay jobs; set jitter in a settings comment")
+	case "CRON_TZ":
+		p.setZone(value)
+	case "TZ":
+		if p.zone == nil {
+			p.warnf(p.line, "TZ is passed to commands but does not affect schedules; set CRON_TZ above this line to choose their time zone")
+		}
+	case "SHELL":
+		p.shell = value
+	case "PATH":
+		if strings.Contains(value, "$") {
+			p.warnf(p.line, "PATH contains $, but variables are not expanded in a crontab; list every directory")
+		}
+	}
+	env := slices.DeleteFunc(slices.Clone(p.env), func(v string) bool { return strings.HasPrefix(v, name+"=") })
+	if len(env) == maxVariables {
+		p.failf(p.line, "%s exceeds the limit of %d variables; set the others in the environment of anarchon cron", name, maxVariables)
+		return
+	}
+	p.env = slices.Clip(append(env, name+"="+value))
+}
+
+// setZone handles CRON_TZ. An empty value restores the default zone.
+func (p *parser) setZone(name string) {
+	p.zone = nil
+	if strings.ContainsAny(name, blanks) { // not quoted in the error, because a command may follow
+		p.failf(p.line, "CRON_TZ must be one word, such as Europe/Athens; put anything else on its own line")
+	} else if name != "" {
+		var err error
+		if p.zone, err = jobsfile.Zone(name); err != nil {
+			p.failf(p.line, "CRON_TZ: %v", err)
+		}
+	}
+}
