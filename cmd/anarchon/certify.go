@@ -42,8 +42,8 @@ plugin, certify prints a warning and lists the namespaces that it leaves behind.
 
 Exit codes: 0 if the store behaves as declared and every job is safe on it; 1 if not;
 3 if there is no result because the store was unreachable or the command was interrupted.`,
-		Example: `  anarchon certify -plugin nats -config url=nats://localhost:4222 -jobs jobs.yaml
-  anarchon certify -plugin redis -config url=redis://localhost:6379 -config strategy=script -full`,
+		Example: `  anarchon certify -store nats://localhost:4222 -jobs jobs.yaml
+  anarchon certify -store redis://localhost:6379 -config strategy=script -full`,
 		Args: cli.NoArguments,
 	}
 	c.url.IgnoreEnv = true

@@ -27,8 +27,8 @@ func instanceCommand() *cobra.Command {
 		Short: "Run one instance with dummy jobs, to kill, freeze or stop manually",
 		Long: `Runs jobs that only sleep, and describes each event on standard output. Warnings from
 the scheduler and the plugin are logged to standard error; use 2>FILE to separate them.`,
-		Example: `  anarchon demo instance -name A -config path=jobs.db -job long,every=20s,takes=15s
-  anarchon demo instance -name B -config path=jobs.db -job long,every=20s,takes=15s`,
+		Example: `  anarchon demo instance -name A -store sqlite:jobs.db -job long,every=20s,takes=15s
+  anarchon demo instance -name B -store sqlite:jobs.db -job long,every=20s,takes=15s`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, text := range jobs {

@@ -209,7 +209,9 @@ func needsNoServer(words []string) bool {
 	case "conform":
 		return slices.Contains(words, "-explain")
 	case "runs", "doctor", "pause", "resume":
-		return slices.Contains(words, "path=jobs.db") || slices.Contains(words, "path=quickstart.db")
+		return slices.ContainsFunc(words, func(word string) bool {
+			return slices.Contains([]string{"path=jobs.db", "path=quickstart.db", "sqlite:jobs.db", "sqlite:quickstart.db"}, word)
+		})
 	case "plugin":
 		return len(words) == 3 && words[1] == "info" && words[2] == "sqlite"
 	}

@@ -31,8 +31,8 @@ use anarchon certify.
 
 Exit codes: 0 if all checks pass; 1 if a job cannot run, no instance can start, or the
 database file is missing; 3 if there is no result because the store was unreachable.`,
-		Example: `  anarchon doctor -plugin postgres -config url=@/run/secrets/db -jobs jobs.yaml
-  anarchon doctor -config path=jobs.db`,
+		Example: `  anarchon doctor -store @/run/secrets/db -jobs jobs.yaml
+  anarchon doctor -store sqlite:jobs.db`,
 		Args: cli.NoArguments,
 	}
 	flags.add(cmd)

@@ -20,7 +20,7 @@ runs it. Nothing is deleted, because the store must remember which slots have ru
 JOB is a name, or a pattern in which * matches any text. A job with an unfinished run
 cannot be forgotten; stop or close the run first. A job that is paused by name stays
 listed until its pause ends.`,
-		Example: `  anarchon forget -config path=jobs.db 'tenants/acme/*'`,
+		Example: `  anarchon forget -store sqlite:jobs.db 'tenants/acme/*'`,
 		Args:    o.requireJobs,
 	}, o.forget)
 }

@@ -38,8 +38,8 @@ ignore the pause of a namespace. Jobs that were paused by name keep their own pa
 
 Plugins of version 0.1 ignore pauses. The command warns if a job's last run appears to
 have used one.`,
-		Example: `  anarchon pause -config path=jobs.db invoices/nightly -for 2h -why "the mail relay is down"
-  anarchon pause -config path=jobs.db -all -why "moving the database"`,
+		Example: `  anarchon pause -store sqlite:jobs.db invoices/nightly -for 2h -why "the mail relay is down"
+  anarchon pause -store sqlite:jobs.db -all -why "moving the database"`,
 		Args: o.requireJobs,
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			if o.why == "" {
@@ -78,8 +78,8 @@ func resumeCommand() *cobra.Command {
 
 JOB is a name, or a pattern in which * matches any text. After pause -all, only the
 given jobs are resumed. With -all it ends pause -all; jobs paused by name stay paused.`,
-		Example: `  anarchon resume -config path=jobs.db invoices/nightly
-  anarchon resume -config path=jobs.db -all`,
+		Example: `  anarchon resume -store sqlite:jobs.db invoices/nightly
+  anarchon resume -store sqlite:jobs.db -all`,
 		Args: o.requireJobs,
 	}
 	cmd.Flags().BoolVar(&o.all, "all", false, "all jobs that pause -all has paused")

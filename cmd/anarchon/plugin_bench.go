@@ -31,8 +31,8 @@ from many concurrently, and prints their latency in milliseconds.
 Run it where the service runs, against the service's store. It leaves one record per
 caller and a short history behind. If the plugin supports namespaces, these are in the
 namespace anarchon-bench, unless -config names another.`,
-		Example: `  anarchon plugin bench sqlite -config path=jobs.db
-  anarchon plugin bench redis -config url=redis://localhost:6379 -callers 256 -for 20s`,
+		Example: `  anarchon plugin bench -store sqlite:jobs.db
+  anarchon plugin bench -store redis://localhost:6379 -callers 256 -for 20s`,
 		PreRunE: func(*cobra.Command, []string) error {
 			if length < time.Second || length > time.Hour {
 				return cli.Usagef("-for is %v; it must be 1s to 1h", store.FormatDuration(length))

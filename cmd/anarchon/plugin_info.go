@@ -30,7 +30,7 @@ func pluginInfoCommand() *cobra.Command {
 		Use:   "info [NAME|PATH]",
 		Short: "Show a plugin's version and options and, with -store or -config, its store",
 		Example: `  anarchon plugin info sqlite
-  anarchon plugin info ./bin/anarchon-plugin-redis -config url=redis://localhost:6379`,
+  anarchon plugin info ./bin/anarchon-plugin-redis -store redis://localhost:6379`,
 	})
 }
 

@@ -47,12 +47,12 @@ In a job name, * matches any text.
 With -follow it keeps running and prints each attempt when it starts and when it ends.
 With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
 -overview {"job": …}.`,
-		Example: `  anarchon runs -config path=jobs.db
-  anarchon runs -config path=jobs.db -overview -json
-  anarchon runs -config path=jobs.db invoices/nightly
-  anarchon runs -config path=jobs.db -overview 'invoices/*'
-  anarchon runs -plugin postgres -config url=@/run/secrets/db -json -n 1000 invoices/nightly
-  anarchon runs -config path=jobs.db -follow invoices/nightly`,
+		Example: `  anarchon runs -store sqlite:jobs.db
+  anarchon runs -store sqlite:jobs.db -overview -json
+  anarchon runs -store sqlite:jobs.db invoices/nightly
+  anarchon runs -store sqlite:jobs.db -overview 'invoices/*'
+  anarchon runs -store @/run/secrets/db -json -n 1000 invoices/nightly
+  anarchon runs -store sqlite:jobs.db -follow invoices/nightly`,
 		Args: validateJobNames,
 		RunE: func(cmd *cobra.Command, jobs []string) error {
 			if opts.limit < 1 || opts.limit > store.MaxHistory {

@@ -35,7 +35,7 @@ older, the command ends the run in the store and says so. The instance then noti
 its next heartbeat, and the handler can overlap with the job's next run.
 
 JOB is a name, or a pattern in which * matches any text.`,
-		Example: `  anarchon stop -config path=jobs.db reindex -why "it fills the disk"`,
+		Example: `  anarchon stop -store sqlite:jobs.db reindex -why "it fills the disk"`,
 	})
 }
 
@@ -46,7 +46,7 @@ func closeCommand() *cobra.Command {
 		Long: `Ends a job's unfinished runs that no instance holds (lease backends only). Such runs
 crashed or were handed over, and wait for an instance that has the job. If the job was
 renamed or removed, they would wait forever.`,
-		Example: `  anarchon close -config path=jobs.db invoices/old-name`,
+		Example: `  anarchon close -store sqlite:jobs.db invoices/old-name`,
 	})
 }
 

@@ -34,8 +34,8 @@ upcoming runs and the outcome of each scheduled slot. It is read-only by default
 
 If only another machine can reach the store, run the command there and forward the port:
 ssh -L 8080:127.0.0.1:8080 HOST. A service can also serve the page itself: see package status.`,
-		Example: `  anarchon ui -config path=jobs.db
-  anarchon ui -plugin postgres -config url=@/run/secrets/db -port 9000 -change`,
+		Example: `  anarchon ui -store sqlite:jobs.db
+  anarchon ui -store @/run/secrets/db -port 9000 -change`,
 		Args: cli.NoArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			name, err := operatorName(by)

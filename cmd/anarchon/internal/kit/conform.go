@@ -45,7 +45,7 @@ func conformCommand() *cobra.Command {
 (which is built first), an executable in any language, or a name such as sqlite. The
 conformance.yaml next to the plugin defines its variants and the servers they need.
 -config overrides options. If -store or -config gives a server's address, no container is
-started. With -store, PLUGIN defaults to the plugin for the URL's scheme.
+started. With -store, PLUGIN can be omitted: the URL's scheme selects it.
 
 This is the same suite as go test ./conformance -plugin=PLUGIN, but does not need Go.
 
@@ -53,7 +53,7 @@ Exit codes: 0 if no check failed (with -run, the verdict is PARTIAL and covers o
 selected checks); 1 if the plugin does not conform or could not be tested.`,
 		Example: `  anarchon conform ./mybackend
   anarchon conform ./mybackend -report report -run '^(claim|retry)/'
-  anarchon conform ./bin/anarchon-plugin-redis -config url=redis://localhost:6379
+  anarchon conform ./bin/anarchon-plugin-redis -store redis://localhost:6379
   anarchon conform -explain R-CLAIM-7`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 1 && (o.explain == "" && !o.url.HasURL() || len(args) != 0) {

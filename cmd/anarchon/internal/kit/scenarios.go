@@ -29,6 +29,7 @@ import (
 type scenarioFlags struct {
 	plugins, variants   []string
 	config              cli.Config
+	url                 cli.Store
 	all, real           bool
 	only                string
 	report              string
@@ -39,7 +40,7 @@ type scenarioFlags struct {
 }
 
 func scenariosCommand() *cobra.Command {
-	var f scenarioFlags
+	f := scenarioFlags{url: cli.Store{IgnoreEnv: true}}
 	cmd := &cobra.Command{
 		Use:   "scenarios",
 		Short: "Run failure scenarios with real processes and stores, and verify the results",
@@ -49,8 +50,8 @@ verify which instance ran which attempt, and when. Lease and claim-only backends
 shown side by side.
 
 The servers listed in a plugin's conformance.yaml are started in containers, unless
--config gives their addresses. Scenarios that kill or disconnect the store need such a
-container.`,
+-store or -config gives their addresses. Scenarios that kill or disconnect the store need
+such a container.`,
 		Example: `  anarchon scenarios -plugin sqlite
   anarchon scenarios -plugin redis -variant default -variant stream-id -only 2,3
   anarchon scenarios -all -report report/
@@ -63,6 +64,7 @@ container.`,
 	fl.StringArrayVar(&f.plugins, "plugin", nil, "a plugin: a directory with its source, a binary, or a name; repeatable; default: sqlite")
 	fl.BoolVar(&f.all, "all", false, "all plugins of this module, in their default variants")
 	fl.StringArrayVar(&f.variants, "variant", nil, "a variant of the plugins' conformance.yaml; repeatable")
+	f.url.Add(cmd)
 	f.config.Add(cmd)
 	fl.StringVar(&f.only, "only", "", "the numbers of the scenarios to run, e.g. 1,3; default: all")
 	fl.StringVar(&f.report, "report", "", "write a page (index.html) and pictures into this directory")
@@ -86,6 +88,9 @@ func (f *scenarioFlags) run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	if err := f.check(); err != nil {
+		return err
+	}
+	if err := f.applyURL(); err != nil {
 		return err
 	}
 	options, err := f.stages(ctx)
@@ -222,6 +227,19 @@ func (f *scenarioFlags) runChaos(ctx context.Context, out io.Writer, stages []*s
 	}
 	wg.Wait()
 	return errors.Join(errs...)
+}
+
+// applyURL replaces the plugins and extends the options according to -store, if it is given.
+func (f *scenarioFlags) applyURL() error {
+	if !f.url.HasFlag() {
+		return nil
+	}
+	if f.all || len(f.plugins) > 1 {
+		return cli.Usagef("-store is for one plugin; it excludes -all and a repeated -plugin")
+	}
+	plugin, config, err := f.url.ResolveArgument(f.plugins, f.config)
+	f.plugins, f.config = []string{plugin}, config
+	return err
 }
 
 // stages returns one configuration for each plugin and variant that the flags select.

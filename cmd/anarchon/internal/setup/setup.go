@@ -63,12 +63,12 @@ func storeSetupCommand() *cobra.Command {
 		Long: `For postgres, prints a psql script that creates or upgrades the plugin's schema. For
 mysql, prints a script for the mysql or mariadb client that creates the plugin's table.
 With -run it connects using -store or -config and executes the script. With -role it also
-grants that role or user the privileges that a service needs, none of which allow schema
-changes. Without -role it lists those privileges.
+grants that role or user the privileges that a service needs, none of which allow
+schema changes. Without -role it lists those privileges.
 
 The other plugins create what they need when they first start.`,
 		Example: `  anarchon store setup postgres -role billing | psql -v ON_ERROR_STOP=1 "$OWNER_URL"
-  anarchon store setup postgres -run -role billing -config url=@owner-url.txt
+  anarchon store setup -run -role billing -store @owner-url.txt
   anarchon store setup mysql -role billing@10.0.0.% | mysql -u root -p billing`,
 		Args: url.PluginArgument,
 		RunE: func(cmd *cobra.Command, args []string) error {

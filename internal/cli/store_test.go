@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"maps"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestSchemeSelectsPlugin(t *testing.T) {
+	for plugin, schemes := range map[string]string{
+		"postgres": "postgres postgresql", "mysql": "mysql mysqls mariadb", "redis": "redis rediss REDIS",
+		"nats": "nats tls ws wss", "rabbitmq": "amqp amqps", "etcd": "etcd",
+	} {
+		for scheme := range strings.FieldsSeq(schemes) {
+			text := scheme + "://user:secret@a:1,b:2/db"
+			if got, err := parseStoreURL(text, ""); err != nil || got != (storeURL{plugin, "url", text}) {
+				t.Errorf("%s: got %+v, %v; want the plugin %s", text, got, err, plugin)
+			}
+		}
+	}
+	for text, path := range map[string]string{
+		"sqlite:jobs.db": "jobs.db", "sqlite://jobs.db": "jobs.db", "sqlite:/a/B.db": "/a/B.db", "sqlite:///a/b.db": "/a/b.db", "sqlite:@a": "@@a",
+	} {
+		if got, err := parseStoreURL(text, ""); err != nil || got != (storeURL{"sqlite", "path", path}) {
+			t.Errorf("%s: got %+v, %v; want the path %s", text, got, err, path)
+		}
+	}
+}
+
+func TestResolveStore(t *testing.T) {
+	const redis, postgres = "redis://:secret@cache", "postgres://app:secret@db/app"
+	t.Chdir(t.TempDir())
+	for name, content := range map[string]string{"pg": postgres + "\n", "lite": "sqlite:jobs.db\r\n", "bare": "app:secret@db", "empty": ""} {
+		if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	flag := func(urls ...string) Store { return Store{urls: urls} }
+	for name, c := range map[string]struct {
+		store       Store
+		env, plugin string
+		config      Config
+		wantPlugin  string
+		want        Config
+		wantErr     string
+	}{
+		"nothing":                 {},
+		"variable":                {env: redis, config: Config{"namespace": "n"}, wantPlugin: "redis", want: Config{"url": redis, "namespace": "n"}},
+		"flag over variable":      {store: flag(postgres), env: redis, wantPlugin: "postgres", want: Config{"url": postgres}},
+		"plugin over variable":    {env: redis, plugin: "redis", wantPlugin: "redis"},
+		"path over variable":      {env: redis, config: Config{"path": "a"}, want: Config{"path": "a"}},
+		"file stays a reference":  {env: "@pg", wantPlugin: "postgres", want: Config{"url": "@pg"}},
+		"SQLite URL in a file":    {store: flag("@lite"), wantPlugin: "sqlite", want: Config{"path": "jobs.db"}},
+		"third-party plugin":      {store: flag(postgres), plugin: "cockroach", wantPlugin: "cockroach", want: Config{"url": postgres}},
+		"connection string":       {store: flag("host=db"), plugin: "postgres", wantPlugin: "postgres", want: Config{"url": "host=db"}},
+		"variable ignored":        {store: Store{IgnoreEnv: true}, env: redis, wantErr: "ignores ANARCHON_STORE"},
+		"other bundled plugin":    {store: flag(postgres), plugin: "redis", wantErr: "needs the plugin postgres"},
+		"flag and url":            {store: flag(postgres), config: Config{"url": redis}, wantErr: "both select a store"},
+		"flag twice":              {store: flag(postgres, redis), wantErr: "2 times"},
+		"empty flag":              {store: flag(""), env: redis, wantErr: "-store: the URL is empty"},
+		"no scheme":               {env: "app:secret@db", wantErr: "ANARCHON_STORE: the URL has no scheme"},
+		"no scheme in a file":     {store: flag("@bare"), wantErr: "file bare: the URL has no scheme"},
+		"empty file":              {store: flag("@empty"), wantErr: "file empty: the URL is empty"},
+		"missing file":            {store: flag("@missing"), wantErr: "cannot read the URL"},
+		"URL as a file name":      {store: flag("@" + postgres), wantErr: "name of a file"},
+		"SQLite URL with a query": {store: flag("sqlite:a?mode=ro"), wantErr: "no query"},
+	} {
+		t.Setenv(StoreEnv, c.env)
+		plugin, config, err := c.store.Resolve(c.plugin, c.config)
+		if c.wantErr == "" {
+			if err != nil || plugin != c.wantPlugin || !maps.Equal(config, c.want) {
+				t.Errorf("%s: got %q, %v, %v; want %q, %v", name, plugin, config, err, c.wantPlugin, c.want)
+			}
+		} else if ExitCode(err) != ExitUsage || !strings.Contains(err.Error(), c.wantErr) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%s: got %v; want a usage error with %q and without the password", name, err, c.wantErr)
+		}
+	}
+}
