@@ -52,6 +52,18 @@ var exitCases = []struct {
 	{"conform verify NONE", cli.ExitUsage},
 	{"conform verify TEXT", cli.ExitFailed},
 
+	{"cron", cli.ExitUsage},
+	{"cron NONE", cli.ExitUsage},
+	{"cron TEXT", cli.ExitUsage},
+	{"cron JOBS", cli.ExitUsage},
+	{"cron -check NONE", cli.ExitUsage},
+	{"cron -check TEXT", cli.ExitFailed},
+	{"cron -check JOBS", cli.ExitFailed},
+	{"cron -check -grace=-1s TEXT", cli.ExitUsage},
+	{"cron -check -listen http TEXT", cli.ExitUsage},
+	{"cron -check -log-format xml TEXT", cli.ExitUsage},
+	{"cron -check -tz Nowhere TEXT", cli.ExitUsage},
+
 	{"demo -nonsense", cli.ExitUsage},
 	{"demo -for 9.9s", cli.ExitUsage},
 	{"demo -plugin NONE", cli.ExitUsage},

@@ -1,4 +1,5 @@
-// Command anarchon inspects stores, controls jobs, tests plugins and runs a demo of the scheduler.
+// Command anarchon runs crontabs, inspects stores, controls jobs, tests plugins and runs a demo of
+// the scheduler.
 package main
 
 import (
@@ -23,7 +24,7 @@ func main() {
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "anarchon",
-		Short: "A leaderless distributed scheduler: inspect stores, control jobs and test plugins",
+		Short: "A leaderless distributed scheduler: run crontabs, inspect stores, control jobs and test plugins",
 		Long: `anarchon runs jobs on many machines without a leader: every instance claims each
 scheduled slot of a job in a shared store, and the store grants the run to exactly one.
 
@@ -32,7 +33,7 @@ Flags take one dash or two. Exit codes: 0 success; 1 a check or the command fail
 unreachable.`,
 		Version: version.String(),
 	}
-	root.AddCommand(demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), forgetCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())
+	root.AddCommand(cronCommand(), demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), forgetCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())
 	for _, command := range kitCommands {
 		root.AddCommand(command())
 	}
