@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -16,9 +17,11 @@ import (
 
 // jobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
 const jobsFileHelp = `
-Each job in the file may also set lease, heartbeat, jitter, max-late, catch-up, overlap,
-max-attempts, history-size, stop-timeout and no-catch-up-when-new (see core.Timing), and
-start and end (RFC 3339 times). YAML aliases and merge keys are resolved.
+The file is a crontab, as for anarchon cron, or a YAML jobs file like the one below. Each
+job may also set lease, heartbeat, jitter, max-late, catch-up, overlap, max-attempts,
+history-size, stop-timeout and no-catch-up-when-new (see core.Timing), start and end
+(RFC 3339 times), and command, timeout, retries and retry-delay (for anarchon cron).
+YAML aliases and merge keys are resolved.
 
   jobs:
     - name: invoices/nightly
@@ -34,14 +37,28 @@ type checkFlags struct {
 
 func (j *checkFlags) add(cmd *cobra.Command) {
 	j.storeFlags.add(cmd)
-	path := cmd.Flags().String("jobs", "", "a YAML file with jobs to validate")
-	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
+	var options crontab.Options
+	path := cmd.Flags().String("jobs", "", "a YAML jobs file or a crontab with jobs to validate")
+	cmd.Flags().BoolVar(&options.System, "system", false, "the crontab has a user column, as /etc/crontab does")
+	cmd.Flags().Func("tz", "the time `zone` of crontab lines without CRON_TZ; default: this machine's", func(name string) (err error) {
+		options.Zone, err = jobsfile.Zone(name)
+		return err
+	})
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		if *path == "" {
 			return nil
 		}
-		if j.jobs, err = jobsfile.ReadFile(*path); err != nil {
+		file, err := crontab.Load(*path, options)
+		if err != nil {
 			return cli.Usage(err)
 		}
+		if len(file.Jobs) == 0 {
+			return cli.Usage(fmt.Errorf("%s: the file defines no jobs; it must be a crontab with a job, or have a list \"jobs\"", *path))
+		}
+		for _, w := range file.Warnings {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", sanitize(w))
+		}
+		j.jobs = file.Entries()
 		return nil
 	}
 }

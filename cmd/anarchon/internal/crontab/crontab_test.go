@@ -1,0 +1,67 @@
+package crontab
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+)
+
+func load(t *testing.T, text string) (*File, error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "jobs")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return Load(path, Options{Zone: time.UTC})
+}
+
+func TestBothFormatsHaveTheSameSettings(t *testing.T) {
+	careful := core.Timing{MaxAttempts: 1, NoCatchUpWhenNew: true}
+	frequent := careful
+	frequent.MaxLate = 15 * time.Second
+	for _, c := range []struct {
+		interval, settings string
+		want               Job
+	}{
+		{"1m", "", Job{Timing: careful}},
+		{"1s", "", Job{Timing: frequent}},
+		{"1m", "timeout=1h retries=2", Job{Timing: careful, Timeout: time.Hour, Retries: 2, RetryDelay: 10 * time.Second}},
+		{"1m", "timeout=disabled retries=1 retry-delay=1s", Job{Timing: careful, Retries: 1, RetryDelay: time.Second}},
+		{"1m", "start=2027-01-01T00:00:00Z", Job{Timing: careful, Start: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)}},
+		{"1s", "max-attempts=3 no-catch-up-when-new=false max-late=2m overlap=allow catch-up=disabled",
+			Job{Timing: core.Timing{MaxAttempts: 3, MaxLate: 2 * time.Minute, Overlap: core.OverlapAllow, CatchUp: core.Disabled}}},
+	} {
+		want := c.want
+		want.Name, want.Line, want.Command, want.Shell = "a", 2, "b c", "/bin/sh"
+		want.Schedule, _ = core.ParseSchedule("every "+c.interval, nil)
+		for _, text := range []string{
+			"# anarchon: name=a " + c.settings + "\n@every " + c.interval + " b c",
+			"\ufeffjobs:\n- name: a\n  command: b c\n  schedule: every " + c.interval + "\n  " + strings.NewReplacer(" ", "\n  ", "=", ": ").Replace(c.settings),
+		} {
+			if f, err := load(t, text); err != nil || !reflect.DeepEqual(f.Jobs, []Job{want}) {
+				t.Errorf("%s\ngot %+v, %v\nwant %+v", text, f, err, want)
+			}
+		}
+	}
+}
+
+func TestJobWithoutCommandKeepsCoreDefaults(t *testing.T) {
+	f, err := load(t, `{"jobs": [{"name": "a", "schedule": "every 1s"}]}`)
+	if err != nil || f.Entries()[0].Timing != (core.Timing{}) {
+		t.Errorf("got %+v, %v; want a zero Timing", f, err)
+	}
+}
+
+func TestJobsFileRejectsInvalidCommand(t *testing.T) {
+	for _, command := range []string{"[a, hunter2]", `""`, "!a hunter2"} {
+		_, err := load(t, "jobs:\n- name: a\n  schedule: every 1s\n  command: "+command)
+		if err == nil || !strings.Contains(err.Error(), "line 4: command must be") || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("command %s: got %v", command, err)
+		}
+	}
+}

@@ -1,0 +1,29 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/cli"
+)
+
+func TestDoctorReadsCrontab(t *testing.T) {
+	plugin, path := populatedStore(t, time.Millisecond)
+	jobs := filepath.Join(t.TempDir(), "crontab")
+	text := "MAILTO=ops\n@daily root backup hunter2\n# anarchon: jitter=5s\n* * * * * * root poll\n"
+	if err := os.WriteFile(jobs, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, out, errs := runCommand(t, "doctor", "-plugin", plugin, "-config", "path="+path, "-jobs", jobs, "-system", "-tz", "Asia/Tokyo")
+	if code != cli.ExitFailed || strings.Contains(out+errs, "hunter2") {
+		t.Errorf("exit code %d, want %d and no arguments in the output:\n%s%s", code, cli.ExitFailed, out, errs)
+	}
+	for _, want := range []string{"Asia/Tokyo", "crontab:1: MAILTO is ignored", "1 of 2 jobs can't run on this store: poll"} {
+		if !strings.Contains(out+errs, want) {
+			t.Errorf("the output lacks %q:\n%s%s", want, out, errs)
+		}
+	}
+}
