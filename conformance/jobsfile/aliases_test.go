@@ -71,7 +71,7 @@ func TestErrorsTruncateLongValues(t *testing.T) {
 	for _, key := range jobKeys[1:] {
 		if key == "schedule" {
 			entries = append(entries, "name: a, schedule: "+long)
-		} else {
+		} else if key != "command" { // a long command is valid
 			entries = append(entries, "name: a, schedule: 0 0 * * *, "+key+": "+long)
 		}
 	}
