@@ -21,10 +21,10 @@ func chainMiddleware(middleware []func(Handler) Handler) (Handler, error) {
 	chain := Handler(callJobHandler)
 	for i, wrap := range slices.Backward(middleware) {
 		if wrap == nil {
-			return nil, fmt.Errorf("Middleware[%d] is nil; remove it from the list", i)
+			return nil, fmt.Errorf("Options.Middleware[%d] is nil; remove it from the list", i)
 		}
 		if chain = wrap(chain); chain == nil {
-			return nil, fmt.Errorf("Middleware[%d] returned a nil handler; to do nothing, it must return its argument", i)
+			return nil, fmt.Errorf("Options.Middleware[%d] returned a nil handler; to do nothing, it must return its argument", i)
 		}
 	}
 	return chain, nil
