@@ -67,7 +67,9 @@ var (
 	programFile = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.+-]{0,47}$`)
 
 	// preludes are commands that usually only prepare or guard the command after them.
-	preludes = []string{"cd", "test", "[", "command", "sleep", "export", "set", "umask", "source", "."}
+	preludes = []string{"cd", "test", "[", "command", "sleep", "export", "set", "umask", "source", ".", "for"}
+	// keywords are the reserved words of the shell that are followed by a command or a separator.
+	keywords = []string{"{", "}", "!", "if", "then", "elif", "else", "fi", "while", "until", "do", "done"}
 )
 
 // programName returns the file name of the first program in a shell command, skipping assignments
@@ -82,7 +84,7 @@ func programName(command string) string {
 		}
 		command = command[len(m[0])-len(m[3]):]
 		word := m[2]
-		if word == "" || inArguments || word == "{" || assignment.MatchString(word) {
+		if word == "" || inArguments || slices.Contains(keywords, word) || assignment.MatchString(word) {
 			inArguments = inArguments && word != ""
 			continue
 		}

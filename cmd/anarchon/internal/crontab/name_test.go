@@ -25,6 +25,8 @@ var programNames = map[string]string{
 	"cd /app&&php hunter2":                     "php",
 	"cd / # ; hunter2":                         "cd",
 	"test -e 'x; hunter2'":                     "test",
+	"if [ ! -d /b ]; then /bin/a; fi":          "a",
+	"for b in hunter2; do a $b; done":          "a",
 	"(cd /; a)":                                "a",
 	"command -v b >/dev/null 2>&1 && a":        "a",
 	"test -x /b || { cd / && run-parts /c; }":  "run-parts",
