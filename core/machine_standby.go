@@ -139,7 +139,7 @@ func (m *machine) mayStillBeGranted(now instant, b *standby) bool {
 	if b.unknownClaim == nil {
 		return false
 	}
-	limit := j.spec.Timing.MaxLate
+	limit := j.spec.Timing.maxLateFor(store.ReasonScheduled, b.unknownClaim.manual)
 	if b.unknownClaim.reason == store.ReasonCatchUp && j.newestGranted <= b.slot {
 		limit = max(limit, j.spec.Timing.CatchUp)
 	}
