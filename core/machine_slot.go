@@ -65,7 +65,7 @@ type jobExtra struct {
 	lastClaimFailed     bool        // the job's last claim returned an error
 	storeBehindSlot     bool        // needsCatchUp is set only because the store's clock had not reached the slot
 	outageSlot          int64       // newest slot that was skipped because the store was unreachable, or noSlot
-	lateResult          *lateResult // the newest run whose finish failed, or nil
+	lateResult          *lateResult // the newest run that ended earlier than the store shows, or nil
 	historySlot         int64       // the missed slot for which the history is being read
 	historySent         instant     // when the history request was sent
 	needsFullHistory    bool        // slots in the future, from a clock that was ahead, fill the newest history entries
