@@ -56,7 +56,7 @@ signal kills them. On Windows, only -check is available.`,
 	f := cmd.Flags()
 	f.BoolVar(&flags.check, "check", false, "validate the file and print each job's name and next runs, without opening a store")
 	f.BoolVar(&flags.system, "system", false, "read a user name before each command, as in /etc/crontab, and run the command as that user")
-	f.StringVar(&flags.zone, "tz", "", "the time zone of lines without CRON_TZ, e.g. Europe/Athens; default: the host's")
+	f.StringVar(&flags.zone, "tz", "", "the time zone of crontab lines without CRON_TZ, e.g. Europe/Athens; default: the host's; a jobs file sets its own zone")
 	f.StringVar(&flags.listen, "listen", "", "serve the read-only status page and "+healthPath+" at this `[HOST:]PORT`; HOST defaults to 127.0.0.1")
 	f.DurationVar(&flags.grace, "grace", 30*time.Second, "how long running commands may continue after SIGTERM or Ctrl-C")
 	f.StringVar(&flags.logFormat, "log-format", "text", "the format of the log: text or json")

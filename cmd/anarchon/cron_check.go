@@ -36,7 +36,7 @@ func checkCrontab(cmd *cobra.Command, source cronSource, storeGiven bool) error 
 	for _, job := range file.Jobs {
 		printNextRuns(out, job, source.options.Zone, now)
 	}
-	fmt.Fprintf(out, "%s is valid. Jobs: %d. Default time zone: %s.\n", source.path, len(file.Jobs), source.options.Zone)
+	fmt.Fprintf(out, "%s is valid. Jobs: %d. Time zone: %s.\n", source.path, len(file.Jobs), describeZones(file, now))
 	if path, err := defaultDatabase(source.path); err == nil && !storeGiven {
 		fmt.Fprintf(out, "Without -store, the jobs cover this host only. To list their runs: anarchon runs %s\n", databaseFlag(path))
 	}

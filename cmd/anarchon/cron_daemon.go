@@ -72,8 +72,7 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 	if err := d.apply(file); err != nil {
 		return cli.Usage(err)
 	}
-	zone := d.source.options.Zone
-	d.log.Info("crontab loaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", zone.String(), "offset", time.Now().In(zone).Format("-07:00"))
+	d.log.Info("crontab loaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, time.Now()))
 	if d.address != "" {
 		stop, err := d.startServer(pageTitle(plugin.info.Name, plugin.value))
 		if err != nil {
@@ -162,7 +161,7 @@ func (d *cronDaemon) reload(ctx context.Context) {
 	}
 	switch err := d.apply(file); {
 	case err == nil:
-		d.log.Info("crontab reloaded", "file", d.source.path, "jobs", len(file.Jobs))
+		d.log.Info("crontab reloaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, time.Now()))
 	case !errors.Is(err, core.ErrStopped): // the scheduler has read a description that this goroutine could not
 		d.log.Error("crontab reloaded in part: some jobs do not suit the store", "file", d.source.path, "err", err)
 	}

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,6 +40,18 @@ func nameZone(local *time.Location, candidates ...string) *time.Location {
 		}
 	}
 	return local
+}
+
+// describeZones lists the time zones of the file's cron expressions, each with its offset at now.
+func describeZones(file *crontab.File, now time.Time) string {
+	var zones []string
+	for _, job := range file.Jobs {
+		if s, ok := job.Schedule.(*cron.Schedule); ok {
+			zones = append(zones, s.Location().String()+now.In(s.Location()).Format(" (-07:00)"))
+		}
+	}
+	slices.Sort(zones)
+	return cmp.Or(strings.Join(slices.Compact(zones), ", "), "none needed")
 }
 
 // warnAboutZones logs one warning if the store has jobs of the file under another time zone. The

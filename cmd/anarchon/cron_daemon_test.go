@@ -1,0 +1,278 @@
+//go:build linux || darwin
+
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/cli"
+)
+
+// cronProcess is a running anarchon cron. Its directory holds the file "jobs", the log, the
+// default database and whatever the commands write.
+type cronProcess struct {
+	t      *testing.T
+	dir    string
+	cmd    *exec.Cmd
+	exited chan struct{}
+}
+
+// startCronProcess runs the file "jobs" in dir with additional environment variables and flags.
+func startCronProcess(t *testing.T, dir string, env []string, flags ...string) *cronProcess {
+	t.Helper()
+	program, err := anarchon()
+	if err != nil {
+		t.Fatal(err)
+	}
+	plugin, err := sqlitePlugin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	log, err := os.Create(filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	cmd := exec.Command(program, append([]string{"cron", "-log-format", "json", "jobs"}, flags...)...)
+	cmd.Dir, cmd.Stderr = dir, log
+	cmd.Env = slices.Concat(os.Environ(), []string{"STATE_DIRECTORY=" + dir, cli.StoreEnv + "=", "ANARCHON_PLUGIN_DIR=" + filepath.Dir(plugin)}, env)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	p := &cronProcess{t, dir, cmd, make(chan struct{})}
+	go func() { cmd.Wait(); close(p.exited) }()
+	t.Cleanup(func() {
+		cmd.Process.Kill()
+		<-p.exited
+		if t.Failed() {
+			t.Logf("log:\n%s", p.read("log"))
+		}
+	})
+	p.awaitLog("crontab loaded")
+	return p
+}
+
+// cronDir returns a new directory whose YAML file "jobs" lists the given jobs.
+func cronDir(t *testing.T, jobs ...string) string {
+	dir := t.TempDir()
+	writeCronJobs(t, dir, jobs...)
+	return dir
+}
+
+func writeCronJobs(t *testing.T, dir string, jobs ...string) {
+	writeCronFile(t, filepath.Join(dir, "jobs"), "jobs:\n- "+strings.Join(jobs, "\n- ")+"\n")
+}
+
+// read returns the contents of a file in the directory, or "" if it does not exist yet.
+func (p *cronProcess) read(name string) string {
+	text, _ := os.ReadFile(filepath.Join(p.dir, name))
+	return string(text)
+}
+
+func (p *cronProcess) awaitLines(name string, n int) {
+	p.t.Helper()
+	await.Until(p.t, "lines in the file "+name, func() bool { return strings.Count(p.read(name), "\n") >= n })
+}
+
+// awaitLog returns the fields of the first log line whose message starts with prefix.
+func (p *cronProcess) awaitLog(prefix string) (fields map[string]any) {
+	p.t.Helper()
+	await.Until(p.t, "the log message "+prefix, func() bool {
+		exited := p.hasExited() // before the log is read, so that no line is missed
+		for line := range strings.Lines(p.read("log")) {
+			if strings.Contains(line, `"msg":"`+prefix) && json.Unmarshal([]byte(line), &fields) == nil {
+				return true
+			}
+		}
+		if exited {
+			p.t.Fatalf("the process ended without logging %q", prefix)
+		}
+		return false
+	})
+	return fields
+}
+
+func (p *cronProcess) signal(s syscall.Signal) {
+	p.t.Helper()
+	if err := p.cmd.Process.Signal(s); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *cronProcess) hasExited() bool {
+	select {
+	case <-p.exited:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *cronProcess) awaitSuccess() {
+	p.t.Helper()
+	await.Until(p.t, "the process to exit", p.hasExited)
+	if !p.cmd.ProcessState.Success() {
+		p.t.Fatalf("anarchon cron ended with %v", p.cmd.ProcessState)
+	}
+}
+
+// operate runs another command with the flag that the process has logged for its default database.
+func (p *cronProcess) operate(args ...string) string {
+	p.t.Helper()
+	plugin, _ := sqlitePlugin() // startCronProcess has checked the error
+	flag := strings.Fields(p.awaitLog("no store was given")["flag"].(string))
+	code, out, errs := runCommand(p.t, slices.Concat(args, flag, []string{"-plugin", plugin})...)
+	if code != cli.ExitOK {
+		p.t.Fatalf("%v: exit code %d: %s", args, code, errs)
+	}
+	return out
+}
+
+// request sends a GET request to the status server.
+func (p *cronProcess) request(path string) (status int, body string) {
+	p.t.Helper()
+	url := strings.TrimSuffix(p.awaitLog("serving the status page")["url"].(string), "/")
+	resp, err := http.Get(url + path)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return resp.StatusCode, string(text)
+}
+
+// waitingJob runs until the file "release" exists, and records SIGTERM in the file "terminated".
+const waitingJob = `{name: waiting, schedule: every 1s, stop-timeout: 1h, command: "trap 'echo >>terminated; exit 1' TERM; echo >>started; until [ -e release ]; do sleep 0.05; done"}`
+
+func TestCronCommandEnvironment(t *testing.T) {
+	dir := cronDir(t, `{name: show, schedule: every 1s, command: 'echo "$ANARCHON_JOB $ANARCHON_SLOT $ANARCHON_ATTEMPT $ANARCHON_TOKEN $KEPT [$ANARCHON_STORE]" >>env'}`)
+	p := startCronProcess(t, dir, []string{"KEPT=kept", cli.StoreEnv + "=sqlite://" + filepath.Join(dir, "chosen.db")})
+	p.awaitLines("env", 1)
+	if got := p.read("env"); !regexp.MustCompile(`^show \d{4}-\S+Z 1 [1-9]\d* kept \[\]\n`).MatchString(got) {
+		t.Errorf("the command printed %q", got)
+	}
+	if !cli.Exists(filepath.Join(dir, "chosen.db")) {
+		t.Error("the store in the environment was not used")
+	}
+}
+
+func TestCronLetsCommandsFinishOnSIGTERM(t *testing.T) {
+	p := startCronProcess(t, cronDir(t, waitingJob), nil, "-grace", "1h")
+	p.awaitLines("started", 1)
+	p.signal(syscall.SIGTERM)
+	p.awaitLog("shutting down")
+	writeCronFile(t, filepath.Join(p.dir, "release"), "")
+	p.awaitSuccess()
+	if out := p.operate("runs", "waiting"); !strings.Contains(out, "success") || p.read("terminated") != "" {
+		t.Errorf("the command did not finish, or its result was not recorded:\n%s", out)
+	}
+}
+
+func TestCronTerminatesCommands(t *testing.T) {
+	for name, c := range map[string]struct {
+		setting string
+		act     func(*cronProcess)
+	}{
+		"grace":   {"", func(p *cronProcess) { p.signal(syscall.SIGTERM) }},
+		"stop":    {"", func(p *cronProcess) { p.operate("stop", "waiting", "-why", "test") }},
+		"timeout": {"timeout: 500ms, ", func(*cronProcess) {}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := startCronProcess(t, cronDir(t, "{"+c.setting+waitingJob[1:]), nil, "-grace", "10ms")
+			p.awaitLines("started", 1)
+			c.act(p)
+			p.awaitLines("terminated", 1)
+		})
+	}
+}
+
+func TestCronReloadsAllOrNothing(t *testing.T) {
+	const (
+		old     = `{name: old, schedule: every 1s, command: echo >>old}`
+		added   = `{name: added, schedule: every 1s, command: echo >>added}`
+		invalid = `{name: invalid, schedule: every 1s, jitter: 900ms, command: "true"}`
+	)
+	p := startCronProcess(t, cronDir(t, old), nil)
+	writeCronJobs(t, p.dir, added, invalid)
+	p.signal(syscall.SIGHUP)
+	p.awaitLog("crontab not reloaded")
+	p.awaitLines("old", strings.Count(p.read("old"), "\n")+2) // one run may have started before the reload
+	if p.read("added") != "" {
+		t.Error("a job of the invalid file has run")
+	}
+
+	writeCronJobs(t, p.dir, added)
+	p.signal(syscall.SIGUSR2)
+	p.awaitLog("crontab reloaded")
+	before := strings.Count(p.read("old"), "\n")
+	p.awaitLines("added", 3)
+	if runs := strings.Count(p.read("old"), "\n") - before; runs > 1 {
+		t.Errorf("the removed job ran %d more times", runs)
+	}
+}
+
+func TestCronWarnsAboutAnotherZone(t *testing.T) {
+	dir := t.TempDir()
+	writeCronFile(t, filepath.Join(dir, "jobs"), "# anarchon: name=daily\n0 3 * * * true\n")
+	first := startCronProcess(t, dir, []string{"TZ=Asia/Tokyo"}, "-listen", "0")
+	if zone := first.awaitLog("crontab loaded")["zone"]; zone != "Asia/Tokyo (+09:00)" {
+		t.Errorf("the logged zone is %v, want Asia/Tokyo", zone)
+	}
+	await.Until(t, "the job on the status page", func() bool {
+		_, page := first.request("/")
+		return strings.Contains(page, "daily")
+	})
+	first.signal(syscall.SIGTERM)
+	first.awaitSuccess()
+	second := startCronProcess(t, dir, nil, "-tz", "Europe/Athens")
+	if theirs := second.awaitLog("time zones disagree")["theirs"]; theirs != "0 3 * * * Asia/Tokyo" {
+		t.Errorf("the warning names the schedule %q", theirs)
+	}
+}
+
+var cronPostgresPlugin = built("anarchon-plugin-postgres", "../../plugins/postgres")
+
+func TestCronStartsWhileStoreIsDown(t *testing.T) {
+	plugin, err := cronPostgresPlugin()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The server closes every connection, like a proxy in front of a database that is down.
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.Close()
+	go func() {
+		for conn, err := server.Accept(); err == nil; conn, err = server.Accept() {
+			conn.Close()
+		}
+	}()
+	p := startCronProcess(t, cronDir(t, waitingJob), nil, "-plugin", plugin, "-store", "postgres://"+server.Addr().String()+"/app", "-listen", "0")
+	await.Until(t, "the health endpoint to report the outage", func() bool {
+		status, body := p.request(healthPath)
+		if status != http.StatusOK {
+			t.Fatalf("%s responded with %d: %s", healthPath, status, body)
+		}
+		return strings.HasPrefix(body, "degraded")
+	})
+	p.signal(syscall.SIGHUP)
+	p.awaitLog("crontab reloaded")
+	p.signal(syscall.SIGTERM)
+	p.awaitSuccess()
+}
