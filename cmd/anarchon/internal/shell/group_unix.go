@@ -29,6 +29,9 @@ type group struct {
 	watchdogErr error         // why the watchdog could not be replaced
 	exited      chan struct{} // closed when the shell has exited
 	exitErr     error         // valid after exited is closed
+	// subgroups are the groups that descendants of the shell led when termination began. No watchdog
+	// reserves their ids, so each poll removes the groups that have become empty.
+	subgroups []int
 }
 
 // waitForShell reports whether the shell exited before ctx was done.
@@ -72,20 +75,29 @@ func (g *group) waitUntilEmpty(ctx context.Context, timeout time.Duration) bool 
 }
 
 func (g *group) isEmpty() bool {
-	return g.shellExited() && !slices.ContainsFunc(groupMembers(g.id), func(pid int) bool {
+	g.subgroups = slices.DeleteFunc(g.subgroups, func(id int) bool { return len(groupMembers(id)) == 0 })
+	return g.shellExited() && len(g.subgroups) == 0 && !slices.ContainsFunc(groupMembers(g.id), func(pid int) bool {
 		return pid != g.watchdog.cmd.Process.Pid
 	})
 }
 
 // terminate sends SIGTERM and waits up to timeout for the processes to exit.
 func (g *group) terminate(timeout time.Duration) {
-	syscall.Kill(-g.id, syscall.SIGTERM)
-	syscall.Kill(-g.id, syscall.SIGCONT) // A stopped process cannot handle SIGTERM.
+	g.subgroups = subgroups(g.id) // The shell's id is the group's id, so it has not been reused.
+	g.signal(syscall.SIGTERM)
+	g.signal(syscall.SIGCONT) // A stopped process cannot handle SIGTERM.
 	g.waitUntilEmpty(context.Background(), timeout)
 }
 
+func (g *group) signal(s syscall.Signal) {
+	syscall.Kill(-g.id, s)
+	for _, id := range g.subgroups {
+		syscall.Kill(-id, s)
+	}
+}
+
 func (g *group) kill() {
-	syscall.Kill(-g.id, syscall.SIGKILL)
+	g.signal(syscall.SIGKILL)
 	g.shell.Kill() // The shell may have moved to another group.
 }
 

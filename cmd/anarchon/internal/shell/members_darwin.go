@@ -16,3 +16,6 @@ func groupMembers(groupID int) []int {
 	}
 	return members
 }
+
+// subgroups returns nil, because descendants are followed only on Linux.
+func subgroups(int) []int { return nil }

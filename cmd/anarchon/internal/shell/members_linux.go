@@ -3,7 +3,9 @@ package shell
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -26,4 +28,28 @@ func groupMembers(groupID int) []int {
 		}
 	}
 	return members
+}
+
+// subgroups returns the process groups that descendants of a process lead. It returns nil if /proc
+// is missing or belongs to another PID namespace, where the same ids denote other processes.
+func subgroups(pid int) []int {
+	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
+		return nil
+	}
+	var groups []int
+	lists, _ := filepath.Glob("/proc/" + strconv.Itoa(pid) + "/task/*/children")
+	for _, list := range lists {
+		children, _ := os.ReadFile(list) // The thread may have exited.
+		for word := range strings.FieldsSeq(string(children)) {
+			child, err := strconv.Atoi(word)
+			if err != nil {
+				continue
+			}
+			if id, err := syscall.Getpgid(child); err == nil && id == child {
+				groups = append(groups, id)
+			}
+			groups = append(groups, subgroups(child)...)
+		}
+	}
+	return groups
 }

@@ -9,9 +9,10 @@
 // A run includes the whole group. Processes that remain a second after the shell has exited are
 // stopped like a cancelled command, because nothing would prevent them from overlapping the next run.
 //
-// A child that leaves the group is neither signalled nor awaited. Daemons and setsid(1) leave it,
-// and so does timeout(1) without --foreground, unless it has replaced the shell. The output of such
-// a child is logged for as long as this process runs.
+// Some programs, such as timeout(1), start a process group of their own. On Linux, such a group is
+// terminated with the command if its leader is still a descendant of the shell. Any other process
+// that leaves the group, such as a daemon, is neither signalled nor awaited. Its output is logged
+// for as long as this process runs.
 package shell
 
 import (

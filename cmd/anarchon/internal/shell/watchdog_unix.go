@@ -7,13 +7,27 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"strconv"
 	"syscall"
 )
 
 // watchdogScript ignores the signals that may be sent to its group, reports that it is ready, and
 // kills the group when its input ends. A shell needs far less memory than a copy of this program,
 // and is not affected when this program is killed by name.
-const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2 PIPE ALRM TSTP TTIN TTOU; echo; read -r line; kill -s KILL 0`
+//
+// Like [subgroups], the script follows the descendants of the shell, whose id is $1. Killing the
+// group of a descendant that leads none has no effect. The last line covers a shell whose kill
+// stops at the first such group. The script uses only built-in commands.
+const watchdogScript = `trap '' HUP INT QUIT TERM USR1 USR2 PIPE ALRM TSTP TTIN TTOU; echo; read -r line
+collect() {
+	for list in /proc/$1/task/*/children; do
+		children=; read -r children <"$list"
+		for child in $children; do groups="$groups -$child"; collect "$child"; done
+	done
+}
+read -r self rest </proc/self/stat && [ "$self" = $$ ] && collect "$1"
+kill -s KILL -- $groups 0
+kill -s KILL 0`
 
 // watchdog is a process that kills its process group when the lifeline pipe is closed.
 type watchdog struct {
@@ -28,7 +42,7 @@ func startWatchdog(groupID int, l *lifeline) (*watchdog, error) {
 	if l.closed {
 		return nil, errors.New("the command runner is closed")
 	}
-	cmd := exec.Command(systemShell, "-c", watchdogScript, "watchdog")
+	cmd := exec.Command(systemShell, "-c", watchdogScript, "watchdog", strconv.Itoa(groupID))
 	cmd.Env = []string{}
 	cmd.Stdin = l.reader
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: groupID}
