@@ -29,7 +29,11 @@ func TestLogLinesAreExplained(t *testing.T) {
 			documented = append(documented, text)
 		}
 	}
-	lines := logLines(t, at("core"), at("storekit"), at("plugins"))
+	cronFiles, err := filepath.Glob(at("cmd/anarchon/cron*.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines := logLines(t, append(cronFiles, at("cmd/anarchon/internal/shell"), at("core"), at("storekit"), at("plugins"))...)
 	if len(lines) == 0 {
 		t.Error("no log line was found in the source")
 	}
