@@ -34,7 +34,7 @@ func BenchmarkCronIdleMemory(b *testing.B) {
 	for _, pid := range pids {
 		r, p := processMegabytes(b, pid, "Rss"), processMegabytes(b, pid, "Pss")
 		name, _ := os.Readlink("/proc/" + pid + "/exe")
-		b.Logf("%s: RSS %.1f MB, PSS %.1f MB", name, r, p)
+		b.Logf("%s: RSS %.1f MB, PSS %.1f MB, anonymous %.1f MB", name, r, p, processMegabytes(b, pid, "Anonymous"))
 		rss, pss = rss+r, pss+p
 	}
 	b.ReportMetric(0, "ns/op")

@@ -31,6 +31,10 @@ if [ -e "$ANARCHON_JOB.hold" ] && mv "$ANARCHON_JOB.hold" "$ANARCHON_JOB.held"; 
 fi
 `
 
+// crashJobs are killed mid-command. They have a single slot, which the first host catches up,
+// because a later slot could supersede the killed run and hide whether it would be restarted.
+var crashJobs = []string{"at-most-once", "restartable"}
+
 // explainedSkips are the logged reasons that account for a slot that did not run. A shutdown is not
 // among them, because another host must then run the slot.
 var explainedSkips = []string{"overlap", "late", "superseded", "store unreachable", "outcome unknown"}
@@ -47,7 +51,8 @@ type proofRun struct {
 // cronProof is the state of TestCronOnThreeHosts.
 type cronProof struct {
 	*cronCluster
-	jobs       []string // jobs in the current crontab
+	jobs       []string  // jobs in the current crontab that run every proofInterval
+	crashSlot  time.Time // the slot of crashJobs
 	history    func(job string) []store.Attempt
 	killed     *cronHost
 	hasStalled atomic.Bool
@@ -56,8 +61,8 @@ type cronProof struct {
 // TestCronOnThreeHosts runs a crontab of 20 lines on three processes through a kill -9, a rolling
 // restart and a reload, and then accounts for every slot.
 func TestCronOnThreeHosts(t *testing.T) {
-	p := &cronProof{cronCluster: newCronCluster(t), jobs: []string{"at-most-once", "restartable", "graceful"}}
-	for len(p.jobs) < 20 {
+	p := &cronProof{cronCluster: newCronCluster(t), jobs: []string{"graceful"}, crashSlot: time.Now().UTC().Add(-time.Minute)}
+	for len(crashJobs)+len(p.jobs) < 20 {
 		p.jobs = append(p.jobs, fmt.Sprintf("line-%d", len(p.jobs)+1))
 	}
 	if err := os.WriteFile(p.path("job.sh"), []byte(proofScript), 0o600); err != nil {
@@ -74,7 +79,7 @@ func TestCronOnThreeHosts(t *testing.T) {
 	for _, h := range hosts {
 		h.stop()
 	}
-	for _, job := range append(p.jobs, removed) {
+	for _, job := range slices.Concat(crashJobs, p.jobs, []string{removed}) {
 		p.checkSlots(job)
 	}
 	t.Logf("%d commands ran on %d processes", len(p.runs()), len(p.hosts))
@@ -82,11 +87,12 @@ func TestCronOnThreeHosts(t *testing.T) {
 
 // killMidCommand starts three hosts, kills one during two commands, and replaces it.
 func (p *cronProof) killMidCommand() []*cronHost {
+	p.hold(crashJobs...)
 	p.killed = p.start() // alone at first, so that both held commands run on this host
-	pids := p.hold("at-most-once", "restartable")
+	pids := p.awaitHeld(crashJobs...)
 	hosts := []*cronHost{p.start(), p.start()}
-	p.awaitRuns(p.jobs[2:])
-	once, restartable := p.lastRun("at-most-once"), p.lastRun("restartable")
+	p.awaitRuns(p.jobs)
+	first := p.lastRun("restartable")
 	for _, pid := range pids {
 		if _, isAlive := liveParent(pid); !isAlive {
 			p.failUnlessStalled("process %s of a held command ended before the kill", pid)
@@ -94,24 +100,25 @@ func (p *cronProof) killMidCommand() []*cronHost {
 	}
 	p.killed.signal(syscall.SIGKILL)
 
-	await.Until(p.t, "a run of restartable after the kill", func() bool { return p.lastRun("restartable") != restartable })
+	await.Until(p.t, "the restart of the killed run", func() bool { return p.lastRun("restartable") != first })
 	for _, pid := range pids {
 		if _, isAlive := liveParent(pid); isAlive {
 			p.failUnlessStalled("process %s of a killed host's command still runs after the takeover", pid)
 		}
 	}
+	if second := p.lastRun("restartable"); second.slot != first.slot || second.attempt <= first.attempt || second.token <= first.token {
+		p.t.Errorf("%+v was followed by %+v; want the same slot with a higher attempt and token", first, second)
+	}
+	var once store.Attempt
+	await.Until(p.t, "another host to close the killed run", func() bool {
+		once = p.history("at-most-once")[0]
+		return once.Status != store.StatusRunning
+	})
+	if once.Attempt != 1 || once.Status == store.StatusSuccess {
+		p.t.Errorf("the killed run ended as %+v; want one unsuccessful attempt", once)
+	}
 	hosts = append(hosts, p.start())
 	p.awaitRuns(p.jobs)
-	if !slices.ContainsFunc(p.runs(), func(r proofRun) bool {
-		return r.job == restartable.job && r.slot == restartable.slot && r.attempt > restartable.attempt && r.token > restartable.token
-	}) {
-		p.failUnlessStalled("the killed run %+v was not restarted with a higher attempt and token", restartable)
-	}
-	for _, a := range p.history(once.job) {
-		if a.Slot == once.slot && a.Status == store.StatusSuccess {
-			p.failUnlessStalled("the killed run is recorded as a success: %+v", a)
-		}
-	}
 	return hosts
 }
 
@@ -119,6 +126,7 @@ func (p *cronProof) killMidCommand() []*cronHost {
 // must finish.
 func (p *cronProof) restartInTurn(hosts []*cronHost) {
 	p.hold("graceful")
+	p.awaitHeld("graceful")
 	held := p.lastRun("graceful")
 	first := slices.IndexFunc(hosts, func(h *cronHost) bool {
 		return slices.ContainsFunc(h.log(), func(e cronLogEntry) bool {
@@ -130,7 +138,7 @@ func (p *cronProof) restartInTurn(hosts []*cronHost) {
 	}
 	hosts[0], hosts[first] = hosts[first], hosts[0]
 	hosts[0].signal(syscall.SIGTERM)
-	p.awaitRuns(p.jobs[3:])
+	p.awaitRuns(p.jobs[1:])
 	if err := os.Remove(p.path("graceful.held")); err != nil {
 		p.t.Fatal(err)
 	}
@@ -181,24 +189,32 @@ func (p *cronProof) reload(hosts []*cronHost) (removed string) {
 
 func (p *cronProof) writeVersion(version string) {
 	var text strings.Builder
+	addLine := func(job, schedule, settings string) {
+		// The lease outlasts a stall of 10 s, and accounts for much of the test's duration.
+		fmt.Fprintf(&text, "# anarchon: name=%s lease=15s heartbeat=1s history-size=1000 %s\n", job, settings)
+		fmt.Fprintf(&text, "%s exec sh \"$DIR/job.sh\" %s\n", schedule, version)
+	}
+	const catchUp = "catch-up=1h no-catch-up-when-new=false"
+	yearly := p.crashSlot.Format("5 4 15 2 1 *")
+	addLine("at-most-once", yearly, catchUp)
+	addLine("restartable", yearly, catchUp+" max-attempts=3")
 	for _, job := range p.jobs {
-		// The lease outlasts a stall of 10 s, and is most of the test's duration.
-		settings := "name=" + job + " lease=15s heartbeat=1s history-size=1000"
-		if job == "restartable" {
-			settings += " max-attempts=3"
-		}
-		fmt.Fprintf(&text, "# anarchon: %s\n@every %v exec sh \"$DIR/job.sh\" %s\n", settings, proofInterval, version)
+		addLine(job, "@every "+proofInterval.String(), "")
 	}
 	p.writeCrontab(text.String())
 }
 
-// hold makes the next command of each job block, and returns the ids of the blocked processes.
-func (p *cronProof) hold(jobs ...string) (pids []string) {
+// hold makes the next command of each job block.
+func (p *cronProof) hold(jobs ...string) {
 	for _, job := range jobs {
 		if err := os.WriteFile(p.path(job+".hold"), nil, 0o600); err != nil {
 			p.t.Fatal(err)
 		}
 	}
+}
+
+// awaitHeld waits until a command of each job blocks, and returns the ids of the blocked processes.
+func (p *cronProof) awaitHeld(jobs ...string) (pids []string) {
 	for _, job := range jobs {
 		await.Until(p.t, "a command of "+job+" to block", func() bool { return len(completeLines(p.t, p.path(job+".pids"))) > 0 })
 		pids = append(pids, strings.Fields(completeLines(p.t, p.path(job+".pids"))[0])...)
