@@ -13,6 +13,21 @@ fail() {
   exit 1
 }
 
+# smoke_test_cron checks that the program $1 runs a crontab line on SQLite and exits cleanly. It
+# writes to the current directory.
+smoke_test_cron() {
+  local pid try
+  echo '@every 1s echo "$ANARCHON_SLOT" >>slots' >crontab
+  env -i "$1" cron -check crontab >output 2>&1 || return
+  env -i HOME="$PWD" "$1" cron crontab >output 2>&1 &
+  pid=$!
+  for ((try = 0; try < 60; try++)); do
+    [ ! -s slots ] && kill -0 "$pid" || break
+    sleep 1
+  done
+  kill "$pid" && wait "$pid" && [ -s slots ]
+}
+
 version=$(git describe --tags --always --dirty)
 stamp=$(git log -1 --format=%ct)
 [ $# -gt 0 ] || set -- {linux,darwin,windows}/{amd64,arm64}
@@ -54,6 +69,7 @@ if [ -e "dist/$name.tar.gz" ]; then
   env -i "$name/anarchon" demo -for 10s >output 2>&1 && grep -q 'each by one instance only' output &&
     env -i "$name/anarchon" conform "$name/anarchon-plugin-sqlite" -config path=jobs.db -run '^claim/one-winner$' >output 2>&1 ||
     { cat output >&2; fail "$name failed the smoke test in an empty environment"; }
+  smoke_test_cron "$name/anarchon" || { cat output >&2; fail "$name failed the smoke test of anarchon cron"; }
   cd "$OLDPWD"
   echo "release: $name passed the smoke test in an empty environment"
 fi
