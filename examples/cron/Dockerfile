@@ -1,0 +1,25 @@
+# Put one release archive for Linux beside this file and the crontab. Go is not needed.
+#
+#   docker build -t mycron .
+#   docker run --stop-timeout 120 -e ANARCHON_STORE=postgres://db/app mycron
+#
+# Choose a base image that has a shell and the programs that your crontab calls. To connect to a
+# store over TLS, the image also needs CA certificates.
+ARG BASE=debian:stable-slim
+
+FROM $BASE AS release
+ADD anarchon-*-linux-*.tar.gz /release/
+
+FROM $BASE
+COPY --from=release /release/*/anarchon /release/*/anarchon-plugin-* /usr/local/bin/
+COPY crontab /etc/anarchon/crontab
+RUN anarchon cron -check /etc/anarchon/crontab && install -d -o 65532 -g 65532 /var/lib/anarchon
+
+# Without ANARCHON_STORE, the SQLite file is kept under this directory; mount a volume there.
+ENV HOME=/var/lib/anarchon
+WORKDIR /var/lib/anarchon
+USER 65532:65532
+
+# anarchon reaps orphans when it is process 1, so the container needs no init program.
+ENTRYPOINT ["anarchon"]
+CMD ["cron", "-grace", "1m", "/etc/anarchon/crontab"]
