@@ -25,8 +25,6 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-var cronClusterPlugin = built("anarchon-plugin-postgres", "../../plugins/postgres")
-
 // cronCluster runs "anarchon cron" processes that share a crontab and a PostgreSQL server.
 type cronCluster struct {
 	t       testing.TB
@@ -62,7 +60,7 @@ func newCronCluster(t testing.TB) *cronCluster {
 	if c.program, err = anarchon(); err != nil {
 		t.Fatal(err)
 	}
-	if c.plugin, err = cronClusterPlugin(); err != nil {
+	if c.plugin, err = cronPostgresPlugin(); err != nil {
 		t.Fatal(err)
 	}
 	await.Success(t, "PostgreSQL to accept connections", func() error {
