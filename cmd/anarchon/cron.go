@@ -3,6 +3,7 @@ package main
 import (
 	"io"
 	"log/slog"
+	"os"
 	"runtime"
 	"time"
 
@@ -35,17 +36,20 @@ are identified by name, so give unrelated files that share a store their own nam
 
 Without a store, the command covers one host only. It then keeps an SQLite database for each
 FILE in $STATE_DIRECTORY, $XDG_STATE_HOME/anarchon or ~/.local/state/anarchon. The log and
--check print the flag that points runs, pause, trigger and stop at that database.
+-check print the flag that points runs, pause, trigger and stop at that database. An empty
+-store or ANARCHON_STORE is an error.
 
 A command inherits the environment without the store's credentials. It also receives
 ANARCHON_JOB, ANARCHON_SLOT (the scheduled time, RFC 3339 in UTC), ANARCHON_ATTEMPT and
 ANARCHON_TOKEN (the fencing token). Its output is logged to standard error. A timeout,
 "anarchon stop" or a lease that is lost or cannot be renewed in time sends SIGTERM to the
-command, and SIGKILL after the job's stop timeout, 10s by default.
+command, and SIGKILL after the job's stop timeout, 10s by default. With -system, a command
+of another user inherits only TZ and LANG, and its PATH defaults to /usr/bin:/bin.
 
-SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, all previous jobs remain. After SIGTERM or
-Ctrl-C no command starts, and running commands have the grace period to finish. A second
-signal kills them. On Windows, only -check is available.`,
+SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, or would move an unchanged command to
+another generated name, all previous jobs remain. After SIGTERM or Ctrl-C no command starts,
+and running commands have the grace period to finish. A second signal kills them.
+On Windows, only -check is available.`,
 		Example: `  anarchon cron ./crontab
   anarchon cron -store postgres://db/app -listen 8080 ./crontab
   anarchon cron -check -system /etc/crontab`,
@@ -54,7 +58,7 @@ signal kills them. On Windows, only -check is available.`,
 	}
 	flags.where.add(cmd)
 	f := cmd.Flags()
-	f.BoolVar(&flags.check, "check", false, "validate the file and print each job's name and next runs, without opening a store")
+	f.BoolVar(&flags.check, "check", false, "validate the file and print each job's name, line and next runs, without opening a store")
 	f.BoolVar(&flags.system, "system", false, "read a user name before each command, as in /etc/crontab, and run the command as that user")
 	f.StringVar(&flags.zone, "tz", "", "the time zone of crontab lines without CRON_TZ, e.g. Europe/Athens; default: the host's; a jobs file sets its own zone")
 	f.StringVar(&flags.listen, "listen", "", "serve the read-only status page and "+healthPath+" at this `[HOST:]PORT`; HOST defaults to 127.0.0.1")
@@ -67,6 +71,10 @@ signal kills them. On Windows, only -check is available.`,
 func (f *cronFlags) run(cmd *cobra.Command, path string) error {
 	if f.grace < 0 {
 		return cli.Usagef("-grace is %v; it must be positive, or 0 to terminate commands immediately", f.grace)
+	}
+	if value, isSet := os.LookupEnv(cli.StoreEnv); isSet && value == "" && !f.where.given() {
+		// The usual cause is a missing secret. With a local database, every host would run every line.
+		return cli.Usagef("%s is set but empty; set it to the store's URL, or unset it to use a local database that covers this host only", cli.StoreEnv)
 	}
 	log, err := newCronLogger(f.logFormat, cmd.ErrOrStderr())
 	if err != nil {

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime/debug"
+	"strconv"
 	"sync"
 	"time"
 
@@ -20,6 +22,10 @@ import (
 // cronReadTimeout bounds each read of the store that a start or a reload can do without.
 const cronReadTimeout = 5 * time.Second
 
+// cronGCPercent replaces the default of GOGC in anarchon cron and its plugin. Both processes are
+// mostly idle, so a small heap matters more than the CPU time of garbage collection.
+const cronGCPercent = 25
+
 // cronDaemon runs the jobs of a file until it is told to stop.
 type cronDaemon struct {
 	source  cronSource
@@ -33,6 +39,7 @@ type cronDaemon struct {
 	scheduler *core.Scheduler
 	inherited []string          // the environment that commands inherit
 	desc      store.Description // the store's last known description, or permissiveStore
+	jobs      []crontab.Job     // the jobs of the file that was applied last
 }
 
 // run returns after ctx is done and all commands have ended.
@@ -42,6 +49,9 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 	signal.Notify(reloads, reloadSignals...)
 	defer signal.Stop(reloads)
 
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(cronGCPercent)
+	}
 	d.desc = permissiveStore
 	file, err := d.load() // before the store is opened, so that a typo does not create a database
 	if err != nil {
@@ -72,7 +82,7 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 	if err := d.apply(file); err != nil {
 		return cli.Usage(err)
 	}
-	d.log.Info("crontab loaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, time.Now()))
+	d.log.Info("crontab loaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, d.source.options.Zone, time.Now()))
 	if d.address != "" {
 		stop, err := d.startServer(pageTitle(plugin.info.Name, plugin.value))
 		if err != nil {
@@ -80,10 +90,25 @@ func (d *cronDaemon) run(ctx context.Context) (err error) {
 		}
 		defer stop()
 	}
+	return d.schedule(ctx, reloads)
+}
+
+// schedule runs the scheduler and serves reloads until ctx is done and all commands have ended.
+func (d *cronDaemon) schedule(ctx context.Context, reloads <-chan os.Signal) error {
 	var reloading sync.WaitGroup
 	defer reloading.Wait()
-	reloading.Go(func() { d.reloadOnSignal(ctx, reloads) })
-	return d.scheduler.Run(ctx)
+	// The scheduler has its own context, so that the shutdown is logged before the scheduler stops.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	defer context.AfterFunc(ctx, func() {
+		d.log.Info("shutting down: running commands may finish within the grace period", "grace", store.FormatDuration(d.grace))
+		stop()
+	})()
+	if ctx.Err() != nil {
+		<-running.Done() // no command may start after a signal that arrived during the start
+	}
+	reloading.Go(func() { d.reloadOnSignal(running, reloads) })
+	return d.scheduler.Run(running)
 }
 
 // openStore starts the plugin, even if its store is unreachable.
@@ -99,6 +124,9 @@ func (d *cronDaemon) openStore(ctx context.Context) (inspectedPlugin, *storekit.
 		}
 		p = p.with("path", path)
 		d.log.Warn("no store was given: using a local SQLite database, which covers this host only", "path", path, "flag", databaseFlag(path))
+	}
+	if os.Getenv("GOGC") == "" {
+		p.Env = append([]string{"GOGC=" + strconv.Itoa(cronGCPercent)}, p.Env...) // -env takes precedence
 	}
 	p.Logger, p.StartWithoutStore = d.log, true
 	client, err := storekit.Open(ctx, p.Plugin)
@@ -135,6 +163,7 @@ func (d *cronDaemon) apply(file *crontab.File) error {
 	for i, job := range file.Jobs {
 		jobs[i] = schedulerJob(job, commandHandler(d.runner, job, d.inherited))
 	}
+	d.jobs = file.Jobs
 	return d.scheduler.Sync("", jobs)
 }
 
@@ -145,24 +174,30 @@ func (d *cronDaemon) reloadOnSignal(ctx context.Context, signals <-chan os.Signa
 		case <-signals:
 			d.reload(ctx)
 		case <-ctx.Done():
-			d.log.Info("shutting down: running commands may finish within the grace period", "grace", store.FormatDuration(d.grace))
 			return
 		}
 	}
 }
 
-// reload applies the file if all of it is valid.
+// reload applies the file if all of it is valid and no command would move to another generated name.
 func (d *cronDaemon) reload(ctx context.Context) {
 	d.refreshDescription(ctx)
+	previous := d.jobs
 	file, err := d.load()
+	if err == nil {
+		err = d.source.checkRenames(previous, file.Jobs)
+	}
 	if err != nil {
 		d.log.Error("crontab not reloaded: the previous jobs remain", "file", d.source.path, "err", err)
 		return
 	}
+	added, removed := listNames(namesOnlyIn(file.Jobs, previous)), listNames(namesOnlyIn(previous, file.Jobs))
 	switch err := d.apply(file); {
 	case err == nil:
-		d.log.Info("crontab reloaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, time.Now()))
+		d.log.Info("crontab reloaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, d.source.options.Zone, time.Now()),
+			"added", added, "removed", removed)
 	case !errors.Is(err, core.ErrStopped): // the scheduler has read a description that this goroutine could not
-		d.log.Error("crontab reloaded in part: some jobs do not suit the store", "file", d.source.path, "err", err)
+		d.log.Error("crontab reloaded in part: some jobs do not suit the store", "file", d.source.path, "err", err,
+			"added", added, "removed", removed)
 	}
 }

@@ -15,9 +15,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
 // cronProcess is a running anarchon cron. Its directory holds the file "jobs", the log, the
@@ -47,7 +49,8 @@ func startCronProcess(t *testing.T, dir string, env []string, flags ...string) *
 	defer log.Close()
 	cmd := exec.Command(program, append([]string{"cron", "-log-format", "json", "jobs"}, flags...)...)
 	cmd.Dir, cmd.Stderr = dir, log
-	cmd.Env = slices.Concat(os.Environ(), []string{"STATE_DIRECTORY=" + dir, cli.StoreEnv + "=", "ANARCHON_PLUGIN_DIR=" + filepath.Dir(plugin)}, env)
+	inherited := slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, cli.StoreEnv+"=") })
+	cmd.Env = slices.Concat(inherited, []string{"STATE_DIRECTORY=" + dir, "ANARCHON_PLUGIN_DIR=" + filepath.Dir(plugin)}, env)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -218,11 +221,33 @@ func TestCronReloadsAllOrNothing(t *testing.T) {
 
 	writeCronJobs(t, p.dir, added)
 	p.signal(syscall.SIGUSR2)
-	p.awaitLog("crontab reloaded")
+	if fields := p.awaitLog("crontab reloaded"); fields["added"] != "added" || fields["removed"] != "old" {
+		t.Errorf("the reload logged %v", fields)
+	}
 	before := strings.Count(p.read("old"), "\n")
 	p.awaitLines("added", 3)
 	if runs := strings.Count(p.read("old"), "\n") - before; runs > 1 {
 		t.Errorf("the removed job ran %d more times", runs)
+	}
+}
+
+func TestCronRefusesReloadThatRenames(t *testing.T) {
+	dir := t.TempDir()
+	file := writeCronFile(t, filepath.Join(dir, "jobs"), "@every 5s true b\n")
+	p := startCronProcess(t, dir, nil)
+	writeCronFile(t, file, "@every 5s true b\n@every 5s true a\n")
+	p.signal(syscall.SIGHUP)
+	if err := p.awaitLog("crontab not reloaded")["err"].(string); !strings.Contains(err, "name=true") {
+		t.Errorf("the error lacks the remedy: %s", err)
+	}
+	p.signal(syscall.SIGTERM)
+	p.awaitSuccess()
+	log := p.read("log")
+	if before, _, _ := strings.Cut(log, "scheduler stopped"); !strings.Contains(before, "shutting down") {
+		t.Error("the shutdown was not logged before the scheduler stopped")
+	}
+	if strings.Contains(log, "above the lease") {
+		t.Error("the log has a warning about a lease that the file does not set")
 	}
 }
 
@@ -239,7 +264,15 @@ func TestCronWarnsAboutAnotherZone(t *testing.T) {
 	})
 	first.signal(syscall.SIGTERM)
 	first.awaitSuccess()
+	started := time.Now()
 	second := startCronProcess(t, dir, nil, "-tz", "Europe/Athens")
+	// The zones are compared before "crontab loaded" is logged, unless a read of the store times out.
+	if !strings.Contains(second.read("log"), "time zones disagree") {
+		if elapsed := time.Since(started); elapsed >= cronReadTimeout {
+			inconclusive.Fatalf(t, "the start took %v, so the comparison of the zones may have timed out", elapsed)
+		}
+		t.Fatal("the different zone caused no warning")
+	}
 	if theirs := second.awaitLog("time zones disagree")["theirs"]; theirs != "0 3 * * * Asia/Tokyo" {
 		t.Errorf("the warning names the schedule %q", theirs)
 	}

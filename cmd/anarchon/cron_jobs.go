@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/user"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
@@ -115,14 +117,33 @@ func schedulerJob(job crontab.Job, handler core.Handler) core.Job {
 }
 
 // commandHandler returns a handler that runs the job's command. Later sources of variables override
-// earlier ones: the inherited environment, the file, and the run.
+// earlier ones: the base environment, the file, and the run.
 func commandHandler(runner *shell.Runner, job crontab.Job, inherited []string) core.Handler {
 	return func(ctx context.Context, run core.Run) error {
 		return runner.Run(ctx, shell.Command{
 			Job: job.Name, Script: job.Command, Shell: job.Shell, User: job.User, KillAfter: killDelay(job),
-			Env: slices.Concat(inherited, job.Env, runEnv(run)),
+			Env: slices.Concat(baseEnv(job, inherited), job.Env, runEnv(run)),
 		})
 	}
+}
+
+// baseEnv returns the environment to which the variables of the file and the run are added. A
+// command of another user starts with a clean environment, as in cron, because the variables of this
+// process may be secrets. Package shell adds HOME, LOGNAME and USER.
+func baseEnv(job crontab.Job, inherited []string) []string {
+	if job.User == "" {
+		return inherited
+	}
+	if self, err := user.Current(); err == nil && self.Username == job.User {
+		return inherited
+	}
+	env := []string{"SHELL=" + job.Shell, "PATH=/usr/bin:/bin"}
+	for _, entry := range inherited {
+		if strings.HasPrefix(entry, "TZ=") || strings.HasPrefix(entry, "LANG=") {
+			env = append(env, entry)
+		}
+	}
+	return env
 }
 
 // runEnv returns the variables that describe a run to its command.

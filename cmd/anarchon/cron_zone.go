@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -43,15 +42,20 @@ func nameZone(local *time.Location, candidates ...string) *time.Location {
 }
 
 // describeZones lists the time zones of the file's cron expressions, each with its offset at now.
-func describeZones(file *crontab.File, now time.Time) string {
+// For a file without cron expressions, it describes the default zone.
+func describeZones(file *crontab.File, byDefault *time.Location, now time.Time) string {
+	describe := func(zone *time.Location) string { return zone.String() + now.In(zone).Format(" (-07:00)") }
 	var zones []string
 	for _, job := range file.Jobs {
 		if s, ok := job.Schedule.(*cron.Schedule); ok {
-			zones = append(zones, s.Location().String()+now.In(s.Location()).Format(" (-07:00)"))
+			zones = append(zones, describe(s.Location()))
 		}
 	}
+	if len(zones) == 0 {
+		return describe(byDefault)
+	}
 	slices.Sort(zones)
-	return cmp.Or(strings.Join(slices.Compact(zones), ", "), "none needed")
+	return strings.Join(slices.Compact(zones), ", ")
 }
 
 // warnAboutZones logs one warning if the store has jobs of the file under another time zone. The

@@ -42,6 +42,14 @@ type File struct {
 	Warnings []string // each starts with the path
 }
 
+// InvalidError reports the invalid lines of a crontab.
+type InvalidError struct {
+	Errors, Warnings []string // each starts with the path
+}
+
+// Error returns the errors, one on each line, without the warnings.
+func (e *InvalidError) Error() string { return strings.Join(e.Errors, "\n") }
+
 // Job is one job with its effective settings.
 type Job struct {
 	Name       string
@@ -52,6 +60,8 @@ type Job struct {
 	Retries    int           // repeats after the first start, so core.Retry takes Retries + 1
 	RetryDelay time.Duration // positive if a command has retries
 	Start, End time.Time     // zero means no limit
+
+	HasGeneratedName bool // the file sets no name, so Name is derived from the command
 
 	Command string   // empty only for an entry of a jobs file that has no command
 	Shell   string   // the value of SHELL, or /bin/sh

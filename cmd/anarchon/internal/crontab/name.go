@@ -20,6 +20,7 @@ func (p *parser) assignNames() {
 	for i := range p.jobs {
 		j := &p.jobs[i]
 		if j.Name == "" {
+			j.HasGeneratedName = true
 			program := programName(j.Command)
 			groups[program] = append(groups[program], j)
 		} else if line, ok := taken[j.Name]; ok {
@@ -72,8 +73,8 @@ var (
 	keywords = []string{"{", "}", "!", "if", "then", "elif", "else", "fi", "while", "until", "do", "done"}
 )
 
-// programName returns the file name of the first program in a shell command, skipping assignments
-// and preludes. It stops at any syntax that it does not fully understand, such as a command
+// programName returns the file name of the first program in a shell command, skipping assignments,
+// preludes and wrappers. It stops at any syntax that it does not fully understand, such as a command
 // substitution, because it could otherwise mistake an argument for a program.
 func programName(command string) string {
 	fallback, inArguments := "", false
@@ -98,7 +99,7 @@ func programName(command string) string {
 				fallback = cmp.Or(fallback, name)
 			}
 		case isValid:
-			return name
+			return cmp.Or(wrappedProgram(word, command), name)
 		default:
 			return cmp.Or(fallback, "job")
 		}

@@ -7,6 +7,20 @@ import (
 )
 
 var programNames = map[string]string{
+	"nice -n 10 /opt/report.sh hunter2":        "report.sh",
+	"/usr/bin/flock -n -w 5 /run/hunter2 a":    "a",
+	"cd /; nice ionice -c3 timeout -k 5 1h a":  "a",
+	"env A=hunter2 sudo -u hunter2 a":          "a",
+	"flock /run/hunter2 -c 'a b'":              "flock",
+	"flock --unknown hunter2 /run/b a":         "flock",
+	"flock $OPTIONS /run/hunter2 a":            "flock",
+	"flock 2>/dev/null /run/hunter2 a":         "flock",
+	"flock /run/hunter2; a":                    "flock",
+	"env -u hunter2 a":                         "env",
+	"env -C/hunter2 a":                         "env",
+	`env A="x hunter2" a`:                      "env",
+	"sudo -u hunter2 -i a":                     "sudo",
+	"/opt/nice hunter2":                        "nice",
 	"/opt/bin/backup.sh hunter2":               "backup.sh",
 	"$HOME/bin/a;b":                            "a",
 	`"${HOME}/bin/a" hunter2`:                  "a",

@@ -64,7 +64,7 @@ func parse(path, text string, o Options, isUser func(string) bool) (*File, error
 	p.rejectUnusedSettings()
 	p.assignNames()
 	if len(p.errors) > 0 {
-		return nil, errors.New(strings.Join(formatFindings(path, p.errors), "\n"))
+		return nil, &InvalidError{formatFindings(path, p.errors), formatFindings(path, p.warnings)}
 	}
 	f := &File{Jobs: p.jobs, Warnings: formatFindings(path, p.warnings)}
 	if len(f.Jobs) == 0 {

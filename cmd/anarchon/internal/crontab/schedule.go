@@ -64,7 +64,9 @@ func cutSchedule(line string, zone *time.Location, system bool) (s core.Schedule
 func parseFields(fields []string, zone *time.Location) (core.Schedule, error) {
 	s, err := cron.Parse(strings.Join(fields, " "), zone)
 	if err != nil {
-		return nil, fmt.Errorf("invalid schedule of %d fields: %w", len(fields), err)
+		// The advice to use core.Manual applies only to Go programs.
+		text := strings.Replace(err.Error(), "for a job that runs only when triggered, use core.Manual", "to disable the line, comment it out", 1)
+		return nil, fmt.Errorf("invalid schedule of %d fields: %s", len(fields), text)
 	}
 	return s, nil
 }
