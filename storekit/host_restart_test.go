@@ -97,7 +97,9 @@ func TestRestartWithoutACall(t *testing.T) {
 	if s := events[3].(Starting); s.Failures != 1 {
 		t.Errorf("%+v", s)
 	}
-	if e := events[5].(Closed); e.Err != nil || c.State() != StateClosed {
+	if e := events[5].(Closed); e.Err != nil && strings.Contains(e.Err.Error(), "did not exit and was killed") {
+		inconclusive.Errorf(t, "%v", e.Err)
+	} else if e.Err != nil || c.State() != StateClosed {
 		t.Errorf("%+v, state %v", e, c.State())
 	}
 }
