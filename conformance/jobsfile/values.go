@@ -38,7 +38,7 @@ func parseTime(key string, node *yaml.Node) (time.Time, error) {
 func readCommand(node *yaml.Node) (string, error) {
 	// YAML would read the start of "!word cmd" as a tag, and silently drop it.
 	if node.Kind != yaml.ScalarNode || node.Style&yaml.TaggedStyle != 0 || strings.TrimSpace(node.Value) == "" || strings.Contains(node.Value, "\x00") {
-		return "", fmt.Errorf("line %d: command must be one non-empty string without NUL characters; put it in quotes if it begins with [, { or !", node.Line)
+		return "", fmt.Errorf("line %d: command must be one non-empty string without NUL characters; if it begins with [, { or !, put it in quotes", node.Line)
 	}
 	return node.Value, nil
 }
