@@ -34,16 +34,16 @@ func TestOneFileIsEnough(t *testing.T) {
 	go func() { done <- cmd.Wait() }()
 	// The plugin has connected once Redis lists a client other than redis-cli.
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		clients, err := c.Exec(t.Context(), "redis-cli", "client", "list")
+		keys, err := c.Exec(t.Context(), "redis-cli", "keys", "*")
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Count(clients, " addr=") > 1 { // the leading space excludes laddr=
+		if strings.Contains(keys, "control:job") {
 			break
 		}
 		if len(done) > 0 || time.Now().After(deadline) {
 			_ = cmd.Process.Kill()
-			t.Fatalf("the plugin did not connect to Redis: %v\n%s", <-done, log.String())
+			t.Fatalf("the service did not register its job: %v\n%s", <-done, log.String())
 		}
 	}
 	if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -35,6 +36,7 @@ func TestExamples(t *testing.T) {
 					if example.Name() == "singlefile" {
 						run(t, dir, "go", "build", "-o", os.DevNull, ".")
 						containers.NeedImage(t, redisImage)
+						fixStartupRace(t, filepath.Join(dir, "main_test.go"))
 					}
 					if release.name == "4aff7e1" && example.Name() == "mybackend" {
 						applyChangelogFix(t, filepath.Join(dir, "model_test.go"))
@@ -62,6 +64,20 @@ func applyChangelogFix(t *testing.T, file string) {
 		text = strings.Replace(text, `"reflect"`, `"reflect"; "slices"`, 1)
 	}
 	writeFile(t, file, text)
+}
+
+// fixStartupRace makes the released test of the single-file example wait until the scheduler has
+// registered its job. The test waited only for a connection to Redis, so its SIGTERM could arrive
+// while the store was still being opened, which the example reports as an error.
+func fixStartupRace(t *testing.T, file string) {
+	const query = `"client", "list"`
+	condition := regexp.MustCompile(`strings.Count\(clients, " ?addr="\) > 1`)
+	text := readFile(t, file)
+	if !strings.Contains(text, query) || !condition.MatchString(text) {
+		t.Fatalf("%s does not wait for a client of Redis; apply this fix only to releases that do", file)
+	}
+	text = strings.Replace(text, query, `"keys", "*"`, 1)
+	writeFile(t, file, condition.ReplaceAllLiteralString(text, `strings.Contains(clients, "control:job")`))
 }
 
 // runExampleTests runs go test. An inconclusive result of the conformance suite makes this
