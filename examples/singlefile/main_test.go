@@ -32,7 +32,7 @@ func TestOneFileIsEnough(t *testing.T) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- cmd.Wait() }()
-	// The plugin has connected once Redis lists a client other than redis-cli.
+	// The scheduler is running once it has registered its job.
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
 		keys, err := c.Exec(t.Context(), "redis-cli", "keys", "*")
 		if err != nil {
