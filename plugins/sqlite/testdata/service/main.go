@@ -4,11 +4,10 @@
 package main
 
 import (
-	"context"
+	"log/slog"
 	"strings"
-	"sync"
 
-	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testservice"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -16,23 +15,16 @@ import (
 var factory storekit.Factory = sqlitestore.New
 
 func main() {
-	storekit.Serve(func(env storekit.Env) storekit.Backend { return &service{env: env} })
+	info := factory(storekit.Env{Logger: slog.New(slog.DiscardHandler)}).Info()
+	testservice.Serve(info, func(cfg storekit.Config) (storekit.Plugin, error) {
+		return storekit.Plugin{InProcess: factory, Config: optionValues(info, cfg)}, nil
+	})
 }
 
-// unimplemented adds a level of embedding, so that the client's methods take precedence.
-type unimplemented struct{ storekit.Unimplemented }
-
-type service struct {
-	unimplemented
-	*storekit.Client // set by Configure
-	env              storekit.Env
-}
-
-func (s *service) Info() storekit.Info { return factory(s.env).Info() }
-
-func (s *service) Configure(ctx context.Context, cfg storekit.Config) (err error) {
+// optionValues converts cfg back into the form of Plugin.Config.
+func optionValues(info storekit.Info, cfg storekit.Config) map[string]any {
 	options := map[string]any{}
-	for _, o := range s.Info().Options {
+	for _, o := range info.Options {
 		switch o.Type {
 		case storekit.TypeString:
 			options[o.Name] = cfg.String(o.Name)
@@ -49,31 +41,5 @@ func (s *service) Configure(ctx context.Context, cfg storekit.Config) (err error
 			options[o.Name] = cfg.Strings(o.Name)
 		}
 	}
-	s.Client, err = storekit.Open(ctx, storekit.Plugin{InProcess: factory, Config: options, Logger: s.env.Logger})
-	return err
-}
-
-func (s *service) Close(context.Context) error { return s.Client.Close() }
-
-func (s *service) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	return sendConcurrently(ctx, qs, s.Claim)
-}
-
-func (s *service) HeartbeatBatch(ctx context.Context, qs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	return sendConcurrently(ctx, qs, s.Heartbeat)
-}
-
-func (s *service) FinishBatch(ctx context.Context, qs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	return sendConcurrently(ctx, qs, s.Finish)
-}
-
-// sendConcurrently sends the requests concurrently, like a service whose jobs are due at the same time.
-func sendConcurrently[Q, A any](ctx context.Context, qs []Q, send func(context.Context, Q) (A, error)) []store.Result[A] {
-	results := make([]store.Result[A], len(qs))
-	var all sync.WaitGroup
-	for i, q := range qs {
-		all.Go(func() { results[i].Answer, results[i].Err = send(ctx, q) })
-	}
-	all.Wait()
-	return results
+	return options
 }
