@@ -249,7 +249,7 @@ func (t *closeTally) add(applied, abandoned bool) {
 }
 
 // closeOnResponse waits until the link has dropped more than swallowedBefore, closes the
-// connection and mends the link. It returns false if ctx ended before a response was dropped.
+// connection and restores the link. It returns false if ctx ended before a response was dropped.
 func (s *closeSweep) closeOnResponse(ctx context.Context, swallowedBefore int64, refuseReconnects bool) bool {
 	defer s.link.Mend() // closes the connections on which a response was dropped
 	for s.link.Traffic().Swallowed == swallowedBefore {
