@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
 // checkInProcess validates the settings of an in-process backend and returns the plugin's name.
@@ -49,4 +52,65 @@ func (l *launcher) startInProcess(ctx context.Context) (*generation, error) {
 	proc := &process{inProcess: true, log: log, done: make(chan struct{})}
 	g := &generation{proc: proc, log: log, server: newServer(b, logger)}
 	return g, g.fetchInfo(ctx, l)
+}
+
+// writeInProcess passes a batch to an in-process backend and returns the checked results in a new
+// slice. It takes ownership of reqs.
+func writeInProcess[R, A any](ctx context.Context, c *Client, verb string, v writeVerb[R, A], reqs []R, check func(A) (A, error)) []store.Result[A] {
+	results, err := callInProcess(ctx, c, verb, func(g *generation) []store.Result[A] {
+		return wire.Each(v.serve(ctx, reqs, nil), func(r *store.Result[A]) store.Result[A] { return checkResult(c, g, verb, *r, check) })
+	})
+	if err != nil {
+		return allFailed[A](len(reqs), err)
+	}
+	return results
+}
+
+// recallInProcess makes one query to an in-process backend and returns a checked copy of the
+// answer. The backend may keep or modify the slices in req.
+func recallInProcess[Q, A any](ctx context.Context, c *Client, invalid error, req Q, query func(*server, context.Context, Q) (A, error), check func(A) (A, error)) (A, error) {
+	var result store.Result[A]
+	err := c.callWithRetry(ctx, rpcRecall.verb, invalid, func(ctx context.Context) (err error) {
+		result, err = callInProcess(ctx, c, rpcRecall.verb, func(g *generation) store.Result[A] {
+			a, err := query(g.server, ctx, req)
+			return checkResult(c, g, rpcRecall.verb, store.Result[A]{Answer: a, Err: err}, check)
+		})
+		return err
+	})
+	return result.Answer, cmp.Or(err, result.Err)
+}
+
+// checkResult is the counterpart of decodeResults for one result of an in-process backend. Call it
+// within callInProcess, because the methods of the backend's error may panic or hang.
+func checkResult[A any](c *Client, g *generation, verb string, r store.Result[A], check func(A) (A, error)) store.Result[A] {
+	if r.Err != nil {
+		return store.Result[A]{Err: c.annotate(verb, wire.CheckError(r.Err, g.log.scrub))}
+	}
+	if r.Answer, r.Err = check(r.Answer); r.Err != nil {
+		r.Err = c.protocolError(verb, r.Err)
+	}
+	return r
+}
+
+// callInProcess is the counterpart of rpc.callOnce for a call without messages.
+func callInProcess[T any](ctx context.Context, c *Client, verb string, call func(*generation) T) (none T, _ error) {
+	g := c.current()
+	if g.ended() {
+		return none, c.callError(verb, store.ErrNotApplied, errPluginGone)
+	}
+	v, started, err := startCall(ctx, func() (T, error) { return call(g), nil })
+	if err != nil {
+		const mutates = true // never resend, because the backend already owns the request
+		return none, c.classifyTransportError(ctx, g, verb, mutates, started, err)
+	}
+	return v, nil
+}
+
+// startCall is like callWithContext, but does not start f if ctx is already done.
+func startCall[T any](ctx context.Context, f func() (T, error)) (v T, started bool, err error) {
+	if ctx.Err() != nil {
+		return v, false, ctx.Err()
+	}
+	v, err = callWithContext(ctx, f)
+	return v, true, err
 }

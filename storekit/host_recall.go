@@ -15,12 +15,13 @@ import (
 // calls, and Now is that of the first response.
 func (c *Client) Unfinished(ctx context.Context, req store.UnfinishedRequest) (all store.UnfinishedAnswer, _ error) {
 	invalid := req.Validate()
-	for _, req.Jobs = range chunkNames(req.Jobs, maxMessage/4) {
-		a, err := recall(ctx, c, invalid, wire.Unfinished(req), (*pb.RecallResult).GetUnfinished, wire.ToUnfinishedAnswer)
+	for _, some := range chunkNames(req.Jobs, maxMessage/4) {
+		req.Jobs = append([]string(nil), some...) // a copy, and nil if empty
+		a, err := recallUnfinished.call(ctx, c, invalid, req)
 		if err != nil {
 			return store.UnfinishedAnswer{}, err
 		}
-		all.Runs, all.Now = append(all.Runs, a.Runs...), cmp.Or(all.Now, a.Now)
+		all.Runs, all.Now = appendOwned(all.Runs, a.Runs), cmp.Or(all.Now, a.Now)
 	}
 	return all, nil
 }
@@ -40,7 +41,7 @@ func chunkNames(names []string, maxBytes int) (out [][]string) {
 // History implements [store.Store]. A page may be shorter than Limit even if more attempts follow,
 // so check Next.
 func (c *Client) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	a, err := recall(ctx, c, req.Validate(), wire.History(req), (*pb.RecallResult).GetHistory, wire.ToHistoryAnswer)
+	a, err := recallHistory.call(ctx, c, req.Validate(), req)
 	if err == nil && len(a.Attempts) > req.Limit {
 		return store.HistoryAnswer{}, c.protocolError("recall", fmt.Errorf("it returned %d attempts for a limit of %d", len(a.Attempts), req.Limit))
 	}
@@ -54,7 +55,7 @@ func (c *Client) History(ctx context.Context, req store.HistoryRequest) (store.H
 func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.JobsAnswer, _ error) {
 	invalid := req.Validate()
 	if len(req.Jobs) == 0 {
-		a, err := recall(ctx, c, invalid, wire.Jobs(req), (*pb.RecallResult).GetJobs, wire.ToJobsAnswer)
+		a, err := recallJobs.call(ctx, c, invalid, store.JobsRequest{Limit: req.Limit, Page: req.Page})
 		if err == nil && len(a.Jobs) > req.Limit {
 			return store.JobsAnswer{}, c.protocolError("recall", fmt.Errorf("it returned %d jobs for a limit of %d", len(a.Jobs), req.Limit))
 		}
@@ -63,19 +64,55 @@ func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.Job
 	names := slices.Clone(req.Jobs)
 	slices.Sort(names)
 	for some := range slices.Chunk(slices.Compact(names), maxBatch) {
-		a, err := recall(ctx, c, invalid, wire.Jobs(store.JobsRequest{Jobs: some}), (*pb.RecallResult).GetJobs, wire.ToJobsAnswer)
+		a, err := recallJobs.call(ctx, c, invalid, store.JobsRequest{Jobs: some})
 		if err != nil {
 			return store.JobsAnswer{}, err
 		}
-		all.Jobs, all.Now = append(all.Jobs, a.Jobs...), cmp.Or(all.Now, a.Now)
+		all.Jobs, all.Now = appendOwned(all.Jobs, a.Jobs), cmp.Or(all.Now, a.Now)
 	}
 	return all, nil
 }
 
-// recall sends one Recall query and decodes its result.
-func recall[P, A any](ctx context.Context, c *Client, invalid error, item *pb.Recall, pick func(*pb.RecallResult) *P, decode func(*P) (A, error)) (A, error) {
-	resp, err := rpcRecall.callUnbatched(ctx, c, invalid, &pb.RecallRequest{Recalls: []*pb.Recall{item}})
-	return singleResult(decodeResults(c, "recall", 1, resp.GetResults(), err, pick, decode))
+// appendOwned appends more to all. If all is empty, it returns more itself, which saves a copy.
+func appendOwned[T any](all, more []T) []T {
+	if len(all) == 0 {
+		return more
+	}
+	return append(all, more...)
+}
+
+// recallQuery describes a query of the Recall verb with request type Q and answer type A. P is the
+// answer's message.
+type recallQuery[Q, A, P any] struct {
+	// For an in-process backend.
+	serve func(*server, context.Context, Q) (A, error)
+	check func(A) (A, error)
+
+	// For a plugin process.
+	encode func(Q) *pb.Recall
+	pick   func(*pb.RecallResult) *P
+	decode func(*P) (A, error)
+}
+
+var (
+	recallUnfinished = recallQuery[store.UnfinishedRequest, store.UnfinishedAnswer, pb.UnfinishedAnswer]{
+		(*server).unfinished, wire.CheckUnfinishedAnswer, wire.Unfinished, (*pb.RecallResult).GetUnfinished, wire.ToUnfinishedAnswer,
+	}
+	recallHistory = recallQuery[store.HistoryRequest, store.HistoryAnswer, pb.HistoryAnswer]{
+		(*server).history, wire.CheckHistoryAnswer, wire.History, (*pb.RecallResult).GetHistory, wire.ToHistoryAnswer,
+	}
+	recallJobs = recallQuery[store.JobsRequest, store.JobsAnswer, pb.JobsAnswer]{
+		(*server).jobs, wire.CheckJobsAnswer, wire.Jobs, (*pb.RecallResult).GetJobs, wire.ToJobsAnswer,
+	}
+)
+
+// call sends one query and returns its checked answer. It takes ownership of the slices in req.
+func (q recallQuery[Q, A, P]) call(ctx context.Context, c *Client, invalid error, req Q) (A, error) {
+	if c.spec.InProcess != nil {
+		return recallInProcess(ctx, c, invalid, req, q.serve, q.check)
+	}
+	resp, err := rpcRecall.callUnbatched(ctx, c, invalid, &pb.RecallRequest{Recalls: []*pb.Recall{q.encode(req)}})
+	return singleResult(decodeResults(c, rpcRecall.verb, 1, resp.GetResults(), err, q.pick, q.decode))
 }
 
 // Describe implements [store.Store].

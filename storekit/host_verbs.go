@@ -181,17 +181,28 @@ func (g *generation) ended() bool {
 	}
 }
 
+// sendClaims, sendHeartbeats and sendFinishes make one call. They take ownership of reqs, which an
+// in-process backend may keep or modify.
 func (c *Client) sendClaims(ctx context.Context, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+	if s := c.current().server; s != nil {
+		return writeInProcess(ctx, c, "claim", s.claims, reqs, wire.CheckClaimAnswer)
+	}
 	resp, err := rpcClaim.callOnce(ctx, c, &pb.ClaimRequest{Claims: wire.Each(reqs, wire.Claim)})
 	return decodeResults(c, "claim", len(reqs), resp.GetResults(), err, (*pb.ClaimResult).GetAnswer, wire.ToClaimAnswer)
 }
 
 func (c *Client) sendHeartbeats(ctx context.Context, reqs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
+	if s := c.current().server; s != nil {
+		return writeInProcess(ctx, c, "heartbeat", s.heartbeats, reqs, wire.CheckHeartbeatAnswer)
+	}
 	resp, err := rpcHeartbeat.callOnce(ctx, c, &pb.HeartbeatRequest{Heartbeats: wire.Each(reqs, wire.Heartbeat)})
 	return decodeResults(c, "heartbeat", len(reqs), resp.GetResults(), err, (*pb.HeartbeatResult).GetAnswer, wire.ToHeartbeatAnswer)
 }
 
 func (c *Client) sendFinishes(ctx context.Context, reqs []store.FinishRequest) []store.Result[store.FinishAnswer] {
+	if s := c.current().server; s != nil {
+		return writeInProcess(ctx, c, "finish", s.finishes, reqs, wire.CheckFinishAnswer)
+	}
 	resp, err := rpcFinish.callOnce(ctx, c, &pb.FinishRequest{Finishes: wire.Each(reqs, wire.Finish)})
 	return decodeResults(c, "finish", len(reqs), resp.GetResults(), err, (*pb.FinishResult).GetAnswer, wire.ToFinishAnswer)
 }
@@ -237,11 +248,7 @@ func (r rpc[Q, A]) call(ctx context.Context, g *generation, req *Q) (resp *A, se
 		err := g.conn.Invoke(context.WithValue(ctx, sentWatcher{}, sent), r.method, req, resp)
 		return resp, sent.Load(), err
 	}
-	if ctx.Err() != nil {
-		return nil, false, ctx.Err()
-	}
-	resp, err = callWithContext(ctx, func() (*A, error) { return r.serve(g.server, ctx, req) })
-	return resp, true, err
+	return startCall(ctx, func() (*A, error) { return r.serve(g.server, ctx, req) })
 }
 
 // sentWatcher is a gRPC stats handler that records when a request is passed to the transport. It

@@ -14,7 +14,9 @@ import (
 )
 
 // server serves one backend. It validates requests, enforces the order of the backend's lifecycle,
-// and converts panics to errors.
+// and converts panics to errors. Its verbs take the types of package store (sdk_server_verbs.go). An
+// in-process host calls them directly, and a plugin process serves them through gRPC
+// (sdk_server_grpc.go).
 type server struct {
 	pb.UnimplementedStoreServiceServer
 	backend Backend
@@ -24,9 +26,10 @@ type server struct {
 
 	onInfo func() // called by Info, which is a host's first call
 
-	claims     batchFunc[store.ClaimRequest, store.ClaimAnswer]
-	heartbeats batchFunc[store.HeartbeatRequest, store.HeartbeatAnswer]
-	finishes   batchFunc[store.FinishRequest, store.FinishAnswer]
+	claims     writeVerb[store.ClaimRequest, store.ClaimAnswer]
+	heartbeats writeVerb[store.HeartbeatRequest, store.HeartbeatAnswer]
+	finishes   writeVerb[store.FinishRequest, store.FinishAnswer]
+	pauses     writeVerb[store.PauseRequest, store.PauseAnswer]
 
 	// base is canceled, which cancels all calls, when stopping takes too long.
 	base    context.Context
@@ -52,9 +55,10 @@ const (
 func newServer(backend Backend, logger *slog.Logger) *server {
 	s := &server{backend: backend, logger: logger, onInfo: func() {}, stopped: make(chan struct{})}
 	s.base, s.endBase = context.WithCancel(context.Background())
-	s.claims = batched(s, "Claim", backend.Claim, ClaimBatcher.ClaimBatch)
-	s.heartbeats = batched(s, "Heartbeat", backend.Heartbeat, HeartbeatBatcher.HeartbeatBatch)
-	s.finishes = batched(s, "Finish", backend.Finish, FinishBatcher.FinishBatch)
+	s.claims = newWriteVerb(s, wire.CheckClaim, batched(s, "Claim", backend.Claim, ClaimBatcher.ClaimBatch))
+	s.heartbeats = newWriteVerb(s, wire.CheckHeartbeat, batched(s, "Heartbeat", backend.Heartbeat, HeartbeatBatcher.HeartbeatBatch))
+	s.finishes = newWriteVerb(s, s.checkFinish, batched(s, "Finish", backend.Finish, FinishBatcher.FinishBatch))
+	s.pauses = newWriteVerb(s, (*store.PauseRequest).Validate, oneByOne(s, "Pause", s.pause)) // too rare to need batching
 	return s
 }
 

@@ -10,15 +10,13 @@ import (
 )
 
 func (s *server) GetControl(ctx context.Context, req *pb.GetControlRequest) (*pb.GetControlResponse, error) {
-	ctx, leave, notReady := s.beginCall(ctx)
-	defer leave()
 	r, invalid := wire.ToGetControl(req)
 	limit := &r.Limit
 	if len(r.Keys) > 0 { // the response for up to maxControlKeys keys always fits in one message
 		limit = nil
 	}
-	resp, err := servePage(s, "GetControl", cmp.Or(notReady, invalid), limit, wire.GetControlAnswer, func() (store.GetControlAnswer, error) {
-		return store.GetControl(ctx, s.backend, r)
+	resp, err := encodePage(limit, wire.GetControlAnswer, func() (store.GetControlAnswer, error) {
+		return serveQuery(ctx, s, "GetControl", invalid, func(ctx context.Context) (store.GetControlAnswer, error) { return store.GetControl(ctx, s.backend, r) })
 	})
 	if err != nil {
 		resp = &pb.GetControlResponse{Result: &pb.GetControlResponse_Error{Error: wire.Error(err)}}

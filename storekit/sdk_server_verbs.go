@@ -5,71 +5,71 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
-	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
-func (s *server) Claim(ctx context.Context, req *pb.ClaimRequest) (*pb.ClaimResponse, error) {
-	return &pb.ClaimResponse{Results: serveBatch(ctx, s, req.GetClaims(), wire.ToClaim, s.claims, wire.ClaimResult)}, nil
+// writeVerb serves batches of claims, heartbeats, finishes or pauses.
+type writeVerb[R, A any] struct {
+	server *server
+	check  func(*R) error // normalizes and validates a request
+	call   batchFunc[R, A]
 }
 
-func (s *server) Heartbeat(ctx context.Context, req *pb.HeartbeatRequest) (*pb.HeartbeatResponse, error) {
-	return &pb.HeartbeatResponse{Results: serveBatch(ctx, s, req.GetHeartbeats(), wire.ToHeartbeat, s.heartbeats, wire.HeartbeatResult)}, nil
+func newWriteVerb[R, A any](s *server, check func(*R) error, call batchFunc[R, A]) writeVerb[R, A] {
+	return writeVerb[R, A]{s, check, call}
 }
 
-func (s *server) Finish(ctx context.Context, req *pb.FinishRequest) (*pb.FinishResponse, error) {
-	return &pb.FinishResponse{Results: serveBatch(ctx, s, req.GetFinishes(), s.toFinish, s.finishes, wire.FinishResult)}, nil
-}
-
-// Pause passes requests to the backend one at a time, because pauses are too rare to need batching.
-func (s *server) Pause(ctx context.Context, req *pb.PauseRequest) (*pb.PauseResponse, error) {
-	pauses := oneByOne(s, "Pause", func(ctx context.Context, r store.PauseRequest) (store.PauseAnswer, error) {
-		return store.SetPause(ctx, s.backend, r)
-	})
-	return &pb.PauseResponse{Results: serveBatch(ctx, s, req.GetPauses(), wire.ToPause, pauses, wire.PauseResult)}, nil
-}
-
-// toFinish decodes a finish and rejects OutcomeReleased for a claim-only backend.
-func (s *server) toFinish(p *pb.Finish) (store.FinishRequest, error) {
-	r, err := wire.ToFinish(p)
-	if err == nil && s.claimOnly && r.Outcome == store.OutcomeReleased {
-		err = fmt.Errorf("outcome released: %w: a claim-only backend does not support takeover; finish it as interrupted", store.ErrUnsupported)
-	}
-	return r, err
-}
-
-// serveBatch decodes the items of a batch, passes the valid ones to the backend, and returns one
-// result per item, in order.
-func serveBatch[P, R, A, PR any](ctx context.Context, s *server, items []P, decode func(P) (R, error), verb batchFunc[R, A], encode func(A, error) *PR) []*PR {
-	var none A
-	ctx, leave, err := s.beginCall(ctx)
+// serve passes the valid requests to the backend and returns one result per request, in order.
+// rejected holds, by index, the errors of requests that could not be decoded; it may be nil.
+//
+// serve takes ownership of reqs and rejected. The returned slice may belong to the backend, so the
+// caller must not modify or keep it.
+func (v writeVerb[R, A]) serve(ctx context.Context, reqs []R, rejected map[int]error) []store.Result[A] {
+	ctx, leave, err := v.server.beginCall(ctx)
 	defer leave()
-	if err = cmp.Or(err, checkCount("batch", len(items), "items")); err != nil {
-		return slices.Repeat([]*PR{encode(none, err)}, len(items))
+	if err = cmp.Or(err, checkCount("batch", len(reqs), "items")); err != nil {
+		return allFailed[A](len(reqs), err)
 	}
-	results, good := make([]*PR, len(items)), make([]R, 0, len(items))
-	for i, item := range items {
-		if r, err := decode(item); err != nil {
-			results[i] = encode(none, err)
+	if rejected == nil {
+		rejected = map[int]error{}
+	}
+	valid := reqs[:0]
+	for i := range reqs {
+		if err := cmp.Or(rejected[i], v.check(&reqs[i])); err != nil {
+			rejected[i] = err
 		} else {
-			good = append(good, r)
+			valid = append(valid, reqs[i])
 		}
 	}
-	if len(good) == 0 {
-		return results
+	var answers []store.Result[A]
+	if len(valid) > 0 {
+		answers = v.call(ctx, valid)
 	}
-	answers := verb(ctx, good)
+	if len(rejected) == 0 {
+		return answers
+	}
+	results := make([]store.Result[A], len(reqs))
 	for i := range results {
-		if results[i] == nil {
-			results[i], answers = encode(answers[0].Answer, answers[0].Err), answers[1:]
+		if results[i].Err = rejected[i]; results[i].Err == nil {
+			results[i], answers = answers[0], answers[1:]
 		}
 	}
 	return results
+}
+
+// checkFinish is [wire.CheckFinish], and also rejects OutcomeReleased for a claim-only backend.
+func (s *server) checkFinish(r *store.FinishRequest) error {
+	err := wire.CheckFinish(r)
+	if err == nil && s.claimOnly && r.Outcome == store.OutcomeReleased {
+		err = fmt.Errorf("outcome released: %w: a claim-only backend does not support takeover; finish it as interrupted", store.ErrUnsupported)
+	}
+	return err
+}
+
+func (s *server) pause(ctx context.Context, r store.PauseRequest) (store.PauseAnswer, error) {
+	return store.SetPause(ctx, s.backend, r)
 }
 
 func checkCount(field string, n int, of string) error {
@@ -117,59 +117,28 @@ func oneByOne[R, A any](s *server, verb string, one func(context.Context, R) (A,
 	}
 }
 
-func (s *server) Recall(ctx context.Context, req *pb.RecallRequest) (*pb.RecallResponse, error) {
-	resp := &pb.RecallResponse{}
-	for _, item := range req.GetRecalls() {
-		result, err := s.recall(ctx, item)
-		if err != nil {
-			result = &pb.RecallResult{Result: &pb.RecallResult_Error{Error: wire.Error(err)}}
-		}
-		resp.Results = append(resp.Results, result)
-	}
-	return resp, nil
+func (s *server) unfinished(ctx context.Context, r store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+	return serveQuery(ctx, s, "Unfinished", r.Validate(), func(ctx context.Context) (store.UnfinishedAnswer, error) { return s.backend.Unfinished(ctx, r) })
 }
 
-func (s *server) recall(ctx context.Context, item *pb.Recall) (*pb.RecallResult, error) {
-	ctx, leave, err := s.beginCall(ctx)
+func (s *server) history(ctx context.Context, r store.HistoryRequest) (store.HistoryAnswer, error) {
+	return serveQuery(ctx, s, "History", r.Validate(), func(ctx context.Context) (store.HistoryAnswer, error) { return s.backend.History(ctx, r) })
+}
+
+func (s *server) jobs(ctx context.Context, r store.JobsRequest) (store.JobsAnswer, error) {
+	invalid := cmp.Or(r.Validate(), checkCount("jobs", len(r.Jobs), "names"))
+	return serveQuery(ctx, s, "Jobs", invalid, func(ctx context.Context) (store.JobsAnswer, error) { return store.Jobs(ctx, s.backend, r) })
+}
+
+// serveQuery makes a read-only call to the backend, unless the backend is not ready or invalid, the
+// request's validation error, is not nil.
+func serveQuery[A any](ctx context.Context, s *server, verb string, invalid error, query func(context.Context) (A, error)) (none A, _ error) {
+	ctx, leave, notReady := s.beginCall(ctx)
 	defer leave()
-	switch {
-	case err != nil:
-		return nil, err
-	case item.GetUnfinished() != nil:
-		r, invalid := wire.ToUnfinished(item.GetUnfinished())
-		return servePage(s, "Unfinished", invalid, nil, wire.UnfinishedAnswer, func() (store.UnfinishedAnswer, error) { return s.backend.Unfinished(ctx, r) })
-	case item.GetHistory() != nil:
-		r, invalid := wire.ToHistory(item.GetHistory())
-		return servePage(s, "History", invalid, &r.Limit, wire.HistoryAnswer, func() (store.HistoryAnswer, error) { return s.backend.History(ctx, r) })
-	case item.GetJobs() != nil:
-		r, invalid := wire.ToJobs(item.GetJobs())
-		limit := &r.Limit
-		if len(r.Jobs) > 0 { // a response for up to maxBatch named jobs always fits in one message
-			limit, invalid = nil, cmp.Or(invalid, checkCount("jobs", len(r.Jobs), "names"))
-		}
-		return servePage(s, "Jobs", invalid, limit, wire.JobsAnswer, func() (store.JobsAnswer, error) { return store.Jobs(ctx, s.backend, r) })
+	if err := cmp.Or(notReady, invalid); err != nil {
+		return none, err
 	}
-	return nil, fmt.Errorf("%w: this plugin can recall only unfinished runs, history and jobs", store.ErrUnsupported)
-}
-
-// servePage runs a query. If limit is not nil and the response is too large for one message
-// (10,000 attempts with long errors are 80 MB), it lowers the limit and repeats the query. The
-// caller gets the rest with the next page.
-func servePage[A any, P proto.Message](s *server, verb string, invalid error, limit *int, encode func(A) P, query func() (A, error)) (none P, _ error) {
-	if invalid != nil {
-		return none, invalid
-	}
-	for {
-		a, err := callBackend(s, verb, store.ErrNotApplied, query)
-		if err != nil {
-			return none, err
-		}
-		result := encode(a)
-		if limit == nil || *limit == 1 || proto.Size(result) <= maxAnswer {
-			return result, nil
-		}
-		*limit = max(1, int(int64(*limit)*maxAnswer/int64(proto.Size(result))))
-	}
+	return callBackend(s, verb, store.ErrNotApplied, func() (A, error) { return query(ctx) })
 }
 
 // beginCall registers a call in flight. The caller must call the returned function when the call

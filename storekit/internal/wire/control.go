@@ -30,7 +30,7 @@ func GetControlAnswer(a store.GetControlAnswer) *pb.GetControlResponse {
 // Values are not validated, because one damaged record must not hide the others.
 func ToGetControlAnswer(req store.GetControlRequest, p *pb.GetControlAnswer) (store.GetControlAnswer, error) {
 	r := new(reader)
-	a := store.GetControlAnswer{Records: decodeList(r, p.GetRecords(), toControlRecord), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
+	a := store.GetControlAnswer{Records: readList(r, p.GetRecords(), toControlRecord), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
 	r.fail(checkControlRecords(req, a))
 	return checked(r, "answered a read of control records", a)
 }
@@ -71,7 +71,7 @@ func PutControl(r store.PutControlRequest) *pb.PutControlRequest {
 
 // ToPutControl decodes a write of control records. The error is a [store.InvalidError].
 func ToPutControl(p *pb.PutControlRequest) (store.PutControlRequest, error) {
-	r := store.PutControlRequest{Records: decodeList(new(reader), p.GetRecords(), toControlRecord)}
+	r := store.PutControlRequest{Records: readList(new(reader), p.GetRecords(), toControlRecord)}
 	return r, r.Validate()
 }
 

@@ -40,7 +40,7 @@ func ToDescription(p *pb.Description) (store.Description, error) {
 		History:  p.GetHistory(),
 		Product:  p.GetProduct(),
 		Warnings: p.GetWarnings(),
-		Format:   r.count("format", p.GetFormat(), 0),
+		Format:   r.count("format", int(p.GetFormat()), 0),
 	}
 	for _, s := range p.GetSettings() {
 		d.Settings = append(d.Settings, store.Setting{Name: s.GetName(), Value: s.GetValue()})

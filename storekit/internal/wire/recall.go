@@ -1,9 +1,6 @@
 package wire
 
 import (
-	"errors"
-	"fmt"
-
 	"github.com/anarchon-go/anarchon/core/store"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 )
@@ -34,24 +31,23 @@ func encodeRun(r *store.UnfinishedRun) *pb.UnfinishedRun {
 // protocol.
 func ToUnfinishedAnswer(p *pb.UnfinishedAnswer) (store.UnfinishedAnswer, error) {
 	r := new(reader)
-	return checked(r, "recalled unfinished runs", store.UnfinishedAnswer{Runs: decodeList(r, p.GetRuns(), r.run), Now: r.time("now", p.GetNowMs())})
+	return r.unfinishedAnswer(readList(r, p.GetRuns(), r.decodeRun), p.GetNowMs())
 }
 
-func (r *reader) run(p *pb.UnfinishedRun) store.UnfinishedRun {
-	r.fail(store.CheckName("job", p.GetJob()))
-	return store.UnfinishedRun{
+func (r *reader) decodeRun(p *pb.UnfinishedRun) store.UnfinishedRun {
+	return r.run(store.UnfinishedRun{
 		Job:     p.GetJob(),
-		Slot:    r.time("slot", p.GetSlotMs()),
-		Attempt: r.count("attempt", p.GetAttempt(), 1),
+		Slot:    p.GetSlotMs(),
+		Attempt: int(p.GetAttempt()),
 		Open:    p.GetOpen(),
 		Holder:  p.GetHolder(),
-		Token:   r.token(p.GetToken()),
-		Left:    r.lease("lease left", p.GetLeftMs()),
-		Counted: r.count("counted", p.GetCounted(), 0),
-		Newest:  r.time("newest slot", p.GetNewestMs()),
-		End:     r.time("end of the lease", p.GetEndMs()),
+		Token:   store.Token(p.GetToken()),
+		Left:    duration(p.GetLeftMs()),
+		Counted: int(p.GetCounted()),
+		Newest:  p.GetNewestMs(),
+		End:     p.GetEndMs(),
 		ByHand:  p.GetByHand(),
-	}
+	})
 }
 
 // HistoryAnswer encodes a page of history.
@@ -63,8 +59,8 @@ func HistoryAnswer(a store.HistoryAnswer) *pb.RecallResult {
 // ToHistoryAnswer decodes a page of history. An error means that the peer violated the protocol.
 func ToHistoryAnswer(p *pb.HistoryAnswer) (store.HistoryAnswer, error) {
 	r := new(reader)
-	a := store.HistoryAnswer{Attempts: decodeList(r, p.GetAttempts(), r.attempt), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
-	return checked(r, "recalled history", a)
+	attempts := readList(r, p.GetAttempts(), func(p *pb.Attempt) store.Attempt { return r.attempt(r.toAttempt(p)) })
+	return r.historyAnswer(attempts, string(p.GetNext()), p.GetNowMs())
 }
 
 func encodeAttempt(t *store.Attempt) *pb.Attempt {
@@ -83,17 +79,17 @@ func encodeAttempt(t *store.Attempt) *pb.Attempt {
 	}
 }
 
-func (r *reader) attempt(p *pb.Attempt) store.Attempt {
+func (r *reader) toAttempt(p *pb.Attempt) store.Attempt {
 	return store.Attempt{
-		Slot:       r.time("slot", p.GetSlotMs()),
-		Attempt:    r.count("attempt", p.GetAttempt(), 1),
-		Token:      r.token(p.GetToken()),
+		Slot:       p.GetSlotMs(),
+		Attempt:    int(p.GetAttempt()),
+		Token:      store.Token(p.GetToken()),
 		Instance:   p.GetInstance(),
-		Reason:     enum(r, "reason", p.GetReason(), 0, lastReason),
-		Status:     enum(r, "status", p.GetStatus(), 1, lastStatus),
+		Reason:     answerEnum[store.Reason](r, "reason", p.GetReason()),
+		Status:     answerEnum[store.Status](r, "status", p.GetStatus()),
 		HandedOver: p.GetHandedOver(),
-		StartedAt:  r.time("start", p.GetStartedMs()),
-		EndedAt:    r.time("end", p.GetEndedMs()),
+		StartedAt:  p.GetStartedMs(),
+		EndedAt:    p.GetEndedMs(),
 		Error:      p.GetError(),
 		ByHand:     p.GetByHand(),
 	}
@@ -104,10 +100,9 @@ func Unfinished(r store.UnfinishedRequest) *pb.Recall {
 	return &pb.Recall{What: &pb.Recall_Unfinished{Unfinished: &pb.RecallUnfinished{Jobs: Texts(r.Jobs)}}}
 }
 
-// ToUnfinished decodes a recall of unfinished runs. The error is a [store.InvalidError].
-func ToUnfinished(p *pb.RecallUnfinished) (store.UnfinishedRequest, error) {
-	r := store.UnfinishedRequest{Jobs: p.GetJobs()}
-	return r, r.Validate()
+// ToUnfinished decodes a recall of unfinished runs.
+func ToUnfinished(p *pb.RecallUnfinished) store.UnfinishedRequest {
+	return store.UnfinishedRequest{Jobs: p.GetJobs()}
 }
 
 // History encodes a recall of a job's history.
@@ -117,10 +112,9 @@ func History(r store.HistoryRequest) *pb.Recall {
 	}}}
 }
 
-// ToHistory decodes a recall of a job's history. The error is a [store.InvalidError].
-func ToHistory(p *pb.RecallHistory) (store.HistoryRequest, error) {
-	r := store.HistoryRequest{Job: p.GetJob(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
-	return r, r.Validate()
+// ToHistory decodes a recall of a job's history.
+func ToHistory(p *pb.RecallHistory) store.HistoryRequest {
+	return store.HistoryRequest{Job: p.GetJob(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
 }
 
 // Jobs encodes a recall of jobs.
@@ -128,10 +122,9 @@ func Jobs(r store.JobsRequest) *pb.Recall {
 	return &pb.Recall{What: &pb.Recall_Jobs{Jobs: &pb.RecallJobs{Jobs: Texts(r.Jobs), Limit: clampInt32(r.Limit), Page: []byte(r.Page)}}}
 }
 
-// ToJobs decodes a recall of jobs. The error is a [store.InvalidError].
-func ToJobs(p *pb.RecallJobs) (store.JobsRequest, error) {
-	r := store.JobsRequest{Jobs: p.GetJobs(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
-	return r, r.Validate()
+// ToJobs decodes a recall of jobs.
+func ToJobs(p *pb.RecallJobs) store.JobsRequest {
+	return store.JobsRequest{Jobs: p.GetJobs(), Limit: int(p.GetLimit()), Page: string(p.GetPage())}
 }
 
 // JobsAnswer encodes a page of job states.
@@ -164,33 +157,26 @@ func encodeJob(s *store.JobState) *pb.JobState {
 // ToJobsAnswer decodes a page of job states. An error means that the peer violated the protocol.
 func ToJobsAnswer(p *pb.JobsAnswer) (store.JobsAnswer, error) {
 	r := new(reader)
-	a := store.JobsAnswer{Jobs: decodeList(r, p.GetJobs(), r.job), Next: string(p.GetNext()), Now: r.time("now", p.GetNowMs())}
-	return checked(r, "recalled jobs", a)
+	return r.jobsAnswer(readList(r, p.GetJobs(), r.decodeJob), string(p.GetNext()), p.GetNowMs())
 }
 
-func (r *reader) job(p *pb.JobState) store.JobState {
-	r.fail(store.CheckName("job", p.GetJob()))
+func (r *reader) decodeJob(p *pb.JobState) store.JobState {
 	s := store.JobState{
 		Job:         p.GetJob(),
 		Granted:     p.GetGranted(),
-		Newest:      r.time("newest slot", p.GetNewestMs()),
+		Newest:      p.GetNewestMs(),
 		Unfinished:  p.GetUnfinished(),
-		End:         r.time("end of the lease", p.GetEndMs()),
+		Last:        r.toAttempt(p.GetLast()),
+		End:         p.GetEndMs(),
 		Schedule:    p.GetSchedule(),
-		Lease:       r.lease("lease", p.GetLeaseMs()),
-		Overlap:     enum(r, "overlap", p.GetOverlap(), 0, lastOverlap),
-		MaxAttempts: r.count("max attempts", p.GetMaxAttempts(), 0),
+		Lease:       duration(p.GetLeaseMs()),
+		Overlap:     answerEnum[store.Overlap](r, "overlap", p.GetOverlap()),
+		MaxAttempts: int(p.GetMaxAttempts()),
 		Fingerprint: p.GetFingerprint(),
-		HistorySize: r.count("history size", p.GetHistorySize(), 0),
-		Pause:       r.pause(p.GetPause()),
+		HistorySize: int(p.GetHistorySize()),
+		Pause:       toPause(p.GetPause()),
 	}
-	if p.GetLast() != nil {
-		s.Last = r.attempt(p.GetLast())
-	}
-	if !s.Granted && p.GetPause() == nil {
-		r.fail(errors.New("nothing granted and no pause; such a job must be omitted"))
-	}
-	return s
+	return r.job(s, p.GetLast() != nil, p.GetPause() != nil)
 }
 
 func encodePause(p store.Pause) *pb.JobPause {
@@ -200,19 +186,6 @@ func encodePause(p store.Pause) *pb.JobPause {
 	return &pb.JobPause{FromMs: p.From, UntilMs: p.Until, By: Text(p.By), Why: Text(p.Why)}
 }
 
-func (r *reader) pause(p *pb.JobPause) store.Pause {
-	from, until := r.time("beginning of the pause", p.GetFromMs()), r.time("end of the pause", p.GetUntilMs())
-	return store.Pause{From: from, Until: until, By: p.GetBy(), Why: p.GetWhy()}
-}
-
-// decodeList decodes the items of a recall answer. Call it before decoding other fields, because it
-// attributes any error in r to the current item.
-func decodeList[P, V any](r *reader, items []P, take func(P) V) (values []V) {
-	for i, p := range items {
-		if values = append(values, take(p)); r.err != nil {
-			r.err = fmt.Errorf("item %d, which has %w", i, r.err)
-			break
-		}
-	}
-	return values
+func toPause(p *pb.JobPause) store.Pause {
+	return store.Pause{From: p.GetFromMs(), Until: p.GetUntilMs(), By: p.GetBy(), Why: p.GetWhy()}
 }

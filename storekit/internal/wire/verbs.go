@@ -1,11 +1,11 @@
 package wire
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
@@ -32,7 +32,7 @@ func Claim(r *store.ClaimRequest) *pb.Claim {
 	}
 }
 
-// ToClaim decodes a claim. The error is a [store.InvalidError].
+// ToClaim decodes a claim. It returns a [store.InvalidError] if the id has the wrong length.
 func ToClaim(p *pb.Claim) (store.ClaimRequest, error) {
 	r := store.ClaimRequest{
 		Job:         p.GetJob(),
@@ -51,7 +51,7 @@ func ToClaim(p *pb.Claim) (store.ClaimRequest, error) {
 		ByHand:      p.GetByHand(),
 	}
 	copy(r.ID[:], p.GetId())
-	return r, cmp.Or(checkID(p.GetId(), false), r.Validate())
+	return r, checkID(p.GetId(), false)
 }
 
 // Heartbeat encodes a heartbeat.
@@ -59,15 +59,9 @@ func Heartbeat(r *store.HeartbeatRequest) *pb.Heartbeat {
 	return &pb.Heartbeat{Job: Text(r.Job), SlotMs: r.Slot, Token: int64(r.Token), LeaseMs: r.Lease.Milliseconds()}
 }
 
-// ToHeartbeat decodes a heartbeat. The error is a [store.InvalidError].
+// ToHeartbeat decodes a heartbeat. The error is always nil.
 func ToHeartbeat(p *pb.Heartbeat) (store.HeartbeatRequest, error) {
-	r := store.HeartbeatRequest{
-		Job:   p.GetJob(),
-		Slot:  p.GetSlotMs(),
-		Token: store.Token(p.GetToken()),
-		Lease: duration(p.GetLeaseMs()),
-	}
-	return r, r.Validate()
+	return store.HeartbeatRequest{Job: p.GetJob(), Slot: p.GetSlotMs(), Token: store.Token(p.GetToken()), Lease: duration(p.GetLeaseMs())}, nil
 }
 
 // Finish encodes a finish and truncates its error text to the length that stores must support.
@@ -85,18 +79,17 @@ func Finish(r *store.FinishRequest) *pb.Finish {
 	return p
 }
 
-// ToFinish decodes a finish. It truncates the error text again, because the peer may not have. The
-// error is a [store.InvalidError].
+// ToFinish decodes a finish. It returns a [store.InvalidError] if the id has the wrong length.
 func ToFinish(p *pb.Finish) (store.FinishRequest, error) {
 	r := store.FinishRequest{
 		Job:     p.GetJob(),
 		Slot:    p.GetSlotMs(),
 		Token:   store.Token(p.GetToken()),
 		Outcome: requestEnum[store.Outcome](p.GetOutcome()),
-		Error:   store.CutError(p.GetError()),
+		Error:   p.GetError(),
 	}
 	copy(r.ID[:], p.GetId())
-	return r, cmp.Or(checkID(p.GetId(), true), r.Validate())
+	return r, checkID(p.GetId(), true)
 }
 
 func checkID(id []byte, optional bool) error {
@@ -131,31 +124,19 @@ func ClaimResult(a store.ClaimAnswer, err error) *pb.ClaimResult {
 func ToClaimAnswer(p *pb.ClaimAnswer) (store.ClaimAnswer, error) {
 	r := new(reader)
 	a := store.ClaimAnswer{
-		Verdict:     enum(r, "verdict", p.GetVerdict(), 1, lastVerdict),
-		Status:      enum(r, "status", p.GetStatus(), 0, lastStatus),
+		Verdict:     answerEnum[store.Verdict](r, "verdict", p.GetVerdict()),
+		Status:      answerEnum[store.Status](r, "status", p.GetStatus()),
 		Attempt:     int(p.GetAttempt()),
-		Token:       r.token(p.GetToken()),
-		Left:        r.lease("lease left", p.GetLeftMs()),
+		Token:       store.Token(p.GetToken()),
+		Left:        duration(p.GetLeftMs()),
 		Holder:      p.GetHolder(),
 		Slot:        p.GetSlotMs(),
 		By:          duration(p.GetByMs()),
 		Fingerprint: p.GetFingerprint(),
-		Now:         r.time("now", p.GetNowMs()),
+		Now:         p.GetNowMs(),
 		Paused:      p.GetPaused(),
 	}
-	switch a.Verdict { // check the fields that each verdict requires
-	case store.VerdictWon:
-		r.count("won, attempt", p.GetAttempt(), 1)
-	case store.VerdictRunning: // attempt 0 means that the claim follows an attempt unknown to the store
-		r.count("running, attempt", p.GetAttempt(), 0)
-	case store.VerdictExhausted:
-		r.count("exhausted, attempts", p.GetAttempt(), 1)
-	case store.VerdictOverlap, store.VerdictSuperseded:
-		r.time(a.Verdict.String()+", slot", a.Slot)
-	case store.VerdictLate, store.VerdictEarly:
-		r.atLeast(a.Verdict.String()+", by", int64(a.By), 0)
-	}
-	return checked(r, "answered a claim", a)
+	return r.claimAnswer(a)
 }
 
 // HeartbeatResult encodes the answer to a heartbeat, or its error.
@@ -168,8 +149,7 @@ func HeartbeatResult(a store.HeartbeatAnswer, err error) *pb.HeartbeatResult {
 
 // ToHeartbeatAnswer decodes the answer to a heartbeat; see [ToClaimAnswer].
 func ToHeartbeatAnswer(p *pb.HeartbeatAnswer) (store.HeartbeatAnswer, error) {
-	r := new(reader)
-	return checked(r, "answered a heartbeat", store.HeartbeatAnswer{Renewed: p.GetRenewed(), Now: r.time("now", p.GetNowMs())})
+	return CheckHeartbeatAnswer(store.HeartbeatAnswer{Renewed: p.GetRenewed(), Now: p.GetNowMs()})
 }
 
 // FinishResult encodes the answer to a finish, or its error.
@@ -182,8 +162,7 @@ func FinishResult(a store.FinishAnswer, err error) *pb.FinishResult {
 
 // ToFinishAnswer decodes the answer to a finish; see [ToClaimAnswer].
 func ToFinishAnswer(p *pb.FinishAnswer) (store.FinishAnswer, error) {
-	r := new(reader)
-	return checked(r, "answered a finish", store.FinishAnswer{Recorded: p.GetRecorded(), Now: r.time("now", p.GetNowMs())})
+	return CheckFinishAnswer(store.FinishAnswer{Recorded: p.GetRecorded(), Now: p.GetNowMs()})
 }
 
 // Pause encodes a pause request.
@@ -191,10 +170,9 @@ func Pause(r *store.PauseRequest) *pb.Pause {
 	return &pb.Pause{Job: Text(r.Job), UntilMs: r.Until, By: Text(r.By), Why: Text(r.Why)}
 }
 
-// ToPause decodes a pause request. The error is a [store.InvalidError].
+// ToPause decodes a pause request. The error is always nil.
 func ToPause(p *pb.Pause) (store.PauseRequest, error) {
-	r := store.PauseRequest{Job: p.GetJob(), Until: p.GetUntilMs(), By: p.GetBy(), Why: p.GetWhy()}
-	return r, r.Validate()
+	return store.PauseRequest{Job: p.GetJob(), Until: p.GetUntilMs(), By: p.GetBy(), Why: p.GetWhy()}, nil
 }
 
 // PauseResult encodes the answer to a pause request, or its error.
@@ -208,11 +186,16 @@ func PauseResult(a store.PauseAnswer, err error) *pb.PauseResult {
 // ToPauseAnswer decodes the answer to a pause request; see [ToClaimAnswer].
 func ToPauseAnswer(p *pb.PauseAnswer) (store.PauseAnswer, error) {
 	r := new(reader)
-	return checked(r, "answered a pause", store.PauseAnswer{Pause: r.pause(p.GetPause()), Now: r.time("now", p.GetNowMs())})
+	return checked(r, "answered a pause", store.PauseAnswer{Pause: r.pause(toPause(p.GetPause())), Now: r.time("now", p.GetNowMs())})
 }
 
 // Text replaces invalid UTF-8 in s, which protobuf rejects.
-func Text(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }
+func Text(s string) string {
+	if utf8.ValidString(s) { // much faster than the scan in ToValidUTF8
+		return s
+	}
+	return strings.ToValidUTF8(s, "\uFFFD")
+}
 
 // Texts applies [Text] to each element.
 func Texts(all []string) []string { return Each(all, func(s *string) string { return Text(*s) }) }
@@ -249,64 +232,7 @@ func requestEnum[T ~uint8, P ~int32](p P) T {
 	return T(p)
 }
 
-const (
-	lastKind    = store.KindClaimOnly
-	lastClock   = store.ClockNone
-	lastReason  = store.ReasonTakeover
-	lastStatus  = store.StatusInterrupted
-	lastOverlap = store.OverlapAllow
-	lastVerdict = store.VerdictEarly
-)
-
-// reader validates the fields of an answer and records the first error.
-type reader struct{ err error }
-
-func (r *reader) fail(err error) {
-	if r.err == nil {
-		r.err = err
-	}
-}
-
-func (r *reader) atLeast(what string, n, low int64) int64 {
-	if n < low {
-		r.fail(fmt.Errorf("%s %d; it must be at least %d", what, n, low))
-	}
-	return n
-}
-
-func (r *reader) count(what string, n int32, low int64) int {
-	return int(r.atLeast(what, int64(n), low))
-}
-
-func (r *reader) token(n int64) store.Token { return store.Token(r.atLeast("token", n, 0)) }
-
-func (r *reader) lease(what string, ms int64) time.Duration {
-	if maxMs := store.MaxLease.Milliseconds(); ms < 0 || ms > maxMs {
-		r.fail(fmt.Errorf("%s %d ms; it must be 0 to %d, which is 30 days", what, ms, maxMs))
-	}
-	return duration(ms)
-}
-
-func (r *reader) time(what string, ms int64) int64 {
-	if ms < store.MinSlot || ms > store.MaxSlot {
-		r.fail(fmt.Errorf("%s %d; it must be Unix milliseconds in the years 1 to 9999", what, ms))
-	}
-	return ms
-}
-
-// enum decodes an enum value of an answer. first is 0 if the value may be unset, and 1 otherwise.
-func enum[T ~uint8, P ~int32](r *reader, what string, p, first P, last T) T {
-	if p < first || p > P(last) {
-		r.fail(fmt.Errorf("%s %d, which this host does not know", what, p))
-	}
-	return T(p)
-}
-
-// checked returns answer, or the error that r recorded. did describes the peer's action for the
-// message.
-func checked[A any](r *reader, did string, answer A) (none A, _ error) {
-	if r.err != nil {
-		return none, fmt.Errorf("it %s with %w", did, r.err)
-	}
-	return answer, nil
+// answerEnum decodes an enum value of an answer. It rejects only a value that T cannot hold.
+func answerEnum[T ~uint8, P ~int32](r *reader, what string, p P) T {
+	return enum(r, what, p, 0, T(math.MaxUint8))
 }

@@ -52,10 +52,10 @@ func TestRoundTrips(t *testing.T) {
 	roundTrip(t, heartbeatReq, byValue(Heartbeat), ToHeartbeat)
 	roundTrip(t, finishReq, byValue(Finish), ToFinish)
 	roundTrip(t, store.FinishRequest{Job: "j", Outcome: store.OutcomeSuccess}, byValue(Finish), ToFinish) // without an id
-	roundTrip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()) })
-	roundTrip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()) })
-	roundTrip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
-	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()) })
+	roundTrip(t, store.UnfinishedRequest{Jobs: []string{"a", "b"}}, Unfinished, func(p *pb.Recall) (store.UnfinishedRequest, error) { return ToUnfinished(p.GetUnfinished()), nil })
+	roundTrip(t, store.HistoryRequest{Job: "j", Limit: 5, Page: "p\xff\x00"}, History, func(p *pb.Recall) (store.HistoryRequest, error) { return ToHistory(p.GetHistory()), nil })
+	roundTrip(t, store.JobsRequest{Limit: 5, Page: "p\xff\x00"}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
+	roundTrip(t, store.JobsRequest{Jobs: []string{"a"}}, Jobs, func(p *pb.Recall) (store.JobsRequest, error) { return ToJobs(p.GetJobs()), nil })
 	roundTrip(t, pauseReq, byValue(Pause), ToPause)
 	roundTrip(t, jobsAns, jobsAnswer, ToJobsAnswer)
 	roundTrip(t, store.PauseAnswer{Pause: jobsAns.Jobs[0].Pause, Now: 5}, pauseAnswer, ToPauseAnswer)
@@ -170,7 +170,7 @@ func TestDurationsThatDoNotFit(t *testing.T) {
 			t.Errorf("%d ms became %v", ms, d)
 		}
 	}
-	if _, err := ToHeartbeat(&pb.Heartbeat{Job: "j", LeaseMs: 1<<63 - 1}); err == nil {
+	if r, _ := ToHeartbeat(&pb.Heartbeat{Job: "j", LeaseMs: 1<<63 - 1}); CheckHeartbeat(&r) == nil {
 		t.Error("a lease of 292 million years was accepted")
 	}
 	if p := Claim(&store.ClaimRequest{Lease: 1999 * time.Microsecond}); p.LeaseMs != 1 {
@@ -193,7 +193,7 @@ func TestLeaseLeft(t *testing.T) {
 
 func checkLeaseLeft(t *testing.T, ms int64, ok bool, err error) {
 	t.Helper()
-	if (err == nil) != ok || err != nil && !strings.Contains(err.Error(), fmt.Sprintf("lease left %d ms; it must be 0 to %d", ms, store.MaxLease.Milliseconds())) {
+	if (err == nil) != ok || err != nil && !strings.Contains(err.Error(), fmt.Sprintf("lease left %d ms; it must be 0 to %d", min(ms, maxMillis), store.MaxLease.Milliseconds())) {
 		t.Errorf("lease left %d: %v", ms, err)
 	}
 }
