@@ -1,11 +1,19 @@
 // Command peers runs the same workload on anarchon and on other Go schedulers, one at a time on the
 // same machine, and prints the tables of docs/reference/benchmarks.md.
 //
-// In the first part, many jobs are due simultaneously on three instances, each a separate process.
-// A handler records its start time and sleeps. After a warm-up, the command measures how often each
-// (job, slot) ran, how late it started, and the load on the store and the instances. Each scheduler
-// gets a fresh server with the same configuration. The second part registers many idle jobs in one
-// process and measures the cost per job.
+// In the first part, many jobs are due simultaneously on 3 or 30 instances, each a separate
+// process. A handler records its start time and sleeps. After a warm-up, the command measures how
+// often each (job, slot) ran, how late it started, and the load on the store and the instances.
+// Each scheduler gets a fresh server with the same configuration. The second part registers many
+// idle jobs in one process and measures the cost per job.
+//
+// One-time work, such as migrations, job registration and leader election, is excluded for every
+// scheduler by the same rule: the warm-up starts only after each instance has been idle once.
+//
+// The flag -run selects rows by a regular expression. A row is named SCHEDULER/STORE/INSTANCES in
+// the first part, and SCHEDULER/STORE/idle in the second:
+//
+//	go run ./peers -run '^(River|anarchon, in-process)/postgres/(3|30)$'
 //
 // Each scheduler is configured as its documentation recommends. The file named after the scheduler
 // cites the source.

@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,7 +34,7 @@ func TestParsePSS(t *testing.T) {
 			t.Errorf("parsePSS(%q) = %d, want an error", bad, got)
 		}
 	}
-	if u, err := readUsage(os.Getpid()); err != nil || u.memory < 1<<20 {
+	if u, err := readUsage([]int{os.Getpid()}, true); err != nil || u.memory < 1<<20 {
 		t.Errorf("readUsage of this process = %+v, %v; want at least 1 MiB of memory", u, err)
 	}
 }
@@ -63,27 +65,70 @@ func TestParseCPU(t *testing.T) {
 func TestTables(t *testing.T) {
 	var out strings.Builder
 	r := result{
-		subject:   subject{name: "some", store: "redis"},
+		subject:   subject{name: "some", store: "postgres", instances: 30},
 		counts:    counts{runs: 10, busiest: 4, once: 7, more: 1, lost: 2, median: 3 * time.Millisecond, p99: 40 * time.Millisecond, longest: 1500 * time.Millisecond},
 		store:     load{calls: 25, trips: 5, cpu: time.Millisecond},
 		instances: usage{cpu: 20 * time.Millisecond, memory: 64 << 20},
 	}
-	table(&out, runsHead, [][]string{r.row()})
-	table(&out, waitsHead, [][]string{waits{Bytes: 200.4, Goroutines: 2, Add: 0.126}.row("some", waits{Bytes: 180})})
-	const want = `| scheduler | store | once | several times | never | busiest instance | start: median | p99 | longest | store, per run: commands | round trips | CPU | instances: CPU per run | memory of one |
-|---|---|---|---|---|---|---|---|---|---|---|---|---|---|
-| some | redis | 7 | 1 | 2 | 40 % | 3 ms | 40 ms | 1500 ms | 2.50 | 0.50 | 100 µs | 2000 µs | 64 MB |
+	var tables report
+	tables.addRuns(r)
+	tables.addIdle("some", waits{Bytes: 1036.4, Goroutines: 2, Add: 0.126}, waits{Bytes: 600})
+	tables.print(&out, workload{1000, 4 * time.Second, 4}, 3, 10_000)
+	const want = `Peers (1,000 jobs due every 4s, 3 × 4 slots):
 
-| scheduler | memory per job | per further job | goroutines | to add all |
-|---|---|---|---|---|
-| some | 200 B | 160 B | 2 | 0.13 s |
+| Scheduler | Store | Instances | Duplicated | Missed | Start delay, median | Start delay, p99 | Store CPU per run | Instance CPU per run | Memory |
+|---|---|---|---|---|---|---|---|---|---|
+| some | PostgreSQL | 30 | 1 | 2 | 3 ms | 40 ms | 100 µs | 2,000 µs | 64 MB |
+
+Details:
+
+| Scheduler | Store | Instances | Ran once | Share of the busiest instance | Start delay, maximum | Commands per run | Round trips per run |
+|---|---|---|---|---|---|---|---|
+| some | PostgreSQL | 30 | 7 | 40% | 1,500 ms | 2.50 | 0.50 |
+
+Memory per job (10,000 idle jobs in one process):
+
+| Scheduler | Bytes per job, including connections | Bytes per additional job |
+|---|---|---|
+| some | 1,036 | 164 |
+
+Details:
+
+| Scheduler | Goroutines | Time to add all, without background work |
+|---|---|---|
+| some | 2 | 0.13 s |
 
 `
 	if out.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", out.String(), want)
 	}
-	if got := (result{}).row(); len(got) != strings.Count(runsHead, "|")+1 {
-		t.Errorf("an empty result has the wrong number of columns: %q", got)
+}
+
+func TestSelectRows(t *testing.T) {
+	for _, c := range []struct{ run, only, store, want string }{
+		{run: "/30$", want: "anarchon, in-process/redis/30; anarchon, in-process/postgres/30; River/postgres/30"},
+		{run: "^robfig", want: "robfig/cron/none/idle"},
+		{only: "River", want: "River/postgres/3; River/postgres/30; River/postgres/idle"},
+		{run: "/30$", store: "redis", want: "anarchon, in-process/redis/30"},
+	} {
+		wanted, err := selectRows(c.run, c.only, c.store)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var ids []string
+		for _, s := range slices.Concat(subjects, idleSubjects) {
+			if wanted(s) {
+				ids = append(ids, s.id())
+			}
+		}
+		if got := strings.Join(ids, "; "); got != c.want {
+			t.Errorf("%+v selects %q", c, got)
+		}
+	}
+	for run, want := range map[string]string{"(": "not a regular expression", "River/redis": "River/postgres/30"} {
+		if _, err := selectRows(run, "", ""); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("-run %q: error %v; want one that contains %q", run, err, want)
+		}
 	}
 }
 
@@ -111,13 +156,15 @@ func TestRowOfRounds(t *testing.T) {
 	round := func(n int) result {
 		d := time.Duration(n) * time.Millisecond
 		return result{
-			subject: subject{name: "one", store: "redis"}, rounds: 1,
+			subject: subject{name: "one", store: "redis", instances: 3}, rounds: 1,
 			counts: counts{runs: 100, busiest: 20 * n, once: 100 - n, more: n, median: 10 * d, p99: 20 * d, longest: 30 * d},
 			store:  load{calls: int64(100 * n), trips: int64(10 * n), cpu: d}, instances: usage{cpu: 2 * d, memory: int64(10*n) << 20},
 		}
 	}
-	got := strings.Join(result{}.plus(round(1)).plus(round(3)).row(), "|")
-	if want := "one|redis|196|4|0|40 %|20 ms|40 ms|90 ms|2.00|0.20|20 µs|40 µs|20 MB"; got != want {
+	var tables report
+	tables.addRuns(result{}.plus(round(1)).plus(round(3)))
+	got := fmt.Sprint(tables.runs, tables.runsDetails)
+	if want := "[[one Redis 3 4 0 20 ms 40 ms 20 µs 40 µs 20 MB]] [[one Redis 3 196 40% 90 ms 2.00 0.20]]"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log"
 	"os"
@@ -37,8 +38,9 @@ type (
 	}
 )
 
-// runChild is the main function of a child process. It writes a ready message, responds to each
-// input line with the starts since the previous line, and stops at the end of the input.
+// runChild is the main function of a child process. It writes a ready message when the scheduler has
+// started, responds to each input line with the starts since the previous line, and stops at the
+// end of the input.
 func runChild(o childConfig, in io.Reader, out io.Writer) {
 	if o.Waiting {
 		check(reportIdleCost(idleSubjects[o.Subject], o.Instance, out))
@@ -61,6 +63,7 @@ func runChild(o childConfig, in io.Reader, out io.Writer) {
 	}
 	stop := subject.start(context.Background(), &inst)
 	defer stop()
+	check(awaitIdle(pids))
 	check(answer.Encode(ready{pids}))
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		mu.Lock()
@@ -71,21 +74,47 @@ func runChild(o childConfig, in io.Reader, out io.Writer) {
 	}
 }
 
-// settleTime allows a scheduler to finish its background startup: scheduling jobs, opening
-// connections and electing a leader.
-const settleTime = 2 * time.Second
+const (
+	// idleWindow is how long an instance must be idle to count as started. It is longer than the
+	// delays between the steps of any scheduler's startup, and fits between two slots.
+	idleWindow = 1500 * time.Millisecond
+	// startupTimeout is how long an instance may take to become idle.
+	startupTimeout = time.Minute
+)
+
+// awaitIdle waits until the processes have used at most one tick of CPU time during idleWindow. By
+// then a scheduler has finished the work that it does in the background after it starts, such as
+// registering its jobs in the store.
+func awaitIdle(pids []int) error {
+	var idleSince time.Time
+	var base time.Duration
+	for began := time.Now(); time.Since(began) < startupTimeout; time.Sleep(idleWindow / 10) {
+		u, err := readUsage(pids, false)
+		if err != nil {
+			return err
+		}
+		if idleSince.IsZero() || u.cpu-base > tick {
+			idleSince, base = time.Now(), u.cpu
+		} else if time.Since(idleSince) >= idleWindow {
+			return nil
+		}
+	}
+	return fmt.Errorf("the instance was not idle for %v during its first %v; use fewer jobs, or measure on an idle machine", idleWindow, startupTimeout)
+}
 
 // reportIdleCost measures the cost of jobs that are not due and writes the result to out.
 func reportIdleCost(s subject, inst instance, out io.Writer) error {
-	var pids []int
+	pids := []int{os.Getpid()}
 	inst.pids, inst.ran = &pids, func(int, time.Time) {}
 	bytes, goroutines := inUse()
 	began := time.Now()
 	stop := s.start(context.Background(), &inst)
 	took := time.Since(began)
-	time.Sleep(settleTime)
+	defer stop()
+	if err := awaitIdle(pids); err != nil {
+		return err
+	}
 	after, now := inUse()
-	stop()
 	return json.NewEncoder(out).Encode(waits{Bytes: (after - bytes) / float64(inst.Jobs), Goroutines: now - goroutines, Add: took.Seconds()})
 }
 

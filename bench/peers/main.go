@@ -10,6 +10,9 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"regexp"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -34,17 +37,42 @@ func main() {
 	slots := flag.Int("slots", 4, "number of slots to measure")
 	rounds := flag.Int("rounds", 1, "measurements per scheduler; use several if the machine's speed varies")
 	waiting := flag.Int("waiting", 10_000, "number of idle jobs in the memory measurement")
+	run := flag.String("run", "", "measure only the rows that match this regular `expression`, such as River/postgres/30 or /idle")
 	only := flag.String("only", "", "measure only the scheduler with this name")
 	store := flag.String("store", "", "measure only schedulers that use this store")
 	flag.Parse()
 	if *rounds < 1 {
 		log.Fatalf("-rounds is %d; it must be at least 1", *rounds)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := compare(ctx, os.Stdout, workload{*jobs, period, *slots}, *rounds, *waiting, func(s subject) bool { return (*only == "" || s.name == *only) && (*store == "" || s.store == *store) }); err != nil {
+	wanted, err := selectRows(*run, *only, *store)
+	if err != nil {
 		log.Fatal(err)
 	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := compare(ctx, os.Stdout, workload{*jobs, period, *slots}, *rounds, *waiting, wanted); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// selectRows returns a function that reports whether the flags -run, -only and -store select a
+// subject. It is an error if they select none.
+func selectRows(run, only, store string) (wanted func(subject) bool, err error) {
+	pattern, err := regexp.Compile(run)
+	if err != nil {
+		return nil, fmt.Errorf("-run %q is not a regular expression: %w", run, err)
+	}
+	wanted = func(s subject) bool {
+		return pattern.MatchString(s.id()) && (only == "" || s.name == only) && (store == "" || s.store == store)
+	}
+	var ids []string
+	for _, s := range slices.Concat(subjects, idleSubjects) {
+		if wanted(s) {
+			return wanted, nil
+		}
+		ids = append(ids, s.id())
+	}
+	return nil, fmt.Errorf("no row matches -run %q -only %q -store %q; the rows are:\n%s", run, only, store, strings.Join(ids, "\n"))
 }
 
 // period is the time between slots. Every scheduler must support it, so it is a whole number of
@@ -55,7 +83,7 @@ const period = 4 * time.Second
 // others are still measured.
 func compare(ctx context.Context, out io.Writer, w workload, rounds, waiting int, wanted func(subject) bool) error {
 	where, began := machine(), loadAverage()
-	var rows, waits [][]string
+	var tables report
 	var failed []error
 	results := make([]result, len(subjects))
 	for round := range rounds {
@@ -63,10 +91,10 @@ func compare(ctx context.Context, out io.Writer, w workload, rounds, waiting int
 			if !wanted(s) || ctx.Err() != nil {
 				continue
 			}
-			log.Printf("round %d of %d: %s on %s", round+1, rounds, s.name, s.store)
+			log.Printf("round %d of %d: %s", round+1, rounds, s.id())
 			r, err := measure(ctx, i, w)
 			if err != nil {
-				failed = append(failed, fmt.Errorf("%s on %s: %w", s.name, s.store, err))
+				failed = append(failed, fmt.Errorf("%s: %w", s.id(), err))
 				continue
 			}
 			results[i] = results[i].plus(r)
@@ -74,26 +102,23 @@ func compare(ctx context.Context, out io.Writer, w workload, rounds, waiting int
 	}
 	for _, r := range results {
 		if r.rounds > 0 {
-			rows = append(rows, r.row())
+			tables.addRuns(r)
 		}
 	}
 	for i, s := range idleSubjects {
 		if !wanted(s) || ctx.Err() != nil {
 			continue
 		}
-		log.Printf("%s, waiting", s.name)
+		log.Print(s.id())
 		m, err := measureIdle(ctx, i, waiting)
 		twice, errTwice := measureIdle(ctx, i, 2*waiting)
 		if err := errors.Join(err, errTwice); err != nil {
-			failed = append(failed, fmt.Errorf("%s, waiting: %w", s.name, err))
+			failed = append(failed, fmt.Errorf("%s: %w", s.id(), err))
 			continue
 		}
-		waits = append(waits, m.row(s.name, twice))
+		tables.addIdle(s.name, m, twice)
 	}
 	fmt.Fprintf(out, "%s; load average %s before and %s after\n\n", where, began, loadAverage())
-	fmt.Fprintf(out, "%d jobs due at once on %d instances, every %v, %d × %d slots:\n\n", w.jobs, instances, w.period, rounds, w.slots)
-	table(out, runsHead, rows)
-	fmt.Fprintf(out, "%d jobs that wait in one process:\n\n", waiting)
-	table(out, waitsHead, waits)
+	tables.print(out, w, rounds, waiting)
 	return errors.Join(failed...)
 }

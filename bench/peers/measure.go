@@ -8,7 +8,10 @@ import (
 )
 
 const (
-	instances = 3
+	// privateCopies is the number of instances that run their own copy of the executable. Only their
+	// memory is measured, because instances that share pages appear smaller than they would on
+	// separate machines. More copies would load the disk that the store writes to.
+	privateCopies = fewInstances
 	// sampleLead is how long before a slot the counters are sampled.
 	sampleLead = 800 * time.Millisecond
 	// maxWarmupSlots is how many slots a scheduler may take to start running jobs, for example
@@ -84,15 +87,16 @@ func measure(ctx context.Context, i int, w workload) (r result, err error) {
 		return r, err
 	}
 	r.store = load1.minus(load0)
-	r.instances = usage{usage1.cpu - usage0.cpu, usage1.memory / instances}
+	r.instances = usage{usage1.cpu - usage0.cpu, usage1.memory / privateCopies}
 	return r, nil
 }
 
 // group holds the instances of a subject.
 type group []*process
 
+// launchAll starts the instances of a subject, and waits until all are ready.
 func launchAll(ctx context.Context, subject int, addr string, w workload) (g group, err error) {
-	for i := range instances {
+	for i := range subjects[subject].instances {
 		p, err := launch(ctx, childConfig{Subject: subject, Instance: instance{Index: i, Store: subjects[subject].store, Addr: addr, Jobs: w.jobs, Period: w.period}})
 		if err != nil {
 			return g, err
@@ -129,14 +133,12 @@ func (g group) warmUp(w workload) error {
 // sampleBefore reads the counters of the store and the instances shortly before slot.
 func (g group) sampleBefore(ctx context.Context, s *server, slot time.Time) (l load, u usage, err error) {
 	sleepUntil(slot.Add(-sampleLead))
-	for _, p := range g {
-		for _, pid := range p.pids {
-			one, err := readUsage(pid)
-			if err != nil {
-				return l, u, err
-			}
-			u = u.plus(one)
+	for i, p := range g {
+		one, err := readUsage(p.pids, i < privateCopies)
+		if err != nil {
+			return l, u, err
 		}
+		u = u.plus(one)
 	}
 	if l, err = s.load(ctx); err == nil && time.Now().After(slot) {
 		err = fmt.Errorf("sampling took longer than %v and overlapped the next slot; measure on an idle machine", sampleLead)

@@ -21,7 +21,7 @@ type process struct {
 	out    *json.Decoder
 	errors *bytes.Buffer
 	pids   []int
-	remove func() // deletes the copy of the executable
+	remove func() // deletes the copy of the executable, if there is one
 }
 
 func copySelf() (string, error) {
@@ -42,20 +42,20 @@ func copySelf() (string, error) {
 	return to.Name(), err
 }
 
-// launch starts this program as a child process. Each child runs its own copy of the executable.
-// Otherwise the children would share its pages, and their memory use would appear lower than on
-// separate machines.
+// launch starts this program as a child process; see privateCopies.
 func launch(ctx context.Context, o childConfig) (*process, error) {
-	self, err := copySelf()
-	if err != nil {
-		return nil, err
-	}
 	text, err := json.Marshal(o)
 	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd: exec.CommandContext(ctx, self), errors: new(bytes.Buffer)}
-	p.remove = func() { os.Remove(self) }
+	self, remove := "/proc/self/exe", func() {}
+	if o.Instance.Index < privateCopies {
+		if self, err = copySelf(); err != nil {
+			return nil, err
+		}
+		remove = func() { os.Remove(self) }
+	}
+	p := &process{cmd: exec.CommandContext(ctx, self), errors: new(bytes.Buffer), remove: remove}
 	p.cmd.Env = append(os.Environ(), childConfigVariable+"="+string(text))
 	p.cmd.Stderr = p.errors
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
@@ -112,21 +112,29 @@ func (u usage) plus(v usage) usage { return usage{u.cpu + v.cpu, u.memory + v.me
 // tick is the unit of CPU times in /proc (USER_HZ is 100).
 const tick = 10 * time.Millisecond
 
-// readUsage reads the resource use of a process; see proc(5).
-func readUsage(pid int) (u usage, err error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+// readUsage returns the total resource use of the processes; see proc(5). Memory is optional,
+// because reading it is slow.
+func readUsage(pids []int, withMemory bool) (total usage, err error) {
+	for _, pid := range pids {
+		var u usage
+		if u.cpu, err = readProc(pid, "stat", parseStat); err == nil && withMemory {
+			u.memory, err = readProc(pid, "smaps_rollup", parsePSS)
+		}
+		if err != nil {
+			return usage{}, err
+		}
+		total = total.plus(u)
+	}
+	return total, nil
+}
+
+// readProc reads and parses a file in the /proc directory of a process.
+func readProc[T any](pid int, file string, parse func(string) (T, error)) (value T, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
-		return u, fmt.Errorf("measuring memory and CPU time needs Linux with /proc: %w", err)
+		return value, fmt.Errorf("measuring memory and CPU time needs Linux with /proc: %w", err)
 	}
-	if u.cpu, err = parseStat(string(stat)); err != nil {
-		return u, err
-	}
-	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/smaps_rollup", pid))
-	if err != nil {
-		return u, err
-	}
-	u.memory, err = parsePSS(string(maps))
-	return u, err
+	return parse(string(text))
 }
 
 func parseStat(stat string) (time.Duration, error) {

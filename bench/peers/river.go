@@ -22,7 +22,8 @@ func (riverJob) Kind() string { return "job" }
 
 // startRiver follows "Periodic and cron jobs" in River's documentation. Every client registers all
 // jobs, with schedules from robfig/cron. The elected leader inserts the jobs, and all clients
-// process them.
+// process them. The configuration is the same for any number of clients: each client has pgx's
+// default pool (see maxConnections), and enough workers to fetch all due jobs in one statement.
 func startRiver(ctx context.Context, in *instance) (stop func()) {
 	pool := must(pgxpool.New(ctx, postgresURL(in.Addr)))
 	parser := cron.NewParser(cron.Second | cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -20,6 +21,11 @@ func postgresURL(addr string) string {
 	return "postgres://postgres:" + password + "@" + addr + "/postgres"
 }
 
+// maxConnections lets every instance fill its default pools, so that no scheduler waits for the
+// server's limit. An anarchon instance opens up to 6 connections. A River client opens one for
+// LISTEN in addition to pgx's pool, which has one connection per CPU and at least 4.
+var maxConnections = max(300, manyInstances*(runtime.NumCPU()+1)+20)
+
 // specs configures the servers. Both sync every write before acknowledging it, because a lost claim
 // would cause a duplicate run.
 var specs = map[string]containers.Spec{
@@ -29,7 +35,7 @@ var specs = map[string]containers.Spec{
 	},
 	"postgres": {
 		Image: "postgres-18", Port: 5432, Ready: "database system is ready to accept connections",
-		Command: []string{"postgres", "-c", "max_connections=300", "-c", "shared_preload_libraries=pg_stat_statements"},
+		Command: []string{"postgres", "-c", fmt.Sprint("max_connections=", maxConnections), "-c", "shared_preload_libraries=pg_stat_statements"},
 		Env:     map[string]string{"POSTGRES_PASSWORD": password},
 	},
 }

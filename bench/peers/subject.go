@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -12,50 +13,65 @@ import (
 
 // subject is a scheduler in a specific configuration.
 type subject struct {
-	name  string        // in the tables
-	store string        // "redis", "postgres", or "" for none
-	work  time.Duration // duration of a handler
+	name      string        // in the tables
+	store     string        // "redis", "postgres", or "" for none
+	instances int           // number of processes; 0 in idleSubjects
+	work      time.Duration // duration of a handler
 	// start starts an instance and returns once its jobs are scheduled. stop shuts it down
 	// gracefully.
 	start func(ctx context.Context, in *instance) (stop func())
 }
 
+// id returns the name by which the flag -run selects the subject.
+func (s subject) id() string {
+	if s.instances == 0 {
+		return s.name + "/" + cmp.Or(s.store, "none") + "/idle"
+	}
+	return fmt.Sprintf("%s/%s/%d", s.name, s.store, s.instances)
+}
+
 const (
+	fewInstances  = 3
+	manyInstances = 30
+
 	shortWork = 10 * time.Millisecond
 	longWork  = time.Second
 
-	// clockSkew is the clock offset between consecutive instances in the "clocks differ" subjects.
+	// clockSkew is the clock offset between consecutive instances in the "clock skew" subjects.
 	clockSkew = 50 * time.Millisecond
 )
 
-// subjects lists the scheduler configurations to compare. Each is measured with three instances.
+// subjects lists the scheduler configurations to compare.
 var subjects = []subject{
-	{"anarchon, no jitter", "redis", shortWork, anarchon{jitter: core.Disabled}.start},
-	{"anarchon, no jitter, in process", "redis", shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
-	{"anarchon", "redis", shortWork, anarchon{}.start},
-	{"anarchon, in process", "redis", shortWork, anarchon{inProcess: true}.start},
-	{"anarchon, clocks differ", "redis", shortWork, anarchon{skew: clockSkew}.start},
-	{"gocron", "redis", shortWork, gocronLocker{}.start},
-	{"gocron, jobs of 1 s", "redis", longWork, gocronLocker{}.start},
-	{"gocron, clocks differ", "redis", shortWork, gocronLocker{skew: clockSkew}.start},
-	{"asynq, one scheduler", "redis", shortWork, startAsynqOne},
-	{"asynq, three schedulers", "redis", shortWork, startAsynqAll},
-	{"anarchon, no jitter", "postgres", shortWork, anarchon{jitter: core.Disabled}.start},
-	{"anarchon, no jitter, in process", "postgres", shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
-	{"anarchon", "postgres", shortWork, anarchon{}.start},
-	{"anarchon, in process", "postgres", shortWork, anarchon{inProcess: true}.start},
-	{"River", "postgres", shortWork, startRiver},
+	{"anarchon, no jitter", "redis", fewInstances, shortWork, anarchon{jitter: core.Disabled}.start},
+	{"anarchon, no jitter, in-process", "redis", fewInstances, shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
+	{"anarchon", "redis", fewInstances, shortWork, anarchon{}.start},
+	{"anarchon, in-process", "redis", fewInstances, shortWork, anarchon{inProcess: true}.start},
+	{"anarchon, clock skew", "redis", fewInstances, shortWork, anarchon{skew: clockSkew}.start},
+	{"gocron", "redis", fewInstances, shortWork, gocronLocker{}.start},
+	{"gocron, 1 s handlers", "redis", fewInstances, longWork, gocronLocker{}.start},
+	{"gocron, clock skew", "redis", fewInstances, shortWork, gocronLocker{skew: clockSkew}.start},
+	{"asynq, one scheduler", "redis", fewInstances, shortWork, startAsynqOne},
+	{"asynq, three schedulers", "redis", fewInstances, shortWork, startAsynqAll},
+	{"anarchon, no jitter", "postgres", fewInstances, shortWork, anarchon{jitter: core.Disabled}.start},
+	{"anarchon, no jitter, in-process", "postgres", fewInstances, shortWork, anarchon{jitter: core.Disabled, inProcess: true}.start},
+	{"anarchon", "postgres", fewInstances, shortWork, anarchon{}.start},
+	{"anarchon, in-process", "postgres", fewInstances, shortWork, anarchon{inProcess: true}.start},
+	{"River", "postgres", fewInstances, shortWork, startRiver},
+	{"anarchon, in-process", "redis", manyInstances, shortWork, anarchon{inProcess: true}.start},
+	{"anarchon, in-process", "postgres", manyInstances, shortWork, anarchon{inProcess: true}.start},
+	{"River", "postgres", manyInstances, shortWork, startRiver},
 }
 
 // idleSubjects are measured for the cost of idle jobs.
 var idleSubjects = []subject{
-	{"anarchon", "redis", shortWork, anarchon{}.start},
-	{"anarchon, in process", "redis", shortWork, anarchon{inProcess: true}.start},
-	{"robfig/cron", "", shortWork, startRobfig},
-	{"netresearch/go-cron", "", shortWork, startNetresearch},
-	{"gocron", "", shortWork, gocronLocker{}.start},
-	{"asynq", "redis", shortWork, startAsynqOne},
-	{"River", "postgres", shortWork, startRiver},
+	{"anarchon, with a plugin", "redis", 0, shortWork, anarchon{}.start},
+	{"anarchon, in-process", "redis", 0, shortWork, anarchon{inProcess: true}.start},
+	{"robfig/cron", "", 0, shortWork, startRobfig},
+	{"netresearch/go-cron", "", 0, shortWork, startNetresearch},
+	{"gocron", "", 0, shortWork, gocronLocker{}.start},
+	{"asynq", "redis", 0, shortWork, startAsynqOne},
+	{"River", "postgres", 0, shortWork, startRiver},
 }
 
 // instance holds the parameters of one instance of a subject.

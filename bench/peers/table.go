@@ -3,43 +3,81 @@ package main
 import (
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"runtime"
 	"strings"
 	"time"
 )
 
-// table prints a Markdown table.
-func table(out io.Writer, head string, rows [][]string) {
+// The tables with runsHead and idleHead are those of docs/reference/benchmarks.md. The other two
+// help to explain a result.
+const (
+	runsHead        = "Scheduler|Store|Instances|Duplicated|Missed|Start delay, median|Start delay, p99|Store CPU per run|Instance CPU per run|Memory"
+	runsDetailsHead = "Scheduler|Store|Instances|Ran once|Share of the busiest instance|Start delay, maximum|Commands per run|Round trips per run"
+	idleHead        = "Scheduler|Bytes per job, including connections|Bytes per additional job"
+	idleDetailsHead = "Scheduler|Goroutines|Time to add all, without background work"
+)
+
+var storeNames = map[string]string{"redis": "Redis", "postgres": "PostgreSQL"}
+
+// report holds the rows of the tables.
+type report struct {
+	runs, runsDetails, idle, idleDetails [][]string
+}
+
+// addRuns adds the rows for r. Slot counts are totals over all rounds, the longest delay is a
+// maximum, and the other values are means.
+func (t *report) addRuns(r result) {
+	runs, rounds := max(r.runs, 1), time.Duration(max(r.rounds, 1))
+	perRun := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(runs)) }
+	cpu := func(d time.Duration) string { return formatInt(d.Microseconds()/int64(runs)) + " µs" }
+	ms := func(d time.Duration) string { return formatInt(d.Milliseconds()) + " ms" }
+	name, store, instances := r.name, storeNames[r.subject.store], formatInt(r.subject.instances)
+	t.runs = append(t.runs, []string{
+		name, store, instances, formatInt(r.more), formatInt(r.lost), ms(r.median / rounds), ms(r.p99 / rounds),
+		cpu(r.store.cpu), cpu(r.instances.cpu), formatInt(r.instances.memory/int64(rounds)>>20) + " MB",
+	})
+	t.runsDetails = append(t.runsDetails, []string{
+		name, store, instances, formatInt(r.once), fmt.Sprintf("%d%%", 100*r.busiest/runs), ms(r.longest), perRun(r.store.calls), perRun(r.store.trips),
+	})
+}
+
+// addIdle adds the rows for w. The bytes per additional job exclude fixed costs, such as
+// connections, by comparing w with a measurement of twice as many jobs.
+func (t *report) addIdle(name string, w, twice waits) {
+	bytes := func(n float64) string { return formatInt(int(math.Round(n))) }
+	t.idle = append(t.idle, []string{name, bytes(w.Bytes), bytes(2*twice.Bytes - w.Bytes)})
+	t.idleDetails = append(t.idleDetails, []string{name, formatInt(w.Goroutines), fmt.Sprintf("%.2f s", w.Add)})
+}
+
+// print prints the tables that have rows.
+func (t *report) print(out io.Writer, w workload, rounds, idleJobs int) {
+	printTable(out, fmt.Sprintf("Peers (%s jobs due every %v, %d × %d slots)", formatInt(w.jobs), w.period, rounds, w.slots), runsHead, t.runs)
+	printTable(out, "Details", runsDetailsHead, t.runsDetails)
+	printTable(out, fmt.Sprintf("Memory per job (%s idle jobs in one process)", formatInt(idleJobs)), idleHead, t.idle)
+	printTable(out, "Details", idleDetailsHead, t.idleDetails)
+}
+
+// printTable prints a Markdown table, unless rows is empty.
+func printTable(out io.Writer, title, head string, rows [][]string) {
+	if len(rows) == 0 {
+		return
+	}
 	columns := strings.Split(head, "|")
-	fmt.Fprintf(out, "| %s |\n|%s\n", strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
+	fmt.Fprintf(out, "%s:\n\n| %s |\n|%s\n", title, strings.Join(columns, " | "), strings.Repeat("---|", len(columns)))
 	for _, r := range rows {
 		fmt.Fprintf(out, "| %s |\n", strings.Join(r, " | "))
 	}
 	fmt.Fprintln(out)
 }
 
-const runsHead = "scheduler|store|once|several times|never|busiest instance|start: median|p99|longest|store, per run: commands|round trips|CPU|instances: CPU per run|memory of one"
-
-// row formats r as a table row. Slot counts are totals over all rounds, the longest delay is a
-// maximum, and the other values are means.
-func (r result) row() []string {
-	per := func(n int64) string { return fmt.Sprintf("%.2f", float64(n)/float64(max(r.runs, 1))) }
-	cpu := func(d time.Duration) string { return fmt.Sprintf("%d µs", d.Microseconds()/int64(max(r.runs, 1))) }
-	ms := func(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }
-	rounds := time.Duration(max(r.rounds, 1))
-	return []string{
-		r.name, r.subject.store, fmt.Sprint(r.once), fmt.Sprint(r.more), fmt.Sprint(r.lost), fmt.Sprintf("%d %%", 100*r.busiest/max(r.runs, 1)), ms(r.median / rounds), ms(r.p99 / rounds), ms(r.longest),
-		per(r.store.calls), per(r.store.trips), cpu(r.store.cpu), cpu(r.instances.cpu), fmt.Sprintf("%d MB", r.instances.memory/int64(rounds)>>20),
+// formatInt formats n with commas between groups of three digits.
+func formatInt[N int | int64](n N) string {
+	if -1000 < n && n < 1000 {
+		return fmt.Sprint(n)
 	}
-}
-
-const waitsHead = "scheduler|memory per job|per further job|goroutines|to add all"
-
-// row formats w as a table row. Memory per job includes fixed costs, such as connections. Memory
-// per further job excludes them, by comparing with a measurement of twice as many jobs.
-func (w waits) row(name string, twice waits) []string {
-	return []string{name, fmt.Sprintf("%.0f B", w.Bytes), fmt.Sprintf("%.0f B", 2*twice.Bytes-w.Bytes), fmt.Sprint(w.Goroutines), fmt.Sprintf("%.2f s", w.Add)}
+	return fmt.Sprintf("%s,%03d", formatInt(n/1000), max(n, -n)%1000)
 }
 
 // machine describes the date and the machine of the measurement.
