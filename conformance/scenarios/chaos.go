@@ -32,12 +32,12 @@ func (st *Stage) Chaos(ctx context.Context, t Timing, length time.Duration, seed
 	if c.Play, err = st.open(ctx, s, t, 3*time.Second); err != nil {
 		return nil, err
 	}
-	longestStall := watchStalls()
+	longestStall, longestResponse := watchStalls(), c.watchStore()
 	err = c.injectFaults()
 	late, endErr := c.recoverAndDrain()
 	r := &ChaosResult{Backend: st.Name, Seed: seed, Length: length, Hosts: len(c.hosts)}
 	r.Record, r.Err = c.Play.end()
-	r.stall = longestStall()
+	r.stall = max(longestStall(), longestResponse())
 	r.evaluate(c.dir, late)
 	return r, errors.Join(err, endErr, c.Play.close())
 }

@@ -9,12 +9,13 @@ import (
 )
 
 // Perform runs every scenario on every stage, with at most maxConcurrent plays running
-// concurrently. Plays mostly wait, so maxConcurrent can be large. On each stage, scenarios that
-// kill the store run last and sequentially.
+// concurrently. Plays mostly wait, so maxConcurrent can be large. The stages share it evenly, so
+// that no server has to serve all the plays. On each stage, scenarios that kill the store run last
+// and sequentially.
 //
-// A play that misses an expectation while the CPU or the disk stalls is rerun alone after all others have
-// ended; see [Result.Again]. A play with a safety violation, such as two winners of a slot, is
-// never rerun. Perform calls done for each result, never concurrently.
+// A play that misses an expectation while the CPU, the disk or the store stalls is rerun alone after
+// all others have ended; see [Result.Again]. A play with a safety violation, such as two winners of
+// a slot, is never rerun. Perform calls done for each result, never concurrently.
 func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, maxConcurrent int, done func(*Result)) {
 	perform(ctx, stages, scenarios, maxConcurrent, func(st *Stage, s *Scenario) *Result { return st.Play(ctx, s, t) }, done)
 }
@@ -50,9 +51,11 @@ func perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, maxCon
 	for _, st := range stages {
 		all.Go(func() {
 			var side sync.WaitGroup
+			share := make(chan struct{}, (maxConcurrent+len(stages)-1)/len(stages))
 			for _, s := range scenarios {
 				if s.Breaks != BreaksStore {
-					side.Go(func() { one(st, s) })
+					share <- struct{}{}
+					side.Go(func() { one(st, s); <-share })
 				}
 			}
 			side.Wait()

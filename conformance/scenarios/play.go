@@ -32,6 +32,8 @@ type Play struct {
 	hosts   map[string]*host       // the latest process of each lane
 	proxies map[string]*link.Proxy // by lane
 
+	storeKills storeKills
+
 	mu   sync.Mutex // guards rec.Lines and rec.Acts while instances run
 	rec  Record
 	news chan struct{} // closed and replaced when an event arrives

@@ -75,7 +75,7 @@ type Result struct {
 	Judged   []Judged
 	Again    string // why the scenario was rerun, if it was; the result is that of the last play
 
-	stall   time.Duration // the longest stall of this process during the play
+	stall   time.Duration // the longest stall of this process, the disk or the store during the play
 	retries []string      // why each earlier play was inconclusive
 }
 
@@ -122,8 +122,8 @@ func (st *Stage) Play(ctx context.Context, s *Scenario, t Timing) *Result {
 	return playWithLead(max(s.Lead, 3*time.Second), func(lead time.Duration) *Result {
 		r := &Result{Scenario: s, Backend: st.Name, Kind: st.Kind}
 		longestStall := watchStalls()
-		r.Record, r.Err = st.play(ctx, s, t, lead)
-		r.stall = longestStall()
+		r.Record, r.stall, r.Err = st.play(ctx, s, t, lead)
+		r.stall = max(r.stall, longestStall())
 		r.evaluate(s.Expects(st.Kind))
 		return r
 	})
@@ -167,14 +167,17 @@ func (r *Result) evaluate(all []Expectation) {
 // tooSlow reports whether the machine was too slow for the play to be conclusive.
 func (r *Result) tooSlow() bool { return errors.Is(r.joinedErrors(), errTooSlow) }
 
-func (st *Stage) play(ctx context.Context, s *Scenario, t Timing, lead time.Duration) (*Record, error) {
+// play runs the script once. It returns the record and the store's longest response time.
+func (st *Stage) play(ctx context.Context, s *Scenario, t Timing, lead time.Duration) (*Record, time.Duration, error) {
 	p, err := st.open(ctx, s, t, lead)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
+	longestResponse := p.watchStore()
 	err = p.perform(s.Script(t))
 	rec, endErr := p.end()
-	return rec, errors.Join(err, endErr, p.close())
+	response := longestResponse()
+	return rec, response, errors.Join(err, endErr, p.close())
 }
 
 func (p *Play) perform(steps []Step) error {

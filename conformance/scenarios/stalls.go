@@ -3,14 +3,20 @@ package scenarios
 import (
 	"context"
 	"os"
+	"sync/atomic"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
-// significantStall is the delay that distinguishes a busy machine from an idle one. The
-// tightest tolerances of the scenarios are of about this size.
-const significantStall = 150 * time.Millisecond
+// significantStall is the delay that distinguishes a busy machine from an idle one. It is half of
+// the tightest tolerances of the scenarios, because the probes only sample the delays, and a store
+// that is slow to answer a small read takes much longer to accept a connection.
+const significantStall = 75 * time.Millisecond
+
+// probeInterval is the delay between two probes of the disk or the store.
+const probeInterval = 250 * time.Millisecond
 
 // watchStalls starts measuring how long the machine stalls. The returned function stops the
 // measurement and returns the longest stall.
@@ -23,7 +29,7 @@ func watchStalls() (longest func() time.Duration) {
 	if err != nil {
 		return scheduling // a disk stall then counts as a failure, which is the strict choice
 	}
-	disk := watchDelay(250*time.Millisecond, func() {
+	disk := watchDelay(probeInterval, func() {
 		// Only the duration matters, and a failed write has one too.
 		file.WriteAt([]byte{0}, 0)
 		file.Sync()
@@ -33,6 +39,39 @@ func watchStalls() (longest func() time.Duration) {
 		defer file.Close()
 		return max(scheduling(), disk())
 	}
+}
+
+// watchStore starts measuring how long the store takes to respond to a small read. The returned
+// function stops the measurement and returns the longest response time.
+//
+// A server can be slow while this process and the disk are not, because concurrent plays use the
+// same server, and the kernel gives all containers together one share of the CPU.
+func (p *Play) watchStore() (longest func() time.Duration) {
+	return watchResponses(&p.storeKills, func() error {
+		_, err := p.probe.History(p.ctx, store.HistoryRequest{Job: "stall-probe", Limit: 1})
+		return err
+	})
+}
+
+// storeKills counts how often the script has killed the store and started it again.
+type storeKills struct{ killed, restarted atomic.Int32 }
+
+// watchResponses calls read periodically. The returned function stops the calls and returns the
+// duration of the slowest. An outage that the script caused is not a stall, so the calls from a kill
+// up to the first success after the restart are ignored.
+func watchResponses(kills *storeKills, read func() error) (longest func() time.Duration) {
+	var worst time.Duration
+	var recovered int32 // the number of kills after which a call has succeeded
+	stop := watchDelay(probeInterval, func() {
+		start, restarted := time.Now(), kills.restarted.Load()
+		err := read()
+		if kills.killed.Load() == recovered {
+			worst = max(worst, time.Since(start))
+		} else if err == nil {
+			recovered = restarted
+		}
+	})
+	return func() time.Duration { stop(); return worst }
 }
 
 // watchDelay alternately calls probe and sleeps for interval. The returned function stops the loop

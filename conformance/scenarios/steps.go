@@ -224,6 +224,7 @@ func restoreLink(role string) Step {
 func storeDown() Step {
 	return Step{Says: "kill -9 the store", Do: func(p *Play) error {
 		p.recordAct("store", "down")
+		p.storeKills.killed.Add(1)
 		return p.stage.server.Kill(p.ctx)
 	}}
 }
@@ -232,6 +233,7 @@ func storeUp() Step {
 	return Step{Says: "start the store again", Do: func(p *Play) error {
 		err := p.stage.server.Again(p.ctx)
 		p.recordAct("store", "up")
+		p.storeKills.restarted.Store(p.storeKills.killed.Load())
 		return err
 	}}
 }
