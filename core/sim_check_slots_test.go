@@ -123,6 +123,9 @@ func (v *simJobView) checkSkipped(e *Skipped) {
 	if e.Reason == SkipSuperseded && v.l.declined[e.Last] && v.l.runs[v.l.newest].request != nil {
 		return // another instance skipped the slot, and a manual run followed
 	}
+	if e.Reason == SkipSuperseded && v.l.newest == v.next(e.Last) && elapsed(v.l.newest, e.Last) < 2*maxEarly(v.gap) {
+		return // MinGap overstates this gap, so an instance with a fast clock can win the next slot first
+	}
 	if p.maxRuns > 0 {
 		return // the process may have waited for capacity, while the others skipped the slot for overlap
 	}
