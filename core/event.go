@@ -219,8 +219,8 @@ type ScheduleMismatch struct {
 }
 
 // ScheduleBroken reports that a job's schedule panicked. This instance no longer schedules the job,
-// but the job's current runs and all other jobs continue. To recover, remove the job and add it
-// with a working schedule.
+// but the job's current runs and all other jobs continue. To recover, call [Scheduler.Replace] with
+// a working schedule.
 type ScheduleBroken struct {
 	Job   string
 	Panic string // the panic value as text

@@ -39,7 +39,8 @@ FILE in $STATE_DIRECTORY, $XDG_STATE_HOME/anarchon or ~/.local/state/anarchon. T
 -check print the flag that points runs, pause, trigger and stop at that database. An empty
 -store or ANARCHON_STORE is an error.
 
-A command inherits the environment without the store's credentials. It also receives
+A command inherits the environment, except for ANARCHON_STORE and the variables that are
+meant for the plugin, such as those that -env names. It also receives
 ANARCHON_JOB, ANARCHON_SLOT (the scheduled time, RFC 3339 in UTC), ANARCHON_ATTEMPT and
 ANARCHON_TOKEN (the fencing token). Its output is logged to standard error. A timeout,
 "anarchon stop" or a lease that is lost or cannot be renewed in time sends SIGTERM to the

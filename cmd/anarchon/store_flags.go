@@ -184,7 +184,7 @@ func (p inspectedPlugin) addHint(err error, noStore string) error {
 	switch {
 	case err != nil && len(lacking) > 0:
 		if p.Config["url"] == nil && p.Config["path"] == nil && (p.has("url") || p.has("path")) {
-			err = fmt.Errorf("%w\nno store is selected; give -store URL, or", err)
+			return fmt.Errorf("%w\nno store is selected; give -store URL, or %s", err, strings.Join(lacking, " "))
 		}
 		return fmt.Errorf("%w\ngive %s", err, strings.Join(lacking, " "))
 	case p.isUnset("create") && isMissingStore(err):

@@ -36,7 +36,7 @@ that past slot as its scheduled time.
 If the instances or the plugin are older, the command claims the run itself and hands it
 over. The run is then refused while another is in progress, and -slot is not available.`,
 		Example: `  anarchon trigger -store sqlite:jobs.db invoices/nightly -why "the relay is back"
-  anarchon trigger -store sqlite:jobs.db invoices/nightly -slot "2027-03-05 02:30"`,
+  anarchon trigger -store sqlite:jobs.db invoices/nightly -slot "2026-03-05 02:30"`,
 		Args: cobra.MatchAll(o.requireJobs, cli.One("name one job")),
 		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if req.Expiry < time.Second && cmd.Flags().Changed("timeout") {

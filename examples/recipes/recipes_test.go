@@ -68,7 +68,7 @@ func (n *recorder) handler(takes time.Duration) core.Handler {
 	}
 }
 
-// TestOneNight runs the job for a single slot, without a scheduler or a store.
+// TestOneNight runs the job for a single slot, without a store and without waiting.
 func TestOneNight(t *testing.T) {
 	var sent []string
 	job := nightly(func(_ context.Context, run core.Run) error {
