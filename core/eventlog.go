@@ -118,9 +118,9 @@ func logLine(e Event) (msg string, attrs []slog.Attr) {
 		if e.Job != "" {
 			return "the store rejected a call for a job", []slog.Attr{slog.String("job", e.Job), slog.String("during", e.During), errAttr(e.Err)}
 		}
-		return "the store fails", []slog.Attr{slog.String("during", e.During), errAttr(e.Err)}
+		return "store call failed", []slog.Attr{slog.String("during", e.During), errAttr(e.Err)}
 	case StoreBack:
-		return "the store answers again", []slog.Attr{slog.Duration("down", e.Down)}
+		return "the store is available again", []slog.Attr{slog.Duration("down", e.Down)}
 	case ScheduleMismatch:
 		return "another instance uses a different schedule for this job", []slog.Attr{slog.String("job", e.Job), slog.String("ours", e.Ours), slog.String("theirs", e.Theirs)}
 	case ScheduleBroken:

@@ -99,7 +99,7 @@ func (p *simProcess) event(e Event) {
 		seen.Paused++
 	case StoreFailed:
 		seen.StoreErrors++
-		w.record(simEntry{actor: p.name, what: "emits: the store fails during {text}: {err}", text: e.During, err: e.Err, verboseOnly: true})
+		w.record(simEntry{actor: p.name, what: "emits: store call failed during {text}: {err}", text: e.During, err: e.Err, verboseOnly: true})
 	case StoreBack:
 		seen.StoreBacks++
 		w.record(simEntry{actor: p.name, what: "emits: the store is back after {d}", d: e.Down, verboseOnly: true})

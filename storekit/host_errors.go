@@ -111,8 +111,8 @@ func (c *Client) protocolError(verb string, err error) error {
 // class is removed from the text, because phrases such as "not applied" describe a request and the
 // caller of Open made none.
 func openError(err error) error {
-	// Older plugins report store.ErrUnavailable with this text.
-	text := strings.TrimPrefix(err.Error(), store.ErrNotApplied.Error()+": the store is away: ")
+	// Older plugins report store.ErrNotApplied and store.ErrUnavailable with these texts.
+	text := strings.TrimPrefix(strings.TrimPrefix(err.Error(), "surely not applied: "), "the store is away: ")
 	for _, class := range []error{store.ErrUnavailable, store.ErrInvalid, store.ErrNotApplied, store.ErrUnknown} {
 		text = strings.TrimPrefix(text, class.Error()+": ")
 	}

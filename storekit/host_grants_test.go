@@ -90,7 +90,7 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 	}
 	for want, err := range map[string]error{
 		"with lease left 0":  claimWithAnswer(2000, &pb.ClaimAnswer{Token: now}),
-		"its tokens go back": claimWithAnswer(3000, &pb.ClaimAnswer{Token: now - 6, LeftMs: 1000}),
+		"its fencing tokens do not increase": claimWithAnswer(3000, &pb.ClaimAnswer{Token: now - 6, LeftMs: 1000}),
 	} {
 		if !store.IsUnknown(err) || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "plugin inprocess: claim: ") || !strings.Contains(err.Error(), "breaks the protocol") {
 			t.Errorf("%v; want unknown, with %q", err, want)

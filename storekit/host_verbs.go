@@ -343,7 +343,7 @@ func (g *grantChecker) check(req store.ClaimRequest, a store.ClaimAnswer) error 
 			g.last = map[string]grant{}
 		}
 	case later && now.token <= last.token, now.slot == last.slot && now.attempt == last.attempt && now.token < last.token:
-		return fmt.Errorf("its tokens go back: %d for attempt %d of slot %d, after %d for attempt %d of slot %d", now.token, now.attempt, now.slot, last.token, last.attempt, last.slot)
+		return fmt.Errorf("its fencing tokens do not increase: %d for attempt %d of slot %d, after %d for attempt %d of slot %d", now.token, now.attempt, now.slot, last.token, last.attempt, last.slot)
 	case !later:
 		// This is an older grant that was repeated. Or, if its token is greater, it is a grant for
 		// an earlier slot after one made while the store's clock was ahead. Keep last either way,

@@ -333,7 +333,7 @@ func (p *cronProof) failUnlessStalled(format string, args ...any) {
 	hasStalled := p.hasStalled.Load()
 	for _, h := range p.hosts {
 		for _, e := range h.log() {
-			for _, symptom := range []string{"this process stalled", "the store fails", "run unconfirmed"} {
+			for _, symptom := range []string{"this process stalled", "store call failed", "run unconfirmed"} {
 				hasStalled = hasStalled || strings.HasPrefix(e.Msg, symptom)
 			}
 		}

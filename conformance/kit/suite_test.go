@@ -376,7 +376,7 @@ func TestErrorsOfTheSubject(t *testing.T) {
 		want(t, runCheck(t, always(store.ErrInvalid), winOnce), kit.Fail, "want a response, got an error")
 		want(t, runCheck(t, always(store.ErrUnknown), winOnce), kit.Fail, "want a response, got an error")
 		want(t, runCheck(t, always(errors.New("oops")), winOnce), kit.Fail, "oops")
-		want(t, runCheck(t, always(store.ErrNotApplied), winOnce), kit.Fail, "surely not applied")
+		want(t, runCheck(t, always(store.ErrNotApplied), winOnce), kit.Fail, "not applied")
 	})
 }
 

@@ -97,7 +97,7 @@ func survivesRestart(r *Record) (string, error) {
 
 func storeDownOverSlot() *Scenario {
 	return &Scenario{
-		ID: 11, Name: "store-down-over-slot", Title: "The store is down when a run is due, and back within max late", Breaks: BreaksStore,
+		ID: 11, Name: "store-down-over-slot", Title: "The store is down when a run is due, and back within MaxLate", Breaks: BreaksStore,
 		Lead: 5 * time.Second,
 		Jobs: func(Timing) []hostprog.Job { return once(time.Second) },
 		Script: func(t Timing) []Step {

@@ -14,7 +14,7 @@ var (
 
 	// ErrNotApplied means that the request definitely did not take effect. It is safe
 	// to retry.
-	ErrNotApplied = errors.New("surely not applied")
+	ErrNotApplied = errors.New("not applied")
 
 	// ErrUnknown means that the request was sent but no response arrived. The request
 	// may have taken effect, or may still do so. After ErrUnknown, retry a claim with

@@ -39,8 +39,8 @@ func TestClasses(t *testing.T) {
 		class error
 		text  string
 	}{
-		{errUndone, store.ErrNotApplied, "surely not applied: mydb: claim: deadlock: ask again"},
-		{dial, store.ErrNotApplied, "surely not applied: mydb: claim: dial: connect: connection refused: nothing listens there"},
+		{errUndone, store.ErrNotApplied, "not applied: mydb: claim: deadlock: ask again"},
+		{dial, store.ErrNotApplied, "not applied: mydb: claim: dial: connect: connection refused: nothing listens there"},
 		{&net.DNSError{Name: "h", Err: "no such host"}, store.ErrNotApplied, "can't be resolved"},
 		{tls.RecordHeaderError{Msg: "no TLS", Conn: &net.TCPConn{}}, store.ErrNotApplied, "does not speak TLS"},
 		{tls.RecordHeaderError{Msg: "oversized record"}, store.ErrUnknown, "outcome unknown: mydb: claim: tls: oversized record"}, // received instead of a response
