@@ -51,15 +51,15 @@ func TestNewChecksTheDefaults(t *testing.T) {
 	}{
 		{"zero", Timing{}, store.KindLease, ""},
 		{"long jitter, for jobs with long gaps", Timing{Jitter: 10 * time.Second, MaxLate: 20 * time.Second}, store.KindLease, ""},
-		{"short MaxLate, for jobs each second", Timing{MaxLate: 300 * time.Millisecond}, store.KindLease, ""},
+		{"short max late, for jobs each second", Timing{MaxLate: 300 * time.Millisecond}, store.KindLease, ""},
 		{"nothing extra", Timing{Jitter: Disabled, CatchUp: Disabled}, store.KindLease, ""},
-		{"negative MaxLate", Timing{MaxLate: -time.Second}, store.KindLease, "MaxLate is -1s"},
+		{"negative max late", Timing{MaxLate: -time.Second}, store.KindLease, "max late is -1s"},
 		{"negative jitter", Timing{Jitter: -time.Second}, store.KindLease, "jitter is -1s"},
-		{"jitter that overflows", Timing{Jitter: 1<<63 - 1}, store.KindLease, "MaxLate"},
+		{"jitter that overflows", Timing{Jitter: 1<<63 - 1}, store.KindLease, "max late"},
 		{"heartbeat", Timing{Lease: 6 * time.Second, Heartbeat: 3 * time.Second}, store.KindLease, "heartbeat is 3s"},
 		{"claim-only store ignores the lease", Timing{Lease: 6 * time.Second, Heartbeat: 3 * time.Second}, store.KindClaimOnly, ""},
-		{"attempts", Timing{MaxAttempts: 101}, store.KindLease, "MaxAttempts is 101"},
-		{"two", Timing{MaxAttempts: -1, HistorySize: -1}, store.KindLease, "HistorySize is -1"},
+		{"attempts", Timing{MaxAttempts: 101}, store.KindLease, "max attempts is 101"},
+		{"two", Timing{MaxAttempts: -1, HistorySize: -1}, store.KindLease, "history size is -1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			// A memory window that is too short for the defaults is reported per job, not by New.

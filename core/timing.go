@@ -81,7 +81,7 @@ const (
 
 // RuleError describes a timing rule that a job breaks, the offending values, and the remedy.
 type RuleError struct {
-	Rule   string // the rule, e.g. "jitter < half the smallest gap between slots"
+	Rule   string // the rule, such as "max late > jitter"; the text does not change between versions
 	Found  string // the values that break it
 	Remedy string // what to change
 }
@@ -139,15 +139,15 @@ func (t Timing) checkBounds(gap time.Duration, require func(ok bool, rule, remed
 	require(gap >= minInterval, "smallest gap between slots >= 1 s", "schedule the slots further apart", "the smallest gap is %v", gap)
 	require(t.Jitter >= 0 && t.Jitter < gap/2, "0 <= jitter < half the smallest gap between slots", "shorten the jitter, or the jitter windows of two slots could overlap",
 		"jitter is %v, half the smallest gap is %v", t.Jitter, gap/2)
-	require(t.MaxLate > t.Jitter, "MaxLate > jitter", "lengthen MaxLate: an instance that waits its whole jitter must not count as late",
-		"MaxLate is %v, jitter is %v", t.MaxLate, t.Jitter)
-	require(t.MaxLate <= store.MaxBound, "MaxLate <= 366 days", "shorten MaxLate", "MaxLate is %v", t.MaxLate)
+	require(t.MaxLate > t.Jitter, "max late > jitter", "lengthen max late: an instance that waits its whole jitter must not count as late",
+		"max late is %v, jitter is %v", t.MaxLate, t.Jitter)
+	require(t.MaxLate <= store.MaxBound, "max late <= 366 days", "shorten max late", "max late is %v", t.MaxLate)
 	require(t.CatchUp >= 0 && t.CatchUp <= store.MaxBound, "0 <= catch-up <= 366 days", "use core.Disabled to turn catch-up off", "catch-up is %v", t.CatchUp)
 	require(t.Lease >= time.Millisecond && t.Lease <= store.MaxLease, "1 ms <= lease <= 30 days", "choose about three times the longest stall of a healthy instance", "lease is %v", t.Lease)
 	require(t.Overlap == OverlapSkip || t.Overlap == OverlapAllow, "overlap is skip or allow", "use core.OverlapSkip or core.OverlapAllow", "overlap is %v", t.Overlap)
-	require(t.MaxAttempts >= 1 && t.MaxAttempts <= store.MaxAttemptsCap, "1 <= MaxAttempts <= 100", "choose a number in this range", "MaxAttempts is %d", t.MaxAttempts)
-	require(t.HistorySize >= 1 && t.HistorySize <= store.MaxHistory, "1 <= HistorySize <= 10000", "choose a number in this range", "HistorySize is %d", t.HistorySize)
-	require(t.StopTimeout > 0 && t.StopTimeout <= store.MaxBound, "0 < StopTimeout <= 366 days", "choose how long a handler may need to return", "StopTimeout is %v", t.StopTimeout)
+	require(t.MaxAttempts >= 1 && t.MaxAttempts <= store.MaxAttemptsCap, "1 <= max attempts <= 100", "choose a number in this range", "max attempts is %d", t.MaxAttempts)
+	require(t.HistorySize >= 1 && t.HistorySize <= store.MaxHistory, "1 <= history size <= 10000", "choose a number in this range", "history size is %d", t.HistorySize)
+	require(t.StopTimeout > 0 && t.StopTimeout <= store.MaxBound, "0 < stop timeout <= 366 days", "choose how long a handler may need to return", "stop timeout is %v", t.StopTimeout)
 }
 
 // checkMemory checks that the store's memory window is long enough. A slot that is forgotten while
@@ -158,14 +158,14 @@ func (t Timing) checkMemory(gap time.Duration, d store.Description, require func
 		return
 	}
 	need := MemoryNeed(t)
-	require(!m.IsZero(), "the store declares its memory window", "report it to the plugin's author", "the plugin declares neither a window nor a count")
-	require(m.Window == 0 || need < m.Window, "jitter + MaxLate + 20 s < the store's memory", "shorten MaxLate, or lengthen the store's memory by the plugin's options"+matchingSettings(d, func(v string) bool { return isDuration(v, m.Window) }),
+	require(!m.IsZero(), "the store says how long it remembers a run", "report it to the plugin's author", "the plugin declares neither a window nor a count")
+	require(m.Window == 0 || need < m.Window, "jitter + max late + 20 s < the store's memory", "shorten max late, or lengthen the store's memory by the plugin's options"+matchingSettings(d, func(v string) bool { return isDuration(v, m.Window) }),
 		"%v + %v + 20s = %v, the store remembers %v", t.Jitter, t.MaxLate, need, m.Window)
 	covered := time.Duration(m.Runs) * gap
 	if m.Runs > 0 && gap > store.MaxBound/time.Duration(m.Runs) {
 		covered = store.MaxBound // avoids overflow, and is far more than any job needs
 	}
-	require(m.Runs == 0 || covered > need, "runs remembered × smallest gap > jitter + MaxLate + 20 s", "shorten MaxLate, schedule the slots further apart, or raise the count by the plugin's options"+matchingSettings(d, func(v string) bool { return v == strconv.Itoa(m.Runs) }),
+	require(m.Runs == 0 || covered > need, "runs remembered × smallest gap > jitter + max late + 20 s", "shorten max late, schedule the slots further apart, or raise the count by the plugin's options"+matchingSettings(d, func(v string) bool { return v == strconv.Itoa(m.Runs) }),
 		"%d runs × %v = %v, but more than %v is needed", m.Runs, gap, covered, need)
 }
 

@@ -40,14 +40,14 @@ func TestTimingRules(t *testing.T) {
 		{"jitter negative", Timing{Jitter: -time.Second}, minute, leaseStore, []string{"0 <= jitter"}},
 		{"jitter off", Timing{Jitter: Disabled}, minute, leaseStore, nil},
 
-		{"MaxLate just over jitter", Timing{Jitter: 20 * time.Second, MaxLate: 20*time.Second + 1}, minute, leaseStore, nil},
-		{"MaxLate is jitter", Timing{Jitter: 20 * time.Second, MaxLate: 20 * time.Second}, minute, leaseStore, []string{"MaxLate > jitter"}},
-		{"MaxLate a year", Timing{MaxLate: store.MaxBound}, minute, leaseStore, nil},
-		{"MaxLate over a year", Timing{MaxLate: store.MaxBound + 1}, minute, leaseStore, []string{"MaxLate <="}},
+		{"max late just over jitter", Timing{Jitter: 20 * time.Second, MaxLate: 20*time.Second + 1}, minute, leaseStore, nil},
+		{"max late is jitter", Timing{Jitter: 20 * time.Second, MaxLate: 20 * time.Second}, minute, leaseStore, []string{"max late > jitter"}},
+		{"max late a year", Timing{MaxLate: store.MaxBound}, minute, leaseStore, nil},
+		{"max late over a year", Timing{MaxLate: store.MaxBound + 1}, minute, leaseStore, []string{"max late <="}},
 
 		{"memory just over the sum", Timing{}, minute, window(82*time.Second+1, 0), nil},
-		{"memory is the sum", Timing{}, minute, window(82*time.Second, 0), []string{"jitter + MaxLate + 20 s < the store's memory"}},
-		{"memory of 63 s", Timing{}, minute, window(63*time.Second, 0), []string{"jitter + MaxLate + 20 s < the store's memory"}},
+		{"memory is the sum", Timing{}, minute, window(82*time.Second, 0), []string{"jitter + max late + 20 s < the store's memory"}},
+		{"memory of 63 s", Timing{}, minute, window(63*time.Second, 0), []string{"jitter + max late + 20 s < the store's memory"}},
 		{"memory by count covers it", Timing{}, minute, window(0, 2), nil},
 		{"memory by count is the sum", Timing{Jitter: 10 * time.Second, MaxLate: 30 * time.Second}, minute, window(0, 1), []string{"runs remembered"}},
 		{"each second, 50 runs remembered", Timing{}, time.Second, window(0, 50), []string{"runs remembered"}},
@@ -55,7 +55,7 @@ func TestTimingRules(t *testing.T) {
 		{"each second, 80 runs remembered", Timing{}, time.Second, window(0, 80), []string{"runs remembered"}},
 		{"count and window: both must cover it", Timing{}, time.Second, window(5*minute, 50), []string{"runs remembered"}},
 		{"count times a gap of centuries", Timing{}, 200 * 365 * 24 * time.Hour, window(0, 1_000_000), nil},
-		{"memory not declared", Timing{}, minute, window(0, 0), []string{"the store declares"}},
+		{"memory not declared", Timing{}, minute, window(0, 0), []string{"the store says"}},
 		{"unlimited memory window", Timing{MaxLate: 24 * time.Hour}, minute, leaseStore, nil},
 
 		{"heartbeat just under half the lease", Timing{Lease: 10 * time.Second, Heartbeat: 5*time.Second - 1}, minute, leaseStore, nil},
@@ -73,12 +73,12 @@ func TestTimingRules(t *testing.T) {
 		{"overlap unknown", Timing{Overlap: 3}, minute, leaseStore, []string{"overlap is"}},
 		{"attempts 1", Timing{MaxAttempts: 1}, minute, leaseStore, nil},
 		{"attempts 100", Timing{MaxAttempts: 100}, minute, leaseStore, nil},
-		{"attempts 101", Timing{MaxAttempts: 101}, minute, leaseStore, []string{"1 <= MaxAttempts"}},
-		{"attempts negative", Timing{MaxAttempts: -1}, minute, leaseStore, []string{"1 <= MaxAttempts"}},
+		{"attempts 101", Timing{MaxAttempts: 101}, minute, leaseStore, []string{"1 <= max attempts"}},
+		{"attempts negative", Timing{MaxAttempts: -1}, minute, leaseStore, []string{"1 <= max attempts"}},
 		{"history 10 000", Timing{HistorySize: 10_000}, minute, leaseStore, nil},
-		{"history 10 001", Timing{HistorySize: 10_001}, minute, leaseStore, []string{"1 <= HistorySize"}},
-		{"StopTimeout negative", Timing{StopTimeout: -1}, minute, leaseStore, []string{"0 < StopTimeout"}},
-		{"StopTimeout too long", Timing{StopTimeout: 1<<63 - 1}, minute, leaseStore, []string{"0 < StopTimeout"}},
+		{"history 10 001", Timing{HistorySize: 10_001}, minute, leaseStore, []string{"1 <= history size"}},
+		{"stop timeout negative", Timing{StopTimeout: -1}, minute, leaseStore, []string{"0 < stop timeout"}},
+		{"stop timeout too long", Timing{StopTimeout: 1<<63 - 1}, minute, leaseStore, []string{"0 < stop timeout"}},
 
 		{
 			"several errors",
@@ -86,8 +86,8 @@ func TestTimingRules(t *testing.T) {
 			500 * time.Millisecond,
 			store.Description{Kind: store.KindLease, Memory: store.Memory{Window: minute, Runs: 3}},
 			[]string{
-				"smallest gap", "0 <= jitter", "MaxLate > jitter", "0 <= catch-up", "1 ms <= lease", "overlap is", "1 <= MaxAttempts", "1 <= HistorySize", "0 < StopTimeout",
-				"jitter + MaxLate + 20 s < the store's memory", "runs remembered", "heartbeat < half",
+				"smallest gap", "0 <= jitter", "max late > jitter", "0 <= catch-up", "1 ms <= lease", "overlap is", "1 <= max attempts", "1 <= history size", "0 < stop timeout",
+				"jitter + max late + 20 s < the store's memory", "runs remembered", "heartbeat < half",
 			},
 		},
 	} {

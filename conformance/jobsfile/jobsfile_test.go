@@ -167,8 +167,8 @@ jobs:
 		t.Errorf("unexpected result for the job with safe timing: %+v", got[0])
 	}
 	for i, want := range map[int]string{
-		1: "runs remembered × smallest gap > jitter + MaxLate + 20 s: 50 runs × 1s = 50s, but more than 51.25s is needed",
-		2: "jitter + MaxLate + 20 s < the store's memory: 2s + 5m + 20s = 5m22s, the store remembers 5m",
+		1: "runs remembered × smallest gap > jitter + max late + 20 s: 50 runs × 1s = 50s, but more than 51.25s is needed",
+		2: "jitter + max late + 20 s < the store's memory: 2s + 5m + 20s = 5m22s, the store remembers 5m",
 	} {
 		if len(got[i].Faults) != 1 || !strings.HasPrefix(got[i].Faults[0].Error(), want) {
 			t.Errorf("%s: %v; want %q", got[i].Job.Name, got[i].Faults, want)
