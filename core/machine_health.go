@@ -16,6 +16,7 @@ type healthState struct {
 	inOutage       bool       // StoreFailed was emitted, and StoreBack has not followed yet
 	causes         []string   // the errors reported in this outage, with digits removed
 	since          instant    // when the first failed call of the outage was sent
+	lastServedSent int64      // latest monotonic send time of a call that the store has answered
 	retryingWrites int        // run states with a failed write that will be retried
 
 	// newestUnknownSlot is the newest slot, of any job, that was skipped after a request with an
@@ -62,6 +63,7 @@ func (m *machine) recordStoreResult(now instant, verb string, sent instant, stor
 		}
 		return
 	}
+	h.lastServedSent = max(h.lastServedSent, sent.mono)
 	if storeNow > 0 {
 		m.recordSkew(now, sent, storeNow)
 	}

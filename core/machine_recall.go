@@ -27,6 +27,7 @@ type recallState struct {
 	sent           instant
 	next           int64         // expected monotonic send time of the recall after the one in flight
 	took           time.Duration // duration of the last recall
+	needed         time.Duration // took if the last recall succeeded or was slow; otherwise 0
 	tries          int
 }
 
@@ -99,7 +100,33 @@ func (m *machine) recallIfDue(now instant) {
 		s.sweepSent = now
 		m.control.Poll(now.controlTime())
 	}
-	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping()), timeout: min(max(s.heartbeats.min, time.Second), 10*time.Second)})
+	m.emit(action{kind: doRecall, names: m.recallNames(s.sweeping()), timeout: s.timeout(len(m.jobs))})
+}
+
+const (
+	minRecallTimeout = time.Second
+	maxRecallTimeout = 10 * time.Second
+	// recallTimePerJob allows for a burst, in which any job may have a run to list.
+	recallTimePerJob = 100 * time.Microsecond
+	// maxSlowRecalls is the number of consecutive recalls that may time out on a busy store before
+	// that is reported. It must be reported eventually, because takeovers depend on recalls.
+	maxSlowRecalls = 2
+)
+
+// timeout returns the timeout of the next recall. It is normally one Heartbeat, so that a broken
+// connection delays a takeover only briefly. It is longer if the recall is likely to need longer,
+// because a recall that is abandoned loads the store and has no result.
+func (s *recallState) timeout(jobs int) time.Duration {
+	return min(max(s.heartbeats.min, minRecallTimeout, time.Duration(jobs)*recallTimePerJob, 2*s.needed), maxRecallTimeout)
+}
+
+// recallWasSlow reports whether the recall that has just failed ran out of time on a store that
+// still works. It uses the duration and not the error, because backends have timeouts of their own,
+// whose errors cannot be recognized.
+func (m *machine) recallWasSlow() bool {
+	s := &m.recall
+	return s.took >= minRecallTimeout*9/10 && // a backend may give up shortly before the deadline
+		m.health.lastServedSent >= s.sent.mono
 }
 
 // recallNames returns the names of the jobs to recall; nil means the whole namespace.
@@ -148,9 +175,15 @@ func (m *machine) recallAnswered(now instant, ans store.UnfinishedAnswer, err er
 	m.observeClocks(now)
 	s := &m.recall
 	rerun := s.sweepRequested
-	m.recordStoreResult(now, "recall", s.sent, ans.Now, err)
+	s.took, s.needed = now.since(s.sent), 0
+	slow := err != nil && m.recallWasSlow()
+	if err == nil || slow {
+		s.needed = s.took
+	}
+	if !slow || s.tries >= maxSlowRecalls || m.health.inOutage {
+		m.recordStoreResult(now, "recall", s.sent, ans.Now, err)
+	}
 	defer func() { s.inFlight = recallNone }()
-	s.took = now.since(s.sent)
 	if err != nil {
 		s.tries++
 		s.pollAt = now.mono + int64(m.backoff(s.tries, s.heartbeats.min))

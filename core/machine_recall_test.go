@@ -60,3 +60,57 @@ func TestRunsAreRecalledAtTheirOwnPace(t *testing.T) {
 		}
 	}
 }
+
+// A recall that runs out of time is retried with a longer timeout, and is no outage, as long as the
+// store answers other calls and the recall has not failed maxSlowRecalls times already.
+func TestRecallThatTimesOut(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		othersAnswered, failsImmediately bool
+		wantTimeouts                     []time.Duration // of the recalls up to the first StoreFailed
+		wantNext                         time.Duration
+	}{
+		"the store is busy":         {true, false, []time.Duration{s, 2 * s, 4 * s}, 8 * s},
+		"the store is unresponsive": {false, false, []time.Duration{s}, s},
+		"the recall is refused":     {true, true, []time.Duration{s}, s},
+	} {
+		m, now := benchMachine(t, 0)
+		spec, _, err := Job{Name: "a", Schedule: Every(time.Hour), Handler: nop, Timing: Timing{Heartbeat: s, CatchUp: Disabled}}.validate(Timing{}, leaseStore)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.add(now, newJob("a"), spec)
+		m.recall.needed = 0 // benchMachine answers a recall that was never sent
+		advance := func(d time.Duration) { now = instant{wall: now.wall + int64(d), mono: now.mono + int64(d)} }
+		nextRecall := func() time.Duration {
+			advance(s) // longer than the backoff
+			m.tick(now)
+			actions := m.drainActions()
+			return actions[slices.IndexFunc(actions, func(a action) bool { return a.kind == doRecall })].timeout
+		}
+		var timeouts []time.Duration
+		for !m.health.inOutage && len(timeouts) < 10 {
+			timeout := nextRecall()
+			timeouts = append(timeouts, timeout)
+			if c.othersAnswered {
+				m.recordStoreResult(now, "heartbeat", now, 0, nil)
+			}
+			if !c.failsImmediately {
+				advance(timeout)
+			}
+			m.recallAnswered(now, store.UnfinishedAnswer{}, store.ErrUnknown)
+		}
+		if next := nextRecall(); !slices.Equal(timeouts, c.wantTimeouts) || next != c.wantNext {
+			t.Errorf("%s: the timeouts were %v until the outage and %v after it; want %v and %v", name, timeouts, next, c.wantTimeouts, c.wantNext)
+		}
+	}
+}
+
+func TestRecallTimeoutGrowsWithJobs(t *testing.T) {
+	for jobs, want := range map[int]time.Duration{1: 2 * time.Second, 20_000: 2 * time.Second, 50_000: 5 * time.Second, 1_000_000: 10 * time.Second} {
+		s := recallState{heartbeats: minDurationSet{min: 2 * time.Second}}
+		if got := s.timeout(jobs); got != want {
+			t.Errorf("%d jobs with a heartbeat of 2s: the timeout is %v; want %v", jobs, got, want)
+		}
+	}
+}
