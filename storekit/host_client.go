@@ -40,6 +40,8 @@ type Client struct {
 	claims         *batcher[store.ClaimRequest, store.ClaimAnswer]
 	heartbeats     *batcher[store.HeartbeatRequest, store.HeartbeatAnswer]
 	finishes       *batcher[store.FinishRequest, store.FinishAnswer]
+	jobReads       bulkLimiter
+	controlReads   bulkLimiter
 	grants         grantChecker
 	isLeaseBackend atomic.Bool // Describe reported a lease backend, so grants are checked
 	events         mailbox[Event]
@@ -71,6 +73,8 @@ func newClient(l launcher) *Client {
 		launcher:      l,
 		healthTimeout: healthTimeout,
 		slowAfter:     slowAfter,
+		jobReads:      newBulkLimiter(),
+		controlReads:  newBulkLimiter(),
 		changed:       make(chan struct{}),
 		breaker:       breaker{restartPolicy: defaultPolicy},
 	}

@@ -23,6 +23,11 @@ func (c *Client) GetControl(ctx context.Context, req store.GetControlRequest) (a
 	}
 	ctx, cancel := c.withCallTimeout(ctx) // one deadline for all parts
 	defer cancel()
+	release, err := c.admitRead(ctx, c.controlReads, rpcGetControl.verb, len(req.Keys))
+	if err != nil {
+		return all, err
+	}
+	defer release()
 	for keys := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(req.Keys))), maxControlKeys) {
 		a, err := c.getControl(ctx, store.GetControlRequest{Keys: keys})
 		if err != nil {

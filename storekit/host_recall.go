@@ -61,10 +61,18 @@ func (c *Client) Jobs(ctx context.Context, req store.JobsRequest) (all store.Job
 		}
 		return a, err
 	}
+	if invalid != nil {
+		return all, c.annotate(rpcRecall.verb, invalid)
+	}
+	release, err := c.admitRead(ctx, c.jobReads, rpcRecall.verb, len(req.Jobs))
+	if err != nil {
+		return all, err
+	}
+	defer release()
 	names := slices.Clone(req.Jobs)
 	slices.Sort(names)
 	for some := range slices.Chunk(slices.Compact(names), maxBatch) {
-		a, err := recallJobs.call(ctx, c, invalid, store.JobsRequest{Jobs: some})
+		a, err := recallJobs.call(ctx, c, nil, store.JobsRequest{Jobs: some})
 		if err != nil {
 			return store.JobsAnswer{}, err
 		}
