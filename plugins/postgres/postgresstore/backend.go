@@ -29,7 +29,8 @@ type Backend struct {
 	schema    atomic.Pointer[schema] // the result of the last inspection
 	inspectMu sync.Mutex
 
-	claims   *caller // claims and recalls
+	claims   *caller // claims, and the calls that are not listed below
+	polls    *caller // unfinished runs and single control records; shares the pool of claims
 	renewals *caller // heartbeats and finishes, which must not wait for claims
 }
 
@@ -86,7 +87,8 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 		return errs.NotApplied("start", err)
 	}
 	b.schema.Store(found)
-	b.claims = &caller{pool: claims, timeout: set.callTimeout, explicit: explicit}
+	b.polls = &caller{pool: claims, timeout: set.callTimeout, explicit: explicit}
+	b.claims = b.polls.withReserve()
 	b.renewals = &caller{pool: renewals, timeout: set.callTimeout, explicit: explicit}
 	if set.guard != nil {
 		b.stopHostChecks = set.guard.monitor(set, b.hostCheckInterval)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/connreserve"
 )
 
 // caller runs statements on the connections of one pool. It is safe for concurrent use.
@@ -21,7 +22,14 @@ type caller struct {
 	// explicit means that statements need an explicit transaction, because the server's default
 	// isolation is not read committed. All callers of a backend share it.
 	explicit *atomic.Bool
-	borrowed bool // the pool belongs to the service
+	borrowed bool              // the pool belongs to the service
+	limit    connreserve.Limit // nil if the caller may use every connection
+}
+
+// withReserve returns a caller on the same pool that leaves one connection to c.
+func (c caller) withReserve() *caller {
+	c.limit = connreserve.NewLimit(int(c.pool.Stat().MaxConns()))
+	return &c
 }
 
 // query runs one statement in its own transaction, in one round trip, and calls row for each row.
@@ -40,6 +48,10 @@ func (c *caller) query(ctx context.Context, text string, args []any, row func(pg
 }
 
 func (c *caller) queryOnce(ctx context.Context, explicit bool, text string, args []any, row func(pgx.Rows) error) error {
+	if !c.limit.Acquire(ctx) {
+		return errs.NotApplied("connect", fmt.Errorf("%w; all %d connections for claims are in use: check for slow queries, or enlarge the pool", ctx.Err(), cap(c.limit)))
+	}
+	defer c.limit.Release()
 	conn, err := c.pool.Acquire(ctx)
 	if err != nil {
 		return errs.NotApplied("connect", explainExhausted(c.pool, err))

@@ -30,7 +30,11 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	args := []any{b.namespace(), jobNames(q.Keys), from, to, int64(q.Limit) + 1}
 	var answer store.GetControlAnswer
 	call := func(s *schema) (string, []any) { return s.sql.getControl, args }
-	err := b.queryControl(ctx, call, func(rows pgx.Rows) error {
+	c := b.claims
+	if len(q.Keys) == 1 {
+		c = b.polls
+	}
+	err := b.queryControl(ctx, c, call, func(rows pgx.Rows) error {
 		var r store.ControlRecord
 		err := scan(rows, &answer.Now, (*bytea)(&r.Key), (*bytea)(&r.Value), &r.Version)
 		if r.Key != "" { // otherwise the row has only the store's time
@@ -60,7 +64,7 @@ func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (st
 	}
 	var answer store.PutControlAnswer
 	call := func(s *schema) (string, []any) { return s.sql.putControl, []any{b.namespace(), keys, values, versions} }
-	err := b.queryControl(ctx, call, func(rows pgx.Rows) error { return rows.Scan(&answer.Written, &answer.Now) })
+	err := b.queryControl(ctx, b.claims, call, func(rows pgx.Rows) error { return rows.Scan(&answer.Written, &answer.Now) })
 	if err != nil {
 		return store.PutControlAnswer{}, err
 	}
@@ -72,14 +76,14 @@ func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (st
 //
 // While the records are not usable, every call checks again. An instance that noticed an upgrade
 // later could miss a pause that was set in the meantime.
-func (b *Backend) queryControl(ctx context.Context, call func(*schema) (string, []any), row func(pgx.Rows) error) error {
+func (b *Backend) queryControl(ctx context.Context, c *caller, call func(*schema) (string, []any), row func(pgx.Rows) error) error {
 	if s := b.schema.Load(); s.noControl != nil {
 		if !b.isControlUsable(ctx, s) {
 			return s.noControl
 		}
 		b.reinspect(ctx, s, false)
 	}
-	err := b.query(ctx, b.claims, call, row)
+	err := b.query(ctx, c, call, row)
 	switch sqlState(err) {
 	case noFunction, noTable, noPrivilege: // an earlier backup was restored, or a grant was revoked
 		if s := b.reinspect(ctx, b.schema.Load(), false); s.noControl != nil {
@@ -92,7 +96,7 @@ func (b *Backend) queryControl(ctx context.Context, call func(*schema) (string, 
 // isControlUsable checks in one round trip whether control records are usable. It returns false if
 // the check fails.
 func (b *Backend) isControlUsable(ctx context.Context, s *schema) (usable bool) {
-	err := b.claims.query(ctx, s.sql.controlUsable, []any{controlRevision}, func(rows pgx.Rows) error { return rows.Scan(&usable) })
+	err := b.polls.query(ctx, s.sql.controlUsable, []any{controlRevision}, func(rows pgx.Rows) error { return rows.Scan(&usable) })
 	return err == nil && usable
 }
 

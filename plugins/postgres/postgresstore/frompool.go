@@ -81,8 +81,8 @@ func (b *poolBackend) Configure(ctx context.Context, cfg storekit.Config) error 
 		return err
 	}
 	b.schema.Store(found)
-	b.claims = &caller{pool: b.pool, timeout: set.callTimeout, explicit: &atomic.Bool{}, borrowed: true}
-	b.renewals = b.claims
+	b.polls = &caller{pool: b.pool, timeout: set.callTimeout, explicit: &atomic.Bool{}, borrowed: true}
+	b.claims, b.renewals = b.polls.withReserve(), b.polls
 	return nil
 }
 

@@ -155,7 +155,8 @@ func renewAndFinish(t *testing.T, b *Backend, known *sync.Map) {
 	}
 }
 
-// Heartbeats and finishes of other jobs proceed while every claim connection waits for a lock.
+// Heartbeats and finishes of other jobs, recalls and reads of one control record proceed while every
+// claim connection waits for a lock.
 func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)
@@ -175,13 +176,20 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 			}
 		})
 	}
-	awaitBlocked(a, set.poolSize)
+	stuck := set.poolSize - 1 // one connection is reserved
+	awaitBlocked(a, stuck)
+	if r, err := b.Unfinished(t.Context(), store.UnfinishedRequest{}); err != nil || len(r.Runs) != 2 {
+		t.Errorf("recall: %+v, %v; want two runs", r, err)
+	}
+	if _, err := b.GetControl(t.Context(), store.GetControlRequest{Keys: []string{"key"}}); err != nil {
+		t.Errorf("control read: %v", err)
+	}
 	for range 10 {
 		mustRenew(t, b, store.HeartbeatRequest{Job: "free", Slot: now, Token: won.Token, Lease: time.Minute})
 	}
 	mustFinish(t, b, store.FinishRequest{Job: "free", Slot: now, Token: won.Token, Outcome: store.OutcomeSuccess}, true)
-	if n := len(blocked(a)); n != set.poolSize {
-		t.Errorf("%d claims are still stuck; want %d", n, set.poolSize)
+	if n := len(blocked(a)); n != stuck {
+		t.Errorf("%d claims are still stuck; want %d", n, stuck)
 	}
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)

@@ -24,7 +24,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 		b.reinspect(ctx, s, false)
 	}
 	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), jobNames(q.Jobs)} }
-	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
+	err := b.query(ctx, b.polls, call, func(rows pgx.Rows) error {
 		var run store.UnfinishedRun
 		var left int64
 		err := scan(rows, (*bytea)(&run.Job), &run.Slot, &run.Attempt, &run.Open, (*bytea)(&run.Holder), &run.Token, &left, &run.Counted, &run.Newest, &answer.Now, &run.End, &run.ByHand)

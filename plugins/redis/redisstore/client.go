@@ -147,5 +147,5 @@ func (c *serviceClient) newPools(s *settings, key string) pools {
 		p.cluster, _ = c.client.(*redis.ClusterClient)
 		return p
 	}
-	return pools{claims: newPool(), updates: newPool()}
+	return assignPools(newPool(), newPool(), nil)
 }

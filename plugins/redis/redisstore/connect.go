@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/connreserve"
 )
 
 // disableDriverLog keeps the driver from logging dial errors that it also returns. The driver's
@@ -27,6 +28,7 @@ type pool struct {
 	cluster   *redis.ClusterClient // set instead of single for a Cluster
 	key       string               // any key of the namespace
 	semaphore chan struct{}        // semaphore with one token per connection
+	limit     connreserve.Limit    // nil if calls may use every connection
 	explain   func(error) error    // adds the ACL SETUSER command to a permission error
 
 	borrowed    bool          // the client belongs to the service; see FromClient
@@ -98,13 +100,14 @@ func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
 	if ctx.Err() != nil {
 		return nil, errs.NotApplied("begin", context.Cause(ctx))
 	}
+	if !p.limit.Acquire(ctx) {
+		return nil, p.busyError(ctx, cap(p.limit))
+	}
 	select {
 	case p.semaphore <- struct{}{}:
 	case <-ctx.Done():
-		if p.borrowed {
-			return nil, fmt.Errorf("%w: redis: the call was not sent because %d earlier calls were still waiting: %w; check the server and the client's pool", store.ErrNotApplied, cap(p.semaphore), context.Cause(ctx))
-		}
-		return nil, fmt.Errorf("%w: redis: the call was not sent because all %d connections were busy: %w; raise poolSize, unless the server itself is slow", store.ErrNotApplied, cap(p.semaphore), context.Cause(ctx))
+		p.limit.Release()
+		return nil, p.busyError(ctx, cap(p.semaphore))
 	}
 	if p.single != nil {
 		return p.single, nil
@@ -117,7 +120,18 @@ func (p *pool) acquire(ctx context.Context) (*redis.Client, error) {
 	return node, nil
 }
 
-func (p *pool) release() { <-p.semaphore }
+func (p *pool) release() {
+	<-p.semaphore
+	p.limit.Release()
+}
+
+// busyError returns the error of a call that waited in vain for one of n connections.
+func (p *pool) busyError(ctx context.Context, n int) error {
+	if p.borrowed {
+		return fmt.Errorf("%w: redis: the call was not sent because %d earlier calls were still waiting: %w; check the server and the client's pool", store.ErrNotApplied, n, context.Cause(ctx))
+	}
+	return fmt.Errorf("%w: redis: the call was not sent because all %d connections were busy: %w; raise poolSize, unless the server itself is slow", store.ErrNotApplied, n, context.Cause(ctx))
+}
 
 func (p *pool) close() error {
 	if p.borrowed {
@@ -131,14 +145,22 @@ func (p *pool) close() error {
 
 // pools holds two separate pools so that heartbeats and finishes never wait behind claims.
 type pools struct {
-	claims  *pool   // claims and recalls
-	updates *pool   // heartbeats, finishes and pauses
+	claims  *pool   // claims, and the calls that are not listed below
+	polls   *pool   // unfinished runs; shares the connections of claims, and may use the reserved one
+	updates *pool   // heartbeats, finishes, pauses and small control reads
 	dialer  *dialer // nil with the service's client
 }
 
 func newPools(s *settings, key string) pools {
 	d := &dialer{target: &s.target, timeout: s.dialTimeout}
-	return pools{claims: newPool(s, d, key), updates: newPool(s, d, key), dialer: d}
+	return assignPools(newPool(s, d, key), newPool(s, d, key), d)
+}
+
+// assignPools divides the calls between two pools, and reserves a connection of shared for polls.
+func assignPools(shared, updates *pool, d *dialer) pools {
+	claims := *shared
+	claims.limit = connreserve.NewLimit(cap(shared.semaphore))
+	return pools{claims: &claims, polls: shared, updates: updates, dialer: d}
 }
 
 // discoverCluster loads the Cluster topology from the first configured node that responds. The

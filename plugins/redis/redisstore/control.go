@@ -28,14 +28,19 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	return b.readControl(ctx, q.Keys)
 }
 
-// readControl reads records by key. It uses the pool for updates, because a handler may be waiting
-// for the result and should not also wait for a burst of claims.
+// readControl reads records by key. A small read uses the pool for updates, because a handler may
+// be waiting for the result and should not also wait for a burst of claims. A large read uses the
+// pool for claims, because it would delay heartbeats.
 func (b *Backend) readControl(ctx context.Context, keys []string) (store.GetControlAnswer, error) {
 	stored := slices.Compact(slices.Sorted(slices.Values(keys)))
 	for i, key := range stored {
 		stored[i] = b.keys.control(key)
 	}
-	words, err := b.pools.updates.sendOne(ctx, scriptCall(b.strategy.getControl, stored))
+	p := b.pools.updates
+	if len(stored) > itemsPerCall {
+		p = b.pools.claims
+	}
+	words, err := p.sendOne(ctx, scriptCall(b.strategy.getControl, stored))
 	if err != nil {
 		return store.GetControlAnswer{}, b.controlError(err)
 	}

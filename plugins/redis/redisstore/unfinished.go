@@ -13,15 +13,14 @@ import (
 
 // Unfinished returns the unfinished runs of q.Jobs, or of all jobs in the namespace if q.Jobs is
 // empty. It first reads the index of jobs with unfinished runs, which is small even when there are
-// many jobs.
+// many jobs. The option callTimeout applies to each round trip, because the number of round trips
+// grows with the number of runs.
 func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
 	if b.strategy.unfinished == nil {
 		return store.UnfinishedAnswer{}, store.ErrUnsupported
 	}
-	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
-	defer cancel()
 	open := map[string]bool{}
-	now, err := b.query(ctx, b.pools.claims, scriptCall(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
+	now, err := b.query(ctx, b.pools.polls, scriptCall(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
 	if err != nil {
 		return store.UnfinishedAnswer{}, err
 	}
@@ -33,7 +32,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	answer := store.UnfinishedAnswer{Now: now}
 	step := func(c *call, job *string) { b.strategy.addItem(c, *job) }
 	for part := range slices.Chunk(slices.Compact(jobs), unfinishedJobsPerPipeline) {
-		for _, r := range runBatch(ctx, b, b.pools.claims, b.strategy.unfinished, part, nil, step, parseUnfinishedRuns) {
+		for _, r := range runBatch(ctx, b, b.pools.polls, b.strategy.unfinished, part, nil, step, parseUnfinishedRuns) {
 			if r.Err != nil {
 				return store.UnfinishedAnswer{}, r.Err
 			}
