@@ -31,7 +31,7 @@ smoke_test_cron() {
 version=$(git describe --tags --always --dirty)
 stamp=$(git log -1 --format=%ct)
 [ $# -gt 0 ] || set -- {linux,darwin,windows}/{amd64,arm64}
-command -v zip >/dev/null || fail "the archives for Windows need zip; make setup installs it"
+[[ $* != *windows/* ]] || command -v zip >/dev/null || fail "the archives for Windows need zip; make setup installs it"
 
 plugins=(plugins/*/main.go)
 plugins=("${plugins[@]%/main.go}")
@@ -50,6 +50,8 @@ for target in "$@"; do
     done
   done
   cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
+  git ls-files -z examples/cron | xargs -0 cp --parents -t "$dir"
+  chmod -R u=rwX,go=rX "$dir" # the builder's umask must not reach the archive
   if [ "${target%/*}" = windows ]; then
     find "$dir" -exec touch -d "@$stamp" {} +
     (cd dist && find "$name" | LC_ALL=C sort | TZ=UTC zip -qX -@ "$name.zip")
