@@ -45,7 +45,7 @@ func (a anarchon) start(ctx context.Context, in *instance) (stop func()) {
 	s, err := core.New(plugin, core.Options{
 		Logger: quiet, Timing: core.Timing{Jitter: a.jitter}, Now: func() time.Time { return time.Now().Add(-behind) },
 		OnEvent: func(e core.Event) {
-			if e, ok := e.(core.Skipped); ok { // printed only if a slot is lost; see printStderr
+			if e, ok := e.(core.Skipped); ok { // printed only if a slot is lost or the measurement fails; see printStderr
 				fmt.Fprintf(os.Stderr, "instance %d, %s, slot %s: skipped, %s by %v %s\n", in.Index, e.Job, time.UnixMilli(e.Slot).UTC().Format(time.TimeOnly), e.Reason, e.By, e.Holder)
 			}
 		},

@@ -62,8 +62,8 @@ func measure(ctx context.Context, i int, w workload) (r result, err error) {
 	g, err := launchAll(ctx, i, s.Addr(), w)
 	defer func() {
 		g.stop()
-		if r.counts.lost > 0 {
-			g.printStderr(r.counts.lost)
+		if r.counts.lost > 0 || err != nil {
+			g.printStderr()
 		}
 	}()
 	if err != nil {
@@ -127,7 +127,7 @@ func (g group) warmUp(w workload) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("warm-up failed: most jobs did not run in any of the first %d slots", maxWarmupSlots)
+	return fmt.Errorf("warm-up failed: most jobs did not run in any of the first %d slots; use fewer jobs, or measure on an idle machine", maxWarmupSlots)
 }
 
 // sampleBefore reads the counters of the store and the instances shortly before slot.
@@ -183,11 +183,12 @@ func (g group) stop() {
 }
 
 // printStderr prints the end of each instance's stderr. The instances must have exited.
-func (g group) printStderr(lost int) {
-	const most = 4096
+func (g group) printStderr() {
+	const maxBytes = 12 << 10 // for all instances
 	for i, p := range g {
-		output := p.errors.String()
-		fmt.Fprintf(os.Stderr, "%d slots did not run; last output of instance %d:\n%s\n", lost, i, output[max(0, len(output)-most):])
+		if output := p.errors.String(); output != "" {
+			fmt.Fprintf(os.Stderr, "last output of instance %d:\n%s\n", i, output[max(0, len(output)-maxBytes/len(g)):])
+		}
 	}
 }
 
