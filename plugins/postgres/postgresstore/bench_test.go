@@ -53,6 +53,36 @@ func BenchmarkHeartbeat(b *testing.B) {
 	}
 }
 
+// BenchmarkLosing measures the calls that an instance makes for 256 runs that are already granted.
+func BenchmarkLosing(b *testing.B) {
+	backend, now := open(b, testSettings(b)), time.Now().UnixMilli()
+	qs := claims(256, now)
+	backend.ClaimBatch(b.Context(), qs)
+	var names []string
+	for i := range qs {
+		qs[i].ID, names = store.NewClaimID(), append(names, qs[i].Job)
+	}
+	run := func(name string, call func() error) {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if err := call(); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+	run("claim", func() error { return backend.ClaimBatch(b.Context(), qs)[0].Err })
+	run("jobs", func() error {
+		_, err := backend.Jobs(b.Context(), store.JobsRequest{Jobs: names})
+		return err
+	})
+	run("unfinished", func() error {
+		_, err := backend.Unfinished(b.Context(), store.UnfinishedRequest{Jobs: names})
+		return err
+	})
+}
+
 // load simulates a service with short histories and one batch of jobs per connection.
 type load struct {
 	*Backend

@@ -10,6 +10,29 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
+// byteaArray returns one bytea value per item. The values share a buffer, and none is nil, which
+// would be NULL.
+func byteaArray[T any](items []T, text func(*T) string) [][]byte {
+	size := 0
+	for i := range items {
+		size += len(text(&items[i]))
+	}
+	values, buf := make([][]byte, len(items)), make([]byte, size)
+	for i := range items {
+		n := copy(buf, text(&items[i]))
+		values[i], buf = buf[:n:n], buf[n:]
+	}
+	return values
+}
+
+// stringLike returns b as a string. It does not allocate if b equals likely.
+func stringLike(likely string, b []byte) string {
+	if string(b) == likely {
+		return likely
+	}
+	return string(b)
+}
+
 // registerBytea makes a connection independent of the server's bytea_output. In the query modes
 // exec and simple_protocol results arrive as text, and the driver decodes only the hex format.
 // Setting bytea_output for the session would not work through a transaction pooler.

@@ -29,10 +29,9 @@ func (c claimBatch) plain() []int {
 
 // sendPlain calls claim_v5. Claims with equal terms share one element of the term arrays.
 func (c claimBatch) sendPlain(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
-	own, terms := newClaimOwn(len(which)), claimTerms{}
+	own, terms := c.own(which), claimTerms{}
 	known, termsOf := map[store.ClaimRequest]int32{}, make([]int32, len(which))
 	for k, i := range which {
-		own.add(&c.qs[i])
 		shared := c.qs[i]
 		shared.Job, shared.ID, shared.Fingerprint, shared.Schedule = "", store.ClaimID{}, "", ""
 		if termsOf[k] = known[shared]; termsOf[k] == 0 {
@@ -51,11 +50,10 @@ func (c claimBatch) sendPlain(ctx context.Context, which []int) ([]store.Result[
 }
 
 func (c claimBatch) sendGeneral(ctx context.Context, which []int) ([]store.Result[store.ClaimAnswer], error) {
-	own, terms := newClaimOwn(len(which)), claimTerms{}
+	own, terms := c.own(which), claimTerms{}
 	after, byHand := make([]int32, len(which)), make([]bool, len(which))
 	for k, i := range which {
 		q := &c.qs[i]
-		own.add(q)
 		terms.add(q)
 		after[k], byHand[k] = int32(q.After), q.ByHand
 	}
@@ -78,13 +76,17 @@ func (c claimBatch) sendGeneral(ctx context.Context, which []int) ([]store.Resul
 // claimOwn holds the fields that differ between claims, with one array per SQL parameter.
 type claimOwn struct{ jobs, ids, fingerprints, schedules [][]byte }
 
-func newClaimOwn(n int) claimOwn {
-	return claimOwn{make([][]byte, 0, n), make([][]byte, 0, n), make([][]byte, 0, n), make([][]byte, 0, n)}
-}
-
-func (o *claimOwn) add(q *store.ClaimRequest) {
-	o.jobs, o.ids = append(o.jobs, []byte(q.Job)), append(o.ids, q.ID[:])
-	o.fingerprints, o.schedules = append(o.fingerprints, []byte(q.Fingerprint)), append(o.schedules, []byte(q.Schedule))
+func (c claimBatch) own(which []int) claimOwn {
+	ids := make([][]byte, len(which))
+	for k, i := range which {
+		ids[k] = c.qs[i].ID[:]
+	}
+	return claimOwn{
+		jobs:         byteaArray(which, func(i *int) string { return c.qs[*i].Job }),
+		ids:          ids,
+		fingerprints: byteaArray(which, func(i *int) string { return c.qs[*i].Fingerprint }),
+		schedules:    byteaArray(which, func(i *int) string { return c.qs[*i].Schedule }),
+	}
 }
 
 // claimTerms holds the fields that claims often share, with one array per SQL parameter.
@@ -108,25 +110,26 @@ func (c claimBatch) scanner(which []int) scanner[store.ClaimAnswer] {
 	var verdict, status, misuse, holder, fingerprint pgtype.DriverBytes
 	var token, left, slot, by, now int64
 	var attempt, item int
+	var a store.ClaimAnswer
 	row := []any{&verdict, &attempt, &token, &left, &holder, &slot, &status, &by, &fingerprint, &now, &misuse, &item}
 	return func(rows pgx.Rows) (_ int, r store.Result[store.ClaimAnswer], err error) {
 		if err := rows.Scan(row...); err != nil || item < 1 || item > len(which) {
 			return item, r, err
 		}
-		q, a := &c.qs[which[item-1]], &r.Answer
+		q := &c.qs[which[item-1]]
 		if len(misuse) > 0 {
 			r.Err = misusedID(q.ID, string(misuse), string(holder), slot)
 			return item, r, nil
 		}
-		*a = store.ClaimAnswer{
-			Attempt: attempt, Token: store.Token(token), Left: rules.Span(left), Holder: string(holder),
-			Slot: slot, By: rules.Span(by), Fingerprint: string(fingerprint), Now: now,
+		a = store.ClaimAnswer{
+			Attempt: attempt, Token: store.Token(token), Left: rules.Span(left), Holder: stringLike(a.Holder, holder),
+			Slot: slot, By: rules.Span(by), Fingerprint: stringLike(q.Fingerprint, fingerprint), Now: now,
 		}
 		if err = a.Verdict.UnmarshalText(verdict); err == nil && len(status) > 0 {
 			err = a.Status.UnmarshalText(status)
 		}
 		a.Paused = a.Verdict == store.VerdictOverlap && a.Slot == q.Slot // an overlap with the claim's own slot encodes a pause
-		return item, r, err
+		return item, store.Result[store.ClaimAnswer]{Answer: a}, err
 	}
 }
 

@@ -24,10 +24,12 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 		b.reinspect(ctx, s, false)
 	}
 	call := func(s *schema) (string, []any) { return s.sql.unfinished, []any{b.namespace(), jobNames(q.Jobs)} }
+	var run store.UnfinishedRun
+	var left int64
+	scanRow := rowScanner((*bytea)(&run.Job), &run.Slot, &run.Attempt, &run.Open, (*bytea)(&run.Holder), (*int64)(&run.Token), &left, &run.Counted, &run.Newest, &answer.Now, &run.End, &run.ByHand)
 	err := b.query(ctx, b.polls, call, func(rows pgx.Rows) error {
-		var run store.UnfinishedRun
-		var left int64
-		err := scan(rows, (*bytea)(&run.Job), &run.Slot, &run.Attempt, &run.Open, (*bytea)(&run.Holder), &run.Token, &left, &run.Counted, &run.Newest, &answer.Now, &run.End, &run.ByHand)
+		run, left = store.UnfinishedRun{}, 0
+		err := scanRow(rows)
 		if run.Job != "" { // otherwise the row has only the store's time
 			run.Left = rules.Span(left)
 			answer.Runs = append(answer.Runs, run)
@@ -53,9 +55,11 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	var answer store.HistoryAnswer
 	args := []any{b.namespace(), []byte(q.Job), from.Slot, int32(min(from.Attempt, math.MaxInt32)), int64(q.Limit) + 1}
 	call := func(s *schema) (string, []any) { return s.sql.history, args }
+	var a store.Attempt
+	scanRow := rowScanner(append([]any{&answer.Now}, attemptColumns(&a)...)...)
 	err = b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
-		var a store.Attempt
-		err := scan(rows, append([]any{&answer.Now}, attemptColumns(&a)...)...)
+		a = store.Attempt{}
+		err := scanRow(rows)
 		if a.Status != 0 { // otherwise the row has only the store's time
 			answer.Attempts = append(answer.Attempts, a)
 		}
@@ -79,23 +83,25 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 		}
 		return s.sql.jobs, []any{b.namespace(), jobNames(q.Jobs)}
 	}
-	var answer store.JobsAnswer
+	answer := store.JobsAnswer{Jobs: slices.Grow([]store.JobState(nil), len(q.Jobs))}
+	var j rules.Job
+	var name string
+	var unfinished bool
+	var attempt rules.Attempt
+	scanRow := rowScanner(slices.Concat(
+		[]any{&answer.Now, (*bytea)(&name), &j.Newest, &unfinished, &j.HistorySize, (*bytea)(&j.Fingerprint)},
+		pauseColumns(&j.Pause), attemptColumns(&attempt.Entry),
+		[]any{&attempt.Lease, &attempt.LeaseEnd, enumName{&attempt.Overlap}, &attempt.Max, (*bytea)(&attempt.Schedule)})...)
 	err := b.query(ctx, b.claims, call, func(rows pgx.Rows) error {
-		var j rules.Job
-		var name string
-		var unfinished bool
-		last := &rules.Attempt{}
-		err := scan(rows, slices.Concat(
-			[]any{&answer.Now, (*bytea)(&name), &j.Newest, &unfinished, &j.HistorySize, (*bytea)(&j.Fingerprint)},
-			pauseColumns(&j.Pause), attemptColumns(&last.Entry),
-			[]any{&last.Lease, &last.LeaseEnd, enumName{&last.Overlap}, &last.Max, (*bytea)(&last.Schedule)})...)
-		if err != nil || name == "" { // the row has only the store's time
+		j, name, unfinished, attempt = rules.Job{}, "", false, rules.Attempt{}
+		if err := scanRow(rows); err != nil || name == "" { // the row has only the store's time
 			return err
 		}
 		const newest = 2 // column index; check for NULL because 0 is a valid slot
 		if j.Granted = rows.RawValues()[newest] != nil; !j.Granted {
 			j = rules.Job{Pause: j.Pause}
 		}
+		last := &attempt
 		if last.Status == 0 {
 			last = nil
 		} else if last.Open() {
@@ -108,6 +114,9 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	})
 	if err != nil {
 		return store.JobsAnswer{}, err
+	}
+	if len(answer.Jobs) == 0 {
+		answer.Jobs = nil
 	}
 	slices.SortFunc(answer.Jobs, func(a, b store.JobState) int { return cmp.Compare(a.Job, b.Job) })
 	if len(q.Jobs) == 0 {
@@ -136,11 +145,11 @@ func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseA
 
 // jobNames converts names to bytea values. For no names it returns nil, which is NULL and means all
 // jobs.
-func jobNames(jobs []string) (all [][]byte) {
-	for _, job := range jobs {
-		all = append(all, []byte(job))
+func jobNames(jobs []string) [][]byte {
+	if len(jobs) == 0 {
+		return nil
 	}
-	return all
+	return byteaArray(jobs, func(job *string) string { return *job })
 }
 
 // scan reads a row of an outer join. A NULL leaves its destination unchanged.
@@ -153,9 +162,19 @@ func scan(rows pgx.Rows, into ...any) error {
 	return rows.Scan(into...)
 }
 
+// rowScanner returns a function that calls scan with the same destinations for every row. The
+// caller must reset the destinations before each row.
+func rowScanner(columns ...any) func(pgx.Rows) error {
+	into := make([]any, len(columns))
+	return func(rows pgx.Rows) error {
+		copy(into, columns) // scan overwrites elements
+		return scan(rows, into...)
+	}
+}
+
 func attemptColumns(a *store.Attempt) []any {
 	return []any{
-		&a.Slot, &a.Attempt, &a.Token, (*bytea)(&a.Instance), enumName{&a.Reason}, enumName{&a.Status},
+		&a.Slot, &a.Attempt, (*int64)(&a.Token), (*bytea)(&a.Instance), enumName{&a.Reason}, enumName{&a.Status},
 		&a.HandedOver, &a.StartedAt, &a.EndedAt, (*bytea)(&a.Error), &a.ByHand,
 	}
 }

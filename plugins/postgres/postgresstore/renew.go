@@ -11,17 +11,21 @@ import (
 
 func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatRequest) ([]store.Result[store.HeartbeatAnswer], error) {
 	n := len(qs)
-	jobs, slots, tokens, leases := make([][]byte, n), make([]int64, n), make([]int64, n), make([]int64, n)
+	jobs := byteaArray(qs, func(q *store.HeartbeatRequest) string { return q.Job })
+	slots, tokens, leases := make([]int64, n), make([]int64, n), make([]int64, n)
 	for i := range qs {
 		q := &qs[i]
-		jobs[i], slots[i], tokens[i], leases[i] = []byte(q.Job), q.Slot, int64(q.Token), rules.MS(q.Lease)
+		slots[i], tokens[i], leases[i] = q.Slot, int64(q.Token), rules.MS(q.Lease)
 	}
 	call := func(s *schema) (string, []any) {
 		return s.sql.heartbeat, []any{b.namespace(), jobs, slots, tokens, leases}
 	}
-	return queryAll(ctx, b, b.renewals, n, call, func(rows pgx.Rows) (item int, r store.Result[store.HeartbeatAnswer], err error) {
-		err = rows.Scan(&r.Answer.Renewed, &r.Answer.Now, &item)
-		return item, r, err
+	var a store.HeartbeatAnswer
+	var item int
+	row := []any{&a.Renewed, &a.Now, &item}
+	return queryAll(ctx, b, b.renewals, n, call, func(rows pgx.Rows) (int, store.Result[store.HeartbeatAnswer], error) {
+		err := rows.Scan(row...)
+		return item, store.Result[store.HeartbeatAnswer]{Answer: a}, err
 	})
 }
 
@@ -67,12 +71,15 @@ type finishArrays struct {
 
 func (f finishBatch) arrays(which []int) finishArrays {
 	n := len(which)
-	a := finishArrays{make([][]byte, n), make([][]byte, n), make([]int64, n), make([]int64, n), make([]string, n), make([]bool, n)}
+	a := finishArrays{
+		jobs:  byteaArray(which, func(i *int) string { return f.qs[*i].Job }),
+		texts: byteaArray(which, func(i *int) string { return store.CutError(f.qs[*i].Error) }),
+		slots: make([]int64, n), tokens: make([]int64, n), statuses: make([]string, n), released: make([]bool, n),
+	}
 	for k, i := range which {
 		q := &f.qs[i]
-		a.jobs[k], a.slots[k], a.tokens[k] = []byte(q.Job), q.Slot, int64(q.Token)
+		a.slots[k], a.tokens[k] = q.Slot, int64(q.Token)
 		a.statuses[k], a.released[k] = q.Outcome.Status().String(), q.Outcome == store.OutcomeReleased
-		a.texts[k] = []byte(store.CutError(q.Error))
 	}
 	return a
 }
