@@ -50,7 +50,7 @@ over. The run is then refused while another is in progress, and -slot is not ava
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.why, "why", "", "the reason, which the handler and the history receive; at most 500 bytes")
-	f.StringVar(&slot, "slot", "", "run this past slot again: a `time` such as \"2027-03-05 02:30\" in the zone of -tz, or RFC 3339")
+	f.StringVar(&slot, "slot", "", "run this past slot again: a `time` such as \"2026-03-05 02:30\" in the zone of -tz, or RFC 3339")
 	f.DurationVar(&req.Expiry, "timeout", 0, "how long to wait for the run to start; default: 10m, or about 1m for a hand-over")
 	o.allowUnknownFlag(cmd)
 	return o.command(cmd, func(ctx context.Context, jobs []string) error {
@@ -66,7 +66,7 @@ func parseSlot(text string, loc *time.Location) (int64, error) {
 			return at.UnixMilli(), nil
 		}
 	}
-	return 0, cli.Usagef(`-slot is %q; it must be a time after 1970, such as "2027-03-05 02:30" or 2027-03-05T02:30:00Z`, text)
+	return 0, cli.Usagef(`-slot is %q; it must be a time after 1970, such as "2026-03-05 02:30" or 2026-03-05T02:30:00Z`, text)
 }
 
 // trigger requests a run of the job that req.Job selects, and waits for the run to start.

@@ -105,7 +105,7 @@ func (p Probe) fill(ctx context.Context) error {
 	for _, n := range load {
 		total += n
 	}
-	p.reportProgress("claiming %d runs of other jobs, to fill the store", total)
+	p.reportProgress("claiming runs of other jobs to fill the store (%d in total)", total)
 	done := 0
 	for i, n := range load {
 		if err := p.runNewerSlots(ctx, p.jobName("filler", i), time.Now().UnixMilli()-int64(n), n); err != nil {
