@@ -147,9 +147,9 @@ bench: build images ## check every performance budget, one package at a time; ru
 	   $(GO) -C bench test -p 1 -count=1 -v -run Budget . -budget || :; } 2>&1 | $(GO) run ./scripts/budgets
 
 .PHONY: peers
-peers: require-go ## benchmark anarchon against other schedulers, ROUNDS times (default 1); run it on an idle machine
+peers: require-go ## benchmark anarchon against other schedulers, ROUNDS times (default 1); ROWS selects rows by regular expression; run it on an idle machine
 	scripts/images.sh redis-8.6 postgres-18
-	@$(GO) -C bench run ./peers -rounds $(or $(ROUNDS),1)
+	@$(GO) -C bench run ./peers -rounds $(or $(ROUNDS),1) -run '$(value ROWS)'
 
 .PHONY: microbench
 microbench: require-go ## Go benchmarks of all packages
