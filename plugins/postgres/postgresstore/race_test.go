@@ -196,3 +196,27 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 	}
 	wait.Wait()
 }
+
+// A heartbeat proceeds while finishes that wait for a lock occupy the pool for renewals.
+func TestHeartbeatsDontWaitForFinishes(t *testing.T) {
+	set := testSettings(t)
+	b := open(t, set)
+	a := newAdmin(t, set)
+	now := time.Now().UnixMilli()
+	free := mustClaim(t, b, claimOf("free", now), store.VerdictWon)
+	stuck := mustClaim(t, b, claimOf("stuck", now), store.VerdictWon)
+
+	var wait sync.WaitGroup
+	defer wait.Wait()
+	tx := a.hold("SELECT FROM job WHERE name = 'stuck' FOR UPDATE")
+	defer tx.Rollback(context.Background())
+	for range set.heartbeatPoolSize {
+		wait.Go(func() {
+			if _, err := b.Finish(t.Context(), store.FinishRequest{Job: "stuck", Slot: now, Token: stuck.Token, Outcome: store.OutcomeSuccess}); err != nil {
+				t.Errorf("stuck finish: %v", err)
+			}
+		})
+	}
+	awaitBlocked(a, set.heartbeatPoolSize)
+	mustRenew(t, b, store.HeartbeatRequest{Job: "free", Slot: now, Token: free.Token, Lease: time.Minute})
+}

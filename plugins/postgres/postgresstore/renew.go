@@ -23,10 +23,25 @@ func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatReques
 	var a store.HeartbeatAnswer
 	var item int
 	row := []any{&a.Renewed, &a.Now, &item}
-	return queryAll(ctx, b, b.renewals, n, call, func(rows pgx.Rows) (int, store.Result[store.HeartbeatAnswer], error) {
+	return queryAll(ctx, b, b.heartbeatCaller(), n, call, func(rows pgx.Rows) (int, store.Result[store.HeartbeatAnswer], error) {
 		err := rows.Scan(row...)
 		return item, store.Result[store.HeartbeatAnswer]{Answer: a}, err
 	})
+}
+
+// heartbeatCaller returns the caller for a batch of heartbeats. In a burst, finishes wait for the
+// row locks of other instances' claims, and can occupy the pool for renewals for seconds. Heartbeats
+// then use the connection that is reserved for polls. They also prefer an idle connection of that
+// pool to opening a new one, which is slow on a busy server.
+func (b *Backend) heartbeatCaller() *caller {
+	if b.claims.limit == nil { // no connection is reserved, so a heartbeat could wait behind claims
+		return b.renewals
+	}
+	own := b.renewals.pool.Stat()
+	if own.IdleConns() == 0 && (own.TotalConns() >= own.MaxConns() || b.polls.pool.Stat().IdleConns() > 0) {
+		return b.polls
+	}
+	return b.renewals
 }
 
 // finishBatch is a batch of finishes. Its send methods take the indexes of the finishes to send.
