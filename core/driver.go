@@ -13,11 +13,13 @@ import (
 type driver struct {
 	*Scheduler
 	batches       store.Batches   // the store's batch methods, if any
+	screener      *screener       // nil if the store does not support screening
 	handlerCtx    context.Context // Run's context without its cancellation; the parent of handler contexts
 	calls         sync.WaitGroup  // store calls that have not returned
 	pendingEvents []Event         // events emitted in this loop iteration
 	pendingCalls  callGroups      // store calls queued in this loop iteration
 	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
+	actionsAt     time.Duration   // monotonic time of this iteration's tick
 }
 
 // loop passes inputs to the machine and performs its actions until a graceful shutdown is complete.
@@ -25,6 +27,7 @@ type driver struct {
 func (d *driver) loop(ctx context.Context) []Run {
 	_, d.m.readsControl = d.store.(store.Controller)
 	d.m.idlePoll = d.opts.IdlePoll
+	d.screener = newScreener(d.store, d.batches)
 	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
 	d.handlerCtx = context.WithValue(context.WithoutCancel(ctx), inboxKey{}, &d.inbox)
 	base, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -48,13 +51,16 @@ func (d *driver) loop(ctx context.Context) []Run {
 			in.apply(d.m, d.now())
 			inputs[i] = nil
 		}
-		d.m.tick(d.now())
+		now := d.now()
+		d.m.tick(now)
+		d.actionsAt = time.Duration(now.mono)
 		actions := d.m.drainActions()
 		for i := range actions {
 			d.actionsLeft = len(actions) - i
 			d.perform(&actions[i])
 		}
 		clear(actions) // the slice is reused and must not keep runs and events reachable
+		d.sendHeldClaims()
 		d.pendingCalls.start(base)
 		if len(d.pendingEvents) > 0 { // one put per iteration wakes the delivering goroutine only once
 			d.events.put(d.pendingEvents...)
@@ -101,7 +107,7 @@ func (d *driver) setHealth(err error) {
 func (d *driver) perform(a *action) {
 	switch a.kind {
 	case doClaim:
-		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &claimMethod, a.claim, d.m.claimRequest(a.claim))
+		d.performClaim(a)
 	case doHeartbeat:
 		sendBatched(d, d.batches.Heartbeat, maxOtherBatch, a.timeout, &heartbeatMethod, a.attempt, d.m.heartbeatRequest(a.attempt))
 	case doFinish:

@@ -34,6 +34,7 @@ type claim struct {
 	tries             int
 	lastErr           error
 	reserved          bool       // counts towards MaxRuns
+	resent            bool       // the latest request is not the first
 	maybeGranted      bool       // a request had an unknown outcome
 	early             bool       // the store's clock had not reached the slot; cleared when the claim is resent
 	abandoned         bool       // a newer slot became due while a request was in flight; do not retry after an error
@@ -158,6 +159,7 @@ func (m *machine) sendClaim(now instant, c *claim) {
 		return
 	}
 	m.reserveCapacity(c)
+	c.resent = c.sent != instant{}
 	c.state, c.early, c.sent = claimInFlight, false, now
 	c.limiter.Acquire()
 	m.emit(action{kind: doClaim, claim: c, timeout: callTimeout(c.job)})

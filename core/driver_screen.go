@@ -1,0 +1,146 @@
+package core
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/internal/screen"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// screener lets an instance that mostly loses read the state of its due jobs, and send only the
+// claims that the read does not resolve; see package screen. The machine does not see the read. It
+// receives one response per claim, and a resolved claim has the response that the store would have
+// given. Only the driver's goroutine uses a screener.
+type screener struct {
+	policy     screen.Policy
+	candidates map[time.Duration][]heldClaim                              // the screenable claims of this loop iteration, by timeout
+	observed   storeMethod[*claim, store.ClaimRequest, store.ClaimAnswer] // claimMethod, but also informs policy
+}
+
+// heldClaim is a claim that the machine counts as in flight, but that has not been sent yet.
+type heldClaim struct {
+	claim *claim
+	req   store.ClaimRequest
+}
+
+// newScreener returns nil for a store that cannot batch claims or report the state of jobs.
+func newScreener(st store.Store, batches store.Batches) *screener {
+	if _, ok := st.(store.JobsRecaller); !ok || batches.Claim == nil {
+		return nil
+	}
+	s := &screener{candidates: make(map[time.Duration][]heldClaim), observed: claimMethod}
+	s.observed.deliver = func(m *machine, now instant, c *claim, ans store.ClaimAnswer, err error) {
+		if err == nil {
+			s.policy.Record(screen.Resolvable(&ans, c.job.fingerprint()))
+		}
+		m.claimAnswered(now, c, ans, err)
+	}
+	return s
+}
+
+// isScreenable reports whether a read may replace the request that c is about to send. That is
+// never so for a resent claim, whose earlier request may have been granted.
+func (c *claim) isScreenable() bool {
+	return !c.resent && c.origin == originNew && c.reason == store.ReasonScheduled && c.manual == nil &&
+		c.job.spec.Timing.Jitter >= screen.MinJitter
+}
+
+// permitsScreening reports whether reads may replace claims now. They may not during an outage,
+// because the machine takes the response to a claim as proof that the store accepts writes.
+func (m *machine) permitsScreening() bool {
+	return m.hasLeases() && m.supportsJobsQuery && !m.health.inOutage
+}
+
+// performClaim executes a doClaim action. A claim that may be screened is held until sendHeldClaims.
+func (d *driver) performClaim(a *action) {
+	s, req := d.screener, d.m.claimRequest(a.claim)
+	switch {
+	case s == nil || !d.m.permitsScreening() || !a.claim.isScreenable():
+		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &claimMethod, a.claim, req)
+	case s.policy.ShouldRead(d.actionsAt, d.actionsLeft+len(s.candidates[a.timeout])):
+		held := s.candidates[a.timeout]
+		if held == nil {
+			held = make([]heldClaim, 0, min(d.actionsLeft, maxClaimBatch))
+		}
+		s.candidates[a.timeout] = append(held, heldClaim{a.claim, req})
+	default:
+		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &s.observed, a.claim, req)
+	}
+}
+
+// sendHeldClaims queues the reads for the claims that performClaim held in this loop iteration. If
+// the claims turned out to be too few, it queues the claims themselves.
+func (d *driver) sendHeldClaims() {
+	s := d.screener
+	if s == nil {
+		return
+	}
+	for timeout, all := range s.candidates {
+		for held := range slices.Chunk(all, maxNamesPerRequest) {
+			if len(held) < screen.MinBatch {
+				d.queueClaims(timeout, &s.observed, held)
+				continue
+			}
+			names := make([]string, len(held))
+			for i := range held {
+				names[i] = held[i].req.Job
+			}
+			send(d, screen.ReadTimeout(timeout), &screenMethod, screenedBatch{d, timeout, held}, store.JobsRequest{Jobs: names})
+		}
+	}
+	clear(s.candidates)
+}
+
+func (d *driver) queueClaims(timeout time.Duration, method *storeMethod[*claim, store.ClaimRequest, store.ClaimAnswer], held []heldClaim) {
+	for i := range held {
+		d.actionsLeft = len(held) - i
+		sendBatched(d, d.batches.Claim, maxClaimBatch, timeout, method, held[i].claim, held[i].req)
+	}
+}
+
+// screenedBatch holds the claims that wait for one read.
+type screenedBatch struct {
+	driver  *driver
+	timeout time.Duration // of the claims; it starts when they are sent
+	held    []heldClaim
+}
+
+var screenMethod = storeMethod[screenedBatch, store.JobsRequest, store.JobsAnswer]{
+	func(s store.Store, ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
+		return store.Jobs(ctx, s, req)
+	},
+	screenAnswered,
+}
+
+// screenAnswered delivers the claims that a read resolves, and queues the others. An error is not
+// passed to the machine, because the claims will show whether the store is unavailable.
+func screenAnswered(m *machine, now instant, b screenedBatch, ans store.JobsAnswer, err error) {
+	d, s := b.driver, b.driver.screener
+	if err != nil {
+		s.policy.RecordFailure(time.Duration(now.mono))
+	}
+	if err != nil || !m.permitsScreening() {
+		d.queueClaims(b.timeout, &s.observed, b.held)
+		return
+	}
+	states := make(map[string]*store.JobState, len(ans.Jobs))
+	for i := range ans.Jobs {
+		states[ans.Jobs[i].Job] = &ans.Jobs[i]
+	}
+	open := b.held[:0]
+	for _, h := range b.held {
+		var answer store.ClaimAnswer
+		var resolved bool
+		if state := states[h.req.Job]; state != nil {
+			answer, resolved = screen.Resolve(&h.req, state, ans.Now)
+		}
+		if s.policy.Record(resolved); resolved {
+			m.claimAnswered(now, h.claim, answer, nil)
+		} else {
+			open = append(open, h)
+		}
+	}
+	d.queueClaims(b.timeout, &claimMethod, open)
+}
