@@ -33,7 +33,7 @@ func newScreener(st store.Store, batches store.Batches) *screener {
 	s := &screener{candidates: make(map[time.Duration][]heldClaim), observed: claimMethod}
 	s.observed.deliver = func(m *machine, now instant, c *claim, ans store.ClaimAnswer, err error) {
 		if err == nil {
-			s.policy.Record(screen.Resolvable(&ans, c.job.fingerprint()))
+			s.policy.RecordClaim(screen.Resolvable(&ans, c.job.fingerprint()))
 		}
 		m.claimAnswered(now, c, ans, err)
 	}
@@ -80,7 +80,7 @@ func (d *driver) sendHeldClaims() {
 	for timeout, all := range s.candidates {
 		for held := range slices.Chunk(all, maxNamesPerRequest) {
 			if len(held) < screen.MinBatch {
-				d.queueClaims(timeout, &s.observed, held)
+				d.queueClaims(timeout, held)
 				continue
 			}
 			names := make([]string, len(held))
@@ -93,10 +93,10 @@ func (d *driver) sendHeldClaims() {
 	clear(s.candidates)
 }
 
-func (d *driver) queueClaims(timeout time.Duration, method *storeMethod[*claim, store.ClaimRequest, store.ClaimAnswer], held []heldClaim) {
+func (d *driver) queueClaims(timeout time.Duration, held []heldClaim) {
 	for i := range held {
 		d.actionsLeft = len(held) - i
-		sendBatched(d, d.batches.Claim, maxClaimBatch, timeout, method, held[i].claim, held[i].req)
+		sendBatched(d, d.batches.Claim, maxClaimBatch, timeout, &d.screener.observed, held[i].claim, held[i].req)
 	}
 }
 
@@ -122,7 +122,7 @@ func screenAnswered(m *machine, now instant, b screenedBatch, ans store.JobsAnsw
 		s.policy.RecordFailure(time.Duration(now.mono))
 	}
 	if err != nil || !m.permitsScreening() {
-		d.queueClaims(b.timeout, &s.observed, b.held)
+		d.queueClaims(b.timeout, b.held)
 		return
 	}
 	states := make(map[string]*store.JobState, len(ans.Jobs))
@@ -136,11 +136,13 @@ func screenAnswered(m *machine, now instant, b screenedBatch, ans store.JobsAnsw
 		if state := states[h.req.Job]; state != nil {
 			answer, resolved = screen.Resolve(&h.req, state, ans.Now)
 		}
-		if s.policy.Record(resolved); resolved {
+		if resolved {
+			s.policy.RecordClaim(true)
 			m.claimAnswered(now, h.claim, answer, nil)
 		} else {
 			open = append(open, h)
 		}
 	}
-	d.queueClaims(b.timeout, &claimMethod, open)
+	s.policy.RecordRead(time.Duration(now.mono), len(b.held), len(b.held)-len(open))
+	d.queueClaims(b.timeout, open)
 }

@@ -45,7 +45,7 @@ func TestWhichClaimsAreScreened(t *testing.T) {
 		d.batches.Claim = func(context.Context, []store.ClaimRequest) []store.Result[store.ClaimAnswer] { return nil }
 		d.screener = newScreener(model.New(model.Options{}), d.batches)
 		for range 100 {
-			d.screener.policy.Record(true)
+			d.screener.policy.RecordClaim(true)
 		}
 		c := m.newClaim(j, now.ms(), store.ReasonScheduled, never)
 		m.beginRun(c)

@@ -33,7 +33,7 @@
 //	anarchon.stuck                     handlers that were still running after StopTimeout
 //	anarchon.store.operation.duration  duration of a store call; anarchon.store.operation, and
 //	                                   error.type (invalid, not_applied, unknown) if the call failed
-//	anarchon.claims                    claims that received a verdict; anarchon.verdict
+//	anarchon.claims                    claims that were sent and received a verdict; anarchon.verdict
 //	anarchon.lease.margin              time left on a lease when its renewal was confirmed
 //	anarchon.lease.remaining           the margin as a fraction of the lease, 0 to 1
 //	anarchon.store.outages             store outages that this instance observed

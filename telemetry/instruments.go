@@ -94,7 +94,7 @@ func newInstruments(m metric.Meter, series *jobSeries) (i instruments, err error
 	perJob(&i.skips, "anarchon.skips", "{slot}", "Slots that this instance did not run, by reason.")
 	perJob(&i.unconfirmed, "anarchon.unconfirmed", "{run}", "Running handlers whose lease expired before it was renewed.")
 	perJob(&i.stuck, "anarchon.stuck", "{run}", "Handlers that ignored their cancelled context past the stop timeout.")
-	perJob(&i.claims, "anarchon.claims", "{claim}", "Claims that received a verdict, by verdict.")
+	perJob(&i.claims, "anarchon.claims", "{claim}", "Claims that were sent to the store and received a verdict, by verdict.")
 	counter(&i.outages, "anarchon.store.outages", "{outage}", "Store outages that this instance observed.")
 	perJob(&i.refusals, "anarchon.store.refusals", "{job}", "Jobs for which the store refuses a valid takeover or history request.")
 	counter(&i.pluginStarts, "anarchon.plugin.starts", "{start}", "Times that the plugin's process became ready.")

@@ -21,25 +21,27 @@ const (
 	// minWeight keeps the first few claims of a process from deciding alone.
 	minWeight = 32
 
-	// suspension is how long an instance does not read after a read has failed.
-	suspension = time.Minute
+	// Reading is suspended for minSuspension after a failure. The time doubles with every further
+	// failure, up to maxSuspension.
+	minSuspension = 5 * time.Second
+	maxSuspension = 10 * time.Minute
 )
 
-// Policy decides whether to read before claiming, from the share of recent claims that a read saved
-// or would have saved. The zero value does not read. A Policy is not safe for concurrent use.
+// Policy decides whether to read before claiming, from the share of recent claims that were lost in
+// a way that a read detects. The zero value does not read. A Policy is not safe for concurrent use.
 //
 // Times are on a monotonic clock with an arbitrary origin.
 type Policy struct {
 	avoidable, total float64 // counts of claims that decay with every further claim
 
-	failed   bool
-	failedAt time.Duration
+	readInVain  int           // claims that were read since a read last resolved any
+	suspendedAt time.Duration // when the latest suspension began
+	suspension  time.Duration // its length; 0 after a useful read
 }
 
-// Record counts one claim. After a read, avoidable means that the read resolved the claim, so reads
-// that come too early to see the winner turn reading off. Without a read, it is the estimate of
-// [Resolvable].
-func (p *Policy) Record(avoidable bool) {
+// RecordClaim counts one claim, whether it was sent or resolved. avoidable is the result of
+// [Resolvable] for its answer.
+func (p *Policy) RecordClaim(avoidable bool) {
 	const decay = 1 - 1.0/window
 	p.avoidable, p.total = p.avoidable*decay, p.total*decay+1
 	if avoidable {
@@ -47,15 +49,31 @@ func (p *Policy) Record(avoidable bool) {
 	}
 }
 
-// RecordFailure suspends reading, because a read failed, timed out or is not supported.
-func (p *Policy) RecordFailure(now time.Duration) { p.failed, p.failedAt = true, now }
+// RecordRead records that a read for n claims resolved some of them. A long series of reads that
+// resolve nothing counts as a failure. That happens if the backend omits fields of the state.
+func (p *Policy) RecordRead(now time.Duration, n, resolved int) {
+	if resolved > 0 {
+		p.readInVain, p.suspension = 0, 0
+	} else if p.readInVain += n; p.readInVain >= window {
+		p.RecordFailure(now)
+	}
+}
+
+// RecordFailure suspends reading, because a read failed, timed out or is not supported. Reads that
+// were in flight together count as one failure.
+func (p *Policy) RecordFailure(now time.Duration) {
+	if !p.isSuspended(now) {
+		p.readInVain, p.suspendedAt, p.suspension = 0, now, min(max(2*p.suspension, minSuspension), maxSuspension)
+	}
+}
+
+func (p *Policy) isSuspended(now time.Duration) bool {
+	return p.suspension > 0 && now-p.suspendedAt < p.suspension
+}
 
 // ShouldRead reports whether a batch of n claims should be preceded by a read.
 func (p *Policy) ShouldRead(now time.Duration, n int) bool {
-	if p.failed && now-p.failedAt < suspension {
-		return false
-	}
-	return n >= MinBatch && p.total >= minWeight && p.avoidable >= minShare*p.total
+	return n >= MinBatch && p.total >= minWeight && p.avoidable >= minShare*p.total && !p.isSuspended(now)
 }
 
 // ReadTimeout returns the timeout of a read that precedes claims with the given timeout. It is short

@@ -8,7 +8,7 @@ import (
 // recordShare records claims of an instance that wins one of every n.
 func recordShare(p *Policy, claims, n int) {
 	for i := range claims {
-		p.Record(i%n != 0)
+		p.RecordClaim(i%n != 0)
 	}
 }
 
@@ -28,7 +28,7 @@ func TestPolicyFollowsTheNumberOfInstances(t *testing.T) {
 func TestPolicyDoesNotRead(t *testing.T) {
 	var p Policy
 	for range MinBatch {
-		p.Record(true)
+		p.RecordClaim(true)
 	}
 	if p.ShouldRead(0, 100) {
 		t.Error("reads after only a few claims")
@@ -37,11 +37,30 @@ func TestPolicyDoesNotRead(t *testing.T) {
 	if p.ShouldRead(0, MinBatch-1) {
 		t.Error("reads for a tiny batch")
 	}
-	p.RecordFailure(time.Hour)
-	if p.ShouldRead(time.Hour+suspension-1, 100) {
-		t.Error("reads soon after a failure")
+}
+
+func TestPolicySuspendsReading(t *testing.T) {
+	var p Policy
+	recordShare(&p, window, 30)
+	now := time.Hour
+	expectSuspension := func(when string, d time.Duration) {
+		t.Helper()
+		if p.ShouldRead(now+d-1, 100) || !p.ShouldRead(now+d, 100) {
+			t.Errorf("%s: reading does not resume after exactly %v", when, d)
+		}
+		now += d
 	}
-	if !p.ShouldRead(time.Hour+suspension, 100) {
-		t.Error("does not resume reading after a failure")
+	p.RecordFailure(now)
+	p.RecordFailure(now)
+	expectSuspension("after two concurrent failures", minSuspension)
+	p.RecordRead(now, window, 0)
+	expectSuspension("after reads that resolve nothing", 2*minSuspension)
+	for range 20 {
+		now += maxSuspension
+		p.RecordFailure(now)
 	}
+	expectSuspension("after many failures", maxSuspension)
+	p.RecordRead(now, 100, 1)
+	p.RecordFailure(now)
+	expectSuspension("after a useful read and a failure", minSuspension)
 }

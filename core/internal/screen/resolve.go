@@ -41,7 +41,7 @@ func Resolve(q *store.ClaimRequest, s *store.JobState, now int64) (_ store.Claim
 }
 
 // Resolvable reports whether a is a kind of answer that [Resolve] returns for a claim with the given
-// fingerprint. It estimates whether a read would have saved a claim that was sent without one.
+// fingerprint. It estimates whether a read could have saved a claim that was sent.
 func Resolvable(a *store.ClaimAnswer, fingerprint string) bool {
 	if a.Now == 0 || a.Fingerprint != fingerprint {
 		return false
