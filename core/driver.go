@@ -60,7 +60,7 @@ func (d *driver) loop(ctx context.Context) []Run {
 			d.perform(&actions[i])
 		}
 		clear(actions) // the slice is reused and must not keep runs and events reachable
-		d.sendHeldClaims()
+		heldFor := d.sendHeldClaims()
 		d.pendingCalls.start(base)
 		if len(d.pendingEvents) > 0 { // one put per iteration wakes the delivering goroutine only once
 			d.events.put(d.pendingEvents...)
@@ -71,7 +71,7 @@ func (d *driver) loop(ctx context.Context) []Run {
 		if d.m.shutdownComplete() {
 			return d.m.stuckRuns()
 		}
-		timer.Reset(d.m.nextTimeout(d.now()))
+		timer.Reset(min(d.m.nextTimeout(d.now()), heldFor))
 	}
 }
 

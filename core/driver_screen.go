@@ -15,8 +15,11 @@ import (
 // given. Only the driver's goroutine uses a screener.
 type screener struct {
 	policy     screen.Policy
-	candidates map[time.Duration][]heldClaim                              // the screenable claims of this loop iteration, by timeout
-	observed   storeMethod[*claim, store.ClaimRequest, store.ClaimAnswer] // claimMethod, but also informs policy
+	candidates map[time.Duration][]heldClaim // the claims that await their read, by timeout
+	readBy     time.Duration                 // monotonic time at which the candidates are read even if unanswered is not 0
+	unanswered int                           // screenable claims that are being read or await the store's response
+
+	observed storeMethod[*claim, store.ClaimRequest, store.ClaimAnswer] // claimMethod, but also updates the screener
 }
 
 // heldClaim is a claim that the machine counts as in flight, but that has not been sent yet.
@@ -32,6 +35,7 @@ func newScreener(st store.Store, batches store.Batches) *screener {
 	}
 	s := &screener{candidates: make(map[time.Duration][]heldClaim), observed: claimMethod}
 	s.observed.deliver = func(m *machine, now instant, c *claim, ans store.ClaimAnswer, err error) {
+		s.unanswered--
 		if err == nil {
 			s.policy.RecordClaim(screen.Resolvable(&ans, c.job.fingerprint()))
 		}
@@ -62,22 +66,33 @@ func (d *driver) performClaim(a *action) {
 	case s.policy.ShouldRead(d.actionsAt, d.actionsLeft+len(s.candidates[a.timeout])):
 		held := s.candidates[a.timeout]
 		if held == nil {
+			if by := d.actionsAt + screen.ReadTimeout(a.timeout); len(s.candidates) == 0 || by < s.readBy {
+				s.readBy = by
+			}
 			held = make([]heldClaim, 0, min(d.actionsLeft, maxClaimBatch))
 		}
 		s.candidates[a.timeout] = append(held, heldClaim{a.claim, req})
 	default:
+		s.unanswered++
 		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &s.observed, a.claim, req)
 	}
 }
 
-// sendHeldClaims queues the reads for the claims that performClaim held in this loop iteration. If
-// the claims turned out to be too few, it queues the claims themselves.
-func (d *driver) sendHeldClaims() {
+// sendHeldClaims queues the reads for the claims that performClaim held, or the claims themselves if
+// they turned out to be too few. It returns the time after which it must be called again.
+//
+// The reads wait, for a limited time, until earlier claims are answered. While claims queue in the
+// store, a read would find the slots open, and the claims after it would lengthen that queue.
+func (d *driver) sendHeldClaims() time.Duration {
 	s := d.screener
-	if s == nil {
-		return
+	if s == nil || len(s.candidates) == 0 {
+		return never
+	}
+	if wait := s.readBy - d.actionsAt; wait > 0 && s.unanswered > 0 && !d.m.stopping {
+		return wait
 	}
 	for timeout, all := range s.candidates {
+		s.unanswered += len(all)
 		for held := range slices.Chunk(all, maxNamesPerRequest) {
 			if len(held) < screen.MinBatch {
 				d.queueClaims(timeout, held)
@@ -91,6 +106,7 @@ func (d *driver) sendHeldClaims() {
 		}
 	}
 	clear(s.candidates)
+	return never
 }
 
 func (d *driver) queueClaims(timeout time.Duration, held []heldClaim) {
@@ -137,6 +153,7 @@ func screenAnswered(m *machine, now instant, b screenedBatch, ans store.JobsAnsw
 			answer, resolved = screen.Resolve(&h.req, state, ans.Now)
 		}
 		if resolved {
+			s.unanswered--
 			s.policy.RecordClaim(true)
 			m.claimAnswered(now, h.claim, answer, nil)
 		} else {

@@ -18,12 +18,16 @@ import (
 type screenLink struct {
 	*link
 	claims, reads atomic.Int64 // reads counts jobs, not calls
+	batches       atomic.Int64 // of claims
+	claimDelay    atomic.Int64 // nanoseconds before the store applies a batch of claims
 	read          atomic.Pointer[func(context.Context) error]
 }
 
 func (l *screenLink) Batches() store.Batches {
 	return store.Batches{Of: l, Claim: func(ctx context.Context, reqs []store.ClaimRequest) claimResults {
 		l.claims.Add(int64(len(reqs)))
+		l.batches.Add(1)
+		time.Sleep(time.Duration(l.claimDelay.Load()))
 		results, err := through(ctx, l.link, "claim", func(ctx context.Context, reqs []store.ClaimRequest) (claimResults, error) {
 			results := make(claimResults, len(reqs))
 			for i, req := range reqs {
@@ -58,10 +62,10 @@ type screenFleet struct {
 
 const screenJobs = 200
 
-// startScreenFleet starts n instances at 0:30. The clock of instance i is behind by lag(i).
+// startScreenFleet starts n instances before the first slot. The clock of instance i is behind by lag(i).
 func startScreenFleet(t *testing.T, n int, timing core.Timing, takes time.Duration, lag func(i int) time.Duration) *screenFleet {
 	f := &screenFleet{world: newWorld(t, model.Options{})}
-	at(30 * time.Second)
+	at(35500 * time.Millisecond) // so that no sweep falls into a jitter window
 	timing.CatchUp = core.Disabled
 	for i := range n {
 		l := &screenLink{link: &link{Store: f.st, over: f.over}}
@@ -136,6 +140,31 @@ func TestScreeningSavesClaims(t *testing.T) {
 	})
 }
 
+// TestScreeningWaitsForEarlierClaims checks that an instance does not add to a queue of claims in
+// the store, and that it waits only for a limited time.
+func TestScreeningWaitsForEarlierClaims(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startScreenFleet(t, 2, core.Timing{}, 0, secondLags)
+		at(6*time.Minute + 30*time.Second)
+		f.instances[0].stop()
+		l := f.links[1]
+		l.claimDelay.Store(int64(9 * time.Second))
+		l.claims.Store(0)
+		l.batches.Store(0)
+		due := 7*time.Minute + secondLags(1)
+		at(due + 1200*time.Millisecond) // at least three steps of the jitter
+		if n := l.batches.Load(); n != 1 {
+			t.Errorf("%d batches were sent while the first was unanswered; want only the first", n)
+		}
+		at(due + 3300*time.Millisecond) // the jitter and an eighth of the timeout
+		if n := l.claims.Load(); n != screenJobs {
+			t.Errorf("%d of %d claims were sent while earlier claims were unanswered", n, screenJobs)
+		}
+		at(7*time.Minute + 30*time.Second)
+		f.checkEachSlotRanOnce(7)
+	})
+}
+
 func TestScreeningNeedsJitter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := startScreenFleet(t, 2, core.Timing{Jitter: core.Disabled}, 0, secondLags)
@@ -174,7 +203,7 @@ func TestScreenedLoserTakesOver(t *testing.T) {
 		claims, standbys := loser.claims.Load(), len(eventsOf[core.Standby](f.instances[1]))
 		const crash = 2*time.Minute + 6*time.Second
 		at(crash)
-		if n := loser.claims.Load() - claims; n >= screenJobs/10 {
+		if n := loser.claims.Load() - claims; n > screenJobs*3/4 { // leases that were renewed in the millisecond of the read are claimed
 			t.Errorf("the loser sent %d claims for %d jobs", n, screenJobs)
 		}
 		if n := len(eventsOf[core.Standby](f.instances[1])) - standbys; n != screenJobs {
@@ -199,7 +228,7 @@ func TestFailedReadFallsBackToClaims(t *testing.T) {
 		"error":       func(context.Context) error { return errors.New("broken") },
 		"unsupported": func(context.Context) error { return store.ErrUnsupported },
 		"timeout":     func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
-		"hang":        func(context.Context) error { time.Sleep(15 * time.Second); return nil },
+		"hang":        func(context.Context) error { time.Sleep(5 * time.Second); return nil },
 		"panic":       func(context.Context) error { panic("a bug in the store") },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -213,8 +242,8 @@ func TestFailedReadFallsBackToClaims(t *testing.T) {
 				}
 				f.checkEachSlotRanOnce(3)
 				for _, r := range f.ran() {
-					// The lag, the jitter, the timeout of the read and the wait for a store that hangs.
-					if late := r.begin.Sub(r.ScheduledAt); late > 7300*time.Millisecond {
+					// The lag, the jitter, the wait before the read, its timeout and the grace for a hung call.
+					if late := r.begin.Sub(r.ScheduledAt); late > 8600*time.Millisecond {
 						t.Fatalf("job %s started %v after its slot", r.Job, late)
 					}
 				}

@@ -76,6 +76,7 @@ func (p *Policy) ShouldRead(now time.Duration, n int) bool {
 	return n >= MinBatch && p.total >= minWeight && p.avoidable >= minShare*p.total && !p.isSuspended(now)
 }
 
-// ReadTimeout returns the timeout of a read that precedes claims with the given timeout. It is short
-// because the read delays the claims, and the scheduler counts a lease from before the read.
+// ReadTimeout returns the timeout of a read that precedes claims with the given timeout. It also
+// limits the wait before the read. It is short because both delay the claims, and the scheduler
+// counts a lease from before them.
 func ReadTimeout(claimTimeout time.Duration) time.Duration { return claimTimeout / 8 }
