@@ -21,7 +21,7 @@ type counts struct {
 	Failed   map[string]int // calls that returned an error, by verb
 	Events   map[string]int // of the scheduler, by type
 	Refused  map[string]int // heartbeats and finishes, by verb
-	InFlight int            // claims and finishes that await a response
+	InFlight int            // claims, finishes and reads of jobs that await a response
 
 	Started   int // handlers
 	Takeovers int // handlers of a second or later attempt
@@ -32,6 +32,7 @@ type counts struct {
 	LastWon       time.Time     // when the last grant arrived
 	SlowestBeat   time.Duration // the longest latency of a heartbeat
 	SlowestClaim  time.Duration
+	SlowestRead   time.Duration // of the state of jobs
 	SlowestFinish time.Duration
 }
 
@@ -141,6 +142,29 @@ func (s *countingStore) History(ctx context.Context, q store.HistoryRequest) (st
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.callEnded("history", began, err, false, new(time.Duration))
+	return a, err
+}
+
+// Jobs counts each named job as one call, as Batches does for the requests of a batch.
+func (s *countingStore) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnswer, error) {
+	s.mu.Lock()
+	s.c.Calls["job read"] += len(q.Jobs)
+	s.c.InFlight++ // claims may follow the read
+	s.mu.Unlock()
+	began := time.Now()
+	a, err := s.Client.Jobs(ctx, q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.callEnded("job read", began, err, true, &s.c.SlowestRead)
+	return a, err
+}
+
+func (s *countingStore) GetControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
+	began := s.callStarted("control read", false)
+	a, err := s.Client.GetControl(ctx, q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.callEnded("control read", began, err, false, new(time.Duration))
 	return a, err
 }
 

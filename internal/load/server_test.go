@@ -147,6 +147,7 @@ func newPostgres(t *testing.T) server {
 			rows, err := conn.Query(context.Background(), `
 				SELECT query, sum(calls)::bigint, (1e6 * sum(total_exec_time))::bigint FROM pg_stat_statements GROUP BY query
 				UNION ALL SELECT 'transactions', xact_commit + xact_rollback, 0 FROM pg_stat_database WHERE datname = current_database()
+				UNION ALL SELECT 'connections', sessions, 0 FROM pg_stat_database WHERE datname = current_database()
 				UNION ALL SELECT 'bytes of WAL', wal_bytes::bigint, 0 FROM pg_stat_wal`)
 			if err != nil {
 				t.Fatal(err)
