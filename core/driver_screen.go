@@ -64,11 +64,13 @@ func (d *driver) performClaim(a *action) {
 	case s == nil || !d.m.permitsScreening() || !a.claim.isScreenable():
 		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &claimMethod, a.claim, req)
 	case s.policy.ShouldRead(d.actionsAt, d.actionsLeft+len(s.candidates[a.timeout])):
+		// Jitter is less than half the gap between slots, so the wait ends before the next slot.
+		wait := min(screen.ReadTimeout(a.timeout), a.claim.job.spec.Timing.Jitter)
+		if by := d.actionsAt + wait; len(s.candidates) == 0 || by < s.readBy {
+			s.readBy = by
+		}
 		held := s.candidates[a.timeout]
 		if held == nil {
-			if by := d.actionsAt + screen.ReadTimeout(a.timeout); len(s.candidates) == 0 || by < s.readBy {
-				s.readBy = by
-			}
 			held = make([]heldClaim, 0, min(d.actionsLeft, maxClaimBatch))
 		}
 		s.candidates[a.timeout] = append(held, heldClaim{a.claim, req})
