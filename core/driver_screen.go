@@ -51,6 +51,11 @@ func (c *claim) isScreenable() bool {
 		c.job.spec.Timing.Jitter >= screen.MinJitter
 }
 
+// readTimeout returns the timeout of a read before c, whose own call has the given timeout.
+func (c *claim) readTimeout(claimTimeout time.Duration) time.Duration {
+	return screen.ReadTimeout(claimTimeout, elapsed(c.deadline, c.sent.ms()))
+}
+
 // permitsScreening reports whether reads may replace claims now. They may not during an outage,
 // because the machine takes the response to a claim as proof that the store accepts writes.
 func (m *machine) permitsScreening() bool {
@@ -63,9 +68,8 @@ func (d *driver) performClaim(a *action) {
 	switch {
 	case s == nil || !d.m.permitsScreening() || !a.claim.isScreenable():
 		sendBatched(d, d.batches.Claim, maxClaimBatch, a.timeout, &claimMethod, a.claim, req)
-	case s.policy.ShouldRead(d.actionsAt, d.actionsLeft+len(s.candidates[a.timeout])):
-		// Jitter is less than half the gap between slots, so the wait ends before the next slot.
-		wait := min(screen.ReadTimeout(a.timeout), a.claim.job.spec.Timing.Jitter)
+	case s.policy.ShouldRead(d.actionsAt, d.actionsLeft+len(s.candidates[a.timeout])) && a.claim.readTimeout(a.timeout) >= screen.MinReadTimeout:
+		wait := min(a.claim.readTimeout(a.timeout), a.claim.job.spec.Timing.Jitter)
 		if by := d.actionsAt + wait; len(s.candidates) == 0 || by < s.readBy {
 			s.readBy = by
 		}
@@ -95,26 +99,33 @@ func (d *driver) sendHeldClaims() time.Duration {
 	}
 	for timeout, all := range s.candidates {
 		s.unanswered += len(all)
-		for held := range slices.Chunk(all, maxNamesPerRequest) {
-			if len(held) < screen.MinBatch {
+		for held := range slices.Chunk(all, maxClaimBatch) {
+			if len(held) < screen.MinBatch || d.m.stopping {
 				d.queueClaims(timeout, held)
 				continue
 			}
-			names := make([]string, len(held))
+			names, readTimeout := make([]string, len(held)), timeout
 			for i := range held {
 				names[i] = held[i].req.Job
+				readTimeout = min(readTimeout, held[i].claim.readTimeout(timeout))
 			}
-			send(d, screen.ReadTimeout(timeout), &screenMethod, screenedBatch{d, timeout, held}, store.JobsRequest{Jobs: names})
+			send(d, readTimeout, &screenMethod, screenedBatch{d, timeout, held}, store.JobsRequest{Jobs: names})
 		}
 	}
 	clear(s.candidates)
 	return never
 }
 
+// queueClaims queues held claims for sending, or withdraws them if the scheduler is stopping.
 func (d *driver) queueClaims(timeout time.Duration, held []heldClaim) {
-	for i := range held {
+	for i, h := range held {
+		if d.m.stopping {
+			d.screener.unanswered--
+			d.inbox.put(inputFunc(func(m *machine, _ instant) { m.withdrawClaim(h.claim) }))
+			continue
+		}
 		d.actionsLeft = len(held) - i
-		sendBatched(d, d.batches.Claim, maxClaimBatch, timeout, &d.screener.observed, held[i].claim, held[i].req)
+		sendBatched(d, d.batches.Claim, maxClaimBatch, timeout, &d.screener.observed, h.claim, h.req)
 	}
 }
 

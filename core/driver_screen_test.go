@@ -64,6 +64,11 @@ const screenJobs = 200
 
 // startScreenFleet starts n instances before the first slot. The clock of instance i is behind by lag(i).
 func startScreenFleet(t *testing.T, n int, timing core.Timing, takes time.Duration, lag func(i int) time.Duration) *screenFleet {
+	return startScreenFleetEvery(t, time.Minute, n, timing, takes, lag)
+}
+
+// startScreenFleetEvery is like startScreenFleet, but the jobs are due at the given interval.
+func startScreenFleetEvery(t *testing.T, interval time.Duration, n int, timing core.Timing, takes time.Duration, lag func(i int) time.Duration) *screenFleet {
 	f := &screenFleet{world: newWorld(t, model.Options{})}
 	at(35500 * time.Millisecond) // so that no sweep falls into a jitter window
 	timing.CatchUp = core.Disabled
@@ -78,7 +83,7 @@ func startScreenFleet(t *testing.T, n int, timing core.Timing, takes time.Durati
 			t.Fatal(err)
 		}
 		for j := range screenJobs {
-			if err := s.Add(core.Job{Name: fmt.Sprint(j), Schedule: core.Every(time.Minute), Timing: timing, Handler: f.working(takes)}); err != nil {
+			if err := s.Add(core.Job{Name: fmt.Sprint(j), Schedule: core.Every(interval), Timing: timing, Handler: f.working(takes)}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -249,6 +254,70 @@ func TestFailedReadFallsBackToClaims(t *testing.T) {
 				}
 				if failures := eventsOf[core.StoreFailed](f.instances[1]); len(failures) > 0 {
 					t.Errorf("the read was reported as an outage: %+v", failures[0])
+				}
+			})
+		})
+	}
+}
+
+// TestSlowReadLosesNoSlot checks that the claims follow a read that hangs before the next slot is
+// due, which would supersede them.
+func TestSlowReadLosesNoSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startScreenFleetEvery(t, time.Second, 8, core.Timing{}, 0, noLag)
+		at(39600 * time.Millisecond)
+		hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+		for _, l := range f.links {
+			l.reads.Store(0)
+			l.read.Store(&hang)
+		}
+		at(45900 * time.Millisecond)
+		if f.links[0].reads.Load() == 0 {
+			t.Fatal("the instance did not read before claiming")
+		}
+		runs := map[int]int{}
+		for _, r := range f.ran() {
+			runs[r.ScheduledAt.Second()]++
+		}
+		for second := 36; second <= 45; second++ {
+			if runs[second] != screenJobs {
+				t.Errorf("the slot at %d s has %d runs; want %d", second, runs[second], screenJobs)
+			}
+		}
+	})
+}
+
+// TestStopWithdrawsHeldClaims checks that the claims that wait for a read are not sent after the
+// shutdown has begun.
+func TestStopWithdrawsHeldClaims(t *testing.T) {
+	hang := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	for name, delay := range map[string]func(*screenLink){
+		"before the read": func(l *screenLink) { l.claimDelay.Store(int64(2 * time.Second)) },
+		"during the read": func(l *screenLink) { l.read.Store(&hang) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := startScreenFleet(t, 2, core.Timing{}, 0, secondLags)
+				at(6*time.Minute + 30*time.Second)
+				f.instances[0].stop()
+				l := f.links[1]
+				l.claims.Store(0)
+				delay(l)
+				at(7*time.Minute + 4200*time.Millisecond)
+				sent := l.claims.Load()
+				f.instances[1].stop()
+				at(7*time.Minute + 30*time.Second)
+				if n := l.claims.Load() - sent; n != 0 {
+					t.Errorf("%d claims were sent after the shutdown began; want none", n)
+				}
+				var stopped int64
+				for _, e := range eventsOf[core.Skipped](f.instances[1]) {
+					if e.Reason == core.SkipStopped {
+						stopped++
+					}
+				}
+				if sent+stopped < screenJobs {
+					t.Errorf("%d claims were sent and %d slots were reported as skipped; want %d in all", sent, stopped, screenJobs)
 				}
 			})
 		})

@@ -308,6 +308,19 @@ func (m *machine) claimAnswered(now instant, c *claim, ans store.ClaimAnswer, er
 	m.handleDenial(now, c, ans)
 }
 
+// withdrawClaim ends a doClaim action that the driver did not send, because the shutdown began in
+// the meantime.
+func (m *machine) withdrawClaim(c *claim) {
+	c.limiter.Release()
+	if c.ended {
+		return
+	}
+	c.state = claimBackoff
+	m.releaseCapacity(c)
+	m.skipClaim(c, SkipStopped, 0)
+	m.endRun(c)
+}
+
 func (m *machine) handleClaimError(now instant, c *claim, err error) {
 	c.lastErr = err
 	m.setRetrying(&c.runBase, true)

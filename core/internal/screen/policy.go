@@ -11,6 +11,9 @@ const (
 	// reads would keep losing to one that does not, and would therefore keep reading.
 	MinJitter = 250 * time.Millisecond
 
+	// MinReadTimeout is the shortest [ReadTimeout] with which a read is likely to complete.
+	MinReadTimeout = 50 * time.Millisecond
+
 	// minShare is the share of avoidable claims from which an instance reads. With n instances
 	// the share is about 1 - 1/n, so three instances do not read, and six or more do.
 	minShare = 0.8
@@ -76,7 +79,9 @@ func (p *Policy) ShouldRead(now time.Duration, n int) bool {
 	return n >= MinBatch && p.total >= minWeight && p.avoidable >= minShare*p.total && !p.isSuspended(now)
 }
 
-// ReadTimeout returns the timeout of a read that precedes claims with the given timeout. It also
-// limits the wait before the read. It is short because both delay the claims, and the scheduler
-// counts a lease from before them.
-func ReadTimeout(claimTimeout time.Duration) time.Duration { return claimTimeout / 8 }
+// ReadTimeout returns the timeout of a read that precedes a claim. claimTimeout is the timeout of
+// the claim's own call, and left is the time until the claim is too late or the next slot is due.
+//
+// The result also limits the wait before the read. It is short because both delay the claim, and the
+// scheduler counts a lease from before them.
+func ReadTimeout(claimTimeout, left time.Duration) time.Duration { return min(claimTimeout/8, left/4) }
