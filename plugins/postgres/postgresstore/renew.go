@@ -31,14 +31,13 @@ func (b *Backend) sendHeartbeats(ctx context.Context, qs []store.HeartbeatReques
 
 // heartbeatCaller returns the caller for a batch of heartbeats. In a burst, finishes wait for the
 // row locks of other instances' claims, and can occupy the pool for renewals for seconds. Heartbeats
-// then use the connection that is reserved for polls. They also prefer an idle connection of that
-// pool to opening a new one, which is slow on a busy server.
+// therefore use an idle connection of the other pool if their own pool has none. They never wait for
+// that pool, whose connections can be busy for longer.
 func (b *Backend) heartbeatCaller() *caller {
 	if b.claims.limit == nil { // no connection is reserved, so a heartbeat could wait behind claims
 		return b.renewals
 	}
-	own := b.renewals.pool.Stat()
-	if own.IdleConns() == 0 && (own.TotalConns() >= own.MaxConns() || b.polls.pool.Stat().IdleConns() > 0) {
+	if b.renewals.pool.Stat().IdleConns() == 0 && b.polls.pool.Stat().IdleConns() > 0 {
 		return b.polls
 	}
 	return b.renewals
