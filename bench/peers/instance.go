@@ -82,9 +82,9 @@ const (
 	startupTimeout = time.Minute
 )
 
-// awaitIdle waits until the processes have used at most one tick of CPU time during idleWindow. By
-// then a scheduler has finished the work that it does in the background after it starts, such as
-// registering its jobs in the store.
+// awaitIdle waits until the processes have used at most one tick of CPU time during idleWindow.
+// Unless the store is stalled, a scheduler has then finished the work that it does in the background
+// after it starts, such as registering its jobs in the store.
 func awaitIdle(pids []int) error {
 	var idleSince time.Time
 	var base time.Duration

@@ -108,11 +108,14 @@ func (f fleet) logLatencies(t *testing.T, slot time.Time, settled time.Duration)
 	ms := func(i int) time.Duration { return time.Duration(starts[i]) * time.Millisecond }
 	t.Logf("all claimed %v after the slot; started: median %v, p99 %v, the last %v; all ended and recorded after %v",
 		lastWon.Sub(slot).Round(time.Millisecond), ms(*jobs/2), ms(*jobs*99/100), ms(*jobs-1), settled.Round(100*time.Millisecond))
-	t.Logf("slowest call so far: claim %v, read of jobs %v, finish %v, heartbeat %v (a lease of %v, renewed every %v)",
+	t.Logf("slowest call so far: claim %v, read of jobs %v, finish %v, recall %v, heartbeat %v (a lease of %v, renewed every %v)",
 		f.slowest(func(c *counts) time.Duration { return c.SlowestClaim }).Round(time.Millisecond),
 		f.slowest(func(c *counts) time.Duration { return c.SlowestRead }).Round(time.Millisecond),
 		f.slowest(func(c *counts) time.Duration { return c.SlowestFinish }).Round(time.Millisecond),
+		f.slowest(func(c *counts) time.Duration { return c.SlowestRecall }).Round(time.Millisecond),
 		f.slowest(func(c *counts) time.Duration { return c.SlowestBeat }).Round(time.Millisecond), heldTiming.Lease, heldTiming.Heartbeat)
+	t.Logf("so far: %d failed recalls, %d StoreFailed events",
+		f.sum(func(c *counts) int { return c.Failed["unfinished"] }), f.sum(func(c *counts) int { return c.Events["StoreFailed"] }))
 }
 
 // checkNoRunsLost fails the test if the burst caused a run to be lost, skipped or taken over.

@@ -34,6 +34,7 @@ type counts struct {
 	SlowestClaim  time.Duration
 	SlowestRead   time.Duration // of the state of jobs
 	SlowestFinish time.Duration
+	SlowestRecall time.Duration
 }
 
 // countingStore wraps a plugin client and counts its calls.
@@ -132,7 +133,7 @@ func (s *countingStore) Unfinished(ctx context.Context, q store.UnfinishedReques
 	a, err := s.Client.Unfinished(ctx, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.callEnded("unfinished", began, err, false, new(time.Duration))
+	s.callEnded("unfinished", began, err, false, &s.c.SlowestRecall)
 	return a, err
 }
 
@@ -165,6 +166,19 @@ func (s *countingStore) GetControl(ctx context.Context, q store.GetControlReques
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.callEnded("control read", began, err, false, new(time.Duration))
+	return a, err
+}
+
+// PutControl counts each record as one call, once it is written.
+func (s *countingStore) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
+	a, err := s.Client.PutControl(ctx, q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, written := range a.Written {
+		if written {
+			s.c.Calls["control write"]++
+		}
+	}
 	return a, err
 }
 

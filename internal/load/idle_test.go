@@ -56,15 +56,17 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	if n := done.calls["unfinished"]; took < time.Duration(n-1)*beat {
 		t.Errorf("%d calls in %v; want at most one every %v", n, took, beat)
 	}
-	for verb, n := range done.calls {
-		if verb != "unfinished" && n > 0 {
+	// Control records and the state of jobs are also read by an instance that watches nothing.
+	for _, verb := range []string{"claim", "heartbeat", "finish", "history"} {
+		if n := done.calls[verb]; n > 0 {
 			t.Errorf("%d calls of %s; want none from a standby instance", n, verb)
 		}
 	}
 	// Each call runs one script to list the runs and one per job with a run. The server's count may
 	// include one more call than the host's.
 	n := int64(done.calls["unfinished"])
-	if scripts := done.ops["evalsha"].n; scripts < n || scripts > (n+1)*(1+runs) {
+	other := int64(done.calls["control read"] + done.calls["control write"] + done.calls["job read"])
+	if scripts := done.ops["evalsha"].n; scripts < n || scripts > (n+1)*(1+runs)+other {
 		t.Errorf("%d calls were %d scripts on the server; want up to %d", n, scripts, n*(1+runs))
 	}
 	t.Logf("%d calls in %v: %v", n, took.Round(time.Millisecond), done.ops)
@@ -75,14 +77,16 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 func TestBudgetIdle(t *testing.T) {
 	budget.Only(t)
 	const (
-		idle  = 10 * time.Second
-		lease = 10 * time.Second // a third of the default, so that the measurement includes one sweep
+		idleJobs = 100_000
+		idle     = 10 * time.Second
+		lease    = 10 * time.Second // a third of the default, so that the measurement includes one sweep
 	)
 	s := newServer(t, "sqlite")
 	far := time.Now().Add(1000 * 24 * time.Hour).UnixMilli()
-	f := launch(t, "", hostConfig{Plugin: s.plugin, Jobs: 100_000, Slots: hostprog.Series{First: far, Every: time.Hour, Count: 1}, Timing: core.Timing{Lease: lease}})
-	f.waitFor(t, "the first sweep for runs to take over", time.Minute, func() bool {
-		return f.sum(func(c *counts) int { return c.Calls["unfinished"] }) > 0
+	f := launch(t, "", hostConfig{Plugin: s.plugin, Jobs: idleJobs, Slots: hostprog.Series{First: far, Every: time.Hour, Count: 1}, Timing: core.Timing{Lease: lease}})
+	f.waitFor(t, "the first sweep and the registration of the jobs", 2*time.Minute, func() bool {
+		return f.sum(func(c *counts) int { return c.Calls["unfinished"] }) > 0 &&
+			f.sum(func(c *counts) int { return c.Calls["control write"] }) >= idleJobs
 	})
 	time.Sleep(2 * time.Second) // let the garbage collector clean up after adding the jobs
 	f.refreshReports(t)
