@@ -89,7 +89,7 @@ func TestGrantsThatBreakTheProtocol(t *testing.T) {
 		t.Errorf("repeated claim of a 5 ms old grant whose lease has expired: %v", err)
 	}
 	for want, err := range map[string]error{
-		"with lease left 0":  claimWithAnswer(2000, &pb.ClaimAnswer{Token: now}),
+		"with lease left 0":                  claimWithAnswer(2000, &pb.ClaimAnswer{Token: now}),
 		"its fencing tokens do not increase": claimWithAnswer(3000, &pb.ClaimAnswer{Token: now - 6, LeftMs: 1000}),
 	} {
 		if !store.IsUnknown(err) || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "plugin inprocess: claim: ") || !strings.Contains(err.Error(), "breaks the protocol") {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,6 +71,101 @@ func TestBadItemsDoNotFailTheirNeighbours(t *testing.T) {
 			}
 		}
 	}
+}
+
+// countingBackend accepts every heartbeat, finish, pause and recall, and counts these calls.
+type countingBackend struct {
+	Backend
+	calls int
+}
+
+func (b *countingBackend) Heartbeat(context.Context, store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
+	b.calls++
+	return store.HeartbeatAnswer{}, nil
+}
+
+func (b *countingBackend) Finish(context.Context, store.FinishRequest) (store.FinishAnswer, error) {
+	b.calls++
+	return store.FinishAnswer{}, nil
+}
+
+func (b *countingBackend) Pause(context.Context, store.PauseRequest) (store.PauseAnswer, error) {
+	b.calls++
+	return store.PauseAnswer{}, nil
+}
+
+func (b *countingBackend) Unfinished(context.Context, store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
+	b.calls++
+	return store.UnfinishedAnswer{}, nil
+}
+
+func (b *countingBackend) History(context.Context, store.HistoryRequest) (store.HistoryAnswer, error) {
+	b.calls++
+	return store.HistoryAnswer{}, nil
+}
+
+func (b *countingBackend) Jobs(context.Context, store.JobsRequest) (store.JobsAnswer, error) {
+	b.calls++
+	return store.JobsAnswer{}, nil
+}
+
+func TestInvalidRequestsDoNotReachTheBackend(t *testing.T) {
+	b := &countingBackend{Backend: newFake(Env{Logger: testLogger(t)})}
+	s := newServer(b, slog.New(slog.DiscardHandler))
+	if err := s.configure(t.Context(), settings{}); err != nil {
+		t.Fatal(err)
+	}
+	send := func(message any) (result, error) {
+		switch m := message.(type) {
+		case *pb.Heartbeat:
+			resp, err := s.Heartbeat(t.Context(), &pb.HeartbeatRequest{Heartbeats: []*pb.Heartbeat{m}})
+			return onlyResult(resp.GetResults(), err)
+		case *pb.Finish:
+			resp, err := s.Finish(t.Context(), &pb.FinishRequest{Finishes: []*pb.Finish{m}})
+			return onlyResult(resp.GetResults(), err)
+		case *pb.Pause:
+			resp, err := s.Pause(t.Context(), &pb.PauseRequest{Pauses: []*pb.Pause{m}})
+			return onlyResult(resp.GetResults(), err)
+		default:
+			resp, err := s.Recall(t.Context(), &pb.RecallRequest{Recalls: []*pb.Recall{m.(*pb.Recall)}})
+			return onlyResult(resp.GetResults(), err)
+		}
+	}
+	for _, tt := range []struct {
+		name    string
+		message any
+		field   string // the invalid field
+	}{
+		{"heartbeat without a lease", &pb.Heartbeat{Job: "a", SlotMs: 1, Token: 1}, "lease"},
+		{"finish without a job", &pb.Finish{SlotMs: 1, Token: 1, Outcome: pb.Outcome_OUTCOME_SUCCESS}, "job"},
+		{"pause with a negative end", &pb.Pause{Job: "a", UntilMs: -1, By: "ann"}, "until"},
+		{"unfinished with an empty name", wire.Unfinished(store.UnfinishedRequest{Jobs: []string{""}}), "job"},
+		{"history without a limit", wire.History(store.HistoryRequest{Job: "a"}), "limit"},
+		{"jobs without a limit", wire.Jobs(store.JobsRequest{}), "limit"},
+		{"jobs with too many names", wire.Jobs(store.JobsRequest{Jobs: slices.Repeat([]string{"a"}, maxBatch+1)}), "jobs"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			b.calls = 0
+			r, err := send(tt.message)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if e := r.GetError(); e.GetClass() != pb.ErrorClass_ERROR_CLASS_INVALID || e.GetField() != tt.field {
+				t.Errorf("the result is %v; want ERROR_CLASS_INVALID for the field %q", r, tt.field)
+			}
+			if b.calls != 0 {
+				t.Errorf("the backend received %d calls; want 0", b.calls)
+			}
+		})
+	}
+}
+
+// onlyResult returns the result of a call with one request.
+func onlyResult[R result](results []R, err error) (result, error) {
+	if err != nil || len(results) != 1 {
+		return nil, fmt.Errorf("%d results, %v; want 1 result", len(results), err)
+	}
+	return results[0], nil
 }
 
 func TestBackendReturnsAnotherNumberOfResults(t *testing.T) {

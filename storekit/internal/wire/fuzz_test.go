@@ -76,7 +76,8 @@ func FuzzAnswers(f *testing.F) {
 	})
 }
 
-// FuzzRequests decodes whatever a host may send.
+// FuzzRequests checks that decoding arbitrary requests never panics, and that an accepted write
+// request survives encoding and decoding unchanged.
 func FuzzRequests(f *testing.F) {
 	for _, m := range []proto.Message{Claim(&claimReq), Heartbeat(&heartbeatReq), Finish(&finishReq), Pause(&pauseReq)} {
 		b, err := proto.Marshal(m)
@@ -86,28 +87,10 @@ func FuzzRequests(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		var c pb.Claim
-		if proto.Unmarshal(b, &c) == nil {
-			if r, err := ToClaim(&c); err == nil && CheckClaim(&r) == nil && r.Validate() != nil {
-				t.Errorf("taken: %+v", r)
-			}
-		}
-		var h pb.Heartbeat
-		if proto.Unmarshal(b, &h) == nil {
-			if r, err := ToHeartbeat(&h); err == nil && CheckHeartbeat(&r) == nil && r.Validate() != nil {
-				t.Errorf("taken: %+v", r)
-			}
-		}
-		var fin pb.Finish
-		if proto.Unmarshal(b, &fin) == nil {
-			if r, err := ToFinish(&fin); err == nil && CheckFinish(&r) == nil && (r.Validate() != nil || r.Error != store.CutError(r.Error)) {
-				t.Errorf("taken: %+v", r)
-			}
-		}
-		var pause pb.Pause
-		if proto.Unmarshal(b, &pause) == nil {
-			_, _ = ToPause(&pause)
-		}
+		checkRoundTrip(t, b, ToClaim, CheckClaim, Claim)
+		checkRoundTrip(t, b, ToHeartbeat, CheckHeartbeat, Heartbeat)
+		checkRoundTrip(t, b, ToFinish, CheckFinish, Finish)
+		checkRoundTrip(t, b, ToPause, (*store.PauseRequest).Validate, Pause)
 		var rec pb.Recall
 		if proto.Unmarshal(b, &rec) == nil {
 			ToUnfinished(rec.GetUnfinished())
@@ -115,4 +98,31 @@ func FuzzRequests(f *testing.F) {
 			ToJobs(rec.GetJobs())
 		}
 	})
+}
+
+// checkRoundTrip decodes b as a request. If check accepts the request, encoding and decoding must
+// return the request unchanged.
+func checkRoundTrip[R comparable, M any, P interface {
+	*M
+	proto.Message
+}](t *testing.T, b []byte, decode func(P) (R, error), check func(*R) error, encode func(*R) P) {
+	t.Helper()
+	unmarshal := func(b []byte) (none R, _ error) {
+		p := P(new(M))
+		if err := proto.Unmarshal(b, p); err != nil {
+			return none, err
+		}
+		return decode(p)
+	}
+	want, err := unmarshal(b)
+	if err != nil || check(&want) != nil {
+		return
+	}
+	encoded, err := proto.Marshal(encode(&want))
+	if err != nil {
+		t.Fatalf("encoding %+v: %v", want, err)
+	}
+	if got, err := unmarshal(encoded); err != nil || got != want {
+		t.Errorf("after encoding and decoding: %+v, %v; want %+v", got, err, want)
+	}
 }
