@@ -55,10 +55,10 @@ func (l *launcher) startInProcess(ctx context.Context) (*generation, error) {
 }
 
 // writeInProcess passes a batch to an in-process backend and returns the checked results in a new
-// slice. It takes ownership of reqs.
-func writeInProcess[R, A any](ctx context.Context, c *Client, verb string, v writeVerb[R, A], reqs []R, check func(A) (A, error)) []store.Result[A] {
+// slice. It takes ownership of reqs. pick selects the verb from the current generation's server.
+func writeInProcess[R, A any](ctx context.Context, c *Client, verb string, pick func(*server) writeVerb[R, A], reqs []R, check func(A) (A, error)) []store.Result[A] {
 	results, err := callInProcess(ctx, c, verb, func(g *generation) []store.Result[A] {
-		return wire.Each(v.serve(ctx, reqs, nil), func(r *store.Result[A]) store.Result[A] { return checkResult(c, g, verb, *r, check) })
+		return wire.Each(pick(g.server).serve(ctx, reqs, nil), func(r *store.Result[A]) store.Result[A] { return checkResult(c, g, verb, *r, check) })
 	})
 	if err != nil {
 		return allFailed[A](len(reqs), err)

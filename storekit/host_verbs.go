@@ -184,24 +184,27 @@ func (g *generation) ended() bool {
 // sendClaims, sendHeartbeats and sendFinishes make one call. They take ownership of reqs, which an
 // in-process backend may keep or modify.
 func (c *Client) sendClaims(ctx context.Context, reqs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
-	if s := c.current().server; s != nil {
-		return writeInProcess(ctx, c, "claim", s.claims, reqs, wire.CheckClaimAnswer)
+	if c.spec.InProcess != nil {
+		pick := func(s *server) writeVerb[store.ClaimRequest, store.ClaimAnswer] { return s.claims }
+		return writeInProcess(ctx, c, "claim", pick, reqs, wire.CheckClaimAnswer)
 	}
 	resp, err := rpcClaim.callOnce(ctx, c, &pb.ClaimRequest{Claims: wire.Each(reqs, wire.Claim)})
 	return decodeResults(c, "claim", len(reqs), resp.GetResults(), err, (*pb.ClaimResult).GetAnswer, wire.ToClaimAnswer)
 }
 
 func (c *Client) sendHeartbeats(ctx context.Context, reqs []store.HeartbeatRequest) []store.Result[store.HeartbeatAnswer] {
-	if s := c.current().server; s != nil {
-		return writeInProcess(ctx, c, "heartbeat", s.heartbeats, reqs, wire.CheckHeartbeatAnswer)
+	if c.spec.InProcess != nil {
+		pick := func(s *server) writeVerb[store.HeartbeatRequest, store.HeartbeatAnswer] { return s.heartbeats }
+		return writeInProcess(ctx, c, "heartbeat", pick, reqs, wire.CheckHeartbeatAnswer)
 	}
 	resp, err := rpcHeartbeat.callOnce(ctx, c, &pb.HeartbeatRequest{Heartbeats: wire.Each(reqs, wire.Heartbeat)})
 	return decodeResults(c, "heartbeat", len(reqs), resp.GetResults(), err, (*pb.HeartbeatResult).GetAnswer, wire.ToHeartbeatAnswer)
 }
 
 func (c *Client) sendFinishes(ctx context.Context, reqs []store.FinishRequest) []store.Result[store.FinishAnswer] {
-	if s := c.current().server; s != nil {
-		return writeInProcess(ctx, c, "finish", s.finishes, reqs, wire.CheckFinishAnswer)
+	if c.spec.InProcess != nil {
+		pick := func(s *server) writeVerb[store.FinishRequest, store.FinishAnswer] { return s.finishes }
+		return writeInProcess(ctx, c, "finish", pick, reqs, wire.CheckFinishAnswer)
 	}
 	resp, err := rpcFinish.callOnce(ctx, c, &pb.FinishRequest{Finishes: wire.Each(reqs, wire.Finish)})
 	return decodeResults(c, "finish", len(reqs), resp.GetResults(), err, (*pb.FinishResult).GetAnswer, wire.ToFinishAnswer)

@@ -17,6 +17,7 @@ type writeVerb[R, A any] struct {
 	call   batchFunc[R, A]
 }
 
+// newWriteVerb exists only for type inference: a composite literal would have to name R and A.
 func newWriteVerb[R, A any](s *server, check func(*R) error, call batchFunc[R, A]) writeVerb[R, A] {
 	return writeVerb[R, A]{s, check, call}
 }
