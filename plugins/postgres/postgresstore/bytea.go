@@ -13,13 +13,14 @@ import (
 // byteaArray returns one bytea value per item. The values share a buffer, and none is nil, which
 // would be NULL.
 func byteaArray[T any](items []T, text func(*T) string) [][]byte {
-	size := 0
+	texts, size := make([]string, len(items)), 0
 	for i := range items {
-		size += len(text(&items[i]))
+		texts[i] = text(&items[i])
+		size += len(texts[i])
 	}
 	values, buf := make([][]byte, len(items)), make([]byte, size)
-	for i := range items {
-		n := copy(buf, text(&items[i]))
+	for i, s := range texts {
+		n := copy(buf, s)
 		values[i], buf = buf[:n:n], buf[n:]
 	}
 	return values
