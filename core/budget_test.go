@@ -53,6 +53,7 @@ func TestBudgetHundredThousandJobs(t *testing.T) {
 	budget.Only(t)
 	many := holdMany(t)
 	const idle = 5 * time.Second
+	time.Sleep(2 * time.Second) // let the one-time check for missed slots end
 	before := cpuTime()
 	time.Sleep(idle)
 	share := 100 * float64(cpuTime()-before) / float64(idle)
