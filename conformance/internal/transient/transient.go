@@ -19,6 +19,8 @@ var (
 	timeoutPhrases = []string{
 		"deadline exceeded", "i/o timeout", ": timeout", "timed out", "no answer",
 		"container of ", // a server did not start; see package containers
+		// The timeouts of storekit.Client.Close.
+		"calls in flight did not end", "the store did not close in time", "the plugin did not exit and was killed",
 	}
 	// unavailablePhrases apply to a [store.ErrNotApplied] only. The second and third are the
 	// wording of plugins that were built with version 0.2.0.
