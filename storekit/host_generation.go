@@ -127,6 +127,10 @@ func (g *generation) destroy() {
 // exitGrace is how long a plugin may take to exit once its store is closed.
 const exitGrace = time.Second
 
+// exitTimeout is exitGrace for a plugin process. Tests raise it, because a process on a stalled
+// machine can take longer to exit.
+var exitTimeout = exitGrace
+
 // close shuts the plugin down gracefully: the plugin closes its store and then exits. A process
 // that is still running at deadline is killed.
 func (g *generation) close(deadline time.Time) error {
@@ -150,7 +154,7 @@ func (g *generation) close(deadline time.Time) error {
 		err = fmt.Errorf("stop: %w", wire.ToError(resp.GetError(), g.log.scrub))
 	}
 	g.proc.closeLifeline()
-	if !closedWithin(min(exitGrace, time.Until(deadline)), g.proc.done) {
+	if !closedWithin(min(exitTimeout, time.Until(deadline)), g.proc.done) {
 		err = errors.Join(err, errors.New("the plugin did not exit and was killed"))
 	}
 	return err
