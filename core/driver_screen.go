@@ -154,10 +154,7 @@ func screenAnswered(m *machine, now instant, b screenedBatch, ans store.JobsAnsw
 		d.queueClaims(b.timeout, b.held)
 		return
 	}
-	states := make(map[string]*store.JobState, len(ans.Jobs))
-	for i := range ans.Jobs {
-		states[ans.Jobs[i].Job] = &ans.Jobs[i]
-	}
+	states := statesByName(ans.Jobs)
 	open := b.held[:0]
 	for _, h := range b.held {
 		var answer store.ClaimAnswer

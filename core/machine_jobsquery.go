@@ -63,10 +63,7 @@ func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.Jo
 	if m.recordJobsQueryResult(l, err); m.jobsQueryFailures >= maxJobsQueryFailures {
 		err = nil // a store that fails only this query must not block catch-up
 	}
-	states := make(map[string]*store.JobState, len(ans.Jobs))
-	for i := range ans.Jobs {
-		states[ans.Jobs[i].Job] = &ans.Jobs[i]
-	}
+	states := statesByName(ans.Jobs)
 	for _, j := range l.jobs {
 		j.catchUpInFlight = false
 		switch {
@@ -87,6 +84,15 @@ func (m *machine) jobsAndRecordsAnswered(now instant, l *jobsQuery, ans store.Jo
 		}
 	}
 	m.dispatchHistoryReads(now)
+}
+
+// statesByName indexes the states of a jobs query by the names of the jobs.
+func statesByName(states []store.JobState) map[string]*store.JobState {
+	byName := make(map[string]*store.JobState, len(states))
+	for i := range states {
+		byName[states[i].Job] = &states[i]
+	}
+	return byName
 }
 
 // storedJob is the result of the jobs query for one job. The zero value means that nothing is known.
