@@ -15,7 +15,8 @@ const (
 	MinReadTimeout = 50 * time.Millisecond
 
 	// minShare is the share of avoidable claims from which an instance reads. With n instances
-	// the share is about 1 - 1/n, so three instances do not read, and six or more do.
+	// the share is about 1 - 1/n, so six or more instances read. One of three instances reads only
+	// when it falls behind the others, as in a large burst.
 	minShare = 0.8
 
 	// window is the number of claims after which the weight of a claim has fallen to 1/e.
