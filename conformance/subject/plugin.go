@@ -49,11 +49,11 @@ type Plugin struct {
 	userSupplied  bool // the user supplied the store; the suite did not start it
 
 	mu            sync.Mutex
-	dropped       int              // log lines that the host dropped
-	pids          []int            // of all plugins that were started
-	cleanups      []func() error   // cleanup functions, which Close runs in reverse order
-	opened        []map[string]any // configurations opened on a user-supplied store, to clear afterwards
-	createdStores map[string]bool  // by storeKey: the store did not exist before this run
+	dropped       int               // log lines that the host dropped
+	started       []sigstop.Process // all plugin processes
+	cleanups      []func() error    // cleanup functions, which Close runs in reverse order
+	opened        []map[string]any  // configurations opened on a user-supplied store, to clear afterwards
+	createdStores map[string]bool   // by storeKey: the store did not exist before this run
 
 	building sync.Mutex // guards tamper; separate from mu because the build is slow
 	tamper   []string
@@ -228,13 +228,13 @@ func (p *Plugin) open(ctx context.Context, config map[string]any, instead map[st
 	return process{c}, nil
 }
 
-// recordEvent records the process ids and dropped log lines that Complaints checks.
+// recordEvent records the processes and dropped log lines that Complaints checks.
 func (p *Plugin) recordEvent(e storekit.Event) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch e := e.(type) {
 	case storekit.Ready:
-		p.pids = append(p.pids, e.PID)
+		p.started = append(p.started, sigstop.Identify(e.PID))
 	case storekit.LinesDropped:
 		p.dropped += e.Lines
 	}
@@ -252,10 +252,10 @@ func (p *Plugin) Complaints() (all []string) {
 	if p.dropped > 0 {
 		all = append(all, fmt.Sprintf("%d lines of the plugin's log were dropped: the plugin logs faster than the host can process", p.dropped))
 	}
-	for _, pid := range p.pids {
-		for end := time.Now().Add(5 * time.Second); sigstop.Alive(pid); time.Sleep(20 * time.Millisecond) {
+	for _, process := range p.started {
+		for end := time.Now().Add(5 * time.Second); process.Alive(); time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(end) {
-				all = append(all, fmt.Sprintf("process %d of the plugin is still running after Close", pid))
+				all = append(all, fmt.Sprintf("process %d of the plugin is still running after Close", process.PID))
 				break
 			}
 		}
