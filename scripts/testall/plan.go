@@ -23,6 +23,7 @@ type task struct {
 	compiles    bool     // fills the build cache; tasks that start together would each compile the same packages
 	early       bool     // does not wait for the task that compiles
 	lowPriority bool     // only computes, and runs at a low priority
+	alone       bool     // runs after all other tasks, with nothing else running
 	noVet       bool     // go test must not vet, which would analyze all dependencies again
 	tags        string   // build tags, also for the programs that the task builds
 	// only returns a command that runs only the named tests.
@@ -52,6 +53,10 @@ func (t task) commandLine(command []string) string {
 
 // modules lists the nested modules that have tests.
 var modules = []string{"examples/mongodb", "examples/mybackend", "examples/telemetry", "status/browsertest"}
+
+// runAlone lists the packages that start dozens of processes and several servers at once. They need
+// the whole machine, but they start quietly, so pace would add other tasks beside them.
+var runAlone = []string{"./conformance/scenarios", "./internal/upgradetest"}
 
 // pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
 // their conformance.yaml. The plugins under storekit/record test that package and are named
@@ -182,7 +187,7 @@ func packageTasks(pattern string, variants []task) ([]task, error) {
 			needs = imagesNamedIn(dir, variants)
 		}
 		tasks = append(tasks, task{
-			name: path, dir: ".", needs: needs, early: strings.HasPrefix(at, "./core"),
+			name: path, dir: ".", needs: needs, early: strings.HasPrefix(at, "./core"), alone: slices.Contains(runAlone, at),
 			command: []string{"go", "test", "-timeout=30m", at}, only: onlyTests(at),
 		})
 	}

@@ -96,7 +96,8 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 }
 
 // nextTask returns the index of the waiting task to start, or -1. Package tests mostly compute and
-// conformance runs mostly wait, so it keeps the numbers of both kinds balanced.
+// conformance runs mostly wait, so it keeps the numbers of both kinds balanced. A task that
+// must run alone starts when no other kind of task is left.
 func nextTask(waiting []task, running map[string]task, tried func(needs []string) bool) int {
 	compiled := compileDone(waiting, running)
 	servers := 0
@@ -105,9 +106,10 @@ func nextTask(waiting []task, running map[string]task, tried func(needs []string
 			servers++
 		}
 	}
+	idle := len(running) == 0 && !slices.ContainsFunc(waiting, func(t task) bool { return !t.alone })
 	found := -1
 	for i, t := range waiting {
-		if t.lowPriority || !compiled && !t.early || !tried(t.needs) {
+		if t.lowPriority || t.alone && !idle || !compiled && !t.early || !tried(t.needs) {
 			continue
 		}
 		if t.server == (2*servers < countNormalPriority(running)) {

@@ -44,6 +44,7 @@ func TestPace(t *testing.T) {
 func TestNext(t *testing.T) {
 	core, unit, onServer := task{name: "core", early: true}, task{name: "unit"}, task{name: "redis/default", server: true, needs: []string{"redis-8.6"}}
 	lint := task{name: "make lint", lowPriority: true}
+	scenarios, upgrades := task{name: "scenarios", alone: true}, task{name: "upgrades", alone: true}
 	running := func(tasks ...task) map[string]task {
 		all := map[string]task{}
 		for _, t := range tasks {
@@ -67,6 +68,11 @@ func TestNext(t *testing.T) {
 		{"beside a plugin", []task{onServer, unit}, running(task{name: "nats/default", server: true}), there, "unit"},
 		{"beside a low-priority task", []task{unit, onServer}, running(core, lint), there, "redis/default"},
 		{"when only plugins are left", []task{onServer}, running(task{name: "nats/default", server: true}), there, "redis/default"},
+		{"before a task that runs alone", []task{scenarios, unit}, running(), there, "unit"},
+		{"before a task that runs alone, while images are built", []task{scenarios, onServer}, running(), noImages, ""},
+		{"a task that runs alone, beside a low-priority task", []task{scenarios}, running(lint), there, ""},
+		{"when only tasks that run alone are left", []task{scenarios, upgrades}, running(), there, "scenarios"},
+		{"beside a task that runs alone", []task{upgrades}, running(scenarios), there, ""},
 	} {
 		got := ""
 		if i := nextTask(tt.waiting, tt.running, tt.tried); i >= 0 {
