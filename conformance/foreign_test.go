@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // A run leaves the contents of a server unchanged if the suite did not start that server.
@@ -49,7 +50,7 @@ func TestForeignServerIsLeftAsItWas(t *testing.T) {
 				t.Helper()
 				out, err := c.Exec(context.Background(), command...)
 				if err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 				return out
 			}
@@ -112,7 +113,7 @@ func TestForeignStoreIsNotDropped(t *testing.T) {
 			t.Helper()
 			out, err := c.Exec(context.Background(), "psql", "-AtU", "postgres", "-c", command)
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			return out
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -99,13 +100,13 @@ func TestCertifyInService(t *testing.T) {
 	}
 	c, err := containers.Start(t.Context(), containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js"}, Ready: "Server is ready"})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer c.Remove()
 	url := "nats://" + c.Addr()
 	conn, err := nats.Connect(url)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer conn.Close()
 	js, err := jetstream.New(conn)
@@ -121,7 +122,7 @@ func TestCertifyInService(t *testing.T) {
 	}
 	service, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: map[string]any{"url": url, "namespace": "shop"}})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	service.Close()
 	want := streams()
@@ -143,14 +144,14 @@ func TestCertifyInService(t *testing.T) {
 	}
 	stream, err := js.Stream(t.Context(), edit[1])
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	config := stream.CachedInfo().Config
 	if config.MaxAge, err = time.ParseDuration(edit[2]); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := js.UpdateStream(t.Context(), config); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	code, out, errs = runCommand(t, append(args, "-json")...)
 	var report struct {

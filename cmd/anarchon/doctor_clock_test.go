@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // The doctor command reports a clock that was set back for as long as start times are in the
@@ -18,7 +19,7 @@ func TestDetectClockRollback(t *testing.T) {
 	h.run("mail", "every 1h", "1 11:00", time.Minute, store.OutcomeSuccess)
 	d, err := h.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	for _, c := range []struct{ now, want string }{
 		{"1 11:00", ""},
@@ -27,7 +28,7 @@ func TestDetectClockRollback(t *testing.T) {
 		h.clock.Set(store.Time(at(t, c.now)))
 		r, err := diagnose(t.Context(), h, d, nil)
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		var out bytes.Buffer
 		r.print(&out)

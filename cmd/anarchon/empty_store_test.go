@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -130,7 +131,7 @@ func TestEmptyStoreOnServers(t *testing.T) {
 			containers.NeedImage(t, c.image)
 			server, err := subject.Load(t.Context(), subject.Options{Path: "../../plugins/" + c.plugin, Variant: c.variant})
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			defer server.Close()
 			p := inspectedPlugin{Plugin: server.Launch("", nil)}.with(c.option, "unused")
@@ -151,7 +152,7 @@ func TestEmptyStoreOnServers(t *testing.T) {
 
 			created, err := p.describe(t.Context())
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			summary := func(r storeReport) string {
 				return fmt.Sprintln(r.Product, r.Kind, r.Strategy, r.Memory, r.Clock, r.Fenced, r.History, r.Format, r.Warnings)
@@ -175,7 +176,7 @@ func TestDoctorFindsMissingCreatePrivilege(t *testing.T) {
 	containers.NeedImage(t, "postgres-18")
 	server, err := subject.Load(t.Context(), subject.Options{Path: "../../plugins/postgres", Variant: "default"})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer server.Close()
 	db := server.Containers()["postgres"]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -23,7 +24,7 @@ func inspectTestPlugin(t *testing.T, config map[string]any) inspectedPlugin {
 	t.Helper()
 	found, err := storekit.Inspect(t.Context(), testPlugin(config))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return inspectedPlugin{testPlugin(config), found}
 }
@@ -31,7 +32,7 @@ func inspectTestPlugin(t *testing.T, config map[string]any) inspectedPlugin {
 func TestPluginInfo(t *testing.T) {
 	r, err := inspect(t.Context(), inspectTestPlugin(t, nil))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if r.Name != "sqlite" || r.Version != sqlitestore.Version || len(r.SHA256) != 64 || r.Size < 1e6 || r.Store != nil {
 		t.Errorf("%+v", r)
@@ -48,7 +49,7 @@ func TestPluginInfo(t *testing.T) {
 func TestPluginInfoOfAStore(t *testing.T) {
 	r, err := inspect(t.Context(), inspectTestPlugin(t, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db"), "create": "true"}))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	var text, raw bytes.Buffer
 	r.print(&text)
@@ -83,7 +84,7 @@ func TestPluginBench(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "jobs.db")
 	r, err := benchPlugin(t.Context(), inspectTestPlugin(t, map[string]any{"path": file, "create": "true"}), time.Second, 8)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if r.Plugin != "sqlite" || r.Start <= 0 || len(r.Parts) != 2 || r.Parts[0].Callers != 1 || r.Parts[1].Callers != 8 {
 		t.Fatalf("%+v", r)
@@ -106,7 +107,7 @@ func TestPluginBench(t *testing.T) {
 	for namespace, want := range map[string]bool{"default": false, benchNamespace: true} {
 		c, err := storekit.Open(t.Context(), testPlugin(map[string]any{"path": file, "namespace": namespace, "create": "true"}))
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		defer c.Close()
 		h, err := c.History(t.Context(), store.HistoryRequest{Job: r.Parts[0].Job, Limit: 10})

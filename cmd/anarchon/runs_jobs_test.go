@@ -9,6 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 func TestRunsShowsControlRecords(t *testing.T) {
@@ -33,11 +34,11 @@ func TestRunsShowsControlRecords(t *testing.T) {
 		}}.Encode(control.NamespaceKey),
 	}})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	d, err := s.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	common := []string{
 		"The namespace is paused by lee, all jobs: migration (indefinitely).", "triggered by kim: empty report (repeats slot 2027-03-01 11:59:59)",
@@ -52,7 +53,7 @@ func TestRunsShowsControlRecords(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		if err := (runsOptions{jobs: c.jobs, limit: 20, loc: time.UTC}).show(t.Context(), &out, s, d); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		for _, want := range append(common, c.want) {
 			if !strings.Contains(out.String(), want) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -25,7 +26,7 @@ func populatedStore(t *testing.T, lease time.Duration) (plugin, path string) {
 	path = filepath.Join(t.TempDir(), "jobs.db")
 	c, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: map[string]any{"path": path}})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer c.Close()
 	first := time.Now().UnixMilli() - 5000
@@ -42,7 +43,7 @@ func populatedStore(t *testing.T, lease time.Duration) (plugin, path string) {
 			break
 		}
 		if _, err := c.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: slot, Token: won.Token, Outcome: store.OutcomeFailed, Error: "first line\nsecond"}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	return plugin, path

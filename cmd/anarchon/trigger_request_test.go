@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // storeWithDefinitions returns a store in which hourly jobs are registered.
@@ -23,7 +24,7 @@ func storeWithDefinitions(t *testing.T, jobs ...string) store.Store {
 	for _, job := range jobs {
 		record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", Overlap: "skip"}}}
 		if _, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey(job))}}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	return s
@@ -122,7 +123,7 @@ func TestStopWaitsForAcknowledgement(t *testing.T) {
 		s := storeWithDefinitions(t, "a/new", "a/old")
 		for _, job := range []string{"a/new", "a/old"} {
 			if _, err := s.Claim(t.Context(), due(job)); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		}
 		time.AfterFunc(time.Second, func() {

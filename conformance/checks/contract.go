@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/recordcontract"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // contractChecks tests the methods that the author of a record backend implements. It is the first

@@ -15,6 +15,8 @@ import (
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
+
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // start starts Redis, the smallest of the test servers.
@@ -34,11 +36,11 @@ func startIn(t *testing.T, n *Network) *Container {
 		Ready:   "Ready to accept connections",
 	})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	return c
@@ -68,13 +70,13 @@ func TestServerKeepsItsAddressAndData(t *testing.T) {
 	}
 	addr := c.Addr()
 	if err := c.Kill(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if got, err := sendCommand(c, "PING", time.Second); err == nil {
 		t.Errorf("a killed server responded with %q", got)
 	}
 	if err := c.Again(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if c.Addr() != addr {
 		t.Errorf("the restart changed the address from %s to %s", addr, c.Addr())
@@ -90,11 +92,11 @@ func TestOwnNetwork(t *testing.T) {
 	Need(t)
 	n, err := NewNetwork(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		if err := n.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	c := startIn(t, n)
@@ -103,11 +105,11 @@ func TestOwnNetwork(t *testing.T) {
 		t.Fatalf("IP() = %q, %v", before, err)
 	}
 	if err := c.Kill(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	start(t)
 	if err := c.Again(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if after, err := c.IP(t.Context()); err != nil || after != before {
 		t.Errorf("IP address before the restart %s, after it %s, error %v; want no change", before, after, err)
@@ -127,13 +129,13 @@ func TestExec(t *testing.T) {
 func TestPausedServerDoesNotAnswer(t *testing.T) {
 	c := start(t)
 	if err := c.Pause(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if got, err := sendCommand(c, "PING", 300*time.Millisecond); err == nil {
 		t.Errorf("a paused server responded with %q", got)
 	}
 	if err := c.Resume(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if got, err := sendCommand(c, "PING", 5*time.Second); err != nil || got != "+PONG" {
 		t.Errorf("PING after Resume returned %q, %v; want +PONG", got, err)
@@ -152,7 +154,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	}
 	e, err := testcontainers.NewDockerClientWithOpts(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer e.Close()
 	ref, err := reference("redis-8.6")
@@ -165,7 +167,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 		ContainerRequest: testcontainers.ContainerRequest{Image: ref, Labels: labels},
 	})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	_ = owner.Process.Kill()
 	_ = owner.Wait()
@@ -173,7 +175,7 @@ func TestSweepRemovesWhatDeadOwnersLeft(t *testing.T) {
 	for range 4 {
 		runs.Go(func() {
 			if err := Sweep(t.Context()); err != nil {
-				t.Error(err)
+				testerr.Error(t, err)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestStalledDiskLosesWrites checks that a write during a stall never reaches the disk, and that a
@@ -24,11 +25,11 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 		Disk:    Disk{Preload: true},
 	})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	wantResponse := func(command, want string) {
@@ -44,7 +45,7 @@ func TestStalledDiskLosesWrites(t *testing.T) {
 
 	wantResponse("INCR n", ":1")
 	if err := c.StallDisk(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if got, err := sendCommand(c, "INCR n", 500*time.Millisecond); err == nil {
 		t.Fatalf("INCR on a stalled disk returned %q; want no response", got)

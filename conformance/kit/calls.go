@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // call makes one store call, bounded by ctx and Suite.CallLimit, and records it in the trace. It

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 

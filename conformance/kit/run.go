@@ -13,8 +13,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // A safetyError is a violation that no stall of the machine can explain, such as two winners

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/checks"
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/mutants"
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 func open(t *testing.T, kind store.Kind) *session.Session {

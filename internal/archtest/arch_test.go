@@ -63,6 +63,7 @@ var testSupport = []string{
 	module + "/internal/containertest",
 	module + "/internal/controltest",
 	module + "/internal/modelwalk",
+	module + "/internal/testerr",
 	module + "/internal/testplugin",
 	module + "/internal/testproxy",
 	module + "/internal/upgradetest/metrics",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -36,11 +37,11 @@ type host struct {
 func (h *host) open(t *testing.T) {
 	c, err := storekit.Open(context.Background(), h.plugin)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	// Call Describe as a scheduler does, which makes the host check grants too.
 	if _, err := c.Describe(context.Background()); err != nil {
-		t.Error(err)
+		testerr.Error(t, err)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -138,7 +139,7 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 	last := r.Store("probe", probe)
 	for job := range jobs {
 		if _, err := last.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	h := r.History()

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/plugins/redis/redisstore"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -62,7 +63,7 @@ func open(t testing.TB, p storekit.Plugin) *storekit.Client {
 	}
 	c, err := storekit.Open(context.Background(), p)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { c.Close() })
 	return c

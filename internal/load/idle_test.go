@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -30,7 +31,7 @@ func TestWatchingCostsACallPerHeartbeat(t *testing.T) {
 	s := newServer(t, "redis")
 	holder, err := storekit.Open(t.Context(), storekit.Plugin{Name: s.plugin.Name, Config: s.plugin.Config, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer holder.Close()
 	slot := time.Now().Add(-time.Second).UnixMilli()

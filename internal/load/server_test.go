@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // server gives access to the server-side statistics of a store.
@@ -53,7 +54,7 @@ func containerCPU(t *testing.T, c *containers.Container) time.Duration {
 	t.Helper()
 	out, err := c.Exec(t.Context(), "sh", "-c", "cat /sys/fs/cgroup/cpuacct/cpuacct.usage 2>/dev/null || sed -n 's/usage_usec //p' /sys/fs/cgroup/cpu.stat | sed 's/$/000/'")
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	ns, err := strconv.ParseInt(strings.TrimSpace(out), 10, 64)
 	if err != nil {
@@ -74,7 +75,7 @@ func newRedis(t *testing.T) server {
 	info := func(section string) string {
 		text, err := client.Info(context.Background(), section).Result()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return text
 	}
@@ -104,13 +105,13 @@ func newRedis(t *testing.T) server {
 				return nil
 			})
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		},
 		size: func() map[string]int64 {
 			keys, err := client.DBSize(context.Background()).Result()
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			_, rest, _ := strings.Cut(info("memory"), "used_memory_dataset:")
 			digits, _, _ := strings.Cut(rest, "\r")
@@ -134,11 +135,11 @@ func newPostgres(t *testing.T) server {
 	url := "postgres://postgres:load@" + c.Addr() + "/postgres"
 	conn, err := pgx.Connect(t.Context(), url)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { conn.Close(context.Background()) })
 	if _, err := conn.Exec(t.Context(), "CREATE EXTENSION pg_stat_statements"); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return server{
 		plugin: pluginConfig{Name: "postgres", Config: map[string]any{"url": url}},
@@ -150,7 +151,7 @@ func newPostgres(t *testing.T) server {
 				UNION ALL SELECT 'connections', sessions, 0 FROM pg_stat_database WHERE datname = current_database()
 				UNION ALL SELECT 'bytes of WAL', wal_bytes::bigint, 0 FROM pg_stat_wal`)
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			ops := map[string]operation{}
 			var query string
@@ -168,7 +169,7 @@ func newPostgres(t *testing.T) server {
 		},
 		tidy: func() { // like autovacuum, this also invalidates cached query plans
 			if _, err := conn.Exec(context.Background(), "VACUUM ANALYZE anarchon.job, anarchon.attempt"); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		},
 		read: func(from, to int) {
@@ -187,7 +188,7 @@ func newPostgres(t *testing.T) server {
 			var bytes, attempts int64
 			err := conn.QueryRow(context.Background(), `SELECT pg_database_size(current_database()), (SELECT count(*) FROM anarchon.attempt)`).Scan(&bytes, &attempts)
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			return map[string]int64{"bytes of the database": bytes, "attempts": attempts}
 		},

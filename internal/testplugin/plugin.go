@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -22,7 +23,7 @@ func Open(t testing.TB, name string, options map[string]any) *storekit.Client {
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	client, err := storekit.Open(t.Context(), storekit.Plugin{Path: path, Config: options, Logger: logger})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { client.Close() })
 	return client

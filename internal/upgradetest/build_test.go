@@ -10,6 +10,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -124,7 +125,7 @@ func must[A any](answer A, err error) func(t *testing.T) A {
 	return func(t *testing.T) A {
 		t.Helper()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return answer
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/history/traffic"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -80,7 +81,7 @@ func (f *fleet) replace(i int, plugin string) {
 	before := f.instances[i].now.Swap(open(f.t, plugin, f.config(i)))
 	if before != nil {
 		if err := before.Close(); err != nil {
-			f.t.Error(err)
+			testerr.Error(f.t, err)
 		}
 	}
 }
@@ -94,7 +95,7 @@ func (f *fleet) during(do func()) {
 	for _, w := range f.workers {
 		wg.Go(func() {
 			if err := w.Run(f.t.Context(), work); err != nil {
-				f.t.Error(err)
+				testerr.Error(f.t, err)
 			}
 		})
 	}
@@ -112,7 +113,7 @@ func (f *fleet) verify() {
 		f.during(func() {})
 	}
 	if err := f.traffic.Settle(f.t.Context()); err != nil {
-		f.t.Fatal(err)
+		testerr.Fatal(f.t, err)
 	}
 	h := f.traffic.Recorder.History()
 	if lacks := h.Stats().Lacks(store.KindLease); len(lacks) > 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // redisSite is a server whose user has the permissions that the release's documentation
@@ -21,7 +22,7 @@ func redisSite(t *testing.T, release *version) site {
 	admin := redis.NewClient(server)
 	t.Cleanup(func() { admin.Close() })
 	if err := admin.Do(t.Context(), documentedACL(t, release)...).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return site{same(map[string]any{"addrs": server.Addr, "username": "app", "password": "password"}), func(t *testing.T, f *fleet) {
 		is := f.instances[1].now.Load()

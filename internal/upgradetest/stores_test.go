@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -75,7 +76,7 @@ func start(t *testing.T, spec containers.Spec) *containers.Container {
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	return c
@@ -142,7 +143,7 @@ func checkUpgrade(t *testing.T, old, today string, config map[string]any) {
 	}
 	was := must(c.History(t.Context(), store.HistoryRequest{Job: job, Limit: 100}))(t).Attempts
 	if err := c.Close(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 
 	c = open(t, today, config)
@@ -176,7 +177,7 @@ func open(t *testing.T, plugin string, config map[string]any) *storekit.Client {
 	t.Helper()
 	c, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: config})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { c.Close() })
 	return c

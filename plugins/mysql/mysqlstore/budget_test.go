@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
@@ -111,13 +112,13 @@ func newWriter(t testing.TB, o map[string]any) *writer {
 	}
 	s, _, err := open(t.Context(), cfg)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	d := &writer{table: s.(*table)}
 	t.Cleanup(func() { d.Close() })
 	for prefix, into := range map[string]*string{"job": &d.job, "run": &d.run} {
 		if err := d.db.QueryRow("SELECT data FROM budget WHERE k LIKE '" + prefix + ".%' LIMIT 1").Scan(into); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	return d

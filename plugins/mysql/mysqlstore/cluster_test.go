@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -24,7 +25,7 @@ func TestGalera(t *testing.T) {
 	first := node("--wsrep-cluster-address=gcomm://", "--wsrep-new-cluster")
 	ip, err := first.IP(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	second := node("--wsrep-cluster-address=gcomm://" + ip)
 	severalWriters(t, first, second)
@@ -48,12 +49,12 @@ func TestGroup(t *testing.T) {
 		if i > 0 { // an image may come with a server_uuid
 			_, err := c.Exec(t.Context(), "rm", "/var/lib/mysql/auto.cnf")
 			if err := errors.Join(err, c.Stop(t.Context()), c.Again(t.Context())); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		}
 		ip, err := c.IP(t.Context())
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		members, seeds = append(members, c), append(seeds, ip+":33061")
 	}
@@ -100,7 +101,7 @@ func checkRunSurvivesFailover(t *testing.T, first, next *containers.Container, f
 	q := claimOf("outlives")
 	won, err := b.Claim(t.Context(), q)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	failover()
 	await.Success(t, "an answer to a heartbeat", func() error {

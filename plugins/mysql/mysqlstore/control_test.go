@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -37,7 +38,7 @@ func TestControlRecords(t *testing.T) {
 			go func() {
 				put, err := store.PutControl(t.Context(), service, store.PutControlRequest{Records: records})
 				if err != nil {
-					t.Error(err)
+					testerr.Error(t, err)
 				}
 				answers <- put.Written
 			}()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -19,7 +20,7 @@ func TestCost(t *testing.T) {
 		t.Helper()
 		var name string
 		if err := a.db.QueryRow(query).Scan(&name, &n); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return n
 	}

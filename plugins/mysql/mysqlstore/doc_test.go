@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/optiontable"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestPageListsOptions checks that docs/stores/mysql.md contains the generated table of options and
@@ -39,7 +40,7 @@ func TestPageSQL(t *testing.T) {
 		q := claimOf(job)
 		won, err := b.Claim(t.Context(), q)
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		finish(t, b, q, won.Token)
 	}

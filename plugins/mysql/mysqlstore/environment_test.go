@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/certtest"
 	"github.com/anarchon-go/anarchon/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
@@ -49,13 +50,13 @@ func (a *admin) killConnections(user string) {
 	a.t.Helper()
 	rows, err := a.db.QueryContext(context.Background(), "SELECT ID FROM information_schema.PROCESSLIST WHERE USER = '"+user+"'")
 	if err != nil {
-		a.t.Fatal(err)
+		testerr.Fatal(a.t, err)
 	}
 	defer rows.Close()
 	for rows.Next() {
 		var id int64
 		if err := rows.Scan(&id); err != nil {
-			a.t.Fatal(err)
+			testerr.Fatal(a.t, err)
 		}
 		_, _ = a.db.ExecContext(context.Background(), fmt.Sprint("KILL ", id)) // it may have ended
 	}

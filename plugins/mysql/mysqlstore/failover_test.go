@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -42,7 +43,7 @@ func openLoggedTable(t *testing.T, options map[string]any) (*table, *logBuffer) 
 	log := &logBuffer{}
 	s, _, err := openStore(t.Context(), cfg, slog.New(slog.NewTextHandler(log, nil)))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { s.(*table).Close() })
 	return s.(*table), log
@@ -71,7 +72,7 @@ func startReplicatedPair(t *testing.T, image string) *replicatedPair {
 	p.options = map[string]any{"url": fmt.Sprintf("mysql://app:pw@%s,%s/jobs", p.toPrimary.Addr(), p.toReplica.Addr()), "connectTimeout": "30s"}
 	ip, err := servers[0].IP(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	p.primary.exec("CREATE USER copier IDENTIFIED BY 'pw'")
 	p.primary.exec("GRANT REPLICATION SLAVE ON *.* TO copier")
@@ -94,7 +95,7 @@ func (p *replicatedPair) awaitReplica(t *testing.T) {
 	t.Helper()
 	status, err := show(t.Context(), p.primary.db, "MASTER STATUS")
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	await.Until(t, "the replica has caught up", func() bool {
 		return p.replica.value(fmt.Sprintf("SELECT COALESCE(MASTER_POS_WAIT('%s', %s, 1), -1)", status[0]["File"], status[0]["Position"])) != "-1"
@@ -192,7 +193,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
 			conn, err := waiting.Connect(t.Context())
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			conn.Close()
 			if got := conn.(*primaryConn).addr; got != p.toReplica.Addr() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -53,7 +54,7 @@ func borrowedFixture(t *testing.T, parameters string) (*sql.DB, record.Store) {
 	}
 	s, _, err := openBorrowed(t.Context(), db, cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { s.(*borrowedTable).Close() })
 	return db, s
@@ -94,7 +95,7 @@ func TestFromDBRestoresSession(t *testing.T) {
 		}
 		checkWorks(t, b)
 		if err := b.Close(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		checkSession(t, db, before)
 	}
@@ -160,12 +161,12 @@ func TestFromDBHeartbeatWaitsForExhaustedPool(t *testing.T) {
 	q.Lease = time.Hour
 	won, err := b.Claim(t.Context(), q)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	beat := store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Lease: q.Lease}
 	held, err := db.Conn(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -63,7 +65,7 @@ func privateServer(t testing.TB, s containers.Spec) *containers.Container {
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	return c
@@ -111,7 +113,7 @@ func start(t testing.TB, options map[string]any) (storekit.Backend, error) {
 	}
 	t.Cleanup(func() {
 		if err := b.Close(context.Background()); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	return b, nil
@@ -161,7 +163,7 @@ func (a *admin) exec(query string) {
 func (a *admin) value(query string) (v string) {
 	a.t.Helper()
 	if err := a.db.QueryRowContext(context.Background(), query).Scan(&v); err != nil {
-		a.t.Fatalf("%s: %v", query, err)
+		testerr.Fatal(a.t, fmt.Errorf("%s: %w", query, err))
 	}
 	return v
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/certtest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -40,7 +41,7 @@ func warningsOf(t *testing.T, options map[string]any) string {
 	t.Helper()
 	about, err := mustStart(t, options).Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return strings.Join(about.Warnings, "\n")
 }
@@ -57,7 +58,7 @@ func TestSessionSettingsAreOverridden(t *testing.T) {
 				q.Slot, q.HistorySize = q.Slot+int64(i), 1
 				won, err := b.Claim(t.Context(), q)
 				if err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 				finish(t, b, q, won.Token)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -23,7 +24,7 @@ func openTable(t testing.TB, options map[string]any) *table {
 	}
 	s, _, err := open(t.Context(), cfg)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	tab := s.(*table)
 	t.Cleanup(func() { tab.Close() })
@@ -101,7 +102,7 @@ func TestStepThatWaits(t *testing.T) {
 	}
 	defer tx.Rollback()
 	if _, err := tx.Exec("UPDATE " + tab.name + " SET data = '2' WHERE k = 'job.default.a'"); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	var stepTime, free int64
 	done := make(chan error, 1)
@@ -127,7 +128,7 @@ func TestStepThatWaits(t *testing.T) {
 	a.exec("DO SLEEP(0.01)") // a later millisecond
 	a.exec("INSERT INTO " + tab.name + " VALUES ('job.default.0', '1'), ('run.default.0.1', '1')")
 	if err := errors.Join(tx.QueryRow("SELECT FLOOR(UNIX_TIMESTAMP(NOW(3)) * 1000)").Scan(&free), tx.Rollback(), <-done); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if stepTime < free || stepTime > free+time.Minute.Milliseconds() {
 		t.Errorf("Step read the server time %d; want a time within a minute after the lock was released at %d", stepTime, free)
@@ -200,7 +201,7 @@ func TestHeldRow(t *testing.T) {
 	}
 	defer tx.Rollback()
 	if _, err := tx.Exec("UPDATE " + o["table"].(string) + " SET data = CONCAT(data, ' ') WHERE k = 'job.default.held'"); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	results := b.ClaimBatch(t.Context(), []store.ClaimRequest{claimOf("held"), claimOf("free")})
 	if !errors.Is(results[0].Err, store.ErrNotApplied) {

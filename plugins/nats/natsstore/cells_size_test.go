@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -42,7 +43,7 @@ func TestFullRecordCanFinish(t *testing.T) {
 			t.Logf("%d runs fit", len(runs))
 			for _, until := range []int64{q.Slot + store.MaxLease.Milliseconds(), 0} {
 				if _, err := b.(store.Pauser).Pause(t.Context(), store.PauseRequest{Job: q.Job, Until: until, By: "operator", Why: "full"}); err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 			}
 			for i, r := range b.(storekit.FinishBatcher).FinishBatch(t.Context(), runs) {

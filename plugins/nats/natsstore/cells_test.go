@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // openCells opens the record store of the lease strategy.
@@ -18,12 +20,12 @@ func openCells(t *testing.T, o map[string]any) *cells {
 	}
 	b := newClaims(testEnv(t))
 	if err := b.connect(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(b.link.close)
 	c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 	if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return c
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // startCluster starts three embedded servers. Each change function may modify a server's options,
@@ -167,7 +168,7 @@ func TestCluster(t *testing.T) {
 	}
 	nc, err := nats.Connect(servers[0].ClientURL())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer nc.Close()
 	for n := range claimers {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -42,7 +43,7 @@ func TestConcurrentControlWrites(t *testing.T) {
 		go func() {
 			a, err := store.PutControl(t.Context(), b, putOf(keys...))
 			if err != nil {
-				t.Error(err)
+				testerr.Error(t, err)
 			}
 			answers <- a.Written
 		}()
@@ -86,7 +87,7 @@ func TestControlPermissions(t *testing.T) {
 		defer log.Close()
 		b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(log, nil))})
 		if err := b.Configure(t.Context(), config(t, as(name))); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		defer b.Close(t.Context())
 		for _, q := range []store.GetControlRequest{{Keys: []string{largest.Key}}, {Limit: 9}} {

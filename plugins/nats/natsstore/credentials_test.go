@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -175,7 +176,7 @@ func TestPasswordIsChanged(t *testing.T) {
 			}
 			b := newClaims(testEnv(t))
 			if err := b.Configure(t.Context(), cfg); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			defer b.Close(t.Context())
 			rotationtest.NoSlotIsLost(t, b, func() {

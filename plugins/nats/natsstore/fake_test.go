@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // fake imitates the JetStream API with scripted responses. It covers responses that a real server
@@ -44,7 +45,7 @@ func startFake(t *testing.T, early ...string) (*fake, map[string]any) {
 	s := ownServer(t, &server.Options{})
 	nc, err := nats.Connect(s.ClientURL())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(nc.Close)
 	f := &fake{t: t, nc: nc, early: early}

@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -146,7 +147,7 @@ func admin(t testing.TB, url string) jetstream.JetStream {
 	t.Helper()
 	nc, err := nats.Connect(url)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc)
@@ -161,12 +162,12 @@ func editStream(t testing.TB, js jetstream.JetStream, stream string, change func
 	t.Helper()
 	s, err := js.Stream(t.Context(), stream)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	cfg := s.CachedInfo().Config
 	change(&cfg)
 	if _, err := js.UpdateStream(t.Context(), cfg); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 }
 
@@ -190,7 +191,7 @@ func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdic
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil {
-		t.Fatalf("claim %q %d: %v", q.Job, q.Slot, err)
+		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
 	}
 	if a.Verdict != want {
 		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
@@ -201,8 +202,11 @@ func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdic
 func mustFinish(t testing.TB, b *Backend, q store.FinishRequest, want bool) {
 	t.Helper()
 	a, err := b.Finish(t.Context(), q)
-	if err != nil || a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v, %v; want recorded %v", q.Job, q.Slot, a, err, want)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
+	}
+	if a.Recorded != want {
+		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
 	}
 }
 
@@ -210,7 +214,7 @@ func history(t testing.TB, b *Backend, job string) []store.Attempt {
 	t.Helper()
 	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return a.Attempts
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
 	records "github.com/anarchon-go/anarchon/storekit/record"
@@ -72,7 +73,7 @@ func TestManyJobsThroughLeafNode(t *testing.T) {
 				for more := true; more; more = q.Page != "" {
 					a, err := store.Jobs(ctx, b, q)
 					if err != nil {
-						t.Fatal(err)
+						testerr.Fatal(t, err)
 					}
 					for _, job := range a.Jobs {
 						got = append(got, job.Job)
@@ -98,7 +99,7 @@ func TestLargestRecordThroughLeafNode(t *testing.T) {
 	c.direct.Store(false)
 	record := records.Record{Key: "job.default." + strings.Repeat("j", 100), Data: make([]byte, c.MaxRecordSize())}
 	if _, err := c.Set(t.Context(), record, 0); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -112,7 +113,7 @@ func TestScanFindsRewrittenSubjects(t *testing.T) {
 	write := func(key string) {
 		t.Helper()
 		if _, err := c.Set(t.Context(), records.Record{Key: key, Data: []byte("1")}, records.AnyRev); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	for _, key := range []string{"job.a", "job.b", "other", "job.c"} {
@@ -121,7 +122,7 @@ func TestScanFindsRewrittenSubjects(t *testing.T) {
 	filter := c.root + "job.>"
 	count, err := c.countSubjects(t.Context(), c.stream, filter)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	write("job.a") // moves behind the range that was counted
 	got, err := c.scanSubjects(t.Context(), c.stream, filter, count)

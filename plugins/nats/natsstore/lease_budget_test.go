@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
@@ -99,7 +100,7 @@ func newBareCells(t testing.TB, o map[string]any) *bareCells {
 	b := &bareCells{t: t}
 	var err error
 	if b.nc, err = nats.Connect(o["url"].(string)); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(b.nc.Close)
 	set, err := readSettings(config(t, o))

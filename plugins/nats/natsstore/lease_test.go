@@ -13,6 +13,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 	records "github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -99,7 +100,7 @@ func TestStrategiesCannotShareNamespace(t *testing.T) {
 			}
 			mustClaimAny(t, b, dueClaim("k", "a"), store.VerdictWon)
 			if err := New(testEnv(t)).(storekit.Remover).Remove(t.Context(), config(t, second)); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			openAny(t, second)
 		})
@@ -129,7 +130,7 @@ func TestLeaseRejectsIncompatibleStreams(t *testing.T) {
 			made := set.leaseConfig()
 			c.change(made)
 			if _, err := js.CreateStream(t.Context(), *made); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			before := streamState(t, js, made.Name)
 			class := store.ErrNotApplied
@@ -240,12 +241,12 @@ func TestDirectReads(t *testing.T) {
 		}
 		b := &Backend{log: testEnv(t).Logger}
 		if err := b.connect(t.Context(), set); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		t.Cleanup(b.link.close)
 		c := &cells{api: b.api, callTimeout: set.callTimeout, stream: set.layout.lease, root: set.layout.root}
 		if _, err := b.setUpLease(t.Context(), c, b.link.conn.ConnectedServerVersion()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return c
 	}
@@ -255,7 +256,7 @@ func TestDirectReads(t *testing.T) {
 	}
 	rev, err := may.Set(t.Context(), records.Record{Key: "a", Data: []byte("1")}, 0)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	same := func(c *cells) {
 		t.Helper()
@@ -270,12 +271,12 @@ func TestDirectReads(t *testing.T) {
 	js := admin(t, strings.Replace(s.ClientURL(), "://", "://may:p@", 1))
 	stream, err := js.Stream(t.Context(), may.stream)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	changed := stream.CachedInfo().Config
 	changed.AllowDirect = false
 	if _, err := js.UpdateStream(t.Context(), changed); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	same(may)
 	if _, err := may.Now(t.Context()); err != nil || may.direct.Load() {
@@ -291,7 +292,7 @@ func TestMirror(t *testing.T) {
 	js := admin(t, s.ClientURL())
 	_, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "copy", Mirror: &jetstream.StreamSource{Name: "anarchon_default_lease"}})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	unknown := 0
 	for n := range 300 {

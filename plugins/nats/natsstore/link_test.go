@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // throughProxy returns a proxy, a backend that connects through it, and a backend that connects
@@ -61,7 +62,7 @@ func TestConnectionLimit(t *testing.T) {
 	s := ownServer(t, &server.Options{MaxConn: 1})
 	only, err := nats.Connect(s.ClientURL())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer only.Close()
 	if _, err := tryOpen(t, map[string]any{"url": s.ClientURL(), "namespace": freshNamespace()}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "the connection limit ") {

@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // nodes is the cluster of conformance.yaml, with every node reachable from the test.
@@ -32,7 +33,7 @@ func startNodes(t *testing.T) nodes {
 	c := containertest.Start(t, settings.Containers["cluster"])
 	ip, err := c.IP(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return nodes{t, c, ip}
 }
@@ -45,7 +46,7 @@ func (n nodes) urls() string {
 func (n nodes) do(node, command string) {
 	n.t.Helper()
 	if _, err := n.c.Exec(n.t.Context(), "sh", "-ec", strings.ReplaceAll(command, "%", strings.TrimPrefix(node, "node-"))); err != nil {
-		n.t.Fatal(err)
+		testerr.Fatal(n.t, err)
 	}
 }
 

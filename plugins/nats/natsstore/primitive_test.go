@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestWhyNotMessageIDs demonstrates why claims use conditional publishes instead of message ids.
@@ -26,15 +27,15 @@ func TestWhyNotMessageIDs(t *testing.T) {
 	s, js := start()
 	// Limit the message count, as a single stream for both claims and history would have to.
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "ids", Subjects: []string{"ids"}, MaxMsgs: 3}); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "subjects", Subjects: []string{"subjects.*"}}); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	byID := func(js jetstream.JetStream, slot int, instance string) bool {
 		a, err := js.Publish(t.Context(), "ids", []byte(instance), jetstream.WithMsgID(fmt.Sprint(slot)))
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return !a.Duplicate
 	}
@@ -53,10 +54,10 @@ func TestWhyNotMessageIDs(t *testing.T) {
 	// deleted.
 	a, err := js.Publish(t.Context(), "ids", []byte("b"), jetstream.WithMsgID("0"))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if st, err := js.Stream(t.Context(), "ids"); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	} else if _, err := st.GetMsg(t.Context(), a.Sequence); err == nil {
 		t.Error("the winning message still exists; want it removed by the limit")
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestCreateFalseChangesNothing checks that create=false neither creates nor changes streams, and
@@ -90,7 +91,7 @@ func TestReadOnlyUser(t *testing.T) {
 	editStream(t, admin(t, strings.Replace(s.ClientURL(), "//", "//all:p@", 1)), b.settings.layout.claims, func(c *jetstream.StreamConfig) { c.MaxAge = 3 * time.Minute })
 	for range 2 { // removing an empty namespace succeeds too
 		if err := newClaims(testEnv(t)).Remove(t.Context(), config(t, o)); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	}
 	o["create"] = false
@@ -104,7 +105,7 @@ func TestRemoveKeepsOtherStreams(t *testing.T) {
 	claims, _ := StreamNames("anarchon", o["namespace"].(string))
 	js := admin(t, shared.URL(t))
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: claims, Subjects: []string{claims}}); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	err := newClaims(testEnv(t)).Remove(t.Context(), config(t, o))
 	if err == nil || !strings.Contains(err.Error(), claims) || !strings.Contains(err.Error(), "another program") {
@@ -122,7 +123,7 @@ func TestAccountFillsUp(t *testing.T) {
 	said := func() string {
 		d, err := open(t, o).Describe(t.Context())
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return strings.Join(d.Warnings, "\n")
 	}
@@ -131,10 +132,10 @@ func TestAccountFillsUp(t *testing.T) {
 	}
 	js := admin(t, strings.Replace(s.ClientURL(), "//", "//u:p@", 1))
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "big", Subjects: []string{"big"}}); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if _, err := js.Publish(t.Context(), "big", make([]byte, 850_000)); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if w := said(); !strings.Contains(w, "of the 1000000 bytes") {
 		t.Errorf("want a warning that the account is nearly full, got: %s", w)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -35,7 +36,7 @@ func TestServerRestartsWithoutData(t *testing.T) {
 			var warnings lossWarnings
 			b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(&warnings, nil))})
 			if err := b.Configure(t.Context(), config(t, o)); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			defer b.Close(context.Background())
 			o["create"] = false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 var images = []string{"nats-2.15", "nats-2.10"}
@@ -33,10 +34,10 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 				faults: map[int]func(){slots / 2: func() {
 					killed = true
 					if err := server.Kill(t.Context()); err != nil {
-						t.Fatal(err)
+						testerr.Fatal(t, err)
 					}
 					if err := server.Again(t.Context()); err != nil {
-						t.Fatal(err)
+						testerr.Fatal(t, err)
 					}
 				}},
 			}.run(t)
@@ -87,11 +88,11 @@ func checkRecordSurvives(t *testing.T, image string, window time.Duration) bool 
 		}
 		// Kill the server immediately after the last acknowledgement.
 		if err := server.Kill(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		granted = append(granted, qs...)
 		if err := server.Again(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	awaitClaim(t, b, claimOf("warm up", noon-1))

@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -193,7 +194,7 @@ func TestConcurrentSetUp(t *testing.T) {
 			}
 			mustClaim(t, b, claimOf("j", noon), want)
 			if err := b.Close(t.Context()); err != nil {
-				t.Error(err)
+				testerr.Error(t, err)
 			}
 		}
 	}
@@ -255,7 +256,7 @@ func TestStreamsOfOthers(t *testing.T) {
 			o := options(t)
 			name := "anarchon_" + o["namespace"].(string) + "_" + kind
 			if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{name + ".x"}}); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			before := streamState(t, js, name)
 			refusedWith(t, o, store.ErrNotApplied, name, "another program", "streamPrefix")
@@ -273,7 +274,7 @@ func TestStreamsOfOthers(t *testing.T) {
 		o := options(t)
 		name := "orders_" + o["namespace"].(string)
 		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: name, Subjects: []string{"anarchon." + o["namespace"].(string) + ".>"}}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		refusedWith(t, o, store.ErrNotApplied, name, "subjectPrefix")
 	})
@@ -324,7 +325,7 @@ func TestDescribe(t *testing.T) {
 	b := open(t, o)
 	d, err := b.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if d.Kind != store.KindClaimOnly || d.Memory != (store.Memory{Window: 7 * time.Minute}) || d.Clock != store.ClockNone || !d.Fenced || !d.History || d.Format != 1 {
 		t.Errorf("%+v", d)
@@ -371,7 +372,7 @@ func TestUnsupported(t *testing.T) {
 func TestCloseUnconfigured(t *testing.T) {
 	var b storekit.Backend = New(testEnv(t))
 	if err := b.Close(t.Context()); err != nil {
-		t.Error(err)
+		testerr.Error(t, err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestStreamsRemoved deletes the streams at run time. The next operation fails, the one after it
@@ -33,7 +34,7 @@ func TestStreamsRemoved(t *testing.T) {
 		t.Helper()
 		for _, stream := range []string{l.history, l.claims} {
 			if err := js.DeleteStream(t.Context(), stream); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		}
 	}
@@ -76,7 +77,7 @@ func TestStreamsRemoved(t *testing.T) {
 	}
 	// If only the history stream is deleted, it is refilled from the claims stream.
 	if err := js.DeleteStream(t.Context(), l.history); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if _, err := a.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 1}); !errors.Is(err, store.ErrNotApplied) {
 		t.Errorf("history without its stream: %v", err)
@@ -87,7 +88,7 @@ func TestStreamsRemoved(t *testing.T) {
 	// The claims stream is not recreated alone, because the server would not copy its first
 	// messages.
 	if err := js.DeleteStream(t.Context(), l.claims); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	for range 2 {
 		_, err := a.Claim(t.Context(), claimOf("j", noon))
@@ -127,11 +128,11 @@ func TestSubjectsTakenOver(t *testing.T) {
 	js := admin(t, fakes.ClientURL())
 	b := open(t, map[string]any{"url": fakes.ClientURL()})
 	if err := js.DeleteStream(t.Context(), b.settings.layout.claims); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	nc, err := nats.Connect(fakes.ClientURL())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer nc.Close()
 	r, err := nc.Request("$JS.API.STREAM.CREATE.other", []byte(`{"name":"other","subjects":["anarchon.>"]}`), 5*time.Second)
@@ -191,7 +192,7 @@ func TestPausedServer(t *testing.T) {
 	o := map[string]any{"url": "nats://" + c.Addr(), "callTimeout": "2s"}
 	b := open(t, o)
 	if err := c.Pause(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	qs := []store.ClaimRequest{claimOf("j", noon), claimOf("j", noon+1)}
 	start := time.Now()
@@ -204,7 +205,7 @@ func TestPausedServer(t *testing.T) {
 		inconclusive.Errorf(t, "a call of 2 s took %v", took)
 	}
 	if err := c.Resume(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	for _, q := range qs {
 		awaitClaim(t, b, q)

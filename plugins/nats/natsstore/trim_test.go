@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestHistorySize checks that History returns at most the HistorySize of the newest claim, that the
@@ -95,7 +96,7 @@ func TestPagesAreStable(t *testing.T) {
 	for page := int64(0); ; page++ {
 		a, err := b.History(t.Context(), q)
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		for _, at := range a.Attempts {
 			got = append(got, at.Slot-noon)
@@ -178,7 +179,7 @@ func TestLongHistory(t *testing.T) {
 	for {
 		a, err := b.History(t.Context(), q)
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		if len(a.Attempts) > maxPage {
 			t.Fatalf("a page of %d", len(a.Attempts))

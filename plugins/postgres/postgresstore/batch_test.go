@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 func claims(n int, slot int64) []store.ClaimRequest {
@@ -187,7 +188,7 @@ func TestClockAfterLock(t *testing.T) {
 	awaitBlocked(a, 1)
 	time.Sleep(q.Lease) // the lease is over when the lock is free
 	if err := tx.Commit(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if r := <-answer; r.Err != nil || r.Answer.Verdict != store.VerdictWon || r.Answer.Attempt != 2 {
 		t.Errorf("got %+v, %v; want attempt 2", r.Answer, r.Err)

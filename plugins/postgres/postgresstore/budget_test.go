@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // Batched claims must reach 80% of the throughput of pgbench with the same function, batch size and
@@ -22,7 +23,7 @@ func TestBudget(t *testing.T) {
 	c := privateServer(t, "postgres-18")
 	ip, err := c.IP(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	direct := func() settings { return settingsOn(t, serverURL(c)).at(t, ip+":5432") } // bypasses the container engine's proxy
 	batched, single := newLoad(t, direct(), size), newLoad(t, direct(), 1)
@@ -74,7 +75,7 @@ func (p *pgbench) exec(command ...string) string {
 	p.t.Helper()
 	out, err := p.c.Exec(p.t.Context(), command...)
 	if err != nil {
-		p.t.Fatal(err)
+		testerr.Fatal(p.t, err)
 	}
 	return out
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/controltest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // toRevision5 turns a current schema into one of revision 5.
@@ -48,7 +49,7 @@ func TestConcurrentControlBatches(t *testing.T) {
 			wait.Go(func() {
 				a, err := b.PutControl(t.Context(), q)
 				if err != nil {
-					t.Error(err)
+					testerr.Error(t, err)
 				}
 				for _, ok := range a.Written {
 					if ok {
@@ -182,7 +183,7 @@ func TestRemoveDeletesControlRecords(t *testing.T) {
 		b := newBackend(testEnv(t))
 		defer b.Close(context.Background())
 		if err := b.Remove(t.Context(), config(t, map[string]any{"url": set.url, "schema": set.schema, "namespace": set.namespace, "create": false})); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	remove()

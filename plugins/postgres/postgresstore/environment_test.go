@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // with adds session parameters to the url.
@@ -141,7 +142,7 @@ func TestTimeouts(t *testing.T) {
 				t.Errorf("got %v; want ErrNotApplied, and %s named", err, setting)
 			}
 			if err := tx.Rollback(t.Context()); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			if n := len(history(t, b, "j")); n != 1 {
 				t.Errorf("%d attempts after a claim that timed out; want 1", n)
@@ -181,11 +182,11 @@ func TestLongTransactionElsewhere(t *testing.T) {
 	a := newAdmin(t, set)
 	tx, err := a.pool.Begin(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer tx.Rollback(context.Background())
 	if _, err := tx.Exec(t.Context(), "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM job"); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	slot := time.Now().UnixMilli()
 	runs := func(n int) {

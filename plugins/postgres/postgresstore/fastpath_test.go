@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // Instances concurrently claim and finish overlapping sets of jobs, in batches in any order. Each
@@ -169,7 +170,7 @@ func locksInOneOrder(t *testing.T, set settings) {
 			t.Errorf("%s: while it waits for j2, these are not locked: %s; want j0 j1", way, free)
 		}
 		if err := tx.Rollback(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		claiming.Wait()
 	}

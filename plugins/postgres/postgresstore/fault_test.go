@@ -19,6 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // A claim whose server process is terminated while it waits for a lock returns an error, and is not
@@ -48,7 +49,7 @@ func TestTerminated(t *testing.T) {
 		}
 	}
 	if err := tx.Rollback(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustClaim(t, b, q, store.VerdictWon)
 	if h := history(t, b, "j"); len(h) != 2 || h[0].Attempt != 1 {
@@ -168,7 +169,7 @@ func TestBrokenServer(t *testing.T) {
 	t.Run("commit without its standby", func(t *testing.T) { testUnreplicatedCommit(t, set) })
 	t.Run("standby", func(t *testing.T) {
 		if _, err := c.Exec(t.Context(), "sh", "-c", "touch $PGDATA/standby.signal && chown postgres $PGDATA/standby.signal"); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		restart(t, c, signal("INT")) // as pg_ctl stop -m fast
 		begin := time.Now()
@@ -193,7 +194,7 @@ func TestBrokenServer(t *testing.T) {
 func restart(t *testing.T, c *containers.Container, end func(context.Context) error) {
 	t.Helper()
 	if err := end(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	await.Until(t, "the server's end", func() bool {
 		conn, err := pgx.Connect(t.Context(), serverURL(c))
@@ -217,7 +218,7 @@ func testHungServer(t *testing.T, c *containers.Container, b *Backend) {
 		await.Answer(t, b.Claim, raceClaim(fmt.Sprint("p", i), slot-1)) // opens the connections
 	}
 	if err := c.Pause(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	var wait sync.WaitGroup
 	requests := make([]store.ClaimRequest, 3)
@@ -236,7 +237,7 @@ func testHungServer(t *testing.T, c *containers.Container, b *Backend) {
 	}
 	wait.Wait()
 	if err := c.Resume(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	for _, q := range requests {
 		if r := await.Answer(t, b.Claim, q); r.Verdict != store.VerdictWon || r.Attempt != 1 {
@@ -312,7 +313,7 @@ func awaitSynchronous(t *testing.T, set settings, a *admin) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), set.withURL(t, func(u *url.URL) { u.RawQuery = "synchronous_commit=on" }).url)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer conn.Close(context.Background())
 	pid := int(conn.PgConn().PID())

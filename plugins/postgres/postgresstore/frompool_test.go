@@ -13,6 +13,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -30,7 +31,7 @@ func servicePool(t *testing.T, url string, change func(*pgxpool.Config)) *pgxpoo
 	}
 	pool, err := pgxpool.NewWithConfig(context.Background(), cfg)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(pool.Close)
 	return pool
@@ -74,7 +75,7 @@ func TestFromPoolLeavesSessionUnchanged(t *testing.T) {
 	won := mustClaim(t, b.Backend, q, store.VerdictWon)
 	mustFinish(t, b.Backend, store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: won.Token, Outcome: store.OutcomeFailed}, true)
 	if err := b.Close(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if after := get[string](service, session); after != before {
 		t.Errorf("session = %s; want %s", after, before)
@@ -119,7 +120,7 @@ func TestFromPoolHeartbeatWaitsForExhaustedPool(t *testing.T) {
 	beat := store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: mustClaim(t, b.Backend, q, store.VerdictWon).Token, Lease: q.Lease}
 	held, err := pool.Acquire(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -141,7 +142,7 @@ func TestFromPoolRemovesNamespace(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := FromPool(pool)(testEnv(t)).(storekit.Remover).Remove(t.Context(), cfg); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if left := history(t, b.Backend, "job"); len(left) != 0 {
 		t.Errorf("%d attempts remain", len(left))

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -67,7 +68,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 		f(b)
 	}
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
@@ -130,7 +131,7 @@ func newAdmin(t testing.TB, set settings) *admin {
 	cfg.MaxConns = 4
 	pool, err := pgxpool.NewWithConfig(context.Background(), cfg)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(pool.Close)
 	return &admin{t, pool}
@@ -139,7 +140,7 @@ func newAdmin(t testing.TB, set settings) *admin {
 func (a *admin) exec(query string, args ...any) {
 	a.t.Helper()
 	if _, err := a.pool.Exec(a.t.Context(), query, args...); err != nil {
-		a.t.Fatalf("%s: %v", query, err)
+		testerr.Fatal(a.t, fmt.Errorf("%s: %w", query, err))
 	}
 }
 
@@ -148,7 +149,7 @@ func (a *admin) hold(query string) pgx.Tx {
 	a.t.Helper()
 	tx, err := a.pool.Begin(a.t.Context())
 	if err != nil {
-		a.t.Fatal(err)
+		testerr.Fatal(a.t, err)
 	}
 	if _, err := tx.Exec(a.t.Context(), query); err != nil {
 		tx.Rollback(context.Background())
@@ -161,7 +162,7 @@ func get[T any](a *admin, query string, args ...any) T {
 	a.t.Helper()
 	var v T
 	if err := a.pool.QueryRow(a.t.Context(), query, args...).Scan(&v); err != nil {
-		a.t.Fatalf("%s: %v", query, err)
+		testerr.Fatal(a.t, fmt.Errorf("%s: %w", query, err))
 	}
 	return v
 }
@@ -208,7 +209,7 @@ func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdic
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil {
-		t.Fatalf("claim %q %d: %v", q.Job, q.Slot, err)
+		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
 	}
 	if a.Verdict != want {
 		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
@@ -219,8 +220,11 @@ func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdic
 func mustRenew(t testing.TB, b *Backend, q store.HeartbeatRequest) store.HeartbeatAnswer {
 	t.Helper()
 	a, err := b.Heartbeat(t.Context(), q)
-	if err != nil || !a.Renewed {
-		t.Fatalf("heartbeat %q %d = %+v, %v", q.Job, q.Slot, a, err)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("heartbeat %q %d: %w", q.Job, q.Slot, err))
+	}
+	if !a.Renewed {
+		t.Fatalf("heartbeat %q %d = %+v", q.Job, q.Slot, a)
 	}
 	return a
 }
@@ -228,8 +232,11 @@ func mustRenew(t testing.TB, b *Backend, q store.HeartbeatRequest) store.Heartbe
 func mustFinish(t testing.TB, b *Backend, q store.FinishRequest, want bool) {
 	t.Helper()
 	a, err := b.Finish(t.Context(), q)
-	if err != nil || a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v, %v; want recorded %v", q.Job, q.Slot, a, err, want)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
+	}
+	if a.Recorded != want {
+		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
 	}
 }
 
@@ -237,7 +244,7 @@ func history(t testing.TB, b *Backend, job string) []store.Attempt {
 	t.Helper()
 	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return a.Attempts
 }

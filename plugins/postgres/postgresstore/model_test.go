@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestAgainstModel compares the backend with the model on random requests.
@@ -123,7 +124,7 @@ func (w *schemaWalk) disruptions() []modelwalk.Step {
 	reopen := func(ns *modelwalk.Namespace) {
 		b := ns.Instances[0].(*Backend)
 		if err := b.Close(w.t.Context()); err != nil {
-			w.t.Fatal(err)
+			testerr.Fatal(w.t, err)
 		}
 		b.claims = nil // The cleanup must not close it again.
 		w.openInstance(ns)

@@ -16,6 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/controltest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestPgBouncer goes through PgBouncer, which gives each transaction another
@@ -24,18 +25,18 @@ func TestPgBouncer(t *testing.T) {
 	c := privateServer(t, "postgres-18")
 	ip, err := c.IP(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	containertest.Need(t, "pgbouncer")
 	pooler, err := containers.Start(t.Context(), containers.Spec{
 		Image: "pgbouncer", Port: 6432, Env: map[string]string{"SERVER_HOST": ip, "POSTGRES_PASSWORD": testPassword},
 	})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		if err := pooler.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	if err := awaitServer(t.Context(), serverURL(pooler)); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // A claim reads only the relevant unfinished runs, even if its plan was made when the statistics
@@ -58,13 +59,13 @@ func withBackend(t *testing.T, set settings, a *admin, use func(*Backend)) {
 	t.Helper()
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	use(b)
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
 	if err := b.Close(ctx); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	await.Until(t, "the end of the connections", func() bool {
 		return get[int](a, `SELECT count(*)::int FROM pg_stat_activity

@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
@@ -126,7 +127,7 @@ func TestOrdinaryRoleReadsTimeline(t *testing.T) {
 	set = set.withURL(t, func(u *url.URL) { u.Host += "," + testproxy.Start(t, u.Host, nil).Addr() })
 	g, err := guardHosts(t.Context(), set, log)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if got := slices.Collect(maps.Values(g.timelines)); len(got) != 1 || got[0] == 0 {
 		t.Errorf("timelines are %v; want one above 0", g.timelines)
@@ -143,7 +144,7 @@ func TestRestrictedCatalog(t *testing.T) {
 	a.exec("CREATE DATABASE " + quoteName(database) + " OWNER " + quoteName(role))
 	t.Cleanup(func() {
 		if _, err := a.pool.Exec(context.Background(), "DROP DATABASE "+quoteName(database)+" WITH (FORCE)"); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	set = set.withURL(t, func(u *url.URL) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // raceClaim returns a claim that can lose only to another claim.
@@ -42,7 +43,7 @@ func oneWinner(t *testing.T, a *admin, open func() *Backend, slots int) {
 				for i := range slots {
 					answer, err := b.Claim(t.Context(), raceClaim("j", first+int64(i)))
 					if err != nil {
-						t.Error(err)
+						testerr.Error(t, err)
 					}
 					if answer.Verdict == store.VerdictWon {
 						lock.Lock()
@@ -192,7 +193,7 @@ func TestHeartbeatsDontWaitForClaims(t *testing.T) {
 		t.Errorf("%d claims are still stuck; want %d", n, stuck)
 	}
 	if err := tx.Rollback(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	wait.Wait()
 }

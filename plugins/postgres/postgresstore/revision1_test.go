@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // firstSchema returns the SQL with which the first release creates its tables and functions.
@@ -175,11 +176,11 @@ func TestUpgradeYieldsToLongReader(t *testing.T) {
 	a := createRevision1(t, set)
 	dump, err := a.pool.Begin(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer dump.Rollback(context.Background())
 	if _, err := dump.Exec(t.Context(), "LOCK TABLE job, attempt IN ACCESS SHARE MODE"); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	b := open(t, set)
 	if w := behindWarning(b); !strings.Contains(w, "lock") {
@@ -187,7 +188,7 @@ func TestUpgradeYieldsToLongReader(t *testing.T) {
 	}
 	exerciseAll(t, b, b)
 	if err := dump.Rollback(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if w := behindWarning(open(t, set)); w != "" {
 		t.Errorf("afterwards: %s", w)

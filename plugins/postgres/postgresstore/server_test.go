@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testserver"
 )
 
@@ -63,7 +64,7 @@ func privateServer(t testing.TB, image string, args ...string) *containers.Conta
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	return c

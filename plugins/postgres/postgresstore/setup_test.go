@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // role creates a role without privileges, which is dropped when the test ends.
@@ -26,7 +27,7 @@ func (a *admin) role() string {
 		ctx := context.Background()
 		conn, err := pgx.ConnectConfig(ctx, cfg)
 		if err != nil {
-			a.t.Error(err)
+			testerr.Error(a.t, err)
 			return
 		}
 		defer conn.Close(ctx)
@@ -278,7 +279,7 @@ func TestSetupScript(t *testing.T) {
 	run := func(script string) error {
 		conn, err := a.pool.Acquire(t.Context())
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		defer conn.Release()
 		_, err = conn.Conn().PgConn().Exec(t.Context(), script).ReadAll()
@@ -316,7 +317,7 @@ func TestSetup(t *testing.T) {
 	cfg := config(t, map[string]any{"url": set.url, "schema": set.schema})
 	for range 2 {
 		if err := Setup(t.Context(), cfg, role); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	exerciseAll(t, open(t, set.as(t, role)), open(t, set))
@@ -332,7 +333,7 @@ func TestMissingPrivileges(t *testing.T) {
 	a := newAdmin(t, set)
 	role := a.role()
 	if err := Setup(t.Context(), config(t, map[string]any{"url": set.url, "schema": set.schema}), role); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mine := set.as(t, role)
 	if err := tryOpen(t, mine); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // meter measures the server CPU time of a backend's single claim connection and single renewal
@@ -26,7 +27,7 @@ func newMeter(t testing.TB, set settings, how func(testing.TB, settings, ...func
 	for _, c := range []*caller{m.claims, m.renewals} {
 		conn, err := c.pool.Acquire(t.Context())
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		m.pids = append(m.pids, int(conn.Conn().PgConn().PID()))
 		conn.Release()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -24,12 +25,12 @@ func TestConfigure(t *testing.T) {
 	set := testSettings(t)
 	b := New(testEnv(t))
 	if err := b.Configure(t.Context(), config(t, map[string]any{"url": set.url, "schema": set.schema})); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer b.Close(context.Background())
 	d, err := b.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if d.Kind != store.KindLease || !d.Memory.Forever || d.Clock != store.ClockStore || !d.Fenced || !d.History || d.Format != Format {
 		t.Errorf("described as %+v", d)
@@ -192,10 +193,10 @@ func TestPasswordOption(t *testing.T) {
 	for _, server := range []string{wrong.url, pairs + " password=wrong", pairs} {
 		b := New(testEnv(t))
 		if err := b.Configure(t.Context(), config(t, map[string]any{"url": server, "password": password, "schema": set.schema})); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 		if err := b.Close(t.Context()); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	}
 }
@@ -225,11 +226,11 @@ func TestNoLeak(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 	if err := b.Close(t.Context()); err != nil {
-		t.Error(err)
+		testerr.Error(t, err)
 	}
 	if err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Path = "/no_such_db" })); err == nil {
 		t.Error("opened a database that does not exist")
@@ -245,11 +246,11 @@ func TestCloseIsBounded(t *testing.T) {
 	set := testSettings(t)
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	conn, err := b.claims.pool.Acquire(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()

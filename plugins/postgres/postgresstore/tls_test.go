@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/certtest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // The TLS options alone encrypt the connection and verify the server, and a server that fails
@@ -69,7 +70,7 @@ func TestTLS(t *testing.T) {
 			t.Errorf("%+v: %q", test, setting(b.schema.Load().description, "connection"))
 		}
 		if err := b.Close(t.Context()); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	}
 }

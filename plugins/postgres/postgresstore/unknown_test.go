@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // If any part of a claim's response is lost, the outcome is unknown. Repeating the claim with the
@@ -27,10 +28,10 @@ func TestLostAnswer(t *testing.T) {
 				t.Helper()
 				// Prepare the statements first, so that the fault hits the call itself.
 				if _, err := b.Claim(t.Context(), claimOf("warm", q.Slot)); err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 				if _, err := b.Heartbeat(t.Context(), store.HeartbeatRequest{Job: "warm", Slot: q.Slot, Token: 1, Lease: time.Minute}); err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 				mustFinish(t, b, store.FinishRequest{Job: "warm", Slot: q.Slot, Token: 1, Outcome: store.OutcomeFailed}, false)
 			}
@@ -135,7 +136,7 @@ func TestCancelledCall(t *testing.T) {
 	// The driver also cancels the statement on the server, so it cannot take effect later.
 	awaitBlocked(a, 0)
 	if err := tx.Rollback(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustClaim(t, b, q, store.VerdictWon)
 	for _, h := range history(t, b, "stuck") {

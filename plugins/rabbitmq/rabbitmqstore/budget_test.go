@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testplugin"
 )
 
@@ -46,7 +47,7 @@ func newPublisher(t testing.TB, url string, pending int) *publisher {
 	ch, p := driver(t, url), &publisher{queue: fresh(t, url)["namespace"].(string), pending: pending}
 	p.ch, p.queue = ch, LogName(p.queue)
 	if _, err := ch.QueueDeclare(p.queue, true, false, false, false, logArgs(settings{slotTTL: defaultSlotTTL, retentionMargin: time.Minute}.retention())); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if err := ch.Confirm(false); err != nil {
 		t.Fatal(err)

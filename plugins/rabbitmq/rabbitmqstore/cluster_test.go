@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // cluster is the conformance suite's cluster: nodes 1 to 3 in one container.
@@ -31,7 +32,7 @@ func startCluster(t *testing.T) cluster {
 	c := containertest.Start(t, settings.Containers["cluster"])
 	ip, err := c.IP(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return cluster{c, fmt.Sprintf("amqp://%[1]s:5672,%[1]s:5673,%[1]s:5674", ip)}
 }
@@ -67,7 +68,7 @@ func (c cluster) leader(t *testing.T, via, killed int, namespace string) (node i
 func (c cluster) signal(t *testing.T, node int, name string) {
 	t.Helper()
 	if _, err := c.c.Exec(t.Context(), "sh", "-c", fmt.Sprintf("kill -%s $(cat /tmp/%d.pid)", name, node)); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 }
 

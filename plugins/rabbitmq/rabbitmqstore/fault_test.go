@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 func hostOf(url string) string { return strings.TrimPrefix(url, "amqp://") }
@@ -106,25 +107,25 @@ func TestRestarts(t *testing.T) {
 	// just after creating its first stream loses its streams; see docs/stores/rabbitmq.md.
 	start := time.Now()
 	if err := c.Stop(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if took := time.Since(start); took > 25*time.Second {
 		inconclusive.Errorf(t, "the broker took %v to stop; its image does not hand it the signal", took)
 	}
 	if err := c.Again(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	check(survivor)
 	check(open(t, o))
 	if err := errors.Join(c.Kill(t.Context()), c.Again(t.Context())); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	check(survivor)
 	check(open(t, o))
 
 	ch := driver(t, urlOf(c))
 	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if a := await.Answer(t, survivor.Claim, claimOf("j", 3)); a.Verdict != store.VerdictWon {
 		t.Errorf("after the log was deleted: %+v", a)
@@ -159,7 +160,7 @@ func testReplacedLog(t *testing.T, before, after int64) {
 	p.Disconnect()
 	ch := driver(t, url)
 	if _, err := ch.QueueDelete(LogName(o["namespace"].(string)), false, false, false); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	there := open(t, o)
 	for slot := range after {
@@ -183,7 +184,7 @@ func TestPausedBroker(t *testing.T) {
 	c := broker(t)
 	b := open(t, fresh(t, urlOf(c)).with("callTimeout", "500ms"))
 	if err := c.Pause(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { _ = c.Resume(context.Background()) }) // already resumed unless the test failed
 	q, start := claimOf("j", 1), time.Now()
@@ -193,7 +194,7 @@ func TestPausedBroker(t *testing.T) {
 	}
 	wantError(t, err, store.ErrUnknown, []string{"callTimeout"})
 	if err := c.Resume(t.Context()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if a := await.Answer(t, b.Claim, q); a.Verdict != store.VerdictWon {
 		t.Errorf("%+v", a)
@@ -314,7 +315,7 @@ func TestNoLeaks(t *testing.T) {
 			t.Errorf("%d records are still pending after the last answer", n)
 		}
 		if err := b.Close(t.Context()); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	}
 	goleak.VerifyNone(t, ignore)

@@ -22,6 +22,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/containertest"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -146,12 +147,12 @@ func driver(t testing.TB, url string) *amqp.Channel {
 	t.Helper()
 	conn, err := amqp.Dial(url)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { conn.Close() })
 	ch, err := conn.Channel()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return ch
 }
@@ -222,8 +223,11 @@ func claimOf(job string, slot int64) store.ClaimRequest {
 func mustClaim(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
-	if err != nil || a.Verdict != want {
-		t.Fatalf("claim %q %d = %+v, %v; want %v", q.Job, q.Slot, a, err, want)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
+	}
+	if a.Verdict != want {
+		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
 	}
 	return a
 }
@@ -235,8 +239,11 @@ func finishOf(q store.ClaimRequest, o store.Outcome) store.FinishRequest {
 func mustFinish(t testing.TB, b store.Store, q store.FinishRequest, want bool) {
 	t.Helper()
 	a, err := b.Finish(t.Context(), q)
-	if err != nil || a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v, %v; want recorded %v", q.Job, q.Slot, a, err, want)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
+	}
+	if a.Recorded != want {
+		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
 	}
 }
 

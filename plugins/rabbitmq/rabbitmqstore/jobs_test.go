@@ -9,6 +9,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // The job states derived from the log match the model's, both by name and in pages.
@@ -32,7 +33,7 @@ func TestStates(t *testing.T) {
 		}
 		if f := finishOf(modelwalk.Pick(r, claims), store.OutcomeFailed); r.IntN(2) == 0 {
 			if _, err := m.Finish(t.Context(), f); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			b.finish(reencode(t, finishEntry(&f)))
 		}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -155,7 +156,7 @@ func TestOneWinnerThroughRestart(t *testing.T) {
 		if len(winner) == slots/2 && !killed {
 			killed = true
 			if err := errors.Join(c.Kill(t.Context()), c.Again(t.Context())); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		}
 	}

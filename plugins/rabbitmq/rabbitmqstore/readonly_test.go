@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -66,7 +67,7 @@ func TestReadOnly(t *testing.T) {
 		t.Helper()
 		a, err := reader.History(t.Context(), store.HistoryRequest{Job: "j", Limit: 10})
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		return a.Attempts
 	}
@@ -120,7 +121,7 @@ func TestPasswordIsChanged(t *testing.T) {
 	}
 	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}).(*Backend)
 	if err := b.Configure(t.Context(), cfg); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer b.Close(t.Context())
 	rotationtest.NoSlotIsLost(t, b, func() {

@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -27,7 +28,7 @@ func ctl(t testing.TB, c *containers.Container, args ...string) string {
 	t.Helper()
 	out, err := c.Exec(t.Context(), append([]string{"rabbitmqctl", "-q"}, args...)...)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return out
 }
@@ -85,14 +86,14 @@ func TestBadStarts(t *testing.T) {
 		o, ch := fresh(t, url), driver(t, url)
 		name := LogName(o["namespace"].(string))
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "classic"}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		mustRefuse(t, o, store.ErrNotApplied, "not a stream", name, "namespace")
 		if _, err := ch.QueueDelete(name, false, false, false); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		if _, err := ch.QueueDeclare(name, true, false, false, false, amqp.Table{"x-queue-type": "stream", "x-max-length-bytes": int64(1000)}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		mustRefuse(t, o, store.ErrNotApplied, "different arguments", name)
 	})
@@ -293,7 +294,7 @@ func openExact(t *testing.T, o options) *Backend {
 	defer cancel()
 	l, err := openLink(ctx, set, slog.New(slog.DiscardHandler))
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(l.close)
 	return &Backend{log: l.log, link: l}
@@ -334,7 +335,7 @@ func TestDescribe(t *testing.T) {
 	b := open(t, fresh(t, brokerURL(t)).with("slotTtl", "7m"))
 	d, err := b.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if d.Kind != store.KindClaimOnly || d.Memory != (store.Memory{Window: 7 * time.Minute}) || d.Clock != store.ClockNone || d.Fenced || !d.History || d.Format != Format {
 		t.Errorf("%+v", d)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -41,7 +42,7 @@ func openInProcess(t testing.TB, o options) *storekit.Client {
 	t.Helper()
 	c, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: o, Logger: discard()})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { c.Close() })
 	return c
@@ -97,7 +98,7 @@ func TestLatencyBudget(t *testing.T) {
 	alone := func(claim claimFunc) float64 {
 		return budget.Latency(500, func() {
 			if _, err := claim(t.Context(), l.claim()); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // Strategy stream-id never forgets, whatever is trimmed or deleted.
@@ -46,10 +47,10 @@ func TestStreamNeverForgets(t *testing.T) {
 	}
 	// Simulate an operator who deletes the entries.
 	if err := c.XTrimMaxLen(t.Context(), keys[2], 0).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if err := c.Del(t.Context(), keys[1]).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	for _, n := range []int64{0, 97, 98} {
 		mustClaim(t, b, claimAt(n), store.VerdictFinished)
@@ -135,7 +136,7 @@ func TestIDMPGrantsDespiteDamage(t *testing.T) {
 		mustFinish(t, b, finishOf(q, mustClaim(t, b, q, store.VerdictWon), store.OutcomeSuccess), true)
 		if n == 0 {
 			if err := c.HSet(t.Context(), b.strategy.keys("j")[1], q.Slot, "nonsense").Err(); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		}
 		q.Slot, q.ID = q.Slot+1, store.NewClaimID()
@@ -276,7 +277,7 @@ func TestIDMPDrift(t *testing.T) {
 	stream := b.strategy.keys("j")[2]
 	info, err := c.Do(t.Context(), "xinfo", "stream", stream).Slice()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	got := map[string]string{}
 	for i := 0; i+1 < len(info); i += 2 {
@@ -286,7 +287,7 @@ func TestIDMPDrift(t *testing.T) {
 		t.Errorf("the stream has duration %s and maxsize %s; want 420 and 77", got["idmp-duration"], got["idmp-maxsize"])
 	}
 	if err := c.Do(t.Context(), "xcfgset", stream, "IDMP-DURATION", 60, "IDMP-MAXSIZE", 5).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	q.ID, q.Slot = store.NewClaimID(), q.Slot+1
 	_, err = b.Claim(t.Context(), q)

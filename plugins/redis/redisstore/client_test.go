@@ -12,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -130,7 +131,7 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 			Config: options{"namespace": strategy, "strategy": strategy, "callTimeout": "1m"},
 		})
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		q := claimNow("report")
 		mustFinish(t, plugin, finishOf(q, mustClaim(t, plugin, q, store.VerdictWon), store.OutcomeSuccess), true)
@@ -138,7 +139,7 @@ func TestFromClientUsesAndPreservesClient(t *testing.T) {
 			t.Errorf("%s: history = %+v; want one attempt", strategy, got)
 		}
 		if err := plugin.Close(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		if n, err := client.Exists(bg, newKeyspace(strategy).meta()).Result(); n != 1 {
 			t.Fatalf("%s: EXISTS of the namespace after Close = %d, %v; want 1", strategy, n, err)
@@ -246,7 +247,7 @@ func TestFromClientHeartbeatWithExhaustedPool(t *testing.T) {
 			held := client.Conn()
 			defer held.Close()
 			if err := held.Ping(bg).Err(); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			if pipelinePoolSize < 0 {
 				_, err := b.Heartbeat(t.Context(), heartbeat)

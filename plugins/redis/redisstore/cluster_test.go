@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // testCluster is three nodes that share the hash slots.
@@ -29,17 +30,17 @@ func startCluster(t testing.TB) *testCluster {
 		d := driver(t, p.url())
 		low, high := i*16384/3, (i+1)*16384/3-1
 		if err := d.ClusterAddSlotsRange(ctx, low, high).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		id, err := d.ClusterMyID(ctx).Result()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		c.nodes, c.clients, c.ids = append(c.nodes, p), append(c.clients, d), append(c.ids, id)
 	}
 	for _, d := range c.clients[1:] {
 		if err := d.ClusterMeet(ctx, c.nodes[0].host(), fmt.Sprint(c.nodes[0].port)).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	for _, p := range c.nodes {
@@ -57,7 +58,7 @@ func (c *testCluster) owner(t testing.TB, key string) (slot int64, node int) {
 	t.Helper()
 	slot, err := c.clients[0].ClusterKeySlot(t.Context(), key).Result()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return slot, int(slot * 3 / 16384)
 }
@@ -141,7 +142,7 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int) {
 	for {
 		keys, err := c.clients[from].ClusterGetKeysInSlot(ctx, int(slot), 5).Result()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		if len(keys) == 0 {
 			break
@@ -183,7 +184,7 @@ func TestClusterRejectsUnrelatedServer(t *testing.T) {
 	openServerHost(t)
 	srv := startServer(t, "--cluster-enabled", "yes", "--cluster-announce-ip", serverHost.ip)
 	if err := driver(t, srv.url()).ClusterAddSlotsRange(t.Context(), 0, 16383).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	awaitCluster(t, srv)
 	b := open(t, options{"addrs": srv.addr(), "cluster": true})

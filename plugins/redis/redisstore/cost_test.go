@@ -9,6 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // Measures the server-side cost of each operation per strategy, in batches of 100 on full
@@ -68,7 +69,7 @@ func TestCost(t *testing.T) {
 		for keys.Next(t.Context()) {
 			n, err := c.MemoryUsage(t.Context(), keys.Val(), 0).Result()
 			if err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			memory += n
 		}
@@ -124,7 +125,7 @@ func serverUsage(t testing.TB, server *redis.Client) (bytes int64, work time.Dur
 	t.Helper()
 	text, err := server.Info(t.Context(), "persistence", "cpu").Result()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	info := parseInfo(text)
 	number := func(name string) float64 {

@@ -12,6 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // A server that is out of memory grants no new claims, but active runs can still be renewed,
@@ -23,7 +24,7 @@ func TestOutOfMemory(t *testing.T) {
 	limit := func(bytes string) {
 		t.Helper()
 		if err := c.ConfigSet(ctx, "maxmemory", bytes).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	for _, strategy := range strategies {
@@ -67,16 +68,16 @@ func TestFlushedScriptsAreResent(t *testing.T) {
 	c := driver(t, o["url"].(string))
 	for round := range 5 {
 		if err := c.ScriptFlush(t.Context()).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		q := claimNow(fmt.Sprint("alone", round))
 		a := mustClaim(t, b, q, store.VerdictWon)
 		if err := c.ScriptFlush(t.Context()).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		mustFinish(t, b, finishOf(q, a, store.OutcomeSuccess), true)
 		if err := c.ScriptFlush(t.Context()).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		// In a batch of one job, the order is kept.
 		var qs []store.ClaimRequest
@@ -276,7 +277,7 @@ func TestMemoryOutlastsARewrite(t *testing.T) {
 				}
 			}
 			if err := c.BgRewriteAOF(t.Context()).Err(); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			await.Until(t, "the log is rewritten", func() bool {
 				info, err := c.Info(t.Context(), "persistence").Result()

@@ -13,6 +13,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // dump returns the contents of every key of a namespace.
@@ -24,7 +25,7 @@ func dump(t testing.TB, c *redis.Client, keys keyspace) map[string]string {
 	for names.Next(ctx) {
 		content, err := c.Dump(ctx, names.Val()).Result()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		all[names.Val()] = content
 	}
@@ -41,7 +42,7 @@ func TestNewerFormat(t *testing.T) {
 	b := open(t, o)
 	mustClaim(t, b, claimNow("j"), store.VerdictWon)
 	if err := c.HSet(t.Context(), b.keys.meta(), "format", "2", "strategy", "other", "more", "x").Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	before := dump(t, c, b.keys)
 	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "knows 1 to 1", "upgrade")
@@ -60,7 +61,7 @@ func TestForeignKeys(t *testing.T) {
 	c := driver(t, o["url"].(string))
 	meta := newKeyspace(o["namespace"].(string)).meta()
 	if err := c.Set(t.Context(), meta, "mine", 0).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustRefuse(t, o, store.ErrNotApplied, "WRONGTYPE", "another namespace")
 	if v := c.Get(t.Context(), meta).Val(); v != "mine" {
@@ -83,7 +84,7 @@ func TestForeignKeyChangesNothing(t *testing.T) {
 				next.Slot, next.ID = q.Slot+1, store.NewClaimID()
 				key := b.strategy.keys("j")[i]
 				if err := c.Set(ctx, key, "mine", 0).Err(); err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 				verbs := 0
 				for verb, call := range map[string]func() error{
@@ -215,7 +216,7 @@ func TestDamagedRecords(t *testing.T) {
 			record, field = keys[1], fmt.Sprint(q.Slot)
 		}
 		if err := c.HSet(t.Context(), record, field, "nonsense").Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		before := dump(t, c, b.keys)
 		for verb, err := range map[string]error{

@@ -3,6 +3,7 @@ package redisstore
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -16,6 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
@@ -134,7 +136,7 @@ func newClock(t testing.TB, o options, now int64) *clock {
 func (c *clock) set(now int64) {
 	c.t.Helper()
 	if err := c.client.Set(context.Background(), c.key, now, 0).Err(); err != nil {
-		c.t.Fatal(err)
+		testerr.Fatal(c.t, err)
 	}
 	c.now = now
 }
@@ -169,7 +171,7 @@ func mustClaim(t testing.TB, b store.Store, q store.ClaimRequest, want store.Ver
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil {
-		t.Fatalf("claim %q %d: %v", q.Job, q.Slot, err)
+		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
 	}
 	if a.Verdict != want {
 		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
@@ -184,8 +186,11 @@ func finishOf(q store.ClaimRequest, a store.ClaimAnswer, o store.Outcome) store.
 func mustFinish(t testing.TB, b store.Store, q store.FinishRequest, want bool) {
 	t.Helper()
 	a, err := b.Finish(t.Context(), q)
-	if err != nil || a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v, %v; want recorded %v", q.Job, q.Slot, a, err, want)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
+	}
+	if a.Recorded != want {
+		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
 	}
 }
 
@@ -193,7 +198,7 @@ func history(t testing.TB, b store.Store, job string) []store.Attempt {
 	t.Helper()
 	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return a.Attempts
 }
@@ -222,7 +227,7 @@ func requireStrategy(t testing.TB, strategy string) {
 	}
 	text, err := driver(t, sharedURL(t)).Info(t.Context(), "server").Result()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	s := server{info: parseInfo(text)}
 	if old, _ := backend.Older(s.info["redis_version"], minVersionIDMP); s.valkey() || old {
@@ -246,7 +251,7 @@ func openPlugin(t testing.TB, o options) *storekit.Client {
 	t.Helper()
 	c, err := startPlugin(t.Context(), o)
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { c.Close() })
 	return c

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // An error fails only its own item of a batch, even if its text is one that the driver converts to
@@ -20,7 +21,7 @@ func TestErrorAmongItems(t *testing.T) {
 		const damaged = "remove unauthenticated"
 		record := b.strategy.keys(escape(damaged, plainInKey))[0]
 		if err := c.HSet(t.Context(), record, "state", "nonsense").Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		for range 3 {
 			var qs []store.ClaimRequest
@@ -60,7 +61,7 @@ func TestManyDeadRuns(t *testing.T) {
 		open[id] = "j"
 	}
 	if err := errors.Join(c.HSet(t.Context(), record, "runs", runs.String()+run).Err(), c.HSet(t.Context(), b.keys.open(), open).Err()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	clock.add(time.Minute)
 	q = claimOf("j", clock.now)

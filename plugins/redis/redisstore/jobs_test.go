@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 func jobOf(t testing.TB, b *Backend, name string) store.JobState {
@@ -102,7 +103,7 @@ func TestAllJobsNeedScan(t *testing.T) {
 		rules = append(rules, "+"+name)
 	}
 	if err := c.ACLSetUser(ctx, user, rules...).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() { c.ACLDelUser(bg, user) })
 	b := open(t, options{"addrs": c.Options().Addr, "username": user, "password": testSecret, "namespace": user})
@@ -119,7 +120,7 @@ func TestAllJobsNeedScan(t *testing.T) {
 		wantWords(t, err.Error(), []string{"ACL SETUSER " + user, "+scan"})
 	}
 	if err := c.ACLSetUser(ctx, user, "+scan").Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if a, err := b.Jobs(ctx, all); err != nil || len(a.Jobs) != 1 {
 		t.Errorf("all jobs with permission for SCAN: %+v, %v", a, err)
@@ -163,7 +164,7 @@ func TestManyJobs(t *testing.T) {
 	for q := (store.JobsRequest{Limit: 1000}); ; {
 		a, err := b.Jobs(t.Context(), q)
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		for _, s := range a.Jobs {
 			got = append(got, s.Job)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // A backend that was closed, or failed to start, leaks no goroutines or connections.
@@ -30,7 +31,7 @@ func TestNoLeaks(t *testing.T) {
 		t.Helper()
 		text, err := c.Info(t.Context(), "clients").Result()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		d := decoder{words: []string{parseInfo(text)["connected_clients"]}}
 		return d.count()

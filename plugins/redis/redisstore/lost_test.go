@@ -10,6 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // The ways in which a reply can be lost.
@@ -46,11 +47,11 @@ func TestLostAnswersOfACluster(t *testing.T) {
 			_, port := splitAddr(t, p.Addr())
 			for name, value := range map[string]string{"cluster-announce-ip": "127.0.0.1", "cluster-announce-port": port, "cluster-require-full-coverage": "no"} {
 				if err := c.ConfigSet(ctx, name, value).Err(); err != nil {
-					t.Fatal(err)
+					testerr.Fatal(t, err)
 				}
 			}
 			if err := c.ClusterAddSlotsRange(ctx, 0, 16383).Err(); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			awaitCluster(t, srv)
 			o := options{"addrs": p.Addr(), "cluster": true}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // permissionsNeeded returns the commands, other than INFO, that the strategy's user must be
@@ -64,7 +65,7 @@ func TestMissingPermissions(t *testing.T) {
 				}
 			}
 			if err := c.ACLSetUser(ctx, "app", rules...).Err(); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 		}
 		for _, name := range needed {

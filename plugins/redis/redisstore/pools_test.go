@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // A read of many control records must leave the connections for heartbeats free, and a read of one
@@ -19,7 +20,7 @@ func TestControlReadsChoosePoolBySize(t *testing.T) {
 	}
 	for busy, keys := range map[*pool][]string{b.pools.updates: many, b.pools.claims: many[:1]} {
 		if _, err := busy.acquire(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		if err := getError(b, keys...); err != nil {
 			t.Errorf("a read of %d records while the other pool is busy: %v", len(keys), err)
@@ -33,7 +34,7 @@ func TestRecallsDoNotWaitBehindClaims(t *testing.T) {
 	mustClaim(t, b, claimNow("j"), store.VerdictWon)
 	for range b.settings.poolSize - 1 { // simulates claims that hang
 		if _, err := b.pools.claims.acquire(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		defer b.pools.claims.release()
 	}

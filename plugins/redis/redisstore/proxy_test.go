@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
@@ -65,7 +66,7 @@ func executions(t testing.TB, url string) int {
 	t.Helper()
 	text, err := driver(t, url).Info(t.Context(), "commandstats").Result()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	total := 0
 	for name, stats := range parseInfo(text) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // With create=false nothing is created, and a read-only user can inspect a namespace without
@@ -36,7 +37,7 @@ func TestReadOnly(t *testing.T) {
 		s.target.login = func() (string, string) { return "looker", testSecret }
 		rules := strings.Fields(strings.ReplaceAll(strings.TrimPrefix(s.aclCommand(), "ACL SETUSER looker "), "'", ""))
 		if err := c.ACLSetUser(t.Context(), "looker", append([]string{"reset", "on", ">" + testSecret}, rules...)...).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		b := open(t, readOnly.with(options{"username": "looker", "password": testSecret}))
 		d, err := b.Describe(t.Context())
@@ -70,7 +71,7 @@ func TestReadOnly(t *testing.T) {
 	}
 	wantWords(t, strings.Join(d.Warnings, "\n"), []string{"can't start here: the namespace remembers 6m0s and 1000", "HSET 'anarchon:{script}:meta' memory '8m0s and 1000 runs per job'"})
 	if err := c.HSet(t.Context(), newKeyspace(strategyScript).meta(), "format", "2").Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustRefuse(t, options{"addrs": p.addr(), "namespace": strategyScript, "create": false}, store.ErrStoreFormat, "format 2")
 }

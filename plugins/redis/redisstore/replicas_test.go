@@ -9,6 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // replicaOf starts a replica of primary and waits until it is connected.
@@ -79,7 +80,7 @@ func TestWaitReplicasWarning(t *testing.T) {
 	defer b.Close(bg)
 	d, err := b.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	wantWords(t, strings.Join(d.Warnings, "\n"), []string{"waitReplicas is 2", "0 replicas"})
 	if log := l.String(); strings.Contains(log, "waitReplicas") { // the host logs it
@@ -139,7 +140,7 @@ func TestWarningsWithoutConfig(t *testing.T) {
 	replicaOf(t, primary)
 	admin := driver(t, primary.url())
 	if err := admin.Do(t.Context(), "acl", "setuser", "app", "on", ">pw", "~*", "+@all", "-config").Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	warnings := func() string {
 		o := options{"url": primary.url(), "username": "app", "password": "pw", "callTimeout": "20s"}
@@ -148,7 +149,7 @@ func TestWarningsWithoutConfig(t *testing.T) {
 	wantWords(t, warnings(), []string{"a failover loses", "appendfsync", "cannot be read", "+config|get"})
 
 	if err := admin.ConfigSet(t.Context(), "min-replicas-to-write", "1").Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	await.Until(t, "the primary accepts writes", func() bool { return admin.Set(t.Context(), "k", "v", 0).Err() == nil })
 	wantWords(t, warnings(), []string{"min-replicas-to-write is at least 1"})

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 func TestUnrelatedSeedsWarn(t *testing.T) {
@@ -15,7 +17,7 @@ func TestUnrelatedSeedsWarn(t *testing.T) {
 	cluster := func() string {
 		node := startServer(t, "--cluster-enabled", "yes", "--cluster-announce-ip", primary.host())
 		if err := driver(t, node.url()).ClusterAddSlotsRange(t.Context(), 0, 16383).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		awaitCluster(t, node)
 		return node.addr()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -58,7 +59,7 @@ func TestServerWithoutConnections(t *testing.T) {
 	p := startServer(t, "--maxclients", "1")
 	only := driver(t, p.url()) // uses the only available connection
 	if err := only.Ping(t.Context()).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustRefuse(t, options{"addrs": p.addr()}, store.ErrNotApplied, "maxclients")
 }
@@ -84,7 +85,7 @@ func TestUnsafeServers(t *testing.T) {
 	ctx := t.Context()
 	set := func(name, value string) {
 		if err := c.ConfigSet(ctx, name, value).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	set("maxmemory-policy", "allkeys-lru")
@@ -95,7 +96,7 @@ func TestUnsafeServers(t *testing.T) {
 
 	primary := startServer(t)
 	if err := c.ReplicaOf(ctx, primary.host(), fmt.Sprint(primary.port)).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustRefuse(t, options{"url": p.url()}, store.ErrNotApplied, "replica of "+primary.addr(), "sentinelMaster")
 	mustRefuse(t, options{"url": p.url(), "cluster": true}, store.ErrNotApplied, "not in cluster mode")
@@ -129,7 +130,7 @@ func TestInstancesAgree(t *testing.T) {
 		t.Fatalf("%v; want the error to include the command to run", err)
 	}
 	if err := driver(t, o["url"].(string)).HSet(t.Context(), match[1], match[2], match[3]).Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	open(t, longer)
 }
@@ -181,7 +182,7 @@ func TestDescribe(t *testing.T) {
 	b := open(t, o)
 	d, err := b.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if d.Kind != store.KindLease || d.Strategy != strategyLease || !d.Memory.Forever || d.Clock != store.ClockStore || !d.Fenced || !d.History || d.Format != Format {
 		t.Errorf("described as %+v", d)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/testproxy"
 )
 
@@ -174,7 +175,7 @@ func TestTLS(t *testing.T) {
 	// The server may require a client certificate.
 	c := driver(t, p.url())
 	if err := c.ConfigSet(t.Context(), "tls-auth-clients", "yes").Err(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustRefuse(t, options{"url": "rediss://" + secure, "caFile": ca}, store.ErrNotApplied, "certificate")
 	open(t, options{"url": "rediss://" + secure, "caFile": ca, "certFile": cert, "keyFile": key})

@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // wonBelowNewer counts grants for a slot below the slot of the job's previous grant.
@@ -35,7 +36,7 @@ func (v walkVariant) newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	compareJobs := func(ns *modelwalk.Namespace) { w.CompareUnfinished(ns); w.CompareJobs(ns) }
 	flushScripts := func(*modelwalk.Namespace) { // as a restart of the server does
 		if err := clock.client.ScriptFlush(t.Context()).Err(); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	w.Mix.Extra = []modelwalk.Step{
@@ -136,7 +137,7 @@ func checkIndex(t testing.TB, w *modelwalk.Walk, clock *clock) {
 	for _, ns := range w.Namespaces {
 		listed, err := clock.client.HVals(t.Context(), ns.Instances[0].(*Backend).keys.open()).Result()
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		var want []string
 		for _, run := range w.CompareUnfinished(ns) {

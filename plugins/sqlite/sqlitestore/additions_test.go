@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // firstRelease creates a file in the schema of the first release, with one successful run and one
@@ -25,7 +26,7 @@ func firstRelease(t *testing.T) settings {
 		VALUES (1, ?1, 1, ?1, randomblob(16), CAST('a' AS BLOB), 'scheduled', 'skip', 30000, ?1 + 30000, 3, 1, 0, 'success', 0, ?1, ?1 + 5, ''),
 		       (2, ?1, 1, ?1, randomblob(16), CAST('a' AS BLOB), 'scheduled', 'skip', 30000, ?1 + 30000, 3, 1, 1, 'running', 0, ?1, 0, '')`, noon)
 	if err := db.Close(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return set
 }
@@ -39,7 +40,7 @@ func TestReadFirstRelease(t *testing.T) {
 	set.noCreate = true
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	last := store.Attempt{Slot: noon, Attempt: 1, Token: noon, Instance: "a", Reason: store.ReasonScheduled, Status: store.StatusSuccess, StartedAt: noon, EndedAt: noon + 5}
 	ended := store.JobState{
@@ -66,7 +67,7 @@ func TestReadFirstRelease(t *testing.T) {
 	}
 	look(b, ended)
 	if err := b.Close(context.Background()); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if after := contents(t, filepath.Dir(set.path)); !reflect.DeepEqual(before, after) {
 		t.Errorf("files changed: %v, now %v", sizes(before), sizes(after))

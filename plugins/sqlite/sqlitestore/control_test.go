@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/controltest"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 func TestControlMatchesModel(t *testing.T) {
@@ -37,11 +38,11 @@ func TestControlOnEarlierFile(t *testing.T) {
 			set.noCreate = true
 			b := newBackend(testEnv(t))
 			if err := b.open(t.Context(), set); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			controltest.Expect(t, b, "k", 0)
 			if err := b.Close(context.Background()); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			if after := contents(t, filepath.Dir(set.path)); !reflect.DeepEqual(before, after) {
 				t.Errorf("files changed: %v, now %v", sizes(before), sizes(after))
@@ -66,7 +67,7 @@ func TestRemoveDeletesControlRecords(t *testing.T) {
 	b := newBackend(testEnv(t))
 	defer b.Close(context.Background())
 	if err := b.Remove(t.Context(), config(t, map[string]any{"path": set.path, "namespace": set.namespace})); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	controltest.Expect(t, kept, "k", 1)
 	controltest.Expect(t, removed, "k", 0)

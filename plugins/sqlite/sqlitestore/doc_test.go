@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/controltest"
 	"github.com/anarchon-go/anarchon/internal/optiontable"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestPageListsOptions checks that docs/stores/sqlite.md contains the generated table of options.
@@ -41,7 +42,7 @@ func TestPageSQL(t *testing.T) {
 		mustClaim(t, b, claimOf(job, time.Now().UnixMilli()), store.VerdictWon)
 		controltest.Create(t, b, control.JobKey(job))
 		if _, err := b.Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "ann"}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 	}
 	db := raw(t, set.path)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // tryOpen opens a backend and closes it again.
@@ -71,7 +72,7 @@ func TestNewerFormat(t *testing.T) {
 	}
 	t.Run("in use", refused)
 	if err := db.Close(); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Run("at rest", refused)
 
@@ -191,7 +192,7 @@ func TestUnknownFieldsAreKept(t *testing.T) {
 		a := mustClaim(t, b, q, store.VerdictWon)
 		check(b, "takeover")
 		if _, err := b.Unfinished(ctx, store.UnfinishedRequest{}); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		if n := len(history(t, b, "j")); n != number+1 {
 			t.Fatalf("%d attempts", n)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // openGuarded opens a backend as in a program with two SQLite libraries.
@@ -48,7 +49,7 @@ func TestGuardsExcludeEachOther(t *testing.T) {
 			return nil
 		})
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		mustClaim(t, b, claimOf(fmt.Sprint("j", i), time.Now().UnixMilli()), store.VerdictWon)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -40,7 +42,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 		f(b)
 	}
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		if err := b.Close(context.Background()); err != nil {
@@ -83,7 +85,7 @@ func raw(t testing.TB, path string) *sql.DB {
 func mustExec(t testing.TB, db *sql.DB, query string, args ...any) {
 	t.Helper()
 	if _, err := db.Exec(query, args...); err != nil {
-		t.Fatalf("%s: %v", query, err)
+		testerr.Fatal(t, fmt.Errorf("%s: %w", query, err))
 	}
 }
 
@@ -91,7 +93,7 @@ func query[T any](t testing.TB, db *sql.DB, text string, args ...any) T {
 	t.Helper()
 	var v T
 	if err := db.QueryRow(text, args...).Scan(&v); err != nil {
-		t.Fatalf("%s: %v", text, err)
+		testerr.Fatal(t, fmt.Errorf("%s: %w", text, err))
 	}
 	return v
 }
@@ -137,7 +139,7 @@ func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdic
 	t.Helper()
 	a, err := b.Claim(t.Context(), q)
 	if err != nil {
-		t.Fatalf("claim %q %d: %v", q.Job, q.Slot, err)
+		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
 	}
 	if a.Verdict != want {
 		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
@@ -148,8 +150,11 @@ func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdic
 func mustFinish(t testing.TB, b *Backend, q store.FinishRequest, want bool) {
 	t.Helper()
 	a, err := b.Finish(t.Context(), q)
-	if err != nil || a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v, %v; want recorded %v", q.Job, q.Slot, a, err, want)
+	if err != nil {
+		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
+	}
+	if a.Recorded != want {
+		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
 	}
 }
 
@@ -157,7 +162,7 @@ func history(t testing.TB, b *Backend, job string) []store.Attempt {
 	t.Helper()
 	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	return a.Attempts
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestAgainstModel compares the backend with the model on random requests.
@@ -36,7 +37,7 @@ func newWalk(t testing.TB, p modelwalk.Params) *modelwalk.Walk {
 	reopen := func(ns *modelwalk.Namespace) {
 		b := ns.Instances[0].(*Backend)
 		if err := b.Close(t.Context()); err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		b.write = nil // The cleanup must not close it again.
 		ns.Instances[0] = openNamespace(ns.Name)

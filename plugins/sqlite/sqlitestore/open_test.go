@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestConfigure configures the backend as the SDK does, with defaults for all options but path.
@@ -21,7 +22,7 @@ func TestConfigure(t *testing.T) {
 	b := New(testEnv(t))
 	path := filepath.Join(t.TempDir(), "a b?c#d%20é.db")
 	if err := b.Configure(t.Context(), config(t, map[string]any{"path": path})); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer b.Close(context.Background())
 	if _, err := os.Stat(path); err != nil {
@@ -29,7 +30,7 @@ func TestConfigure(t *testing.T) {
 	}
 	d, err := b.Describe(t.Context())
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if d.Kind != store.KindLease || !d.Memory.Forever || d.Clock != store.ClockStore || !d.Fenced || !d.History || d.Format != Format {
 		t.Errorf("described as %+v", d)
@@ -260,7 +261,7 @@ func TestLockedAtStart(t *testing.T) {
 			}
 			mustExec(t, db, "ROLLBACK")
 			if err := db.Close(); err != nil {
-				t.Fatal(err)
+				testerr.Fatal(t, err)
 			}
 			if err := tryOpen(t, set); err != nil {
 				t.Errorf("after it was unlocked: %v", err)

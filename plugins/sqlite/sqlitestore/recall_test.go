@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // TestHistoryPagesUnderWrites checks that paging through the history while runs are added neither
@@ -37,7 +38,7 @@ func TestHistoryPagesUnderWrites(t *testing.T) {
 	for {
 		page, err := b.History(t.Context(), q)
 		if err != nil {
-			t.Fatal(err)
+			testerr.Fatal(t, err)
 		}
 		got = append(got, page.Attempts...)
 		if page.Next == "" {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // margin is the extra delay that the tests allow for a loaded machine.
@@ -203,7 +204,7 @@ func TestReconnect(t *testing.T) {
 func TestCloseWaits(t *testing.T) {
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), testSettings(t)); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	in, out, done := make(chan bool), make(chan bool), make(chan error)
 	go func() {
@@ -220,7 +221,7 @@ func TestCloseWaits(t *testing.T) {
 		t.Error(err)
 	}
 	if err := b.Close(context.Background()); err != nil {
-		t.Error(err)
+		testerr.Error(t, err)
 	}
 	if err := New(testEnv(t)).Close(context.Background()); err != nil {
 		t.Errorf("Close of a backend that was never configured: %v", err)
@@ -236,7 +237,7 @@ func TestRestoredBackup(t *testing.T) {
 	now := time.Now().UnixMilli()
 	b := newBackend(testEnv(t))
 	if err := b.open(t.Context(), set); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	mustClaim(t, b, claimOf("j", now), store.VerdictWon)
 	backup := set.path + ".backup"
@@ -244,7 +245,7 @@ func TestRestoredBackup(t *testing.T) {
 	mustExec(t, db, "VACUUM INTO ?", backup)
 	after := mustClaim(t, b, claimOf("k", now), store.VerdictWon)
 	if err := errors.Join(db.Close(), b.Close(context.Background())); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	if _, err := os.Stat(set.path + "-wal"); err == nil {
 		t.Error("the -wal file remains after the last backend closed the database")

@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -94,11 +95,11 @@ func newDatabase(t *testing.T) *database {
 		Command: []string{"postgres"}, Ready: "database system is ready to accept",
 	})
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	t.Cleanup(func() {
 		if err := c.Remove(); err != nil {
-			t.Error(err)
+			testerr.Error(t, err)
 		}
 	})
 	d := &database{t: t, c: c}
@@ -129,7 +130,7 @@ func (d *database) exec(sql string) {
 	d.t.Helper()
 	conn, err := pgx.Connect(d.t.Context(), d.root)
 	if err != nil {
-		d.t.Fatal(err)
+		testerr.Fatal(d.t, err)
 	}
 	defer conn.Close(context.Background())
 	if _, err := conn.PgConn().Exec(d.t.Context(), sql).ReadAll(); err != nil {
@@ -170,7 +171,7 @@ func (d *database) mustNotOwn(role, schema string) {
 	d.t.Helper()
 	conn, err := pgx.Connect(d.t.Context(), d.url(role))
 	if err != nil {
-		d.t.Fatal(err)
+		testerr.Fatal(d.t, err)
 	}
 	defer conn.Close(context.Background())
 	for _, sql := range []string{

@@ -1,6 +1,5 @@
-// Package transient supports the conformance suite by recognizing the errors that a slow or
-// overloaded machine can cause in a correct backend; backend authors need only conformance.Run. A
-// test that fails with such an error is inconclusive.
+// Package transient recognizes the errors that a slow or overloaded machine can cause in a correct
+// backend. A conformance check or a test that fails with such an error is inconclusive.
 package transient
 
 import (
@@ -19,9 +18,9 @@ var (
 	timeoutPhrases = []string{
 		"deadline exceeded", "i/o timeout", ": timeout", "timed out", "no answer",
 		"container of ", // a server did not start; see package containers
-		// The timeouts of storekit.Client.Close.
-		"calls in flight did not end", "the store did not close in time", "the plugin did not exit and was killed",
 	}
+	// closePhrases are the timeouts of storekit.Client.Close.
+	closePhrases = []string{"calls in flight did not end", "the store did not close in time", "the plugin did not exit and was killed"}
 	// unavailablePhrases apply to a [store.ErrNotApplied] only. The second and third are the
 	// wording of plugins that were built with version 0.2.0.
 	unavailablePhrases = []string{
@@ -32,6 +31,10 @@ var (
 		"the backend panicked", "the plugin process has exited", "the plugin keeps crashing", "the plugin ended (",
 	}
 )
+
+// timeoutHint ends the errors that storekit/backend recognizes as timeouts. It is not always on the
+// first line, because a driver may list each of its connection attempts on a line of its own.
+const timeoutHint = "the server is busy, stopped or unreachable"
 
 // killed describes a plugin that did not crash by itself: a check, the host or the kernel ended it.
 const killed = "the plugin ended (signal: killed)"
@@ -51,7 +54,8 @@ func Unavailable(err error) bool {
 	case errors.Is(err, store.ErrUnavailable), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return true
 	}
-	return containsAny(summary(err), timeoutPhrases) ||
+	return containsAny(summary(err), timeoutPhrases) || containsAny(summary(err), closePhrases) ||
+		strings.HasSuffix(err.Error(), timeoutHint) ||
 		errors.Is(err, store.ErrNotApplied) && containsAny(summary(err), unavailablePhrases)
 }
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/conformance/internal/transient"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -44,10 +44,12 @@ func TestIs(t *testing.T) {
 
 func TestUnavailable(t *testing.T) {
 	for reason, want := range map[string]bool{
-		"context deadline exceeded":       true,
-		"redis: connection pool timeout":  true,
-		"database is locked":              true,
-		"the transaction was rolled back": false,
+		"context deadline exceeded":      true,
+		"redis: connection pool timeout": true,
+		"database is locked":             true,
+		"failed to connect:\n\tSASL auth: no answer in time; the server is busy, stopped or unreachable": true,
+		"failed to connect:\n\tSASL auth: wrong password":                                                false,
+		"the transaction was rolled back":                                                                false,
 	} {
 		if got := transient.Unavailable(fmt.Errorf("%w: %s", store.ErrNotApplied, reason)); got != want {
 			t.Errorf("Unavailable(%q) = %v; want %v", reason, got, want)
