@@ -16,7 +16,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // stalling is a store that stalls one claim until the claim times out.
@@ -45,7 +44,7 @@ func runWithStall(t *testing.T, c kit.Check, s stalling) (res kit.Result) {
 		s.Store, s.claims = model.New(model.Options{}), new(atomic.Int32)
 		suite := &kit.Suite{Subject: &subject.Memory{Process: func(string) store.Store { return s }}, Seed: 1}
 		if _, err := suite.Start(t.Context()); err != nil {
-			testerr.Fatal(t, err)
+			t.Fatal(err)
 		}
 		defer suite.Close()
 		res = suite.Run(t.Context(), c)

@@ -9,7 +9,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // The runs command opens the plugin read-only, which is a different path from the other commands.
@@ -17,7 +16,7 @@ func TestCommandsShareControlRecords(t *testing.T) {
 	plugin, path := populatedStore(t, time.Minute) // the job n
 	record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h"}}}
 	if _, err := open(t, plugin, path).PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey("daily"))}}); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	for _, c := range []struct{ line, want string }{
 		{"runs daily", "daily: the job is registered and has not run yet."},
@@ -60,7 +59,7 @@ func TestTriggerTimeoutNamesTheRunInProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := storeWithDefinitions(t, "n")
 		if _, err := s.Claim(t.Context(), due("n")); err != nil {
-			testerr.Fatal(t, err)
+			t.Fatal(err)
 		}
 		o, _, _ := newTestOperator(t, s)
 		err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Expiry: 3 * time.Second})

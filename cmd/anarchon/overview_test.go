@@ -12,7 +12,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // at parses a day and time in March 2027: "2 03:00" is March 2.
@@ -59,7 +58,7 @@ func (h historyFixture) run(job, schedule, slot string, took time.Duration, outc
 		text = "no space left"
 	}
 	if _, err := h.Finish(h.t.Context(), store.FinishRequest{Job: job, Slot: due.UnixMilli(), Token: won.Token, Outcome: outcome, Error: text}); err != nil {
-		testerr.Fatal(h.t, err)
+		h.t.Fatal(err)
 	}
 }
 
@@ -67,7 +66,7 @@ func (h historyFixture) pause(job, from string, until int64, why string) {
 	h.t.Helper()
 	h.clock.Set(store.Time(at(h.t, from)))
 	if _, err := h.Pause(h.t.Context(), store.PauseRequest{Job: job, Until: until, By: "kim", Why: why}); err != nil {
-		testerr.Fatal(h.t, err)
+		h.t.Fatal(err)
 	}
 }
 
@@ -86,11 +85,11 @@ func TestOverview(t *testing.T) {
 	var out bytes.Buffer
 	d, err := h.Describe(t.Context())
 	if err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	o := runsOptions{limit: 20, loc: time.UTC}
 	if err := o.show(t.Context(), &out, h, d); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	const want = `Unfinished runs (times in UTC):
   job      slot                 attempt  holder  lease left
@@ -120,7 +119,7 @@ Name jobs to see their history: anarchon runs … JOB
 	out.Reset()
 	o.json, o.overviewOnly, o.jobs = true, true, []string{"invoices/nightly", "mail"}
 	if err := o.show(t.Context(), &out, h, d); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	const wantJSON = `{"job":{"job":"invoices/nightly","schedule":"30 2 * * * UTC","last":{"job":"invoices/nightly","slot":"2027-03-05T02:30:00Z","attempt":1,"token":1804213800000,"instance":"a","reason":"scheduled","status":"success","handedOver":false,"started":"2027-03-05T02:30:00Z","ended":"2027-03-05T02:31:00Z","error":"","byHand":false},"unfinished":[],"next":["2027-03-06T02:30:00Z","2027-03-07T02:30:00Z","2027-03-08T02:30:00Z"],"pause":null,"holes":[{"why":"missed","first":"2027-03-03T02:30:00Z","last":"2027-03-04T02:30:00Z","slots":2}]}}
 {"job":{"job":"mail","schedule":"every 12h","last":{"job":"mail","slot":"2027-03-05T00:00:00Z","attempt":1,"token":1804204800000,"instance":"a","reason":"scheduled","status":"failed","handedOver":false,"started":"2027-03-05T00:00:00Z","ended":"2027-03-05T00:01:00Z","error":"no space left","byHand":false},"unfinished":[],"next":["2027-03-07T00:00:00Z","2027-03-07T12:00:00Z","2027-03-08T00:00:00Z"],"pause":{"from":"2027-03-05T04:10:00Z","until":"2027-03-06T13:00:00Z","by":"kim","why":"the relay is down"},"holes":[]}}
@@ -167,11 +166,11 @@ func TestOverviewOfClaimOnly(t *testing.T) {
 	h.clock.Set(store.Time(at(t, "5 02:30")))
 	d, err := h.Describe(t.Context())
 	if err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	var out bytes.Buffer
 	if err := (runsOptions{limit: 20, loc: time.UTC}).show(t.Context(), &out, h, d); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	const want = `Jobs (times in UTC):
   job   schedule  last slot            status   next slot

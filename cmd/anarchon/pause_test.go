@@ -14,7 +14,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -51,7 +50,7 @@ func open(t *testing.T, plugin, path string) *storekit.Client {
 	t.Helper()
 	c, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: map[string]any{"path": path}})
 	if err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = c.Close() })
 	return c

@@ -15,7 +15,6 @@ import (
 	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // storeWithDefinitions returns a store in which hourly jobs are registered.
@@ -24,7 +23,7 @@ func storeWithDefinitions(t *testing.T, jobs ...string) store.Store {
 	for _, job := range jobs {
 		record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", Overlap: "skip"}}}
 		if _, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey(job))}}); err != nil {
-			testerr.Fatal(t, err)
+			t.Fatal(err)
 		}
 	}
 	return s
@@ -123,7 +122,7 @@ func TestStopWaitsForAcknowledgement(t *testing.T) {
 		s := storeWithDefinitions(t, "a/new", "a/old")
 		for _, job := range []string{"a/new", "a/old"} {
 			if _, err := s.Claim(t.Context(), due(job)); err != nil {
-				testerr.Fatal(t, err)
+				t.Fatal(err)
 			}
 		}
 		time.AfterFunc(time.Second, func() {

@@ -15,7 +15,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/overview"
-	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
@@ -78,7 +77,7 @@ func testTriggerAndStop(t *testing.T) {
 		return ctx.Err()
 	})
 	if _, err := store.SetPause(t.Context(), s, store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	o, out, errs := newTestOperator(t, s)
 	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
@@ -122,11 +121,11 @@ func testTriggerWithoutInstances(t *testing.T) {
 		t.Fatal(won, err)
 	}
 	if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: req.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	before, _, err := overview.State(t.Context(), s, "n")
 	if err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	o, _, _ := newTestOperator(t, s)
 	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, overview.ErrCannotRerun) {
@@ -178,12 +177,12 @@ func TestCloseKeepsHistory(t *testing.T) {
 			outcome = store.OutcomeReleased
 		}
 		if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: req.Slot, Token: won.Token, Outcome: outcome}); err != nil {
-			testerr.Fatal(t, err)
+			t.Fatal(err)
 		}
 	}
 	o, _, _ := newTestOperator(t, firstRelease{s})
 	if err := o.end(t.Context(), closing, []string{"n"}); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	if got, err := overview.History(t.Context(), s, "n", 1000); err != nil || len(got) != runs+1 {
 		t.Errorf("%d attempts are left of %d, %v", len(got), runs+1, err)
@@ -198,7 +197,7 @@ func TestClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "old", Until: store.Forever, By: "lee"}); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	o, _, _ := newTestOperator(t, s)
 	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "old"}); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
@@ -223,10 +222,10 @@ func TestTriggerAndClose(t *testing.T) {
 	o, _, _ := newTestOperator(t, s)
 	triggered, err := overview.Trigger(t.Context(), o.control(), overview.TriggerRequest{Job: "old"})
 	if err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	if err := o.end(t.Context(), closing, []string{"old"}); err != nil {
-		testerr.Fatal(t, err)
+		t.Fatal(err)
 	}
 	o.by = "lee"
 	if run, err := triggered.Await(t.Context(), o.control(), nil); err == nil || !strings.Contains(err.Error(), "closed before an instance took it") {

@@ -155,25 +155,27 @@ func (p *Play) thaw(h *host) error {
 	return sigstop.Thaw(h.Pid)
 }
 
+// pluginProcess is the plugin of an instance.
+type pluginProcess struct {
+	sigstop.Process
+	instance string
+}
+
 // orphans finds the plugins that outlived their instances, which have all ended. It counts
 // polls instead of reading the clock, so that a stall extends the wait and cannot explain an orphan.
 func (p *Play) orphans() error {
 	const interval = 10 * time.Millisecond
 	polls := stepTimeout / interval
-	for _, l := range p.rec.events("plugin", "") {
-		for l.PID != 0 && sigstop.Alive(l.PID) && p.isPlugin(l.PID) {
+	p.mu.Lock()
+	plugins := p.plugins
+	p.mu.Unlock()
+	for _, plugin := range plugins {
+		for plugin.Alive() {
 			if polls--; polls < 0 {
-				return safetyErrorf("the plugin of %s (process %d) is still running after its host exited", l.Instance, l.PID)
+				return safetyErrorf("the plugin of %s (process %d) is still running after its host exited", plugin.instance, plugin.PID)
 			}
 			time.Sleep(interval)
 		}
 	}
 	return nil
-}
-
-// isPlugin reports whether pid still runs the plugin's binary, because process ids are reused. It
-// returns true if /proc cannot be read.
-func (p *Play) isPlugin(pid int) bool {
-	exe, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
-	return err != nil || exe == p.plugin("").Path
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/sigstop"
 	"github.com/anarchon-go/anarchon/internal/wait"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -34,9 +35,10 @@ type Play struct {
 
 	storeKills storeKills
 
-	mu   sync.Mutex // guards rec.Lines and rec.Acts while instances run
-	rec  Record
-	news chan struct{} // closed and replaced when an event arrives
+	mu      sync.Mutex // guards rec.Lines, rec.Acts and plugins while instances run
+	rec     Record
+	plugins []pluginProcess // all plugins that the instances have started
+	news    chan struct{}   // closed and replaced when an event arrives
 }
 
 // errTooSlow marks a play that is inconclusive because the machine was busy. Such a play is
@@ -106,6 +108,9 @@ func (p *Play) recordLine(l hostprog.Line) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.rec.Lines = append(p.rec.Lines, l)
+	if l.What == "plugin" {
+		p.plugins = append(p.plugins, pluginProcess{sigstop.Identify(l.PID), l.Instance})
+	}
 	close(p.news)
 	p.news = make(chan struct{})
 }
