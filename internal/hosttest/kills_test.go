@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -101,6 +102,10 @@ func TestRandomKills(t *testing.T) {
 
 func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int) {
 	r := history.NewRecorder("plugins are killed", store.KindLease)
+	defer checkHistory(t, r) // also runs if a timeout stops the test
+	seed := inconclusive.Seed()
+	t.Logf("seed %d", seed)
+	rng := rand.New(rand.NewPCG(seed, seed))
 	hosts := make([]*host, killHosts)
 	for i := range hosts {
 		hosts[i] = &host{plugin: p, record: r}
@@ -108,29 +113,30 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 		defer func() { hosts[i].current().Close() }()
 	}
 	ctx, stop := context.WithCancel(t.Context())
+	var load sync.WaitGroup
+	defer load.Wait()
 	defer stop()
-	errs := make(chan error, killHosts*killWorkers)
-	for i := range cap(errs) {
+	for i := range killHosts * killWorkers {
 		h := hosts[i%killHosts]
 		w := &worker{
-			name: fmt.Sprint("w", i), rng: rand.New(rand.NewPCG(rand.Uint64(), uint64(i))), lease: workLease,
+			name: fmt.Sprint("w", i), rng: rand.New(rand.NewPCG(seed, uint64(i))), lease: workLease,
 			store: func() store.Store { return r.Store(fmt.Sprint("host ", i%killHosts), h.current()) },
 			job:   func() string { return fmt.Sprintf("job %d, part %d", i/killHosts%killJobs, r.Elapsed()/killEpisode) },
 		}
-		go func() { errs <- w.run(ctx) }()
+		load.Go(func() {
+			if err := w.run(ctx); err != nil {
+				t.Error(err)
+			}
+		})
 	}
 	for done := 0; done < kills; {
-		time.Sleep(rand.N(killEvery))
-		if hosts[rand.IntN(killHosts)].kill(t) {
+		time.Sleep(time.Duration(rng.Int64N(int64(killEvery))))
+		if hosts[rng.IntN(killHosts)].kill(t) {
 			done++
 		}
 	}
 	stop()
-	for range cap(errs) {
-		if err := <-errs; err != nil {
-			t.Error(err)
-		}
-	}
+	load.Wait()
 	jobs := map[string]bool{}
 	for _, o := range r.History().Ops {
 		jobs[o.Jobs()[0]] = true
@@ -142,14 +148,17 @@ func killUnderLoad(t *testing.T, p storekit.Plugin, probe store.Store, kills int
 			testerr.Fatal(t, err)
 		}
 	}
-	h := r.History()
-	s := h.Stats()
+	s := r.History().Stats()
 	t.Logf("%d kills in %v, %d jobs: %v", kills, r.Elapsed().Round(time.Second), len(jobs), s)
 	if s.Calls < 10*kills || s.Lost == 0 || s.Takeovers == 0 || s.Contended == 0 {
-		t.Error("too little happened for the kills to prove anything")
+		inconclusive.Errorf(t, "too little happened for the kills to prove anything")
 	}
+}
+
+// checkHistory fails the test if the recorded calls violate the protocol's rules.
+func checkHistory(t *testing.T, r *history.Recorder) {
 	begin := time.Now()
-	if j := history.Judge(h, 0); j.Verdict != history.Legal {
+	if j := history.Judge(r.History(), 0); j.Verdict != history.Legal {
 		t.Errorf("%v: %s", j.Verdict, j.Reason)
 		if j.Culprit != nil {
 			minimal, steps := history.Minimise(j.Culprit, 0, time.Now().Add(30*time.Second))

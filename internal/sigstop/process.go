@@ -11,14 +11,14 @@ import (
 // thread. A busy machine with 32,768 ids does that within minutes.
 type Process struct {
 	PID   int
-	start string // empty if /proc did not have the process
+	start string // the start time according to /proc, or empty if it was not readable
 }
 
 // Identify returns the process that has the id pid now.
 func Identify(pid int) Process { return Process{PID: pid, start: startTime(pid)} }
 
 // Alive is like the function [Alive], but returns false if the id now belongs to another process.
-// Without /proc, it cannot detect that.
+// Without /proc, Alive cannot detect a reused id.
 func (p Process) Alive() bool { return Alive(p.PID) && startTime(p.PID) == p.start }
 
 // startTime returns the field starttime of proc_pid_stat(5), or "" if it cannot be read.

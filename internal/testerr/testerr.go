@@ -1,6 +1,8 @@
 // Package testerr reports the error of a call to a real server or plugin that a test expected to
-// succeed. If the error is a timeout or an unavailable store, which a busy machine can cause, the
-// result is inconclusive. Any other error is a failure.
+// succeed. A timeout, which a busy machine can cause, is inconclusive. Any other error is a failure.
+//
+// Do not use it under virtual time or with an in-memory store, where a timeout is a bug. A test
+// that records a history must check it even if [Fatal] stops the test.
 package testerr
 
 import (
@@ -13,7 +15,7 @@ import (
 // Error reports err and lets the test continue.
 func Error(t testing.TB, err error) {
 	t.Helper()
-	if transient.Unavailable(err) {
+	if transient.Timeout(err) {
 		inconclusive.Errorf(t, "%v", err)
 	} else {
 		t.Errorf("%v", err)
@@ -23,7 +25,7 @@ func Error(t testing.TB, err error) {
 // Fatal reports err and stops the test.
 func Fatal(t testing.TB, err error) {
 	t.Helper()
-	if transient.Unavailable(err) {
+	if transient.Timeout(err) {
 		inconclusive.Fatalf(t, "%v", err)
 	} else {
 		t.Fatalf("%v", err)

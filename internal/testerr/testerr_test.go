@@ -22,10 +22,12 @@ func (r *recorder) Fatalf(format string, args ...any) { r.Errorf(format, args...
 func TestOnlyTimeoutsAreInconclusive(t *testing.T) {
 	for err, prefix := range map[error]string{
 		context.DeadlineExceeded: "inconclusive: ",
-		store.ErrUnavailable:     "inconclusive: ",
-		store.ErrUnknown:         "",
-		fmt.Errorf("%w: deadlock detected", store.ErrNotApplied): "",
-		errors.New("the backend panicked in Claim: timed out"):   "",
+		store.ErrUnavailable:     "",
+		fmt.Errorf("%w: read tcp: i/o timeout", store.ErrUnknown):               "inconclusive: ",
+		fmt.Errorf("%w: the server closed the connection", store.ErrNotApplied): "",
+		store.ErrUnknown: "",
+		fmt.Errorf("%w: canceling statement due to lock timeout", store.ErrNotApplied): "",
+		errors.New("the backend panicked in Claim: timed out"):                         "",
 	} {
 		want := prefix + err.Error()
 		r := &recorder{TB: t}

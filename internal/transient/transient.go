@@ -48,15 +48,22 @@ func Is(err error) bool {
 // Unavailable is a stricter [Is]: a [store.ErrNotApplied] counts only if it names a timeout or
 // an unavailable store. It is for checks in which a refused request is the violation.
 func Unavailable(err error) bool {
-	switch {
-	case err == nil, Final(err):
+	if err == nil || Final(err) {
 		return false
-	case errors.Is(err, store.ErrUnavailable), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return true
 	}
-	return containsAny(summary(err), timeoutPhrases) || containsAny(summary(err), closePhrases) ||
-		strings.HasSuffix(err.Error(), timeoutHint) ||
+	return Timeout(err) || errors.Is(err, store.ErrUnavailable) ||
 		errors.Is(err, store.ErrNotApplied) && containsAny(summary(err), unavailablePhrases)
+}
+
+// Timeout is a stricter [Unavailable]: it accepts only a timeout or a server that did not start,
+// and not a closed connection or a held lock.
+func Timeout(err error) bool {
+	if err == nil || Final(err) {
+		return false
+	}
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
+		containsAny(summary(err), timeoutPhrases) || containsAny(summary(err), closePhrases) ||
+		strings.HasSuffix(err.Error(), timeoutHint)
 }
 
 // Final reports whether err is a crash, an invalid request or a store format that is too new.

@@ -58,7 +58,7 @@ func TestDeploy(t *testing.T) {
 		for _, i := range []int{2, 3, 0} {
 			f.during(func() { f.replace(i, today) })
 		}
-		f.verify()
+		f.completeHistory()
 		checkControl(t, f.instances[0].now.Load(), records)
 	})
 }
@@ -98,7 +98,7 @@ func TestMixedVersions(t *testing.T) {
 				records := writeControl(t, f.instances[today].now.Load())
 				f.replace(old, plugins[old]) // The released plugin must also start on such a store.
 				checkControlIsInvisible(t, f.instances[old].now.Load())
-				f.verify()
+				f.completeHistory()
 				checkControl(t, f.instances[today].now.Load(), records)
 			})
 		}

@@ -69,6 +69,7 @@ func newFleet(t *testing.T, size int, config func(int) map[string]any) *fleet {
 		f.instances, f.traffic.Stores = append(f.instances, m), append(f.traffic.Stores, m)
 	}
 	f.workers = f.traffic.Workers()
+	t.Cleanup(f.checkHistory) // also runs if a timeout stops the test
 	return f
 }
 
@@ -99,15 +100,15 @@ func (f *fleet) during(do func()) {
 			}
 		})
 	}
+	defer wg.Wait()
+	defer stop()
 	time.Sleep(around)
 	do()
 	time.Sleep(around)
-	stop()
-	wg.Wait()
 }
 
-// verify fails the test if the recorded calls violate the protocol's rules.
-func (f *fleet) verify() {
+// completeHistory adds load until every kind of event has occurred, and records the final state.
+func (f *fleet) completeHistory() {
 	f.t.Helper()
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && len(f.traffic.Recorder.History().Stats().Lacks(store.KindLease)) > 0; {
 		f.during(func() {})
@@ -115,10 +116,14 @@ func (f *fleet) verify() {
 	if err := f.traffic.Settle(f.t.Context()); err != nil {
 		testerr.Fatal(f.t, err)
 	}
-	h := f.traffic.Recorder.History()
-	if lacks := h.Stats().Lacks(store.KindLease); len(lacks) > 0 {
+	if lacks := f.traffic.Recorder.History().Stats().Lacks(store.KindLease); len(lacks) > 0 {
 		inconclusive.Errorf(f.t, "too little happened to prove anything: %s", strings.Join(lacks, ", "))
 	}
+}
+
+// checkHistory fails the test if the recorded calls violate the protocol's rules.
+func (f *fleet) checkHistory() {
+	h := f.traffic.Recorder.History()
 	if j := history.Judge(h, 0); j.Verdict != history.Legal {
 		f.t.Errorf("%v: %s", j.Verdict, j.Reason)
 		if j.Culprit != nil {

@@ -54,8 +54,8 @@ func (t task) commandLine(command []string) string {
 // modules lists the nested modules that have tests.
 var modules = []string{"examples/mongodb", "examples/mybackend", "examples/telemetry", "status/browsertest"}
 
-// runAlone lists the packages that start dozens of processes and several servers at once. They need
-// the whole machine, but they start quietly, so pace would add other tasks beside them.
+// runAlone lists the packages that start dozens of processes and several servers concurrently. They
+// need the whole machine, but use little CPU time at first, so pace would start other tasks too.
 var runAlone = []string{"./conformance/scenarios", "./internal/upgradetest"}
 
 // pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
@@ -152,8 +152,8 @@ func plan(targets []string) ([]task, error) {
 }
 
 // quickFirst sorts packages that need no server first, because they finish within seconds. It sorts
-// the others by descending number of servers, so that the slowest packages do not run alone at the
-// end.
+// the others by descending number of servers, so that the slowest packages start early and overlap
+// with other tasks.
 func quickFirst(a, b task) int {
 	if len(a.needs) == 0 || len(b.needs) == 0 {
 		return len(a.needs) - len(b.needs)

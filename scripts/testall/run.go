@@ -97,7 +97,7 @@ func (r *runner) run(ctx context.Context, tasks []task) (results []result) {
 
 // nextTask returns the index of the waiting task to start, or -1. Package tests mostly compute and
 // conformance runs mostly wait, so it keeps the numbers of both kinds balanced. A task that
-// must run alone starts when no other kind of task is left.
+// must run alone starts when nothing is running and only such tasks are waiting.
 func nextTask(waiting []task, running map[string]task, tried func(needs []string) bool) int {
 	compiled := compileDone(waiting, running)
 	servers := 0

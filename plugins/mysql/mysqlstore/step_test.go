@@ -94,11 +94,11 @@ func TestStepThatWaits(t *testing.T) {
 	o := freshOptions(t)
 	a, tab := newAdmin(t, o["url"].(string)), openTable(t, with(o, "url", o["url"].(string)+"?time_zone=%27-05:00%27"))
 	if err := put(t, tab, `1`, func() {}); err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	tx, err := a.db.Begin()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer tx.Rollback()
 	if _, err := tx.Exec("UPDATE " + tab.name + " SET data = '2' WHERE k = 'job.default.a'"); err != nil {
@@ -192,12 +192,12 @@ func TestHeldRow(t *testing.T) {
 	first := []store.ClaimRequest{claimOf("held"), claimOf("free")}
 	for _, r := range b.ClaimBatch(t.Context(), first) {
 		if r.Err != nil {
-			t.Fatal(r.Err)
+			testerr.Fatal(t, r.Err)
 		}
 	}
 	tx, err := newAdmin(t, o["url"].(string)).db.Begin()
 	if err != nil {
-		t.Fatal(err)
+		testerr.Fatal(t, err)
 	}
 	defer tx.Rollback()
 	if _, err := tx.Exec("UPDATE " + o["table"].(string) + " SET data = CONCAT(data, ' ') WHERE k = 'job.default.held'"); err != nil {

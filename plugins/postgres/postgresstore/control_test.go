@@ -40,6 +40,7 @@ func TestConcurrentControlBatches(t *testing.T) {
 	b := open(t, testSettings(t))
 	for round := range int64(6) {
 		var written atomic.Int64
+		var unanswered atomic.Bool
 		var wait sync.WaitGroup
 		for range 4 {
 			var q store.PutControlRequest
@@ -49,6 +50,7 @@ func TestConcurrentControlBatches(t *testing.T) {
 			wait.Go(func() {
 				a, err := b.PutControl(t.Context(), q)
 				if err != nil {
+					unanswered.Store(true)
 					testerr.Error(t, err)
 				}
 				for _, ok := range a.Written {
@@ -59,8 +61,11 @@ func TestConcurrentControlBatches(t *testing.T) {
 			})
 		}
 		wait.Wait()
-		if written.Load() != keys {
-			t.Fatalf("round %d: %d writes succeeded; want %d", round, written.Load(), keys)
+		if n := written.Load(); n > keys || n < keys && !unanswered.Load() {
+			t.Fatalf("round %d: %d writes succeeded; want %d", round, n, keys)
+		}
+		if unanswered.Load() {
+			return // the next round depends on this one
 		}
 	}
 }

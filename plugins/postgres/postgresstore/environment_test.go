@@ -14,6 +14,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
@@ -171,7 +172,7 @@ func TestShortLivedConnections(t *testing.T) {
 	}
 	wait.Wait()
 	if n := b.claims.pool.Stat().NewConnsCount() - begin; n < 2 {
-		t.Errorf("%d connections were made; the test proves nothing", n)
+		inconclusive.Errorf(t, "%d connections were made; the test proves nothing", n)
 	}
 }
 

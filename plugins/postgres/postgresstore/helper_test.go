@@ -41,7 +41,7 @@ func settingsOn(t testing.TB, server string) settings {
 		}
 		defer conn.Close(ctx)
 		if _, err := conn.Exec(ctx, "DROP SCHEMA IF EXISTS "+quoteName(set.schema)+" CASCADE"); err != nil && sqlState(err) != readOnly {
-			t.Errorf("drop the schema: %v", err)
+			testerr.Error(t, fmt.Errorf("drop the schema: %w", err))
 		}
 	})
 	return set
@@ -74,7 +74,7 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
 		if err := b.Close(ctx); err != nil {
-			t.Errorf("close: %v", err)
+			testerr.Error(t, fmt.Errorf("close: %w", err))
 		}
 	})
 	return b

@@ -302,9 +302,7 @@ func TestNoLeaks(t *testing.T) {
 	ignore := goleak.IgnoreCurrent()
 	for range 3 {
 		b, _, err := configure(t, o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		requireConfigured(t, err)
 		for slot := range int64(20) {
 			q := claimOf("j", slot)
 			if a := await.Answer(t, b.Claim, q); a.Verdict == store.VerdictWon {
