@@ -83,10 +83,7 @@ func TestHandlerThatIgnoresItsContext(t *testing.T) {
 func TestStartPrecision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, model.Options{})
-		number := 1000
-		if core.RaceDetector { // the race detector sometimes crashes with this many goroutines: "ThreadSanitizer: CHECK failed"
-			number = 100
-		}
+		const number = 1000
 		var jobs []core.Job
 		for i := range number {
 			j := hourly(w.working(0))
