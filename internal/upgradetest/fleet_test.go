@@ -110,14 +110,20 @@ func (f *fleet) during(do func()) {
 // completeHistory adds load until every kind of event has occurred, and records the final state.
 func (f *fleet) completeHistory() {
 	f.t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && len(f.traffic.Recorder.History().Stats().Lacks(store.KindLease)) > 0; {
-		f.during(func() {})
-	}
-	if err := f.traffic.Settle(f.t.Context()); err != nil {
-		testerr.Fatal(f.t, err)
-	}
-	if lacks := f.traffic.Recorder.History().Stats().Lacks(store.KindLease); len(lacks) > 0 {
-		inconclusive.Errorf(f.t, "too little happened to prove anything: %s", strings.Join(lacks, ", "))
+	for deadline := time.Now().Add(time.Minute); ; f.during(func() {}) {
+		// Count only after reading the final state, because a hand-over counts as a takeover until
+		// a read shows it.
+		if err := f.traffic.Settle(f.t.Context()); err != nil {
+			testerr.Fatal(f.t, err)
+		}
+		lacks := f.traffic.Recorder.History().Stats().Lacks(store.KindLease)
+		if len(lacks) == 0 {
+			return
+		}
+		if time.Now().After(deadline) {
+			inconclusive.Errorf(f.t, "too little happened to prove anything: %s", strings.Join(lacks, ", "))
+			return
+		}
 	}
 }
 
