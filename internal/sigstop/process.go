@@ -23,11 +23,17 @@ func (p Process) Alive() bool { return Alive(p.PID) && startTime(p.PID) == p.sta
 
 // startTime returns the field starttime of proc_pid_stat(5), or "" if it cannot be read.
 func startTime(pid int) string {
-	const index = 19 // among the fields after the command name
+	const index = 19 // in the result of statFields
 	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
+	fields := statFields(stat)
 	if len(fields) <= index {
 		return ""
 	}
 	return fields[index]
+}
+
+// statFields returns the fields of a stat file that follow the command name; see proc_pid_stat(5).
+// The command name may itself contain spaces and parentheses.
+func statFields(stat []byte) []string {
+	return strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
 }

@@ -5,7 +5,6 @@
 package sigstop
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -53,14 +52,13 @@ func hasRunningThread(pid int) bool {
 	return false
 }
 
-// parseState returns the state letter of a stat file; see proc_pid_stat(5). The command name before
-// the letter may itself contain parentheses.
+// parseState returns the state letter of a stat file.
 func parseState(stat []byte) rune {
-	after := stat[bytes.LastIndexByte(stat, ')')+1:]
-	if len(after) < 2 {
+	fields := statFields(stat)
+	if len(fields) == 0 {
 		return 'X'
 	}
-	return rune(after[1])
+	return rune(fields[0][0])
 }
 
 // Alive reports whether the process exists and is not a zombie. It returns false for pid 0.
