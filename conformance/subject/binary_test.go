@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
 // Build links a plugin only when its source has changed.
@@ -22,7 +20,7 @@ func TestBuildLinksWhatChanged(t *testing.T) {
 		write(t, dir, "main.go", "package main\nfunc main() { print(`"+word+"`) }\n")
 		binary, err := Build(t.Context(), dir, t.TempDir())
 		if err != nil {
-			testerr.Fatal(t, err)
+			t.Fatal(err)
 		}
 		if output, err := exec.CommandContext(t.Context(), binary).CombinedOutput(); err != nil || string(output) != word {
 			t.Fatalf("the program printed %q, error %v; want %q", output, err, word)

@@ -96,7 +96,7 @@ func (f *fleet) during(do func()) {
 	for _, w := range f.workers {
 		wg.Go(func() {
 			if err := w.Run(f.t.Context(), work); err != nil {
-				testerr.Error(f.t, err)
+				f.t.Error(err)
 			}
 		})
 	}
@@ -110,7 +110,8 @@ func (f *fleet) during(do func()) {
 // completeHistory adds load until every kind of event has occurred, and records the final state.
 func (f *fleet) completeHistory() {
 	f.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; f.during(func() {}) {
+	deadline := time.Now().Add(time.Minute)
+	for {
 		// Count only after reading the final state, because a hand-over counts as a takeover until
 		// a read shows it.
 		if err := f.traffic.Settle(f.t.Context()); err != nil {
@@ -124,6 +125,7 @@ func (f *fleet) completeHistory() {
 			inconclusive.Errorf(f.t, "too little happened to prove anything: %s", strings.Join(lacks, ", "))
 			return
 		}
+		f.during(func() {})
 	}
 }
 

@@ -106,10 +106,10 @@ func nextTask(waiting []task, running map[string]task, tried func(needs []string
 			servers++
 		}
 	}
-	idle := len(running) == 0 && !slices.ContainsFunc(waiting, func(t task) bool { return !t.alone })
+	mayRunAlone := len(running) == 0 && !slices.ContainsFunc(waiting, func(t task) bool { return !t.alone })
 	found := -1
 	for i, t := range waiting {
-		if t.lowPriority || t.alone && !idle || !compiled && !t.early || !tried(t.needs) {
+		if t.lowPriority || t.alone && !mayRunAlone || !compiled && !t.early || !tried(t.needs) {
 			continue
 		}
 		if t.server == (2*servers < countNormalPriority(running)) {
