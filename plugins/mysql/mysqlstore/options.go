@@ -4,13 +4,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
 
 // Version is the plugin's version.
-const Version = "0.2.0"
+const Version = version.Number
 
 // Plugin is the backend. Prefer [New] to Plugin.New, which logs changes of server to
 // the default logger instead of the logger in its environment.

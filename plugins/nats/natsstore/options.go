@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
 // Version is the plugin's version.
-const Version = "0.2.0"
+const Version = version.Number
 
 // Format is the newest store format that this version reads and writes. Within a major version, the
 // format changes only by additions.

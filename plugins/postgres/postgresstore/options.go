@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // Version is the plugin's version.
-const Version = "0.2.0"
+const Version = version.Number
 
 // Format is the newest store format that this version reads and writes. Within a major version,
 // format changes only add data.

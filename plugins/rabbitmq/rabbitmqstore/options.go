@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
 // Version is the plugin's version.
-const Version = "0.2.0"
+const Version = version.Number
 
 // Format is the newest format of the log that this version reads and writes.
 // Within a major version a format only grows.

@@ -3,11 +3,12 @@ package sqlitestore
 import (
 	"time"
 
+	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
 // Version is the plugin's version.
-const Version = "0.2.0"
+const Version = version.Number
 
 // Format is the newest store format that this version reads and writes. Within a major version,
 // changes to a format are only additive.
