@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
@@ -18,8 +20,14 @@ type Backend struct {
 	storekit.Unimplemented
 
 	source
-	fsType      func(dir string) (filesystem, error) // detects the file system; replaced in tests
-	write       *writer
+	fsType func(dir string) (filesystem, error) // detects the file system; replaced in tests
+	logger *slog.Logger
+	closed atomic.Bool
+
+	// mu guards the following fields, and location and files in source. Calls hold it for reading,
+	// and reopen holds it exclusively.
+	mu          sync.RWMutex
+	write       *writer // nil, like read, while the files are not open
 	read        *reader
 	description store.Description
 
@@ -40,17 +48,20 @@ var (
 func New(env storekit.Env) storekit.Backend { return newBackend(env) }
 
 func newBackend(env storekit.Env) *Backend {
-	return &Backend{source: source{now: storeNow}, fsType: statFilesystem, renewals: renewalMonitor{logger: cmp.Or(env.Logger, slog.New(slog.DiscardHandler))}}
+	logger := cmp.Or(env.Logger, slog.New(slog.DiscardHandler))
+	return &Backend{source: source{now: storeNow}, fsType: statFilesystem, logger: logger, renewals: renewalMonitor{logger: logger}}
 }
 
 // Info returns the plugin's name, version and options.
 func (b *Backend) Info() storekit.Info { return Info() }
 
-// source is the configuration shared by writer and reader. It does not change after Configure.
+// source is the state shared by writer and reader. Only hasWritten changes while they are open.
 type source struct {
 	settings
-	location location
-	now      string // SQL expression for the store's current time
+	location   location
+	files      fileSet     // the open files
+	hasWritten atomic.Bool // a writer has been prepared for transactions at least once
+	now        string      // SQL expression for the store's current time
 }
 
 // settings holds the validated options.
@@ -77,13 +88,24 @@ func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	return b.open(ctx, set)
 }
 
-func (b *Backend) open(ctx context.Context, set settings) (err error) {
+func (b *Backend) open(ctx context.Context, set settings) error {
 	b.settings = set
-	if b.location, err = locate(set.path, b.fsType); err != nil {
+	return b.openFiles(ctx, set.path)
+}
+
+// openFiles opens the writer and the reader.
+func (b *Backend) openFiles(ctx context.Context, path string) error {
+	set := b.settings
+	found, err := locate(path, b.fsType)
+	if err != nil {
 		return err
 	}
+	b.location, b.files = found, fileSet{}
 	l, w, r := &b.location, &writer{source: &b.source, lock: make(chan struct{}, 1)}, &reader{source: &b.source}
 	err = retryWhileBusy(ctx, set.busy, func() error {
+		if err := checkLogOwner(l.path); err != nil {
+			return err
+		}
 		// The first connection would reset shared memory that another library has mapped.
 		if err := w.guardIfOpen(); err != nil {
 			return err
@@ -110,28 +132,46 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	if err == nil {
 		err = retryWhileBusy(ctx, set.busy, r.open)
 	}
+	var description store.Description
 	if err == nil {
-		b.description, err = describe(w.conn, l, set)
+		description, err = describe(w.conn, l, set)
 	}
 	if err != nil {
-		err, busy := errs.NotApplied("open "+l.path, errors.Join(err, r.close(), w.close(ctx))), isBusy(err)
-		if busy {
+		temporary := isBusy(err) || errors.As(err, new(orphanedLogError))
+		err := errs.NotApplied("open "+l.path, errors.Join(err, r.close(), w.close(ctx)))
+		if temporary {
 			return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 		}
 		return err
 	}
-	b.write, b.read = w, r
+	if w.guard != nil {
+		description.Warnings = append(description.Warnings, w.guard.warnings()...)
+	}
+	b.files = statFiles(l.path)
+	b.files.db = w.file
+	b.write, b.read, b.description = w, r, description
 	return nil
 }
 
-// Describe returns the store's capabilities and settings, as read by Configure.
-func (b *Backend) Describe(context.Context) (store.Description, error) { return b.description, nil }
+// Describe returns the store's capabilities and settings, as read when the file was opened.
+func (b *Backend) Describe(context.Context) (store.Description, error) {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.description, nil
+}
 
 // Close closes the file. The last process to close it checkpoints the write-ahead log.
 func (b *Backend) Close(ctx context.Context) error {
+	b.closed.Store(true)
+	b.mu.RLock()
+	defer b.mu.RUnlock()
 	if b.write == nil {
 		return nil
 	}
+	return b.closeFiles(ctx)
+}
+
+func (b *Backend) closeFiles(ctx context.Context) error {
 	// Close the reader first, because a read-only connection cannot checkpoint the log.
 	return errors.Join(b.read.close(), b.write.close(ctx))
 }
@@ -142,7 +182,7 @@ func (b *Backend) Remove(ctx context.Context, cfg storekit.Config) error {
 	if err := b.Configure(ctx, cfg); err != nil {
 		return err
 	}
-	return b.write.transact(ctx, func(*step) error {
+	return b.transact(ctx, func(*step) error {
 		for _, statement := range []string{
 			"DELETE FROM anarchon_attempt WHERE job IN (SELECT id FROM anarchon_job WHERE namespace = ?)",
 			"DELETE FROM anarchon_job WHERE namespace = ?",

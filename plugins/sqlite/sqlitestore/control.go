@@ -22,7 +22,7 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 		query, args = "control_page", []any{[]byte(b.namespace), from, to, q.Limit + 1}
 	}
 	var answer store.GetControlAnswer
-	err := b.read.each(ctx, query, args, func(rows *sql.Rows) error {
+	err := b.each(ctx, query, args, func(rows *sql.Rows) error {
 		var r store.ControlRecord
 		err := rows.Scan(&answer.Now, (*text)(&r.Key), (*text)(&r.Value), (*number)(&r.Version))
 		if r.Key != "" { // otherwise the row has only the store's time
@@ -45,7 +45,7 @@ func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (st
 		return store.PutControlAnswer{}, err
 	}
 	answer := store.PutControlAnswer{Written: make([]bool, len(q.Records))}
-	err := b.write.transact(ctx, func(p *step) (err error) {
+	err := b.transact(ctx, func(p *step) (err error) {
 		for i, r := range q.Records {
 			if answer.Written[i], err = p.putControl(r); err != nil {
 				return wrap("write the control record", err)

@@ -6,12 +6,14 @@ import (
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 )
 
-// A guard protects the file from a second SQLite library in this process. POSIX locks belong
-// to the process, so two libraries do not exclude each other, and a library that closes the
-// file releases the other library's locks.
+// A guard protects the file from other code in this process. SQLite's POSIX locks belong to the
+// process, so two libraries do not exclude each other, and any code that opens and closes the file,
+// such as a backup job, releases the locks.
 type guard interface {
-	// lock precedes a write transaction. It does not wait; see isBusy.
-	lock() error
+	// lock calls begin, which starts a write transaction, and protects the transaction's write lock
+	// until unlock. It does not wait; see isBusy. If the lock was lost before it could be protected,
+	// lock calls rollback and reports the file as busy.
+	lock(begin func() error, rollback func()) error
 	// check returns an error if it is not safe to commit the current transaction.
 	check() error
 	// unlock follows the transaction.
@@ -19,7 +21,18 @@ type guard interface {
 	// close ends the protection and calls disconnect, which closes the last connection, in the
 	// order that is safe.
 	close(disconnect func() error) error
+	// warnings describes missing protection.
+	warnings() []string
 }
+
+// noGuard protects nothing. Its elements are its warnings.
+type noGuard []string
+
+func (noGuard) lock(begin func() error, _ func()) error { return begin() }
+func (noGuard) check() error                            { return nil }
+func (noGuard) unlock()                                 {}
+func (noGuard) close(disconnect func() error) error     { return disconnect() }
+func (g noGuard) warnings() []string                    { return g }
 
 // unguardedWarnings warns if the backend uses another driver than the one that it links, on a
 // system where it can neither protect the file nor detect that the program uses both.

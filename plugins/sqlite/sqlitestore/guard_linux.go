@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"sync"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -18,121 +18,135 @@ const (
 	sharedSize  = 510
 	writeByte   = 120 // in the -shm file: write-locked during a write transaction
 	inUseByte   = 128 // in the -shm file: read-locked by every process that maps it
+)
 
-	// guardByte in the -shm file is write-locked by a guard during a write transaction.
-	// SQLite does not lock it.
+// The bytes of the -shm file that only guards lock.
+const (
+	// guardByte is write-locked during a write transaction. Version 0.3.0 depends on this lock,
+	// because it does not protect writeByte.
 	guardByte = 200
+	// canaryByte has a POSIX lock while a transaction begins. If that lock disappears, so has
+	// SQLite's write lock.
+	canaryByte = 201
+	// ownerFirst starts the range in which every guard read-locks one byte; see ownerByte.
+	ownerFirst = 1 << 32
 )
 
 // ofdGuard uses open file description (OFD) locks, which survive the close of other
 // descriptors and conflict with this process's own POSIX locks. It duplicates the read locks
-// that keep a library from deleting the write-ahead log or resetting the shared memory.
+// that keep a library from deleting the write-ahead log or resetting the shared memory, and
+// the write lock of each transaction.
 type ofdGuard struct {
+	path    string
 	db, shm *os.File
+	several bool // the program may contain a second SQLite library
 }
 
 // newGuard protects a file that the caller has open in WAL mode.
 func newGuard(path string) (guard, error) {
-	if !driver.Several() {
-		return &writeGuard{path: path + "-shm"}, nil
+	g := &ofdGuard{path: path, several: driver.Several()}
+	err := g.acquire()
+	if err == nil {
+		return g, nil
 	}
-	return newOFDGuard(path)
+	g.release()
+	if errors.As(err, new(*os.PathError)) || !lacksOFDLocks(err) {
+		return nil, wrap("protect SQLite's locks", err)
+	}
+	return noGuard{fmt.Sprintf("this system has no open file description locks (%v); with InProcess, a slot can be granted twice if other code in the service opens %s or its -shm file: run the plugin as a separate process", err, path)}, nil
 }
 
 // newGuardIfOpen protects a file that this process already has open in WAL mode, and otherwise
 // returns nil. Locking an unused -shm file would keep SQLite from resetting it after a crash.
 func newGuardIfOpen(path string) (guard, error) {
-	if !driver.Several() {
+	if mapped, _ := countMappings(path); mapped == 0 {
 		return nil, nil
 	}
-	if mapped, _ := countMappings(path + "-shm"); mapped == 0 {
-		return nil, nil
-	}
-	g, err := newOFDGuard(path)
+	g, err := newGuard(path)
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, os.ErrPermission) || errors.Is(err, unix.EROFS) {
 		return nil, nil // the file was closed meanwhile, or no library in this process can change it
 	}
 	return g, err
 }
 
-func newOFDGuard(path string) (guard, error) {
-	g := &ofdGuard{}
-	var err error
-	if g.db, err = descriptors.take(path); err == nil {
-		err = setLock(g.db, unix.F_RDLCK, sharedFirst, sharedSize) // from here on, the -shm file stays
-	}
-	if err == nil {
-		g.shm, err = descriptors.take(path + "-shm")
-	}
-	if err == nil {
-		err = setLock(g.shm, unix.F_RDLCK, inUseByte, 1)
-	}
-	if err != nil {
-		g.release()
-		return nil, fmt.Errorf("%w: %w", secondLibrary("the file cannot be protected from the program's other SQLite library"), err)
-	}
-	return g, nil
-}
-
-// lock excludes other guarded instances even if SQLite's write lock is lost after check.
-func (g *ofdGuard) lock() error { return setLock(g.shm, unix.F_WRLCK, guardByte, 1) }
-
-func (g *ofdGuard) unlock() { _ = setLock(g.shm, unix.F_UNLCK, guardByte, 1) }
-
-func (g *ofdGuard) check() error {
-	if err := checkMappings(g.shm.Name()); err != nil {
+func (g *ofdGuard) acquire() (err error) {
+	if g.db, err = descriptors.take(g.path); err != nil {
 		return err
 	}
-	holder := unix.Flock_t{Type: unix.F_WRLCK, Start: writeByte, Len: 1}
-	if err := unix.FcntlFlock(g.shm.Fd(), unix.F_OFD_GETLK, &holder); err != nil {
-		return wrap("check the write lock", err)
+	if err := setLock(g.db, unix.F_RDLCK, sharedFirst, sharedSize); err != nil { // from here on, the -shm file stays
+		return err
 	}
-	if holder.Type == unix.F_UNLCK || int(holder.Pid) != os.Getpid() {
-		return secondLibrary("other code in this process released the write lock during the transaction")
+	if g.shm, err = descriptors.take(g.path + "-shm"); err != nil {
+		return err
 	}
-	return nil
-}
-
-// countMappings returns how many libraries in this process use a -shm file, and whether a
-// deleted file of that name is in use. Each library maps the start of the file once, however
-// many connections it has.
-func countMappings(shm string) (mapped int, deleted bool) {
-	maps, err := os.ReadFile("/proc/self/maps")
+	if err := setLock(g.shm, unix.F_RDLCK, inUseByte, 1); err != nil {
+		return err
+	}
+	info, err := g.db.Stat()
 	if err != nil {
-		return 0, false // /proc is not mounted; the locks still apply
+		return err
 	}
-	name := " " + shm
-	for line := range strings.Lines(string(maps)) {
-		if strings.HasSuffix(line, name+"\n") && strings.Contains(line, "s 00000000 ") {
-			mapped++
+	return setLock(g.shm, unix.F_RDLCK, ownerByte(info), 1)
+}
+
+func (g *ofdGuard) lock(begin func() error, rollback func()) error {
+	if err := setLock(g.shm, unix.F_WRLCK, guardByte, 1); err != nil {
+		return err
+	}
+	err := setProcessLock(g.shm, unix.F_WRLCK, canaryByte)
+	if err == nil {
+		err = begin()
+	}
+	if err == nil {
+		if err = g.protectWriteLock(); err != nil {
+			rollback()
 		}
-		deleted = deleted || strings.HasSuffix(line, name+" (deleted)\n")
 	}
-	return mapped, deleted
+	if err != nil {
+		g.unlock()
+	}
+	return err
 }
 
-// checkOneLibrary returns an error if a second library has the database open beside the caller.
-func checkOneLibrary(path string) error {
-	if !driver.Several() {
-		return nil
+// protectWriteLock duplicates SQLite's write lock. An OFD lock can share a byte with a POSIX lock
+// only if both are read locks, so it first converts SQLite's lock. A read lock still excludes every
+// other writer, including earlier releases and other programs, because they need a write lock.
+func (g *ofdGuard) protectWriteLock() error {
+	if err := setProcessLock(g.shm, unix.F_RDLCK, writeByte); err != nil {
+		return err
 	}
-	return checkMappings(path + "-shm")
+	if err := setLock(g.shm, unix.F_RDLCK, writeByte, 1); err != nil {
+		return err
+	}
+	_, held, err := findLock(g.shm, canaryByte, 1)
+	if err == nil && !held {
+		return lockHeldError{} // another process may have committed since the transaction began
+	}
+	return err
 }
 
-func checkMappings(shm string) error {
-	switch mapped, deleted := countMappings(shm); {
-	case mapped > 1:
-		return secondLibrary("another SQLite library in this process has the file open")
-	case mapped == 0 && deleted:
-		return secondLibrary("the -shm file was deleted while in use")
-	}
-	return nil
+func (g *ofdGuard) unlock() { // removing a whole lock cannot fail
+	_ = setLock(g.shm, unix.F_UNLCK, writeByte, 1)
+	_ = setProcessLock(g.shm, unix.F_UNLCK, canaryByte)
+	_ = setLock(g.shm, unix.F_UNLCK, guardByte, 1)
 }
+
+func (g *ofdGuard) check() error {
+	if !g.several {
+		return nil // reading the mappings is too slow for every commit of every program
+	}
+	return checkOneLibrary(g.path)
+}
+
+func (g *ofdGuard) warnings() []string { return nil }
 
 // close normally releases the locks first, so that the last connection can checkpoint and delete
-// the write-ahead log. While a second library uses the log, the locks must prevent exactly that.
+// the write-ahead log. The locks must prevent exactly that while a second library uses the log, or
+// if the -shm file was deleted, because the connection may then not know the end of the log.
 func (g *ofdGuard) close(disconnect func() error) error {
-	if mapped, _ := countMappings(g.shm.Name()); mapped > 1 {
+	defer descriptors.closeUnused()
+	mapped, _ := countMappings(g.path)
+	if mapped > 1 || isDeleted(g.shm) && statFiles(g.path).wal != nil {
 		defer g.release()
 	} else {
 		g.release()
@@ -145,109 +159,57 @@ func (g *ofdGuard) release() {
 	descriptors.put(g.db)
 }
 
-// writeGuard is the guard of a program with one SQLite library. It only holds guardByte during
-// transactions, to exclude a process with two libraries that has lost SQLite's write lock.
-type writeGuard struct {
-	path string   // of the -shm file, which a reconnection can replace
-	shm  *os.File // nil between transactions
+// countMappings returns how many libraries in this process use the -shm file of a database, and
+// whether a deleted file of that name is in use. Each library maps the start of the file once,
+// however many connections it has.
+func countMappings(path string) (mapped int, deleted bool) {
+	maps, err := os.ReadFile("/proc/self/maps")
+	if err != nil {
+		return 0, false // /proc is not mounted; the locks still apply
+	}
+	name := " " + path + "-shm"
+	for line := range strings.Lines(string(maps)) {
+		if strings.HasSuffix(line, name+"\n") && strings.Contains(line, "s 00000000 ") {
+			mapped++
+		}
+		deleted = deleted || strings.HasSuffix(line, name+" (deleted)\n")
+	}
+	return mapped, deleted
 }
 
-// lock fails only if the byte is locked, because this process is safe without OFD locks.
-func (g *writeGuard) lock() error {
-	if g.shm, _ = descriptors.take(g.path); g.shm == nil {
-		return nil
-	}
-	if err := setLock(g.shm, unix.F_WRLCK, guardByte, 1); isBusy(err) {
-		g.unlock()
-		return err
+// checkOneLibrary returns an error if a second library has the database open beside the caller.
+func checkOneLibrary(path string) error {
+	if mapped, _ := countMappings(path); mapped > 1 {
+		return secondLibrary("another SQLite library in this process has the file open")
 	}
 	return nil
 }
 
-func (g *writeGuard) check() error { return nil }
-
-func (g *writeGuard) unlock() {
-	descriptors.put(g.shm)
-	g.shm = nil
-}
-
-func (g *writeGuard) close(disconnect func() error) error {
-	defer descriptors.closeDeleted()
-	return disconnect()
-}
-
-// lockHeldError is a conflict over an OFD lock. It has SQLite's code for a locked file.
-type lockHeldError struct{}
-
-func (lockHeldError) Error() string { return "database is locked" }
-func (lockHeldError) Code() int     { return driver.Busy }
-
-// setLock sets or removes an OFD lock without waiting. A size of 0 extends to the end.
-func setLock(f *os.File, kind int16, start, size int64) error {
-	err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind, Start: start, Len: size})
-	if err == unix.EAGAIN || err == unix.EACCES {
-		return lockHeldError{}
+// checkSharedMemory returns an error if the caller, which has the database open in WAL mode, uses a
+// deleted -shm file. Its locks would not exclude other processes.
+func checkSharedMemory(path string) error {
+	if mapped, deleted := countMappings(path); mapped == 0 && deleted {
+		return errors.New("the -shm file was deleted while this process had the database open; close the service's own connections to the file")
 	}
-	return wrap("lock "+f.Name(), err)
+	return nil
 }
 
-// descriptorPool keeps the descriptors of guards open until their files are deleted, because
-// closing one would release the POSIX locks of the program's own connections.
-type descriptorPool struct {
-	mu    sync.Mutex
-	inUse map[*os.File]bool
+// ownerByte returns the byte of the -shm file whose lock states which database the file belongs to.
+func ownerByte(db os.FileInfo) int64 {
+	return ownerFirst + int64(db.Sys().(*syscall.Stat_t).Ino%(1<<62))
 }
 
-var descriptors = descriptorPool{inUse: map[*os.File]bool{}}
-
-// take returns a descriptor of the file that no other guard uses.
-func (p *descriptorPool) take(path string) (*os.File, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	want, err := os.Stat(path)
+// checkLogOwner returns an [orphanedLogError] if a running backend uses the -shm file for another
+// database than the one at path.
+func checkLogOwner(path string) error {
+	shm, err := descriptors.take(path + "-shm")
 	if err != nil {
-		return nil, err
+		return nil // there is no such file, or this user cannot change it
 	}
-	for f, inUse := range p.inUse {
-		if inUse || f.Name() != path {
-			continue
-		}
-		if info, err := f.Stat(); err == nil && os.SameFile(info, want) {
-			p.inUse[f] = true
-			return f, nil
-		}
+	defer descriptors.put(shm)
+	owner, found, _ := findLock(shm, ownerFirst, 0) // newGuard reports a system without OFD locks
+	if db := statFiles(path).db; found && (db == nil || owner != ownerByte(db)) {
+		return orphanedLogError{path: path, replaced: db != nil}
 	}
-	p.closeDeletedLocked()
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err == nil {
-		p.inUse[f] = true
-	}
-	return f, err
-}
-
-// closeDeleted closes the unused descriptors of deleted files.
-func (p *descriptorPool) closeDeleted() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closeDeletedLocked()
-}
-
-func (p *descriptorPool) closeDeletedLocked() {
-	for f, inUse := range p.inUse {
-		if info, err := f.Stat(); !inUse && err == nil && hardLinks(info) == 0 {
-			delete(p.inUse, f)
-			_ = f.Close() // nothing was written through it
-		}
-	}
-}
-
-// put removes the locks of f, which may be nil, and makes it available again.
-func (p *descriptorPool) put(f *os.File) {
-	if f == nil {
-		return
-	}
-	_ = setLock(f, unix.F_UNLCK, 0, 0) // unlocking a whole file cannot fail
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.inUse[f] = false
+	return nil
 }

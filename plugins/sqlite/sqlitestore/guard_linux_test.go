@@ -1,56 +1,165 @@
 package sqlitestore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testerr"
 )
 
-// openGuarded opens a backend as in a program with two SQLite libraries.
-func openGuarded(t *testing.T, set settings) *Backend {
+func init() { roles["claim"], roles["unguarded"] = claimRole, unguardedRole }
+
+// claimRole opens the store, claims the job that has its name, and prints whether it won.
+func claimRole(me part, _ func()) error {
+	b, err := openAs(me.path)
+	if err != nil {
+		fmt.Println("refused:", strings.ReplaceAll(err.Error(), "\n", " "))
+		return nil
+	}
+	a, err := b.Claim(context.Background(), raceClaim(me.name, me.slot, "b"))
+	fmt.Println("won:", a.Verdict == store.VerdictWon)
+	return errors.Join(err, b.Close(context.Background()))
+}
+
+// claimElsewhere returns what a new process prints in claimRole.
+func claimElsewhere(t *testing.T, path, job string) string {
 	t.Helper()
+	return strings.Join(spawn(t, "claim", path, job).rest(), "\n")
+}
+
+// unguardedRole prints whether it gets SQLite's write lock without a guard, as an earlier release
+// or another program would.
+func unguardedRole(me part, _ func()) error {
+	conn, err := connect(&location{path: me.path}, "mode=rw")
+	if err != nil {
+		return err
+	}
+	fmt.Println("busy:", isBusy(conn.exec("BEGIN IMMEDIATE")))
+	return conn.close()
+}
+
+// archive reads the files of a database, which releases this process's POSIX locks on them.
+func archive(t *testing.T, path string) {
+	t.Helper()
+	for _, suffix := range []string{"", "-wal", "-shm"} {
+		if _, err := os.ReadFile(path + suffix); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestOneWinnerAfterArchive(t *testing.T) {
+	for _, noCreate := range []bool{false, true} {
+		set := testSettings(t)
+		claimElsewhere(t, set.path, "first")
+		set.noCreate = noCreate
+		b := open(t, set)
+		files := b.files
+		archive(t, set.path)
+		claimElsewhere(t, set.path, "other") // without a guard, its close deletes the log
+		if err := files.check(set.path); err != nil {
+			t.Errorf("create=%t: %v", !noCreate, err)
+		}
+		mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictWon)
+		if got := claimElsewhere(t, set.path, "j"); got != "won: false" {
+			t.Errorf("create=%t: the second claim of an attempt printed %q; want it lost", !noCreate, got)
+		}
+	}
+}
+
+func TestWriteLockSurvivesArchive(t *testing.T) {
+	set := testSettings(t)
 	b := open(t, set)
-	g, err := newOFDGuard(b.location.path)
+	err := b.transact(t.Context(), func(*step) error {
+		archive(t, set.path)
+		spawn(t, "unguarded", set.path, "during").expect("busy: true")
+		return nil
+	})
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	spawn(t, "unguarded", set.path, "after").expect("busy: false")
+}
+
+// TestWriteLockLostAtBegin checks that a transaction that loses its lock before the guard has
+// duplicated it is rolled back and can be retried.
+func TestWriteLockLostAtBegin(t *testing.T) {
+	set := testSettings(t)
+	b := open(t, set)
+	err := b.write.guard.lock(func() error {
+		defer archive(t, set.path)
+		return b.write.conn.exec("BEGIN IMMEDIATE")
+	}, b.write.rollback)
+	if !isBusy(err) {
+		t.Fatalf("lock returned %v; want busy", err)
+	}
+	spawn(t, "unguarded", set.path, "after").expect("busy: false")
+	mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictWon)
+}
+
+// TestGuardByteExcludesWriters checks the lock that version 0.3.0 relies on when it has lost
+// SQLite's write lock.
+func TestGuardByteExcludesWriters(t *testing.T) {
+	set := testSettings(t)
+	b := open(t, set)
+	b.busy = time.Millisecond
+	shm, err := descriptors.take(set.path + "-shm")
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.write.guard = g
-	return b
-}
-
-func TestGuardRefusesCommitAfterLostLock(t *testing.T) {
-	set := testSettings(t)
-	b := openGuarded(t, set)
-	err := b.write.transact(t.Context(), func(*step) error {
-		_, err := os.ReadFile(set.path + "-shm") // its close releases the write lock
-		return err
-	})
-	if !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "released the write lock") {
-		t.Errorf("transaction returned %v; want a lost lock, not applied", err)
+	if err := setLock(shm, unix.F_WRLCK, 200, 1); err != nil {
+		t.Fatal(err)
 	}
-	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
+	if _, err := b.Claim(t.Context(), raceClaim("j", startSlot, "a")); !isBusy(err) {
+		t.Errorf("claim returned %v; want busy", err)
+	}
+	descriptors.put(shm)
+	mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictWon)
 }
 
-func TestGuardsExcludeEachOther(t *testing.T) {
+func TestStartsWithoutOFDLocks(t *testing.T) {
+	fcntlFlock = func(uintptr, int, *unix.Flock_t) error { return unix.EINVAL }
+	t.Cleanup(func() { fcntlFlock = unix.FcntlFlock })
 	set := testSettings(t)
-	guarded, plain := openGuarded(t, set), open(t, set)
-	for i, pair := range [][2]*Backend{{guarded, openGuarded(t, set)}, {guarded, plain}, {plain, guarded}} {
-		a, b := pair[0], pair[1]
-		err := a.write.transact(t.Context(), func(*step) error {
-			if err := b.write.guard.lock(); !isBusy(err) {
-				t.Errorf("pair %d: lock during another transaction returned %v; want busy", i, err)
-			}
-			return nil
-		})
-		if err != nil {
-			testerr.Fatal(t, err)
+	a, b := open(t, set), open(t, set)
+	if !slices.ContainsFunc(a.description.Warnings, func(w string) bool { return strings.Contains(w, "no open file description locks") }) {
+		t.Errorf("warnings %q do not mention the missing locks", a.description.Warnings)
+	}
+	mustClaim(t, a, raceClaim("j", startSlot, "a"), store.VerdictWon)
+	mustClaim(t, b, raceClaim("j", startSlot, "a"), store.VerdictRunning)
+}
+
+// TestCloseKeepsLocksOfService checks that Close keeps its descriptors only as long as closing them
+// would release the locks of the service's own connection.
+func TestCloseKeepsLocksOfService(t *testing.T) {
+	set := testSettings(t)
+	claimElsewhere(t, set.path, "first")
+	db := raw(t, set.path)
+	query[int](t, db, haveMeta)
+	if err := tryOpen(t, set); err != nil {
+		testerr.Fatal(t, err)
+	}
+	claimElsewhere(t, set.path, "other")
+	if statFiles(set.path).wal == nil {
+		t.Error("another process deleted the log that the service uses")
+	}
+	if err := errors.Join(db.Close(), tryOpen(t, set)); err != nil {
+		testerr.Fatal(t, err)
+	}
+	links, _ := filepath.Glob("/proc/self/fd/*")
+	for _, link := range links {
+		if target, _ := os.Readlink(link); strings.HasPrefix(target, set.path) {
+			t.Errorf("%s is still open", target)
 		}
-		mustClaim(t, b, claimOf(fmt.Sprint("j", i), time.Now().UnixMilli()), store.VerdictWon)
 	}
 }

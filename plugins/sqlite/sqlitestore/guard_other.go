@@ -32,11 +32,8 @@ func newGuardIfOpen(string) (guard, error) { return nil, nil }
 // checkOneLibrary returns nil, because this system does not show whether the file is open.
 func checkOneLibrary(string) error { return nil }
 
-// noGuard protects nothing.
-type noGuard struct{}
+// checkSharedMemory returns nil, because this system does not show which files are mapped.
+func checkSharedMemory(string) error { return nil }
 
-func (noGuard) lock() error  { return nil }
-func (noGuard) check() error { return nil }
-func (noGuard) unlock()      {}
-
-func (noGuard) close(disconnect func() error) error { return disconnect() }
+// checkLogOwner returns nil, because no guard marks the -shm file on this system.
+func checkLogOwner(string) error { return nil }

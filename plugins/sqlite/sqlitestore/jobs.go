@@ -23,7 +23,7 @@ func (b *Backend) Jobs(ctx context.Context, q store.JobsRequest) (store.JobsAnsw
 	var ahead []aheadJob
 	var r stateRow
 	columns := r.columns(&answer.Now)
-	err := b.read.each(ctx, query, args, func(rows *sql.Rows) error {
+	err := b.each(ctx, query, args, func(rows *sql.Rows) error {
 		r = stateRow{}
 		if err := rows.Scan(columns...); err != nil || r.id == 0 && r.job.Pause == (store.Pause{}) {
 			return err // err is nil for an unknown job, which is skipped
@@ -100,7 +100,7 @@ func (b *Backend) readAhead(ctx context.Context, jobs []aheadJob, answer *store.
 		j := &jobs[i]
 		last := &rules.Attempt{}
 		args := []any{int64(j.id), j.job.Latest(answer.Now)}
-		err := b.read.each(ctx, "last_attempt", args, func(rows *sql.Rows) (err error) {
+		err := b.each(ctx, "last_attempt", args, func(rows *sql.Rows) (err error) {
 			last, err = row.scan(rows)
 			return err
 		})

@@ -28,7 +28,7 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 		(*number)(&a.Slot), (*count)(&a.Attempt), (*number)(&a.Token), (*text)(&a.Instance), word{&a.Status},
 		(*number)(&a.EndedAt), (*flag)(&a.ByHand), (*number)(&a.Lease), (*number)(&a.LeaseEnd), (*count)(&a.Counted),
 	})
-	err := b.read.each(ctx, "unfinished", []any{[]byte(b.namespace)}, func(rows *sql.Rows) error {
+	err := b.each(ctx, "unfinished", []any{[]byte(b.namespace)}, func(rows *sql.Rows) error {
 		name = ""
 		if err := rows.Scan(columns...); err != nil || name == "" || len(wanted) > 0 && !wanted[string(name)] {
 			return err
@@ -57,10 +57,10 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 // clock steps back, the lease of a crashed instance must not last until the clock catches up. A
 // backend that was opened with create=false and has never written skips this.
 func (b *Backend) clampLeases(ctx context.Context, jobs []string) error {
-	if len(jobs) == 0 || !b.write.used.Load() {
+	if len(jobs) == 0 || !b.hasWritten.Load() {
 		return nil
 	}
-	return b.write.transact(ctx, func(p *step) error {
+	return b.transact(ctx, func(p *step) error {
 		for _, name := range jobs {
 			if err := p.load(name, nil); err != nil {
 				return err
@@ -85,7 +85,7 @@ func (b *Backend) History(ctx context.Context, q store.HistoryRequest) (store.Hi
 	args := []any{[]byte(b.namespace), []byte(q.Job), from.Slot, from.Attempt, q.Limit + 1}
 	var a store.Attempt
 	columns := append([]any{&answer.Now}, entryColumns(&a)...)
-	err = b.read.each(ctx, "history", args, func(rows *sql.Rows) error {
+	err = b.each(ctx, "history", args, func(rows *sql.Rows) error {
 		a = store.Attempt{}
 		err := rows.Scan(columns...)
 		if err == nil && a.Attempt != 0 { // a row without an attempt carries only the store's time

@@ -56,7 +56,7 @@ func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0]
 // others.
 func batch[Q, A any](ctx context.Context, b *Backend, qs []Q, apply func(*step, *Q) (A, error)) []store.Result[A] {
 	results := make([]store.Result[A], len(qs))
-	err := b.write.transact(ctx, func(p *step) error {
+	err := b.transact(ctx, func(p *step) error {
 		for i := range qs {
 			var err error
 			results[i].Answer, err = apply(p, &qs[i])

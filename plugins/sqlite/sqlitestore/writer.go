@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync/atomic"
-
-	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // writer owns the one connection that writes, and runs one transaction at a
@@ -16,7 +13,6 @@ type writer struct {
 	*source
 	// a mutex that can be acquired with a context
 	lock chan struct{}
-	used atomic.Bool // the writer has been prepared for transactions at least once
 
 	// The following fields are guarded by lock. conn is nil after a failure that leaves the
 	// connection in an unknown state; the next transaction reconnects.
@@ -29,7 +25,7 @@ type writer struct {
 
 // transact calls apply in a transaction that holds the write lock from the start. If apply fails or
 // ctx ends before the commit, the transaction is rolled back and the error matches
-// [store.ErrNotApplied]. The outcome of a failed COMMIT is unknown.
+// store.ErrNotApplied. The outcome of a failed COMMIT is unknown.
 func (w *writer) transact(ctx context.Context, apply func(*step) error) (err error) {
 	if ctx.Err() != nil {
 		return canceledError(ctx)
@@ -46,20 +42,17 @@ func (w *writer) transact(ctx context.Context, apply func(*step) error) (err err
 	defer w.guard.unlock()
 	committed := false
 	defer func() {
-		if !committed && w.conn.exec("ROLLBACK") != nil { // also runs if apply panics
-			_ = w.disconnect() // closing also rolls back; the caller already has an error to report
+		if !committed { // also runs if apply panics
+			w.rollback()
 		}
 	}()
-	if err := w.checkFile(); err != nil {
-		return err
-	}
 	if err := apply(w.step); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
 	if ctx.Err() != nil {
 		return canceledError(ctx)
 	}
-	if err := w.guard.check(); err != nil {
+	if err := errors.Join(w.files.check(w.location.path), w.guard.check()); err != nil {
 		return errs.NotApplied("transaction", err)
 	}
 	// COMMIT runs without ctx, because the outcome of an interrupted commit would be unknown.
@@ -75,29 +68,17 @@ func (w *writer) begin(ctx context.Context) error {
 		if err := w.ensureReady(); err != nil {
 			return err
 		}
-		if err := w.guard.lock(); err != nil {
+		return w.guard.lock(func() error {
+			_, err := w.step.sql["BEGIN IMMEDIATE"].Exec()
 			return err
-		}
-		_, err := w.step.sql["BEGIN IMMEDIATE"].Exec()
-		if err != nil {
-			w.guard.unlock()
-		}
-		return err
+		}, w.rollback)
 	})
 }
 
-// checkFile returns an error if the open file was deleted, renamed or replaced. Other processes
-// would then use a different file, and the same slots would be granted twice.
-func (w *writer) checkFile() error {
-	info, err := os.Stat(w.location.path)
-	if err == nil && os.SameFile(info, w.file) {
-		return nil
+func (w *writer) rollback() {
+	if w.conn.exec("ROLLBACK") != nil {
+		_ = w.disconnect() // closing also rolls back; the caller already has an error to report
 	}
-	what := "was replaced by another file"
-	if err != nil {
-		what = "is gone: " + err.Error()
-	}
-	return fmt.Errorf("%w: sqlite: %s %s, while in use; stop all instances, put the right file in its place, and start them again", store.ErrNotApplied, w.location.path, what)
 }
 
 // ensureReady connects if necessary, and prepares the file and the statements for transactions.
@@ -115,7 +96,7 @@ func (w *writer) ensureReady() error {
 		w.guard, err = newGuard(w.location.path)
 	}
 	if err == nil {
-		err = checkOneLibrary(w.location.path)
+		err = errors.Join(checkOneLibrary(w.location.path), checkSharedMemory(w.location.path))
 	}
 	if err == nil {
 		w.step, err = newStep(w.conn, w.namespace, w.now)
@@ -123,7 +104,7 @@ func (w *writer) ensureReady() error {
 	if err != nil {
 		return errors.Join(err, w.disconnect())
 	}
-	w.used.Store(true)
+	w.hasWritten.Store(true)
 	return nil
 }
 
@@ -140,7 +121,7 @@ func (w *writer) guardIfOpen() (err error) {
 func (w *writer) connect() (err error) {
 	mode := "rw"
 	if w.file != nil {
-		if err := w.checkFile(); err != nil {
+		if err := w.files.check(w.location.path); err != nil {
 			return err
 		}
 	} else if !w.noCreate {

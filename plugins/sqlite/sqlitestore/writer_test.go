@@ -150,8 +150,8 @@ func TestPanicInStep(t *testing.T) {
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 }
 
-// TestReplacedFile checks that the backend stops writing to a file that was moved, deleted or
-// replaced, because other instances would use a different file.
+// TestReplacedFile checks that the backend stops writing to a file that was moved without its log,
+// and continues when the file is back.
 func TestReplacedFile(t *testing.T) {
 	set := testSettings(t)
 	b := open(t, set)

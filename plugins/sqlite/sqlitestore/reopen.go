@@ -1,0 +1,122 @@
+package sqlitestore
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// fileSet identifies a database and its -wal and -shm files. A missing file is nil.
+type fileSet struct{ db, wal, shm os.FileInfo }
+
+func statFiles(path string) fileSet {
+	stat := func(suffix string) os.FileInfo {
+		info, err := os.Stat(path + suffix)
+		if err != nil {
+			return nil
+		}
+		return info
+	}
+	return fileSet{stat(""), stat("-wal"), stat("-shm")}
+}
+
+// errFilesChanged means that the backend must open its path again.
+var errFilesChanged = errors.New("the file, or its -wal or -shm file, was deleted or replaced while in use")
+
+// check returns an error unless path still leads to the files. Other processes would otherwise use
+// different files, and the same slots would be granted twice.
+func (f fileSet) check(path string) error {
+	now := statFiles(path)
+	changed := func(was, is os.FileInfo) bool { return was != nil && !os.SameFile(was, is) }
+	switch {
+	case changed(f.db, now.db) && os.SameFile(f.shm, now.shm):
+		return orphanedLogError{path: path, replaced: now.db != nil}
+	case changed(f.db, now.db), changed(f.wal, now.wal), changed(f.shm, now.shm):
+		return errFilesChanged
+	}
+	return nil
+}
+
+// orphanedLogError means that a database in use was moved, deleted or replaced without its -wal and
+// -shm files. SQLite would discard the log or apply it to the wrong database, so only the operator
+// can decide which data to keep.
+type orphanedLogError struct {
+	path     string
+	replaced bool // another file is at path
+}
+
+func (e orphanedLogError) Error() string {
+	what, next := "is gone", "an empty store"
+	if e.replaced {
+		what, next = "was replaced by another file", "the new file"
+	}
+	return fmt.Sprintf("%s %s, but its -wal and -shm files are still in use; put the file back, or delete those two files to continue with %s", e.path, what, next)
+}
+
+// transact is [writer.transact] on the files that are now at the backend's path.
+func (b *Backend) transact(ctx context.Context, apply func(*step) error) error {
+	return b.withFiles(ctx, func() error { return b.write.transact(ctx, apply) })
+}
+
+// each is [reader.each] on the files that are now at the backend's path.
+func (b *Backend) each(ctx context.Context, query string, args []any, row func(*sql.Rows) error) error {
+	return b.withFiles(ctx, func() error { return b.read.each(ctx, query, args, row) })
+}
+
+// withFiles calls use, which must not call withFiles. If the files have changed, it first opens the
+// path again, so that the backend does what a newly opened one would.
+func (b *Backend) withFiles(ctx context.Context, use func() error) error {
+	b.mu.RLock()
+	err := b.checkFiles()
+	if err == nil {
+		defer b.mu.RUnlock()
+		return use()
+	}
+	b.mu.RUnlock()
+	if err != errFilesChanged {
+		return errs.NotApplied("check the file", err)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err := b.reopen(ctx); err != nil {
+		return err
+	}
+	return use()
+}
+
+// checkFiles is [fileSet.check] for the backend's files. The caller holds b.mu.
+func (b *Backend) checkFiles() error {
+	switch {
+	case b.closed.Load():
+		return errors.New("the backend is closed")
+	case b.write == nil:
+		return errFilesChanged // the last attempt to reopen failed
+	}
+	return b.files.check(b.location.path)
+}
+
+// reopen closes the files and opens the path again. The caller holds b.mu exclusively.
+func (b *Backend) reopen(ctx context.Context) error {
+	if err := b.checkFiles(); err != errFilesChanged {
+		return errs.NotApplied("check the file", err) // nil if a concurrent call has reopened the files
+	}
+	if b.write != nil {
+		b.logger.Warn("the SQLite files were deleted or replaced; opening the path again: pauses may be lost, and recent slots may run a second time", "path", b.location.path)
+		if !b.location.hasWAL() && b.write.conn != nil {
+			// Save the claims in a deleted log. A close does so only if no other process has the file open.
+			_, _ = pragma(b.write.conn, "wal_checkpoint(PASSIVE)")
+		}
+		_ = b.closeFiles(ctx) // no transaction is in progress, and the files are no longer the store
+		b.write, b.read = nil, nil
+	}
+	err := b.openFiles(ctx, b.location.path)
+	if err != nil && !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) {
+		// Use %v, not %w: the request is valid, so the error must not match ErrInvalid.
+		return fmt.Errorf("%w: %v", store.ErrNotApplied, err)
+	}
+	return err
+}
