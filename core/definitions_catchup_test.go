@@ -63,7 +63,7 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 		}
 	}
 	putNamespace := func(w *world, n control.Namespace) {
-		w.putRecord(control.Versioned[control.Namespace]{Value: n}.Encode(control.NamespaceKey))
+		w.putRecord(control.Versioned[control.Namespace]{Value: n, Version: w.namespaceRecord().Version}.Encode(control.NamespaceKey))
 	}
 	newJob := func(w *world) core.Job {
 		j := w.daily(3)
@@ -93,7 +93,7 @@ func TestCatchUpWithControlRecords(t *testing.T) {
 		"earlier pause of the job, and a damaged namespace record": func(w *world) {
 			w.runBetween(h(2.9), h(3.1), w.st, w.daily(3))
 			w.editJobRecord("job", func(j *control.Job) { j.Pauses = control.Spans{spanOfHours(26.9, 27.1)} })
-			w.putRecord(store.ControlRecord{Key: control.NamespaceKey, Value: "[]"})
+			w.damageNamespaceRecord()
 			w.checkRestart(h(27.4), w.st, w.daily(3), "")
 		},
 		"exempt from the pause of the namespace": func(w *world) {

@@ -17,7 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// recordStore is a store whose control records can be slow or failing. It counts the writes.
+// recordStore is a store whose job records can be slow or failing. It counts the writes.
 type recordStore struct {
 	*model.Store
 	delay     time.Duration // of each read and write of control records
@@ -50,6 +50,9 @@ func (s *recordStore) GetControl(ctx context.Context, req store.GetControlReques
 }
 
 func (s *recordStore) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
+	if req.Records[0].Key == control.NamespaceKey {
+		return s.Store.PutControl(ctx, req)
+	}
 	if err := s.begin(ctx); err != nil {
 		return store.PutControlAnswer{}, err
 	}
@@ -60,8 +63,14 @@ func (s *recordStore) PutControl(ctx context.Context, req store.PutControlReques
 // deploy starts an instance that uses st directly. Its stop function waits for Run to return.
 func (w *world) deploy(st store.Store, jobs ...core.Job) *instance {
 	w.t.Helper()
+	return w.deployWith(st, core.Options{}, jobs...)
+}
+
+func (w *world) deployWith(st store.Store, opts core.Options, jobs ...core.Job) *instance {
+	w.t.Helper()
 	in := &instance{w: w}
-	s, err := core.New(st, core.Options{Logger: discard, OnEvent: in.note})
+	opts.Logger, opts.OnEvent = discard, in.note
+	s, err := core.New(st, opts)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anarchon-go/anarchon/core/internal/controller"
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
@@ -20,6 +21,7 @@ type driver struct {
 	pendingCalls  callGroups      // store calls queued in this loop iteration
 	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
 	actionsAt     time.Duration   // monotonic time of this iteration's tick
+	comparedRead  controller.Mark // the last read of the namespace record that compareNamespace saw
 }
 
 // loop passes inputs to the machine and performs its actions until a graceful shutdown is complete.
@@ -68,6 +70,7 @@ func (d *driver) loop(ctx context.Context) []Run {
 			d.pendingEvents = d.pendingEvents[:0]
 		}
 		d.setHealth(d.m.healthError())
+		d.compareNamespace()
 		if d.m.shutdownComplete() {
 			return d.m.stuckRuns()
 		}

@@ -53,8 +53,7 @@ func (w *world) editNamespace(change func(n *control.Namespace, now int64)) {
 }
 
 func (w *world) damageNamespaceRecord() {
-	_, err := w.st.PutControl(w.t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: control.NamespaceKey, Value: `{"pause":7}`}}})
-	ok(w.t, err)
+	w.putRecord(store.ControlRecord{Key: control.NamespaceKey, Value: `{"pause":7}`, Version: w.namespaceRecord().Version})
 }
 
 // pauseNamespace pauses the namespace without marking any job.
@@ -213,8 +212,8 @@ func TestNamespaceRecordIsReadOncePerSweep(t *testing.T) {
 		at(31*time.Minute + 35*time.Second)
 		before := a.link.called("get namespace")
 		time.Sleep(5 * time.Minute)
-		if reads, writes := a.link.called("get namespace")-before, a.link.called("put namespace"); reads != 30 || writes != 0 {
-			t.Errorf("30 sweeps made %d reads and %d writes; want 30 and 0", reads, writes)
+		if reads, writes := a.link.called("get namespace")-before, a.link.called("put namespace"); reads != 30 || writes != 1 {
+			t.Errorf("30 sweeps made %d reads, and the instance made %d writes; want 30, and 1 for the registration", reads, writes)
 		}
 	})
 }

@@ -38,6 +38,13 @@ func TestRequestIsAManualFirstAttempt(t *testing.T) {
 		}
 		w.pauseNamespace()
 		at(35*time.Minute + time.Second)
+		countWrites := func() (n int) {
+			for _, in := range all {
+				n += in.link.called("put namespace")
+			}
+			return n
+		}
+		before := countWrites()
 		w.submit(0)
 		time.Sleep(time.Minute)
 		run, r := w.wantRuns(0, 1)[0], w.namespaceRecord().Value.Requests[0]
@@ -47,11 +54,7 @@ func TestRequestIsAManualFirstAttempt(t *testing.T) {
 		if r.Outcome != control.Started || r.Slot != run.Slot || r.Instance != run.Instance {
 			t.Errorf("request is %+v; want it started as %#v", r, run.Run)
 		}
-		writes := 0
-		for _, in := range all {
-			writes += in.link.called("put namespace")
-		}
-		if writes > 2*len(all) {
+		if writes := countWrites() - before; writes > 2*len(all) {
 			t.Errorf("%d instances sent %d writes for one request", len(all), writes)
 		}
 	})

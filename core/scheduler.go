@@ -22,7 +22,8 @@ type Scheduler struct {
 
 	inbox          inbox
 	events         *eventQueue
-	registerSignal chan struct{} // holds a value if unregistered may be non-empty
+	registerSignal chan struct{} // holds a value if the registrar may have work
+	namespace      namespaceRegistration
 
 	mu               sync.Mutex
 	desc             store.Description

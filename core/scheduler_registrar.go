@@ -17,8 +17,9 @@ const (
 	registerBatch   = 256              // jobs per store call
 	registerTimeout = 30 * time.Second // for the calls of one batch
 	// registerInterval is the maximum time between two registrations of a job, unless
-	// Options.IdlePoll extends it. Only this timer makes an instance revisit a job that it has
-	// registered, so versions that disagree about a definition overwrite each other about once an hour.
+	// Options.IdlePoll extends it. Only this timer and the loss of the store's data make an instance
+	// revisit a job that it has registered, so versions that disagree about a definition overwrite
+	// each other about once an hour.
 	registerInterval = time.Hour
 	// registerMinDelay is the delay after a pass, which collects consecutive Add calls in one batch.
 	// It doubles with each consecutive failure, up to registerMaxDelay.
@@ -38,6 +39,8 @@ type registrar struct {
 	queue     []*job    // jobs that await registration
 	refreshAt time.Time // when all jobs are queued again
 	failures  int       // consecutive failed passes
+
+	namespaceRetryAt time.Time // when registerNamespace may try again after a failure
 }
 
 // requestRegistration passes a job to the registrar. s.mu must be held.
@@ -46,6 +49,10 @@ func (s *Scheduler) requestRegistration(j *job) {
 		return
 	}
 	s.unregistered = append(s.unregistered, j)
+	s.wakeRegistrar()
+}
+
+func (s *Scheduler) wakeRegistrar() {
 	select {
 	case s.registerSignal <- struct{}{}:
 	default:
@@ -66,6 +73,7 @@ func (s *Scheduler) registerJobs(ctx context.Context) {
 	r := registrar{Scheduler: s, refreshAt: s.nextRefresh()}
 	for ctx.Err() == nil {
 		r.fillQueue()
+		r.registerNamespace(ctx)
 		r.recordResult(ctx, r.registerQueue(calls))
 		r.wait(ctx)
 	}

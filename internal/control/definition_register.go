@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,16 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
+
+// RegisterNamespace returns [Namespace.RegisteredAt], which it first sets if the record lacks it.
+func RegisterNamespace(ctx context.Context, s store.Store) (registeredAt int64, err error) {
+	_, err = Operator{Store: s}.updateNamespace(ctx, func(n *Namespace, now int64) error {
+		n.RegisteredAt = cmp.Or(n.RegisteredAt, now)
+		registeredAt = n.RegisteredAt
+		return nil
+	})
+	return registeredAt, err
+}
 
 // RegisterJobs applies [Job.Register] to the records of at most [store.MaxControlRecords] distinct
 // jobs, and writes the records that changed. It returns the jobs that must be registered again,

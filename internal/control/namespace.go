@@ -17,6 +17,10 @@ const PauseDelay = 15 * time.Second
 // Namespace is the record that applies to all jobs of a namespace. The zero value is the state of a
 // namespace without a record.
 type Namespace struct {
+	// RegisteredAt is when an instance first found the record without this field, or 0. It never
+	// changes afterwards, so a different value shows that the store has lost the record.
+	RegisteredAt int64 `json:"registeredAt,omitempty"`
+
 	Pause  NamespacePause `json:"pause,omitzero"`   // the active pause, or else the most recent one
 	Pauses Spans          `json:"pauses,omitempty"` // earlier pauses
 

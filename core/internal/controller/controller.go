@@ -156,6 +156,12 @@ func (c *Controller) ReadSent() Time { return c.reads.sent }
 // HasReadAfter reports whether a read that was sent after the mark has succeeded.
 func (c *Controller) HasReadAfter(mark Mark) bool { return c.reads.last.number > mark }
 
+// RegisteredAt returns [control.Namespace.RegisteredAt] and the position of the latest successful
+// read.
+func (c *Controller) RegisteredAt() (at int64, read Mark) {
+	return c.record.Value.RegisteredAt, c.reads.last.number
+}
+
 // Due returns the monotonic time at which Step next has work to do; ok is false if it has none.
 func (c *Controller) Due() (due int64, ok bool) {
 	if c.needsStep {
