@@ -21,16 +21,18 @@ func doctorCommand() *cobra.Command {
 		Use:   "doctor",
 		Short: "Check a store's configuration and whether jobs can run safely on it",
 		Long: `Opens a store and shows its relevant settings, warnings, format, memory window, clock
-skew relative to this machine, and unfinished runs that no instance has taken over. With
--jobs it also validates each job in a file against the clock skew and against the timing
-rules that package core applies when a job is added.
+skew relative to this machine, and unfinished runs that no instance has taken over. It
+makes every read that a scheduled run depends on. With -jobs it also validates each job
+in a file against the clock skew and against the timing rules that package core applies
+when a job is added.
 ` + jobsFileHelp + `
 It claims nothing and creates nothing: on a server that no service has used yet, it
 evaluates the store that a service would create. To measure the actual memory window,
 use anarchon certify.
 
 Exit codes: 0 if all checks pass; 1 if a job cannot run, no instance can start, or the
-database file is missing; 3 if there is no result because the store was unreachable.`,
+database file is missing; 3 if there is no result because the store was unreachable or
+a read failed.`,
 		Example: `  anarchon doctor -store @/run/secrets/db -jobs jobs.yaml
   anarchon doctor -store sqlite:jobs.db`,
 		Args: cli.NoArguments,
@@ -61,7 +63,9 @@ type doctorReport struct {
 	ClockBack  *clockRollback `json:"clockWentBack"` // null unless a run's start time is in the store's future
 	Abandoned  []string       `json:"abandoned"`     // unfinished runs without a lease
 	CantStart  []string       `json:"cantStart"`     // why an instance with the same options would fail to start
-	Jobs       []jobVerdict   `json:"jobs"`
+	// NamespaceRecord says why instances ignore the namespace's control record. It is omitted if they do not.
+	NamespaceRecord string       `json:"namespaceRecordError,omitempty"`
+	Jobs            []jobVerdict `json:"jobs"`
 
 	RoundTripNanoseconds time.Duration `json:"roundTripNanoseconds"` // RoundTrip in the first release's format
 
@@ -91,6 +95,9 @@ func diagnose(ctx context.Context, plugin store.Store, d store.Description, jobs
 			}
 		}
 		if r.ClockBack, err = detectClockRollback(ctx, plugin); err != nil {
+			return r, err
+		}
+		if r.NamespaceRecord, err = checkReads(ctx, plugin, jobs); err != nil {
 			return r, err
 		}
 	}
@@ -159,6 +166,9 @@ func (r doctorReport) print(out io.Writer) {
 	}
 	if r.ClockBack != nil {
 		t.row("  warning", r.ClockBack)
+	}
+	if r.NamespaceRecord != "" {
+		t.row("  warning", "jobs run, but instances ignore pause -all, triggers and stop requests: "+sanitize(r.NamespaceRecord))
 	}
 	for _, a := range r.Abandoned {
 		t.row("  awaiting takeover", a)
