@@ -75,8 +75,8 @@ func assignment(name string, value sql.NullString) string {
 	return "SESSION " + name + " = " + literal
 }
 
-// readProfile records the pool's database and the variables that the server has.
-func (t *borrowedTable) readProfile(ctx context.Context) error {
+// readDatabase records the pool's database.
+func (t *borrowedTable) readDatabase(ctx context.Context) error {
 	conn, err := t.acquire(ctx)
 	if err != nil {
 		return err
@@ -88,6 +88,14 @@ func (t *borrowedTable) readProfile(ctx context.Context) error {
 	if t.database == "" {
 		return backend.Invalid("mysql: the pool selects no database; add the database to its DSN, as in user@tcp(host)/database")
 	}
+	return nil
+}
+
+// loadProfile returns the cached profile, or else reads which variables conn's server has.
+func (t *borrowedTable) loadProfile(ctx context.Context, conn *sql.Conn) (*sessionProfile, error) {
+	if p := t.profile.Load(); p != nil {
+		return p, nil
+	}
 	// One query per name, because sql_select_limit may truncate a longer result.
 	has := map[string]string{}
 	cluster := []string{"wsrep_on", "wsrep_sync_wait", "group_replication_group_name", "group_replication_consistency"}
@@ -97,11 +105,12 @@ func (t *borrowedTable) readProfile(ctx context.Context) error {
 		case err == nil:
 			has[name] = value.String
 		case !hasNumber(err, 1193): // unknown variable
-			return err
+			return nil, err
 		}
 	}
-	t.profile = newSessionProfile(has)
-	return nil
+	p := newSessionProfile(has)
+	t.profile.Store(&p)
+	return &p, nil
 }
 
 // acquire takes a connection from the pool, and explains a timeout if the pool is exhausted.
@@ -147,7 +156,14 @@ func (t *borrowedTable) borrow(ctx context.Context) (*borrowedConn, error) {
 }
 
 func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (restore string, err error) {
-	found, err := t.readSession(ctx, conn)
+	profile, err := t.loadProfile(ctx, conn)
+	if err != nil {
+		return "", err
+	}
+	found, err := t.readSession(ctx, conn, profile)
+	if hasNumber(err, 1193) { // the pool now leads to a server that lacks a variable
+		t.profile.Store(nil)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -167,27 +183,27 @@ func (t *borrowedTable) prepareSession(ctx context.Context, conn *sql.Conn) (res
 	}
 	id := identity{UUID: found["server_uuid"].String, ServerID: found["server_id"].String, Host: found["hostname"].String + ":" + found["port"].String}
 	t.table.connector.logServerChange(&host{addr: "the service's pool", id: id})
-	set, restore := t.profile.statements(found)
+	set, restore := profile.statements(found)
 	_, err = conn.ExecContext(ctx, set)
 	return restore, err
 }
 
 // readSession returns the current values of the profile's variables, and checks the database.
-func (t *borrowedTable) readSession(ctx context.Context, conn *sql.Conn) (map[string]sql.NullString, error) {
+func (t *borrowedTable) readSession(ctx context.Context, conn *sql.Conn, profile *sessionProfile) (map[string]sql.NullString, error) {
 	var database sql.NullString
-	values := make([]sql.NullString, len(t.profile.read))
+	values := make([]sql.NullString, len(profile.read))
 	row := []any{&database}
 	for i := range values {
 		row = append(row, &values[i])
 	}
-	if err := conn.QueryRowContext(ctx, "SELECT DATABASE(), @@"+strings.Join(t.profile.read, ", @@")+" LIMIT 1").Scan(row...); err != nil {
+	if err := conn.QueryRowContext(ctx, "SELECT DATABASE(), @@"+strings.Join(profile.read, ", @@")+" LIMIT 1").Scan(row...); err != nil {
 		return nil, err
 	}
 	if database.String != t.database {
 		return nil, unusableSession(fmt.Sprintf("a connection of the pool uses database %q instead of %q: do not run USE on the pool's connections", database.String, t.database))
 	}
 	found := make(map[string]sql.NullString, len(values))
-	for i, name := range t.profile.read {
+	for i, name := range profile.read {
 		found[name] = values[i]
 	}
 	return found, nil

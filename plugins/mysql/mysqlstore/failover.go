@@ -18,6 +18,7 @@ type selection struct {
 	// needsCheck is true after a failed dial or host check. A failover may have happened since,
 	// which only the other hosts show.
 	needsCheck bool
+	conflict   error // not nil if another host accepts writes too
 }
 
 // hostCheck is one inspection of all hosts, which concurrent callers share.
@@ -41,8 +42,7 @@ func (c *connector) connectSelected(ctx context.Context, all []*mysql.Config) (d
 	}
 	h := c.dial(ctx, all[i], true)
 	err := h.writeError()
-	becameReplica := h.replication == replicationOn && h.cluster == "" && !selected.record.Replicates
-	if err == nil && (h.writer() != selected.record.Writer || becameReplica || h.record.Generation > selected.record.Generation) {
+	if err == nil && (h.writer() != selected.record.Writer || h.record.Generation > selected.record.Generation) {
 		err = fmt.Errorf("%s: %w: its role has changed", h.addr, errNotPrimary)
 	}
 	if err != nil {
@@ -130,8 +130,9 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 		c.deselect(hosts)
 		return err
 	}
-	if err := checkSingleWriter(hosts); err != nil {
-		c.log.Error("several MySQL hosts accept writes", "using", h.addr, "error", err)
+	conflict := checkSingleWriter(hosts)
+	if conflict != nil {
+		c.log.Error("several MySQL hosts accept writes", "using", h.addr, "error", conflict)
 	}
 	next := nextRecord(h, hosts, known)
 	if c.cfg.Bool("create") {
@@ -146,7 +147,7 @@ func (c *connector) selectPrimary(ctx context.Context) error {
 	}
 	next.Lineage, next.Generation = h.record.Lineage, h.record.Generation // as stored
 	c.mu.Lock()
-	c.selected = selection{addr: h.addr, record: next}
+	c.selected = selection{addr: h.addr, record: next, conflict: conflict}
 	c.mu.Unlock()
 	c.logServerChange(h)
 	return nil

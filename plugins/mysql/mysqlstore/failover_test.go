@@ -1,11 +1,14 @@
 package mysqlstore
 
 import (
-	"errors"
+	"bytes"
+	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
@@ -55,6 +58,10 @@ type replicatedPair struct {
 	primary, replica     *admin
 	toPrimary, toReplica *testproxy.Proxy
 	options              map[string]any
+	// The statements that make each server replicate from the other.
+	followPrimary, followReplica string
+	// replicaRenamed makes the replica report another host name through its proxy.
+	replicaRenamed atomic.Bool
 }
 
 func startReplicatedPair(t *testing.T, image string) *replicatedPair {
@@ -67,21 +74,37 @@ func startReplicatedPair(t *testing.T, image string) *replicatedPair {
 	}
 	p := &replicatedPair{
 		primary: newAdmin(t, serverURL(servers[0])), toPrimary: testproxy.Start(t, servers[0].Addr(), nil),
-		replica: newAdmin(t, serverURL(servers[1])), toReplica: testproxy.Start(t, servers[1].Addr(), nil),
+		replica: newAdmin(t, serverURL(servers[1])),
 	}
+	name := p.replica.value("SELECT @@hostname")
+	row := func(name string) []byte { return fmt.Appendf(nil, "hostname%c%s", len(name), name) } // of SHOW VARIABLES
+	p.toReplica = testproxy.Start(t, servers[1].Addr(), func() (requests, responses testproxy.Filter) {
+		return nil, func(data []byte) ([]byte, bool) {
+			if p.replicaRenamed.Load() {
+				data = bytes.ReplaceAll(data, row(name), row(strings.Repeat("x", len(name))))
+			}
+			return data, false
+		}
+	})
 	p.options = map[string]any{"url": fmt.Sprintf("mysql://app:pw@%s,%s/jobs", p.toPrimary.Addr(), p.toReplica.Addr()), "connectTimeout": "30s"}
-	ip, err := servers[0].IP(t.Context())
-	if err != nil {
-		testerr.Fatal(t, err)
+	follow := func(source *containers.Container) string {
+		ip, err := source.IP(t.Context())
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		statement := "CHANGE MASTER TO MASTER_HOST = '" + ip + "', MASTER_USER = 'copier', MASTER_PASSWORD = 'pw'"
+		if strings.HasPrefix(image, "mysql") {
+			statement += ", GET_MASTER_PUBLIC_KEY = 1"
+		}
+		return statement
 	}
-	p.primary.exec("CREATE USER copier IDENTIFIED BY 'pw'")
-	p.primary.exec("GRANT REPLICATION SLAVE ON *.* TO copier")
-	p.primary.exec("RESET MASTER")
-	source := "CHANGE MASTER TO MASTER_HOST = '" + ip + "', MASTER_USER = 'copier', MASTER_PASSWORD = 'pw'"
-	if strings.HasPrefix(image, "mysql") {
-		source += ", GET_MASTER_PUBLIC_KEY = 1"
+	p.followPrimary, p.followReplica = follow(servers[0]), follow(servers[1])
+	for _, a := range []*admin{p.primary, p.replica} {
+		a.exec("CREATE USER copier IDENTIFIED BY 'pw'")
+		a.exec("GRANT REPLICATION SLAVE ON *.* TO copier")
+		a.exec("RESET MASTER")
 	}
-	p.replica.exec(source)
+	p.replica.exec(p.followPrimary)
 	p.replica.exec("START REPLICA")
 	p.primary.exec("CREATE USER app IDENTIFIED BY 'pw'")
 	p.primary.exec(tableSQL(defaultTable))
@@ -117,12 +140,128 @@ func checkNoWrite(t *testing.T, tab *table, reason string) {
 	})
 }
 
+// recheckHosts runs the periodic check of the hosts.
+func recheckHosts(t *testing.T, tab *table) {
+	t.Helper()
+	for range 2 { // the first call may join a check that began earlier
+		if err := tab.connector.checkHosts(t.Context()); err != nil {
+			t.Log(err)
+		}
+	}
+}
+
+// checkOpenWaits checks that a plugin with StartWithoutStore opens, and that its calls report reason.
+func checkOpenWaits(t *testing.T, options map[string]any, reason string) {
+	t.Helper()
+	plugin, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: options, StartWithoutStore: true})
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	defer plugin.Close()
+	if _, err := plugin.Claim(t.Context(), claimOf("a")); err == nil || !strings.Contains(err.Error(), reason) {
+		t.Errorf("got %v; want an error with %q", err, reason)
+	}
+}
+
+// checkAgreement checks that a running and a newly opened backend both write to the server want, or
+// that neither writes if want is nil. The running backend goes first, so that it gets no help.
+func (p *replicatedPair) checkAgreement(t *testing.T, running *table, want *admin) {
+	t.Helper()
+	recheckHosts(t, running)
+	if want == nil {
+		checkNoWrite(t, running, "")
+		if _, err := start(t, p.options); err == nil {
+			t.Fatal("a new backend started, but the running one does not write")
+		}
+		return
+	}
+	write := func(who string, tab *table) {
+		t.Helper()
+		data := strconv.Quote(rand.Text())
+		await.Success(t, "a step of the "+who+" backend succeeds", func() error { return put(t, tab, data, func() {}) })
+		if got := want.value("SELECT COALESCE(MAX(data), '') FROM anarchon WHERE k = 'job.default.a'"); got != data {
+			t.Fatalf("after a step of the %s backend, the primary has %s; want %s", who, got, data)
+		}
+	}
+	write("running", running)
+	fresh := openTable(t, p.options)
+	defer fresh.Close()
+	write("new", fresh)
+}
+
+// checkTopologies compares a running and a newly opened backend after ordinary changes of topology.
+// It ends with an empty table, and with the replica writable and replicating, as it began.
+func (p *replicatedPair) checkTopologies(t *testing.T) {
+	p.replica.exec("SET GLOBAL read_only = 1")
+	running := openTable(t, p.options)
+	defer running.Close()
+	p.checkAgreement(t, running, p.primary)
+	onBoth := func(statement string) {
+		for _, a := range []*admin{p.primary, p.replica} {
+			a.execUnlogged(statement)
+		}
+	}
+
+	t.Log("the replica is promoted in a container with a new host name")
+	p.awaitReplica(t)
+	p.primary.exec("SET GLOBAL read_only = 1")
+	p.checkAgreement(t, running, nil)
+	p.toPrimary.SetUnreachable(true)
+	p.replicaRenamed.Store(true)
+	p.toReplica.Disconnect()
+	p.replica.exec("STOP REPLICA")
+	p.replica.exec("SET GLOBAL read_only = 0")
+	p.checkAgreement(t, running, p.replica)
+	if writer := running.connector.selection().record.Writer; !strings.HasPrefix(writer, "xxx") {
+		t.Errorf("the recorded writer is %s; want the new host name", writer)
+	}
+
+	t.Log("the promoted replica resumes replication, as after a restart")
+	onBoth("GRANT REPLICATION CLIENT ON *.* TO app")
+	p.replica.exec("START REPLICA")
+	p.checkAgreement(t, running, p.replica)
+	p.toPrimary.SetUnreachable(false)
+	p.checkAgreement(t, running, p.replica)
+
+	t.Log("the failover is undone")
+	p.replica.exec("SET GLOBAL read_only = 1")
+	onBoth("DELETE FROM anarchon") // the copies have diverged
+	p.primary.exec("SET GLOBAL read_only = 0")
+	p.checkAgreement(t, running, p.primary)
+
+	t.Log("the primary gets a channel from its replica")
+	p.awaitReplica(t)
+	p.replica.exec("RESET MASTER")
+	p.primary.exec(p.followReplica)
+	p.primary.exec("START REPLICA")
+	p.checkAgreement(t, running, p.primary)
+
+	t.Log("the data is lost")
+	p.primary.exec("DROP DATABASE jobs")
+	p.primary.exec("CREATE DATABASE jobs")
+	p.awaitReplica(t)
+	p.checkAgreement(t, running, nil)
+	onBoth("GRANT CREATE ON jobs.anarchon TO app")
+	p.checkAgreement(t, running, p.primary)
+
+	running.Close()
+	p.primary.exec("STOP REPLICA")
+	p.primary.exec("RESET REPLICA ALL")
+	p.primary.exec("DELETE FROM anarchon")
+	p.awaitReplica(t)
+	onBoth("REVOKE REPLICATION CLIENT ON *.* FROM app")
+	p.replica.exec("SET GLOBAL read_only = 0")
+}
+
 // TestPrimaryAndReplica covers MariaDB, which shows its replication state to every user, and
 // MySQL, which does not.
 func TestPrimaryAndReplica(t *testing.T) {
 	for image, replicaReason := range map[string]string{"mariadb-11.8": "it is a replica", "mysql-8.0": "it may be a replica"} {
 		t.Run(image, func(t *testing.T) {
 			p := startReplicatedPair(t, image)
+			p.checkTopologies(t)
+
+			t.Log("both hosts accept writes, and no primary is recorded")
 			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
 			checkWorks(t, mustStart(t, with(p.options, "url", "mysql://app:pw@"+p.toPrimary.Addr()+"/jobs")))
 
@@ -130,18 +269,11 @@ func TestPrimaryAndReplica(t *testing.T) {
 			p.toReplica.SetUnreachable(true)
 			if image == "mysql-8.0" {
 				refused(t, p.options, store.ErrUnavailable, "REPLICATION CLIENT")
+				checkOpenWaits(t, p.options, "no primary is recorded yet")
 				p.toReplica.SetUnreachable(false)
 				p.replica.exec("SET GLOBAL read_only = 1")
 			}
 			tab, log := openLoggedTable(t, p.options)
-			checkHosts := func() {
-				t.Helper()
-				for range 2 { // the first call may join a check that began earlier
-					if err := tab.connector.checkHosts(t.Context()); err != nil {
-						t.Log(err)
-					}
-				}
-			}
 			write := func(data string, to *admin) {
 				t.Helper()
 				await.Success(t, "a step succeeds", func() error { return put(t, tab, data, func() {}) })
@@ -151,7 +283,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 			}
 			p.toReplica.SetUnreachable(false)
 			p.replica.exec("SET GLOBAL read_only = 0")
-			checkHosts()
+			recheckHosts(t, tab)
 			if log.count("several MySQL hosts accept writes") == 0 {
 				t.Error("the writable replica was not logged")
 			}
@@ -190,7 +322,10 @@ func TestPrimaryAndReplica(t *testing.T) {
 
 			t.Log("the old primary returns and accepts writes")
 			p.toPrimary.SetUnreachable(false)
-			refused(t, p.options, store.ErrInvalid, "several hosts of the url accept writes")
+			p.checkAgreement(t, tab, p.replica)
+			if about, err := mustStart(t, p.options).Describe(t.Context()); err != nil || !strings.Contains(fmt.Sprint(about.Warnings), "has missed a failover") {
+				t.Errorf("got %q, %v; want a warning about the old primary", about.Warnings, err)
+			}
 			conn, err := waiting.Connect(t.Context())
 			if err != nil {
 				testerr.Fatal(t, err)
@@ -199,7 +334,7 @@ func TestPrimaryAndReplica(t *testing.T) {
 			if got := conn.(*primaryConn).addr; got != p.toReplica.Addr() {
 				t.Errorf("an instance that waited during the failover connected to %s; want the new primary", got)
 			}
-			checkHosts()
+			recheckHosts(t, tab)
 			write("3", p.replica)
 			p.toReplica.SetUnreachable(true)
 			checkNoWrite(t, tab, "missed a failover")
@@ -211,27 +346,16 @@ func TestPrimaryAndReplica(t *testing.T) {
 			p.toReplica.SetUnreachable(false)
 			current := tab
 			tab = bystander
-			checkHosts()
+			recheckHosts(t, tab)
 			write("5", p.replica)
 
 			t.Log("the other host is an unrelated server")
 			p.primary.exec("DELETE FROM anarchon")
 			p.toReplica.SetUnreachable(true)
 			checkNoWrite(t, current, "not a copy of the table")
+			p.toReplica.SetUnreachable(false)
+			p.replica.exec("SET GLOBAL read_only = 1")
+			p.checkAgreement(t, current, p.primary)
 		})
-	}
-}
-
-// TestCircularPair checks that the active server of two that replicate from each other is used,
-// but not a writable replica whose source is briefly read-only.
-func TestCircularPair(t *testing.T) {
-	for source, wantErr := range map[replication]error{replicationOn: nil, replicationOff: errNotPrimary} {
-		_, err := choosePrimary([]*host{
-			{id: identity{ServerID: "1"}, readOnly: "read_only", replication: source},
-			{id: identity{ServerID: "2"}, replication: replicationOn},
-		}, primaryRecord{})
-		if !errors.Is(err, wantErr) {
-			t.Errorf("the read-only host has replication state %d: got %v; want %v", source, err, wantErr)
-		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/connoptions"
@@ -50,7 +51,7 @@ func FromDB(db *sql.DB) storekit.Factory {
 type borrowedTable struct {
 	table    table // its connector only logs server changes and runs the monitor
 	database string
-	profile  sessionProfile
+	profile  atomic.Pointer[sessionProfile] // nil until read from the server
 }
 
 // openBorrowed is like openStore for a service's pool.
@@ -62,16 +63,20 @@ func openBorrowed(ctx context.Context, db *sql.DB, cfg storekit.Config, log *slo
 		c.stop()
 		return nil, store.Description{}, explainStart(err)
 	}
-	m := &monitor{connector: c, db: db, borrowed: true, semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON"}
-	c.background.Go(func() { m.run(c.life) })
+	t.table.monitor = startMonitor(&t.table, s, func(ctx context.Context) (*server, error) { return t.prepare(ctx, cfg) })
 	return t, s.describe(cfg), nil
 }
 
 // start validates the pool and the server, and creates the table if it is missing.
 func (t *borrowedTable) start(ctx context.Context, cfg storekit.Config) (*server, error) {
-	if err := t.readProfile(ctx); err != nil {
+	if err := t.readDatabase(ctx); err != nil {
 		return nil, err
 	}
+	return t.prepare(ctx, cfg)
+}
+
+// prepare calls [inspectAndCreate] on a connection of the pool.
+func (t *borrowedTable) prepare(ctx context.Context, cfg storekit.Config) (*server, error) {
 	conn, err := t.borrow(ctx)
 	if isUnusableSession(err) {
 		return nil, backend.Invalid("mysql: %v", err)

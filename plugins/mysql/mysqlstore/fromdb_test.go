@@ -196,3 +196,16 @@ func TestFromDBRefusals(t *testing.T) {
 		}
 	}
 }
+
+// TestBorrowedServerLosesVariable checks that the backend follows the pool to a server that lacks a
+// variable of the previous server, as after an upgrade.
+func TestBorrowedServerLosesVariable(t *testing.T) {
+	_, s := borrowedFixture(t, "")
+	s.(*borrowedTable).profile.Store(&sessionProfile{read: []string{"removed_variable"}})
+	if _, _, err := s.Read(t.Context(), nil); err != nil {
+		t.Log(err)
+	}
+	if _, _, err := s.Read(t.Context(), nil); err != nil {
+		testerr.Error(t, err)
+	}
+}

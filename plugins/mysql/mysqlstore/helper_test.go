@@ -159,6 +159,21 @@ func (a *admin) exec(query string) {
 	}
 }
 
+// execUnlogged runs a statement that replicas do not receive.
+func (a *admin) execUnlogged(query string) {
+	a.t.Helper()
+	conn, err := a.db.Conn(a.t.Context())
+	if err != nil {
+		testerr.Fatal(a.t, err)
+	}
+	defer discard(conn)
+	for _, query := range []string{"SET sql_log_bin = 0", query} {
+		if _, err := conn.ExecContext(a.t.Context(), query); err != nil {
+			testerr.Fatal(a.t, fmt.Errorf("%s: %w", query, err))
+		}
+	}
+}
+
 // value runs a query and returns its single value.
 func (a *admin) value(query string) (v string) {
 	a.t.Helper()

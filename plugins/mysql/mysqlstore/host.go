@@ -20,6 +20,12 @@ type identity struct {
 
 func (id identity) String() string { return id.Host + " (server_id " + id.ServerID + ")" }
 
+// sameServer reports whether two members of one replication topology are the same server. It ignores
+// the host name, which changes when a container is replaced.
+func (id identity) sameServer(other identity) bool {
+	return id.UUID == other.UUID && (id.UUID != "" || id.ServerID == other.ServerID)
+}
+
 // replication is whether a server applies changes from another server.
 type replication int
 

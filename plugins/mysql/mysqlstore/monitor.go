@@ -2,20 +2,33 @@ package mysqlstore
 
 import (
 	"context"
-	"database/sql"
 	"time"
 )
 
 // monitorInterval is the time between two checks of the hosts and of replication.
 const monitorInterval = 15 * time.Second
 
-// monitor detects changes that cause no error on an open connection.
+// recreateDelay is the time before a missing table is created again. A dump drops the table and
+// immediately creates it, and would fail if the plugin created it in between.
+const recreateDelay = time.Second
+
+// monitor detects changes that cause no error on an open connection, and replaces a lost table.
 type monitor struct {
-	connector *connector
-	db        *sql.DB
-	borrowed  bool // db belongs to the service, so there are no hosts to check
-	semiSync  bool // semi-synchronous replication was enabled at the start
-	fellBack  bool // replication was asynchronous at the last check
+	table    *table
+	prepare  func(context.Context) (*server, error) // calls inspectAndCreate
+	missing  chan struct{}                          // holds a value after a call found no table
+	semiSync bool                                   // semi-synchronous replication was enabled at the start
+	fellBack bool                                   // replication was asynchronous at the last check
+}
+
+// startMonitor starts a monitor for the server s, which runs until t's connector stops.
+func startMonitor(t *table, s *server, prepare func(context.Context) (*server, error)) *monitor {
+	m := &monitor{
+		table: t, prepare: prepare, missing: make(chan struct{}, 1),
+		semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON",
+	}
+	t.connector.background.Go(func() { m.run(t.connector.life) })
+	return m
 }
 
 func (m *monitor) run(ctx context.Context) {
@@ -27,7 +40,33 @@ func (m *monitor) run(ctx context.Context) {
 			return
 		case <-ticker.C:
 			m.check(ctx)
+		case <-m.missing:
+			m.recreateTable(ctx)
 		}
+	}
+}
+
+// reportMissingTable schedules recreateTable. It does not block.
+func (m *monitor) reportMissingTable() {
+	select {
+	case m.missing <- struct{}{}:
+	default:
+	}
+}
+
+// recreateTable creates the table if a newly opened plugin would. It ignores errors, because the
+// next call reports the missing table and causes another try.
+func (m *monitor) recreateTable(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+		return
+	case <-time.After(recreateDelay):
+	}
+	ctx, cancel := context.WithTimeout(ctx, monitorInterval)
+	defer cancel()
+	if s, err := m.prepare(ctx); err == nil && s.engine == "" {
+		m.table.connector.log.Warn("the MySQL table was missing and has been created again: pauses and history are lost, and recent slots may run again", "table", m.table.name)
+		m.check(ctx) // records the primary in the new table
 	}
 }
 
@@ -35,19 +74,19 @@ func (m *monitor) run(ctx context.Context) {
 func (m *monitor) check(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, monitorInterval)
 	defer cancel()
-	if !m.borrowed {
-		_ = m.connector.checkHosts(ctx)
+	if !m.table.borrowed {
+		_ = m.table.connector.checkHosts(ctx)
 	}
 	if !m.semiSync {
 		return
 	}
-	rows, err := show(ctx, m.db, "GLOBAL STATUS WHERE Variable_name IN ('rpl_semi_sync_master_status', 'rpl_semi_sync_source_status')")
+	rows, err := show(ctx, m.table.db, "GLOBAL STATUS WHERE Variable_name IN ('rpl_semi_sync_master_status', 'rpl_semi_sync_source_status')")
 	if err != nil || len(rows) == 0 {
 		return
 	}
 	fellBack := rows[0]["Value"] != "ON"
 	if fellBack && !m.fellBack {
-		m.connector.log.Warn("semi-synchronous replication has fallen back to asynchronous: a failover now may run slots again")
+		m.table.connector.log.Warn("semi-synchronous replication has fallen back to asynchronous: a failover now may run slots again")
 	}
 	m.fellBack = fellBack
 }

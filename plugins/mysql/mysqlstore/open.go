@@ -44,9 +44,12 @@ func openStore(ctx context.Context, cfg storekit.Config, log *slog.Logger) (reco
 		return nil, store.Description{}, explainStart(err)
 	}
 	t.splitStatements = s.isOn("wsrep_on")
-	m := &monitor{connector: c, db: t.db, semiSync: s.semiSync("enabled") == "ON", fellBack: s.semiSync("status") != "ON"}
-	c.background.Go(func() { m.run(c.life) })
-	return t, s.describe(cfg), nil
+	t.monitor = startMonitor(t, s, func(ctx context.Context) (*server, error) { return inspectAndCreate(ctx, t.db, cfg) })
+	d := s.describe(cfg)
+	if conflict := c.selection().conflict; conflict != nil {
+		d.Warnings = append(d.Warnings, conflict.Error())
+	}
+	return t, d, nil
 }
 
 // inspectAndCreate validates the server, and creates the table if it is missing.

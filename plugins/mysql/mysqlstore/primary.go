@@ -1,85 +1,97 @@
 package mysqlstore
 
 import (
-	"context"
-	"crypto/rand"
-	"database/sql/driver"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 )
 
-// primaryKey is the key of the primary record. No key of package record equals it.
-const primaryKey = "primary"
-
-// primaryRecord is a row of the table that names the server to which instances write. Only urls
-// with several hosts use it. Replication copies the row, so the row shows which servers hold
-// copies of one table, and which copy has missed a failover.
-type primaryRecord struct {
-	Lineage    string `json:"lineage"`    // random; the same in all copies of the table
-	Generation int    `json:"generation"` // increases whenever Writer changes
-	Writer     string `json:"writer"`     // see [host.writer]
-	UUID       string `json:"uuid,omitempty"`
-	// Replicates is true if the writer was accepted although it replicates, as in a circular pair.
-	Replicates bool `json:"replicates,omitempty"`
-	// Standbys are the servers that were read-only when they were last seen beside this writer.
-	// A standby that accepts writes later has been promoted.
-	Standbys []identity `json:"standbys,omitempty"`
-
-	// The remaining fields are observations of this process, and are not stored.
-
-	addr string // the writer's address in the url
-	// unpromoted are the servers that accepted writes without replicating while the writer was
-	// in use. They look promoted, but lack the writer's latest changes.
-	unpromoted []identity
-}
-
 var (
 	errNotPrimary     = errors.New("the server accepts writes but is not known to be the primary")
 	errSeveralWriters = errors.New("several hosts of the url accept writes and are not one cluster")
-	errRecordChanged  = errors.New("another instance concurrently changed the row that records which server is the primary")
 )
 
-// isRecordedPrimary reports whether h is the writer that its own record names, in an unchanged role.
-func (h *host) isRecordedPrimary() bool {
-	return h.record.Writer == h.writer() && (h.replication != replicationOn || h.record.Replicates || h.cluster != "")
-}
-
-// choosePrimary returns the host to write to. The record known is the one that this process last
-// used, and is zero at the start.
+// choosePrimary returns the host to write to: the only host that accepts writes, or the recorded
+// writer among several, unless [rejectPrimary] has an objection.
+//
+// The record known is the one that this process last used, and is zero at the start. It counts only
+// while a host does not respond, so that otherwise a running and a new process choose alike.
 func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
-	if known.Writer == "" {
-		if err := checkSingleWriter(hosts); err != nil {
+	if allRespond(hosts) {
+		known = primaryRecord{}
+	}
+	candidates := hosts
+	if err := checkSingleWriter(hosts); err != nil {
+		candidates = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool {
+			return h.writeError() != nil || !isRecordedWriter(h, hosts, known)
+		})
+		if len(candidates) == 0 || checkSingleWriter(candidates) != nil {
 			return nil, err
 		}
 	}
-	var eligible []*host
 	var errs []error
-	for _, h := range hosts {
+	for _, h := range candidates {
 		if err := h.writeError(); err != nil {
 			errs = append(errs, withHint(err))
 		} else if reason := rejectPrimary(h, hosts, known); reason != "" {
 			errs = append(errs, fmt.Errorf("%s: %w: %s", h.addr, errNotPrimary, reason))
 		} else {
-			eligible = append(eligible, h)
-		}
-	}
-	if len(eligible) == 0 {
-		return nil, hostErrors{errors.Join(errs...)}
-	}
-	// Follow a failover that another instance has recorded, and otherwise stay with the writer.
-	for _, h := range eligible {
-		if h.isRecordedPrimary() && h.record.Generation > known.Generation {
 			return h, nil
 		}
 	}
-	for _, h := range eligible {
-		if h.writer() == known.Writer {
-			return h, nil
-		}
+	return nil, hostErrors{errors.Join(errs...)}
+}
+
+// rejectPrimary returns the reason why h, which accepts writes, must not be written to, or "". If
+// all hosts respond, the only reason is that h is a replica. Otherwise the primary may be the host
+// that does not respond, so h must be the recorded writer or have been promoted.
+func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
+	const remedy = "; restore the other hosts, or remove from url those that are permanently gone"
+	record := newestRecord(h, hosts, known)
+	elected := h.cluster != "" || h.inGroup
+	wasStandby := slices.ContainsFunc(record.Standbys, h.id.sameServer)
+	circular := record.Replicates && wasStandby ||
+		!slices.ContainsFunc(hosts, func(other *host) bool { return other.err != nil || other.replication != replicationOn })
+	primaryMayRun := slices.ContainsFunc(hosts, func(other *host) bool {
+		return refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr)
+	})
+	switch {
+	case known.Writer != "" && known.Writer != h.writer() && known.Lineage != h.record.Lineage:
+		return "its table is not a copy of the table in use" + remedy
+	case !allRespond(hosts) && h.record.Generation < record.Generation && !record.names(h):
+		return "it has missed a failover; make it a read-only replica of the current primary"
+	case record.Writer != h.writer() && slices.Contains(known.unpromoted, h.id) && !elected && !h.noSource:
+		return "it accepted writes without replicating while the primary was in use" + remedy
+	case isRecordedWriter(h, hosts, known):
+		return ""
+	case h.replication == replicationOn && !circular:
+		return "it is a replica; set read_only = ON on it, or, only if the primary is permanently gone, stop its replication to promote it"
+	case allRespond(hosts):
+		return ""
+	case elected:
+		return ""
+	case primaryMayRun:
+		return "a host that refuses connections is running, and may still be the primary" + remedy
+	case h.replication == replicationUnknown && record.Writer == "":
+		return "it may be a replica, because a host does not respond and no primary is recorded yet, as at the first start after version 0.2.0" + remedy + ", or grant the user REPLICATION CLIENT"
+	case h.replication == replicationUnknown && !wasStandby:
+		return "it may be a replica, because it was not read-only beside the primary" + remedy + ", or grant the user REPLICATION CLIENT"
 	}
-	return eligible[0], checkSingleWriter(eligible)
+	return ""
+}
+
+func allRespond(hosts []*host) bool {
+	return !slices.ContainsFunc(hosts, func(h *host) bool { return h.err != nil })
+}
+
+// isRecordedWriter reports whether the newest record names h. A clone of the writer looks like the
+// writer under a new host name, so a host with the recorded name takes precedence.
+func isRecordedWriter(h *host, hosts []*host, known primaryRecord) bool {
+	record := newestRecord(h, hosts, known)
+	if slices.ContainsFunc(hosts, func(other *host) bool { return other.writer() == record.Writer }) {
+		return h.writer() == record.Writer
+	}
+	return record.names(h)
 }
 
 // checkSingleWriter returns an error if two hosts accept writes without sharing their data.
@@ -107,153 +119,12 @@ func severalWritersRemedy(a, b *host) string {
 	}
 	for _, pair := range [][2]*host{{a, b}, {b, a}} {
 		h, other := pair[0], pair[1]
-		if h.record.Lineage != "" && h.record.Generation < other.record.Generation && other.isRecordedPrimary() {
+		if h.record.Lineage != "" && h.record.Generation < other.record.Generation && other.record.names(other) {
 			return fmt.Sprintf("%s has missed a failover to %s: set read_only = ON on %[1]s", h.addr, other.addr)
 		}
-		if h.replication == replicationOn && other.replication == replicationOff && !h.isRecordedPrimary() {
+		if h.replication == replicationOn && other.replication == replicationOff && !h.record.names(h) {
 			return fmt.Sprintf("%s is a replica: set read_only = ON on %[1]s; %s", h.addr, ifUnrelated)
 		}
 	}
 	return "if one is a replica or a former primary of the other, set read_only = ON on that host; " + ifUnrelated
-}
-
-// rejectPrimary returns the reason why h, which accepts writes, must not be written to, or "".
-func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
-	if known.Writer != "" && known.Writer != h.writer() {
-		if h.record.Lineage != known.Lineage {
-			return "its table is not a copy of the table in use; remove the host from url, or restart all instances to move to it"
-		}
-		if h.record.Generation < known.Generation {
-			return "it has missed a failover; make it a read-only replica of the current primary"
-		}
-	}
-	if h.isRecordedPrimary() {
-		return ""
-	}
-	if h.writer() != known.Writer && h.cluster == "" && !h.inGroup {
-		if slices.Contains(known.unpromoted, h.id) && !h.noSource {
-			return "it accepted writes without replicating while the primary was in use; only if the primary is permanently gone, promote this host: set read_only = ON on it for 30 s, or restart all instances"
-		}
-		for _, other := range hosts {
-			if refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr) {
-				return other.addr + " refuses connections but is running, and may still be the primary"
-			}
-		}
-	}
-	if h.replication == replicationOff {
-		return ""
-	}
-	othersReadOnly, othersReplicate, recordedInURL := true, true, false
-	for _, other := range hosts {
-		if other.err != nil || other.writer() != h.writer() {
-			othersReadOnly = othersReadOnly && other.err == nil && other.readOnly != ""
-			othersReplicate = othersReplicate && other.replication == replicationOn
-			recordedInURL = recordedInURL || other.err == nil && other.writer() == h.record.Writer
-		}
-	}
-	if h.replication == replicationOn {
-		if othersReadOnly && othersReplicate && (recordedInURL || h.record.Writer == "") {
-			return "" // the active server of a circular pair
-		}
-		if h.record.Replicates && slices.Contains(h.record.Standbys, h.id) {
-			return "" // the passive server of a circular pair has been made writable
-		}
-		return "it is a replica; set read_only = ON on it, or, only if the primary is permanently gone, stop its replication to promote it"
-	}
-	switch {
-	case h.inGroup, h.cluster != "", slices.Contains(h.record.Standbys, h.id), h.record.Writer == "" && slices.Contains(known.Standbys, h.id): // elected or promoted
-	case h.id.UUID != "" && h.id.UUID == h.record.UUID: // the primary under a new host name
-	case othersReadOnly && !recordedInURL: // a new or restored table
-	default:
-		return "it may be a replica; grant the user REPLICATION CLIENT so that the plugin can check, or name only the primary in url"
-	}
-	return ""
-}
-
-// nextRecord returns the record that makes h the primary among hosts.
-func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
-	r := h.record
-	if r.Lineage == "" {
-		r = known // not zero if the row was deleted
-	}
-	if r.Lineage == "" {
-		r.Lineage = rand.Text()
-	}
-	if r.Writer != h.writer() {
-		r.Generation++
-	}
-	r.Writer, r.Replicates = h.writer(), h.cluster == "" && h.replication == replicationOn
-	r.addr, r.unpromoted = h.addr, withoutReadOnly(known.unpromoted, hosts)
-	for _, other := range hosts {
-		if other.writeError() == nil && other.replication == replicationOff && other.writer() != h.writer() && !slices.Contains(r.unpromoted, other.id) {
-			r.unpromoted = append(r.unpromoted, other.id)
-		}
-	}
-	if h.cluster != "" {
-		r.UUID, r.Standbys = "", nil // every node must compute the same record
-		return r
-	}
-	r.UUID, r.Standbys = h.id.UUID, slices.Clone(r.Standbys)
-	for _, other := range hosts {
-		switch {
-		case other.err != nil:
-		case other.readOnly == "":
-			r.Standbys = slices.DeleteFunc(r.Standbys, func(id identity) bool { return id == other.id })
-		case !slices.Contains(r.Standbys, other.id):
-			r.Standbys = append(r.Standbys, other.id)
-		}
-	}
-	r.Standbys = r.Standbys[max(0, len(r.Standbys)-maxStandbys):]
-	return r
-}
-
-// withoutReadOnly returns a copy of ids without the servers that are read-only among hosts.
-func withoutReadOnly(ids []identity, hosts []*host) []identity {
-	return slices.DeleteFunc(slices.Clone(ids), func(id identity) bool {
-		return slices.ContainsFunc(hosts, func(h *host) bool { return h.err == nil && h.id == id && h.readOnly != "" })
-	})
-}
-
-// maxStandbys bounds the record where replicas are replaced regularly. The oldest are dropped.
-const maxStandbys = 64
-
-// readRecord reads the primary record. A table that is missing or not readable has none.
-func (h *host) readRecord(ctx context.Context, table string) error {
-	rows, err := h.query(ctx, "SELECT data FROM "+table+" WHERE k = '"+primaryKey+"'")
-	if len(rows) == 0 {
-		if tableUnavailable(err) {
-			return nil
-		}
-		return err
-	}
-	h.recordText = rows[0]["data"]
-	if err := json.Unmarshal([]byte(h.recordText), &h.record); err != nil {
-		return fmt.Errorf("the row %q of table %s is damaged: %v; delete the row", primaryKey, table, err)
-	}
-	return nil
-}
-
-// writeRecord replaces the record that readRecord found, or returns errRecordChanged.
-func (h *host) writeRecord(ctx context.Context, table string, r primaryRecord) error {
-	text, err := json.Marshal(r)
-	if err != nil || string(text) == h.recordText {
-		return err
-	}
-	query := "INSERT INTO " + table + " (k, data) VALUES ('" + primaryKey + "', ?)"
-	args := []driver.NamedValue{{Ordinal: 1, Value: string(text)}}
-	if h.recordText != "" {
-		query = "UPDATE " + table + " SET data = ? WHERE k = '" + primaryKey + "' AND data = ?"
-		args = append(args, driver.NamedValue{Ordinal: 2, Value: h.recordText})
-	}
-	result, err := h.conn.ExecContext(ctx, query, args)
-	if hasNumber(err, 1020, 1062, 1213, 3101) {
-		return errRecordChanged
-	} else if err != nil {
-		return err
-	}
-	if n, _ := result.RowsAffected(); n == 0 {
-		return errRecordChanged
-	}
-	h.record = r
-	return nil
 }

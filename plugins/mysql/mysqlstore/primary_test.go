@@ -1,13 +1,124 @@
 package mysqlstore
 
 import (
+	"cmp"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
+
+// TestChoosePrimary gives a new process the state of hosts a, b and c. If all hosts respond, a
+// running process must choose the same host, whatever it knows.
+func TestChoosePrimary(t *testing.T) {
+	// The records name a or b, and list the other host as a standby.
+	recordOf := func(writer, standby string, generation int) primaryRecord {
+		h := host{id: testIdentity(writer)}
+		return primaryRecord{Lineage: "x", Generation: generation, Writer: h.writer(), UUID: h.id.UUID, Standbys: []identity{testIdentity(standby)}}
+	}
+	var none primaryRecord
+	a1, b1, b2 := recordOf("a", "b", 1), recordOf("b", "a", 1), recordOf("b", "a", 2)
+	unrelated := b2
+	unrelated.Lineage, unrelated.unpromoted = "y", []identity{testIdentity("a"), testIdentity("b")}
+	const on, off, unknown = replicationOn, replicationOff, replicationUnknown
+	writable := func(r replication, record primaryRecord) host { return host{replication: r, record: record} }
+	readOnly := func(r replication, record primaryRecord) host {
+		return host{replication: r, record: record, readOnly: "read_only"}
+	}
+	as := func(name string, h host) host { // the server name, under another host name
+		h.id = testIdentity(name)
+		h.id.Host = "new:3306"
+		return h
+	}
+	down := host{err: io.EOF}
+
+	for _, c := range []struct {
+		name  string
+		hosts []host
+		want  string // the chosen host, or a part of the error
+	}{
+		{"first start", []host{readOnly(on, none), writable(off, none)}, "b"},
+		{"first start, table privileges", []host{readOnly(unknown, none), writable(unknown, none)}, "b"},
+		{"switchover in progress", []host{readOnly(off, a1), readOnly(on, a1)}, "is read-only"},
+		{"switchover", []host{readOnly(off, a1), writable(off, a1)}, "b"},
+		{"switchover to a new server, table privileges", []host{readOnly(unknown, a1), readOnly(unknown, a1), writable(unknown, a1)}, "c"},
+		{"failover undone", []host{writable(off, a1), readOnly(off, b2)}, "a"},
+		{"primary gets a channel from its replica", []host{writable(on, a1), readOnly(on, a1)}, "a"},
+		{"promoted replica resumes replication", []host{readOnly(off, a1), writable(on, b2)}, "b"},
+		{"renamed primary resumes replication", []host{readOnly(off, a1), as("b", writable(on, b2))}, "b"},
+		{"circular pair, first start", []host{readOnly(on, none), writable(on, none)}, "b"},
+		{"circular pair, switchover", []host{readOnly(on, a1), writable(on, a1)}, "b"},
+		{"writable replica, source briefly read-only", []host{readOnly(off, a1), writable(on, a1)}, "it is a replica"},
+		{"writable replica beside another replica", []host{readOnly(off, a1), writable(on, a1), readOnly(on, a1)}, "it is a replica"},
+		{"former primary replicates and lags", []host{writable(on, a1), readOnly(off, b2)}, "it is a replica"},
+
+		{"two writers, no record", []host{writable(off, none), writable(on, none)}, "several hosts"},
+		{"two writers, unrelated", []host{writable(off, a1), writable(off, unrelated)}, "several hosts"},
+		{"two writers, each recorded", []host{writable(off, a1), writable(off, b1)}, "several hosts"},
+		{"two writers, replica", []host{writable(on, b2), writable(off, b2)}, "b"},
+		{"two writers, former primary", []host{writable(off, a1), writable(off, b2)}, "b"},
+		{"two writers, clone", []host{as("b", writable(off, b2)), writable(off, b2)}, "b"},
+
+		{"replica down", []host{writable(unknown, a1), down}, "a"},
+		{"replica down, first start", []host{writable(off, none), down}, "a"},
+		{"replica down, first start, table privileges", []host{writable(unknown, none), down}, "no primary is recorded yet"},
+		{"replica down, primary has a channel", []host{writable(on, a1), down}, "a"},
+		{"primary down, writable replica", []host{down, writable(on, a1)}, "it is a replica"},
+		{"primary down, promoted", []host{down, writable(unknown, a1)}, "b"},
+		{"primary down, promoted and renamed", []host{down, as("b", writable(unknown, a1))}, "b"},
+		{"primary down, never a standby", []host{down, readOnly(unknown, a1), writable(unknown, a1)}, "it may be a replica"},
+		{"primary down, former primary writable", []host{writable(off, a1), down, readOnly(on, b2)}, "missed a failover"},
+		{"former primary down, replication resumed", []host{down, writable(on, b2)}, "b"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var hosts []*host
+			for i, h := range c.hosts {
+				h.addr = string(rune('a' + i))
+				h.id = cmp.Or(h.id, testIdentity(h.addr))
+				hosts = append(hosts, &h)
+			}
+			knowns := []primaryRecord{none}
+			if !slices.ContainsFunc(hosts, func(h *host) bool { return h.err != nil }) {
+				knowns = append(knowns, a1, b2, unrelated, recordOf("c", "a", 9))
+			}
+			for _, known := range knowns {
+				h, err := choosePrimary(hosts, known)
+				switch {
+				case err != nil && (len(c.want) == 1 || !strings.Contains(err.Error(), c.want)):
+					t.Errorf("knowing %+v: got %v; want %s", known, err, c.want)
+				case err != nil:
+				case h.addr != c.want:
+					t.Errorf("knowing %+v: chose %s; want %s", known, h.addr, c.want)
+				default:
+					next := nextRecord(h, hosts, known)
+					for _, other := range hosts {
+						if r := other.record; r.Lineage == next.Lineage && r.Writer != next.Writer && r.Generation >= next.Generation {
+							t.Errorf("the record %+v does not supersede %+v", next, r)
+						}
+					}
+				}
+			}
+		})
+	}
+}
+
+func testIdentity(name string) identity {
+	return identity{UUID: "uuid-" + name, ServerID: name, Host: name + ":3306"}
+}
+
+// TestStartWaitsDuringSwitchover checks errors after which StartWithoutStore must wait.
+func TestStartWaitsDuringSwitchover(t *testing.T) {
+	for _, number := range []uint16{1053, 1290, 2003, 3032, 9001} {
+		if err := explainStart(&mysql.MySQLError{Number: number}); !errors.Is(err, store.ErrUnavailable) {
+			t.Errorf("got %v; want %v", err, store.ErrUnavailable)
+		}
+	}
+}
 
 // TestFailoverDecision selects host a beside host b, and then loses the connection to a.
 func TestFailoverDecision(t *testing.T) {

@@ -178,7 +178,7 @@ func TestSemiSyncWarnings(t *testing.T) {
 			t.Errorf("warnings = %q; want %q", got, want)
 		}
 	}
-	m := &monitor{connector: tab.connector, db: tab.db, semiSync: true}
+	m := &monitor{table: tab, semiSync: true}
 	m.check(context.Background())
 	if log.count("has fallen back to asynchronous") == 0 {
 		t.Error("the fallback was not logged")

@@ -211,13 +211,3 @@ func TestHeldRow(t *testing.T) {
 		t.Errorf("the free job: %+v", results[1])
 	}
 }
-
-// TestDroppedTable checks that the error for a dropped table names the table and a remedy.
-func TestDroppedTable(t *testing.T) {
-	o := freshOptions(t)
-	b := mustStart(t, o)
-	newAdmin(t, o["url"].(string)).exec("DROP TABLE " + o["table"].(string))
-	if _, err := b.Claim(t.Context(), claimOf("a")); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "restart the plugin") {
-		t.Error(err)
-	}
-}

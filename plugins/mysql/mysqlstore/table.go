@@ -17,6 +17,7 @@ import (
 type table struct {
 	db              *sql.DB
 	connector       *connector
+	monitor         *monitor
 	name            string // quoted
 	splitStatements bool   // send each statement separately; see packets
 	borrowed        bool   // db belongs to the service; see borrowedTable
@@ -67,6 +68,9 @@ func (t *table) read(ctx context.Context, on querier, query string, args []any) 
 		rows, err := on.QueryContext(ctx, query, args...)
 		if err == nil {
 			err = s.scan(rows)
+		}
+		if missingTable(err) {
+			t.monitor.reportMissingTable()
 		}
 		if err != nil {
 			return readResult{}, err
