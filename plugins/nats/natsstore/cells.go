@@ -24,7 +24,8 @@ type cells struct {
 	root        string      // prefix of the subjects; ends in a dot
 	direct      atomic.Bool // Get uses direct gets instead of the JetStream API
 	apiOnly     atomic.Bool // direct gets are ruled out: the probe failed, one was denied, or a mirror serves them too
-	writeDenied error       // the missing write permission, if create=false tolerated one
+	writeDenied error       // the write permission that was missing at startup, if create=false tolerated one
+	hasWritten  atomic.Bool // a write has succeeded, so writeDenied is outdated
 	control     controlPermission
 
 	maxMsgSize atomic.Int32 // the stream's max_msg_size as last read; not positive if it has none
@@ -119,6 +120,9 @@ func (c *cells) Set(ctx context.Context, r records.Record, rev uint64) (uint64, 
 	if p.conflicted() {
 		return 0, records.ErrChanged
 	}
+	if p.seq > 0 {
+		c.hasWritten.Store(true)
+	}
 	return p.seq, p.failure()
 }
 
@@ -145,7 +149,7 @@ func (c *cells) remove(ctx context.Context, key string, rev uint64) error {
 // or reports a write in progress. A read is weaker, because in a cluster a write gets its timestamp
 // before it becomes readable.
 func (c *cells) Unchanged(ctx context.Context, key string, rev uint64) error {
-	if c.writeDenied != nil { // a read-only user cannot publish, so fall back to a read
+	if c.writeDenied != nil && !c.hasWritten.Load() { // a read-only user cannot publish, so fall back to a read
 		found, err := c.Get(ctx, []string{key})
 		if err == nil && (len(found) == 0 && rev != 0 || len(found) > 0 && found[0].Rev != rev) {
 			err = records.ErrChanged

@@ -34,14 +34,16 @@ type controlPermission struct {
 // control records, and logs a warning the first time. Reads need no such check, because their
 // permission covers the whole stream.
 func (c *cells) checkControlPermission(ctx context.Context, key string) error {
-	if c.writeDenied != nil {
-		return c.writeDenied
-	}
 	p := &c.control
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.granted {
 		return nil
+	}
+	if c.writeDenied != nil && !c.hasWritten.Load() { // a read-only user, unless that has changed
+		_, err := c.probePublish(ctx, c.stream, c.root+key)
+		p.granted = err == nil
+		return err
 	}
 	subject := c.root + controlPrefix + ">"
 	if p.deniedAt.IsZero() || time.Since(p.deniedAt) >= controlProbeInterval {

@@ -31,7 +31,7 @@ const (
 // connect returns a new link after its first connection attempt has ended.
 func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err error) {
 	life, stop := context.WithCancel(context.Background())
-	l = &link{log: log, inbox: s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".", stop: stop, waiting: map[uint64]pendingRequest{}}
+	l = &link{log: log, inbox: s.inboxPrefix + "." + strings.TrimPrefix(nats.NewInbox(), nats.InboxPrefix) + ".", life: life, stop: stop, waiting: map[uint64]pendingRequest{}}
 	first := make(chan error, 1)
 	l.maintainer.Go(func() { l.maintainConnection(life, s, first) })
 	select {
@@ -49,9 +49,9 @@ func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err e
 // attempt to first.
 //
 // The client library reconnects after network failures by itself. This loop dials a new connection
-// in the other two cases: after a server error that the library does not recognize, and after
-// losing the permission to subscribe to the inbox, because the server does not announce when that
-// permission returns.
+// in the other cases: after a server error that the library does not recognize, when the servers
+// or the CA certificates in the options have changed, and after losing the permission to subscribe
+// to the inbox, because the server does not announce when that permission returns.
 func (l *link) maintainConnection(life context.Context, s *settings, first chan<- error) {
 	wait, err := l.dial(life, s)
 	for first <- err; err == nil; {
@@ -132,7 +132,12 @@ func (l *link) options(s *settings, t *target, end func(why error)) []nats.Optio
 		nats.RetryOnFailedConnect(false),
 		nats.Timeout(connectTimeout / time.Duration(t.count)),
 		nats.MaxReconnects(-1),
-		nats.CustomReconnectDelay(reconnectWait),
+		nats.CustomReconnectDelay(func(attempts int) time.Duration {
+			if now, err := s.target(); err == nil && (now.servers != t.servers || !now.roots.Equal(t.roots)) {
+				end(errors.New("the contents of url or caFile have changed"))
+			}
+			return reconnectWait(attempts)
+		}),
 		nats.ReconnectBufSize(-1),
 		nats.FlusherTimeout(s.callTimeout),
 		nats.ReconnectOnFlusherError(),

@@ -57,6 +57,7 @@ const (
 	codeClusterUnavailable jetstream.ErrorCode = 10008
 	codeStreamMismatch     jetstream.ErrorCode = 10060
 	codeStoreFailed        jetstream.ErrorCode = 10077
+	codeStreamOffline      jetstream.ErrorCode = 10118
 )
 
 // hasCode reports whether err is a refusal with that code.
@@ -101,6 +102,7 @@ var refusals = map[jetstream.ErrorCode]struct {
 	codeClusterUnavailable: {refusalNotStored, "the cluster currently has no leader; retry later"},
 	codeNoPeers:            {refusalAmbiguous, tooFewServers},
 	codeStoreFailed:        {refusalAmbiguous, "the stream could not store the message; either the stream has a limit by count or size, or the disk failed"},
+	codeStreamOffline:      {refusalAmbiguous, "the servers that hold the stream are not running; start them"},
 	codeStreamMismatch:     {refusalNotStored, "another stream took the subject; the plugin's stream is gone, and cannot be created again until the other stream is removed"},
 
 	10002: {refusalNotStored, accountFull},

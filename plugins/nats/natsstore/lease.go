@@ -54,7 +54,7 @@ func openLease(ctx context.Context, log *slog.Logger, cfg storekit.Config) (reco
 		b.link.close()
 		return nil, d, err
 	}
-	c.onMissingStream(b.recreateLease)
+	c.onMissingStream(b.recreateLease())
 	d = b.describeStreams(ctx, b.streamVersion(have), c.writeDenied, have)
 	d.Strategy = strategyLease
 	return records.Steps(c), d, nil
@@ -69,7 +69,7 @@ func (b *Backend) setUpLease(ctx context.Context, c *cells, version string) (hav
 	if maxPayload := b.link.conn.MaxPayload(); maxPayload < minMessageSize {
 		return nil, notApplied("the server's max_payload is %d; the strategy lease needs %d or more for the record of a job: raise it", maxPayload, minMessageSize)
 	}
-	err = retrySetUp(ctx, func(ctx context.Context) (err error) {
+	err = b.retrySetUp(ctx, func(ctx context.Context) (err error) {
 		if have, err = b.lookUpStream(ctx, c.stream); have == nil && err == nil {
 			have, err = b.createStream(ctx, b.settings.leaseConfig())
 		}
@@ -87,36 +87,28 @@ func (b *Backend) setUpLease(ctx context.Context, c *cells, version string) (hav
 	return have, err
 }
 
-// recreateLease creates the stream again after it was deleted or the server lost its data.
-// Fencing tokens keep rising, because a token is at least the time of its grant. first is
-// false if an earlier attempt has failed since the stream was last seen.
-func (b *Backend) recreateLease(ctx context.Context, first bool) error {
-	want := b.settings.leaseConfig()
-	if b.mayBeUnrelatedServer() {
-		const remedy = "name only servers of one cluster in url; if the stream is lost, restart an instance to create it"
-		if first {
-			b.log.Error("the NATS stream is not created again, because url names several servers and the connected one is in no cluster", "stream", want.Name, "remedy", remedy)
+// recreateLease returns the function that creates the stream again after it was deleted or the
+// server lost its data. Fencing tokens keep rising, because a token is at least the time of its
+// grant. The function's argument first is false if an earlier attempt has failed since the stream
+// was last seen.
+func (b *Backend) recreateLease() func(ctx context.Context, first bool) error {
+	want, warned := b.settings.leaseConfig(), false
+	return func(ctx context.Context, first bool) error {
+		warned = warned && !first
+		// Unlike a new instance, this one knows that the stream existed, so it waits for all servers.
+		if err := b.selectStreamServer(ctx, want.Name); err != nil {
+			if first && !errors.Is(err, errOtherServer) {
+				b.log.Error("the NATS stream is not created again, because url names several servers and the connected one is in no cluster", "stream", want.Name, "error", err)
+			}
+			return err
 		}
-		return notApplied("stream %s is missing on a server that is in no cluster, and another server in url may still have it: %s", want.Name, remedy)
+		if !warned {
+			warned = true
+			b.log.Warn("the NATS stream is missing: leases, pauses and history are lost, and recent slots may run a second time", "stream", want.Name, "create", b.settings.create)
+		}
+		_, err := b.createStream(ctx, want)
+		return err
 	}
-	if first {
-		b.log.Warn("the NATS stream is missing: leases, pauses and history are lost, and recent slots may run a second time", "stream", want.Name, "create", b.settings.create)
-	}
-	_, err := b.createStream(ctx, want)
-	return err
-}
-
-// mayBeUnrelatedServer reports whether the connected server may share no streams with the other
-// servers in the url. Instances with a stream on each server would run every slot twice.
-func (b *Backend) mayBeUnrelatedServer() bool {
-	conn, _ := b.link.current()
-	hasJetStream, _ := conn.ConnectedServerJetStream()
-	forwards := !hasJetStream || b.settings.domain != "" && b.settings.domain != conn.ConnectedDomain()
-	if conn.IsConnected() && (forwards || conn.ConnectedClusterName() != "") {
-		return false
-	}
-	t, err := b.settings.target()
-	return err != nil || t.count > 1
 }
 
 // checkLeaseServer rejects server versions that could grant a run twice. It is stricter than

@@ -30,6 +30,7 @@ func (w *routeProxies) install(i int, ports [3]int, o *server.Options) {
 			o.Routes = append(o.Routes, server.RoutesFromStr(w.all[i][j].url())...)
 		}
 	}
+	o.Cluster.NoAdvertise = true        // so that clients use only the servers in their url
 	o.Cluster.Advertise = "127.0.0.1:1" // an unreachable address, so that discovered routes cannot bypass the proxies
 }
 
@@ -134,6 +135,16 @@ func TestLeaseInACluster(t *testing.T) {
 	q.Lease = 10 * time.Minute
 	var held store.ClaimAnswer
 	answered("a grant", func() (err error) { held, err = backends[cut].Claim(t.Context(), q); return err })
+	// These instances start on the server that will be cut off, and can also reach the others.
+	var roaming []storekit.Backend
+	var roamingOptions []map[string]any
+	for _, strategy := range strategies {
+		other := newProxy(t, servers[rest[0]].ClientURL())
+		other.SetUnreachable(true)
+		o := map[string]any{"url": servers[cut].ClientURL() + "," + other.url(), "strategy": strategy, "namespace": strategy, "replicas": 3, "callTimeout": "1s"}
+		roaming, roamingOptions = append(roaming, openAny(t, o)), append(roamingOptions, o)
+		other.SetUnreachable(false)
+	}
 	w.setPartitioned(cut, true)
 	start := time.Now()
 	small, large := claims("cut", cut), claims("cut", rest...)
@@ -153,6 +164,10 @@ func TestLeaseInACluster(t *testing.T) {
 	})
 	if !renewed.Renewed {
 		t.Error("the majority did not renew an active lease")
+	}
+	for i, b := range roaming {
+		requireUsable(t, "while the first server is cut off", b, roamingOptions[i])
+		b.Close(t.Context())
 	}
 	if n := won("cut", cut); n > 0 {
 		t.Errorf("a server that is disconnected from the majority granted %d runs", n)

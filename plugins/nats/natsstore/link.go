@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 )
@@ -16,7 +17,8 @@ import (
 // are pipelined in order, and no request is ever sent twice. A link is safe for concurrent use.
 type link struct {
 	log        *slog.Logger
-	inbox      string // prefix of the reply subjects; ends in a dot
+	inbox      string          // prefix of the reply subjects; ends in a dot
+	life       context.Context // done when the link is closed
 	stop       context.CancelFunc
 	maintainer sync.WaitGroup // done when the last connection is closed
 
@@ -28,6 +30,10 @@ type link struct {
 	sendingID uint64 // id of the request inside PublishMsg; 0 if there is none
 	waiting   map[uint64]pendingRequest
 	unsent    []*exchange // send queue; one sendAll goroutine runs while it is not empty
+
+	// unservedSince is when JetStream began to leave this connection's requests unserved; zero
+	// if it served the latest one.
+	unservedSince time.Time
 }
 
 // request is a message that expects a reply.
@@ -77,6 +83,8 @@ func (l *link) exchange(ctx context.Context, requests []request) []reply {
 	case <-ctx.Done():
 		l.abandonExchange(x, context.Cause(ctx))
 	}
+	last := len(requests) - 1
+	l.monitorService(requests[last], x.replies[last])
 	return x.replies
 }
 
@@ -147,6 +155,7 @@ func (l *link) setConnectionState(conn *nats.Conn, why error) {
 		return
 	}
 	l.losses++
+	l.unservedSince = time.Time{}
 	for id := range l.waiting {
 		if id != l.sendingID {
 			l.resolve(id, reply{err: unknown("%w and no response was received: %w", errConnectionLost, stripClass(why))})
@@ -167,6 +176,9 @@ func (l *link) updateDownReason(why error) {
 // errConnectionLost reports that there was no connection for a request, or that the connection
 // broke while the request was in flight. The link reconnects automatically.
 var errConnectionLost = errors.New("the connection is lost")
+
+// errNoResponse reports that a request was sent, and that its caller stopped waiting.
+var errNoResponse = errors.New("no response to a request")
 
 // notSentErrors are further errors that the client library returns only if it sent nothing.
 var notSentErrors = []error{nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrBadSubject, nats.ErrHeadersNotSupported, nats.ErrInvalidConnection}
@@ -204,7 +216,7 @@ func (l *link) abandonExchange(x *exchange, cause error) {
 	defer l.mu.Unlock()
 	for i, id := range x.ids {
 		subject := x.requests[i].subject
-		l.resolve(id, reply{err: unknown("no response to a request on %q: %w", subject, cause)})
+		l.resolve(id, reply{err: unknown("%w on %q: %w", errNoResponse, subject, cause)})
 	}
 	for i := len(x.ids); i < len(x.requests); i++ {
 		x.replies[i].err = notApplied("not sent before the call ended: %w", cause)
@@ -226,6 +238,15 @@ func (l *link) onReply(m *nats.Msg) {
 	l.resolve(id, r)
 }
 
+// withoutDomain returns subject with $JS.DOMAIN.API replaced by $JS.API, as a server of that domain
+// replaces it before it checks permissions.
+func withoutDomain(subject string) string {
+	if parts := strings.SplitN(subject, ".", 4); len(parts) == 4 && parts[0] == "$JS" && parts[2] == "API" {
+		return "$JS.API." + parts[3]
+	}
+	return subject
+}
+
 // failDenied fails the pending requests whose subject or reply subject the server has denied. If
 // several requests match, they fail as unknown: the server does not say which one it denied, and
 // may have accepted some before the permission was revoked.
@@ -234,7 +255,7 @@ func (l *link) failDenied(subject string, err error) {
 	defer l.mu.Unlock()
 	var ids []uint64
 	for id, p := range l.waiting {
-		if p.requests[p.i].subject == subject || l.replyTo(id) == subject {
+		if sent := p.requests[p.i].subject; sent == subject || withoutDomain(sent) == subject || l.replyTo(id) == subject {
 			ids = append(ids, id)
 		}
 	}

@@ -3,6 +3,7 @@ package natsstore
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math"
 	"strconv"
 	"time"
@@ -107,6 +108,12 @@ func (b *Backend) publish(ctx context.Context, requests []request) []publishResu
 		if all[i] = parseAck(r); !all[i].conflicted() {
 			b.streamCache.invalidateIfMissing(all[i].failure())
 		}
+	}
+	// The stream may be missing, because the server does not report "no responders" while any client
+	// subscribes to the subject, as a monitoring tool does. A slow server is more likely, so later
+	// operations do not wait for the check.
+	if len(all) > 0 && errors.Is(all[0].err, errNoResponse) {
+		b.refreshStreams()
 	}
 	return all
 }

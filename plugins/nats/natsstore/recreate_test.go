@@ -5,16 +5,19 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
 	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -63,6 +66,9 @@ func TestServerRestartsWithoutData(t *testing.T) {
 				t.Errorf("stream %s was created despite create=false", name)
 			}
 
+			if strategy == strategyLease { // an idle instance only polls control records
+				await.Answer(t, b.(store.Controller).GetControl, store.GetControlRequest{Keys: []string{"k"}})
+			}
 			after := await.Answer(t, b.Claim, dueClaim("j", "a"))
 			if after.Verdict != store.VerdictWon || after.Token <= before.Token {
 				t.Errorf("claim after the restart = %+v; want a grant with a token above %d", after, before.Token)
@@ -71,26 +77,103 @@ func TestServerRestartsWithoutData(t *testing.T) {
 				t.Errorf("%d warnings about the lost stream; want 1", n)
 			}
 			await.Success(t, "a read of the new stream", read)
+			o["create"] = true
+			requireUsable(t, "after the restart", b, o)
 		})
 	}
 }
 
-func TestLeaseIsNotRecreatedOnUnrelatedServer(t *testing.T) {
-	a, other := ownServer(t, &server.Options{JetStream: true}), ownServer(t, &server.Options{JetStream: true})
-	b := openAny(t, map[string]any{"url": a.ClientURL() + "," + other.ClientURL(), "strategy": strategyLease, "callTimeout": "10s"})
-	mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
-	if a.NumClients() == 0 {
-		a, other = other, a
+// TestUnrelatedServers checks that instances use one stream even if url names two servers that are
+// in no cluster.
+func TestUnrelatedServers(t *testing.T) {
+	servers := []*server.Server{ownServer(t, &server.Options{JetStream: true}), ownServer(t, &server.Options{JetStream: true})}
+	proxies := []*proxy{newProxy(t, servers[0].ClientURL()), newProxy(t, servers[1].ClientURL())}
+	o := withLease(map[string]any{"url": proxies[0].url() + "," + proxies[1].url(), "callTimeout": "10s"})
+	holders := func() (found []int) {
+		for i, s := range servers {
+			for range admin(t, s.ClientURL()).StreamNames(t.Context()).Name() {
+				found = append(found, i)
+			}
+		}
+		return found
 	}
-	a.Shutdown()
-	await.Within(t, "the refusal to create the stream", 30*time.Second, func() bool {
+	b := openAny(t, o)
+	mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
+	holder := holders()[0]
+
+	proxies[holder].SetUnreachable(true)
+	proxies[holder].Disconnect()
+	await.Until(t, "the refusal to create the stream", func() bool {
 		answer, err := b.Claim(t.Context(), dueClaim("j", "b"))
 		if err == nil && answer.Verdict == store.VerdictWon {
 			t.Fatal("the second server granted a run of a job that is running")
 		}
 		return err != nil && strings.Contains(err.Error(), "in no cluster")
 	})
-	for name := range admin(t, other.ClientURL()).StreamNames(t.Context()).Name() {
-		t.Errorf("stream %s was created on the second server", name)
+	proxies[holder].SetUnreachable(false)
+	requireUsable(t, "after the server with the stream returned", b, o)
+	if found := holders(); !slices.Equal(found, []int{holder}) {
+		t.Fatalf("servers %v have a stream; want only server %d", found, holder)
 	}
+
+	if err := admin(t, servers[holder].ClientURL()).DeleteStream(t.Context(), "anarchon_default_lease"); err != nil {
+		testerr.Fatal(t, err)
+	}
+	requireUsable(t, "after the loss of the stream", b, o)
+	if found := holders(); len(found) != 1 {
+		t.Errorf("servers %v have a stream; want one", found)
+	}
+}
+
+// TestStartOnUnrelatedServers checks that new instances find the stream, whichever server they
+// connect to first.
+func TestStartOnUnrelatedServers(t *testing.T) {
+	url := ownServer(t, &server.Options{JetStream: true}).ClientURL() + "," + ownServer(t, &server.Options{JetStream: true}).ClientURL()
+	for _, strategy := range strategies {
+		o := map[string]any{"url": url, "strategy": strategy, "namespace": strategy, "callTimeout": "10s"}
+		b := openAny(t, o)
+		for range 6 { // the client picks a server at random
+			requireUsable(t, "with "+strategy, b, o)
+		}
+	}
+}
+
+// TestStreamLostWhileMonitored checks that a subscriber, which keeps the server from reporting "no
+// responders", does not hide the loss of the streams.
+func TestStreamLostWhileMonitored(t *testing.T) {
+	for _, strategy := range strategies {
+		t.Run(strategy, func(t *testing.T) {
+			t.Parallel()
+			s := ownServer(t, &server.Options{JetStream: true})
+			o := map[string]any{"url": s.ClientURL(), "strategy": strategy, "callTimeout": "1s"}
+			b, js := openAny(t, o), admin(t, s.ClientURL())
+			if _, err := js.Conn().Subscribe("anarchon.>", func(*nats.Msg) {}); err != nil {
+				t.Fatal(err)
+			}
+			for name := range js.StreamNames(t.Context()).Name() {
+				if err := js.DeleteStream(t.Context(), name); err != nil {
+					testerr.Fatal(t, err)
+				}
+			}
+			requireUsable(t, "after the loss of the streams", b, o)
+		})
+	}
+}
+
+// TestStreamLostOnSlowLink checks that the streams are set up again although that takes longer than
+// one call may.
+func TestStreamLostOnSlowLink(t *testing.T) {
+	t.Parallel()
+	s := ownServer(t, &server.Options{JetStream: true})
+	slow := testproxy.Start(t, s.Addr().String(), func() (requests, responses testproxy.Filter) {
+		return func(data []byte) ([]byte, bool) { time.Sleep(50 * time.Millisecond); return data, false }, nil
+	})
+	o := map[string]any{"url": "nats://" + slow.Addr(), "callTimeout": "300ms"}
+	b, js := openAny(t, o), admin(t, s.ClientURL())
+	for _, name := range []string{"anarchon_default_history", "anarchon_default_claims"} {
+		if err := js.DeleteStream(t.Context(), name); err != nil {
+			testerr.Fatal(t, err)
+		}
+	}
+	requireUsable(t, "after the loss of the streams", b, o)
 }

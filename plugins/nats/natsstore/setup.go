@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/backoff"
 )
 
@@ -36,7 +37,7 @@ type streamPair struct {
 
 // setUp creates missing streams, validates existing ones, and verifies the user's permissions.
 func (b *Backend) setUp(ctx context.Context) (h *streamPair, err error) {
-	err = retrySetUp(ctx, func(ctx context.Context) error {
+	err = b.retrySetUp(ctx, func(ctx context.Context) error {
 		if h, err = b.ensureStreams(ctx); err == nil {
 			h.writeDenied, err = b.probePermissions(ctx, b.settings.layout.probeSubject(h.era), h.claims.Name, h.history.Name)
 		}
@@ -47,8 +48,8 @@ func (b *Backend) setUp(ctx context.Context) (h *streamPair, err error) {
 
 // retrySetUp calls try, and retries timeouts and transient errors for up to setUpTimeout, so that a
 // cluster has time to elect a leader. try must be idempotent, because the effects of a failed
-// attempt remain.
-func retrySetUp(ctx context.Context, try func(context.Context) error) error {
+// attempt remain. The error matches [store.ErrUnavailable] if a later set-up may succeed.
+func (b *Backend) retrySetUp(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, setUpTimeout)
 	defer cancel()
 	for timeout := minAttemptTimeout; ; {
@@ -56,8 +57,15 @@ func retrySetUp(ctx context.Context, try func(context.Context) error) error {
 		err := try(attempt)
 		end()
 		timedOut := errors.Is(err, context.DeadlineExceeded)
-		if retryable := timedOut || isTransient(err); !retryable || !sleep(ctx, 160*time.Millisecond) {
+		transient := timedOut || isTransient(err)
+		if !transient && !errors.Is(err, nats.ErrNoResponders) {
 			return err
+		}
+		// A leaf node without its hub cannot be told from a server without JetStream. Report
+		// that immediately, unless the link can switch to another server.
+		conn, _ := b.link.current()
+		if !transient && len(conn.Servers()) < 2 || !sleep(ctx, 160*time.Millisecond) {
+			return &classifiedError{store.ErrUnavailable, stripClass(err)}
 		}
 		if timedOut {
 			timeout = backoff.Next(timeout, maxAttemptTimeout)
@@ -69,7 +77,8 @@ func retrySetUp(ctx context.Context, try func(context.Context) error) error {
 // or is creating a stream.
 func isTransient(err error) bool {
 	var e *jetstream.APIError
-	return errors.Is(err, errStreamNotReady) || errors.Is(err, errConnectionLost) || hasCode(err, codeClusterUnavailable) ||
+	return errors.Is(err, errStreamNotReady) || errors.Is(err, errConnectionLost) || errors.Is(err, errOtherServer) ||
+		hasCode(err, codeClusterUnavailable) || hasCode(err, codeStreamOffline) ||
 		errors.As(err, &e) && e.ErrorCode == codeNoPeers && strings.Contains(e.Description, "peer offline")
 }
 
@@ -167,6 +176,14 @@ func (s *settings) validateStream(have *jetstream.StreamConfig) error {
 // createStream creates a stream. If another instance has just created it, createStream validates
 // and returns that stream.
 func (b *Backend) createStream(ctx context.Context, want *jetstream.StreamConfig) (*jetstream.StreamConfig, error) {
+	if len(want.Subjects) > 0 { // the history stream belongs on the server of the claims stream
+		// Do not wait for a server that is down, because url may name one that never starts.
+		search, cancel := context.WithTimeout(ctx, minAttemptTimeout/2)
+		defer cancel()
+		if err := b.selectStreamServer(search, want.Name); errors.Is(err, errOtherServer) {
+			return nil, err
+		}
+	}
 	if !b.settings.create {
 		return nil, notApplied("there is no stream %s, and %w; check namespace, streamPrefix and url for typos, or start the service first", want.Name, errCreateDisabled)
 	}

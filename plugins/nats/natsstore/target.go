@@ -1,6 +1,7 @@
 package natsstore
 
 import (
+	"crypto/x509"
 	"net/url"
 	"os"
 	"strings"
@@ -16,9 +17,10 @@ type target struct {
 	servers  string // comma-separated URLs, as the client library expects them
 	count    int
 	options  []nats.Option
-	secure   bool // an option other than the url's scheme enables TLS
-	insecure bool // certificates are not verified
-	tlsFirst bool // the TLS handshake precedes the greeting of the server
+	roots    *x509.CertPool // the certificates of caFile; nil if it is not set
+	secure   bool           // an option other than the url's scheme enables TLS
+	insecure bool           // certificates are not verified
+	tlsFirst bool           // the TLS handshake precedes the greeting of the server
 }
 
 // readTarget reads the connection options. It is called for each new connection, because the
@@ -79,7 +81,7 @@ func readTarget(cfg storekit.Config) (target, error) {
 	}
 	if secure != nil {
 		t.options = append(t.options, nats.Secure(secure))
-		t.secure, t.insecure = true, secure.InsecureSkipVerify
+		t.secure, t.insecure, t.roots = true, secure.InsecureSkipVerify, secure.RootCAs
 	}
 	if t.tlsFirst = cfg.Bool("tlsFirst"); t.tlsFirst {
 		t.options = append(t.options, nats.TLSHandshakeFirst())
