@@ -91,7 +91,7 @@ func (b *Backend) open(ctx context.Context, set settings) (err error) {
 	b.claims = b.polls.withReserve()
 	b.renewals = &caller{pool: renewals, timeout: set.callTimeout, explicit: explicit}
 	if set.guard != nil {
-		b.stopHostChecks = set.guard.monitor(set, b.hostCheckInterval)
+		b.stopHostChecks = set.guard.monitor(b.hostCheckInterval)
 	}
 	return nil
 }

@@ -12,15 +12,19 @@ import (
 // oldestVersion is the oldest supported PostgreSQL version, in the format of server_version_num.
 const oldestVersion = 140000
 
-// checkServer returns an error if the server is too old or does not accept writes.
+// checkServer returns an error if the server is too old or does not accept writes. A
+// read-only server is unavailable, not invalid, because a switchover demotes a server before its
+// address leads to the new primary.
 func (f *facts) checkServer() error {
 	switch {
 	case f.versionNumber < oldestVersion:
 		return backend.Invalid("postgres: the server is PostgreSQL %s; it must be 14 or newer: upgrade it, or use another server", f.version)
 	case f.inRecovery:
-		return backend.Invalid("postgres: the server %s is a standby, which is read-only; name the primary in the url, or list all servers", f.address)
+		return fmt.Errorf("%w: postgres: the server %s is a standby, which is read-only; unless a switchover is in progress, name the primary in the url, or list all servers", store.ErrUnavailable, f.address)
+	case f.readOnly == "on" && f.setsReadOnly:
+		return backend.Invalid("postgres: the connection sets default_transaction_read_only; the plugin must write: remove the parameter")
 	case f.readOnly == "on":
-		return backend.Invalid("postgres: transactions of role %q are read-only; the plugin must write: check default_transaction_read_only for the role, the database and the server", f.role)
+		return fmt.Errorf("%w: postgres: transactions of role %q are read-only; the plugin must write: unless a switchover is in progress, check default_transaction_read_only for the role, the database and the server", store.ErrUnavailable, f.role)
 	}
 	return nil
 }

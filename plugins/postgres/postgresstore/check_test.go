@@ -22,19 +22,20 @@ func goodFacts(change func(*facts)) facts {
 func TestCheckServer(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*facts)
-		want   string // a substring of the error; empty if the server is acceptable
+		class  error  // nil if the server is acceptable
+		want   string // a substring of the error
 	}{
-		"good":         {func(*facts) {}, ""},
-		"14":           {func(f *facts) { f.versionNumber, f.version = 140000, "14.0" }, ""},
-		"too old":      {func(f *facts) { f.versionNumber, f.version = 130022, "13.22" }, "PostgreSQL 13.22; it must be 14 or newer"},
-		"standby":      {func(f *facts) { f.inRecovery = true }, "standby"},
-		"read-only":    {func(f *facts) { f.readOnly = "on" }, `role "app" are read-only`},
-		"serializable": {func(f *facts) { f.isolation = "serializable" }, ""},
+		"good":         {func(*facts) {}, nil, ""},
+		"14":           {func(f *facts) { f.versionNumber, f.version = 140000, "14.0" }, nil, ""},
+		"too old":      {func(f *facts) { f.versionNumber, f.version = 130022, "13.22" }, store.ErrInvalid, "PostgreSQL 13.22; it must be 14 or newer"},
+		"standby":      {func(f *facts) { f.inRecovery = true }, store.ErrUnavailable, "standby"},
+		"read-only":    {func(f *facts) { f.readOnly = "on" }, store.ErrUnavailable, `role "app" are read-only`},
+		"serializable": {func(f *facts) { f.isolation = "serializable" }, nil, ""},
 	} {
 		f := goodFacts(test.change)
 		err := f.checkServer()
-		if test.want == "" && err != nil || test.want != "" && (!errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), test.want)) {
-			t.Errorf("%s: %v; want %q", name, err, test.want)
+		if !errors.Is(err, test.class) || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: %v; want %v and %q", name, err, test.class, test.want)
 		}
 	}
 }

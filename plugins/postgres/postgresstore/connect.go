@@ -30,6 +30,9 @@ func newPool(set settings, size, idle int) (*pgxpool.Pool, error) {
 	cfg.MaxConnLifetimeJitter = set.maxConnLifetime / 10
 	cfg.PingTimeout = pingTimeout
 	cfg.AfterConnect = registerBytea
+	if set.guard != nil {
+		cfg.PrepareConn = set.guard.isOnPrimary
+	}
 	cfg.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
 		fresh, err := set.parse()
 		if err != nil {
@@ -49,17 +52,19 @@ func (s settings) complete(c *pgx.ConnConfig) {
 		c.ConnectTimeout = s.connectTimeout
 	}
 	lookUp, timeout := c.LookupFunc, c.ConnectTimeout
+	if s.lookUp != nil {
+		lookUp = s.lookUp
+	}
 	c.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		return lookUp(ctx, host)
 	}
 	// Accept only the primary, which changes with a failover.
-	if hasSeveralHosts(c) {
+	if s.guard != nil {
+		c.ValidateConnect = s.guard.validate
+	} else if hasSeveralHosts(c) { // the url gained a host after the start
 		c.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-		if s.guard != nil {
-			c.ValidateConnect = s.guard.validate
-		}
 	}
 	// By default the driver allocates 512 entries for each cache on every connection.
 	c.StatementCacheCapacity = min(c.StatementCacheCapacity, statementCacheSize)

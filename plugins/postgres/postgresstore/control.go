@@ -3,6 +3,7 @@ package postgresstore
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -26,29 +27,44 @@ func (b *Backend) GetControl(ctx context.Context, q store.GetControlRequest) (st
 	if err := q.Validate(); err != nil {
 		return store.GetControlAnswer{}, err
 	}
+	s := b.schema.Load()
+	answer, filtered, err := b.readControl(ctx, q)
+	if err != nil || !filtered || s.hasRowSecurity && time.Since(s.inspectedAt) < reinspectInterval {
+		return answer, err
+	}
+	// A policy hides records without an error, and the instance would then ignore a pause.
+	if _, err := b.reinspect(ctx, s, false); err != nil {
+		// Use %v, not %w: the request is valid even if the refusal matches ErrInvalid.
+		return store.GetControlAnswer{}, fmt.Errorf("%w: postgres: checking row-level security: %v", store.ErrNotApplied, err)
+	}
+	answer, _, err = b.readControl(ctx, q) // the policies may have changed after the first read
+	return answer, err
+}
+
+// readControl reads control records, and reports whether row-level security applied to the read.
+func (b *Backend) readControl(ctx context.Context, q store.GetControlRequest) (answer store.GetControlAnswer, filtered bool, err error) {
 	from, to := controlpage.Range(q)
 	args := []any{b.namespace(), jobNames(q.Keys), from, to, int64(q.Limit) + 1}
-	var answer store.GetControlAnswer
 	call := func(s *schema) (string, []any) { return s.sql.getControl, args }
 	c := b.claims
 	if len(q.Keys) == 1 {
 		c = b.polls
 	}
-	err := b.queryControl(ctx, c, call, func(rows pgx.Rows) error {
+	err = b.queryControl(ctx, c, call, func(rows pgx.Rows) error {
 		var r store.ControlRecord
-		err := scan(rows, &answer.Now, (*bytea)(&r.Key), (*bytea)(&r.Value), &r.Version)
+		err := scan(rows, &answer.Now, (*bytea)(&r.Key), (*bytea)(&r.Value), &r.Version, &filtered)
 		if r.Key != "" { // otherwise the row has only the store's time
 			answer.Records = append(answer.Records, r)
 		}
 		return err
 	})
 	if err != nil {
-		return store.GetControlAnswer{}, err
+		return store.GetControlAnswer{}, false, err
 	}
 	if len(q.Keys) == 0 {
 		controlpage.Truncate(&answer, q.Limit)
 	}
-	return answer, nil
+	return answer, filtered, nil
 }
 
 // PutControl implements [store.Controller]. It writes the records in one transaction, and is
@@ -86,7 +102,7 @@ func (b *Backend) queryControl(ctx context.Context, c *caller, call func(*schema
 	err := b.query(ctx, c, call, row)
 	switch sqlState(err) {
 	case noFunction, noTable, noPrivilege: // an earlier backup was restored, or a grant was revoked
-		if s := b.reinspect(ctx, b.schema.Load(), false); s.noControl != nil {
+		if s, _ := b.reinspect(ctx, b.schema.Load(), false); s.noControl != nil {
 			return s.noControl
 		}
 	}

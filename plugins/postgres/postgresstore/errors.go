@@ -19,6 +19,7 @@ import (
 const (
 	wrongIsolation = "ZA001"
 	readOnly       = "25006"
+	noSchema       = "3F000"
 	noPrivilege    = "42501"
 	noFunction     = "42883"
 	noTable        = "42P01"
@@ -42,15 +43,23 @@ var errs = backend.Errors{Backend: "postgres", Hint: remedy, Sure: func(err erro
 }}
 
 // connectError classifies the failure of a first connection. The driver joins the errors of all
-// its attempts, so a closed connection counts only if no attempt got a reason from a server.
+// its attempts, so a read-only host or a closed connection counts only if no attempt got a reason
+// from a server.
 func connectError(err error) error {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || pgconn.Timeout(err):
 		err = fmt.Errorf("%w; no host responded in time: check host, port and firewalls, or raise connectTimeout", err)
+	case sqlState(err) == "" && isReadOnlyHost(err):
+		return fmt.Errorf("%w: postgres: connect: %w: %s", store.ErrUnavailable, err, remedy(err))
 	case sqlState(err) == "" && backend.ConnectionClosed(err):
 		return fmt.Errorf("%w: postgres: connect: %w: the connection was closed before the login; the server may still be starting behind a proxy", store.ErrUnavailable, err)
 	}
 	return errs.NotApplied("connect", err)
+}
+
+// isReadOnlyHost reports whether a host was skipped because it does not accept writes.
+func isReadOnlyHost(err error) bool {
+	return errors.Is(err, pgconn.ErrReadOnlyConnection) || errors.Is(err, pgconn.ErrStandbyConnection)
 }
 
 // rolledBack reports whether e proves that its transaction was rolled back. An error that closes
@@ -84,11 +93,11 @@ var remedies = map[string]string{
 	"28000": "the server rejects this role from this host; check pg_hba.conf and sslMode",
 	"28P01": "check user and password",
 	"3D000": "create the database, or name another in the url",
-	"3F000": "the schema is missing; restart the plugin to set it up, or restore it",
+	"3F000": "the schema is missing; check url and schema, or restore it",
 	"42501": "grant the missing privilege to the role; anarchon store setup postgres prints the GRANT statements",
-	"42883": "a function is missing, perhaps after a partial restore; restart the plugin to check the schema",
+	"42883": "a function is missing, perhaps after a partial restore",
 	"42704": "remove the parameter from the url or correct its name; unknown connection parameters are sent to the server as settings",
-	"42P01": "a table is missing, perhaps after a partial restore; restart the plugin to check the schema",
+	"42P01": "a table is missing, perhaps after a partial restore",
 	"53100": "the server's disk is full; free space",
 	"53300": "the server has no connection left; raise its max_connections, lower poolSize and heartbeatPoolSize, or use PgBouncer",
 	"55P03": "another transaction holds the lock on a job's row; check for long transactions, or raise lock_timeout",
@@ -109,10 +118,12 @@ func remedy(err error) string {
 		return "the pooler has reached its client limit: raise its max_client_conn, or lower poolSize and heartbeatPoolSize"
 	case e != nil && e.Code == "42704" && strings.HasPrefix(e.Message, "role "):
 		return "create the role first" // the code is the same as for an unknown parameter
+	case e != nil && violatesPolicy(e):
+		return rowSecurityRemedy
 	case e != nil:
 		return remedies[e.Code]
-	case strings.Contains(err.Error(), "read only connection"): // the driver's message
-		return "no reachable host in the url accepts writes; name the primary too"
+	case isReadOnlyHost(err):
+		return "no reachable host in the url accepts writes; unless a switchover is in progress, name the primary too"
 	case errors.Is(err, syscall.ENOENT):
 		return "the server's socket does not exist: set url, such as postgres://user@host/database, or pass PGHOST to the plugin"
 	case errors.As(err, new(x509.UnknownAuthorityError)):

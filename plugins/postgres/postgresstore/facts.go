@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -44,10 +45,13 @@ type facts struct {
 
 	lacksControlPrivileges bool // the schema has control records, but the role may not use them
 
+	rowSecured []string // those of tables on which row-level security applies to the role
+
 	// Properties of the connection.
-	address string
-	pid     int // process id that was reported at connection time
-	tls     bool
+	address      string
+	pid          int // process id that was reported at connection time
+	tls          bool
+	setsReadOnly bool // default_transaction_read_only is a connection parameter
 }
 
 // tableNames are the tables of the newest revision.
@@ -64,10 +68,11 @@ func (f *inspection) readFacts(ctx context.Context) error {
 	pg := f.conn.PgConn()
 	f.address, f.pid = pg.Conn().RemoteAddr().String(), int(pg.PID())
 	_, f.tls = pg.Conn().(*tls.Conn)
+	_, f.setsReadOnly = f.conn.Config().RuntimeParams["default_transaction_read_only"]
 	return f.conn.QueryRow(ctx, f.file("facts"), f.schema, tableNames).Scan(
 		&f.versionNumber, &f.version, &f.inRecovery, &f.readOnly, &f.isolation,
 		&f.synchronousCommit, &f.standbyNames, &f.fsync, &f.fullPageWrites, &f.statementTimeout, &f.lockTimeout,
-		&f.backend, &f.role, &f.database, &f.mayCreateSchema, &f.mayCreateTables, &f.hasSchema, &f.mayUpgrade, &f.tables, &f.unlogged)
+		&f.backend, &f.role, &f.database, &f.mayCreateSchema, &f.mayCreateTables, &f.hasSchema, &f.mayUpgrade, &f.tables, &f.unlogged, &f.rowSecured)
 }
 
 // readStandbys counts the standbys if the role may. It must run outside a transaction, which a
@@ -108,6 +113,9 @@ func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) 
 	if err == nil {
 		err = f.checkControlPrivileges(ctx)
 	}
+	if err == nil {
+		err = f.checkRowSecurity(ctx, b.namespace())
+	}
 	if err != nil {
 		cfg := f.conn.Config()
 		refusal := errs.NotApplied(fmt.Sprintf("start on %s:%d, database %q", cfg.Host, cfg.Port, cfg.Database), err)
@@ -120,6 +128,7 @@ func (b *Backend) inspect(ctx context.Context, pool *pgxpool.Pool, create bool) 
 		sql: f.statements(f.revision), description: f.describe(b.set), inspectedAt: time.Now(),
 		outdated: f.outdatedReason != "", outdatedReason: f.outdatedReason, isFirstRevision: f.revision == 1,
 		hasControlTable: f.revision >= controlRevision, noControl: f.controlError(f.schema),
+		hasRowSecurity: slices.Contains(f.rowSecured, controlTable),
 	}, nil
 }
 

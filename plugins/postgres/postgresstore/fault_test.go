@@ -173,7 +173,7 @@ func TestBrokenServer(t *testing.T) {
 		}
 		restart(t, c, signal("INT")) // as pg_ctl stop -m fast
 		begin := time.Now()
-		if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "standby") || !strings.Contains(err.Error(), "name the primary") {
+		if err := tryOpen(t, set); !errors.Is(err, store.ErrUnavailable) || !strings.Contains(err.Error(), "standby") || !strings.Contains(err.Error(), "name the primary") {
 			t.Errorf("got %v; want the standby to be refused", err)
 		}
 		if took := time.Since(begin); took > 5*time.Second {

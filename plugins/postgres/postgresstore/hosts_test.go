@@ -35,15 +35,3 @@ func TestDeadHostFirst(t *testing.T) {
 		t.Errorf("with dead hosts only: %v", err)
 	}
 }
-
-// The plugin chooses the writable host in any position, without target_session_attrs in the url.
-func TestStandbyFirst(t *testing.T) {
-	set := testSettings(t)
-	standby := privateServer(t, "postgres-18", "-c", "default_transaction_read_only=on").Addr()
-	both := set.withURL(t, func(u *url.URL) { u.Host = standby + "," + u.Host })
-	mustClaim(t, open(t, both), claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
-	err := tryOpen(t, set.withURL(t, func(u *url.URL) { u.Host = standby + "," + strings.Replace(standby, "127.0.0.1", "localhost", 1) }))
-	if err == nil || !strings.Contains(err.Error(), "name the primary") {
-		t.Errorf("with standbys only: %v; want a remedy", err)
-	}
-}

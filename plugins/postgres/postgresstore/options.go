@@ -1,6 +1,7 @@
 package postgresstore
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"strings"
@@ -104,8 +105,9 @@ type settings struct {
 	noCreate                    bool
 	borrowed                    bool // the pool belongs to the service; see FromPool
 
-	guard   *primaryGuard              // nil unless the url names several hosts
-	current func(option string) string // returns an option's current value; if nil, the fields above are used
+	lookUp  func(ctx context.Context, host string) ([]string, error) // replaces DNS in tests if not nil
+	guard   *primaryGuard                                            // nil unless the url names several hosts
+	current func(option string) string                               // returns an option's current value; if nil, the fields above are used
 }
 
 func readSettings(cfg storekit.Config) (settings, error) {

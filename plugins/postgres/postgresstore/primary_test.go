@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -68,49 +67,64 @@ func TestUnrelatedPrimaries(t *testing.T) {
 	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
 }
 
-func TestGuardFollowsFailoverAndUpgrade(t *testing.T) {
-	log := &logMatcher{text: "from=a to=b"}
-	g := newPrimaryGuard(slog.New(slog.NewTextHandler(log, nil)))
-	for _, step := range []struct {
-		name     string
-		id       serverIdentity
-		accepted bool
+func TestChoosePrimary(t *testing.T) {
+	// server returns a writer on a host. start distinguishes the restarts of a server.
+	server := func(host, start, system string, timeline uint64) serverIdentity {
+		return serverIdentity{serverProcess: serverProcess{started: host + start, system: system}, host: host, writable: true, timeline: timeline}
+	}
+	all := func(writers ...serverIdentity) survey { return survey{writers: writers, complete: true} }
+	some := func(writers ...serverIdentity) survey { return survey{writers: writers} }
+	var (
+		none      serverIdentity
+		a         = server("a", "1", "x", 1)
+		aAgain    = server("a", "2", "x", 1)
+		aFailback = server("a", "3", "x", 3)
+		aUpgraded = server("a", "4", "z", 1)
+		b         = server("b", "1", "x", 2)
+		bAgain    = server("b", "2", "x", 2)
+		bUpgraded = server("b", "3", "z", 1)
+		unrelated = server("c", "1", "y", 7)
+	)
+	const several, former, foreign = "all accept writes", "is a former primary", "is not a promoted standby"
+	for name, test := range map[string]struct {
+		last    serverIdentity
+		hosts   survey
+		want    serverIdentity
+		refusal string
 	}{
-		{"first primary", serverIdentity{address: "a", started: "1", system: "x"}, true},
-		{"promoted standby", serverIdentity{address: "b", started: "2", system: "x"}, true},
-		{"unrelated server", serverIdentity{address: "c", started: "3", system: "y"}, false},
-		{"unidentified server", serverIdentity{address: "c", started: "3"}, false},
-		{"upgrade in place", serverIdentity{address: "b", started: "4", system: "z"}, true},
-		{"server from before the upgrade", serverIdentity{address: "a", started: "5", system: "x"}, false},
-	} {
-		if err := g.accept(step.id); (err == nil) != step.accepted {
-			t.Errorf("%s: %v; want accepted = %v", step.name, err, step.accepted)
-		}
-	}
-	if !log.seen.Load() {
-		t.Error("the failover was not logged")
-	}
-}
+		"start":                    {none, all(a), a, ""},
+		"start with a host down":   {none, some(a), a, ""},
+		"start with two primaries": {none, all(a, b), none, several},
 
-func TestGuardRejectsFormerPrimary(t *testing.T) {
-	type step struct {
-		id       serverIdentity
-		accepted bool
-	}
-	on := func(address, system string, timeline uint64) serverIdentity {
-		return serverIdentity{address: address, system: system, timeline: timeline}
-	}
-	for name, steps := range map[string][]step{
-		"old primary restarts":      {{on("a", "x", 1), true}, {on("b", "x", 2), true}, {on("a", "x", 1), false}, {on("b", "x", 2), true}},
-		"failback by promotion":     {{on("b", "x", 2), true}, {on("a", "x", 3), true}, {on("b", "x", 2), false}},
-		"timeline is unreadable":    {{on("b", "x", 2), true}, {on("a", "x", 0), true}, {on("a", "x", 1), false}},
-		"identifier is unreadable":  {{on("b", "", 2), true}, {on("a", "", 1), true}},
-		"upgrade restarts timeline": {{on("a", "x", 5), true}, {on("a", "y", 1), true}},
+		"switchover":                {a, all(b), b, ""},
+		"failover was undone":       {b, all(aAgain), aAgain, ""},
+		"upgrade onto another host": {b, all(aUpgraded), aUpgraded, ""},
+		"database moved":            {a, all(unrelated), unrelated, ""},
+
+		"restart with a host down":     {a, some(aAgain), aAgain, ""},
+		"failover":                     {a, some(b), b, ""},
+		"failback by promotion":        {b, some(aFailback), aFailback, ""},
+		"upgrade with a host down":     {b, some(bUpgraded), bUpgraded, ""},
+		"timeline is unreadable":       {b, some(server("a", "2", "x", 0)), server("a", "2", "x", 0), ""},
+		"only the former primary":      {b, some(aAgain), none, former},
+		"only the primary before that": {aFailback, some(bAgain), none, former},
+		"identifier is unreadable":     {server("b", "1", "", 2), some(server("a", "2", "", 1)), none, former},
+		"only an unrelated server":     {a, some(unrelated), none, foreign},
+		"only an unidentified server":  {a, some(server("c", "1", "", 1)), none, foreign},
+		"only a server not upgraded":   {bUpgraded, some(aAgain), none, foreign},
+
+		"standby is promoted for a drill":   {a, all(a, b), a, ""},
+		"former primary returns":            {b, all(aAgain, b), b, ""},
+		"restart beside a former primary":   {b, all(aAgain, bAgain), bAgain, ""},
+		"failover beside an unrelated host": {a, some(b, unrelated), b, ""},
+		"restart beside a promoted standby": {a, all(aAgain, b), none, several},
 	} {
-		g := newPrimaryGuard(slog.New(slog.DiscardHandler))
-		for i, step := range steps {
-			if err := g.accept(step.id); (err == nil) != step.accepted {
-				t.Errorf("%s, step %d: %v; want accepted = %v", name, i, err, step.accepted)
+		reversed := survey{writers: slices.Clone(test.hosts.writers), complete: test.hosts.complete}
+		slices.Reverse(reversed.writers)
+		for _, hosts := range []survey{test.hosts, reversed} {
+			got, err := choosePrimary(test.last, hosts)
+			if got != test.want || (err == nil) != (test.refusal == "") || err != nil && !strings.Contains(err.Error(), test.refusal) {
+				t.Errorf("%s: got %+v, %v; want %+v, %q", name, got, err, test.want, test.refusal)
 			}
 		}
 	}
@@ -129,8 +143,8 @@ func TestOrdinaryRoleReadsTimeline(t *testing.T) {
 	if err != nil {
 		testerr.Fatal(t, err)
 	}
-	if got := slices.Collect(maps.Values(g.timelines)); len(got) != 1 || got[0] == 0 {
-		t.Errorf("timelines are %v; want one above 0", g.timelines)
+	if got := g.primary(); got.timeline == 0 {
+		t.Errorf("the primary is %+v; want a timeline above 0", got)
 	}
 }
 

@@ -3,6 +3,7 @@ package postgresstore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -19,24 +20,27 @@ type schema struct {
 	isFirstRevision bool   // the schema has revision 1, whose functions take fewer parameters
 	hasControlTable bool   // the revision includes control records
 	noControl       error  // the error of control calls; nil if control records are usable
+	hasRowSecurity  bool   // policies apply to the role on controlTable, and permit what the plugin does
 	inspectedAt     time.Time
 }
 
-// reinspectInterval is how often an instance checks whether an outdated schema has been upgraded.
+// reinspectInterval is how often an instance checks whether an outdated schema has been upgraded,
+// and whether row-level security is still harmless.
 const reinspectInterval = time.Minute
 
-// query runs the statement that call chooses for the current schema. A missing function or column
-// means that a backup of an earlier revision was restored. The failed call had no effect, so query
-// inspects the schema again and retries once.
+// query runs the statement that call chooses for the current schema. A missing object means that
+// the data was lost, or that a backup of an earlier revision was restored. The failed call had no
+// effect, so query sets the schema up as a newly opened backend would, and retries once.
 func (b *Backend) query(ctx context.Context, c *caller, call func(*schema) (string, []any), row func(pgx.Rows) error) error {
 	s := b.schema.Load()
 	err := b.queryOn(ctx, s, c, call, row)
-	if state := sqlState(err); state != noFunction && state != noColumn {
+	if !slices.Contains([]string{noSchema, noTable, noColumn, noFunction}, sqlState(err)) {
 		return err
 	}
-	now := b.reinspect(ctx, s, !b.set.noCreate)
-	if now == s {
-		return err
+	now, refusal := b.reinspect(ctx, s, !b.set.noCreate)
+	if refusal != nil {
+		// Use %v, not %w: the request is valid even if the refusal matches ErrInvalid.
+		return fmt.Errorf("%w; %v", err, refusal)
 	}
 	return b.queryOn(ctx, now, c, call, row)
 }
@@ -50,19 +54,19 @@ func (b *Backend) queryOn(ctx context.Context, s *schema, c *caller, call func(*
 }
 
 // reinspect inspects the schema again, unless another goroutine has already replaced was. If the
-// inspection fails, it returns was.
-func (b *Backend) reinspect(ctx context.Context, was *schema, create bool) *schema {
+// inspection fails, it returns was and the error.
+func (b *Backend) reinspect(ctx context.Context, was *schema, create bool) (*schema, error) {
 	b.inspectMu.Lock()
 	defer b.inspectMu.Unlock()
 	if now := b.schema.Load(); now != was {
-		return now
+		return now, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.set.callTimeout)
 	defer cancel()
 	now, err := b.inspect(ctx, b.claims.pool, create)
 	if err != nil {
-		return was
+		return was, err
 	}
 	b.schema.Store(now)
-	return now
+	return now, nil
 }

@@ -186,6 +186,9 @@ func (f *inspection) readRevision(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if len(values) < 2 && slices.Contains(f.rowSecured, "meta") {
+		return f.rowSecurityError("meta", "SELECT")
+	}
 	numbers := map[string]int{}
 	for _, key := range []string{"format", "revision"} { // a fixed order, so that the error is deterministic
 		if numbers[key], err = strconv.Atoi(values[key]); err != nil || numbers[key] < 1 {

@@ -80,7 +80,7 @@ func (t sqlTemplates) statements(revision int) statements {
 		job:           recall("jobs", "t.name = $2"),
 		jobs:          recall("jobs", "t.name = ANY ($2)"),
 		page:          recall("jobs", "t.name > $2 ORDER BY t.name LIMIT $3"),
-		getControl:    "SELECT * FROM " + s + ".get_control_v6($1, $2, $3, $4, $5)",
+		getControl:    "SELECT *, (SELECT row_security_active('" + s + "." + controlTable + "')) FROM " + s + ".get_control_v6($1, $2, $3, $4, $5)",
 		putControl:    selectFrom + ".put_control_v6($1, $2, $3, $4) AS r",
 		controlUsable: t.file("control_usable"),
 	}

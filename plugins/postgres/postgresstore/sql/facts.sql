@@ -25,4 +25,7 @@ SELECT current_setting('server_version_num')::integer,
         WHERE s.nspname = $1 AND c.relname = ANY ($2)),
        (SELECT coalesce(array_agg(c.relname::text ORDER BY c.relname), '{}')
         FROM pg_class AS c JOIN pg_namespace AS s ON s.oid = c.relnamespace
-        WHERE s.nspname = $1 AND c.relname = ANY ($2) AND c.relpersistence <> 'p')
+        WHERE s.nspname = $1 AND c.relname = ANY ($2) AND c.relpersistence <> 'p'),
+       (SELECT coalesce(array_agg(c.relname::text ORDER BY c.relname), '{}')
+        FROM pg_class AS c JOIN pg_namespace AS s ON s.oid = c.relnamespace
+        WHERE s.nspname = $1 AND c.relname = ANY ($2) AND row_security_active(c.oid))

@@ -1,0 +1,153 @@
+package postgresstore
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// serverIdentity identifies the server behind a host of the url.
+type serverIdentity struct {
+	serverProcess
+	host     string // as the url names it, or the remote address if the name is not known
+	writable bool
+	timeline uint64 // WAL timeline, which each promotion increases; 0 on a standby or if unreadable
+}
+
+// serverProcess identifies a server until it restarts. It is equal for two addresses of one server,
+// such as two poolers.
+type serverProcess struct {
+	started string // start time
+	system  string // system identifier, which standbys share; empty if the role may not read it
+}
+
+func readIdentity(ctx context.Context, conn *pgconn.PgConn) (serverIdentity, error) {
+	id := serverIdentity{host: conn.Conn().RemoteAddr().String()}
+	row, err := queryRow(ctx, conn, "SELECT current_setting('transaction_read_only'), extract(epoch FROM pg_postmaster_start_time())")
+	if err != nil {
+		return id, err
+	}
+	id.writable, id.started = string(row[0]) == "off", string(row[1])
+	row, err = queryRow(ctx, conn, "SELECT system_identifier FROM pg_control_system()")
+	switch state := sqlState(err); {
+	case err == nil:
+		id.system = string(row[0])
+	case state != noPrivilege && state != noFunction:
+		return id, err
+	}
+	if id.writable {
+		id.timeline, err = readTimeline(ctx, conn)
+		return id, err
+	}
+	return id, nil
+}
+
+// readTimeline returns the timeline of a primary, or 0 if the server rejects the query, as a
+// managed service may. The timeline is the first eight hexadecimal digits of a WAL file name.
+// pg_control_checkpoint() is not used because it lags after a promotion until the next checkpoint.
+func readTimeline(ctx context.Context, conn *pgconn.PgConn) (uint64, error) {
+	row, err := queryRow(ctx, conn, "SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)")
+	if err != nil {
+		if sqlState(err) != "" && !conn.IsClosed() {
+			return 0, nil
+		}
+		return 0, err
+	}
+	timeline, _ := strconv.ParseUint(string(row[0]), 16, 32) // 0 for a name of another form
+	return timeline, nil
+}
+
+func queryRow(ctx context.Context, conn *pgconn.PgConn, query string) ([][]byte, error) {
+	results, err := conn.Exec(ctx, query).ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	if len(results) != 1 || len(results[0].Rows) != 1 {
+		return nil, fmt.Errorf("%s did not return exactly one row", query)
+	}
+	return results[0].Rows[0], nil
+}
+
+// survey is the result of querying all hosts of a url.
+type survey struct {
+	writers  []serverIdentity // the servers that accept writes, each listed once
+	complete bool             // every host responded
+}
+
+// add records a server that responded.
+func (s *survey) add(id serverIdentity) {
+	if id.writable && !s.hasWriter(id.serverProcess) {
+		s.writers = append(s.writers, id)
+	}
+}
+
+func (s *survey) hasWriter(p serverProcess) bool {
+	return slices.ContainsFunc(s.writers, func(w serverIdentity) bool { return w.serverProcess == p })
+}
+
+// surveyHosts queries all hosts concurrently. It queries them again if several accept writes,
+// because the first round may have overlapped a failover.
+func surveyHosts(ctx context.Context, set settings) survey {
+	cfg, err := set.parse()
+	if err != nil {
+		return survey{} // connecting reports the error
+	}
+	hosts := splitHosts(&cfg.ConnConfig.Config)
+	s := probeHosts(ctx, hosts)
+	if len(s.writers) > 1 {
+		s = probeHosts(ctx, hosts)
+	}
+	return s
+}
+
+func probeHosts(ctx context.Context, hosts []*pgconn.Config) survey {
+	ids, failures := make([]serverIdentity, len(hosts)), make([]error, len(hosts))
+	var wg sync.WaitGroup
+	for i, host := range hosts {
+		wg.Go(func() { ids[i], failures[i] = probeHost(ctx, host) })
+	}
+	wg.Wait()
+	s := survey{complete: true}
+	for i, id := range ids {
+		if failures[i] != nil {
+			s.complete = false
+			continue
+		}
+		s.add(id)
+	}
+	return s
+}
+
+func probeHost(ctx context.Context, host *pgconn.Config) (serverIdentity, error) {
+	ctx, cancel := context.WithTimeout(ctx, host.ConnectTimeout)
+	defer cancel()
+	conn, err := pgconn.ConnectConfig(ctx, host)
+	if err != nil {
+		return serverIdentity{}, err
+	}
+	defer conn.Close(ctx)
+	id, err := readIdentity(ctx, conn)
+	id.host = net.JoinHostPort(host.Host, strconv.Itoa(int(host.Port)))
+	return id, err
+}
+
+// splitHosts returns one configuration for each host, with that host's TLS fallbacks.
+func splitHosts(cfg *pgconn.Config) []*pgconn.Config {
+	var hosts []*pgconn.Config
+	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}
+	for _, f := range append([]*pgconn.FallbackConfig{first}, cfg.Fallbacks...) {
+		if i := slices.IndexFunc(hosts, func(h *pgconn.Config) bool { return h.Host == f.Host && h.Port == f.Port }); i >= 0 {
+			hosts[i].Fallbacks = append(hosts[i].Fallbacks, f)
+			continue
+		}
+		host := cfg.Copy()
+		host.Host, host.Port, host.TLSConfig, host.Fallbacks, host.ValidateConnect = f.Host, f.Port, f.TLSConfig, nil, nil
+		hosts = append(hosts, host)
+	}
+	return hosts
+}

@@ -1,0 +1,273 @@
+package postgresstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// nodeCommands defines the shell functions that a test runs on a node.
+const nodeCommands = `cd /tmp
+start() { pg_ctl -sw -l log -o "-c listen_addresses=* -c unix_socket_directories=/tmp -c fsync=off" start; }
+stop() { pg_ctl -sw -m fast stop; }
+promote() { pg_ctl -sw promote; }
+create() {
+	rm -rf "$PGDATA"
+	printf %s "$PGPASSWORD" >password
+	initdb -N -U postgres --pwfile=password --auth-host=scram-sha-256 --auth-local=trust
+	printf 'host %s all all scram-sha-256\n' all replication >>"$PGDATA/pg_hba.conf"
+}
+follow() { rm -rf "$PGDATA"; pg_basebackup -N -c fast -R -h "$1" -U postgres -D "$PGDATA"; }
+demote() { touch "$PGDATA/standby.signal"; }
+upgrade() { mv "$PGDATA" old; create; pg_upgrade -N --link -U postgres -b "$(dirname "$(command -v postgres)")" -d old -D "$PGDATA"; }
+`
+
+// node is a container that outlives its server, so that a test can stop and rebuild the server.
+type node struct {
+	*containers.Container
+	t  *testing.T
+	ip string
+}
+
+func startNode(t *testing.T) node {
+	containertest.Need(t, "postgres-18")
+	c, err := containers.Start(t.Context(), containers.Spec{
+		Image: "postgres-18", Port: 5432, Ready: "node is ready",
+		Env:        map[string]string{"PGDATA": "/tmp/data", "PGPASSWORD": testPassword},
+		Entrypoint: asPostgres("create; start; echo node is ready; sleep infinity & wait"),
+	})
+	if err != nil {
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := c.Remove(); err != nil {
+			testerr.Error(t, err)
+		}
+	})
+	ip, err := c.IP(t.Context())
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	return node{c, t, ip}
+}
+
+func asPostgres(script string) []string {
+	return []string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "sh", "-ec", nodeCommands + script}
+}
+
+func (n node) run(script string) {
+	n.t.Helper()
+	if out, err := n.Exec(n.t.Context(), asPostgres(script)...); err != nil {
+		testerr.Fatal(n.t, fmt.Errorf("%s: %s: %w", script, out, err))
+	}
+}
+
+// After each change of topology in which every host responds, the running backends and a newly
+// opened one use the same server, or none.
+func TestTopologies(t *testing.T) {
+	a, b := startNode(t), startNode(t)
+	var addresses sync.Map // from host name to address
+	changeAddresses := func() {
+		addresses.Store("a.invalid", testproxy.Start(t, a.Addr(), nil).Addr())
+		addresses.Store("b.invalid", testproxy.Start(t, b.Addr(), nil).Addr())
+	}
+	changeAddresses()
+	set := settingsOn(t, serverURL(a.Container))
+	set.lookUp = func(_ context.Context, host string) ([]string, error) {
+		address, _ := addresses.Load(host)
+		return []string{address.(string)}, nil
+	}
+	on := func(hosts string) settings { return set.withURL(t, func(u *url.URL) { u.Host = hosts }) }
+	set = on("a.invalid,b.invalid")
+
+	b.run("stop; follow " + a.ip + "; start")
+	log := &logMatcher{text: "from=a.invalid:5432 to=b.invalid:5432"}
+	running := []*Backend{
+		open(t, set, func(b *Backend) { b.log, b.hostCheckInterval = slog.New(slog.NewTextHandler(log, nil)), time.Second }),
+		open(t, on("b.invalid,a.invalid")), // the standby first, without target_session_attrs
+	}
+	// claim claims a slot on new connections, as a backend does after maxConnLifetime.
+	claim := func(b *Backend, job string, slot int64) (store.ClaimAnswer, error) {
+		b.claims.pool.Reset()
+		q := claimOf(job, slot)
+		q.MaxLate = time.Hour
+		return b.Claim(t.Context(), q)
+	}
+	// shareServer checks that exactly one of the backends wins a slot.
+	shareServer := func(step string, backends ...*Backend) {
+		t.Helper()
+		slot := time.Now().UnixMilli()
+		for i, b := range backends {
+			answer, err := claim(b, step, slot)
+			if err != nil {
+				testerr.Fatal(t, fmt.Errorf("%s: backend %d: %w", step, i, err))
+			}
+			if won := answer.Verdict == store.VerdictWon; won != (i == 0) {
+				t.Fatalf("%s: backend %d got %+v; want only backend 0 to win", step, i, answer)
+			}
+		}
+	}
+	usable := func(step string) {
+		t.Helper()
+		shareServer(step+", running", running...) // first, because a new backend would set the schema up
+		fresh := open(t, set)
+		defer fresh.Close(t.Context())
+		shareServer(step, append([]*Backend{fresh}, running...)...)
+	}
+	runningRefuse := func(step, want string) {
+		t.Helper()
+		for i, b := range running {
+			if _, err := claim(b, step, time.Now().UnixMilli()); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), want) {
+				t.Fatalf("%s: backend %d got %v; want ErrNotApplied and %q", step, i, err, want)
+			}
+		}
+	}
+	usable("start")
+
+	b.run("promote")
+	if err := tryOpen(t, set); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "all accept writes") {
+		t.Errorf("opening during a drill: %v; want a refusal", err)
+	}
+	shareServer("during a drill", running...)
+	b.run("stop; follow " + a.ip + "; start")
+	usable("after a drill")
+
+	a.run("stop; demote; start")
+	runningRefuse("only standbys", "name the primary")
+	var waiting []*storekit.Client
+	for _, endpoint := range []string{a.Addr() + "," + b.Addr() + "/postgres", b.Addr() + "/postgres", b.Addr() + "/postgres?target_session_attrs=primary"} {
+		c, err := storekit.Open(t.Context(), storekit.Plugin{
+			InProcess: New, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler),
+			Config: map[string]any{"url": "postgres://postgres@" + endpoint, "password": testPassword, "schema": set.schema},
+		})
+		if err != nil {
+			t.Fatalf("StartWithoutStore on %s during a switchover: %v", endpoint, err)
+		}
+		defer c.Close()
+		waiting = append(waiting, c)
+	}
+	b.run("promote")
+	usable("switchover")
+	if !log.seen.Load() {
+		t.Error("the switchover was not logged")
+	}
+	for _, c := range waiting {
+		await.Answer(t, c.Claim, claimOf("waited", time.Now().UnixMilli()))
+		c.Close()
+	}
+
+	a.run(`stop; rm "$PGDATA/standby.signal"; start`)
+	shareServer("former primary returns", running...)
+	b.run("stop")
+	runningRefuse("only the former primary", "is a former primary")
+	b.run("follow " + a.ip + "; start")
+	usable("failover was undone")
+
+	b.run("stop")
+	a.run("stop; upgrade; start")
+	changeAddresses()
+	usable("pg_upgrade, before the standby is rebuilt")
+	b.run("follow " + a.ip + "; start")
+	usable("pg_upgrade")
+
+	a.run("stop; create; start")
+	usable("empty server")
+}
+
+// A backend that moves to another server stops using its open connections to the earlier one.
+func TestConnectionsFollowPrimary(t *testing.T) {
+	set := testSettings(t)
+	proxy := ""
+	b := open(t, set.withURL(t, func(u *url.URL) {
+		proxy = testproxy.Start(t, u.Host, nil).Addr()
+		u.Host += "," + proxy
+	}))
+	before := b.claims.pool.Stat().NewConnsCount()
+	mustClaim(t, b, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
+	if got := b.claims.pool.Stat().NewConnsCount(); got != before {
+		t.Errorf("%d new connections to an unchanged primary; want 0", got-before)
+	}
+	other := serverIdentity{serverProcess: serverProcess{started: "later"}, host: proxy, writable: true}
+	if _, err := b.set.guard.choose(survey{writers: []serverIdentity{other}, complete: true}); err != nil {
+		t.Fatal(err)
+	}
+	mustClaim(t, b, claimOf("k", time.Now().UnixMilli()), store.VerdictWon)
+	if b.claims.pool.Stat().NewConnsCount() == before {
+		t.Error("the claim used a connection to the earlier primary")
+	}
+}
+
+// After the schema is dropped, a running backend works again exactly if a newly opened one does.
+func TestDroppedSchema(t *testing.T) {
+	set := testSettings(t)
+	a := newAdmin(t, set)
+	drop := func() { a.exec("DROP SCHEMA " + quoteName(set.schema) + " CASCADE") }
+	owner := open(t, set)
+	for name, call := range backendCalls(t.Context()) {
+		if err := call(owner); err != nil { // prepares the statement
+			testerr.Fatal(t, err)
+		}
+		drop()
+		if err := call(owner); err != nil {
+			testerr.Fatal(t, fmt.Errorf("%s after the drop: %w", name, err))
+		}
+	}
+
+	role := a.role()
+	grant := func() { a.exec(sqlTemplates{set.schema, storeNow}.grants(role)) }
+	grant()
+	reader := set
+	reader.noCreate = true
+	for want, set := range map[string]settings{"GRANT CREATE ON DATABASE": set.as(t, role), "create=false": reader} {
+		b := open(t, set)
+		drop()
+		if err := tryOpen(t, set); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("opening: %v; want %q", err, want)
+		}
+		for name, call := range backendCalls(t.Context()) {
+			if err := call(b); !errors.Is(err, store.ErrNotApplied) || errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v; want ErrNotApplied and %q", name, err, want)
+			}
+		}
+		mustClaim(t, owner, claimOf("j", time.Now().UnixMilli()), store.VerdictWon)
+		grant()
+		exerciseAll(t, b, b)
+	}
+}
+
+// backendCalls returns the calls that a scheduler may send first after a change to the store.
+func backendCalls(ctx context.Context) map[string]func(*Backend) error {
+	return map[string]func(*Backend) error{
+		"claim": func(b *Backend) error {
+			_, err := b.Claim(ctx, claimOf("first", time.Now().UnixMilli()))
+			return err
+		},
+		"unfinished": func(b *Backend) error {
+			_, err := b.Unfinished(ctx, store.UnfinishedRequest{})
+			return err
+		},
+		"history": func(b *Backend) error {
+			_, err := b.History(ctx, store.HistoryRequest{Job: "first", Limit: 1})
+			return err
+		},
+		"control": func(b *Backend) error {
+			_, err := b.GetControl(ctx, store.GetControlRequest{Keys: []string{"namespace"}})
+			return err
+		},
+	}
+}
