@@ -9,7 +9,7 @@ import (
 
 func TestSchemeSelectsPlugin(t *testing.T) {
 	for plugin, schemes := range map[string]string{
-		"postgres": "postgres postgresql", "mysql": "mysql mysqls mariadb", "redis": "redis rediss REDIS",
+		"postgres": "postgres postgresql", "mysql": "mysql mysqls mariadb", "redis": "redis rediss REDIS valkey valkeys",
 		"nats": "nats tls ws wss", "rabbitmq": "amqp amqps", "etcd": "etcd",
 	} {
 		for scheme := range strings.FieldsSeq(schemes) {

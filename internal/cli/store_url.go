@@ -18,7 +18,7 @@ var schemePlugins = map[string]string{
 	"sqlite":   "sqlite",
 	"postgres": "postgres", "postgresql": "postgres",
 	"mysql": "mysql", "mysqls": "mysql", "mariadb": "mysql",
-	"redis": "redis", "rediss": "redis",
+	"redis": "redis", "rediss": "redis", "valkey": "redis", "valkeys": "redis",
 	"nats": "nats", "tls": "nats", "ws": "nats", "wss": "nats",
 	"amqp": "rabbitmq", "amqps": "rabbitmq",
 }

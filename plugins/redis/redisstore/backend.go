@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -35,6 +36,8 @@ type Backend struct {
 	waiter      *replicaWaiter
 	names       jobNames
 	description store.Description
+
+	namespaceChecked atomic.Pointer[time.Time] // see restoreNamespace
 
 	warnedControl, warnedListControl sync.Once // see controlUnsupported
 
@@ -69,8 +72,8 @@ func (b *Backend) Info() storekit.Info {
 
 // Configure connects, checks that the server is safe to use, and initializes the namespace if it is
 // new. It takes at most dialTimeout plus callTimeout. The error matches [store.ErrStoreFormat] if
-// the stored format is too new, [store.ErrInvalid] if the options are invalid, and
-// [store.ErrNotApplied] otherwise.
+// the stored format is too new, [store.ErrInvalid] if the options are invalid,
+// [store.ErrUnavailable] during a failover, and [store.ErrNotApplied] otherwise.
 func (b *Backend) Configure(ctx context.Context, cfg storekit.Config) error {
 	read := readSettings
 	if b.service != nil {
@@ -98,7 +101,7 @@ func (b *Backend) start(ctx context.Context, set settings) error {
 		b.pools = newPools(&b.settings, b.keys.meta())
 	}
 	if err := b.prepare(ctx); err != nil {
-		err = b.settings.addACLHint(errs.Connect("connect to "+set.target.String(), err, set.target.tls != nil))
+		err = b.settings.addACLHint(markUnavailable(errs.Connect("connect to "+set.target.String(), err, set.target.tls != nil)))
 		if b.service != nil {
 			err = fmt.Errorf("%w (with FromClient, connection settings belong in the client's options)", err)
 		}
@@ -141,6 +144,7 @@ func (b *Backend) prepare(ctx context.Context) error {
 		}
 	}
 	b.description = b.describe(srv)
+	b.description.Warnings = append(b.description.Warnings, b.askingWarnings(ctx)...)
 	if b.service == nil {
 		b.description.Warnings = append(b.description.Warnings, b.pools.dialer.seedWarnings(ctx, b.seedTimeout)...)
 	}

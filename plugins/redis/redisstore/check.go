@@ -67,7 +67,7 @@ func (s *server) validate(set *settings) error {
 	case set.strategy == strategyIDMP && tooOldForIDMP:
 		return refuse("strategy idmp needs Redis %s or newer, and the server is %s; use strategy lease, stream-id or script", minVersionIDMP, s.product())
 	case s.info["role"] != "master":
-		return refuse("the server is a replica of %s:%s; connect to the primary, or use Sentinel (sentinelMaster) or a Cluster (cluster), which follow a failover", s.info["master_host"], s.info["master_port"])
+		return fmt.Errorf("%w: redis: the server is a replica of %s:%s; unless a failover is in progress, connect to the primary, or use Sentinel (sentinelMaster) or a Cluster (cluster), which follow a failover", store.ErrUnavailable, s.info["master_host"], s.info["master_port"])
 	case s.clusterEnabled() && !set.target.cluster:
 		return refuse("the server is a node of a Cluster; set the option cluster")
 	case strings.HasPrefix(s.info["maxmemory_policy"], "allkeys-"):

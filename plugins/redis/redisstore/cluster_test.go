@@ -105,16 +105,29 @@ func TestCluster(t *testing.T) {
 }
 
 // While a namespace's keys migrate to another node, claims succeed or are refused. No claim is lost
-// or granted twice.
+// or granted twice. The backend runs as the documented user.
 func TestClusterMovesANamespace(t *testing.T) {
 	c := startCluster(t)
-	b := open(t, c.options("moving").with(options{"waitReplicas": 0}))
+	o, rules := c.options("default"), documentedRules(t, strategyLease, true, "The option `cluster`")
+	var user, earlier options
+	for _, admin := range c.clients {
+		user, earlier = createUser(t, admin, "app", rules), createUser(t, admin, "earlier", rules+" -asking")
+	}
+	wantAskingWarning(t, o.with(earlier), true)
+	o = o.with(user)
+	wantAskingWarning(t, o, false)
+	b, idle := open(t, o), open(t, o)
+	mustPutRecords(t, b, 0, "k")
 	slot, from := c.owner(t, b.keys.meta())
 	to := (from + 1) % 3
 
 	w := startWork(b, 4)
 	w.progress(t) // some keys to move
-	c.move(t, slot, from, to)
+	c.move(t, slot, from, to, func() { wantVersion(t, b, "k", 1) })
+	// A backend that still knows the old node must not take its empty scan for a complete listing.
+	if a, err := idle.GetControl(bg, store.GetControlRequest{Limit: 10}); err == nil && len(a.Records) != 1 {
+		t.Errorf("the listing after the move is %+v; want one record, or an error", a)
+	}
 	w.progress(t)
 	all := w.end()
 	for i := range all {
@@ -124,11 +137,16 @@ func TestClusterMovesANamespace(t *testing.T) {
 	if err != nil || len(keys) == 0 {
 		t.Errorf("the keys did not move: %v", err)
 	}
+	wantUsable(t, "the move", idle, o)
+	for _, admin := range c.clients {
+		wantNothingDenied(t, admin)
+	}
 	t.Logf("%d claims, %d calls unknown", len(all), w.unknown.Load())
 }
 
 // move migrates a hash slot key by key while clients are active, like redis-cli --cluster reshard.
-func (c *testCluster) move(t testing.TB, slot int64, from, to int) {
+// It calls migrated when the keys have moved but the old node still owns the slot.
+func (c *testCluster) move(t testing.TB, slot int64, from, to int, migrated func()) {
 	t.Helper()
 	ctx := t.Context()
 	do := func(node int, args ...any) {
@@ -153,6 +171,7 @@ func (c *testCluster) move(t testing.TB, slot int64, from, to int) {
 		}
 		do(from, args...)
 	}
+	migrated()
 	for _, node := range []int{to, from, 3 - from - to} {
 		do(node, "cluster", "setslot", slot, "node", c.ids[to])
 	}

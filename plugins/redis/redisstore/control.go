@@ -40,7 +40,8 @@ func (b *Backend) readControl(ctx context.Context, keys []string) (store.GetCont
 	if len(stored) > itemsPerCall {
 		p = b.pools.claims
 	}
-	words, err := p.sendOne(ctx, scriptCall(b.strategy.getControl, stored))
+	replies, _ := p.readPrimary(ctx, scriptCall(b.strategy.getControl, stored))
+	words, err := replies[0].words, replies[0].err
 	if err != nil {
 		return store.GetControlAnswer{}, b.controlError(err)
 	}
@@ -52,66 +53,90 @@ func (b *Backend) readControl(ctx context.Context, keys []string) (store.GetCont
 	return answer, nil
 }
 
-// listControl returns one page of a listing: either records that did not fit on earlier pages, or
-// the result of the next step of the scan.
-func (b *Backend) listControl(ctx context.Context, q store.GetControlRequest) (answer store.GetControlAnswer, err error) {
+// listControl returns one page of a listing. It continues the scan once the records that the scan
+// has already found are returned.
+func (b *Backend) listControl(ctx context.Context, q store.GetControlRequest) (store.GetControlAnswer, error) {
 	page, err := parseControlPage(q.Page)
-	if err != nil {
-		return store.GetControlAnswer{}, err
-	}
-	if n := min(len(page.pending), q.Limit); n > 0 {
-		answer, err = b.readControl(ctx, page.pending[:n])
-		page.pending = page.pending[n:]
-	} else {
-		answer, page, err = b.scanControl(ctx, q, page)
+	if err == nil && len(page.pending) == 0 {
+		page, err = b.scanControl(ctx, q.Prefix, page)
 	}
 	if err != nil {
 		return store.GetControlAnswer{}, err
 	}
+	n := min(len(page.pending), q.Limit)
+	keys := page.pending[:n]
+	if n == 0 {
+		keys = []string{""} // an empty page needs the store's time, and ElastiCache rejects a script without keys
+	}
+	answer, err := b.readControl(ctx, keys)
+	if err != nil {
+		return store.GetControlAnswer{}, err
+	}
+	page.pending = page.pending[n:]
 	answer.Next = page.token()
 	return answer, nil
 }
 
-// scanControl continues the scan at page. It returns up to q.Limit records and the next position.
-func (b *Backend) scanControl(ctx context.Context, q store.GetControlRequest, page controlPage) (store.GetControlAnswer, controlPage, error) {
-	c := scriptCall(b.strategy.listControl, []string{b.keys.meta()}, b.keys.control(q.Prefix)+"*", q.Limit, page.server, page.cursor)
-	words, err := b.pools.claims.sendOne(ctx, c)
-	if refusalOf(err).prefix == "NOPERM" && strings.Contains(err.Error(), "may not run SCAN") {
-		return store.GetControlAnswer{}, page, b.controlUnsupported(&b.warnedListControl, err, b.settings.aclCommand()+" +scan")
-	} else if err != nil {
-		return store.GetControlAnswer{}, page, b.controlError(err)
+// scanControl runs one step of the scan at page, and returns the next position. The scan is not part
+// of a script, because managed services require a script to declare the keys that it reads.
+func (b *Backend) scanControl(ctx context.Context, prefix string, page controlPage) (controlPage, error) {
+	replies, server := b.pools.claims.readPrimary(ctx,
+		readCommand("scan", page.cursor, "match", b.keys.control(prefix)+"*", "count", scanCount),
+		readCommand("hmget", b.keys.meta(), "format")) // SCAN has no key, so a Cluster node never redirects it
+	scan := replies[0]
+	switch refused := refusalOf(scan.err).prefix; {
+	case refused == "NOPERM", refused == "ERR unknown command":
+		return page, b.controlUnsupported(&b.warnedListControl, scan.err, b.settings.aclCommand())
+	case scan.err != nil:
+		return page, scan.err
+	case replies[1].moved:
+		return page, refuse("the namespace has moved to another node of the Cluster; retry the call")
+	case page.cursor != "0" && page.server != server:
+		// A cursor is meaningless on another server and after a restart, so start again.
+		return b.scanControl(ctx, prefix, controlPage{cursor: "0"})
 	}
-	d := decoder{words: words}
-	now, next, records := d.number(), controlPage{server: d.text(), cursor: d.text()}, d.controlRecords(b.keys)
+	d := decoder{words: scan.words}
+	next := controlPage{server: server, cursor: d.text()}
+	for d.more() {
+		if key, ok := b.keys.controlKey(d.text()); ok {
+			next.pending = append(next.pending, key)
+		}
+	}
 	if d.err != nil {
-		return store.GetControlAnswer{}, page, unexpectedReply(c.script, words)
+		return page, errs.NotApplied("scan", errReply)
 	}
-	n := min(len(records), q.Limit)
-	for _, r := range records[n:] {
-		next.pending = append(next.pending, r.Key)
-	}
-	return store.GetControlAnswer{Records: records[:n], Now: now}, next, nil
+	return next, nil
 }
 
-// controlRecords reads the remaining words as records. It skips keys that the plugin cannot have
+// controlKey is the inverse of control. It reports false for a key that the plugin cannot have
 // written, which a scan may find.
+func (k keyspace) controlKey(stored string) (key string, ok bool) {
+	key, err := unescape(strings.TrimPrefix(stored, k.control("")))
+	return key, err == nil && key != "" && k.control(key) == stored
+}
+
+// controlRecords reads the remaining words as records.
 func (d *decoder) controlRecords(keys keyspace) (records []store.ControlRecord) {
 	for d.more() {
 		stored, version, value := d.text(), d.number(), d.text()
-		if key, err := unescape(strings.TrimPrefix(stored, keys.control(""))); err == nil && key != "" && keys.control(key) == stored {
+		if key, ok := keys.controlKey(stored); ok {
 			records = append(records, store.ControlRecord{Key: key, Version: version, Value: value})
 		}
 	}
 	return records
 }
 
-// PutControl writes control records in a single round trip. Like a claim, it waits for waitReplicas.
+// PutControl writes control records. Like a claim, it waits for waitReplicas.
 func (b *Backend) PutControl(ctx context.Context, q store.PutControlRequest) (store.PutControlAnswer, error) {
 	if b.strategy.putControl == nil {
 		return store.PutControlAnswer{}, store.ErrUnsupported
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
 	defer cancel()
+	// Always check, because a service registers its jobs again after the server has lost its data.
+	if err := b.restoreNamespace(ctx, b.pools.claims, 0); err != nil {
+		return store.PutControlAnswer{}, b.controlError(err)
+	}
 	keys, args := make([]string, 0, len(q.Records)), make([]any, 0, 3*len(q.Records))
 	for _, r := range q.Records {
 		keys, args = append(keys, b.keys.control(r.Key)), append(args, r.Version, r.Version+1, r.Value)
@@ -159,11 +184,11 @@ func (b *Backend) controlUnsupported(warned *sync.Once, err error, grant string)
 	return fmt.Errorf("%w: redis: missing permission for control records (%v); grant it with %s", store.ErrUnsupported, err, grant)
 }
 
-// controlPage is the position of a listing. The zero value is the start.
+// controlPage is the position of a listing.
 type controlPage struct {
 	server  string   // replication ID of the server that returned cursor
-	cursor  string   // the cursor of SCAN; "0" when the scan is complete
-	pending []string // keys that the scan has found, but that did not fit on a page
+	cursor  string   // the cursor of SCAN; "0" at the start and at the end
+	pending []string // keys that the scan has found, but that no page has returned yet
 }
 
 // token returns the page token, which is empty at the end of the listing.
@@ -181,7 +206,7 @@ func (p controlPage) token() string {
 // parseControlPage is the inverse of token, except that the empty token is the start of a listing.
 func parseControlPage(token string) (controlPage, error) {
 	if token == "" {
-		return controlPage{}, nil
+		return controlPage{cursor: "0"}, nil
 	}
 	d := decoder{words: strings.Split(token, " ")}
 	p := controlPage{server: d.text(), cursor: d.text()}

@@ -174,6 +174,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 	mustPutRecords(t, service, 0, "k")
 
 	t.Run("without SCAN", func(t *testing.T) {
+		do(t, "acl", "setuser", "app", "-scan")
 		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
 		wantClass(t, getError(service), store.ErrUnsupported, "+scan")
 		wantOneWarning(t, serviceLog)

@@ -2,6 +2,8 @@ package redisstore
 
 import (
 	"os"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,32 +28,61 @@ func TestPageListsOptions(t *testing.T) {
 	}
 }
 
-// The docs must list the permissions for each strategy and for read-only use, in the same order as
-// the error message.
+// documentedUser returns the rules of the ACL SETUSER command for user in the docs, line by line.
+func documentedUser(t testing.TB, user string) (first, second string) {
+	t.Helper()
+	_, text, found := strings.Cut(readPage(t), "\nACL SETUSER "+user+" ")
+	if !found {
+		t.Fatalf("docs/stores/redis.md has no ACL SETUSER %s", user)
+	}
+	text, _, _ = strings.Cut(text, "\n```")
+	first, second, _ = strings.Cut(text, "\n  ")
+	return first, second
+}
+
+// documentedRow returns the rules in the row of the section Privileges whose first cell begins with
+// name.
+func documentedRow(t testing.TB, name string) string {
+	t.Helper()
+	_, text, _ := strings.Cut(readPage(t), "\n## Privileges")
+	text, _, _ = strings.Cut(text, "\n## ")
+	row := regexp.MustCompile(`\n\| ` + regexp.QuoteMeta(name) + "[^|]*\\| `(.*)` \\|").FindStringSubmatch(text)
+	if row == nil {
+		t.Fatalf("the privileges in docs/stores/redis.md have no row %s", name)
+	}
+	return strings.ReplaceAll(row[1], `\|`, "|")
+}
+
+// documentedRules returns the documented rules for a service, or for a read-only user if create is
+// false, followed by the rules in the given rows.
+func documentedRules(t testing.TB, strategy string, create bool, rows ...string) string {
+	t.Helper()
+	first, second := documentedUser(t, "app")
+	switch {
+	case !create:
+		first, _, _ = strings.Cut(first, " +")
+		second = documentedRow(t, "Reading `"+strings.Replace(strategy, strategyScript, "idmp` or `script", 1))
+	case strategy != strategyLease:
+		second = documentedRow(t, "`"+strategy+"`")
+	}
+	rules := first + " " + second
+	for _, row := range rows {
+		rules += " " + documentedRow(t, row)
+	}
+	return rules
+}
+
+// The docs must grant the same permissions as the command in error messages.
 func TestPageListsPermissions(t *testing.T) {
-	page := strings.ReplaceAll(readPage(t), "\n  +", " +")
 	for _, strategy := range strategies {
 		for _, create := range []bool{true, false} {
-			s := settings{strategy: strategy, namespace: "default", create: create}
-			s.target.login = func() (string, string) { return "app", "" }
-			_, rights, _ := strings.Cut(s.aclCommand(), " '")
-			common, own := " +hget", " "
-			if create {
-				common = " +hdel"
-			}
-			all, rest, ok := strings.Cut(rights, common+own)
-			if !ok {
-				t.Fatalf("%s: the permissions are %s", strategy, rights)
-			}
-			_, all, _ = strings.Cut(all, "* ")
-			_, all, _ = strings.Cut(all, " ")
-			for _, want := range []string{all + common, rest + "`"} {
-				if create && strategy == strategyLease {
-					want = strings.TrimSuffix(want, "`")
-				}
-				if !strings.Contains(page, want) {
-					t.Errorf("docs/stores/redis.md does not list the permissions of %s, create %v: %s", strategy, create, want)
-				}
+			s := settings{strategy: strategy, namespace: "default", create: create, waitReplicas: 1}
+			s.target = target{login: usernameOnly("app"), cluster: true, db: 1}
+			want := strings.Fields(strings.Replace(s.aclCommand(), "ACL SETUSER app", "on >password", 1))
+			got := strings.Fields(documentedRules(t, strategy, create, "The option `cluster`", "The option `db`", "The option `waitReplicas`"))
+			slices.Sort(want)
+			if slices.Sort(got); !slices.Equal(got, want) {
+				t.Errorf("for %s with create %v, docs/stores/redis.md grants\n%v; want\n%v", strategy, create, got, want)
 			}
 		}
 	}

@@ -3,10 +3,12 @@ package redisstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
@@ -59,6 +61,16 @@ func refusalOf(err error) refusal {
 		}
 	}
 	return refusal{}
+}
+
+// markUnavailable marks the refusals that a failover causes as [store.ErrUnavailable], so that
+// StartWithoutStore waits for their end. It returns other errors unchanged.
+func markUnavailable(err error) error {
+	switch refusalOf(err).prefix {
+	case "READONLY", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "LOADING", "BUSY":
+		return fmt.Errorf("%w: %s", store.ErrUnavailable, strings.TrimPrefix(err.Error(), store.ErrNotApplied.Error()+": "))
+	}
+	return err
 }
 
 // errs classifies the errors of calls and adds remedies.

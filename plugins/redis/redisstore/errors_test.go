@@ -15,12 +15,6 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// errorReply is an error reply from the server.
-type errorReply string
-
-func (s errorReply) Error() string { return string(s) }
-func (errorReply) RedisError()     {}
-
 func TestClassify(t *testing.T) {
 	refused := &net.OpError{Op: "dial", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	for _, c := range []struct {
@@ -34,25 +28,25 @@ func TestClassify(t *testing.T) {
 		{redis.ErrClosed, store.ErrNotApplied, ""},
 		{context.DeadlineExceeded, store.ErrNotApplied, ""},
 		{context.Canceled, store.ErrNotApplied, ""},
-		{errorReply("NOSCRIPT No matching script"), store.ErrNotApplied, ""},
-		{errorReply("OOM command not allowed when used memory > 'maxmemory'."), store.ErrNotApplied, "maxmemory"},
-		{errorReply("READONLY You can't write against a read only replica."), store.ErrNotApplied, "primary"},
-		{errorReply("NOAUTH Authentication required."), store.ErrNotApplied, "password"},
-		{errorReply("WRONGPASS invalid username-password pair or user is disabled."), store.ErrNotApplied, "password"},
-		{errorReply("NOPERM User u has no permissions to run the 'evalsha' command"), store.ErrNotApplied, "evalsha"},
-		{errorReply("LOADING Redis is loading the dataset in memory"), store.ErrNotApplied, ""},
-		{errorReply("MASTERDOWN Link with MASTER is down"), store.ErrNotApplied, ""},
-		{errorReply("CLUSTERDOWN Hash slot not served"), store.ErrNotApplied, "slot"},
-		{errorReply("TRYAGAIN Multiple keys request during rehashing of slot"), store.ErrNotApplied, ""},
-		{errorReply("MOVED 1 127.0.0.1:1"), store.ErrNotApplied, "cluster"},
-		{errorReply("BUSY Redis is busy running a script."), store.ErrNotApplied, ""},
-		{errorReply("MISCONF Errors writing to the AOF file"), store.ErrNotApplied, "disk"},
-		{errorReply("NOREPLICAS Not enough good replicas to write."), store.ErrNotApplied, "replicas"},
-		{errorReply("ERR max number of clients reached"), store.ErrNotApplied, "maxclients"},
-		{errorReply("ERR unknown command 'EVALSHA'"), store.ErrNotApplied, ""},
+		{replyError("NOSCRIPT No matching script"), store.ErrNotApplied, ""},
+		{replyError("OOM command not allowed when used memory > 'maxmemory'."), store.ErrNotApplied, "maxmemory"},
+		{replyError("READONLY You can't write against a read only replica."), store.ErrNotApplied, "primary"},
+		{replyError("NOAUTH Authentication required."), store.ErrNotApplied, "password"},
+		{replyError("WRONGPASS invalid username-password pair or user is disabled."), store.ErrNotApplied, "password"},
+		{replyError("NOPERM User u has no permissions to run the 'evalsha' command"), store.ErrNotApplied, "evalsha"},
+		{replyError("LOADING Redis is loading the dataset in memory"), store.ErrNotApplied, ""},
+		{replyError("MASTERDOWN Link with MASTER is down"), store.ErrNotApplied, ""},
+		{replyError("CLUSTERDOWN Hash slot not served"), store.ErrNotApplied, "slot"},
+		{replyError("TRYAGAIN Multiple keys request during rehashing of slot"), store.ErrNotApplied, ""},
+		{replyError("MOVED 1 127.0.0.1:1"), store.ErrNotApplied, "cluster"},
+		{replyError("BUSY Redis is busy running a script."), store.ErrNotApplied, ""},
+		{replyError("MISCONF Errors writing to the AOF file"), store.ErrNotApplied, "disk"},
+		{replyError("NOREPLICAS Not enough good replicas to write."), store.ErrNotApplied, "replicas"},
+		{replyError("ERR max number of clients reached"), store.ErrNotApplied, "maxclients"},
+		{replyError("ERR unknown command 'EVALSHA'"), store.ErrNotApplied, ""},
 
-		{errorReply("ERR user_script:12: attempt to index a nil value"), store.ErrUnknown, "user_script"},
-		{errorReply("SOMETHING new"), store.ErrUnknown, "SOMETHING"},
+		{replyError("ERR user_script:12: attempt to index a nil value"), store.ErrUnknown, "user_script"},
+		{replyError("SOMETHING new"), store.ErrUnknown, "SOMETHING"},
 		{io.EOF, store.ErrUnknown, "closed the connection"},
 		{&net.OpError{Op: "read", Err: syscall.ECONNRESET}, store.ErrUnknown, ""},
 		{&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}, store.ErrUnknown, "no answer in time"},

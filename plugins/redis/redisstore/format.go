@@ -36,16 +36,32 @@ func (s *settings) meta() namespaceMeta {
 // initNamespace writes the metadata of a new namespace and checks that of an existing one.
 // Concurrent calls are safe, because the script is atomic.
 func (b *Backend) initNamespace(ctx context.Context) error {
-	mine := b.settings.meta()
-	stored, err := b.readMeta(ctx, scriptCall(b.scripts.setup, []string{b.keys.meta()}, mine.format, mine.strategy, mine.memory))
-	if err != nil {
-		return err
-	}
-	return mine.checkCompatible(stored, b.keys.meta())
+	return b.restoreNamespace(ctx, b.pools.claims, 0)
 }
 
-func (b *Backend) readMeta(ctx context.Context, c call) (namespaceMeta, error) {
-	words, err := b.pools.claims.sendOne(ctx, c)
+// maxNamespaceAge is how long claims and polls rely on the last check of the namespace's metadata.
+const maxNamespaceAge = 30 * time.Second
+
+// restoreNamespace is initNamespace unless a check succeeded within maxAge. A running service
+// repeats the check because the server may have lost its data. Tools would then find no namespace,
+// and an instance with another strategy could create it and run every slot a second time.
+func (b *Backend) restoreNamespace(ctx context.Context, p *pool, maxAge time.Duration) error {
+	if last := b.namespaceChecked.Load(); !b.settings.create || last != nil && time.Since(*last) < maxAge {
+		return nil
+	}
+	now, mine := time.Now(), b.settings.meta()
+	stored, err := readMeta(ctx, p, scriptCall(b.scripts.setup, []string{b.keys.meta()}, mine.format, mine.strategy, mine.memory))
+	if err == nil {
+		err = mine.checkCompatible(stored, b.keys.meta())
+	}
+	if err == nil {
+		b.namespaceChecked.Store(&now)
+	}
+	return err
+}
+
+func readMeta(ctx context.Context, p *pool, c call) (namespaceMeta, error) {
+	words, err := p.sendOne(ctx, c)
 	if err != nil {
 		return namespaceMeta{}, err
 	}
@@ -76,7 +92,7 @@ func (r namespaceMeta) checkCompatible(stored namespaceMeta, key string) error {
 // memory window override the options. A mismatch that would keep a service from starting becomes a
 // warning.
 func (b *Backend) openExisting(ctx context.Context) error {
-	stored, err := b.readMeta(ctx, scriptCall(b.scripts.record, []string{b.keys.meta()}))
+	stored, err := readMeta(ctx, b.pools.claims, scriptCall(b.scripts.record, []string{b.keys.meta()}))
 	if err != nil {
 		return err
 	}

@@ -28,6 +28,11 @@ func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0]
 
 // ClaimBatch evaluates claims in order, in a single round trip.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {
+	ctx, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
+	defer cancel()
+	if err := b.restoreNamespace(ctx, b.pools.claims, maxNamespaceAge); err != nil {
+		return slices.Repeat([]store.Result[store.ClaimAnswer]{{Err: err}}, len(qs))
+	}
 	confirm := b.waiter.newCommand(ctx)
 	results := runBatch(ctx, b, b.pools.claims, b.strategy.claim, qs, confirm, b.strategy.addClaim, parseClaimAnswer)
 	if confirm != nil {

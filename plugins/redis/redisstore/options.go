@@ -42,7 +42,7 @@ func Info() storekit.Info {
 		Options: slices.Concat([]storekit.Option{
 			{
 				Name: "url", Type: storekit.TypeString, Secret: true,
-				Help: "The server URL, redis://[user[:password]@]host[:port][/database]; use rediss:// for TLS. Set either url or addrs.",
+				Help: "The server URL, redis://[user[:password]@]host[:port][/database]; use rediss:// for TLS. valkey:// and valkeys:// are synonyms. Set either url or addrs.",
 			},
 			{
 				Name: "addrs", Type: storekit.TypeStrings,

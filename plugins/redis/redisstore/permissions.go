@@ -56,11 +56,18 @@ func (s *settings) aclCommand() string {
 		words = append(words, "+select")
 	}
 	if s.target.cluster {
-		words = append(words, "+cluster|slots")
+		words = append(words, "+cluster|slots", "+asking")
 	}
 	for _, line := range s.requiredCommands() {
 		name, _, _ := strings.Cut(line, " ")
 		words = append(words, "+"+name)
+	}
+	// Jobs run without the following permissions, which earlier releases did not ask for.
+	if s.strategy == strategyStreamID && !s.create {
+		words = append(words, "+xrevrange")
+	}
+	if s.strategy == strategyLease || s.strategy == strategyStreamID {
+		words = append(words, "+scan")
 	}
 	return strings.Join(words, " ")
 }
@@ -84,6 +91,18 @@ func (b *Backend) checkPermissionsFor(ctx context.Context, set *settings) error 
 	user, _ := set.target.login()
 	return fmt.Errorf("%w: redis: the user %q may not run %s on the keys of namespace %q; grant it with %s", store.ErrNotApplied,
 		cmp.Or(user, "default"), strings.ToUpper(strings.Join(missing, ", ")), set.namespace, set.aclCommand())
+}
+
+// askingWarnings warns if the user of a Cluster may not run ASKING. This is not an error, because
+// earlier releases did not ask for the permission.
+func (b *Backend) askingWarnings(ctx context.Context) []string {
+	if !b.settings.target.cluster {
+		return nil
+	}
+	if missing, _ := b.pools.claims.sendOne(ctx, scriptCall(b.scripts.rights, []string{b.keys.meta()}, "asking")); len(missing) == 0 {
+		return nil
+	}
+	return []string{"the user may not run ASKING: while the Cluster moves the namespace to another node, calls fail and slots may be skipped; grant it with " + b.settings.aclCommand()}
 }
 
 // addACLHint appends the ACL SETUSER command to a NOPERM error. It returns other errors unchanged.

@@ -89,7 +89,7 @@ func TestWaitReplicasWarning(t *testing.T) {
 }
 
 // With Sentinel the plugin follows a failover. Replicated grants survive, and tokens keep
-// increasing.
+// increasing. The Sentinel's user is the documented one.
 func TestSentinel(t *testing.T) {
 	primary := startServer(t, "--repl-diskless-sync-delay", "0")
 	replica := replicaOf(t, primary)
@@ -104,7 +104,9 @@ func TestSentinel(t *testing.T) {
 		return err == nil && len(n) == 1
 	})
 
-	o := options{"addrs": sentinel.addr(), "sentinelMaster": "main", "waitReplicas": 1}
+	channels, commands := documentedUser(t, "watcher")
+	createUser(t, s, "watcher", channels+" "+commands)
+	o := options{"addrs": sentinel.addr(), "sentinelMaster": "main", "sentinelUsername": "watcher", "sentinelPassword": "password", "waitReplicas": 1}
 	b := open(t, o)
 	q := claimNow("j")
 	first := mustClaim(t, b, q, store.VerdictWon)
@@ -125,6 +127,8 @@ func TestSentinel(t *testing.T) {
 	if a := mustClaim(t, b, next, store.VerdictWon); a.Token <= first.Token {
 		t.Errorf("after the failover the token is %d; before it %d", a.Token, first.Token)
 	}
+	wantUsable(t, "the failover", b, o)
+	wantNothingDenied(t, s)
 	// Without a reachable Sentinel, calls are not applied.
 	sentinel.kill(t)
 	replica.kill(t)

@@ -45,6 +45,7 @@ type reply struct {
 	words []string
 	items []any // set instead of words for a batch, one element per item
 	err   error
+	moved bool // a Cluster node replied MOVED, and the call was resent to another node
 }
 
 // noRetryCmd is a command that the driver must not resend. Disabling the driver's retries is not
@@ -163,6 +164,7 @@ func execCommands(ctx context.Context, client *redis.Client, cmds []noRetryCmd, 
 // and reloads the topology.
 func (p *pool) followRedirects(ctx context.Context, calls []call, which []int, replies []reply) {
 	for _, i := range which {
+		_, moved := redis.IsMovedError(replies[i].err)
 		for _, evalsha := range []bool{true, false} {
 			cmd := newCommand(ctx, &calls[i], evalsha)
 			_ = p.cluster.Process(ctx, cmd)
@@ -171,6 +173,7 @@ func (p *pool) followRedirects(ctx context.Context, calls []call, which []int, r
 				break
 			}
 		}
+		replies[i].moved = moved
 	}
 }
 
@@ -216,15 +219,15 @@ func appendWords(words []string, v any) reply {
 	return reply{err: errReply}
 }
 
-// itemError is the error of one batch item. Scripts return it as a string that starts with "-",
-// because the driver treats some error replies inside a list as an error of the whole command and
-// leaves the rest of the list unread.
-type itemError string
+// replyError is an error reply that the driver did not parse as one, such as the error of one batch
+// item. Scripts return that error as a string that starts with "-", because the driver treats some
+// error replies inside a list as an error of the whole command and leaves the rest of the list unread.
+type replyError string
 
-func (e itemError) Error() string { return string(e) }
+func (e replyError) Error() string { return string(e) }
 
 // RedisError implements [redis.Error], which distinguishes server replies from network errors.
-func (itemError) RedisError() {}
+func (replyError) RedisError() {}
 
 // sendBatch sends batch calls and yields one reply per item. The words of a reply are valid only
 // until the next one is yielded.
@@ -237,7 +240,7 @@ func (p *pool) sendBatch(ctx context.Context, calls []call, confirm *redis.IntCm
 				one := r
 				if r.err == nil {
 					if text, ok := r.items[n].(string); ok && strings.HasPrefix(text, "-") {
-						one = reply{err: itemError(text[1:])}
+						one = reply{err: replyError(text[1:])}
 					} else {
 						one = appendWords(words[:0], r.items[n])
 						words = one.words
@@ -291,6 +294,9 @@ func (p *pool) sendReads(ctx context.Context, calls []call) (words [][]string, e
 	return words, err
 }
 
+// scanCount is the number of keys that the server examines per SCAN.
+const scanCount = 1000
+
 // scan calls found with batches of the keys that start with prefix. It uses SCAN so that it does
 // not block the server, and may therefore report a key twice.
 func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client, []string) error) error {
@@ -299,9 +305,8 @@ func (p *pool) scan(ctx context.Context, prefix string, found func(*redis.Client
 		return err
 	}
 	defer p.release()
-	const count = 1000 // keys that the server examines per SCAN
 	for cursor := uint64(0); ; {
-		keys, next, err := client.Scan(ctx, cursor, prefix+"*", count).Result()
+		keys, next, err := client.Scan(ctx, cursor, prefix+"*", scanCount).Result()
 		if err == nil && len(keys) > 0 {
 			err = found(client, keys)
 		}

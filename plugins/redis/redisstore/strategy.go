@@ -22,7 +22,7 @@ type strategy struct {
 	heartbeat, unfinished  *script // nil on claim-only strategies
 	pause                  *script // nil on claim-only strategies
 
-	getControl, listControl, putControl *script // nil on claim-only strategies
+	getControl, putControl *script // nil on claim-only strategies
 
 	// appendJobs appends the state of the named jobs to answer. It is nil if the strategy cannot
 	// read the state cheaply.
@@ -59,9 +59,8 @@ func newStrategy(s *settings, keys keyspace, clock string) *strategy {
 			appendJobs: (*Backend).appendLeaseJobs,
 			history:    lua(flagsNoWrites, "lease_state", "lease", "lease_run", "lease_history"),
 
-			getControl:  lua(flagsNoWrites, "control", "control_get"),
-			listControl: lua(flagsNoWrites, "control", "control_list"),
-			putControl:  lua(flagsAllowOOM, "control", "control_put"),
+			getControl: lua(flagsNoWrites, "control", "control_get"),
+			putControl: lua(flagsAllowOOM, "control", "control_put"),
 		}
 	}
 	t := &strategy{

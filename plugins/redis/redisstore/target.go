@@ -55,7 +55,7 @@ func readTarget(cfg storekit.Config) (target, error) {
 	}
 	form := backend.Form{
 		Text:  "redis://[user[:password]@]host[:port][/database]",
-		Ports: map[string]string{"redis": port, "rediss": port}, Path: true,
+		Ports: map[string]string{"redis": port, "rediss": port, "valkey": port, "valkeys": port}, Path: true,
 	}
 	secure, err := false, error(nil)
 	if cfg.String("url") == "" {
@@ -115,7 +115,7 @@ func (t *target) readURL(cfg storekit.Config, form backend.Form) (secure bool, e
 		username, password, _ = backend.Login(cfg, u, "username", "password")
 		return username, password
 	}
-	return first.Scheme == "rediss", t.readDatabase(first)
+	return first.Scheme == "rediss" || first.Scheme == "valkeys", t.readDatabase(first)
 }
 
 // parseURL parses the url option, which may end in an empty query.

@@ -54,6 +54,8 @@ func TestTarget(t *testing.T) {
 		{options{"url": "redis://u:p%2F%40@h"}, "h:6379 u p/@ 0"},
 		{options{"url": "redis://:p@h"}, "h:6379  p 0"},
 		{options{"url": "rediss://h"}, "h:6379   0 tls"},
+		{options{"url": "valkey://u:p@h/2"}, "h:6379 u p 2"},
+		{options{"url": "valkeys://h"}, "h:6379   0 tls"},
 		{options{"addrs": "h"}, "h:6379   0"},
 		{options{"addrs": "h:1", "username": "u", "password": "p", "db": 4}, "h:1 u p 4"},
 		{options{"addrs": "h", "tls": true}, "h:6379   0 tls"},

@@ -19,6 +19,11 @@ func (b *Backend) Unfinished(ctx context.Context, q store.UnfinishedRequest) (st
 	if b.strategy.unfinished == nil {
 		return store.UnfinishedAnswer{}, store.ErrUnsupported
 	}
+	check, cancel := context.WithTimeout(ctx, b.settings.callTimeout)
+	defer cancel()
+	if err := b.restoreNamespace(check, b.pools.polls, maxNamespaceAge); err != nil {
+		return store.UnfinishedAnswer{}, err
+	}
 	open := map[string]bool{}
 	now, err := b.query(ctx, b.pools.polls, scriptCall(b.scripts.open, []string{b.keys.open()}), func(d *decoder) { open[d.name()] = true })
 	if err != nil {

@@ -12,17 +12,6 @@ local function require_permission(command, ...)
   end
 end
 
--- require_primary fails on a replica, where the server would run a read-only script on
--- stale data. It returns the replication ID, which changes with a restart or a failover.
-local function require_primary()
-  require_permission('INFO', 'replication')
-  local info = redis.call('INFO', 'replication')
-  if not string.find(info, 'role:master', 1, true) then
-    error(redis.error_reply('READONLY control records are not read from a replica'))
-  end
-  return string.match(info, 'master_replid:(%x+)') or 'unknown'
-end
-
 -- read_record returns the version and the value of a record. The version of a record that
 -- does not exist is '0'. A malformed record does not fail the call, because a failed read
 -- stops all scheduled runs. It has a value that readers treat as damaged, and a version that
@@ -39,16 +28,3 @@ local function read_record(key, call)
   end
   return version, value
 end
-
--- append_records appends the key, version and value of each existing record to answer.
-local function append_records(answer, keys)
-  for _, key in ipairs(keys) do
-    local version, value = read_record(key, redis.pcall)
-    if value then
-      local n = #answer
-      answer[n + 1], answer[n + 2], answer[n + 3] = key, version, value
-    end
-  end
-  return answer
-end
-

@@ -1,0 +1,104 @@
+package redisstore
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// createUser creates a user from rules in the syntax of the docs, and returns its options.
+func createUser(t testing.TB, admin *redis.Client, user, rules string) options {
+	t.Helper()
+	if err := admin.ACLSetUser(bg, user, strings.Fields("reset "+strings.ReplaceAll(rules, "'", ""))...).Err(); err != nil {
+		testerr.Fatal(t, err)
+	}
+	return options{"username": user, "password": "password"}
+}
+
+// wantNothingDenied fails the test if the server has denied a command, even one whose error the
+// driver ignores. CONFIG GET is optional.
+func wantNothingDenied(t testing.TB, admin *redis.Client) {
+	t.Helper()
+	entries, err := admin.ACLLog(bg, 128).Result()
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	for _, e := range entries {
+		if e.Object != "config|get" {
+			t.Errorf("the documented user %s was denied the %s %s", e.Username, e.Reason, e.Object)
+		}
+	}
+}
+
+// The users in the docs can make every call that their strategy supports.
+func TestDocumentedUsers(t *testing.T) {
+	p := startServer(t)
+	admin := driver(t, p.url())
+	for _, strategy := range strategies {
+		t.Run(strategy, func(t *testing.T) {
+			lease := strategy == strategyLease
+			// check returns a function that takes the results of a call.
+			check := func(supported bool) func(any, error) {
+				return func(_ any, err error) {
+					t.Helper()
+					if err != nil && (supported || !errors.Is(err, store.ErrUnsupported)) {
+						testerr.Fatal(t, err)
+					}
+				}
+			}
+			o := options{"addrs": p.addr(), "strategy": strategy, "db": 1, "callTimeout": "20s"}
+			service := open(t, o.with(options{"waitReplicas": 1, "waitTimeout": "1ms"}).with(
+				createUser(t, admin, "app", documentedRules(t, strategy, true, "The option `db`", "The option `waitReplicas`"))))
+			q := claimNow("j")
+			q.HistorySize = 1
+			for i := range 4 { // The history is trimmed, and the last run stays unfinished.
+				q.Slot, q.ID = q.Slot+1, store.NewClaimID()
+				a := mustClaim(t, service, q, store.VerdictWon)
+				check(lease)(service.Heartbeat(bg, store.HeartbeatRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Lease: time.Minute}))
+				if i < 3 {
+					mustFinish(t, service, finishOf(q, a, store.OutcomeSuccess), true)
+				}
+			}
+			check(lease)(service.Pause(bg, store.PauseRequest{Job: q.Job, Until: store.Forever, By: "ann", Why: "test"}))
+			check(lease)(nil, putRecords(service, 0, "k"))
+
+			reader := open(t, o.with(options{"create": false}).with(
+				createUser(t, admin, "reader", documentedRules(t, strategy, false, "The option `db`"))))
+			for _, b := range []*Backend{service, reader} {
+				history(t, b, q.Job)
+				check(lease)(b.Unfinished(bg, store.UnfinishedRequest{}))
+				check(lease || strategy == strategyStreamID)(b.Jobs(bg, store.JobsRequest{Limit: 10}))
+				check(lease)(nil, getError(b, "k"))
+				check(lease)(nil, getError(b))
+			}
+
+			o = o.with(createUser(t, admin, "certify", documentedRules(t, strategy, true, "The option `db`", "`anarchon certify`")))
+			for _, namespace := range []string{"default-temporary", "default"} {
+				cfg, err := storekit.ReadConfig(Info().Options, o.with(options{"namespace": namespace}))
+				if err != nil {
+					t.Fatal(err)
+				}
+				remover := newBackend(storekit.Env{Logger: discard()})
+				check(true)(nil, errors.Join(remover.Remove(bg, cfg), remover.Close(bg)))
+			}
+		})
+	}
+	wantNothingDenied(t, admin)
+}
+
+// wantAskingWarning checks whether a backend with these options warns about ASKING.
+func wantAskingWarning(t *testing.T, o options, want bool) {
+	t.Helper()
+	warnings := open(t, o).description.Warnings
+	if got := slices.ContainsFunc(warnings, func(w string) bool { return strings.Contains(w, "+asking") }); got != want {
+		t.Errorf("the warnings are %q; want one about ASKING: %v", warnings, want)
+	}
+}
