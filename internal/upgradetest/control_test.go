@@ -44,19 +44,22 @@ func writeControl(t *testing.T, today *storekit.Client) []store.ControlRecord {
 }
 
 // checkControl checks that the records are unchanged.
-func checkControl(t *testing.T, today *storekit.Client, records []store.ControlRecord) {
+func checkControl(t *testing.T, c *storekit.Client, records []store.ControlRecord) {
 	t.Helper()
 	for _, want := range records {
-		got := must(store.GetControl(t.Context(), today, store.GetControlRequest{Keys: []string{want.Key}}))(t).Records
+		got := must(store.GetControl(t.Context(), c, store.GetControlRequest{Keys: []string{want.Key}}))(t).Records
 		if len(got) != 1 || got[0] != want {
 			t.Errorf("after the released plugin used the store, the control record is %+v; want %+v", got, want)
 		}
 	}
 }
 
-// checkControlIsInvisible checks that a released plugin finds neither jobs nor runs in a store that
-// holds only control records.
-func checkControlIsInvisible(t *testing.T, old *storekit.Client) {
+// hasControl reports whether the version has control records.
+func (v *version) hasControl(t *testing.T) bool { return v.has(t, "core/store/control.go") }
+
+// checkReleasedControl checks that a released plugin finds neither jobs nor runs in a store that
+// holds only control records, and that it reads the records if the release has them.
+func checkReleasedControl(t *testing.T, release *version, old *storekit.Client, records []store.ControlRecord) {
 	t.Helper()
 	if a, err := old.Jobs(t.Context(), store.JobsRequest{Limit: 100}); len(a.Jobs) > 0 || err != nil && !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("the released plugin lists the jobs %+v, %v; want none", a.Jobs, err)
@@ -64,7 +67,9 @@ func checkControlIsInvisible(t *testing.T, old *storekit.Client) {
 	if a := must(old.Unfinished(t.Context(), store.UnfinishedRequest{}))(t); len(a.Runs) > 0 {
 		t.Errorf("the released plugin lists the unfinished runs %+v; want none", a.Runs)
 	}
-	if _, err := store.GetControl(t.Context(), old, store.GetControlRequest{Keys: []string{control.NamespaceKey}}); !errors.Is(err, store.ErrUnsupported) {
+	if release.hasControl(t) {
+		checkControl(t, old, records)
+	} else if _, err := store.GetControl(t.Context(), old, store.GetControlRequest{Keys: []string{control.NamespaceKey}}); !errors.Is(err, store.ErrUnsupported) {
 		t.Errorf("reading a control record through the released plugin: %v; want ErrUnsupported", err)
 	}
 }

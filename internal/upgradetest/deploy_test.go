@@ -82,25 +82,20 @@ func newSite(t *testing.T, release *version, plugin string) site {
 	}}
 }
 
-// TestMixedVersions runs two released and two current plugins on one store, which either
-// the released or the current plugin created. The store holds control records throughout.
+// TestMixedVersions runs two released and two current plugins on a store that the current plugin
+// created and that holds control records throughout. TestDeploy covers a store of the release.
 func TestMixedVersions(t *testing.T) {
 	t.Parallel()
 	forEachLeasePlugin(t, func(t *testing.T, release *version, plugin string) {
-		for _, order := range [][2]*version{{release, current}, {current, release}} {
-			t.Run("created by "+order[0].name, func(t *testing.T) {
-				plugins := []string{order[0].plugin(t, plugin), order[1].plugin(t, plugin)}
-				f := newFleet(t, 4, same(leaseStore(t, plugin)))
-				for i := range f.instances {
-					f.replace(i, plugins[i%2])
-				}
-				old, today := slices.Index(order[:], release), slices.Index(order[:], current)
-				records := writeControl(t, f.instances[today].now.Load())
-				f.replace(old, plugins[old]) // The released plugin must also start on such a store.
-				checkControlIsInvisible(t, f.instances[old].now.Load())
-				f.completeHistory()
-				checkControl(t, f.instances[today].now.Load(), records)
-			})
-		}
+		old, today := release.plugin(t, plugin), current.plugin(t, plugin)
+		f := newFleet(t, 4, same(leaseStore(t, plugin)))
+		f.replace(0, today)
+		records := writeControl(t, f.instances[0].now.Load())
+		f.replace(1, old)
+		f.replace(2, today)
+		f.replace(3, old)
+		checkReleasedControl(t, release, f.instances[1].now.Load(), records)
+		f.completeHistory()
+		checkControl(t, f.instances[0].now.Load(), records)
 	})
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/anarchon-go/anarchon/internal/inconclusive"
 )
 
-// skippedExampleTests need promtool or build an image. They check files of the example,
-// not the example's use of this module.
-const skippedExampleTests = "^(TestAlertsFire|TestDashboardQueriesParse|TestImage|TestImageOnArm)$"
+// skippedExampleTests need promtool or the manual, or build an image. They check files of the
+// example, not the example's use of this module.
+const skippedExampleTests = "^(TestAlertsFire|TestDashboardQueriesParse|TestImage|TestImageOnArm|TestMetricsReferenceIsComplete)$"
 
 // TestExamples compiles the released examples with the current packages and runs their
 // tests, as a user who copied an example does after an upgrade.
@@ -32,9 +32,16 @@ func TestExamples(t *testing.T) {
 					continue
 				}
 				t.Run(example.Name(), func(t *testing.T) {
+					if try(t, current.dir(t), "git", "diff", "--quiet", release.name, "--", "examples/"+example.Name()).code == 0 {
+						t.Log("the example is unchanged, so its own tests cover it")
+						return
+					}
 					dir := copyExample(t, release, source)
-					if example.Name() == "singlefile" {
-						run(t, dir, "go", "build", "-o", os.DevNull, ".")
+					run(t, dir, "go", "build", "-o", os.DevNull, "./...")
+					if example.Name() == "mongodb" {
+						return // mybackend runs the same suite, without a server
+					}
+					if _, err := os.Stat(filepath.Join(dir, "main_test.go")); err == nil && example.Name() == "singlefile" {
 						containers.NeedImage(t, redisImage)
 						fixStartupRace(t, filepath.Join(dir, "main_test.go"))
 					}
@@ -104,9 +111,16 @@ func copyExample(t *testing.T, release *version, source string) string {
 	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
 		t.Fatal(err)
 	}
+	for _, test := range must(filepath.Glob(filepath.Join(dir, "*_test.go")))(t) {
+		if strings.Contains(readFile(t, test), `"`+module+"/internal/") { // another module cannot import it
+			if err := os.Remove(test); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
 	requirements := root
-	if filepath.Base(source) == "telemetry" { // the root module does not require the Prometheus exporter
-		requirements = filepath.Join(root, "examples", "telemetry")
+	if name := filepath.Base(source); name == "telemetry" || name == "mongodb" { // the root module lacks their requirements
+		requirements = filepath.Join(root, "examples", name)
 	}
 	writeFile(t, filepath.Join(dir, "go.mod"), readFile(t, filepath.Join(requirements, "go.mod")))
 	writeFile(t, filepath.Join(dir, "go.sum"), readFile(t, filepath.Join(requirements, "go.sum"))+readFile(t, filepath.Join(release.dir(t), "go.sum")))

@@ -19,6 +19,8 @@ var exitCases = []string{
 	"conform", "conform ./none", "conform -explain R-CLAIM-7", "conform -explain R-CLAIM-777",
 	"conform compare none", "conform compare text", "conform verify none", "conform verify text",
 
+	"cron", "cron -check crontab", "cron -check text", "cron -check none",
+
 	"demo -nonsense", "demo instance -job tick,evry=2s",
 
 	"doctor", "doctor STORE", "doctor STORE -jobs good.yaml", "doctor STORE -jobs bad.yaml", "doctor STORE -jobs text",
@@ -34,7 +36,7 @@ var exitCases = []string{
 	"plugin bench sqlite", "plugin bench sqlite STORE -for 2h",
 
 	"runs", "runs STORE", "runs STORE done", "runs STORE unknown", "runs STORE -n 0", "runs -config path=none done",
-	"runs -plugin redis -config url=redis://BROKEN done",
+	"runs -plugin redis -config url=redis://BROKEN done", "runs -store sqlite:jobs.db", "runs -store nonsense://a",
 
 	"scenarios -only 99",
 
@@ -47,6 +49,7 @@ var exitCases = []string{
 	"trigger STORE", "trigger STORE running -yes",
 	"stop STORE", "stop STORE done -yes", "stop STORE running -yes",
 	"close STORE", "close STORE done -yes", "close STORE abandoned -yes",
+	"forget STORE", "forget STORE done -yes",
 }
 
 // unreachableCases exited with 1 until a release introduced 3 for a store that cannot be read.

@@ -29,6 +29,7 @@ var jsonCases = []struct{ command, args string }{
 	{"resume", "STORE done -yes"},
 	{"stop", "STORE running -yes"},
 	{"close", "STORE abandoned -yes"},
+	{"forget", "STORE done -yes"},
 	{"plugin bench", "sqlite STORE -for 1s -callers 2"},
 	{"certify", "STORE -jobs bad.yaml -scaled 2s"},
 }

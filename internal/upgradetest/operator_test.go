@@ -58,7 +58,13 @@ func TestOperatorWithReleasedInstance(t *testing.T) {
 			anarchon("stop", job.name, "-why", "it hangs")
 			job.holder.await("cancelled", job.name, 0)
 			anarchon("trigger", job.name)
-			job.server.await("started", job.name, paused)
+			if job.name == "shared" && release.hasControl(t) { // either instance may serve the request
+				await.Until(t, "a manual run of shared", func() bool {
+					return old.count("started", job.name, paused)+today.count("started", job.name, paused) > 0
+				})
+			} else {
+				job.server.await("started", job.name, paused)
+			}
 			if n := old.count("started", job.name, 0) + today.count("started", job.name, 0); n != 2 {
 				t.Errorf("%s started %d times, want the stopped run and the manual run", job.name, n)
 			}

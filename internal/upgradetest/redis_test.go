@@ -43,10 +43,14 @@ func redisSite(t *testing.T, release *version) site {
 // documentedACL returns the command that creates the service's user in the release's documentation.
 func documentedACL(t *testing.T, release *version) (words []any) {
 	t.Helper()
-	_, text, found := strings.Cut(readFile(t, filepath.Join(release.dir(t), "docs", "redis.md")), "\nACL SETUSER app ")
+	page := "docs/stores/redis.md"
+	if !release.has(t, page) {
+		page = "docs/redis.md"
+	}
+	_, text, found := strings.Cut(readFile(t, filepath.Join(release.dir(t), page)), "\nACL SETUSER app ")
 	text, _, ended := strings.Cut(text, "```")
 	if !found || !ended {
-		t.Fatal("the release's docs/redis.md has no ACL SETUSER")
+		t.Fatalf("the release's %s has no ACL SETUSER", page)
 	}
 	for word := range strings.FieldsSeq("ACL SETUSER app " + text) {
 		words = append(words, strings.Trim(word, "'"))

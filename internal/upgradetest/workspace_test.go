@@ -14,6 +14,7 @@ import (
 //	jobs.db    a SQLite store with the jobs "done", "running" and "abandoned"
 //	good.yaml  a jobs file that satisfies the timing rules
 //	bad.yaml   a jobs file with one job that breaks them and one that causes a warning
+//	crontab    a crontab with one job
 //	text       a file that is neither a store, a jobs file nor a certificate
 type workspace struct {
 	dir, command string
@@ -28,6 +29,7 @@ func newWorkspace(t *testing.T, v *version) *workspace {
 	)}
 	writeFile(t, filepath.Join(w.dir, "good.yaml"), "jobs: [{name: a, schedule: every 1h}]")
 	writeFile(t, filepath.Join(w.dir, "bad.yaml"), "jobs: [{name: a, schedule: every 1s, jitter: 900ms}, {name: b, schedule: every 10s, lease: 1m}]")
+	writeFile(t, filepath.Join(w.dir, "crontab"), "@daily true\n")
 	writeFile(t, filepath.Join(w.dir, "text"), strings.Repeat("text ", 100))
 
 	c := open(t, plugin, map[string]any{"path": filepath.Join(w.dir, "jobs.db")})
