@@ -125,6 +125,7 @@ func TestCluster(t *testing.T) {
 	first := c.leader(t, 1, 0, namespace)
 	c.signal(t, first, "KILL")
 	r.awaitProgress(t, "two nodes")
+	requireUsable(t, "with two nodes", backends[0], o)
 
 	second := c.leader(t, first%3+1, first, namespace)
 	c.signal(t, second, "KILL")
@@ -146,6 +147,9 @@ func TestCluster(t *testing.T) {
 	r.awaitProgress(t, "a rejoined node and a surviving node")
 
 	r.end()
+	for _, b := range backends {
+		requireUsable(t, "after a node rejoined", b, o)
+	}
 	r.verify(t, open(t, o))
 	for _, log := range logs {
 		// Match the warning only. A lost leader cancels the consumer, and the error for that names

@@ -31,27 +31,49 @@ var errNoAnswer = errors.New("no answer")
 // proxy does while the broker is starting.
 func closedEarly(err error) error { return fmt.Errorf("%w: %w", errNoAnswer, err) }
 
+// handshakeError is a failure of the AMQP handshake. The driver reports a peer that speaks another
+// protocol like a lost connection, so such a failure is not known to be temporary.
+type handshakeError struct{ error }
+
+func (e handshakeError) Unwrap() error { return e.error }
+
 // startError classifies a failure of the first connection. The error matches [store.ErrUnavailable]
-// if a node did not respond, unless another node rejected the login.
+// if a node's failure is temporary, unless another node rejected the login.
 func startError(err error) error {
 	switch {
-	case rejectedLogin(err):
+	case anyNode(err, rejectedLogin):
 		// Keep only the text, because the host takes a network error of any node in the chain
 		// as a reason to wait.
 		return withClass(store.ErrNotApplied, errors.New(err.Error()))
-	case errors.Is(err, errNoAnswer):
-		return withClass(store.ErrUnavailable, err)
+	case anyNode(err, isTemporary):
+		return fmt.Errorf("%w: rabbitmq: %w", store.ErrUnavailable, err)
 	}
 	return withClass(store.ErrNotApplied, err)
 }
 
-// rejectedLogin reports whether any node refused access. Each node's error is examined on its own,
+// anyNode reports whether the error of any node matches. Each node's error is examined on its own,
 // because an unreachable node can have an AMQP error too, which would hide the next node's.
-func rejectedLogin(err error) bool {
+func anyNode(err error, matches func(error) bool) bool {
 	if nodes, ok := errors.AsType[nodeErrors](err); ok {
-		return slices.ContainsFunc(nodes, rejectedLogin)
+		return slices.ContainsFunc(nodes, matches)
 	}
-	return replyOf(err).Code == amqp.AccessRefused
+	return matches(err)
+}
+
+// rejectedLogin reports whether a node refused access.
+func rejectedLogin(err error) bool { return replyOf(err).Code == amqp.AccessRefused }
+
+// isTemporary reports whether a node's failure can end without a change of options or permissions:
+// the node is unresponsive, is stopping or entering maintenance, has an alarm, or cannot serve the
+// log yet.
+func isTemporary(err error) bool {
+	switch replyOf(err).Code {
+	case amqp.ConnectionForced, amqp.NotFound: // a log that does not exist is errNoLog instead
+		return true
+	case amqp.FrameError, amqp.ChannelError: // the driver's codes for a lost connection
+		return !errors.As(err, new(handshakeError))
+	}
+	return mayNotRunYet(err) || errors.Is(err, errNoAnswer) || errors.Is(err, errNoProgress) || errors.Is(err, errCancelled) || errors.Is(err, errAlarm)
 }
 
 // replyOf returns the AMQP error in err's chain, or an empty one if there is none.
@@ -68,9 +90,12 @@ func lacksReplica(e *amqp.Error) bool {
 // errTimeout means that a record was not read back within callTimeout.
 var errTimeout = errors.New("the broker did not deliver the record back within callTimeout; check its load and alarms, or raise callTimeout")
 
+// errAlarm means that the broker has a memory or disk alarm.
+var errAlarm = errors.New("the broker blocks publishers")
+
 // errBlocked returns the error for a broker that is blocking publishers.
 func errBlocked(reason string) error {
-	return fmt.Errorf("the broker blocks publishers (%s): it is short of memory or disk; see its alarms (rabbitmq-diagnostics alarms)", reason)
+	return fmt.Errorf("%w (%s): it is short of memory or disk; see its alarms (rabbitmq-diagnostics alarms)", errAlarm, reason)
 }
 
 // explain appends the likely cause and remedy to a connection or setup error. It never includes
@@ -104,6 +129,8 @@ func hintOf(err error, t *target, queue string) string {
 		return fmt.Sprintf("the node in url has no running replica of the queue %q: connect to a node that has one, start the nodes that hold the queue, or add a replica on this node (rabbitmq-streams add_replica); do not delete the queue, its claims are intact", queue)
 	case e.Code == amqp.PreconditionFailed && strings.Contains(text, "inequivalent arg"):
 		return fmt.Sprintf("a queue %q already exists with different arguments; remove it (which discards its claims), or choose another namespace", queue)
+	case e.Code == amqp.InternalError && strings.Contains(text, "is down"):
+		return fmt.Sprintf("the vhost %.60q is not running on this node; if the node has finished starting, check its log (rabbitmqctl restart_vhost)", t.vhost)
 	case e.Code == amqp.InternalError:
 		return fmt.Sprintf("the broker cannot open the queue %q; check the broker's log. If it shows stream_not_found, the broker was killed just after creating its first stream and lost it; stop all instances and delete the queue, which discards its claims", queue)
 	case e.Code == amqp.ResourceLocked:
@@ -117,10 +144,6 @@ func hintOf(err error, t *target, queue string) string {
 // mayNotRunYet reports whether the log exists but is not running, possibly because the broker has
 // not started it yet.
 func mayNotRunYet(err error) bool {
-	var nodes nodeErrors
-	if errors.As(err, &nodes) {
-		return slices.ContainsFunc(nodes, mayNotRunYet)
-	}
 	return replyOf(err).Code == amqp.InternalError || lacksReplica(replyOf(err))
 }
 

@@ -62,7 +62,7 @@ func openLink(ctx context.Context, set settings, log *slog.Logger) (*link, error
 	s, err := l.connect(ctx)
 	// Retry if the log exists but is not running yet. That happens while another instance is
 	// creating it, and just after the broker has started.
-	for mayNotRunYet(err) && ctx.Err() == nil && l.now() < l.setUpTimeout() {
+	for anyNode(err, mayNotRunYet) && ctx.Err() == nil && l.now() < l.setUpTimeout() {
 		time.Sleep(minReconnectDelay)
 		s, err = l.connect(ctx)
 	}
@@ -94,7 +94,7 @@ const (
 
 // reconnectLoop maintains s and replaces it whenever it ends, until the link is closed.
 func (l *link) reconnectLoop(life context.Context, s *session) {
-	delay := minReconnectDelay
+	delay, reportedFormat := minReconnectDelay, false
 	for {
 		if s != nil {
 			began := l.now()
@@ -102,7 +102,7 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 			why := context.Cause(s.life)
 			l.setSession(nil, why)
 			s.end(why)
-			if life.Err() != nil || l.isFatal(why) {
+			if life.Err() != nil {
 				return
 			}
 			l.log.Warn("the connection to RabbitMQ ended; the outcome of in-flight claims is unknown; reconnecting", "queue", l.name, "error", why)
@@ -117,25 +117,21 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 		var err error
 		if s, err = l.connect(life); err != nil {
 			l.setSession(nil, err)
-			if life.Err() != nil || l.isFatal(err) {
+			switch {
+			case life.Err() != nil:
 				return
+			case !errors.Is(err, store.ErrStoreFormat):
+				l.log.Warn("can't connect to RabbitMQ; trying again", "error", err)
+			case !reportedFormat: // keep trying, because the log may be replaced; catchUp writes nothing to it
+				reportedFormat = true
+				l.log.Error("the log has a newer format; all calls fail until this plugin is upgraded", "error", err)
 			}
-			l.log.Warn("can't connect to RabbitMQ; trying again", "error", err)
 			continue
 		}
+		reportedFormat = false
 		l.setSession(s, nil)
 		l.log.Info("connected to RabbitMQ again", "queue", l.name)
 	}
-}
-
-// isFatal reports whether err rules out reconnecting, and logs it if so. That is the case for a log
-// with a newer format, because every new session would write a mark to it.
-func (l *link) isFatal(err error) bool {
-	if !errors.Is(err, store.ErrStoreFormat) {
-		return false
-	}
-	l.log.Error("the log has a newer format; all calls fail until this plugin is upgraded", "error", err)
-	return true
 }
 
 // markInterval is how often an idle link writes a mark, which advances the horizon so that old runs
@@ -198,7 +194,7 @@ func (l *link) awaitSession(ctx context.Context) (*session, error) {
 		switch {
 		case s != nil:
 			return s, nil
-		case errors.Is(why, store.ErrStoreFormat): // permanent
+		case errors.Is(why, store.ErrStoreFormat): // waiting does not help
 			return nil, why
 		}
 		select {

@@ -86,7 +86,7 @@ func dial(ctx context.Context, set settings, t *target) (s *session, err error) 
 		Properties: properties,
 	})
 	if err != nil {
-		return nil, recorder.cause(err)
+		return nil, handshakeError{recorder.cause(err)}
 	}
 	s = newSession()
 	s.conn, s.socket, s.product = conn, raw, fmt.Sprint(conn.Properties["product"], " ", conn.Properties["version"])

@@ -20,6 +20,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
 )
@@ -202,12 +203,30 @@ func TestFormats(t *testing.T) {
 		t.Errorf("a claim on a log of a newer format: %v", err)
 	}
 	mustRefuse(t, o, store.ErrStoreFormat, "format 2", "format 1")
+	awaitAttempts := func(n int) {
+		t.Helper()
+		for range n {
+			b.link.mu.Lock()
+			changed := b.link.changed
+			b.link.mu.Unlock()
+			select {
+			case <-changed:
+			case <-time.After(await.Timeout):
+				inconclusive.Fatalf(t, "the running plugin does not try to reconnect")
+			}
+		}
+	}
+	awaitAttempts(2)
 	publish("the end")
 	for i, body := range bodies(t, ch, name, "the end") {
 		if i > 0 && body != "the end" {
 			t.Errorf("a plugin wrote after the record of format 2: %q", body)
 		}
 	}
+	if _, err := driver(t, url).QueueDelete(name, false, false, false); err != nil {
+		testerr.Fatal(t, err)
+	}
+	requireUsable(t, "after the newer log was deleted", b, o)
 }
 
 // bodies returns the messages of a log from the first with format 2 up to last.

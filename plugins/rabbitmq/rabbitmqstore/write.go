@@ -59,7 +59,21 @@ func (l *link) send(ctx context.Context, s *session, entries []entry) ([]answer,
 	case answers := <-f.done: // the answer arrived just in time
 		return answers, nil
 	default:
+		go l.failIfUnanswered(s, f)
 		return nil, withClass(store.ErrUnknown, why)
+	}
+}
+
+// failIfUnanswered ends the session unless f, whose caller has stopped waiting, is read back within
+// callTimeout. Otherwise callers with shorter deadlines would keep the link on an unresponsive node.
+func (l *link) failIfUnanswered(s *session, f *pendingRecord) {
+	select {
+	case <-f.done:
+	case <-s.life.Done():
+	case <-time.After(l.set.callTimeout):
+		if s.blocked.Load() == nil {
+			s.fail(errTimeout)
+		}
 	}
 }
 
