@@ -37,6 +37,12 @@ func PluginFile(named string, known ...string) (string, error) {
 		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named)
 }
 
+// isInstalled reports whether PluginFile finds the named plugin.
+func isInstalled(named string) bool {
+	file, _ := findExecutable(storekit.BinaryPrefix+named, named)
+	return file != ""
+}
+
 // searchDirs returns the directories that may contain plugins and companion programs.
 func searchDirs() []string {
 	dirs := filepath.SplitList(os.Getenv("ANARCHON_PLUGIN_DIR"))

@@ -77,3 +77,14 @@ func TestResolveStore(t *testing.T) {
 		}
 	}
 }
+
+func TestInstalledPluginKeepsTheValkeyScheme(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("ANARCHON_PLUGIN_DIR", dir)
+	if err := os.WriteFile(filepath.Join(dir, "anarchon-plugin-valkey"), nil, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if u, err := parseStoreURL("valkey://127.0.0.1:1", ""); err != nil || u.plugin != "valkey" {
+		t.Errorf("the plugin is %q, %v; want valkey", u.plugin, err)
+	}
+}

@@ -58,6 +58,9 @@ func parseStoreURL(text, plugin string) (storeURL, error) {
 		u.value = "@" + u.value // the value is literal, not a file name
 	}
 	bundled, known := schemePlugins[scheme]
+	if strings.HasPrefix(scheme, "valkey") && isInstalled(scheme) {
+		known = false // in version 0.3.0, these schemes belonged to third-party plugins
+	}
 	switch {
 	case plugin == "" && known:
 		u.plugin = bundled
