@@ -23,7 +23,7 @@ func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
 	candidates := hosts
 	if err := checkSingleWriter(hosts); err != nil {
 		candidates = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool {
-			return h.writeError() != nil || !isRecordedWriter(h, hosts, known)
+			return h.writeError() != nil || !isRecordedWriter(h, hosts, known) || mayBeDemoted(h, hosts)
 		})
 		if len(candidates) == 0 || checkSingleWriter(candidates) != nil {
 			return nil, err
@@ -55,6 +55,7 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	primaryMayRun := slices.ContainsFunc(hosts, func(other *host) bool {
 		return refusedLogin(other.err) && (known.addr == "" || known.addr == other.addr)
 	})
+	wasWritableReplica := slices.ContainsFunc(h.record.Writable, h.id.sameServer) && slices.ContainsFunc(hosts, record.names)
 	switch {
 	case known.Writer != "" && known.Writer != h.writer() && known.Lineage != h.record.Lineage:
 		return "its table is not a copy of the table in use" + remedy
@@ -66,6 +67,8 @@ func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 		return ""
 	case h.replication == replicationOn && !circular:
 		return "it is a replica; set read_only = ON on it, or, only if the primary is permanently gone, stop its replication to promote it"
+	case h.replication == replicationUnknown && wasWritableReplica && !elected:
+		return "it may be a replica, because it accepted writes while it replicated from the primary; set read_only = ON on it, or, if it has been promoted, grant the user REPLICATION CLIENT or remove the former primary from url"
 	case allRespond(hosts):
 		return ""
 	case elected:
@@ -92,6 +95,17 @@ func isRecordedWriter(h *host, hosts []*host, known primaryRecord) bool {
 		return h.writer() == record.Writer
 	}
 	return record.names(h)
+}
+
+// mayBeDemoted reports whether h, the recorded writer, has started to replicate while another writer
+// with an equally new record does not replicate. That is the result of a switchover that no
+// instance has recorded.
+func mayBeDemoted(h *host, hosts []*host) bool {
+	return h.replication == replicationOn && slices.ContainsFunc(hosts, func(other *host) bool {
+		r := other.record
+		return other.writeError() == nil && other.replication == replicationOff && other.writer() != h.writer() &&
+			r.Lineage == h.record.Lineage && r.Generation >= h.record.Generation && !r.Replicates
+	})
 }
 
 // checkSingleWriter returns an error if two hosts accept writes without sharing their data.

@@ -27,6 +27,9 @@ type primaryRecord struct {
 	// Standbys are the servers that were read-only when they were last seen beside this writer.
 	// A standby that accepts writes later has been promoted.
 	Standbys []identity `json:"standbys,omitempty"`
+	// Writable are the other servers that accepted writes at the last check and did not show whether
+	// they replicate. A server that is listed in its own copy of the row did replicate.
+	Writable []identity `json:"writable,omitempty"`
 
 	// The remaining fields are observations of this process, and are not stored.
 
@@ -83,12 +86,19 @@ func nextRecord(h *host, hosts []*host, known primaryRecord) primaryRecord {
 	}
 	r.Writer, r.UUID, r.Replicates = h.writer(), h.id.UUID, h.replication == replicationOn
 	r.addr, r.unpromoted, r.Standbys = h.addr, withoutReadOnly(known.unpromoted, hosts), slices.Clone(r.Standbys)
+	r.Writable = nil
 	for _, other := range hosts {
 		if other.writeError() != nil {
 			continue
 		}
 		r.Standbys = slices.DeleteFunc(r.Standbys, other.id.sameServer)
-		if other.replication == replicationOff && other.writer() != h.writer() && !slices.Contains(r.unpromoted, other.id) {
+		if other.writer() == h.writer() {
+			continue
+		}
+		if other.replication == replicationUnknown {
+			r.Writable = append(r.Writable, other.id)
+		}
+		if other.replication == replicationOff && !slices.Contains(r.unpromoted, other.id) {
 			r.unpromoted = append(r.unpromoted, other.id)
 		}
 	}

@@ -62,6 +62,9 @@ func TestChoosePrimary(t *testing.T) {
 		{"two writers, each recorded", []host{writable(off, a1), writable(off, b1)}, "several hosts"},
 		{"two writers, replica", []host{writable(on, b2), writable(off, b2)}, "b"},
 		{"two writers, former primary", []host{writable(off, a1), writable(off, b2)}, "b"},
+		{"two writers, recorded writer became a replica", []host{writable(on, a1), writable(off, a1)}, "several hosts"},
+		{"two writers, promoted replica resumes replication", []host{writable(off, a1), writable(on, b2)}, "b"},
+		{"two writers, circular pair", []host{writable(on, a1), writable(on, a1)}, "a"},
 		{"two writers, clone", []host{as("b", writable(off, b2)), writable(off, b2)}, "b"},
 
 		{"replica down", []host{writable(unknown, a1), down}, "a"},
@@ -165,6 +168,47 @@ func TestFailoverDecision(t *testing.T) {
 				}
 				known = nextRecord(&a, hosts, known)
 				a.record = known
+			}
+		})
+	}
+}
+
+// TestWritableReplicaWithTablePrivileges selects host a beside host b, and then makes a read-only
+// while b accepts writes. Neither host shows whether it replicates.
+func TestWritableReplicaWithTablePrivileges(t *testing.T) {
+	type state struct {
+		readOnly   string
+		replicates bool
+	}
+	standby, writableReplica, promoted := state{"read_only", true}, state{"", true}, state{"", false}
+	for _, c := range []struct {
+		name    string
+		b       []state // the states of b while a is in use
+		wantErr error
+	}{
+		{"replica lost read_only", []state{standby, writableReplica}, errNotPrimary},
+		{"read-only again", []state{writableReplica, standby}, nil},
+		{"promoted before the primary is demoted", []state{standby, promoted}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			a, b := &host{addr: "a", id: testIdentity("a")}, &host{addr: "b", id: testIdentity("b")}
+			hosts := []*host{a, b}
+			for _, s := range c.b {
+				b.readOnly = s.readOnly
+				a.record = nextRecord(a, hosts, a.record)
+				if s.replicates {
+					b.record = a.record
+				}
+			}
+			a.readOnly, b.readOnly, b.id.Host = "read_only", "", "new:3306"
+			for _, known := range []primaryRecord{{}, a.record} {
+				if _, err := choosePrimary(hosts, known); !errors.Is(err, c.wantErr) {
+					t.Errorf("knowing %+v: got %v; want %v", known, err, c.wantErr)
+				}
+			}
+			b.replication = replicationOff
+			if _, err := choosePrimary(hosts, a.record); err != nil {
+				t.Errorf("after a promotion that REPLICATION CLIENT shows: %v", err)
 			}
 		})
 	}
