@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
-// hostCheckInterval is how often the hosts of a url are checked for a second primary.
+// hostCheckInterval is how often the hosts of a url are checked for another primary.
 const hostCheckInterval = time.Minute
 
 // choosePrimary returns the server to write to. last is the server that the backend has used so
@@ -159,8 +159,22 @@ func (g *primaryGuard) isOnPrimary(_ context.Context, conn *pgx.Conn) (bool, err
 	return conn.PgConn().CustomData()[connectedTo] == g.primary().serverProcess, nil
 }
 
-// monitor logs in the background if several servers accept writes, because a second primary may
-// appear after the start. The returned function stops the checks.
+// checkHosts moves the backend to the only writer if every host responds, because open connections
+// may lead to a server that the url no longer names. It logs an error if several servers accept
+// writes.
+func (g *primaryGuard) checkHosts(ctx context.Context) {
+	before := g.primary()
+	s := surveyHosts(ctx, g.set)
+	switch {
+	case len(s.writers) > 1:
+		_, err := choosePrimary(serverIdentity{}, s)
+		g.log.Error("several PostgreSQL servers accept writes", "error", err)
+	case len(s.writers) == 1 && s.complete && g.primary() == before: // a choice made meanwhile may be newer than s
+		_, _ = g.choose(s) // cannot fail for such a survey
+	}
+}
+
+// monitor calls checkHosts in the background. The returned function stops the checks.
 func (g *primaryGuard) monitor(interval time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var wg sync.WaitGroup
@@ -171,9 +185,7 @@ func (g *primaryGuard) monitor(interval time.Duration) (stop func()) {
 				return
 			case <-time.After(interval):
 			}
-			if _, err := findPrimary(ctx, g.set); err != nil {
-				g.log.Error("several PostgreSQL servers accept writes", "error", err)
-			}
+			g.checkHosts(ctx)
 		}
 	})
 	return func() { cancel(); wg.Wait() }

@@ -212,6 +212,16 @@ func TestConnectionsFollowPrimary(t *testing.T) {
 	}
 }
 
+// A backend that opens no new connection still moves to the only server that accepts writes, as it
+// must when the host names move to another cluster while the earlier server keeps running.
+func TestMonitorFollowsPrimary(t *testing.T) {
+	set := testSettings(t).withURL(t, func(u *url.URL) { u.Host += "," + testproxy.Start(t, u.Host, nil).Addr() })
+	earlier := serverIdentity{serverProcess: serverProcess{started: "earlier"}, writable: true}
+	g := &primaryGuard{log: slog.New(slog.DiscardHandler), set: set, current: earlier}
+	defer g.monitor(10 * time.Millisecond)()
+	await.Until(t, "the guard has left the earlier server", func() bool { return g.primary() != earlier })
+}
+
 // After the schema is dropped, a running backend works again exactly if a newly opened one does.
 func TestDroppedSchema(t *testing.T) {
 	set := testSettings(t)
