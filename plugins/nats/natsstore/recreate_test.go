@@ -86,27 +86,34 @@ func TestServerRestartsWithoutData(t *testing.T) {
 // TestUnrelatedServers checks that instances use one stream even if url names two servers that are
 // in no cluster.
 func TestUnrelatedServers(t *testing.T) {
+	for _, strategy := range strategies {
+		t.Run(strategy, func(t *testing.T) { testUnrelatedServers(t, strategy) })
+	}
+}
+
+func testUnrelatedServers(t *testing.T, strategy string) {
 	servers := []*server.Server{ownServer(t, &server.Options{JetStream: true}), ownServer(t, &server.Options{JetStream: true})}
 	proxies := []*proxy{newProxy(t, servers[0].ClientURL()), newProxy(t, servers[1].ClientURL())}
-	o := withLease(map[string]any{"url": proxies[0].url() + "," + proxies[1].url(), "callTimeout": "10s"})
+	o := map[string]any{"url": proxies[0].url() + "," + proxies[1].url(), "strategy": strategy, "callTimeout": "10s"}
 	holders := func() (found []int) {
 		for i, s := range servers {
 			for range admin(t, s.ClientURL()).StreamNames(t.Context()).Name() {
 				found = append(found, i)
 			}
 		}
-		return found
+		return slices.Compact(found)
 	}
-	b := openAny(t, o)
-	mustClaimAny(t, b, dueClaim("j", "a"), store.VerdictWon)
+	b, q := openAny(t, o), dueClaim("j", "a")
+	mustClaimAny(t, b, q, store.VerdictWon)
+	q.ID, q.Instance = store.NewClaimID(), "b"
 	holder := holders()[0]
 
 	proxies[holder].SetUnreachable(true)
 	proxies[holder].Disconnect()
 	await.Until(t, "the refusal to create the stream", func() bool {
-		answer, err := b.Claim(t.Context(), dueClaim("j", "b"))
+		answer, err := b.Claim(t.Context(), q)
 		if err == nil && answer.Verdict == store.VerdictWon {
-			t.Fatal("the second server granted a run of a job that is running")
+			t.Fatal("the second server granted the same slot")
 		}
 		return err != nil && strings.Contains(err.Error(), "in no cluster")
 	})
@@ -116,8 +123,11 @@ func TestUnrelatedServers(t *testing.T) {
 		t.Fatalf("servers %v have a stream; want only server %d", found, holder)
 	}
 
-	if err := admin(t, servers[holder].ClientURL()).DeleteStream(t.Context(), "anarchon_default_lease"); err != nil {
-		testerr.Fatal(t, err)
+	js := admin(t, servers[holder].ClientURL())
+	for name := range js.StreamNames(t.Context()).Name() {
+		if err := js.DeleteStream(t.Context(), name); err != nil {
+			testerr.Fatal(t, err)
+		}
 	}
 	requireUsable(t, "after the loss of the stream", b, o)
 	if found := holders(); len(found) != 1 {

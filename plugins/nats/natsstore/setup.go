@@ -177,10 +177,7 @@ func (s *settings) validateStream(have *jetstream.StreamConfig) error {
 // and returns that stream.
 func (b *Backend) createStream(ctx context.Context, want *jetstream.StreamConfig) (*jetstream.StreamConfig, error) {
 	if len(want.Subjects) > 0 { // the history stream belongs on the server of the claims stream
-		// Do not wait for a server that is down, because url may name one that never starts.
-		search, cancel := context.WithTimeout(ctx, minAttemptTimeout/2)
-		defer cancel()
-		if err := b.selectStreamServer(search, want.Name); errors.Is(err, errOtherServer) {
+		if err := b.checkStreamServer(ctx, want.Name); err != nil {
 			return nil, err
 		}
 	}
@@ -205,6 +202,25 @@ func (b *Backend) createStream(ctx context.Context, want *jetstream.StreamConfig
 	}
 	// The account's defaults may have altered the requested configuration.
 	return &info.Config, b.settings.validateStream(&info.Config)
+}
+
+// checkStreamServer returns an error if the stream must not be created on the connected server. A
+// backend that has used the stream waits for all servers, because any of them may still have it. A
+// new backend does not, because url may name a server that never starts.
+func (b *Backend) checkStreamServer(ctx context.Context, stream string) error {
+	if b.streamCache.current.Load() != nil {
+		err := b.selectStreamServer(ctx, stream)
+		if err != nil && ctx.Err() != nil {
+			return notApplied("%w: %w", stripClass(err), ctx.Err()) // so that the next attempt gets more time
+		}
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, minAttemptTimeout/2)
+	defer cancel()
+	if err := b.selectStreamServer(ctx, stream); errors.Is(err, errOtherServer) {
+		return err
+	}
+	return nil
 }
 
 // checkSubjectOverlap fails if another stream uses subjects of the namespace. A stream of another
