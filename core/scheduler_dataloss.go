@@ -53,7 +53,7 @@ func (r *registrar) registerNamespace(ctx context.Context) {
 		return
 	}
 	if known != 0 {
-		r.events.put(Warning{Text: "the store has lost the namespace's data, including its pauses, so paused jobs run again; pause them again, and check that the store persists its data"})
+		r.warn("the store has lost the namespace's data, including its pauses, so paused jobs run again; pause them again, and check that the store persists its data")
 	}
 	r.namespace.at.Store(at)
 	r.refreshAt = time.Now()

@@ -150,10 +150,12 @@ func (r *registrar) recordResult(ctx context.Context, err error) {
 		r.failures, r.queue, r.refreshAt = 0, nil, nextIdlePoll(time.Now().Add(registerMaxDelay), r.opts.IdlePoll)
 	default:
 		if r.failures++; r.failures == registerWarnAfter && ctx.Err() == nil {
-			r.events.put(Warning{Text: "cannot register the job definitions; jobs still run, but tools may show outdated settings until a retry succeeds: " + err.Error()})
+			r.warn("cannot register the job definitions; jobs still run, but tools may show outdated settings until a retry succeeds: " + err.Error())
 		}
 	}
 }
+
+func (r *registrar) warn(text string) { r.events.put(Warning{Text: text}) }
 
 // wait returns when the next pass is due or ctx is done.
 func (r *registrar) wait(ctx context.Context) {
