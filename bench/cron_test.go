@@ -9,7 +9,7 @@ import (
 	robfig "github.com/robfig/cron/v3"
 
 	"github.com/anarchon-go/anarchon/core/cron"
-	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 // cronRows lists the schedules to measure. nextBudget applies only to the common ones.

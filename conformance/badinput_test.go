@@ -7,7 +7,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/subject"
 
-	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
 // pluginWithSettings creates a directory with a link to the islands plugin and the given

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/subject"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // execSuite runs this test binary with flags, as go test does, and returns what it printed and its

@@ -17,8 +17,8 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/conformance/subject"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/tail"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
@@ -102,7 +102,7 @@ func run(t *testing.T, o Options, settings testSettings) {
 	out, startTime := openConsole(t), time.Now()
 	out.Printf("conformance of %s, seed %d: finding, building and opening the plugin", o.Plugin, o.Seed)
 	t.Attr("subject", label(o.Plugin, o.Variant)) // identifies the run in the output of go test -json
-	warnings := &tail.Buffer{Keep: 16 << 10}
+	warnings := &textutil.TailBuffer{Keep: 16 << 10}
 	opens := o.subject()
 	opens.Logger = slog.New(slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	p, err := subject.Load(ctx, opens)

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/containertest"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // A run leaves the contents of a server unchanged if the suite did not start that server.

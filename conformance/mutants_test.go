@@ -18,7 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/verdict"
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // These tests run checks in synctest bubbles, so a lease expires as soon as all goroutines wait for

@@ -13,8 +13,8 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/session"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/tail"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
@@ -26,7 +26,7 @@ type output struct {
 	verbose   bool
 	label     string                 // names the plugin and the variant
 	reportDir string                 // empty if the user asked for no report
-	warnings  *tail.Buffer           // of the plugin processes and their hosts
+	warnings  *textutil.TailBuffer   // of the plugin processes and their hosts
 	again     func(id string) string // returns the command that repeats a check
 
 	failed atomic.Int32 // number of checks that failed or had an error

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 // leastCPU returns the minimum CPU time per call of f over several rounds. Taking the minimum

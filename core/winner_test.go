@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/model"
-	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 // wins runs three instances with the given clock offsets for 3000 slots and counts the slots that

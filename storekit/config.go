@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/nearest"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
@@ -132,7 +132,7 @@ func checkSchema(schema []Option) error {
 }
 
 func unknownOption(name string, known []string) error {
-	switch near := nearest.Word(name, known); {
+	switch near := textutil.NearestWord(name, known); {
 	case near != "":
 		return fmt.Errorf("unknown option %q; did you mean %q?", name, near)
 	case len(known) == 0:
@@ -267,7 +267,7 @@ func (o Option) check(v any) error {
 
 func (o Option) checkEnum(s string) error {
 	if len(o.Enum) > 0 && !slices.Contains(o.Enum, s) {
-		if near := nearest.Word(s, o.Enum); near != "" && !o.Secret {
+		if near := textutil.NearestWord(s, o.Enum); near != "" && !o.Secret {
 			return fmt.Errorf("one of %s (did you mean %q?)", strings.Join(o.Enum, ", "), near)
 		}
 		return fmt.Errorf("one of %s", strings.Join(o.Enum, ", "))

@@ -3,7 +3,7 @@ package storekit
 import (
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // restartPolicy determines when a plugin that has exited is restarted.
@@ -53,5 +53,5 @@ func (b *breaker) restartDelay(n int) time.Duration {
 	if n == 0 {
 		return 0
 	}
-	return backoff.Jitter(backoff.Delay(b.minDelay, b.maxDelay, n-1))
+	return wait.Jitter(wait.Backoff(b.minDelay, b.maxDelay, n-1))
 }

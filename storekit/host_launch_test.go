@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // wantOpenError opens a plugin that must fail to start, and checks the error's text.

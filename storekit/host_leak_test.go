@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // TestNothingIsLeftBehind opens and closes plugins a hundred times, in every way, and checks for

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // With StartWithoutStore, Open succeeds while the store is down, and the plugin becomes ready when

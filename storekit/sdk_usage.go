@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/prose"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // runFromShell handles a plugin that was started by a user instead of a host. It returns the exit
@@ -68,6 +68,6 @@ Commands:
 	}
 	fmt.Fprintln(w, "Options:")
 	for _, o := range info.Options {
-		prose.Item(w, o.String(), o.Help)
+		textutil.WriteItem(w, o.String(), o.Help)
 	}
 }

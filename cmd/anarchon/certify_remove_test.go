@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	conformancereport "github.com/anarchon-go/anarchon/conformance/report"
 	"github.com/anarchon-go/anarchon/conformance/window"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
 )

@@ -9,7 +9,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/version"
 	"github.com/anarchon-go/anarchon/storekit"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 )
 
 // A correct plugin passes the selected checks, and its certificate can be verified and compared.

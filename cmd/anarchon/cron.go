@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
-	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // cronFlags are the flags of anarchon cron.

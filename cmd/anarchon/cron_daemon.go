@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

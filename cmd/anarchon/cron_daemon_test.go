@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/await"
-	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // cronProcess is a running anarchon cron. Its directory holds the file "jobs", the log, the

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/status"
 )
 

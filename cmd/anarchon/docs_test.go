@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
-	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // snippet is a fenced block of a document, or the examples in a command's help.

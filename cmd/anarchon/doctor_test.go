@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // A job is refused if the clock skew is so large that none of its slots would run.

@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/nearest"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 const allowUnknownName = "allow-unknown"
@@ -74,7 +74,7 @@ func (o *operator) checkUnknown(unknown []string, all *control.Inventory, listed
 	names := all.Names()
 	empty := listed && len(names) == 0
 	text := fmt.Sprintf("%s has no job %s", o.namespaceText(), jobList(unknown))
-	if near := nearest.Word(unknown[0], names); near != "" {
+	if near := textutil.NearestWord(unknown[0], names); near != "" {
 		text += " (did you mean " + sanitize(near) + "?)"
 	} else if empty {
 		text = o.emptyNamespaceText()

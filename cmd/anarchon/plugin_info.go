@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/prose"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -135,7 +135,7 @@ func (r *pluginReport) print(out io.Writer) {
 		fmt.Fprintln(out, "\noptions")
 	}
 	for _, o := range r.Options {
-		prose.Item(out, o.String(), o.Help)
+		textutil.WriteItem(out, o.String(), o.Help)
 	}
 	fmt.Fprintln(out)
 	if r.Store == nil {

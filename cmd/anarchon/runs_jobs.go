@@ -10,8 +10,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/nearest"
 	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // matchingJobs replaces each pattern among the arguments with the jobs that it matches. A pattern
@@ -49,7 +49,7 @@ func suggestJob(ctx context.Context, out io.Writer, s store.Store, name string) 
 	if err != nil || inventory.Has(name) { // a suggestion is optional
 		return
 	}
-	if near := nearest.Word(name, inventory.Names()); near != "" {
+	if near := textutil.NearestWord(name, inventory.Names()); near != "" {
 		fmt.Fprintf(out, "Did you mean %s?\n", sanitize(near))
 	}
 }

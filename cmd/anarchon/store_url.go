@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 )
 
 // namedPlugin returns the value of -plugin, or "" if the flag has its default.

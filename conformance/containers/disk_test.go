@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // TestStalledDiskLosesWrites checks that a write during a stall never reaches the disk, and that a

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/containertest"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 var (

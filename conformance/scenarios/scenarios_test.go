@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/containertest"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/transient"
 )
 

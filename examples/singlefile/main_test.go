@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
 // TestOneFileIsEnough checks that the binary, alone in an empty directory, connects to a real Redis

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
 // TestImage checks that the image built from the Dockerfile works with PostgreSQL, given a

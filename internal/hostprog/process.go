@@ -8,15 +8,15 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/tail"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Process is a handle to an instance that runs as a child process.
 type Process struct {
 	*os.Process
-	Input io.WriteCloser // closing it stops the instance, so the instance cannot outlive its parent
-	Log   *tail.Buffer   // the end of the instance's standard error
-	Gone  chan struct{}  // closed after the process has exited and all callbacks have returned
+	Input io.WriteCloser       // closing it stops the instance, so the instance cannot outlive its parent
+	Log   *textutil.TailBuffer // the end of the instance's standard error
+	Gone  chan struct{}        // closed after the process has exited and all callbacks have returned
 }
 
 // Self returns a command that runs this program again.
@@ -30,7 +30,7 @@ func Self(args ...string) *exec.Cmd {
 
 // Start starts an instance. It calls onLine for each line of output, in order, and then onExit.
 func Start(cmd *exec.Cmd, onLine func(Line), onExit func(error)) (p *Process, err error) {
-	p = &Process{Log: &tail.Buffer{Keep: 4 << 10}, Gone: make(chan struct{})}
+	p = &Process{Log: &textutil.TailBuffer{Keep: 4 << 10}, Gone: make(chan struct{})}
 	cmd.SysProcAttr, cmd.Stderr = ownGroup, p.Log
 	if p.Input, err = cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-// Package wait provides a sleep that a context can cancel.
+// Package wait provides a sleep that a context can cancel, and the delays between retries.
 package wait
 
 import (

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/anarchon-go/anarchon/internal/nearest"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // Each calls f for each key of a mapping, in order, and stops at the first error. A null node
@@ -32,7 +32,7 @@ func Each(node *yaml.Node, known []string, f func(key string, value *yaml.Node) 
 		case key.Kind != yaml.ScalarNode || key.Value == "":
 			return fmt.Errorf("line %d: a key must be a non-empty string", key.Line)
 		case known != nil && !slices.Contains(known, key.Value):
-			if near := nearest.Word(key.Value, known); near != "" {
+			if near := textutil.NearestWord(key.Value, known); near != "" {
 				return fmt.Errorf("line %d: unknown key %q; did you mean %q?", key.Line, key.Value, near)
 			}
 			return fmt.Errorf("line %d: unknown key %s; valid keys are %s", key.Line, Quote(key.Value), strings.Join(known, ", "))

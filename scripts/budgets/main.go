@@ -1,5 +1,5 @@
 // Command budgets reads the output of go test -v from standard input and prints a table of the
-// performance budgets that were measured (see internal/budget). It copies all other lines to
+// performance budgets that were measured (see internal/testkit/budget). It copies all other lines to
 // standard error. The exit status is 1 if a budget was missed, a package failed, or no budget was
 // measured.
 package main
@@ -14,7 +14,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 func main() {

@@ -32,7 +32,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // options holds the command-line flags.

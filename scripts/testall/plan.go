@@ -56,7 +56,7 @@ var modules = []string{"examples/mongodb", "examples/mybackend", "examples/telem
 
 // runAlone lists the packages that start dozens of processes and several servers concurrently. They
 // need the whole machine, but use little CPU time at first, so pace would start other tasks too.
-var runAlone = []string{"./conformance/scenarios", "./internal/upgradetest"}
+var runAlone = []string{"./conformance/scenarios", "./internal/e2e/upgradetest"}
 
 // pluginPatterns matches the plugin directories. The conformance suite runs on every variant in
 // their conformance.yaml. The plugins under storekit/record test that package and are named

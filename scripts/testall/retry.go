@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // retryInconclusive reruns each task that was inconclusive and had no failure, with nothing

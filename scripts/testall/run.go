@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // result is the outcome of a task.

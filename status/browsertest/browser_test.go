@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp/remote"
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/internal/containertest"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 )
 
 // browser starts Chromium in a container. It returns a tab and the address at which the container

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const (
@@ -89,7 +89,7 @@ func (c *casStore) retryConflicts(ctx context.Context, a jobRequests) error {
 		defer func() { <-turn }()
 	case <-ctx.Done():
 	}
-	for delay := time.Millisecond; errors.Is(err, ErrChanged); delay = backoff.Next(delay, 20*time.Millisecond) {
+	for delay := time.Millisecond; errors.Is(err, ErrChanged); delay = wait.NextBackoff(delay, 20*time.Millisecond) {
 		if ctx.Err() != nil {
 			return notApplied(fmt.Errorf("every try conflicted with another writer of the job: %w", ctx.Err()))
 		}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/backoff"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
@@ -38,7 +37,7 @@ func (b *backend) putControlCells(ctx context.Context, c *casStore, records []st
 // A conflict alone does not show that the version differs, because the other write may still be in
 // progress and fail. The record is therefore read again.
 func (b *backend) putControlCell(ctx context.Context, c *casStore, key string, was Cell, r store.ControlRecord) (written bool, _ error) {
-	for delay := time.Duration(0); ; delay = backoff.Next(max(delay, time.Millisecond), 20*time.Millisecond) {
+	for delay := time.Duration(0); ; delay = wait.NextBackoff(max(delay, time.Millisecond), 20*time.Millisecond) {
 		stored, err := b.loadControl(key, was.Data)
 		if err != nil {
 			return false, err

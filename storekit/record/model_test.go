@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 )
 
 // TestAgainstModel compares the backend with the model on random requests.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // runStep calls Store.Step, and repeats it if the evaluation needs more records or the store rolled
@@ -17,7 +17,7 @@ import (
 // positive and acquiring the locks takes longer, the error is ErrHeld.
 func (b *backend) runStep(ctx context.Context, lockTimeout time.Duration, lock []string, reads []Range, evaluate func(*step)) error {
 	began := time.Now()
-	for delay := time.Millisecond; ; delay = backoff.Next(delay, 50*time.Millisecond) {
+	for delay := time.Millisecond; ; delay = wait.NextBackoff(delay, 50*time.Millisecond) {
 		var s *step
 		writing := false
 		waiting, stop := context.WithCancelCause(ctx)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
 // TestRepeatedCallsSurviveKill checks that the response to a repeated claim or finish is

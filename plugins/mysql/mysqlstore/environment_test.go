@@ -10,10 +10,10 @@ import (
 
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/certtest"
-	"github.com/anarchon-go/anarchon/internal/rotationtest"
-	"github.com/anarchon-go/anarchon/internal/testerr"
-	"github.com/anarchon-go/anarchon/internal/testplugin"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/testplugin"
 )
 
 // TestRotatedPassword changes the password while a job runs. It covers both a password file and a

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/connoptions"
+	"github.com/anarchon-go/anarchon/plugins/internal/connoptions"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 	"github.com/anarchon-go/anarchon/storekit/record"

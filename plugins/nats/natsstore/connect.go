@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
 
@@ -110,8 +110,8 @@ func (l *link) dial(life context.Context, s *settings) (wait func() error, err e
 // reconnectWait returns the delay after the given number of attempts. The delay has jitter, because
 // all instances lose a server at the same moment.
 func reconnectWait(attempts int) time.Duration {
-	d := backoff.Delay(minReconnectWait, maxReconnectWait, attempts)
-	return backoff.Jitter(d)
+	d := wait.Backoff(minReconnectWait, maxReconnectWait, attempts)
+	return wait.Jitter(d)
 }
 
 // close closes the connection. The link must not be used afterwards.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
 )
 
 // TestPageListsOptions checks that the options table in the docs matches the schema.

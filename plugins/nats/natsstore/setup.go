@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const (
@@ -68,7 +68,7 @@ func (b *Backend) retrySetUp(ctx context.Context, try func(context.Context) erro
 			return &classifiedError{store.ErrUnavailable, stripClass(err)}
 		}
 		if timedOut {
-			timeout = backoff.Next(timeout, maxAttemptTimeout)
+			timeout = wait.NextBackoff(timeout, maxAttemptTimeout)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/certtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
 )
 
 func TestTLS(t *testing.T) {

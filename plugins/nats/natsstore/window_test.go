@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // withGrowingWindow runs test with the given memory window, and doubles the window as long as test

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/connreserve"
+	"github.com/anarchon-go/anarchon/plugins/internal/connreserve"
 )
 
 // caller runs statements on the connections of one pool. It is safe for concurrent use.

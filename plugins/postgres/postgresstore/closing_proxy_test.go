@@ -5,7 +5,7 @@ import (
 	"net"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/controlpage"
+	"github.com/anarchon-go/anarchon/plugins/internal/controlpage"
 )
 
 var _ store.Controller = (*Backend)(nil)

@@ -11,8 +11,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/controltest"
-	"github.com/anarchon-go/anarchon/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
+	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
 )
 
 const page = "../../../docs/stores/postgres.md"

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // TestAgainstModel compares the backend with the model on random requests.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/await"
-	"github.com/anarchon-go/anarchon/internal/testerr"
-	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // logMatcher is a log destination that records whether a line contained the text.

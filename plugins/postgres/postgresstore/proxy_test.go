@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // fault is what the proxy does to the next request or response.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/budget"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // meter measures the server CPU time of a backend's single claim connection and single renewal

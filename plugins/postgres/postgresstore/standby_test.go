@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // Backups and logical subscribers do not count as standbys. Advising the operator to make commits

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
 )
 
 // The table of options in the docs must match the option schema.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // The job states derived from the log match the model's, both by name and in pages.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // link maintains the connection to the log, starting a new session whenever one ends, and holds the
@@ -110,10 +110,10 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 				delay = minReconnectDelay
 			}
 		}
-		if !sleep(life, backoff.Jitter(delay)) {
+		if !sleep(life, wait.Jitter(delay)) {
 			return
 		}
-		delay = backoff.Next(delay, maxReconnectDelay)
+		delay = wait.NextBackoff(delay, maxReconnectDelay)
 		var err error
 		if s, err = l.connect(life); err != nil {
 			l.setSession(nil, err)

@@ -6,7 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 )
 
 // TestAgainstModel compares the backend with the model on random requests.

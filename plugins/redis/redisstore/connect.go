@@ -13,7 +13,7 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/connreserve"
+	"github.com/anarchon-go/anarchon/plugins/internal/connreserve"
 )
 
 // disableDriverLog keeps the driver from logging dial errors that it also returns. The driver's

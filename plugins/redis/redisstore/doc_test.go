@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
 )
 
 // readPage returns the text of docs/stores/redis.md.

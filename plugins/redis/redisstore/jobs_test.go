@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 func jobOf(t testing.TB, b *Backend, name string) store.JobState {

@@ -6,8 +6,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/await"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // A backend that was closed, or failed to start, leaks no goroutines or connections.

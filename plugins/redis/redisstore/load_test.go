@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/budget"
+	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 )
 
 // load simulates a service with many jobs and short histories. Every claim is granted, closes the

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 )
 
 // walkVariant is a strategy and the model that corresponds to it.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/await"
-	"github.com/anarchon-go/anarchon/internal/testerr"
-	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // proxy drops the responses to scripts. It forwards everything else, so a client

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // With create=false nothing is created, and a read-only user can inspect a namespace without

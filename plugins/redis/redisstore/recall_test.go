@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 )
 
 // A history that is longer than maxHistoryRuns is returned in pages, complete and in order.

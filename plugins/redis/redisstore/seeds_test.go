@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 func TestUnrelatedSeedsWarn(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/testerr"
-	"github.com/anarchon-go/anarchon/internal/testproxy"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
 // certificates writes a CA certificate, and a certificate and key for host that both servers and

@@ -7,8 +7,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/modelwalk"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 )
 
 // wonBelowNewer counts grants for a slot below the slot of the job's previous grant.

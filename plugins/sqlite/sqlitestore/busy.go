@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/backoff"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const (
@@ -13,11 +13,11 @@ const (
 	maxRetryDelay = 5 * time.Millisecond
 )
 
-// retryWhileBusy calls try until it returns anything but SQLITE_BUSY, wait has elapsed, or ctx
+// retryWhileBusy calls try until it returns anything but SQLITE_BUSY, timeout has elapsed, or ctx
 // ends. It replaces SQLite's busy handler, which sleeps for up to 100 ms without jitter and cannot
 // be canceled. A claim takes less than a millisecond, so short random delays are fairer and faster.
-func retryWhileBusy(ctx context.Context, wait time.Duration, try func() error) error {
-	deadline := time.Now().Add(wait)
+func retryWhileBusy(ctx context.Context, timeout time.Duration, try func() error) error {
+	deadline := time.Now().Add(timeout)
 	if d, ok := ctx.Deadline(); ok {
 		// Return shortly before the deadline, at which the plugin host stops waiting. Otherwise the
 		// host would never learn that the file was locked and nothing was written.
@@ -27,7 +27,7 @@ func retryWhileBusy(ctx context.Context, wait time.Duration, try func() error) e
 			deadline = d
 		}
 	}
-	for pause := minRetryDelay; ; pause = backoff.Next(pause, maxRetryDelay) {
+	for pause := minRetryDelay; ; pause = wait.NextBackoff(pause, maxRetryDelay) {
 		err := try()
 		left := time.Until(deadline)
 		if !isBusy(err) || left <= 0 {

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/controlpage"
+	"github.com/anarchon-go/anarchon/plugins/internal/controlpage"
 )
 
 var _ store.Controller = (*Backend)(nil)

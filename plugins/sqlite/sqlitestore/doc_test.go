@@ -9,9 +9,9 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/controltest"
-	"github.com/anarchon-go/anarchon/internal/optiontable"
-	"github.com/anarchon-go/anarchon/internal/testerr"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
+	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
 )
 
 // TestPageListsOptions checks that docs/stores/sqlite.md contains the generated table of options.

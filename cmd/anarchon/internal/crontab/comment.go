@@ -9,7 +9,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/jobsettings"
-	"github.com/anarchon-go/anarchon/internal/nearest"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // A comment holds the settings comments directly above a job.
@@ -57,7 +57,7 @@ func (p *parser) parseComment(line string) {
 
 func isMistypedMarker(word string) bool {
 	word = strings.ToLower(word)
-	return word == "anarchon" || word != "anacron" && nearest.Word(word, []string{"anarchon"}) != ""
+	return word == "anarchon" || word != "anacron" && textutil.NearestWord(word, []string{"anarchon"}) != ""
 }
 
 // rejectUnusedSettings reports settings that are not directly above a job. Carrying them further
@@ -73,7 +73,7 @@ var validName = regexp.MustCompile(`^[\pL\pN_][\pL\pM\pN_.:/@+-]*$`)
 
 func (c *comment) set(key, value string) (err error) {
 	if !slices.Contains(commentKeys, key) {
-		if near := nearest.Word(key, commentKeys); near != "" {
+		if near := textutil.NearestWord(key, commentKeys); near != "" {
 			return fmt.Errorf("unknown setting %q; did you mean %q?", key, near)
 		}
 		return fmt.Errorf("unknown setting %.40q; valid settings are %s", key, strings.Join(commentKeys, ", "))

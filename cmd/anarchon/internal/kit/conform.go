@@ -14,14 +14,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/checks"
 	"github.com/anarchon-go/anarchon/conformance/kit"
 	"github.com/anarchon-go/anarchon/conformance/promise"
 	"github.com/anarchon-go/anarchon/conformance/session"
 	"github.com/anarchon-go/anarchon/conformance/subject"
-	"github.com/anarchon-go/anarchon/internal/cli"
-	"github.com/anarchon-go/anarchon/internal/nearest"
-	"github.com/anarchon-go/anarchon/internal/tail"
+	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 // conformOptions are the argument and flags of the conform command.
@@ -105,7 +104,7 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 	}
 	began := time.Now()
 	fmt.Fprintf(errs, "conformance of %s, seed %d: finding, building and opening the plugin\n", o.path, o.seed)
-	words := &tail.Buffer{Keep: 16 << 10}
+	words := &textutil.TailBuffer{Keep: 16 << 10}
 	about := subject.Options{
 		Path: o.path, Variant: o.variant, Config: o.config,
 		Logger: slog.New(slog.NewTextHandler(words, &slog.HandlerOptions{Level: slog.LevelWarn})),
@@ -178,7 +177,7 @@ func explain(out io.Writer, what string) error {
 	for _, p := range promise.List() {
 		known = append(known, p.ID)
 	}
-	if near := nearest.Word(what, known); near != "" {
+	if near := textutil.NearestWord(what, known); near != "" {
 		return cli.Usagef("%q is neither a promise nor a check; did you mean %s?", what, near)
 	}
 	return cli.Usagef("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md lists them all", what)

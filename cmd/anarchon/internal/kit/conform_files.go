@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/history"
 	"github.com/anarchon-go/anarchon/conformance/report"
-	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 func conformVerifyCommand() *cobra.Command {

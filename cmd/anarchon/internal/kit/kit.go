@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/subject"
-	"github.com/anarchon-go/anarchon/internal/cli"
 )
 
 // Commands maps each command's name to its constructor.

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // scriptVariable makes the test binary act as a scheduler that runs the script in the variable.

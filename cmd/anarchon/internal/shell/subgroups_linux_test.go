@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 // underTimeout returns a script that runs inner under timeout(1), which starts its own process

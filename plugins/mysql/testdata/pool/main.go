@@ -4,7 +4,7 @@ package main
 import (
 	"database/sql"
 
-	"github.com/anarchon-go/anarchon/internal/testservice"
+	"github.com/anarchon-go/anarchon/plugins/internal/testservice"
 	"github.com/anarchon-go/anarchon/plugins/mysql/mysqlstore"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/anarchon-go/anarchon/internal/testservice"
+	"github.com/anarchon-go/anarchon/plugins/internal/testservice"
 	"github.com/anarchon-go/anarchon/plugins/postgres/postgresstore"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"strings"
 
-	"github.com/anarchon-go/anarchon/internal/testservice"
+	"github.com/anarchon-go/anarchon/plugins/internal/testservice"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/storekit"
 )

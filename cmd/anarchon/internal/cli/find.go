@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+
+	"github.com/anarchon-go/anarchon/internal/textutil"
+	"github.com/anarchon-go/anarchon/internal/version"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// PluginFile returns the executable of the named plugin, searching the same directories as
+// storekit. Unlike storekit's error, which addresses service authors, its error suggests
+// command-line remedies. known lists additional names to suggest for a typo.
+func PluginFile(named string, known ...string) (string, error) {
+	file, tried := findExecutable(storekit.BinaryPrefix+named, named)
+	if file != "" {
+		return file, nil
+	}
+	for _, d := range searchDirs() {
+		files, _ := filepath.Glob(filepath.Join(d, storekit.BinaryPrefix+"*"))
+		for _, f := range files {
+			known = append(known, strings.TrimPrefix(filepath.Base(f), storekit.BinaryPrefix))
+		}
+	}
+	if near := textutil.NearestWord(named, known); near != "" && near != named {
+		return "", Usagef("plugin %q is not found; did you mean %q?", named, near)
+	}
+	return "", Usagef("plugin %q is not found; searched\n%s\n"+
+		"give -plugin PATH (plugin and conform take PATH as their argument), put %s%s beside anarchon, "+
+		"set $ANARCHON_PLUGIN_DIR to the directory where it is, or run inside a checkout of anarchon, where the plugin is built from its source",
+		named, strings.Join(tried, "\n"), storekit.BinaryPrefix, named)
+}
+
+// isInstalled reports whether PluginFile finds the named plugin.
+func isInstalled(named string) bool {
+	file, _ := findExecutable(storekit.BinaryPrefix+named, named)
+	return file != ""
+}
+
+// searchDirs returns the directories that may contain plugins and companion programs.
+func searchDirs() []string {
+	dirs := filepath.SplitList(os.Getenv("ANARCHON_PLUGIN_DIR"))
+	if self, err := os.Executable(); err == nil {
+		dirs = append(dirs, filepath.Dir(self))
+	}
+	return dirs
+}
+
+// findExecutable returns the first executable with one of the names. If there is none, it returns
+// "" and a line for each path tried. Paths for names other than the first are listed only if they
+// exist.
+func findExecutable(names ...string) (file string, tried []string) {
+	for _, d := range searchDirs() {
+		for i, name := range names {
+			file, err := filepath.Abs(filepath.Join(d, name))
+			if err != nil {
+				tried = append(tried, "\t"+err.Error())
+				continue
+			}
+			why := WhyNotExecutable(file)
+			if why == "" {
+				return file, nil
+			}
+			if i == 0 || Exists(file) {
+				tried = append(tried, "\t"+file+": "+why)
+			}
+		}
+	}
+	return "", tried
+}
+
+// WhyNotExecutable returns the reason why file cannot be executed, or "" if it can.
+func WhyNotExecutable(file string) string {
+	info, err := os.Stat(file)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return "there is no such file"
+	case err != nil:
+		return err.Error()
+	case !info.Mode().IsRegular():
+		return "it is not a file"
+	case info.Mode().Perm()&0o111 == 0:
+		return "it is not executable (chmod +x)"
+	}
+	return ""
+}
+
+// Exists reports whether path exists.
+func Exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// ModuleRoot returns the root of anarchon's own module at or above the working
+// directory, or "" if it is elsewhere.
+func ModuleRoot() (string, error) {
+	dir, err := os.Getwd()
+	if err != nil {
+		return "", fmt.Errorf("cannot determine the working directory: %w", err)
+	}
+	for {
+		b, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+		if err == nil && modfile.ModulePath(b) == version.Module {
+			return dir, nil
+		}
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
+			return "", err
+		}
+		parent := filepath.Dir(dir)
+		if parent == dir {
+			return "", nil
+		}
+		dir = parent
+	}
+}

@@ -1,0 +1,290 @@
+// Package archtest checks the direction of imports: plugins → storekit → core, conformance →
+// storekit and core, and core → the standard library only.
+package archtest
+
+import (
+	"fmt"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/anarchon-go/anarchon"
+
+// layer defines what the packages of one top-level folder may import.
+type layer struct {
+	folders  []string // top-level folders of this module
+	outside  bool     // whether third-party modules are allowed
+	testOnly []string // additional import paths that only tests may use
+}
+
+// layers has an entry for every top-level folder. A new folder must be added here, which forces a
+// decision about its dependencies. A plugin may import its own packages, but not other plugins; see
+// checkImport.
+var layers = map[string]layer{
+	"core": {folders: []string{"core"},
+		// All packages use the same helper for performance budgets.
+		testOnly: []string{module + "/internal/testkit/budget"}},
+	"storekit": {folders: []string{"core", "storekit", "internal"}, outside: true},
+	"conformance": {folders: []string{"core", "storekit", "conformance", "internal"}, outside: true,
+		// The suite's own tests use the SQLite plugin, because it needs no server.
+		testOnly: []string{module + "/plugins/sqlite"}},
+	"plugins": {folders: []string{"core", "storekit", "internal"}, outside: true,
+		// A plugin's tests may run the conformance suite.
+		testOnly: []string{module + "/conformance"}},
+	"telemetry": {folders: []string{"core", "storekit", "telemetry", "internal"}, outside: true},
+	"status":    {folders: []string{"core", "status", "internal"}},
+	"cmd":       {folders: []string{"core", "storekit", "conformance", "plugins", "status", "cmd", "internal"}, outside: true},
+	"examples":  {folders: []string{"core", "storekit", "conformance", "plugins", "telemetry", "status", "examples", "internal"}, outside: true},
+	"scripts": {folders: []string{"internal"},
+		// Scripts must compile quickly, so only their tests may import the suite.
+		testOnly: []string{module + "/conformance"}},
+	"internal": {folders: []string{"core", "storekit", "internal"}, outside: true,
+		testOnly: []string{module + "/conformance", module + "/plugins", module + "/cmd", module + "/examples", module + "/telemetry"}},
+}
+
+// controlPackage is part of core's layer. It is outside the folder core, because the command and
+// the status page use it too and it must not be exported.
+const controlPackage = module + "/internal/control"
+
+// testSupport lists the packages that exist only for tests. They may import what the tests
+// of their folder may import, and only tests and other such packages may import them.
+var testSupport = []string{
+	module + "/internal/testkit/await",
+	module + "/internal/testkit/containertest",
+	module + "/plugins/internal/controltest",
+	module + "/internal/testkit/modelwalk",
+	module + "/internal/testkit/testerr",
+	module + "/plugins/internal/testplugin",
+	module + "/plugins/internal/testproxy",
+	module + "/internal/e2e/upgradetest/metrics",
+}
+
+// importEdge describes one import statement.
+type importEdge struct {
+	from, to string // import paths
+	std      bool   // to is in the standard library
+	test     bool   // from a _test.go file
+}
+
+// checkImport returns an error that names the rule that the import violates, or nil.
+func checkImport(i importEdge) error {
+	if i.std {
+		return nil
+	}
+	from, _ := strings.CutPrefix(i.from, module+"/")
+	folder, rest, _ := strings.Cut(from, "/")
+	if i.from == controlPackage && !i.test {
+		folder = "core"
+	}
+	if folder == "core" && i.to == controlPackage {
+		return nil
+	}
+	l, ok := layers[folder]
+	if !ok {
+		return fmt.Errorf("folder %q is missing from layers; add an entry that lists what it may import", folder)
+	}
+	under := func(p string) bool { return within(i.to, p) }
+	forTests := i.test || slices.Contains(testSupport, i.from)
+	if !forTests && slices.Contains(testSupport, i.to) {
+		return fmt.Errorf("only tests may import %s", i.to)
+	}
+	if forTests && slices.ContainsFunc(l.testOnly, under) {
+		return nil
+	}
+	to, inside := strings.CutPrefix(i.to, module+"/")
+	if !inside {
+		if l.outside {
+			return nil
+		}
+		return fmt.Errorf("%s must not import third-party modules", folder)
+	}
+	if folder == "plugins" {
+		plugin, _, _ := strings.Cut(rest, "/")
+		if under(module + "/plugins/" + plugin) {
+			return nil
+		}
+	}
+	target, _, _ := strings.Cut(to, "/")
+	if !slices.Contains(l.folders, target) {
+		return fmt.Errorf("%s may import %s of this module, not %s", folder, strings.Join(l.folders, ", "), target)
+	}
+	return nil
+}
+
+// within reports whether path is pkg or lies below it.
+func within(path, pkg string) bool { return path == pkg || strings.HasPrefix(path, pkg+"/") }
+
+func TestImportsPointOneWay(t *testing.T) {
+	imports := moduleImports(t)
+	if len(imports) < 20 {
+		t.Fatalf("found %d Go files; the module has more", len(imports))
+	}
+	for file, ofFile := range imports {
+		for _, i := range ofFile {
+			if err := checkImport(i); err != nil {
+				t.Errorf("%s imports %s: %v", file, i.to, err)
+			}
+		}
+	}
+}
+
+// TestContributingMatchesLayers checks that the table in CONTRIBUTING.md has a row for each product
+// folder and lists the same allowed imports as layers, apart from the folder itself and internal.
+func TestContributingMatchesLayers(t *testing.T) {
+	text, err := os.ReadFile("../../../CONTRIBUTING.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	said := map[string]string{}
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)/` \\|.*\\|([^|]*)\\|$").FindAllStringSubmatch(string(text), -1) {
+		said[row[1]] = strings.TrimSpace(row[2])
+	}
+	for folder, l := range layers {
+		if folder == "internal" || folder == "scripts" {
+			continue
+		}
+		others := slices.DeleteFunc(slices.Clone(l.folders), func(f string) bool { return f == folder || f == "internal" })
+		may := strings.Join(others, ", ")
+		if has, there := said[folder]; !there || has != may {
+			t.Errorf("the row of %s/ in CONTRIBUTING.md says %q; it may import %q", folder, has, may)
+		}
+	}
+}
+
+// TestServiceNeedsNoCgo checks that core and storekit build without a C compiler. Only the SQLite
+// plugin may depend on the SQLite driver.
+func TestServiceNeedsNoCgo(t *testing.T) {
+	moduleImports(t) // read every source file, so that any change invalidates the test cache
+	args := []string{"list", "-deps", "-f", "{{if not .Standard}}{{if .CgoFiles}}{{.ImportPath}}{{end}}{{end}}", module + "/core/...", module + "/storekit/..."}
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=1") // otherwise go list omits cgo files
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go %v: %v\n%s", args, err, stderr.String())
+	}
+	for p := range strings.FieldsSeq(string(out)) {
+		t.Errorf("core or storekit depends on %s, which needs cgo", p)
+	}
+}
+
+// TestStatusPageIsLight checks that package status depends, even indirectly, only on the standard
+// library, core and internal/overview.
+func TestStatusPageIsLight(t *testing.T) {
+	moduleImports(t) // invalidate the test cache on any source change
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", module+"/status").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for p := range strings.FieldsSeq(string(out)) {
+		if !within(p, module+"/core") && p != module+"/status" && !slices.Contains([]string{module + "/internal/overview", controlPackage, module + "/internal/wait", module + "/internal/nearest"}, p) {
+			t.Errorf("package status depends on %s", p)
+		}
+	}
+}
+
+func TestAllowed(t *testing.T) {
+	m := func(p string) string { return module + "/" + p }
+	tests := []struct {
+		name string
+		imp  importEdge
+		want bool
+	}{
+		{"core → standard library", importEdge{m("core"), "context", true, false}, true},
+		{"core → core", importEdge{m("core"), m("core/store"), false, false}, true},
+		{"core → storekit", importEdge{m("core/cron"), m("storekit"), false, false}, false},
+		{"core → another module", importEdge{m("core"), "google.golang.org/grpc", false, false}, false},
+		{"core's tests → another module", importEdge{m("core"), "pgregory.net/rapid", false, true}, false},
+		{"storekit → core", importEdge{m("storekit"), m("core/store"), false, false}, true},
+		{"storekit → another module", importEdge{m("storekit"), "google.golang.org/grpc", false, false}, true},
+		{"storekit → plugins", importEdge{m("storekit"), m("plugins/sqlite/sqlitestore"), false, false}, false},
+		{"storekit → conformance", importEdge{m("storekit"), m("conformance"), false, true}, false},
+		{"conformance → storekit", importEdge{m("conformance/faults"), m("storekit"), false, false}, true},
+		{"conformance → plugins", importEdge{m("conformance"), m("plugins/sqlite/sqlitestore"), false, false}, false},
+		{"plugin → itself", importEdge{m("plugins/sqlite"), m("plugins/sqlite/sqlitestore"), false, false}, true},
+		{"plugin → neighbour", importEdge{m("plugins/sqlite"), m("plugins/redis/redisstore"), false, false}, false},
+		{"plugin → a neighbour with the same start", importEdge{m("plugins/sql"), m("plugins/sqlite"), false, false}, false},
+		{"plugin → conformance", importEdge{m("plugins/sqlite"), m("conformance"), false, false}, false},
+		{"plugin's tests → conformance", importEdge{m("plugins/sqlite"), m("conformance"), false, true}, true},
+		{"telemetry → core", importEdge{m("telemetry"), m("core"), false, false}, true},
+		{"cmd → telemetry", importEdge{m("cmd/anarchon"), m("telemetry"), false, false}, false},
+		{"example → telemetry", importEdge{m("examples/telemetry"), m("telemetry"), false, false}, true},
+		{"core → telemetry", importEdge{m("core"), m("telemetry"), false, false}, false},
+		{"storekit → telemetry", importEdge{m("storekit"), m("telemetry"), false, false}, false},
+		{"test support → conformance", importEdge{m("internal/testkit/containertest"), m("conformance/containers"), false, false}, true},
+		{"internal → conformance", importEdge{m("internal/overview"), m("conformance/containers"), false, false}, false},
+		{"plugin → test support", importEdge{m("plugins/sqlite"), m("internal/testkit/containertest"), false, false}, false},
+		{"plugin's tests → test support", importEdge{m("plugins/sqlite"), m("internal/testkit/containertest"), false, true}, true},
+		{"unknown folder", importEdge{m("newfolder/x"), m("core"), false, false}, false},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			if err := checkImport(tt.imp); (err == nil) != tt.want {
+				t.Errorf("allowed = %v, want allowed: %v", err, tt.want)
+			}
+		})
+	}
+}
+
+// moduleImports returns the imports of every Go file of the module, for every
+// platform, by the file's path from the module's root.
+func moduleImports(t *testing.T) map[string][]importEdge {
+	t.Helper()
+	const root = "../../.."
+	found := map[string][]importEdge{}
+	err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() {
+			if p != root && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || otherModule(p)) {
+				return filepath.SkipDir
+			}
+			return nil
+		}
+		if filepath.Ext(p) != ".go" {
+			return nil
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), p, nil, parser.ImportsOnly)
+		if err != nil {
+			return err
+		}
+		rel, err := filepath.Rel(root, p)
+		if err != nil {
+			return err
+		}
+		for _, spec := range file.Imports {
+			to, err := strconv.Unquote(spec.Path.Value)
+			if err != nil {
+				return err
+			}
+			// A file's folder is its import path, also for its tests in package x_test.
+			from := path.Join(module, filepath.ToSlash(filepath.Dir(rel)))
+			first, _, _ := strings.Cut(to, "/")
+			std := !strings.Contains(first, ".")
+			found[rel] = append(found[rel], importEdge{from, to, std, strings.HasSuffix(p, "_test.go")})
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+// otherModule reports whether dir is a nested module, such as tools.
+func otherModule(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "go.mod"))
+	return err == nil
+}

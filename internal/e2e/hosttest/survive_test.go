@@ -1,0 +1,112 @@
+package hosttest
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+)
+
+// A running job survives repeated crashes of its plugin, because heartbeats reach the restarted
+// process before the lease expires.
+func TestRunningJobSurvivesItsPlugin(t *testing.T) {
+	const deaths = 4
+	c := open(t, sqlite(newFile(t)))
+	running, release := make(chan core.Run, 1), make(chan struct{})
+	var mu sync.Mutex
+	var events []core.Event
+	ended := make(chan core.Event, 1)
+	s, err := core.New(c, core.Options{
+		Timing: core.Timing{Lease: 10 * time.Second, Heartbeat: 100 * time.Millisecond},
+		Logger: testLogger(t),
+		OnEvent: func(e core.Event) {
+			mu.Lock()
+			events = append(events, e)
+			mu.Unlock()
+			switch e.(type) {
+			case core.Succeeded, core.Failed, core.Interrupted, core.Lost:
+				ended <- e
+			}
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = s.Add(core.Job{
+		Name:     "long",
+		Schedule: core.Every(time.Hour),
+		Timing:   core.Timing{CatchUp: 2 * time.Hour}, // so that the run starts immediately
+		Handler: func(ctx context.Context, run core.Run) error {
+			running <- run
+			select {
+			case <-release:
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	stopped := make(chan error, 1)
+	go func() { stopped <- s.Run(ctx) }()
+
+	var run core.Run
+	select {
+	case run = <-running:
+	case <-time.After(waitTimeout):
+		inconclusive.Fatalf(t, "the job does not begin")
+	}
+	left := func() time.Duration { // time left on the run's lease
+		a, err := c.Unfinished(t.Context(), store.UnfinishedRequest{Jobs: []string{"long"}})
+		if err != nil || len(a.Runs) != 1 || a.Runs[0].Token != run.Token {
+			t.Fatalf("unfinished: %+v, %v", a, err)
+		}
+		return a.Runs[0].Left
+	}
+	for death := range deaths {
+		pid := c.PID()
+		before := left()
+		syscall.Kill(pid, syscall.SIGKILL)
+		await.ProcessExit(t, pid)
+		// The new process has renewed the lease if more of it is left than before.
+		await.Until(t, fmt.Sprint("a renewal of the lease after death ", death), func() bool {
+			return left() > before-50*time.Millisecond && c.PID() != pid
+		})
+	}
+	close(release)
+	select {
+	case e := <-ended:
+		if done, ok := e.(core.Succeeded); !ok || done.Run.Token != run.Token {
+			t.Errorf("the run ended as %T %+v", e, e)
+		}
+	case <-time.After(waitTimeout):
+		t.Error("the run did not end")
+	}
+	stop()
+	if err := <-stopped; err != nil {
+		t.Errorf("stop: %v", err)
+	}
+	h, err := c.History(t.Context(), store.HistoryRequest{Job: "long", Limit: 10})
+	if err != nil || len(h.Attempts) != 1 || h.Attempts[0].Status != store.StatusSuccess || h.Attempts[0].Token != run.Token {
+		t.Errorf("history: %+v, %v; want one attempt, success", h.Attempts, err)
+	}
+	mu.Lock()
+	defer mu.Unlock()
+	for _, e := range events {
+		switch e.(type) {
+		case core.Unconfirmed, core.Lost, core.Interrupted, core.Failed:
+			t.Errorf("event %s", fmt.Sprintf("%T %+v", e, e))
+		}
+	}
+}

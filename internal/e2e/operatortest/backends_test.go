@@ -1,0 +1,115 @@
+// Package operatortest tests pause, trigger, stop and forget from end to end: real schedulers and
+// the operator API share a store, on every lease backend.
+//
+// The tests assert on order and counts, so a stalled machine only delays them.
+package operatortest
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// cases run concurrently, each in a namespace of its own.
+var cases = map[string]func(*fixture){
+	"PauseAllCoversEveryJob":       pauseAllCoversEveryJob,
+	"PauseAllIsExtended":           pauseAllIsExtended,
+	"EarlierJobPauseIsKept":        earlierJobPauseIsKept,
+	"EarlierNamespacePauseIsKept":  earlierNamespacePauseIsKept,
+	"UnknownJobIsRefused":          unknownJobIsRefused,
+	"FailedTriggerKeepsCatchUp":    failedTriggerKeepsCatchUp,
+	"WaitingTriggerFollowsCatchUp": waitingTriggerFollowsCatchUp,
+	"TriggerOfFrequentJob":         triggerOfFrequentJob,
+	"TriggerInJitterWindow":        triggerInJitterWindow,
+	"TriggerWithClockBehind":       triggerWithClockBehind,
+	"TriggerKeepsMaxAttempts":      triggerKeepsMaxAttempts,
+	"TriggeredRunIsManual":         triggeredRunIsManual,
+	"RerunSeesItsSlot":             rerunSeesItsSlot,
+	"StopHoldsJobUntilHandlerEnds": stopHoldsJobUntilHandlerEnds,
+	"ChangedScheduleIsCaughtUp":    changedScheduleIsCaughtUp,
+	"ForgetHidesRemovedJobs":       forgetHidesRemovedJobs,
+	"LongJitterIsNotMissed":        longJitterIsNotMissed,
+	"OverlapInHandOverIsNotMissed": overlapInHandOverIsNotMissed,
+}
+
+// backends start an empty store and return the options of its plugin.
+var backends = map[string]func(t *testing.T) map[string]any{
+	"sqlite": func(t *testing.T) map[string]any {
+		return map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")}
+	},
+	"redis": func(t *testing.T) map[string]any {
+		c := containertest.Start(t, containers.Spec{
+			Image: "redis-8.6", Port: 6379, Ready: "Ready to accept connections",
+			Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes"},
+		})
+		return map[string]any{"url": "redis://" + c.Addr()}
+	},
+	"postgres": func(t *testing.T) map[string]any {
+		c := containertest.Start(t, containers.Spec{
+			Image: "postgres-18", Port: 5432, Ready: "database system is ready to accept connections",
+			Env: map[string]string{"POSTGRES_PASSWORD": "operator"}, Command: []string{"postgres", "-c", "max_connections=300"},
+		})
+		return map[string]any{"url": "postgres://postgres:operator@" + c.Addr() + "/postgres"}
+	},
+	"mysql": func(t *testing.T) map[string]any {
+		c := containertest.Start(t, containers.Spec{
+			Image: "mariadb-11.8", Port: 3306, Ready: "port: 3306 ", Command: []string{"mariadbd", "--max-connections=500"},
+			Env: map[string]string{"MARIADB_ROOT_PASSWORD": "operator", "MARIADB_DATABASE": "jobs"},
+		})
+		return map[string]any{"url": "mysql://root:operator@" + c.Addr() + "/jobs"}
+	},
+	"nats": func(t *testing.T) map[string]any {
+		c := containertest.Start(t, containers.Spec{Image: "nats-2.15", Port: 4222, Command: []string{"-js", "-sd", "/data"}, Ready: "Server is ready"})
+		return map[string]any{"url": "nats://" + c.Addr(), "strategy": "lease"}
+	},
+}
+
+func TestOperator(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: the test starts many processes and waits for real leases")
+	}
+	runConcurrently(t, backends, func(t *testing.T, name string, startStore func(*testing.T) map[string]any) {
+		options := startStore(t)
+		path := filepath.Join(t.TempDir(), "anarchon-plugin-"+name)
+		build := exec.CommandContext(t.Context(), "go", "build", "-o", path, "github.com/anarchon-go/anarchon/plugins/"+name)
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("build plugin %s: %v\n%s", name, err, out)
+		}
+		var opening sync.Mutex // plugins start one at a time, which keeps the load even
+		open := func(t *testing.T, namespace string) (client *storekit.Client) {
+			opening.Lock()
+			defer opening.Unlock()
+			config := maps.Clone(options)
+			config["namespace"] = strings.ToLower(namespace)
+			await.Success(t, "the plugin starts", func() (err error) {
+				client, err = storekit.Open(context.Background(), storekit.Plugin{Path: path, Config: config, Logger: slog.New(slog.DiscardHandler)})
+				return err
+			})
+			t.Cleanup(func() { client.Close() })
+			return client
+		}
+		runConcurrently(t, cases, func(t *testing.T, name string, test func(*fixture)) {
+			test(newFixture(t, open(t, name)))
+		})
+	})
+}
+
+// runConcurrently runs a subtest for each entry. It does not use t.Parallel, which would limit
+// these mostly idle tests to one per CPU.
+func runConcurrently[T any](t *testing.T, entries map[string]T, test func(t *testing.T, name string, entry T)) {
+	var subtests sync.WaitGroup
+	for name, entry := range entries {
+		subtests.Go(func() { t.Run(name, func(t *testing.T) { test(t, name, entry) }) })
+	}
+	subtests.Wait()
+}

@@ -1,0 +1,133 @@
+package operatortest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+)
+
+func failedTriggerKeepsCatchUp(f *fixture) {
+	f.start("old", core.Job{Name: report, Schedule: nightly()}).stop()
+	slot := f.passSlot()
+	triggered := f.request("too early", overview.TriggerRequest{Job: report, Expiry: time.Second})
+	if _, err := triggered.Await(f.ctx, f.op, func(string) {}); !errors.Is(err, core.ErrRefused) {
+		f.Fatalf("trigger without instances: %v, want ErrRefused", err)
+	}
+
+	f.start("a", core.Job{Name: report, Schedule: nightly(slot)})
+	f.trigger("check")
+	f.wantRuns("catch-up #1", "kim: check #1")
+}
+
+func waitingTriggerFollowsCatchUp(f *fixture) {
+	f.start("old", core.Job{Name: report, Schedule: nightly()}).stop()
+	slot := f.passSlot()
+	triggered := f.request("waiting", overview.TriggerRequest{Job: report})
+
+	job := core.Job{Name: report, Schedule: nightly(slot), Timing: core.Timing{Jitter: 3 * time.Second}}
+	f.start("a", job)
+	f.start("b", job)
+	f.awaitStart(triggered)
+	f.wantRuns("catch-up #1", "kim: waiting #1")
+}
+
+func triggerOfFrequentJob(f *fixture) {
+	job := core.Job{Name: report, Schedule: core.Every(5 * time.Second), Timing: core.Timing{Jitter: time.Second}}
+	a, b := f.start("a", job, frequentSweeps), f.start("b", job)
+	var want []string
+	for _, why := range []string{"first", "second", "third"} {
+		triggered := f.request(why, overview.TriggerRequest{Job: report})
+		f.awaitStart(triggered)
+		f.awaitStart(f.request(why, overview.TriggerRequest{Job: report, ID: triggered.Request.ID})) // a repeated request
+		want = append(want, "kim: "+why)
+	}
+	a.stop()
+	b.stop()
+
+	var got []string
+	for _, r := range f.runs.all() {
+		if r.Manual && r.Attempt == 1 { // the shutdown may hand the last run over
+			got = append(got, r.By)
+		}
+	}
+	if !slices.Equal(got, want) {
+		f.Errorf("manual runs = %q, want %q", got, want)
+	}
+}
+
+func triggerInJitterWindow(f *fixture) { checkTriggerKeepsSlot(f, 20*time.Second, 0) }
+
+func triggerWithClockBehind(f *fixture) { checkTriggerKeepsSlot(f, core.Disabled, 4*time.Second) }
+
+// checkTriggerKeepsSlot triggers a job when a slot is due by the store's clock and the instance has
+// not claimed it yet. Both runs must start.
+func checkTriggerKeepsSlot(f *fixture, jitter, clockBehind time.Duration) {
+	slot := time.Now().Add(3 * time.Second).UnixMilli()
+	// With OverlapSkip, a stall could make the manual run last until the slot and skip it.
+	job := core.Job{Name: report, Schedule: nightly(slot), Timing: core.Timing{Jitter: jitter, Overlap: core.OverlapAllow}}
+	f.startWithClock("a", func() time.Time { return time.Now().Add(-clockBehind) }, job, frequentSweeps)
+	f.awaitTime(slot)
+	f.trigger("now")
+	await.Until(f, "the slot to run or be skipped", func() bool { return len(f.runs.all())+len(eventsOf[core.Skipped](f)) >= 2 })
+	if runs := f.runs.all(); len(runs) != 2 || runs[0].Slot != slot && runs[1].Slot != slot {
+		f.Errorf("runs = %+v, skipped = %+v; want the scheduled run and the manual run", runs, eventsOf[core.Skipped](f))
+	}
+}
+
+func triggerKeepsMaxAttempts(f *fixture) {
+	job := core.Job{Name: report, Schedule: nightly(), Handler: untilCancelled, Timing: core.Timing{
+		MaxAttempts: 1, Lease: 20 * time.Second, Heartbeat: 2 * time.Second, StopTimeout: time.Second,
+	}}
+	a := f.start("a", job, frequentSweeps)
+	f.trigger("first")
+	a.kill()
+
+	job.Handler = nil
+	f.start("b", job)
+	f.trigger("second")
+	f.wantRuns("kim: first #1", "kim: second #1")
+}
+
+func triggeredRunIsManual(f *fixture) {
+	f.start("a", core.Job{Name: report, Schedule: nightly()})
+	run := f.trigger("new prices")
+	if !run.Manual || run.Rerun || run.Attempt != 1 || run.Reason == store.ReasonTakeover {
+		f.Errorf("the handler received %+v, want the first attempt of a manual run", run)
+	}
+	await.Until(f, "the run to succeed", func() bool { return len(eventsOf[core.Succeeded](f)) > 0 })
+	if started := eventsOf[core.Started](f); len(started) != 1 || started[0].Run != run { // metrics count these events
+		f.Errorf("Started events = %+v, want one for %+v", started, run)
+	}
+	if !slices.ContainsFunc(f.log.all(), func(line string) bool {
+		return strings.Contains(line, "attempt=1") && strings.Contains(line, "reason=manual") && strings.Contains(line, "kim: new prices")
+	}) {
+		f.Error("no log line has attempt=1, reason=manual, the requester and the reason")
+	}
+	if h := f.history(); len(h) != 1 || !h[0].ByHand || h[0].Attempt != 1 || !strings.Contains(h[0].Instance, "kim: new prices") {
+		f.Errorf("history = %+v, want one manual attempt with the requester and the reason", h)
+	}
+}
+
+func rerunSeesItsSlot(f *fixture) {
+	slot := f.passSlot()
+	f.start("a", core.Job{Name: report, Schedule: nightly(slot), Handler: func(_ context.Context, run core.Run) error {
+		if !run.Rerun {
+			return errors.New("the database is down")
+		}
+		return nil
+	}})
+	await.Until(f, "the run to fail", func() bool { return len(eventsOf[core.Failed](f)) > 0 })
+
+	run := f.awaitStart(f.request("again", overview.TriggerRequest{Job: report, Rerun: slot}))
+	if !run.Rerun || run.Slot != slot || run.ScheduledAt.UnixMilli() != slot {
+		f.Errorf("the handler received %+v, want a re-run of slot %d", run, slot)
+	}
+	f.wantRuns("catch-up #1", "kim: again #1")
+}

@@ -1,0 +1,145 @@
+package upgradetest
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+)
+
+// skippedExampleTests need promtool or the manual, or build an image. They check files of the
+// example, not the example's use of this module.
+const skippedExampleTests = "^(TestAlertsFire|TestDashboardQueriesParse|TestImage|TestImageOnArm|TestMetricsReferenceIsComplete)$"
+
+// TestExamples compiles the released examples with the current packages and runs their
+// tests, as a user who copied an example does after an upgrade.
+//
+// It does not run in parallel, because the backend template runs the conformance suite,
+// which has deadlines.
+func TestExamples(t *testing.T) {
+	for _, release := range releases {
+		t.Run(release.name, func(t *testing.T) {
+			examples := filepath.Join(release.dir(t), "examples")
+			for _, example := range must(os.ReadDir(examples))(t) {
+				source := filepath.Join(examples, example.Name())
+				if goFiles, _ := filepath.Glob(filepath.Join(source, "*.go")); len(goFiles) == 0 {
+					continue
+				}
+				t.Run(example.Name(), func(t *testing.T) {
+					if try(t, current.dir(t), "git", "diff", "--quiet", release.name, "--", "examples/"+example.Name()).code == 0 {
+						t.Log("the example is unchanged, so its own tests cover it")
+						return
+					}
+					dir := copyExample(t, release, source)
+					run(t, dir, "go", "build", "-o", os.DevNull, "./...")
+					if example.Name() == "mongodb" {
+						return // mybackend runs the same suite, without a server
+					}
+					if _, err := os.Stat(filepath.Join(dir, "main_test.go")); err == nil && example.Name() == "singlefile" {
+						containers.NeedImage(t, redisImage)
+						fixStartupRace(t, filepath.Join(dir, "main_test.go"))
+					}
+					if release.name == "4aff7e1" && example.Name() == "mybackend" {
+						applyChangelogFix(t, filepath.Join(dir, "model_test.go"))
+					}
+					runExampleTests(t, dir)
+				})
+			}
+		})
+	}
+}
+
+// applyChangelogFix makes the one-line change that CHANGELOG.md prescribes for the model test
+// of the first backend template. The model has reported UnfinishedRun.End since 139b418.
+func applyChangelogFix(t *testing.T, file string) {
+	const (
+		anchor = "rules.Unfinished(now); "
+		before = "!reflect.DeepEqual(got, want)"
+		after  = "!slices.EqualFunc(got, want, func(g, w store.UnfinishedRun) bool { w.End = 0; return g == w })"
+	)
+	if !strings.Contains(readFile(t, filepath.Join(current.dir(t), "CHANGELOG.md")), after) {
+		t.Errorf("CHANGELOG.md no longer gives the fix %s", after)
+	}
+	text := strings.Replace(readFile(t, file), anchor+before, anchor+after, 1)
+	if !strings.Contains(text, `"slices"`) {
+		text = strings.Replace(text, `"reflect"`, `"reflect"; "slices"`, 1)
+	}
+	writeFile(t, file, text)
+}
+
+// fixStartupRace makes the released test of the single-file example wait until the scheduler has
+// registered its job. The test waited only for a connection to Redis, so its SIGTERM could arrive
+// while the store was still being opened, which the example reports as an error.
+func fixStartupRace(t *testing.T, file string) {
+	const query = `"client", "list"`
+	condition := regexp.MustCompile(`strings.Count\(clients, " ?addr="\) > 1`)
+	text := readFile(t, file)
+	if !strings.Contains(text, query) || !condition.MatchString(text) {
+		t.Fatalf("%s does not wait for a client of Redis; apply this fix only to releases that do", file)
+	}
+	text = strings.Replace(text, query, `"keys", "*"`, 1)
+	writeFile(t, file, condition.ReplaceAllLiteralString(text, `strings.Contains(clients, "control:job")`))
+}
+
+// runExampleTests runs go test. An inconclusive result of the conformance suite makes this
+// test inconclusive instead of failing it.
+func runExampleTests(t *testing.T, dir string) {
+	records := filepath.Join(t.TempDir(), "inconclusive")
+	writeFile(t, records, "")
+	run(t, dir, "env", inconclusive.FileVariable+"="+records, "go", "test", "-count=1", "-vet=off", "-skip", skippedExampleTests, "./...")
+	for line := range strings.Lines(readFile(t, records)) {
+		var r inconclusive.Record
+		if err := json.Unmarshal([]byte(line), &r); err != nil {
+			t.Fatal(err)
+		}
+		if !r.Retried {
+			inconclusive.Errorf(t, "%s: %s", r.Test, r.Reason)
+		}
+	}
+}
+
+// copyExample copies an example into a new module that depends on the working tree. The
+// module has the current requirements, as it would after go get and go mod tidy.
+func copyExample(t *testing.T, release *version, source string) string {
+	dir, root := filepath.Join(t.TempDir(), filepath.Base(source)), current.dir(t)
+	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range must(filepath.Glob(filepath.Join(dir, "*_test.go")))(t) {
+		if strings.Contains(readFile(t, test), `"`+module+"/internal/") { // another module cannot import it
+			if err := os.Remove(test); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	requirements := root
+	if name := filepath.Base(source); name == "telemetry" || name == "mongodb" { // the root module lacks their requirements
+		requirements = filepath.Join(root, "examples", name)
+	}
+	writeFile(t, filepath.Join(dir, "go.mod"), readFile(t, filepath.Join(requirements, "go.mod")))
+	writeFile(t, filepath.Join(dir, "go.sum"), readFile(t, filepath.Join(requirements, "go.sum"))+readFile(t, filepath.Join(release.dir(t), "go.sum")))
+	run(t, dir, "go", "mod", "edit", "-module=example.org/"+filepath.Base(source), "-require="+module+"@v0.0.0", "-replace="+module+"="+root)
+
+	if strings.Contains(run(t, dir, "go", "list", "-e", "-f", "{{.Imports}} {{.TestImports}} {{.XTestImports}}", "./..."), "github.com/mattn/go-sqlite3") {
+		needCgo(t)
+	}
+	return dir
+}
+
+// TestPythonExample checks that the current host can use the released Python backend.
+func TestPythonExample(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, release *version) {
+		plugin := filepath.Join(release.dir(t), "examples", "python-backend", "plugin.py")
+		if r := try(t, ".", "env", plugin, "describe"); r.code != 0 {
+			skipOrFail(t, fmt.Errorf("the Python backend needs python3 with grpcio and protobuf: %s", strings.TrimSpace(r.stderr)))
+		}
+		checkUpgrade(t, plugin, plugin, map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")})
+	})
+}

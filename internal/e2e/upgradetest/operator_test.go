@@ -1,0 +1,131 @@
+package upgradetest
+
+import (
+	"bufio"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/testkit/await"
+)
+
+// TestOperatorWithReleasedInstance checks that today's command pauses, stops and triggers jobs
+// while a released instance, which may ignore control records, and a current one share a store.
+func TestOperatorWithReleasedInstance(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, release *version) {
+		if !release.has(t, "core/store/pause.go") {
+			t.Skip("the release has no pauses")
+		}
+		database := filepath.Join(t.TempDir(), "jobs.db")
+		command, plugin := current.command(t), current.plugin(t, "sqlite")
+		anarchon := func(args ...string) {
+			t.Helper()
+			run(t, ".", command, append(args, "-plugin", plugin, "-config", "path="+database, "-by", "kim")...)
+		}
+		current.probe(t, "instance") // built first, so that the released instance does not run during the build
+		old := startInstance(t, release, "old", database)
+		old.await("started", "shared", 0)
+		today := startInstance(t, current, "today", database)
+		both := []*instanceProcess{old, today}
+		for _, in := range both {
+			in.await("started", in.name+"/frequent", 0)
+			in.await("started", in.name+"/long", 0)
+		}
+
+		anarchon("pause", "-all", "-no-wait", "-why", "maintenance")
+		paused := time.Now().UnixMilli()
+		for _, in := range both {
+			job := in.name + "/frequent"
+			await.Until(t, "a slot of "+job, func() bool { return in.count("paused", job, paused)+in.count("started", job, paused) > 0 })
+			if n := in.count("started", job, paused); n != 0 {
+				t.Errorf("instance %s started %d runs during the pause", in.name, n)
+			}
+		}
+		anarchon("resume", "-all")
+		for _, in := range both {
+			in.await("started", in.name+"/frequent", paused)
+		}
+
+		// The released instance holds the job shared, which the current instance has registered.
+		for _, job := range []struct {
+			name           string
+			holder, server *instanceProcess
+		}{{"old/long", old, old}, {"today/long", today, today}, {"shared", old, today}} {
+			anarchon("stop", job.name, "-why", "it hangs")
+			job.holder.await("cancelled", job.name, 0)
+			anarchon("trigger", job.name)
+			if job.name == "shared" && release.hasControl(t) { // either instance may serve the request
+				await.Until(t, "a manual run of shared", func() bool {
+					return old.count("started", job.name, paused)+today.count("started", job.name, paused) > 0
+				})
+			} else {
+				job.server.await("started", job.name, paused)
+			}
+			if n := old.count("started", job.name, 0) + today.count("started", job.name, 0); n != 2 {
+				t.Errorf("%s started %d times, want the stopped run and the manual run", job.name, n)
+			}
+		}
+	})
+}
+
+// instanceProcess is a process of the program in the directory instance.
+type instanceProcess struct {
+	t    *testing.T
+	name string
+
+	mu    sync.Mutex
+	slots map[string][]int64 // by event and job, separated by a space
+}
+
+func startInstance(t *testing.T, v *version, name, database string) *instanceProcess {
+	t.Helper()
+	cmd := exec.Command(v.probe(t, "instance"), name, v.plugin(t, "sqlite"), database)
+	cmd.Stderr = t.Output()
+	stdin, stdout := must(cmd.StdinPipe())(t), must(cmd.StdoutPipe())(t)
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	in := &instanceProcess{t: t, name: name, slots: map[string][]int64{}}
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for lines := bufio.NewScanner(stdout); lines.Scan(); {
+			var event, job string
+			var slot int64
+			if _, err := fmt.Sscan(lines.Text(), &event, &job, &slot); err != nil {
+				t.Errorf("instance %s printed %q: %v", name, lines.Text(), err)
+			}
+			in.mu.Lock()
+			in.slots[event+" "+job] = append(in.slots[event+" "+job], slot)
+			in.mu.Unlock()
+		}
+	})
+	t.Cleanup(func() {
+		stdin.Close()
+		reading.Wait()
+		if err := cmd.Wait(); err != nil {
+			t.Errorf("instance %s: %v", name, err)
+		}
+	})
+	return in
+}
+
+// count returns how often the instance has reported the event for slots after the given time.
+func (in *instanceProcess) count(event, job string, after int64) (n int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	for _, slot := range in.slots[event+" "+job] {
+		if slot > after {
+			n++
+		}
+	}
+	return n
+}
+
+func (in *instanceProcess) await(event, job string, after int64) {
+	in.t.Helper()
+	await.Until(in.t, fmt.Sprintf("instance %s reports %s as %s", in.name, job, event), func() bool { return in.count(event, job, after) > 0 })
+}

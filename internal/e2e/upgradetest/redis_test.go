@@ -1,0 +1,76 @@
+package upgradetest
+
+import (
+	"errors"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+)
+
+// redisSite is a server whose user has the permissions that the release's documentation
+// grants. A dump from before the upgrade is restored during the deploy.
+func redisSite(t *testing.T, release *version) site {
+	server, err := redis.ParseURL(stores["redis"](t)["url"].(string))
+	if err != nil {
+		t.Fatal(err)
+	}
+	admin := redis.NewClient(server)
+	t.Cleanup(func() { admin.Close() })
+	if err := admin.Do(t.Context(), documentedACL(t, release)...).Err(); err != nil {
+		testerr.Fatal(t, err)
+	}
+	return site{same(map[string]any{"addrs": server.Addr, "username": "app", "password": "password"}), func(t *testing.T, f *fleet) {
+		is := f.instances[1].now.Load()
+		pause := store.PauseRequest{Job: "paused", Until: store.Forever, By: "ann", Why: "bad data"}
+		dump := dumpKeys(t, admin)
+		must(is.Pause(t.Context(), pause))(t)
+		restoreKeys(t, admin, dump)
+		if a := must(is.Jobs(t.Context(), store.JobsRequest{Jobs: []string{"paused"}}))(t); len(a.Jobs) > 0 {
+			t.Errorf("after the restore there is %+v", a.Jobs)
+		}
+		checkJobState(t, f, release, pause)
+		if _, err := is.Jobs(t.Context(), store.JobsRequest{Limit: 10}); !errors.Is(err, store.ErrUnsupported) || !strings.Contains(err.Error(), "+scan") {
+			t.Errorf("listing all jobs with the release's permissions: %v; want an error that names +scan", err)
+		}
+	}}
+}
+
+// documentedACL returns the command that creates the service's user in the release's documentation.
+func documentedACL(t *testing.T, release *version) (words []any) {
+	t.Helper()
+	page := "docs/stores/redis.md"
+	if !release.has(t, page) {
+		page = "docs/redis.md"
+	}
+	_, text, found := strings.Cut(readFile(t, filepath.Join(release.dir(t), page)), "\nACL SETUSER app ")
+	text, _, ended := strings.Cut(text, "```")
+	if !found || !ended {
+		t.Fatalf("the release's %s has no ACL SETUSER", page)
+	}
+	for word := range strings.FieldsSeq("ACL SETUSER app " + text) {
+		words = append(words, strings.Trim(word, "'"))
+	}
+	return words
+}
+
+func dumpKeys(t *testing.T, c *redis.Client) map[string]string {
+	t.Helper()
+	dump := map[string]string{}
+	for _, key := range must(c.Keys(t.Context(), "anarchon:*").Result())(t) {
+		dump[key] = must(c.Dump(t.Context(), key).Result())(t)
+	}
+	return dump
+}
+
+func restoreKeys(t *testing.T, c *redis.Client, dump map[string]string) {
+	t.Helper()
+	must(c.FlushAll(t.Context()).Result())(t)
+	for key, value := range dump {
+		must(c.Restore(t.Context(), key, 0, value).Result())(t)
+	}
+}

@@ -1,0 +1,184 @@
+package upgradetest
+
+import (
+	"cmp"
+	"maps"
+	"path/filepath"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// stores create an empty store and return its configuration, by plugin.
+var stores = map[string]func(t *testing.T) map[string]any{
+	"sqlite": func(t *testing.T) map[string]any {
+		return map[string]any{"path": filepath.Join(t.TempDir(), "jobs.db")}
+	},
+	"redis": func(t *testing.T) map[string]any {
+		c := start(t, containers.Spec{
+			Image: redisImage, Port: 6379, Ready: "Ready to accept connections",
+			Command: []string{"redis-server", "--bind", "0.0.0.0", "--protected-mode", "no", "--appendonly", "yes"},
+		})
+		return map[string]any{"url": "redis://" + c.Addr()}
+	},
+	"postgres": func(t *testing.T) map[string]any {
+		return map[string]any{"url": postgresURL("postgres", start(t, postgres))}
+	},
+	"mysql": func(t *testing.T) map[string]any {
+		return map[string]any{"url": mysqlURL("root", start(t, mariadb))}
+	},
+	"nats": func(t *testing.T) map[string]any {
+		c := start(t, containers.Spec{Image: natsImage, Port: 4222, Command: []string{"-js", "-sd", "/data"}, Ready: "Server is ready"})
+		return map[string]any{"url": "nats://" + c.Addr()}
+	},
+	"rabbitmq": func(t *testing.T) map[string]any {
+		c := start(t, containers.Spec{Image: "rabbitmq-4.3", Port: 5672, Ready: "completed with"})
+		return map[string]any{"url": "amqp://guest:guest@" + c.Addr() + "/"}
+	},
+}
+
+const (
+	redisImage = "redis-8.6"
+	natsImage  = "nats-2.15"
+)
+
+var mariadb = containers.Spec{
+	Image: "mariadb-11.8", Port: 3306, Ready: "port: 3306 ",
+	Env: map[string]string{"MARIADB_ROOT_PASSWORD": "upgrade", "MARIADB_DATABASE": "jobs"},
+}
+
+func mysqlURL(user string, c *containers.Container) string {
+	return "mysql://" + user + ":upgrade@" + c.Addr() + "/jobs"
+}
+
+var postgres = containers.Spec{
+	Image: "postgres-18", Port: 5432, Ready: "database system is ready to accept connections",
+	Env: map[string]string{"POSTGRES_PASSWORD": "upgrade"},
+}
+
+func postgresURL(role string, c *containers.Container) string {
+	return "postgres://" + role + ":upgrade@" + c.Addr() + "/postgres"
+}
+
+func start(t *testing.T, spec containers.Spec) *containers.Container {
+	t.Helper()
+	skipIfShort(t)
+	containers.NeedImage(t, spec.Image)
+	c, err := containers.Start(t.Context(), spec)
+	if err != nil {
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := c.Remove(); err != nil {
+			testerr.Error(t, err)
+		}
+	})
+	return c
+}
+
+// TestStoredData checks that the current plugins continue from the data that the released
+// plugins wrote, in every strategy.
+func TestStoredData(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, release *version) {
+		for _, plugin := range release.plugins(t) {
+			t.Run(plugin, func(t *testing.T) {
+				t.Parallel()
+				newStore, ok := stores[plugin]
+				if !ok {
+					t.Fatalf("add %s to the map stores", plugin)
+				}
+				old, today := release.plugin(t, plugin), current.plugin(t, plugin)
+				config := newStore(t)
+				strategies := describe(t, old).Strategies
+				if len(strategies) < 2 {
+					strategies = []string{""}
+				}
+				for _, strategy := range strategies {
+					t.Run(cmp.Or(strategy, "default"), func(t *testing.T) {
+						options := maps.Clone(config)
+						if strategy != "" {
+							options["strategy"], options["namespace"] = strategy, "of_"+strategy
+						}
+						checkUpgrade(t, old, today, options)
+					})
+				}
+			})
+		}
+	})
+}
+
+// checkUpgrade writes runs with the old plugin and then opens the store with today's. The
+// history must be unchanged, granted slots must stay granted, and the holder of a running
+// run must be able to renew and finish it. After a rollback, the old plugin must refuse
+// the slot that today's plugin granted.
+func checkUpgrade(t *testing.T, old, today string, config map[string]any) {
+	const job = "nightly report, é"
+	slot := time.Now().Truncate(time.Second).UnixMilli()
+	c := open(t, old, config)
+	leases := must(c.Describe(t.Context()))(t).Kind == store.KindLease
+	claim := func(slot int64) store.ClaimRequest {
+		return store.ClaimRequest{
+			Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "released", Reason: store.ReasonScheduled,
+			Lease: time.Minute, MaxLate: time.Minute, MaxEarly: time.Minute, Overlap: store.OverlapAllow, MaxAttempts: 3, HistorySize: 100,
+		}
+	}
+	var running store.ClaimRequest
+	var token store.Token
+	for i, outcome := range []store.Outcome{store.OutcomeSuccess, store.OutcomeFailed, store.OutcomeInterrupted, 0} {
+		running = claim(slot + int64(i)*1000)
+		won := must(c.Claim(t.Context(), running))(t)
+		if won.Verdict != store.VerdictWon {
+			t.Fatalf("the old plugin returned %v, want a grant", won)
+		}
+		if token = won.Token; outcome != 0 {
+			must(c.Finish(t.Context(), store.FinishRequest{Job: job, Slot: running.Slot, Token: token, ID: running.ID, Outcome: outcome, Error: "as it was"}))(t)
+		}
+	}
+	was := must(c.History(t.Context(), store.HistoryRequest{Job: job, Limit: 100}))(t).Attempts
+	if err := c.Close(); err != nil {
+		testerr.Fatal(t, err)
+	}
+
+	c = open(t, today, config)
+	if is := must(c.History(t.Context(), store.HistoryRequest{Job: job, Limit: 100}))(t).Attempts; len(was) != 4 || !reflect.DeepEqual(is, was) {
+		t.Errorf("the history is\n%+v\nthe old plugin wrote 4 runs and read\n%+v", is, was)
+	}
+	for i := range int64(4) {
+		if again := must(c.Claim(t.Context(), claim(slot+i*1000)))(t); again.Verdict == store.VerdictWon {
+			t.Errorf("run %d was granted again", i+1)
+		}
+	}
+	if leases {
+		if !must(c.Heartbeat(t.Context(), store.HeartbeatRequest{Job: job, Slot: running.Slot, Token: token, Lease: time.Minute}))(t).Renewed {
+			t.Error("the lease of the running run was not renewed")
+		}
+	}
+	if !must(c.Finish(t.Context(), store.FinishRequest{Job: job, Slot: running.Slot, Token: token, ID: running.ID, Outcome: store.OutcomeSuccess}))(t).Recorded {
+		t.Error("the running run could not be finished")
+	}
+
+	next := slot + 4000
+	if a := must(c.Claim(t.Context(), claim(next)))(t); a.Verdict != store.VerdictWon {
+		t.Errorf("today's plugin returned %v for a new slot, want a grant", a)
+	}
+	if a := must(open(t, old, config).Claim(t.Context(), claim(next)))(t); a.Verdict == store.VerdictWon {
+		t.Error("after a rollback, the old plugin granted the slot that today's plugin had granted")
+	}
+}
+
+func open(t *testing.T, plugin string, config map[string]any) *storekit.Client {
+	t.Helper()
+	c, err := storekit.Open(t.Context(), storekit.Plugin{Path: plugin, Config: config})
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	t.Cleanup(func() { c.Close() })
+	return c
+}

@@ -1,0 +1,40 @@
+// Package containertest starts servers in containers for this project's own tests. It is
+// separate from the other test support because it is expensive to compile.
+package containertest
+
+import (
+	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/containers"
+	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
+)
+
+// Need skips the test under -short, and where the container engine or one of the images is
+// missing. With CI=true, a missing engine or image fails the test instead.
+func Need(t testing.TB, images ...string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: the test needs a server in a container")
+	}
+	containers.Need(t)
+	for _, image := range images {
+		containers.NeedImage(t, image)
+	}
+}
+
+// Start calls [Need] for the image of spec, starts the server, and removes it when the test
+// ends. If the server does not start, the test is inconclusive.
+func Start(t testing.TB, spec containers.Spec) *containers.Container {
+	t.Helper()
+	Need(t, spec.Image)
+	c, err := containers.Start(t.Context(), spec)
+	if err != nil {
+		inconclusive.Fatalf(t, "the server did not start: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := c.Remove(); err != nil {
+			inconclusive.Errorf(t, "removing the container of %s: %v", spec.Image, err)
+		}
+	})
+	return c
+}

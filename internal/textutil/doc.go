@@ -1,0 +1,2 @@
+// Package textutil prepares text for messages and terminals.
+package textutil
