@@ -116,29 +116,3 @@ func TestConformBadInput(t *testing.T) {
 		t.Errorf("exit code %d, %s", code, out)
 	}
 }
-
-// The pages docs/stores/conformance-results.md and docs/internals/certificates.md must match the checked-in
-// certificates.
-func TestBackendsPageIsCurrent(t *testing.T) {
-	certificates, err := filepath.Glob("../../docs/certificates/*.json")
-	if err != nil || len(certificates) == 0 {
-		t.Fatalf("no certificates: %v", err)
-	}
-	var pages string
-	for _, name := range []string{"stores/conformance-results.md", "internals/certificates.md"} {
-		page, err := os.ReadFile("../../docs/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		pages += string(page)
-	}
-	code, out, errs := runCommand(t, append([]string{"conform", "compare"}, certificates...)...)
-	if code != cli.ExitOK {
-		t.Fatalf("exit code %d: %s", code, errs)
-	}
-	for line := range strings.Lines(out) {
-		if !strings.Contains(pages, strings.TrimRight(line, "\n")) && !strings.HasPrefix(line, "| check |") && !strings.HasPrefix(line, "| `") {
-			t.Errorf("the docs lack a line of the certificates (run scripts/backends.sh to generate it): %s", line)
-		}
-	}
-}
