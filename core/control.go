@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // By identifies the requester of a manual operation and the reason for it. The store keeps both and
@@ -20,9 +20,9 @@ type By struct {
 }
 
 // String returns the requester and the reason, as in "kim: the relay is down".
-func (b By) String() string { return control.Operator{Who: b.Who, Why: b.Why}.String() }
+func (b By) String() string { return operator.Operator{Who: b.Who, Why: b.Why}.String() }
 
-func (b By) validate() error { return control.Operator{Who: b.Who, Why: b.Why}.Validate() }
+func (b By) validate() error { return operator.Operator{Who: b.Who, Why: b.Why}.Validate() }
 
 // Pause pauses a job for the given length, or until it is resumed if length is 0. While the job is
 // paused, no instance starts a scheduled run or takes over a crashed one, but running handlers
@@ -66,7 +66,7 @@ func (s *Scheduler) PauseAll(ctx context.Context, length time.Duration, by By) e
 	s.mu.Lock()
 	jobs := slices.Collect(maps.Keys(s.added))
 	s.mu.Unlock()
-	_, err := s.operator(by).PauseAll(ctx, length, control.PauseAllOptions{Jobs: jobs})
+	_, err := s.operator(by).PauseAll(ctx, length, operator.PauseAllOptions{Jobs: jobs})
 	return s.allJobsError(err)
 }
 
@@ -93,21 +93,15 @@ func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
 		return controlError(job, err)
 	}
 	op := s.operator(by)
-	ans, err := op.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})
+	if deadline, ok := ctx.Deadline(); ok {
+		op.AckTimeout = min(operator.DefaultAckTimeout, time.Until(deadline)/4*3)
+	}
+	results, err := op.Stop(ctx, job)
 	if err != nil {
 		return controlError(job, s.explainUnsupported(err))
 	}
-	if len(ans.Runs) == 0 {
-		return controlError(job, refusedf("the job has no unfinished run"))
-	}
-	if deadline, ok := ctx.Deadline(); ok {
-		op.AckTimeout = min(control.DefaultAckTimeout, time.Until(deadline)/4*3)
-	}
 	var errs []error
-	for _, res := range op.CancelRuns(ctx, ans.Runs) {
-		if res.Err == nil && !res.Stopped {
-			res.Err = refusedf("the run of slot %s has just ended or was taken over; check whether the job is still running and try again", slotText(res.Run.Slot))
-		}
+	for _, res := range results {
 		errs = append(errs, res.Err)
 	}
 	s.enqueue(inputFunc(func(m *machine, now instant) { m.heartbeatNow(now, job) }))
@@ -134,8 +128,8 @@ func (s *Scheduler) Forget(ctx context.Context, job string) error {
 	return controlError(job, s.explainUnsupported(err))
 }
 
-func (s *Scheduler) operator(by By) control.Operator {
-	return control.Operator{Store: operatorStore{s}, Who: by.Who, Why: by.Why, NamespaceChanged: s.refreshControl}
+func (s *Scheduler) operator(by By) operator.Operator {
+	return operator.Operator{Store: s.operatorStore(), Who: by.Who, Why: by.Why, NamespaceChanged: s.refreshControl}
 }
 
 // requireJob returns ErrUnknownJob unless this instance has the job or the store knows it.
@@ -143,11 +137,7 @@ func (s *Scheduler) requireJob(ctx context.Context, job string) error {
 	if s.hasJob(job) {
 		return nil
 	}
-	inv, err := control.ReadInventory(ctx, operatorStore{s}, job)
-	if err == nil && !inv.Has(job) {
-		return ErrUnknownJob
-	}
-	return err
+	return operator.RequireJob(ctx, s.operatorStore(), job)
 }
 
 // enqueue passes an input to the machine, unless the driver's loop has returned.

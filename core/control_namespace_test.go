@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // idleScheduler returns a scheduler that never runs, and its store. The scheduler has the job
@@ -43,7 +44,7 @@ func TestControlWithShortDeadline(t *testing.T) {
 		ok(t, s.PauseAll(short(), 0, kim))
 		ok(t, s.Stop(short(), "other", kim))
 		ok(t, s.Resume(short(), "other", kim))
-		inv, err := control.ReadInventory(t.Context(), st)
+		inv, err := operator.ReadInventory(t.Context(), st)
 		ok(t, err)
 		for job, want := range map[string]bool{"job": true, "added later": true, "other": false} {
 			if _, paused := inv.Pause(job); paused != want {
@@ -99,7 +100,7 @@ func TestSchedulerForget(t *testing.T) {
 		wantError(t, s.Forget(t.Context(), "ohter"), core.ErrUnknownJob)
 		wantError(t, s.Forget(t.Context(), ""), store.ErrInvalid)
 		ok(t, s.Forget(t.Context(), "other"))
-		if inv, err := control.ReadInventory(t.Context(), st); err != nil || len(inv.Names()) != 0 {
+		if inv, err := operator.ReadInventory(t.Context(), st); err != nil || len(inv.Names()) != 0 {
 			t.Errorf("visible jobs = %q, %v", inv.Names(), err)
 		}
 	})

@@ -4,56 +4,17 @@ import (
 	"context"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
-// operatorStore is the scheduler's store as a control.Operator uses it. It protects every call
-// with awaitStoreCall, and passes each job's new pause to the machine.
-type operatorStore struct{ s *Scheduler }
-
-func (o operatorStore) Describe(ctx context.Context) (store.Description, error) {
-	return awaitStoreCall(ctx, func() (store.Description, error) { return o.s.store.Describe(ctx) })
-}
-
-func (o operatorStore) Claim(ctx context.Context, req store.ClaimRequest) (store.ClaimAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.ClaimAnswer, error) { return o.s.store.Claim(ctx, req) })
-}
-
-func (o operatorStore) Heartbeat(ctx context.Context, req store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.HeartbeatAnswer, error) { return o.s.store.Heartbeat(ctx, req) })
-}
-
-func (o operatorStore) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.FinishAnswer, error) { return o.s.store.Finish(ctx, req) })
-}
-
-func (o operatorStore) Unfinished(ctx context.Context, req store.UnfinishedRequest) (store.UnfinishedAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.UnfinishedAnswer, error) { return o.s.store.Unfinished(ctx, req) })
-}
-
-func (o operatorStore) History(ctx context.Context, req store.HistoryRequest) (store.HistoryAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.HistoryAnswer, error) { return o.s.store.History(ctx, req) })
-}
-
-func (o operatorStore) Jobs(ctx context.Context, req store.JobsRequest) (store.JobsAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.JobsAnswer, error) { return store.Jobs(ctx, o.s.store, req) })
-}
-
-func (o operatorStore) GetControl(ctx context.Context, req store.GetControlRequest) (store.GetControlAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.GetControlAnswer, error) { return store.GetControl(ctx, o.s.store, req) })
-}
-
-func (o operatorStore) PutControl(ctx context.Context, req store.PutControlRequest) (store.PutControlAnswer, error) {
-	return awaitStoreCall(ctx, func() (store.PutControlAnswer, error) { return store.PutControl(ctx, o.s.store, req) })
-}
-
-func (o operatorStore) Pause(ctx context.Context, req store.PauseRequest) (store.PauseAnswer, error) {
-	ans, err := awaitStoreCall(ctx, func() (store.PauseAnswer, error) { return store.SetPause(ctx, o.s.store, req) })
-	if err == nil {
-		o.s.enqueue(inputFunc(func(m *machine, now instant) {
-			if j := m.jobs[req.Job]; j != nil {
-				j.recordPause(now, ans.Pause, ans.Now)
-			}
-		}))
-	}
-	return ans, err
+// operatorStore returns the scheduler's store as an operator.Operator uses it. It protects every
+// call with awaitStoreCall, and passes each job's new pause to the machine.
+func (s *Scheduler) operatorStore() store.Store {
+	return &wrap.Store{To: s.store, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		answer, err := awaitStoreCall(ctx, func() (any, error) { return call(ctx) })
+		if req, pauses := request.(store.PauseRequest); pauses && err == nil {
+			s.enqueue(inputFunc(func(m *machine, now instant) { m.pauseAnswered(now, req.Job, answer.(store.PauseAnswer)) }))
+		}
+		return answer, err
+	}}
 }

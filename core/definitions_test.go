@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // recordStore is a store whose job records can be slow or failing. It counts the writes.
@@ -89,7 +90,7 @@ func (w *world) deployWith(st store.Store, opts core.Options, jobs ...core.Job) 
 
 func (w *world) jobRecord(job string) control.Versioned[control.Job] {
 	w.t.Helper()
-	records, err := control.Read(w.t.Context(), w.st, job)
+	records, err := operator.Read(w.t.Context(), w.st, job)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // inControlWorld runs a test in a bubble whose instances use control records. The test starts at
@@ -29,7 +30,7 @@ func inControlWorld(t *testing.T, test func(t *testing.T, w *world)) {
 
 func (w *world) namespaceRecord() control.Versioned[control.Namespace] {
 	w.t.Helper()
-	snapshot, err := control.Read(w.t.Context(), w.st)
+	snapshot, err := operator.Read(w.t.Context(), w.st)
 	if err != nil {
 		w.t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // The causes with which a handler's context is cancelled. Test for them with
@@ -27,12 +28,12 @@ var (
 // Errors returned by the methods of [Scheduler].
 var (
 	ErrDuplicateJob = errors.New("a job of that name was added already")
-	ErrUnknownJob   = errors.New("no job of that name was added")
+	ErrUnknownJob   = operator.ErrUnknownJob
 	ErrRunning      = errors.New("the scheduler is already running or has already run")
 	ErrHandlerStuck = errors.New("handler still runs after the stop timeout")
 	// ErrRefused means that a manual operation, such as [Scheduler.RunNow], is not possible in the
 	// current state. The message gives the reason and the remedy.
-	ErrRefused = errors.New("refused")
+	ErrRefused = operator.ErrRefused
 )
 
 // The reasons for ending an attempt whose handler never started.

@@ -88,6 +88,13 @@ type pauseInfo struct {
 // pausedForever is the value of pauseInfo.until for an indefinite pause.
 var pausedForever = time.Unix(1<<55, 0)
 
+// pauseAnswered handles the response to a pause or resumption that was requested through this instance.
+func (m *machine) pauseAnswered(now instant, job string, ans store.PauseAnswer) {
+	if j := m.jobs[job]; j != nil {
+		j.recordPause(now, ans.Pause, ans.Now)
+	}
+}
+
 // recordPause records p as the job's pause, or clears the pause if p is not active.
 func (j *job) recordPause(now instant, p store.Pause, storeNow int64) {
 	if p.Stands(storeNow) {

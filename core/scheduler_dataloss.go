@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // namespaceRetryDelay is the minimum time between two failed registrations of the namespace.
@@ -44,7 +44,7 @@ func (r *registrar) registerNamespace(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
-	at, err := awaitStoreCall(ctx, func() (int64, error) { return control.RegisterNamespace(ctx, r.store) })
+	at, err := awaitStoreCall(ctx, func() (int64, error) { return operator.RegisterNamespace(ctx, r.store) })
 	if err != nil {
 		r.namespaceRetryAt = time.Now().Add(namespaceRetryDelay)
 		return

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // jobsResult is the response to a jobs query.
@@ -27,7 +28,7 @@ func readJobs(s store.Store, ctx context.Context, req store.JobsRequest) (r jobs
 	if r.states, err = store.Jobs(ctx, s, req); err != nil {
 		return r, err
 	}
-	r.records, err = control.Read(ctx, s, req.Jobs...)
+	r.records, err = operator.Read(ctx, s, req.Jobs...)
 	if _, damaged := errors.AsType[*control.DamagedError](err); damaged || errors.Is(err, store.ErrUnsupported) {
 		err = nil // the controller warns about a damaged namespace record
 	}

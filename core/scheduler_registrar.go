@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 const (
@@ -131,7 +132,7 @@ func (r *registrar) register(ctx context.Context, batch []*job) (again []*job, e
 	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
 	defer cancel()
 	names, err := awaitStoreCall(ctx, func() ([]string, error) {
-		return control.RegisterJobs(ctx, r.store, slices.Collect(maps.Keys(jobs)), func() map[string]control.Definition { return r.definitions(jobs) })
+		return operator.RegisterJobs(ctx, r.store, slices.Collect(maps.Keys(jobs)), func() map[string]control.Definition { return r.definitions(jobs) })
 	})
 	for _, name := range names {
 		again = append(again, jobs[name])

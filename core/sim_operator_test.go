@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // simOperator changes the namespace record as a person would, and keeps the state that the
@@ -76,8 +77,8 @@ var simOperatorActions = map[string]func(*simOperator, *rand.Rand){
 	},
 }
 
-func (o *simOperator) as(who string) control.Operator {
-	return control.Operator{Store: o.w.store.model, Who: who, Why: "simulation"}
+func (o *simOperator) as(who string) operator.Operator {
+	return operator.Operator{Store: o.w.store.model, Who: who, Why: "simulation"}
 }
 
 // finishAction traces an action of the operator and reads its effect.
@@ -105,12 +106,12 @@ func (o *simOperator) submit(req control.Request) *simRequest {
 }
 
 func (o *simOperator) withdraw(q *simRequest) {
-	if _, err := o.as("kim").Withdraw(simContext, q.Job, q.ID); !errors.Is(err, control.ErrNoRequest) {
+	if _, err := o.as("kim").Withdraw(simContext, q.Job, q.ID); !errors.Is(err, operator.ErrNoRequest) {
 		o.finishAction(simEntry{what: "tries to withdraw {text}", job: q.Job, text: q.Who}, err)
 	}
 }
 
-// cancel writes the record itself, because [control.Operator.Cancel] waits in real time.
+// cancel writes the record itself, because [operator.Operator.Cancel] waits in real time.
 func (o *simOperator) cancel(l *simLedger, r *simRun) {
 	if r.cancelled {
 		return
@@ -128,7 +129,7 @@ func (o *simOperator) pause(length time.Duration) {
 			o.pausedAt[l.no] = o.w.now
 		}
 	}
-	_, err := o.as("kim").PauseAll(simContext, length, control.PauseAllOptions{NoWait: true, NoMarks: true})
+	_, err := o.as("kim").PauseAll(simContext, length, operator.PauseAllOptions{NoWait: true, NoMarks: true})
 	o.clampLeases(o.w.ledger...)
 	o.finishAction(simEntry{what: "pauses all jobs for {d} (0s: until resumed)", d: length}, err)
 }
@@ -153,7 +154,7 @@ func (o *simOperator) clampLeases(ledgers ...*simLedger) {
 }
 
 func (o *simOperator) read() control.Versioned[control.Namespace] {
-	snapshot, err := control.Read(simContext, o.w.store.model)
+	snapshot, err := operator.Read(simContext, o.w.store.model)
 	if err != nil {
 		o.w.fail(ruleValid, o.w.now, "", 0, "reading the namespace record: %v", err)
 	}

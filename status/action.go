@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -11,7 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -33,7 +34,7 @@ func (h *handler) serveAction(w http.ResponseWriter, r *http.Request, visitor Vi
 	// The action continues if the visitor disconnects, because it may consist of several writes.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), actionTimeout(do, job))
 	defer cancel()
-	op := control.Operator{Store: h.scheduler.Store(), Who: visitor.Name, Why: r.PostFormValue("why")}
+	op := operator.Operator{Store: h.scheduler.Store(), Who: visitor.Name, Why: r.PostFormValue("why")}
 	done, err := h.perform(ctx, op, do, job, r.PostForm)
 	h.opts.Logger.Info("status page: "+do, "job", job, "visitor", visitor.Name, "why", op.Why, "error", err)
 	h.jobs.invalidate(job == "")
@@ -52,13 +53,13 @@ func actionTimeout(do, job string) time.Duration {
 	case job == "": // all jobs, possibly thousands, are updated one at a time
 		return allJobsTimeout
 	case do == "stop":
-		return control.DefaultAckTimeout + storeTimeout
+		return operator.DefaultAckTimeout + storeTimeout
 	}
 	return storeTimeout
 }
 
 // perform performs an action. done is a key of [doneMessages].
-func (h *handler) perform(ctx context.Context, op control.Operator, do, job string, form url.Values) (done string, err error) {
+func (h *handler) perform(ctx context.Context, op operator.Operator, do, job string, form url.Values) (done string, err error) {
 	switch {
 	case do == "run":
 		return h.run(ctx, op, job, form)
@@ -79,7 +80,7 @@ func (h *handler) perform(ctx context.Context, op control.Operator, do, job stri
 }
 
 // pause pauses a job, or all jobs if job is empty.
-func (h *handler) pause(ctx context.Context, op control.Operator, job, lengthText string) (done string, err error) {
+func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthText string) (done string, err error) {
 	length, err := time.ParseDuration(cmp.Or(lengthText, "0"))
 	if err != nil || length < time.Second && lengthText != "" && lengthText != "0" {
 		return "", fmt.Errorf("%w: the length is %q; it must be at least 1s, such as 2h, or 0 to pause indefinitely", store.ErrInvalid, strings.TrimSpace(lengthText))
@@ -90,7 +91,7 @@ func (h *handler) pause(ctx context.Context, op control.Operator, job, lengthTex
 		}
 		return "pause", err
 	}
-	opts := control.PauseAllOptions{NoWait: true}
+	opts := operator.PauseAllOptions{NoWait: true}
 	for _, j := range h.scheduler.Jobs() {
 		opts.Jobs = append(opts.Jobs, j.Name)
 	}
@@ -102,39 +103,42 @@ func (h *handler) pause(ctx context.Context, op control.Operator, job, lengthTex
 }
 
 // stop cancels the unfinished runs of a job.
-func (h *handler) stop(ctx context.Context, op control.Operator, job string) (done string, err error) {
-	runs, err := overview.Unfinished(ctx, op.Store, job)
-	if err != nil {
-		return "", notApplied{err}
-	}
-	if len(runs) == 0 {
-		return "", refusal("the job has no unfinished run")
-	}
-	if holder, _ := overview.SplitHolder(runs[0].Holder); len(runs) == 1 && holder == h.scheduler.Instance() {
+func (h *handler) stop(ctx context.Context, op operator.Operator, job string) (done string, err error) {
+	if h.holdsOnlyRun(ctx, job) {
 		return "stop", h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why}) // does not wait for the next sweep
 	}
+	results, err := op.Stop(ctx, job)
+	if err != nil && !errors.Is(err, core.ErrRefused) {
+		err = notApplied{err}
+	}
 	done, stopped := "stop", 0
-	for _, result := range op.CancelRuns(ctx, runs) {
+	for _, result := range results {
 		switch {
-		case result.Err != nil:
-			if !store.IsUnknown(err) {
-				err = result.Err
-			}
-		case !result.Stopped:
-			if err == nil {
-				err = refusal("a run has just ended or was taken over; check whether the job is still running and try again")
-			}
-		default:
+		case result.Err == nil:
 			stopped++
-			if result.Fallback != "" && result.Fallback != control.NoLease {
+			if result.Fallback != "" && result.Fallback != operator.NoLease {
 				done = doneStopDirectly
 			}
+		case errors.Is(result.Err, core.ErrRefused):
+			err = cmp.Or(err, operator.Refusal(result.Err.Error()))
+		case !store.IsUnknown(err):
+			err = result.Err
 		}
 	}
 	if err != nil && stopped > 0 {
-		return "", fmt.Errorf("%w: %d of %d runs were stopped: %v", store.ErrUnknown, stopped, len(runs), err) // %v, because the class of err applies to one run only
+		return "", fmt.Errorf("%w: %d of %d runs were stopped: %v", store.ErrUnknown, stopped, len(results), err) // %v, because the class of err applies to one run only
 	}
 	return done, err
+}
+
+// holdsOnlyRun reports whether the job has one unfinished run, which this instance holds.
+func (h *handler) holdsOnlyRun(ctx context.Context, job string) bool {
+	runs, err := operator.Unfinished(ctx, h.scheduler.Store(), job)
+	if err != nil || len(runs) != 1 {
+		return false
+	}
+	holder, _ := overview.SplitHolder(runs[0].Holder)
+	return holder == h.scheduler.Instance()
 }
 
 // unknownJobError is the name of a job that neither the store nor this instance knows.
@@ -148,11 +152,11 @@ func (unknownJobError) Unwrap() error { return core.ErrUnknownJob }
 
 // checkJob returns an error unless the store or this instance knows the job.
 func (h *handler) checkJob(ctx context.Context, job string) error {
-	known, err := control.ReadInventory(ctx, h.scheduler.Store(), job)
-	if err != nil {
+	switch err := operator.RequireJob(ctx, h.scheduler.Store(), job); {
+	case err == nil:
+	case !errors.Is(err, operator.ErrUnknownJob):
 		return notApplied{err}
-	}
-	if !known.Has(job) && h.localJob(job) == nil {
+	case h.localJob(job) == nil:
 		return unknownJobError(job)
 	}
 	return nil

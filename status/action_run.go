@@ -11,6 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -21,8 +22,8 @@ const maxFormAge = 5 * time.Minute
 var errNotSkipped = errors.New("the next slot was not skipped")
 
 // run performs a "Run now" form.
-func (h *handler) run(ctx context.Context, op control.Operator, job string, form url.Values) (done string, err error) {
-	req := overview.TriggerRequest{Job: job, MaxAge: maxFormAge}
+func (h *handler) run(ctx context.Context, op operator.Operator, job string, form url.Values) (done string, err error) {
+	req := operator.TriggerRequest{Job: job, MaxAge: maxFormAge}
 	if req.ID, err = formTime(form, "slot", "the time at which the page was rendered, in Unix milliseconds, so that a double click starts only one run"); err != nil {
 		return "", err
 	}
@@ -51,14 +52,14 @@ func formTime(form url.Values, field, rule string) (int64, error) {
 
 // trigger requests a manual run. A job without a definition runs on this instance if the instance
 // has it, and is otherwise handed over.
-func (h *handler) trigger(ctx context.Context, op control.Operator, req overview.TriggerRequest) (done string, err error) {
+func (h *handler) trigger(ctx context.Context, op operator.Operator, req operator.TriggerRequest) (done string, err error) {
 	records, err := overview.Records(ctx, op.Store, req.Job)
 	if err != nil {
 		return "", notApplied{err}
 	}
 	switch registered := records.Jobs[req.Job].Value.Definition != nil; {
 	case registered && ms(records.Now-req.ID) > maxFormAge && records.Namespace.Value.Request(req.Job, req.ID) == nil:
-		return "", refusal("the form is more than " + formatSpan(maxFormAge) + " old; check the details below and submit it again")
+		return "", operator.Refusal("the form is more than " + formatSpan(maxFormAge) + " old; check the details below and submit it again")
 	case registered:
 	case h.localJob(req.Job) != nil && req.Rerun == 0:
 		return "run", h.scheduler.RunNow(ctx, req.Job, req.ID, core.By{Who: op.Who, Why: op.Why})
@@ -67,41 +68,41 @@ func (h *handler) trigger(ctx context.Context, op control.Operator, req overview
 			return "", err
 		}
 	}
-	triggered, err := overview.Trigger(ctx, op, req)
+	triggered, err := operator.Trigger(ctx, op, req, overview.TriggerSchedule)
 	if err != nil || triggered.HandedOver {
 		return "run", err
 	}
 	switch request := &triggered.Request; control.Outcome(overview.RequestState(request, records.Now)) {
 	case control.Expired, control.Withdrawn, control.Refused:
-		return "", refusal("this form was submitted before, and its request is closed (" + overview.DescribeRequest(request, records.Now) + "); submit the form below for a new request")
+		return "", operator.Refusal("this form was submitted before, and its request is closed (" + overview.DescribeRequest(request, records.Now) + "); submit the form below for a new request")
 	}
 	return doneRequested, nil
 }
 
 // withdraw withdraws the request that a form names.
-func withdraw(ctx context.Context, op control.Operator, job string, form url.Values) error {
+func withdraw(ctx context.Context, op operator.Operator, job string, form url.Values) error {
 	id, err := formTime(form, "slot", "the id of the request")
 	if err != nil {
 		return err
 	}
 	switch request, err := op.Withdraw(ctx, job, id); {
-	case errors.Is(err, control.ErrNoRequest):
-		return refusal("the store no longer has the request")
+	case errors.Is(err, operator.ErrNoRequest):
+		return operator.Refusal("the store no longer has the request")
 	case err != nil:
 		return err
 	case request.Outcome == "", request.Outcome == control.Started, request.Outcome == control.Unknown:
-		return refusal("an instance has already accepted the request; to end the run, stop it")
+		return operator.Refusal("an instance has already accepted the request; to end the run, stop it")
 	}
 	return nil
 }
 
 // skip pauses a job until its next slot has passed, because a manual run replaces that slot.
-func skip(ctx context.Context, op control.Operator, job, until string) error {
+func skip(ctx context.Context, op operator.Operator, job, until string) error {
 	at, err := strconv.ParseInt(until, 10, 64)
 	if err != nil {
 		return nil // the form did not request a skip
 	}
-	state, now, err := overview.State(ctx, op.Store, job)
+	state, now, err := operator.State(ctx, op.Store, job)
 	if err != nil {
 		return err
 	}

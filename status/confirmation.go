@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -92,7 +93,7 @@ func confirmJob(do string, j *row, rerun int64) *confirmation {
 			q.addEffect(r.Slot, "The run that is waiting for a takeover is closed as interrupted. It was scheduled for")
 		case do == "stop" && j.Record.Definition != nil:
 			q.addEffect(r.Slot, "%s cancels the handler's context and holds the job until the handler returns. The run is not taken over. It was scheduled for", holder)
-			q.addEffect(0, "If %s does not react within %s, the run is closed in the store while its handler may still be running.", holder, formatSpan(control.DefaultAckTimeout))
+			q.addEffect(0, "If %s does not react within %s, the run is closed in the store while its handler may still be running.", holder, formatSpan(operator.DefaultAckTimeout))
 		case do == "stop":
 			q.addEffect(r.Slot, "%s cancels the handler's context at its next heartbeat. The run is recorded as interrupted and is not taken over. It was scheduled for", holder)
 		case do == "pause" && r.Left > 0:

@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 const (
@@ -151,7 +151,7 @@ func (p *historyCache) recentAttempts(ctx context.Context, jobs []*store.JobStat
 }
 
 func (k *jobSnapshot) readAttempts(ctx context.Context, s store.Store, j *store.JobState, depth int) error {
-	attempts, err := overview.History(ctx, s, j.Job, depth)
+	attempts, err := operator.History(ctx, s, j.Job, depth)
 	if err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (p *historyCache) snapshot(ctx context.Context, job string, d store.Descrip
 }
 
 func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d store.Description, depth int) error {
-	state, now, err := overview.State(ctx, s, job)
+	state, now, err := operator.State(ctx, s, job)
 	if err != nil {
 		return err
 	}
@@ -196,11 +196,11 @@ func (k *jobSnapshot) readAll(ctx context.Context, s store.Store, job string, d 
 	var record control.Job
 	var namespace *control.Namespace
 	if d.Kind == store.KindLease {
-		if running, err = overview.Unfinished(ctx, s, job); err != nil {
+		if running, err = operator.Unfinished(ctx, s, job); err != nil {
 			return err
 		}
 		var damaged *control.DamagedError // jobsCache reports a damaged record
-		switch records, err := control.Read(ctx, s, job); {
+		switch records, err := operator.Read(ctx, s, job); {
 		case err == nil:
 			record, namespace = records.Jobs[job].Value, &records.Namespace.Value
 		case !errors.Is(err, store.ErrUnsupported) && !errors.As(err, &damaged):

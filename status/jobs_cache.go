@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 const (
@@ -177,7 +177,7 @@ func (w *jobsCache) readUnfinished(ctx context.Context) error {
 	}
 	running := map[string][]store.UnfinishedRun{}
 	for batch := range slices.Chunk(names, maxJobsPerRefresh) {
-		runs, err := overview.Unfinished(ctx, w.store, batch...)
+		runs, err := operator.Unfinished(ctx, w.store, batch...)
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // Values of the query parameter "done" that are not the name of an action.
@@ -29,12 +30,6 @@ var doneMessages = map[string]string{
 	"stop":             "Stopped. The handler's context is cancelled, and the run is not taken over.",
 	doneStopDirectly:   "Stopped. The run was closed in the store without a confirmation from its runner, so the handler may continue until the runner's next heartbeat.",
 }
-
-// refusal is the reason why an action is not possible. It matches [core.ErrRefused].
-type refusal string
-
-func (r refusal) Error() string        { return string(r) }
-func (r refusal) Is(target error) bool { return target == core.ErrRefused }
 
 // notApplied is the error of a read that failed before an action changed anything. It matches
 // [store.ErrNotApplied], and also [store.ErrUnsupported] if the cause does.
@@ -65,7 +60,7 @@ func httpStatus(err error) int {
 // failureMessage describes a failed action, including whether it may have taken effect.
 func failureMessage(err error) string {
 	text := err.Error()
-	partial, isPartial := errors.AsType[*control.PartialError](err)
+	partial, isPartial := errors.AsType[*operator.PartialError](err)
 	switch {
 	case errors.Is(err, errNotSkipped):
 		return "The run was accepted, but " + text

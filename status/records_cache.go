@@ -8,6 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // maxRecordsPerRefresh limits how many job records one refresh reads after a full scan. They change
@@ -23,7 +24,7 @@ type recordScan struct {
 // readRecords reads the namespace record, and either all job records or the next page of them. It
 // empties the cached records if the store keeps none.
 func (w *jobsCache) readRecords(ctx context.Context, all bool) error {
-	read, err := control.Read(ctx, w.store)
+	read, err := operator.Read(ctx, w.store)
 	var complete bool
 	if err == nil {
 		if all {
@@ -74,7 +75,7 @@ func (w *jobsCache) scanRecords(ctx context.Context, read *control.Snapshot, all
 	if !all {
 		n = min(n, limit)
 	}
-	*read, err = control.Read(ctx, w.store, w.scan.pending[:n]...)
+	*read, err = operator.Read(ctx, w.store, w.scan.pending[:n]...)
 	w.scan.pending = w.scan.pending[n:]
 	return false, err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 const hourly = "0 * * * * UTC"
@@ -42,7 +43,7 @@ func (h history) register(since time.Time, jobs ...string) {
 // editNamespace changes the namespace record, as an instance would.
 func (h history) editNamespace(edit func(*control.Namespace)) {
 	h.t.Helper()
-	records, err := control.Read(context.Background(), h.Store)
+	records, err := operator.Read(context.Background(), h.Store)
 	if err == nil {
 		edit(&records.Namespace.Value)
 		_, err = h.PutControl(context.Background(), store.PutControlRequest{Records: []store.ControlRecord{records.Namespace.Encode(control.NamespaceKey)}})
@@ -111,14 +112,14 @@ func TestListUsesDefinitions(t *testing.T) {
 		wantText(t, pageText(get(t, page, "")), "3 jobs", "new "+hourly+" never ran", "overdue missed 2000-01-05 12:00:00 UTC")
 		wantText(t, pageText(get(t, page, "?job=new")), "Run now", "2000-01-05 13:00:00 UTC")
 		wantText(t, pageText(get(t, byKey, "")), "1 jobs")
-		if err := (control.Operator{Store: h.Store, Who: "kim"}).Forget(t.Context(), "j", "overdue"); err != nil {
+		if err := (operator.Operator{Store: h.Store, Who: "kim"}).Forget(t.Context(), "j", "overdue"); err != nil {
 			t.Fatal(err)
 		}
 		h.advance(refreshInterval)
 		wantText(t, pageText(get(t, page, "")), "0 failing", "1 jobs")
 		wantText(t, pageText(get(t, byKey, "")), "0 jobs")
 		wantText(t, pageText(get(t, page, "?job=j")), "j failed forgotten")
-		if _, err := (control.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
+		if _, err := (operator.Operator{Store: h.Store, Who: "kim"}).Pause(t.Context(), "j", 0); err != nil {
 			t.Fatal(err)
 		}
 		h.advance(refreshInterval)

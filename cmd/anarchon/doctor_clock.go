@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // clockRollback describes runs whose start times are in the store's future, which shows that the
@@ -23,7 +23,7 @@ type clockRollback struct {
 // detectClockRollback searches for runs that started in the store's future. It returns nil if there
 // are none or the store cannot list its jobs.
 func detectClockRollback(ctx context.Context, s store.Store) (*clockRollback, error) {
-	states, now, err := overview.Jobs(ctx, s, nil)
+	states, now, err := operator.Jobs(ctx, s, nil)
 	if errors.Is(err, store.ErrUnsupported) {
 		return nil, nil
 	}
@@ -40,7 +40,7 @@ func detectClockRollback(ctx context.Context, s store.Store) (*clockRollback, er
 		if !states[i].Granted {
 			return nil
 		}
-		attempts, err := overview.History(ctx, s, states[i].Job, 1)
+		attempts, err := operator.History(ctx, s, states[i].Job, 1)
 		if err != nil || len(attempts) == 0 || attempts[0].StartedAt <= now+slack {
 			return err
 		}

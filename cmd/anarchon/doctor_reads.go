@@ -8,6 +8,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // checkReads makes the reads that an instance makes before it runs a slot, catches one up or takes
@@ -18,7 +19,7 @@ func checkReads(ctx context.Context, s store.Store, jobs []jobsfile.Job) (record
 	if len(jobs) > 0 && store.CheckName("job", jobs[0].Name) == nil {
 		job = jobs[0].Name
 	}
-	_, controlErr := control.Read(ctx, s, job)
+	_, controlErr := operator.Read(ctx, s, job)
 	_, damaged := errors.AsType[*control.DamagedError](controlErr)
 	if damaged || errors.Is(controlErr, store.ErrInvalid) && !errors.Is(controlErr, store.ErrUnsupported) {
 		recordError, controlErr = controlErr.Error(), nil

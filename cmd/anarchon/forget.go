@@ -9,7 +9,7 @@ import (
 )
 
 func forgetCommand() *cobra.Command {
-	var o operator
+	var o invocation
 	return o.command(&cobra.Command{
 		Use:   "forget JOB …",
 		Short: "Hide jobs that were removed from the service",
@@ -25,7 +25,7 @@ listed until its pause ends.`,
 	}, o.forget)
 }
 
-func (o *operator) forget(ctx context.Context, args []string) error {
+func (o *invocation) forget(ctx context.Context, args []string) error {
 	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
 		return err

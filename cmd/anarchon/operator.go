@@ -17,12 +17,12 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
-// operator holds the flags and state shared by the commands that change jobs: pause, resume,
+// invocation holds the flags and state shared by the commands that change jobs: pause, resume,
 // trigger, stop, close and forget.
-type operator struct {
+type invocation struct {
 	cmd       *cobra.Command
 	store     store.Store
 	loc       *time.Location
@@ -35,12 +35,12 @@ type operator struct {
 }
 
 // control returns the API through which the command changes the store.
-func (o *operator) control() control.Operator {
-	return control.Operator{Store: o.store, Who: o.by, Why: o.why}
+func (o *invocation) control() operator.Operator {
+	return operator.Operator{Store: o.store, Who: o.by, Why: o.why}
 }
 
 // command adds the shared flags to cmd and makes it open the store and call do with the job names.
-func (o *operator) command(cmd *cobra.Command, do func(ctx context.Context, jobs []string) error) *cobra.Command {
+func (o *invocation) command(cmd *cobra.Command, do func(ctx context.Context, jobs []string) error) *cobra.Command {
 	var where storeFlags
 	where.add(cmd)
 	zoneFlag(cmd, &o.loc)
@@ -70,7 +70,7 @@ func (o *operator) command(cmd *cobra.Command, do func(ctx context.Context, jobs
 }
 
 // printResult prints text or, with -json, v under key. With -json a nil v prints nothing.
-func (o *operator) printResult(text, key string, v any) error {
+func (o *invocation) printResult(text, key string, v any) error {
 	if !o.json {
 		fmt.Fprintln(o.cmd.OutOrStdout(), text)
 	} else if v != nil {
@@ -79,7 +79,7 @@ func (o *operator) printResult(text, key string, v any) error {
 	return nil
 }
 
-func (o *operator) warn(format string, args ...any) {
+func (o *invocation) warn(format string, args ...any) {
 	fmt.Fprintf(o.cmd.ErrOrStderr(), "anarchon: "+format+"\n", args...)
 }
 
@@ -101,7 +101,7 @@ func operatorName(by string) (string, error) {
 var errDeclined = errors.New("nothing was changed")
 
 // confirm prompts for confirmation, unless -yes is set or standard input is not a terminal.
-func (o *operator) confirm(question string) error {
+func (o *invocation) confirm(question string) error {
 	if o.yes || !isTerminal(o.cmd.InOrStdin()) {
 		return nil
 	}
@@ -133,7 +133,7 @@ func promptYesNo(ctx context.Context, in io.Reader, out io.Writer, question stri
 }
 
 // requireJobs requires at least one job name, or -all.
-func (o *operator) requireJobs(cmd *cobra.Command, names []string) error {
+func (o *invocation) requireJobs(cmd *cobra.Command, names []string) error {
 	switch {
 	case o.all && len(names) > 0:
 		return cli.Usagef("give names or -all, not both")

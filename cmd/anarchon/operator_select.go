@@ -10,14 +10,14 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 )
 
 const allowUnknownName = "allow-unknown"
 
-func (o *operator) allowUnknownFlag(cmd *cobra.Command) {
+func (o *invocation) allowUnknownFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.allowUnknown, allowUnknownName, false, "accept a job that is not deployed yet, or a namespace without jobs")
 }
 
@@ -29,17 +29,17 @@ func (e *unknownJobsError) Error() string { return e.text }
 // selectJobs expands the patterns among args and checks the names. It returns the sorted jobs and
 // an inventory that covers them. If the store cannot report the state of jobs, the inventory is
 // zero and args are taken as names.
-func (o *operator) selectJobs(ctx context.Context, args []string) ([]string, control.Inventory, error) {
+func (o *invocation) selectJobs(ctx context.Context, args []string) ([]string, operator.Inventory, error) {
 	args = slices.Compact(slices.Sorted(slices.Values(args)))
-	inv, err := control.ReadInventory(ctx, o.store, args...)
+	inv, err := operator.ReadInventory(ctx, o.store, args...)
 	if errors.Is(err, store.ErrUnsupported) {
-		return args, control.Inventory{}, nil
+		return args, operator.Inventory{}, nil
 	}
 	if err != nil || !slices.ContainsFunc(args, func(arg string) bool { return !inv.Has(arg) }) {
 		return args, inv, err
 	}
 	// Names also work in a store that cannot list its jobs, but without suggestions.
-	all, listErr := control.ReadInventory(ctx, o.store)
+	all, listErr := operator.ReadInventory(ctx, o.store)
 	if listErr != nil && !errors.Is(listErr, store.ErrUnsupported) {
 		return nil, inv, listErr
 	}
@@ -67,7 +67,7 @@ func (o *operator) selectJobs(ctx context.Context, args []string) ([]string, con
 
 // checkUnknown returns an error for names that the store does not know, or warns about them if the
 // user has allowed them. all is the inventory of all jobs if listed is true.
-func (o *operator) checkUnknown(unknown []string, all *control.Inventory, listed bool) error {
+func (o *invocation) checkUnknown(unknown []string, all *operator.Inventory, listed bool) error {
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -94,10 +94,10 @@ func (o *operator) checkUnknown(unknown []string, all *control.Inventory, listed
 
 // readNamespace returns the inventory of all jobs, which is zero if the store cannot list them. A
 // namespace that holds nothing is an error, because its name is probably mistyped.
-func (o *operator) readNamespace(ctx context.Context) (control.Inventory, error) {
-	inv, err := control.ReadInventory(ctx, o.store)
+func (o *invocation) readNamespace(ctx context.Context) (operator.Inventory, error) {
+	inv, err := operator.ReadInventory(ctx, o.store)
 	if errors.Is(err, store.ErrUnsupported) {
-		return control.Inventory{}, nil
+		return operator.Inventory{}, nil
 	}
 	_, paused := inv.Pause("")
 	if err == nil && len(inv.States) == 0 && len(inv.Records.Jobs) == 0 && !paused && !o.allowUnknown {
@@ -106,13 +106,13 @@ func (o *operator) readNamespace(ctx context.Context) (control.Inventory, error)
 	return inv, err
 }
 
-func (o *operator) namespaceText() string {
+func (o *invocation) namespaceText() string {
 	if o.namespace == "" {
 		return "the namespace"
 	}
 	return fmt.Sprintf("the namespace %q", o.namespace)
 }
 
-func (o *operator) emptyNamespaceText() string {
+func (o *invocation) emptyNamespaceText() string {
 	return o.namespaceText() + " has no jobs; check -config for a typo"
 }

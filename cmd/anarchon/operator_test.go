@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // The runs command opens the plugin read-only, which is a different path from the other commands.
@@ -62,7 +62,7 @@ func TestTriggerTimeoutNamesTheRunInProgress(t *testing.T) {
 			t.Fatal(err)
 		}
 		o, _, _ := newTestOperator(t, s)
-		err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Expiry: 3 * time.Second})
+		err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Expiry: 3 * time.Second})
 		if err == nil || !strings.Contains(err.Error(), "slot 2000-01-01T00:00:00Z is still in progress on host-b") {
 			t.Errorf("trigger: %v", err)
 		}
@@ -72,10 +72,10 @@ func TestTriggerTimeoutNamesTheRunInProgress(t *testing.T) {
 func TestTriggerOmitsNeedlessOverlapWarnings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, _, errs := newTestOperator(t, storeWithDefinitions(t, "n"))
-		if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: 1}); err == nil || errs.Len() > 0 {
+		if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: 1}); err == nil || errs.Len() > 0 {
 			t.Errorf("bad slot: %v, %q", err, errs)
 		}
-		o.warnTriggerEffects("n", &control.Inventory{Now: time.Now().UnixMilli(), States: map[string]store.JobState{"n": {Schedule: "0 14 * * * UTC"}}})
+		o.warnTriggerEffects("n", &operator.Inventory{Now: time.Now().UnixMilli(), States: map[string]store.JobState{"n": {Schedule: "0 14 * * * UTC"}}})
 		if errs.Len() > 0 {
 			t.Errorf("distant slot: %q", errs)
 		}

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -23,7 +24,7 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 	}
 	running := map[string][]store.UnfinishedRun{}
 	if d.Kind == store.KindLease {
-		runs, err := overview.Unfinished(ctx, s, o.jobs...)
+		runs, err := operator.Unfinished(ctx, s, o.jobs...)
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +44,7 @@ func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Descri
 		depth := overview.Depth(schedule, o.limit)
 		if d.History && v.Granted {
 			var err error
-			if attempts, err = overview.History(ctx, s, v.Job, depth); err != nil {
+			if attempts, err = operator.History(ctx, s, v.Job, depth); err != nil {
 				return err
 			}
 		}

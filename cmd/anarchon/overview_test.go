@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // at parses a day and time in March 2027: "2 03:00" is March 2.
@@ -190,7 +190,7 @@ func (endless) Jobs(context.Context, store.JobsRequest) (store.JobsAnswer, error
 }
 
 func TestOverviewRejectsPagingLoop(t *testing.T) {
-	if _, _, err := overview.Jobs(t.Context(), endless{}, nil); err == nil || !strings.Contains(err.Error(), "as its own next page") {
+	if _, _, err := operator.Jobs(t.Context(), endless{}, nil); err == nil || !strings.Contains(err.Error(), "as its own next page") {
 		t.Error(err)
 	}
 }

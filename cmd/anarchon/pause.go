@@ -12,14 +12,15 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 func pauseCommand() *cobra.Command {
 	var (
-		o    operator
+		o    invocation
 		span time.Duration
-		opts control.PauseAllOptions
+		opts operator.PauseAllOptions
 	)
 	cmd := &cobra.Command{
 		Use:   "pause JOB …",
@@ -70,7 +71,7 @@ have used one.`,
 }
 
 func resumeCommand() *cobra.Command {
-	var o operator
+	var o invocation
 	cmd := &cobra.Command{
 		Use:   "resume JOB …",
 		Short: "Resume paused jobs",
@@ -93,7 +94,7 @@ given jobs are resumed. With -all it ends pause -all; jobs paused by name stay p
 }
 
 // pause pauses the selected jobs for length, or indefinitely if length is 0.
-func (o *operator) pause(ctx context.Context, args []string, length time.Duration) error {
+func (o *invocation) pause(ctx context.Context, args []string, length time.Duration) error {
 	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
 		return err
@@ -113,7 +114,7 @@ func (o *operator) pause(ctx context.Context, args []string, length time.Duratio
 	return o.printPauses(updated, err)
 }
 
-func (o *operator) resume(ctx context.Context, args []string) error {
+func (o *invocation) resume(ctx context.Context, args []string) error {
 	jobs, inv, err := o.selectJobs(ctx, args)
 	if err != nil {
 		return err
@@ -140,7 +141,7 @@ func (o *operator) resume(ctx context.Context, args []string) error {
 
 // warnShortPauses warns about jobs whose own pause ends before the pause of the namespace. The
 // store keeps one pause per job, so it does not deny the claims of these jobs afterwards.
-func (o *operator) warnShortPauses(jobs []string) {
+func (o *invocation) warnShortPauses(jobs []string) {
 	if len(jobs) > 0 {
 		o.warn("the pause of %s ends before the pause of all jobs; older instances ignore the pause of all jobs, and the others need up to %s to see it, so pause by name for longer to be sure", jobList(jobs), control.PauseDelay)
 	}
@@ -154,7 +155,7 @@ func pauseLengthText(length time.Duration) string {
 }
 
 // warnOldPlugins warns about the instances that may ignore the pauses of the updated jobs.
-func (o *operator) warnOldPlugins(inv *control.Inventory, updated []control.JobPause) {
+func (o *invocation) warnOldPlugins(inv *operator.Inventory, updated []operator.JobPause) {
 	var old []string
 	for _, u := range updated {
 		// Plugins that support pauses also store the schedule with each run.
@@ -168,7 +169,7 @@ func (o *operator) warnOldPlugins(inv *control.Inventory, updated []control.JobP
 }
 
 // printPauses prints the jobs that an operation has updated, and returns the operation's error.
-func (o *operator) printPauses(updated []control.JobPause, err error) error {
+func (o *invocation) printPauses(updated []operator.JobPause, err error) error {
 	for _, u := range updated {
 		if printErr := o.printPause(u.Job, u.Pause); printErr != nil {
 			return errors.Join(err, printErr)
@@ -177,7 +178,7 @@ func (o *operator) printPauses(updated []control.JobPause, err error) error {
 	return err
 }
 
-func (o *operator) printPause(job string, p store.Pause) error {
+func (o *invocation) printPause(job string, p store.Pause) error {
 	stands, text := p.By != "", "resumed"
 	if stands {
 		text = pauseText(p, o.loc)

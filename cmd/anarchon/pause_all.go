@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // pauseAll pauses the namespace for length, or indefinitely if length is 0.
-func (o *operator) pauseAll(ctx context.Context, length time.Duration, opts control.PauseAllOptions) error {
+func (o *invocation) pauseAll(ctx context.Context, length time.Duration, opts operator.PauseAllOptions) error {
 	inv, err := o.readNamespace(ctx)
 	if err != nil {
 		return err
@@ -56,7 +57,7 @@ func (o *operator) pauseAll(ctx context.Context, length time.Duration, opts cont
 	return nil
 }
 
-func (o *operator) resumeAll(ctx context.Context) error {
+func (o *invocation) resumeAll(ctx context.Context) error {
 	if _, err := o.readNamespace(ctx); err != nil {
 		return err
 	}
@@ -74,7 +75,7 @@ func (o *operator) resumeAll(ctx context.Context) error {
 }
 
 // printAll prints what pausing or resuming all jobs has changed, and returns the operation's error.
-func (o *operator) printAll(res control.AllResult, err error) error {
+func (o *invocation) printAll(res operator.AllResult, err error) error {
 	if err = o.printPauses(res.Jobs, err); !res.Namespace {
 		return err
 	}

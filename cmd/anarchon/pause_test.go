@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -131,12 +132,12 @@ func TestPauseAllWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, _, _ := newTestOperator(t, storeWithDefinitions(t, "n"))
 		start := time.Now()
-		if err := o.pauseAll(t.Context(), 0, control.PauseAllOptions{}); err != nil || time.Since(start) != control.PauseDelay {
+		if err := o.pauseAll(t.Context(), 0, operator.PauseAllOptions{}); err != nil || time.Since(start) != control.PauseDelay {
 			t.Errorf("%v after %v", err, time.Since(start))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if err := o.pauseAll(ctx, 0, control.PauseAllOptions{}); err == nil || !strings.Contains(err.Error(), "the pause is stored") {
+		if err := o.pauseAll(ctx, 0, operator.PauseAllOptions{}); err == nil || !strings.Contains(err.Error(), "the pause is stored") {
 			t.Errorf("interrupted: %v", err)
 		}
 	})
@@ -206,7 +207,7 @@ func TestConfirmationPrompt(t *testing.T) {
 		var errs strings.Builder
 		cmd.SetErr(&errs)
 		cmd.SetIn(strings.NewReader(c.answer))
-		err := (&operator{cmd: cmd, yes: c.yes}).confirm("Sure?")
+		err := (&invocation{cmd: cmd, yes: c.yes}).confirm("Sure?")
 		if (err == nil) != c.agreed || (errs.String() == "Sure? [y/N] ") != c.prompted {
 			t.Errorf("%+v: %v, %q", c, err, &errs)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -126,7 +127,7 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 		return err
 	}
 	if d.Kind == store.KindLease {
-		runs, err := overview.Unfinished(ctx, s)
+		runs, err := operator.Unfinished(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -144,7 +145,7 @@ func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d s
 		if !o.json && (i > 0 || d.Kind == store.KindLease) {
 			fmt.Fprintln(out)
 		}
-		attempts, err := overview.History(ctx, s, job, o.limit)
+		attempts, err := operator.History(ctx, s, job, o.limit)
 		if err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/wait"
 )
@@ -69,7 +70,7 @@ func (o runsOptions) awaitStore(ctx context.Context, errs io.Writer, p inspected
 func (o runsOptions) poll(ctx context.Context, out io.Writer, s store.Store, seen map[string]map[printedAttempt]bool) error {
 	jobs := o.jobs
 	if len(jobs) == 0 {
-		runs, err := overview.Unfinished(ctx, s)
+		runs, err := operator.Unfinished(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -81,7 +82,7 @@ func (o runsOptions) poll(ctx context.Context, out io.Writer, s store.Store, see
 		jobs = slices.Sorted(maps.Keys(seen))
 	}
 	for _, job := range jobs {
-		attempts, err := overview.History(ctx, s, job, o.limit)
+		attempts, err := operator.History(ctx, s, job, o.limit)
 		if err != nil {
 			return err
 		}

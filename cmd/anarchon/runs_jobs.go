@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/textutil"
 )
@@ -20,7 +21,7 @@ func matchingJobs(ctx context.Context, s store.Store, args []string) ([]string, 
 	if !slices.ContainsFunc(args, overview.IsPattern) {
 		return args, nil
 	}
-	inventory, err := control.ReadInventory(ctx, s)
+	inventory, err := operator.ReadInventory(ctx, s)
 	if errors.Is(err, store.ErrUnsupported) { // without a list of jobs, * can only be part of a name
 		return args, nil
 	}
@@ -45,7 +46,7 @@ func matchingJobs(ctx context.Context, s store.Store, args []string) ([]string, 
 
 // suggestJob prints the known job whose name is closest to an unknown name, if there is one.
 func suggestJob(ctx context.Context, out io.Writer, s store.Store, name string) {
-	inventory, err := control.ReadInventory(ctx, s)
+	inventory, err := operator.ReadInventory(ctx, s)
 	if err != nil || inventory.Has(name) { // a suggestion is optional
 		return
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
@@ -51,21 +51,21 @@ renamed or removed, they would wait forever.`,
 }
 
 func endCommand(how endAction, cmd *cobra.Command) *cobra.Command {
-	var o operator
+	var o invocation
 	cmd.Args = o.requireJobs
 	cmd.Flags().StringVar(&o.why, "why", "", "the reason, recorded in the history")
 	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.end(ctx, how, jobs) })
 }
 
 // end ends the unfinished runs that the action applies to and warns about the others.
-func (o *operator) end(ctx context.Context, how endAction, args []string) error {
+func (o *invocation) end(ctx context.Context, how endAction, args []string) error {
 	jobs, _, err := o.selectJobs(ctx, args)
 	if unknown, ok := errors.AsType[*unknownJobsError](err); ok {
 		return unknown // a failure and not a usage error, like any other job without a run
 	} else if err != nil {
 		return err
 	}
-	unfinished, err := overview.Unfinished(ctx, o.store, jobs...)
+	unfinished, err := operator.Unfinished(ctx, o.store, jobs...)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (o *operator) end(ctx context.Context, how endAction, args []string) error 
 	if how == stopping {
 		op := o.control()
 		op.OnWait = func() {
-			o.warn("waiting for the instance to cancel the handler, at most %s", store.FormatDuration(control.DefaultAckTimeout))
+			o.warn("waiting for the instance to cancel the handler, at most %s", store.FormatDuration(operator.DefaultAckTimeout))
 		}
 		for _, res := range op.CancelRuns(ctx, runs) {
 			errs = append(errs, o.printEnded(how, res))
@@ -101,14 +101,13 @@ func (o *operator) end(ctx context.Context, how endAction, args []string) error 
 		return errors.Join(errs...)
 	}
 	for _, r := range runs {
-		ended, err := store.EndRun(ctx, o.store, r, o.by, store.ClosedBy+o.control().String())
-		errs = append(errs, o.printEnded(how, control.CancelResult{Run: r, Stopped: ended, Err: err}))
+		errs = append(errs, o.printEnded(how, o.control().Close(ctx, r)))
 	}
 	return errors.Join(errs...)
 }
 
 // printEnded prints the result of stopping or closing a run, or returns its error.
-func (o *operator) printEnded(how endAction, res control.CancelResult) error {
+func (o *invocation) printEnded(how endAction, res operator.CancelResult) error {
 	r, text := res.Run, how.done
 	switch {
 	case res.Err != nil:
@@ -123,8 +122,8 @@ func (o *operator) printEnded(how endAction, res control.CancelResult) error {
 	}
 	return o.printResult(fmt.Sprintf("%s, slot %s: %s", sanitize(r.Job), formatTime(r.Slot, o.loc), text), how.done, struct {
 		overview.UnfinishedJSON
-		Ended          bool             `json:"ended"`                    // false if the run had already ended or was taken over
-		AcknowledgedBy string           `json:"acknowledgedBy,omitempty"` // the instance that has cancelled the handler
-		Fallback       control.Fallback `json:"fallback,omitempty"`       // why the run was ended in the store instead
+		Ended          bool              `json:"ended"`                    // false if the run had already ended or was taken over
+		AcknowledgedBy string            `json:"acknowledgedBy,omitempty"` // the instance that has cancelled the handler
+		Fallback       operator.Fallback `json:"fallback,omitempty"`       // why the run was ended in the store instead
 	}{overview.JSONOfUnfinished(r), res.Stopped, res.AcknowledgedBy, res.Fallback})
 }

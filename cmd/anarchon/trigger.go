@@ -11,14 +11,14 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 func triggerCommand() *cobra.Command {
 	var (
-		o    operator
-		req  overview.TriggerRequest
+		o    invocation
+		req  operator.TriggerRequest
 		slot string
 	)
 	cmd := &cobra.Command{
@@ -70,7 +70,7 @@ func parseSlot(text string, loc *time.Location) (int64, error) {
 }
 
 // trigger requests a run of the job that req.Job selects, and waits for the run to start.
-func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) error {
+func (o *invocation) trigger(ctx context.Context, req operator.TriggerRequest) error {
 	jobs, inv, err := o.selectJobs(ctx, []string{req.Job})
 	if err != nil {
 		return err
@@ -80,7 +80,7 @@ func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) err
 	}
 	req.Job = jobs[0]
 	if d := inv.Definition(req.Job); d != nil { // reject a bad slot before any warning or prompt
-		if err := overview.CheckRerun(ctx, o.store, req, d.Schedule, inv.Now); err != nil {
+		if err := operator.CheckRerun(ctx, o.store, req, overview.TriggerSchedule, d.Schedule, inv.Now); err != nil {
 			return o.explainTriggerError(req.Job, err)
 		}
 	}
@@ -92,7 +92,7 @@ func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) err
 	if err := o.confirm(question); err != nil {
 		return err
 	}
-	triggered, err := overview.Trigger(ctx, o.control(), req)
+	triggered, err := operator.Trigger(ctx, o.control(), req, overview.TriggerSchedule)
 	if err != nil {
 		return o.explainTriggerError(req.Job, err)
 	}
@@ -109,7 +109,7 @@ func (o *operator) trigger(ctx context.Context, req overview.TriggerRequest) err
 }
 
 // warnTriggerEffects describes how a manual run relates to the job's pause and its next slot.
-func (o *operator) warnTriggerEffects(job string, inv *control.Inventory) {
+func (o *invocation) warnTriggerEffects(job string, inv *operator.Inventory) {
 	if pause, paused := inv.Pause(job); paused {
 		o.warn("the job is %s and stays paused after this run", pauseText(pause, o.loc))
 		return
@@ -128,11 +128,11 @@ func (o *operator) warnTriggerEffects(job string, inv *control.Inventory) {
 	}
 }
 
-// explainTriggerError adds the remedies of the command line to an error of [overview.Trigger].
-func (o *operator) explainTriggerError(job string, err error) error {
+// explainTriggerError adds the remedies of the command line to an error of [operator.Trigger].
+func (o *invocation) explainTriggerError(job string, err error) error {
 	job = sanitize(job)
-	older, _ := errors.AsType[*overview.OlderSlot](err)
-	denied, _ := errors.AsType[*overview.ClaimDenied](err)
+	older, _ := errors.AsType[*operator.OlderSlot](err)
+	denied, _ := errors.AsType[*operator.ClaimDenied](err)
 	invalid, _ := errors.AsType[*store.InvalidError](err)
 	switch {
 	case older != nil && older.Planned:
@@ -152,7 +152,7 @@ func (o *operator) explainTriggerError(job string, err error) error {
 	return fmt.Errorf("%s: %w", job, err)
 }
 
-func (o *operator) printTriggered(req overview.TriggerRequest, run overview.StartedRun) error {
+func (o *invocation) printTriggered(req operator.TriggerRequest, run operator.StartedRun) error {
 	line := struct {
 		Job      string    `json:"job"`
 		Slot     time.Time `json:"slot"`

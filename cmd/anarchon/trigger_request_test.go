@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // storeWithDefinitions returns a store in which hourly jobs are registered.
@@ -31,7 +31,7 @@ func storeWithDefinitions(t *testing.T, jobs ...string) store.Store {
 
 // editNamespace changes the namespace record as an instance does.
 func editNamespace(t *testing.T, s store.Store, change func(*control.Namespace)) {
-	records, err := control.Read(t.Context(), s)
+	records, err := operator.Read(t.Context(), s)
 	if err == nil {
 		change(&records.Namespace.Value)
 		_, err = store.PutControl(t.Context(), s, store.PutControlRequest{Records: []store.ControlRecord{records.Namespace.Encode(control.NamespaceKey)}})
@@ -82,7 +82,7 @@ anarchon: the request is waiting for a run to end
 				}
 			}()
 			rerun := time.Now().Add(-3 * time.Hour).UnixMilli()
-			if err := o.trigger(ctx, overview.TriggerRequest{Job: "n", Rerun: rerun}); err != nil {
+			if err := o.trigger(ctx, operator.TriggerRequest{Job: "n", Rerun: rerun}); err != nil {
 				out.WriteString(err.Error())
 			}
 			if !strings.Contains(untimed(out.String()), c.want) || untimed(errs.String()) != notices {
@@ -108,7 +108,7 @@ func TestTriggerRejectsSlot(t *testing.T) {
 		} {
 			slot, err := parseSlot(text, time.UTC)
 			if err == nil {
-				err = o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: slot})
+				err = o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: slot})
 			}
 			if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %s", text, err, want)
@@ -161,9 +161,9 @@ func TestTriggerAfterStopWaitsForHandler(t *testing.T) {
 		o.why = "again"
 		rerun := core.Every(10_000 * time.Hour).Prev(time.Now()).UnixMilli()
 		err := errors.Join(
-			o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}),
+			o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}),
 			o.end(t.Context(), stopping, []string{"n"}),
-			o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: rerun}),
+			o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: rerun}),
 		)
 		const want = `n, slot T: taken by host-a
 n, slot T: stopped; host-a has cancelled the handler and keeps the job until the handler returns

@@ -14,6 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
@@ -43,13 +44,13 @@ func instance(t *testing.T, s store.Store, h core.Handler) {
 }
 
 // newTestOperator returns an operator named kim who writes to out and errs.
-func newTestOperator(t *testing.T, s store.Store) (o *operator, out, errs *strings.Builder) {
+func newTestOperator(t *testing.T, s store.Store) (o *invocation, out, errs *strings.Builder) {
 	cmd, out, errs := &cobra.Command{}, &strings.Builder{}, &strings.Builder{}
 	cmd.SetContext(t.Context())
 	cmd.SetIn(strings.NewReader(""))
 	cmd.SetOut(out)
 	cmd.SetErr(errs)
-	return &operator{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
+	return &invocation{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
 }
 
 // withoutControl is a store that keeps no control records, so that runs are handed over.
@@ -80,14 +81,14 @@ func testTriggerAndStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	o, out, errs := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err != nil || untimed(out.String()) != "n, slot T: taken by host-a\n" ||
 		!strings.HasPrefix(errs.String(), "anarchon: the job is paused by lee (indefinitely) and stays paused after this run\nanarchon: the run is handed over") {
 		t.Fatalf("%v, %s%s", err, out, errs)
 	}
 	if run := <-began; run.Attempt != 2 {
 		t.Errorf("%+v", run)
 	}
-	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
 		t.Errorf("second trigger: %v; want an already running error", err)
 	}
 	o, out, errs = newTestOperator(t, s)
@@ -102,7 +103,7 @@ func testTriggerAndStop(t *testing.T) {
 	if err != nil || len(ans.Attempts) != 2 || ans.Attempts[0].Error != "stopped by kim: too slow" || ans.Attempts[1].Instance != "kim" || !ans.Attempts[0].ByHand {
 		t.Errorf("the history is %+v, %v", ans.Attempts, err)
 	}
-	if state, now, err := overview.State(t.Context(), s, "n"); err != nil || !state.Pause.Stands(now) || state.Unfinished {
+	if state, now, err := operator.State(t.Context(), s, "n"); err != nil || !state.Pause.Stands(now) || state.Unfinished {
 		t.Errorf("job state after the stop: %+v, %v", state, err)
 	}
 }
@@ -123,18 +124,18 @@ func testTriggerWithoutInstances(t *testing.T) {
 	if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: req.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}); err != nil {
 		t.Fatal(err)
 	}
-	before, _, err := overview.State(t.Context(), s, "n")
+	before, _, err := operator.State(t.Context(), s, "n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	o, _, _ := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, overview.ErrCannotRerun) {
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, operator.ErrCannotRerun) {
 		t.Errorf("re-run without a definition: %v", err)
 	}
-	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job is running") {
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job is running") {
 		t.Error(err)
 	}
-	after, _, err := overview.State(t.Context(), s, "n")
+	after, _, err := operator.State(t.Context(), s, "n")
 	if err != nil || after.Unfinished || after.Last.Status != store.StatusInterrupted || after.Last.Error != "closed by kim: no instance took it" {
 		t.Errorf("%+v, %v", after, err)
 	}
@@ -146,7 +147,7 @@ func testTriggerWithoutInstances(t *testing.T) {
 
 // handOverRun hands a run over as trigger does.
 func handOverRun(t *testing.T, s store.Store, job string) (store.UnfinishedRun, error) {
-	state, now, err := overview.State(t.Context(), s, job)
+	state, now, err := operator.State(t.Context(), s, job)
 	if err != nil {
 		return store.UnfinishedRun{}, err
 	}
@@ -184,7 +185,7 @@ func TestCloseKeepsHistory(t *testing.T) {
 	if err := o.end(t.Context(), closing, []string{"n"}); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := overview.History(t.Context(), s, "n", 1000); err != nil || len(got) != runs+1 {
+	if got, err := operator.History(t.Context(), s, "n", 1000); err != nil || len(got) != runs+1 {
 		t.Errorf("%d attempts are left of %d, %v", len(got), runs+1, err)
 	}
 }
@@ -200,7 +201,7 @@ func TestClose(t *testing.T) {
 		t.Fatal(err)
 	}
 	o, _, _ := newTestOperator(t, s)
-	if err := o.trigger(t.Context(), overview.TriggerRequest{Job: "old"}); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "old"}); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
 		t.Errorf("before: %v", err)
 	}
 	o, _, errs := newTestOperator(t, s)
@@ -220,7 +221,7 @@ func TestClose(t *testing.T) {
 func TestTriggerAndClose(t *testing.T) {
 	s := coretest.NewStore(store.KindLease)
 	o, _, _ := newTestOperator(t, s)
-	triggered, err := overview.Trigger(t.Context(), o.control(), overview.TriggerRequest{Job: "old"})
+	triggered, err := operator.Trigger(t.Context(), o.control(), operator.TriggerRequest{Job: "old"}, overview.TriggerSchedule)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,8 @@
 // Package control defines the control records through which operators and instances cooperate, and
-// the operations on them. Tools record what an operator wants, and instances act on it, because
-// only an instance knows a job's settings and what is due. The claim rules are not involved.
+// their transitions. It does no I/O; package operator reads and writes the records.
+//
+// Tools record what an operator wants, and instances act on it, because only an instance knows a
+// job's settings and what is due. The claim rules are not involved.
 //
 // A namespace has one [Namespace] record, which instances read with every sweep, and one [Job]
 // record per job. Every change is a compare-and-set of a whole record. A writer preserves the

@@ -107,17 +107,17 @@ func (r *Request) OpenAt(now int64) bool {
 
 // Request returns the job's request with the given id, or nil.
 func (n *Namespace) Request(job string, id int64) *Request {
-	return find(n.Requests, func(r Request) bool { return r.Job == job && r.ID == id })
+	return Find(n.Requests, func(r Request) bool { return r.Job == job && r.ID == id })
 }
 
 // OpenRequest returns the job's open request, or nil.
 func (n *Namespace) OpenRequest(job string, now int64) *Request {
-	return find(n.Requests, func(r Request) bool { return r.Job == job && r.OpenAt(now) })
+	return Find(n.Requests, func(r Request) bool { return r.Job == job && r.OpenAt(now) })
 }
 
 // RequestOfRun returns the request that is bound to a slot of the job, or nil.
 func (n *Namespace) RequestOfRun(job string, slot int64) *Request {
-	return find(n.Requests, func(r Request) bool { return r.Job == job && r.Slot != 0 && r.Slot == slot })
+	return Find(n.Requests, func(r Request) bool { return r.Job == job && r.Slot != 0 && r.Slot == slot })
 }
 
 // Cancellation asks the holder of a run to cancel its handler. It names the run and not an attempt,
@@ -136,10 +136,11 @@ type Cancellation struct {
 
 // Cancellation returns the cancellation of a run, or nil.
 func (n *Namespace) Cancellation(job string, slot int64) *Cancellation {
-	return find(n.Cancellations, func(c Cancellation) bool { return c.Job == job && c.Slot == slot })
+	return Find(n.Cancellations, func(c Cancellation) bool { return c.Job == job && c.Slot == slot })
 }
 
-func find[T any](list []T, match func(T) bool) *T {
+// Find returns a pointer to the first element that matches, or nil.
+func Find[T any](list []T, match func(T) bool) *T {
 	if i := slices.IndexFunc(list, match); i >= 0 {
 		return &list[i]
 	}

@@ -11,12 +11,13 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // Records returns the namespace record and the records of the named jobs. The snapshot is empty if
 // the store keeps no control records.
 func Records(ctx context.Context, s store.Store, jobs ...string) (control.Snapshot, error) {
-	records, err := control.Read(ctx, s, jobs...)
+	records, err := operator.Read(ctx, s, jobs...)
 	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		return control.Snapshot{}, fmt.Errorf("control records: %w", err)
 	}
@@ -27,7 +28,7 @@ func Records(ctx context.Context, s store.Store, jobs ...string) (control.Snapsh
 // all jobs that were not forgotten. Jobs that never ran are included if an instance has registered
 // them. The error matches [store.ErrUnsupported] if the store cannot list jobs.
 func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
-	states, now, err := Jobs(ctx, s, names)
+	states, now, err := operator.Jobs(ctx, s, names)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func List(ctx context.Context, s store.Store, names []string) ([]Job, error) {
 // it reads those of the jobs in states.
 func recordsOf(ctx context.Context, s store.Store, names []string, states []store.JobState) (control.Snapshot, error) {
 	if len(names) == 0 {
-		records, err := control.ReadAll(ctx, s)
+		records, err := operator.ReadAll(ctx, s)
 		if err == nil {
 			return records, nil
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/cron"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 // Schedule parses a stored schedule, which is the output of its String method. It returns nil for
@@ -24,6 +25,9 @@ func Schedule(text string) core.Schedule {
 	}
 	return nil
 }
+
+// TriggerSchedule is [Schedule] as an [operator.ScheduleParser].
+func TriggerSchedule(text string) operator.Schedule { return Schedule(text) }
 
 // After returns the next n slots; fewer if the schedule ends.
 func After(s core.Schedule, after time.Time, n int) []time.Time {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
 	"github.com/anarchon-go/anarchon/status"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -101,7 +101,7 @@ func serve(name, db, host string) error {
 // awaitRegistration waits until the store has a job's definition, on which the page's actions depend.
 func awaitRegistration(ctx context.Context, s store.Store, job string) {
 	for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-		if records, err := control.Read(ctx, s, job); err == nil && records.Jobs[job].Value.Definition != nil {
+		if records, err := operator.Read(ctx, s, job); err == nil && records.Jobs[job].Value.Definition != nil {
 			return
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
@@ -29,8 +30,8 @@ const report = "report"
 type fixture struct {
 	*testing.T
 	ctx   context.Context
-	store store.Store      // for instances
-	op    control.Operator // its store repeats calls that fail
+	store store.Store       // for instances
+	op    operator.Operator // its store repeats calls that fail
 
 	runs   list[core.Run] // in the order in which the handlers started
 	events list[core.Event]
@@ -39,7 +40,7 @@ type fixture struct {
 
 func newFixture(t *testing.T, s store.Store) *fixture {
 	f := &fixture{T: t, ctx: t.Context(), store: s}
-	f.op = control.Operator{Store: &wrap.Store{To: s, By: retryCall}, Who: "kim", Why: "maintenance", AckTimeout: await.Timeout}
+	f.op = operator.Operator{Store: &wrap.Store{To: s, By: retryCall}, Who: "kim", Why: "maintenance", AckTimeout: await.Timeout}
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("log of the instances:\n%s", strings.Join(f.log.all(), ""))
@@ -210,7 +211,7 @@ func (f *fixture) poll(what string, condition func() bool) {
 
 func (f *fixture) records(jobs ...string) control.Snapshot {
 	f.Helper()
-	records, err := control.Read(f.ctx, f.op.Store, jobs...)
+	records, err := operator.Read(f.ctx, f.op.Store, jobs...)
 	f.check(nil, err)
 	return records
 }
@@ -232,11 +233,11 @@ func (f *fixture) passSlot() int64 {
 }
 
 // request requests a manual run with the given reason.
-func (f *fixture) request(why string, req overview.TriggerRequest) overview.Triggered {
+func (f *fixture) request(why string, req operator.TriggerRequest) operator.Triggered {
 	f.Helper()
 	op := f.op
 	op.Why = why
-	triggered, err := overview.Trigger(f.ctx, op, req)
+	triggered, err := operator.Trigger(f.ctx, op, req, overview.TriggerSchedule)
 	f.check(nil, err)
 	if triggered.HandedOver {
 		f.Fatal("the run was handed over, although the job is registered")
@@ -245,7 +246,7 @@ func (f *fixture) request(why string, req overview.TriggerRequest) overview.Trig
 }
 
 // awaitStart waits until the request is closed as started and its handler has started.
-func (f *fixture) awaitStart(triggered overview.Triggered) core.Run {
+func (f *fixture) awaitStart(triggered operator.Triggered) core.Run {
 	f.Helper()
 	ctx, cancel := context.WithTimeout(f.ctx, 2*await.Timeout)
 	defer cancel()
@@ -262,7 +263,7 @@ func (f *fixture) awaitStart(triggered overview.Triggered) core.Run {
 // catch-up and takeovers, so tests also use trigger to show that neither has happened.
 func (f *fixture) trigger(why string) core.Run {
 	f.Helper()
-	return f.awaitStart(f.request(why, overview.TriggerRequest{Job: report}))
+	return f.awaitStart(f.request(why, operator.TriggerRequest{Job: report}))
 }
 
 func (f *fixture) awaitRun(what string, match func(core.Run) bool) core.Run {
@@ -329,7 +330,7 @@ func (f *fixture) list(names ...string) []overview.Job {
 
 func (f *fixture) history() []store.Attempt {
 	f.Helper()
-	attempts, err := overview.History(f.ctx, f.op.Store, report, store.MaxHistory)
+	attempts, err := operator.History(f.ctx, f.op.Store, report, store.MaxHistory)
 	f.check(nil, err)
 	return attempts
 }

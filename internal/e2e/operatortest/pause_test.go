@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core"
-	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/overview"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
@@ -21,7 +21,7 @@ func pauseAllCoversEveryJob(f *fixture) {
 	f.check(f.op.Pause(f.ctx, "own-pause", time.Hour))
 	a := f.start("a", frequent("own-pause"))
 
-	f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
+	f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
 	f.check(f.op.Pause(f.ctx, "own-pause", time.Millisecond))
 	f.add(a, frequent("added"))
 	f.start("b", frequent("never-ran"), frequent("deployed"))
@@ -39,9 +39,9 @@ func pauseAllCoversEveryJob(f *fixture) {
 
 func pauseAllIsExtended(f *fixture) {
 	f.start("old", core.Job{Name: report, Schedule: nightly()}).stop()
-	short, err := f.op.PauseAll(f.ctx, 5*time.Second, control.PauseAllOptions{NoWait: true})
+	short, err := f.op.PauseAll(f.ctx, 5*time.Second, operator.PauseAllOptions{NoWait: true})
 	f.check(nil, err)
-	f.check(f.op.PauseAll(f.ctx, 2*time.Hour, control.PauseAllOptions{NoWait: true}))
+	f.check(f.op.PauseAll(f.ctx, 2*time.Hour, operator.PauseAllOptions{NoWait: true}))
 
 	f.start("a", frequent(report), frequent("deployed"))
 	for _, job := range f.list(report, "deployed") {
@@ -61,7 +61,7 @@ func earlierJobPauseIsKept(f *fixture) {
 
 func earlierNamespacePauseIsKept(f *fixture) {
 	checkEarlierPause(f,
-		func() { f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{NoWait: true, NoMarks: true})) },
+		func() { f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: true, NoMarks: true})) },
 		func() { f.check(f.op.ResumeAll(f.ctx)) })
 }
 

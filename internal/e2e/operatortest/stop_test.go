@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
@@ -33,7 +33,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 	run := f.awaitRun("the first run", func(core.Run) bool { return true })
 	f.start("b", job)
 
-	unfinished, err := overview.Unfinished(f.ctx, f.op.Store, report)
+	unfinished, err := operator.Unfinished(f.ctx, f.op.Store, report)
 	if err != nil || len(unfinished) != 1 {
 		f.Fatalf("unfinished runs = %+v, %v; want one", unfinished, err)
 	}
@@ -45,7 +45,7 @@ func stopHoldsJobUntilHandlerEnds(f *fixture) {
 		f.Errorf("the cause is %v, want a match for ErrLost", cause)
 	}
 
-	triggered := f.request("after the stop", overview.TriggerRequest{Job: report})
+	triggered := f.request("after the stop", operator.TriggerRequest{Job: report})
 	f.awaitSkip(report, core.SkipOverlap, f.passSlot())
 	f.poll("an instance to see the request", func() bool {
 		records := f.records()

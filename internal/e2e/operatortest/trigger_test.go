@@ -9,14 +9,14 @@ import (
 
 	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 )
 
 func failedTriggerKeepsCatchUp(f *fixture) {
 	f.start("old", core.Job{Name: report, Schedule: nightly()}).stop()
 	slot := f.passSlot()
-	triggered := f.request("too early", overview.TriggerRequest{Job: report, Expiry: time.Second})
+	triggered := f.request("too early", operator.TriggerRequest{Job: report, Expiry: time.Second})
 	if _, err := triggered.Await(f.ctx, f.op, func(string) {}); !errors.Is(err, core.ErrRefused) {
 		f.Fatalf("trigger without instances: %v, want ErrRefused", err)
 	}
@@ -29,7 +29,7 @@ func failedTriggerKeepsCatchUp(f *fixture) {
 func waitingTriggerFollowsCatchUp(f *fixture) {
 	f.start("old", core.Job{Name: report, Schedule: nightly()}).stop()
 	slot := f.passSlot()
-	triggered := f.request("waiting", overview.TriggerRequest{Job: report})
+	triggered := f.request("waiting", operator.TriggerRequest{Job: report})
 
 	job := core.Job{Name: report, Schedule: nightly(slot), Timing: core.Timing{Jitter: 3 * time.Second}}
 	f.start("a", job)
@@ -43,9 +43,9 @@ func triggerOfFrequentJob(f *fixture) {
 	a, b := f.start("a", job, frequentSweeps), f.start("b", job)
 	var want []string
 	for _, why := range []string{"first", "second", "third"} {
-		triggered := f.request(why, overview.TriggerRequest{Job: report})
+		triggered := f.request(why, operator.TriggerRequest{Job: report})
 		f.awaitStart(triggered)
-		f.awaitStart(f.request(why, overview.TriggerRequest{Job: report, ID: triggered.Request.ID})) // a repeated request
+		f.awaitStart(f.request(why, operator.TriggerRequest{Job: report, ID: triggered.Request.ID})) // a repeated request
 		want = append(want, "kim: "+why)
 	}
 	a.stop()
@@ -125,7 +125,7 @@ func rerunSeesItsSlot(f *fixture) {
 	}})
 	await.Until(f, "the run to fail", func() bool { return len(eventsOf[core.Failed](f)) > 0 })
 
-	run := f.awaitStart(f.request("again", overview.TriggerRequest{Job: report, Rerun: slot}))
+	run := f.awaitStart(f.request("again", operator.TriggerRequest{Job: report, Rerun: slot}))
 	if !run.Rerun || run.Slot != slot || run.ScheduledAt.UnixMilli() != slot {
 		f.Errorf("the handler received %+v, want a re-run of slot %d", run, slot)
 	}

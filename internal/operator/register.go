@@ -1,4 +1,4 @@
-package control
+package operator
 
 import (
 	"cmp"
@@ -9,11 +9,12 @@ import (
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
-// RegisterNamespace returns [Namespace.RegisteredAt], which it first sets if the record lacks it.
+// RegisterNamespace returns [control.Namespace.RegisteredAt], which it first sets if the record lacks it.
 func RegisterNamespace(ctx context.Context, s store.Store) (registeredAt int64, err error) {
-	_, err = Operator{Store: s}.updateNamespace(ctx, func(n *Namespace, now int64) error {
+	_, err = Operator{Store: s}.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		n.RegisteredAt = cmp.Or(n.RegisteredAt, now)
 		registeredAt = n.RegisteredAt
 		return nil
@@ -21,14 +22,14 @@ func RegisterNamespace(ctx context.Context, s store.Store) (registeredAt int64, 
 	return registeredAt, err
 }
 
-// RegisterJobs applies [Job.Register] to the records of at most [store.MaxControlRecords] distinct
+// RegisterJobs applies [control.Job.Register] to the records of at most [store.MaxControlRecords] distinct
 // jobs, and writes the records that changed. It returns the jobs that must be registered again,
 // because another writer changed their records first or because the request was full.
 //
 // define returns the definitions by job name, and omits the jobs that the instance no longer has.
 // It is called after the records were read. If a job is removed and then forgotten, either define
 // omits the job or the write fails on its version, so the job stays forgotten.
-func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func() map[string]Definition) (again []string, err error) {
+func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func() map[string]control.Definition) (again []string, err error) {
 	stored, states, err := readForRegistration(ctx, s, jobs)
 	if err != nil {
 		return nil, err
@@ -45,7 +46,7 @@ func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func
 		if !defined || !record.Value.Register(d, states[job], stored.Now) {
 			continue
 		}
-		write := record.Encode(JobKey(job))
+		write := record.Encode(control.JobKey(job))
 		if size += len(write.Value); size > store.MaxControlPut {
 			again = append(again, job)
 			continue
@@ -72,12 +73,8 @@ func RegisterJobs(ctx context.Context, s store.Store, jobs []string, define func
 
 // readForRegistration returns the records of the jobs, and the states of the jobs that have a
 // record. It does not use [Read], so that a damaged namespace record does not prevent registration.
-func readForRegistration(ctx context.Context, s store.Store, jobs []string) (stored Snapshot, states map[string]*store.JobState, err error) {
-	keys := make([]string, len(jobs))
-	for i, job := range jobs {
-		keys[i] = JobKey(job)
-	}
-	records, err := store.GetControl(ctx, s, store.GetControlRequest{Keys: keys})
+func readForRegistration(ctx context.Context, s store.Store, jobs []string) (stored control.Snapshot, states map[string]*store.JobState, err error) {
+	records, err := store.GetControl(ctx, s, store.GetControlRequest{Keys: jobKeys(jobs)})
 	if err == nil {
 		err = stored.Add(records)
 	}

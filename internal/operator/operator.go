@@ -1,4 +1,4 @@
-package control
+package operator
 
 import (
 	"fmt"

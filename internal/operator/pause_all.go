@@ -1,19 +1,20 @@
-package control
+package operator
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // PauseAllOptions configures [Operator.PauseAll].
 type PauseAllOptions struct {
-	// NoWait makes PauseAll return as soon as the pause is stored, without waiting for [PauseDelay].
+	// NoWait makes PauseAll return as soon as the pause is stored, without waiting for [control.PauseDelay].
 	NoWait bool
 	// NoMarks omits the pause of each known job, which only instances without support for control
 	// records need. It has no effect if the store keeps no control records.
@@ -51,7 +52,7 @@ func (r *AllResult) NeedsWait() bool { return r.EffectiveAt != 0 && r.EffectiveA
 // Wait waits until EffectiveAt and sets Effective, unless ctx ends first. It is for callers that
 // set NoWait in order to report the result before the wait.
 func (r *AllResult) Wait(ctx context.Context) {
-	r.Effective = sleep(ctx, PauseDelay-time.Since(r.written))
+	r.Effective = wait.For(ctx, control.PauseDelay-time.Since(r.written)) == nil
 }
 
 // PauseAll pauses the namespace for length, or until it is resumed if length is 0. It extends an
@@ -100,18 +101,18 @@ func (o Operator) PauseAll(ctx context.Context, length time.Duration, opts Pause
 func (o Operator) pauseNamespace(ctx context.Context, length time.Duration) (AllResult, error) {
 	res := AllResult{Namespace: true}
 	var until int64
-	now, err := o.updateNamespace(ctx, func(n *Namespace, now int64) error {
+	now, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		if until == 0 { // a repeated attempt must not move the end
 			until = pauseUntil(now, length)
 		}
-		n.pause(now, until, o.Who+store.ForAll, o.Why)
-		res.Pause, res.AlreadyPaused = n.Pause.whole(), n.Pause.Until > until
+		n.StartPause(now, until, o.Who+store.ForAll, o.Why)
+		res.Pause, res.AlreadyPaused = n.Pause.Whole(), n.Pause.Until > until
 		return nil
 	})
 	if err != nil {
 		return AllResult{}, err
 	}
-	res.EffectiveAt, res.written = now+PauseDelay.Milliseconds(), time.Now()
+	res.EffectiveAt, res.written = now+control.PauseDelay.Milliseconds(), time.Now()
 	return res, nil
 }
 
@@ -137,9 +138,9 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 		return AllResult{}, err
 	}
 	var res AllResult
-	_, err := o.updateNamespace(ctx, func(n *Namespace, now int64) error {
-		if n.resume(now, o.Who) {
-			res = AllResult{Namespace: true, Pause: n.Pause.whole()}
+	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		if n.EndPause(now, o.Who) {
+			res = AllResult{Namespace: true, Pause: n.Pause.Whole()}
 		}
 		return nil
 	})
@@ -166,51 +167,4 @@ func (o Operator) ResumeAll(ctx context.Context) (AllResult, error) {
 		res.Jobs, err = o.setPauses(ctx, jobs, store.PauseRequest{By: o.Who, Why: o.Why})
 	}
 	return res, (&PartialError{Namespace: res.Namespace, Done: len(res.Jobs), Total: len(jobs), Err: err}).orNil()
-}
-
-// whole returns the pause as it applies to the jobs that are not exempt.
-func (p NamespacePause) whole() store.Pause { return p.For("") }
-
-// pause starts a namespace pause or extends the active one, and revokes all exemptions. by ends
-// with [store.ForAll].
-func (n *Namespace) pause(now, until int64, by, why string) {
-	switch p := &n.Pause; {
-	case !p.whole().Stands(now):
-		n.Pauses = n.Pauses.With(Span{p.From, p.Until})
-		*p = NamespacePause{From: min(now, until), Until: until, By: by, Why: why}
-	case until > p.Until:
-		p.Until, p.By, p.Why = until, by, why
-	}
-	n.Pause.Exempt = nil
-}
-
-// resume ends the active namespace pause as a store ends the pause of a job, and reports whether
-// there was one.
-func (n *Namespace) resume(now int64, by string) bool {
-	p := &n.Pause
-	if !p.whole().Stands(now) {
-		return false
-	}
-	p.From, p.Until, p.By, p.Why = min(p.From, now), now, "", p.whole().String()+"; ended by "+by
-	return true
-}
-
-// maxExemptSize bounds the bytes that exemptions take, so that requests and cancellations still fit
-// in the namespace record.
-const maxExemptSize = store.MaxControlValue / 2
-
-// exempt exempts jobs from the pause from now on. An earlier exemption keeps its time.
-func (p *NamespacePause) exempt(jobs []string, now int64) error {
-	if p.Exempt == nil {
-		p.Exempt = map[string]int64{}
-	}
-	for _, job := range jobs {
-		if _, ok := p.Exempt[job]; !ok {
-			p.Exempt[job] = now
-		}
-	}
-	if size := encodedSize(p.Exempt); size > maxExemptSize {
-		return fmt.Errorf("%w: %d jobs would be exempt from the pause of all jobs, which takes %d bytes, and the limit is %d; pause the other jobs by name, and then resume all jobs", store.ErrInvalid, len(p.Exempt), size, maxExemptSize)
-	}
-	return nil
 }

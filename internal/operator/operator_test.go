@@ -1,4 +1,4 @@
-package control_test
+package operator_test
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/model"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/wrap"
 )
 
@@ -21,13 +22,13 @@ type fixture struct {
 	*testing.T
 	ctx   context.Context
 	store *model.Store
-	op    control.Operator
+	op    operator.Operator
 }
 
 func withFixture(t *testing.T, test func(f *fixture)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := model.New(model.Options{})
-		test(&fixture{t, t.Context(), s, control.Operator{Store: s, Who: "kim", Why: "moving"}})
+		test(&fixture{t, t.Context(), s, operator.Operator{Store: s, Who: "kim", Why: "moving"}})
 	})
 }
 
@@ -38,9 +39,9 @@ func (f *fixture) check(_ any, err error) {
 	}
 }
 
-func (f *fixture) inventory() *control.Inventory {
+func (f *fixture) inventory() *operator.Inventory {
 	f.Helper()
-	inv, err := control.ReadInventory(f.ctx, f.store)
+	inv, err := operator.ReadInventory(f.ctx, f.store)
 	f.check(nil, err)
 	return &inv
 }
@@ -121,7 +122,7 @@ func TestUpdateReadsAgainAfterLostResponse(t *testing.T) {
 			return nil
 		})
 		f.check(f.op.Submit(f.ctx, control.Request{Job: "a"}))
-		f.check(f.op.PauseAll(f.ctx, time.Hour, control.PauseAllOptions{}))
+		f.check(f.op.PauseAll(f.ctx, time.Hour, operator.PauseAllOptions{}))
 		f.check(nil, f.op.Forget(f.ctx, "a"))
 		res, err := f.op.ResumeAll(f.ctx)
 		if n := f.namespace(); err != nil || !res.Namespace || puts != 4 || len(n.Requests) != 1 {
@@ -186,7 +187,7 @@ func TestWithdrawOnlyUnboundRequests(t *testing.T) {
 		if got, err := f.op.Withdraw(f.ctx, "a", r.ID); err != nil || got.Outcome != control.Withdrawn || f.namespace().OpenRequest("a", r.ID) != nil {
 			f.Errorf("unbound request: %+v, %v", got, err)
 		}
-		if _, err := f.op.Withdraw(f.ctx, "b", r.ID); !errors.Is(err, control.ErrNoRequest) {
+		if _, err := f.op.Withdraw(f.ctx, "b", r.ID); !errors.Is(err, operator.ErrNoRequest) {
 			f.Errorf("missing request: %v", err)
 		}
 	})
@@ -219,7 +220,7 @@ func TestOperatorWithDamagedNamespaceRecord(t *testing.T) {
 		if res, err := f.op.Cancel(f.ctx, run); err != nil || !res.Stopped {
 			f.Errorf("Cancel = %+v, %v", res, err)
 		}
-		if _, err := f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "is damaged") {
+		if _, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}); !errors.Is(err, store.ErrNotApplied) || !strings.Contains(err.Error(), "is damaged") {
 			f.Errorf("PauseAll: %v", err)
 		}
 	})

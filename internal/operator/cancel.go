@@ -1,9 +1,8 @@
-package control
+package operator
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +10,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const (
@@ -20,8 +21,6 @@ const (
 	ackPollInterval = 250 * time.Millisecond
 	// lastPollTimeout bounds the check for acknowledgements after the caller's context has ended.
 	lastPollTimeout = time.Second
-	// ackSize is the space that is reserved in the namespace record for each acknowledgement.
-	ackSize = 256
 )
 
 // ErrUnacknowledged means that the caller's context ended while a stored cancellation was waiting
@@ -129,14 +128,14 @@ func (o Operator) storeCancellations(ctx context.Context, results []*CancelResul
 	if err != nil {
 		return err
 	}
-	_, err = o.updateNamespace(ctx, func(n *Namespace, now int64) error {
-		n.Cancellations = slices.DeleteFunc(n.Cancellations, func(c Cancellation) bool { return ended.Cancellation(c.Job, c.Slot) != nil })
+	_, err = o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		n.Cancellations = slices.DeleteFunc(n.Cancellations, func(c control.Cancellation) bool { return ended.Cancellation(c.Job, c.Slot) != nil })
 		for _, r := range results {
 			r.Fallback, r.Err = "", nil
 			switch {
 			case snapshot.Jobs[r.Run.Job].Value.Definition == nil:
 				r.Fallback = NoDefinition
-			case !n.addCancellation(Cancellation{Job: r.Run.Job, Slot: r.Run.Slot, Who: o.Who, Why: o.Why, At: now}):
+			case !n.AddCancellation(control.Cancellation{Job: r.Run.Job, Slot: r.Run.Slot, Who: o.Who, Why: o.Why, At: now}):
 				r.Fallback = NoSpace
 			default:
 				r.Err = ErrUnacknowledged
@@ -148,7 +147,7 @@ func (o Operator) storeCancellations(ctx context.Context, results []*CancelResul
 }
 
 // endedCancellations returns a record with those of the cancellations whose runs have ended.
-func (o Operator) endedCancellations(ctx context.Context, all []Cancellation) (ended Namespace, err error) {
+func (o Operator) endedCancellations(ctx context.Context, all []control.Cancellation) (ended control.Namespace, err error) {
 	if len(all) == 0 {
 		return ended, nil
 	}
@@ -157,23 +156,8 @@ func (o Operator) endedCancellations(ctx context.Context, all []Cancellation) (e
 		jobs = append(jobs, c.Job)
 	}
 	ans, err := o.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: distinct(jobs)})
-	ended.Cancellations = slices.DeleteFunc(all, func(c Cancellation) bool { return findRun(ans.Runs, c.Job, c.Slot) != nil })
+	ended.Cancellations = slices.DeleteFunc(all, func(c control.Cancellation) bool { return findRun(ans.Runs, c.Job, c.Slot) != nil })
 	return ended, err
-}
-
-// addCancellation adds c, unless the run already has a cancellation. It returns false if the record
-// would have too little space left for the updates that instances make.
-func (n *Namespace) addCancellation(c Cancellation) bool {
-	if n.Cancellation(c.Job, c.Slot) != nil {
-		return true
-	}
-	next := n.Clone()
-	next.Cancellations = append(next.Cancellations, c)
-	if next.Prune(c.At) != nil || encodedSize(next)+ackSize*len(next.Cancellations) > store.MaxControlValue {
-		return false
-	}
-	*n = next
-	return true
 }
 
 // awaitAcknowledgements polls until no result is pending or ctx ends. After the timeout, it gives
@@ -182,10 +166,10 @@ func (o Operator) awaitAcknowledgements(ctx context.Context, results []*CancelRe
 	deadline := time.Now().Add(cmp.Or(o.AckTimeout, DefaultAckTimeout))
 	pending := slices.Clone(results)
 	for len(pending) > 0 && time.Now().Before(deadline) {
-		if !sleep(ctx, min(ackPollInterval, time.Until(deadline))) {
+		if wait.For(ctx, min(ackPollInterval, time.Until(deadline))) != nil {
 			// The caller may be the cancelled handler itself, whose instance is about to acknowledge.
 			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastPollTimeout)
-			sleep(last, ackPollInterval)
+			_ = wait.For(last, ackPollInterval)
 			o.pollAcknowledgements(last, pending)
 			cancel()
 			return
@@ -237,14 +221,14 @@ func (o Operator) resolveEndedRun(ctx context.Context, r *CancelResult) {
 		return
 	}
 	r.Err = nil
-	last := find(ans.Attempts, func(a store.Attempt) bool { return a.Slot == r.Run.Slot })
+	last := control.Find(ans.Attempts, func(a store.Attempt) bool { return a.Slot == r.Run.Slot })
 	if last != nil && last.Status == store.StatusInterrupted && strings.HasPrefix(last.Error, store.StoppedBy) {
 		r.Stopped, r.AcknowledgedBy = true, last.Instance
 	}
 }
 
 func findRun(runs []store.UnfinishedRun, job string, slot int64) *store.UnfinishedRun {
-	return find(runs, func(r store.UnfinishedRun) bool { return r.Job == job && r.Slot == slot })
+	return control.Find(runs, func(r store.UnfinishedRun) bool { return r.Job == job && r.Slot == slot })
 }
 
 func jobsOf(results []*CancelResult) []string {
@@ -253,10 +237,4 @@ func jobsOf(results []*CancelResult) []string {
 		jobs = append(jobs, r.Run.Job)
 	}
 	return distinct(jobs)
-}
-
-// encodedSize returns the size of a record, or of a part of one, in the store.
-func encodedSize(v any) int {
-	data, _ := json.Marshal(v) // see Versioned.Encode
-	return len(data)
 }

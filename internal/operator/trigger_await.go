@@ -1,4 +1,4 @@
-package overview
+package operator
 
 import (
 	"cmp"
@@ -29,8 +29,8 @@ type StartedRun struct {
 // Await waits until an instance has started the run. It calls onWaiting whenever instances report a
 // new reason for the delay. After t.Timeout, Await withdraws the request or closes the run. If ctx
 // ends, it withdraws the request, but leaves a run that was handed over. The error matches
-// core.ErrRefused if the run is known not to start.
-func (t Triggered) Await(ctx context.Context, op control.Operator, onWaiting func(reason string)) (StartedRun, error) {
+// ErrRefused if the run is known not to start.
+func (t Triggered) Await(ctx context.Context, op Operator, onWaiting func(reason string)) (StartedRun, error) {
 	if t.HandedOver {
 		return t.awaitTakeover(ctx, op)
 	}
@@ -44,7 +44,7 @@ func (t Triggered) Await(ctx context.Context, op control.Operator, onWaiting fun
 			return t.withdraw(ctx, op)
 		}
 		// A failed read is repeated, because the request remains stored during an outage.
-		if records, err := control.Read(ctx, op.Store); err == nil {
+		if records, err := Read(ctx, op.Store); err == nil {
 			stored := records.Namespace.Value.Request(r.Job, r.ID)
 			if stored == nil {
 				return StartedRun{}, errRequestDropped
@@ -58,13 +58,13 @@ func (t Triggered) Await(ctx context.Context, op control.Operator, onWaiting fun
 var errRequestDropped = fmt.Errorf("%w: the store no longer has the request; check the job's history", store.ErrUnknown)
 
 // withdraw withdraws the request after a timeout or an interrupt, and reports what became of it.
-func (t Triggered) withdraw(ctx context.Context, op control.Operator) (StartedRun, error) {
+func (t Triggered) withdraw(ctx context.Context, op Operator) (StartedRun, error) {
 	interrupted := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
 	defer cancel()
 	r, err := op.Withdraw(ctx, t.Request.Job, t.Request.ID)
 	switch {
-	case errors.Is(err, control.ErrNoRequest):
+	case errors.Is(err, ErrNoRequest):
 		return StartedRun{}, errRequestDropped
 	case err != nil:
 		return StartedRun{}, fmt.Errorf("%w: withdrawing the request failed, so the run may still start until %s: %v", store.ErrUnknown, utcText(t.Request.Expires), err)
@@ -107,7 +107,7 @@ func (t Triggered) explainExpiry(ctx context.Context, s store.Store, r control.R
 	runs, _ := Unfinished(ctx, s, r.Job) // after an error, the explanation is only less specific
 	for _, run := range runs {
 		if run.Open && run.Left > 0 && !t.allowsOverlap {
-			instance, _ := SplitHolder(run.Holder)
+			instance, _, _ := strings.Cut(run.Holder, store.AskedBy)
 			return fmt.Sprintf("the run of slot %s is still in progress on %s; wait longer, or stop that run", utcText(run.Slot), instance)
 		}
 	}
@@ -118,7 +118,7 @@ func (t Triggered) explainExpiry(ctx context.Context, s store.Store, r control.R
 }
 
 // awaitTakeover waits until an instance has taken over a run that was handed over.
-func (t Triggered) awaitTakeover(ctx context.Context, op control.Operator) (StartedRun, error) {
+func (t Triggered) awaitTakeover(ctx context.Context, op Operator) (StartedRun, error) {
 	run := store.UnfinishedRun{Job: t.Request.Job, Slot: t.Request.Slot, Attempt: 1}
 	for end := time.Now().Add(t.Timeout); ; {
 		latest, err := latestAttempt(ctx, op.Store, run)

@@ -1,4 +1,4 @@
-package control_test
+package operator_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 func TestCancel(t *testing.T) {
@@ -22,7 +23,7 @@ func TestCancel(t *testing.T) {
 		lease                   time.Duration
 		unregistered, oldPlugin bool
 		instance                func(*fixture, store.UnfinishedRun) // acts after 2.9 s
-		want                    control.CancelResult
+		want                    operator.CancelResult
 		took                    time.Duration
 		held                    bool // the run is still unfinished afterwards
 	}{
@@ -30,18 +31,18 @@ func TestCancel(t *testing.T) {
 			instance: func(f *fixture, _ store.UnfinishedRun) {
 				f.edit(func(n *control.Namespace) { n.Cancellations[0].AcknowledgedBy = "web-1" })
 			},
-			want: control.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second, held: true,
+			want: operator.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second, held: true,
 		},
 		"finished before the acknowledgement": {
 			instance: finish(store.OutcomeInterrupted, "stopped by kim: moving"),
-			want:     control.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second,
+			want:     operator.CancelResult{Stopped: true, AcknowledgedBy: "web-1"}, took: 3 * time.Second,
 		},
 		"ended by itself": {instance: finish(store.OutcomeSuccess, ""), took: 3 * time.Second},
-		"released":        {instance: finish(store.OutcomeReleased, ""), want: control.CancelResult{Stopped: true, Fallback: control.NoLease}, took: 3 * time.Second},
-		"lease expires":   {lease: 4900 * time.Millisecond, want: control.CancelResult{Stopped: true, Fallback: control.NoLease}, took: 5 * time.Second},
-		"old instance":    {want: control.CancelResult{Stopped: true, Fallback: control.NoAcknowledgement}, took: 20 * time.Second},
-		"no definition":   {unregistered: true, want: control.CancelResult{Stopped: true, Fallback: control.NoDefinition}},
-		"old plugin":      {oldPlugin: true, want: control.CancelResult{Stopped: true, Fallback: control.NoRecords}},
+		"released":        {instance: finish(store.OutcomeReleased, ""), want: operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 3 * time.Second},
+		"lease expires":   {lease: 4900 * time.Millisecond, want: operator.CancelResult{Stopped: true, Fallback: operator.NoLease}, took: 5 * time.Second},
+		"old instance":    {want: operator.CancelResult{Stopped: true, Fallback: operator.NoAcknowledgement}, took: 20 * time.Second},
+		"no definition":   {unregistered: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoDefinition}},
+		"old plugin":      {oldPlugin: true, want: operator.CancelResult{Stopped: true, Fallback: operator.NoRecords}},
 	} {
 		withFixture(t, func(f *fixture) {
 			if !c.unregistered {
@@ -71,7 +72,7 @@ func TestCancelInterruptedIsUnknown(t *testing.T) {
 		ctx, cancel := context.WithTimeout(f.ctx, time.Second)
 		defer cancel()
 		_, err := f.op.Cancel(ctx, f.start("a", time.Minute))
-		if !errors.Is(err, control.ErrUnacknowledged) || !store.IsUnknown(err) || len(f.namespace().Cancellations) != 1 {
+		if !errors.Is(err, operator.ErrUnacknowledged) || !store.IsUnknown(err) || len(f.namespace().Cancellations) != 1 {
 			f.Errorf("Cancel: %v; record = %+v", err, f.namespace())
 		}
 	})
@@ -87,7 +88,7 @@ func TestCancelManyRuns(t *testing.T) {
 			runs = append(runs, f.start(fmt.Sprint(i), time.Minute))
 		}
 		results := f.op.CancelRuns(f.ctx, runs[:60])
-		if results[0].Fallback != control.NoAcknowledgement || results[59].Fallback != control.NoSpace || !results[59].Stopped {
+		if results[0].Fallback != operator.NoAcknowledgement || results[59].Fallback != operator.NoSpace || !results[59].Stopped {
 			f.Errorf("first = %+v, last = %+v", results[0], results[59])
 		}
 		f.check(f.op.Cancel(f.ctx, runs[60]))

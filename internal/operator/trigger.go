@@ -1,4 +1,4 @@
-package overview
+package operator
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 )
@@ -36,25 +35,30 @@ type Triggered struct {
 	allowsOverlap bool // a run in progress does not delay the request
 }
 
+// Schedule is the part of a job's schedule that [Trigger] needs.
+type Schedule interface {
+	Prev(at time.Time) time.Time
+	MinGap() time.Duration
+}
+
+// ScheduleParser parses a stored schedule, and returns nil if this process cannot compute it. Callers
+// supply it because the parser is in package core, which imports this package.
+type ScheduleParser func(text string) Schedule
+
 // ErrCannotRerun is the error for a re-run of a job whose instances may not serve requests.
 var ErrCannotRerun = errors.New("a slot can be run again only if the store keeps control records and an instance has registered the job; update the plugin and the instances, or trigger the job without a slot")
-
-// refusal adds [core.ErrRefused] and [store.ErrNotApplied] to an error without changing its text.
-type refusal struct{ error }
-
-func (e refusal) Unwrap() []error { return []error{e.error, core.ErrRefused, store.ErrNotApplied} }
 
 // Trigger requests a manual run and returns without waiting for it. If the store keeps no control
 // records or the job has no definition, Trigger hands the run over instead; see [HandOver]. It does
 // not check that the job exists.
 //
-// If the job's state does not allow the run, the error matches [core.ErrRefused]. It may then also
+// If the job's state does not allow the run, the error matches [ErrRefused]. It may then also
 // be an [OlderSlot] or a [ClaimDenied], or match [ErrCannotRerun] or [control.ErrRequestOpen].
-func Trigger(ctx context.Context, op control.Operator, req TriggerRequest) (Triggered, error) {
+func Trigger(ctx context.Context, op Operator, req TriggerRequest, parse ScheduleParser) (Triggered, error) {
 	if err := errors.Join(store.CheckName("job", req.Job), op.Validate()); err != nil {
 		return Triggered{}, err
 	}
-	records, err := control.Read(ctx, op.Store, req.Job)
+	records, err := Read(ctx, op.Store, req.Job)
 	if err != nil && !errors.Is(err, store.ErrUnsupported) {
 		return Triggered{}, err
 	}
@@ -64,9 +68,9 @@ func Trigger(ctx context.Context, op control.Operator, req TriggerRequest) (Trig
 		if err != nil {
 			return Triggered{}, err
 		}
-		return triggerByHandOver(ctx, op, req, state, now)
+		return triggerByHandOver(ctx, op, req, parse, state, now)
 	}
-	if err := CheckRerun(ctx, op.Store, req, definition.Schedule, records.Now); err != nil {
+	if err := CheckRerun(ctx, op.Store, req, parse, definition.Schedule, records.Now); err != nil {
 		return Triggered{}, err
 	}
 	expiry := cmp.Or(req.Expiry, control.DefaultExpiry)
@@ -79,9 +83,9 @@ func Trigger(ctx context.Context, op control.Operator, req TriggerRequest) (Trig
 
 // CheckRerun checks that the slot to run again is in the past, and belongs to the job's schedule or
 // is in the job's history. It accepts any past slot if it cannot compute the schedule.
-func CheckRerun(ctx context.Context, s store.Store, req TriggerRequest, scheduleText string, now int64) error {
+func CheckRerun(ctx context.Context, s store.Store, req TriggerRequest, parse ScheduleParser, scheduleText string, now int64) error {
 	invalid := &store.InvalidError{Field: "slot", Value: utcText(req.Rerun), Rule: "between 1970 and the store's time, " + utcText(now)}
-	schedule := Schedule(scheduleText)
+	schedule := parse(scheduleText)
 	switch {
 	case req.Rerun < 0 || req.Rerun > now:
 		return invalid

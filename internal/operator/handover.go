@@ -1,4 +1,4 @@
-package overview
+package operator
 
 import (
 	"cmp"
@@ -40,7 +40,7 @@ func (e *ClaimDenied) Error() string {
 }
 
 // triggerByHandOver is [Trigger] for a job whose instances may not serve requests.
-func triggerByHandOver(ctx context.Context, op control.Operator, req TriggerRequest, state store.JobState, now int64) (Triggered, error) {
+func triggerByHandOver(ctx context.Context, op Operator, req TriggerRequest, parse ScheduleParser, state store.JobState, now int64) (Triggered, error) {
 	if req.Rerun != 0 {
 		return Triggered{}, refusal{ErrCannotRerun}
 	}
@@ -48,7 +48,7 @@ func triggerByHandOver(ctx context.Context, op control.Operator, req TriggerRequ
 	by := op.String()
 	claim := state.ByHand(req.Job, cmp.Or(req.ID, now), 0, strings.ToValidUTF8(by[:min(len(by), maxInstance)], ""))
 	claim.MaxLate = cmp.Or(req.MaxAge, claim.MaxLate)
-	ans, err := HandOver(ctx, op.Store, claim)
+	ans, err := HandOver(ctx, op.Store, claim, parse)
 	repeated := req.ID != 0 && (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished)
 	switch _, older := errors.AsType[*OlderSlot](err); {
 	case older:
@@ -69,7 +69,7 @@ func triggerByHandOver(ctx context.Context, op control.Operator, req TriggerRequ
 
 // HandOver hands a manual run over to the instances that have the job; see [store.HandOver]. It
 // returns an [OlderSlot] error if an older slot must run first.
-func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store.ClaimAnswer, error) {
+func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest, parse ScheduleParser) (store.ClaimAnswer, error) {
 	runs, err := Unfinished(ctx, s, req.Job)
 	if err != nil {
 		return store.ClaimAnswer{}, err
@@ -84,7 +84,7 @@ func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store
 		return store.ClaimAnswer{}, err
 	}
 	if len(jobs.Jobs) > 0 {
-		if slot, due := pendingScheduledSlot(&jobs.Jobs[0], req.Slot, jobs.Now); due {
+		if slot, due := pendingScheduledSlot(&jobs.Jobs[0], parse(jobs.Jobs[0].Schedule), req.Slot, jobs.Now); due {
 			return store.ClaimAnswer{}, &OlderSlot{Slot: slot, Planned: true}
 		}
 	}
@@ -94,8 +94,7 @@ func HandOver(ctx context.Context, s store.Store, req store.ClaimRequest) (store
 // pendingScheduledSlot returns the last scheduled slot before a manual run, and whether instances
 // may still be waiting out their jitter to claim it. Jitter is less than half the gap between
 // slots. The slot is not pending if it was granted or was skipped because of an overlap.
-func pendingScheduledSlot(j *store.JobState, slot, now int64) (planned int64, due bool) {
-	schedule := Schedule(j.Schedule)
+func pendingScheduledSlot(j *store.JobState, schedule Schedule, slot, now int64) (planned int64, due bool) {
 	if schedule == nil || j.Pause.Stands(now) {
 		return 0, false
 	}

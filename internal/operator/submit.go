@@ -1,4 +1,4 @@
-package control
+package operator
 
 import (
 	"cmp"
@@ -7,22 +7,23 @@ import (
 	"fmt"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // ErrNoRequest means that the namespace record does not hold the request.
 var ErrNoRequest = fmt.Errorf("%w: the store has no such request", store.ErrNotApplied)
 
 // Submit records a request for a manual run by the operator, and returns the request as it is
-// stored. r needs only Job. ID defaults to the store's time, and Expires to [DefaultExpiry] after
+// stored. r needs only Job. ID defaults to the store's time, and Expires to [control.DefaultExpiry] after
 // that time. Repeating a request with the same ID records nothing, so after an unknown outcome the
-// result still has the ID. The errors of [Namespace.Submit] also match [store.ErrNotApplied].
-func (o Operator) Submit(ctx context.Context, r Request) (Request, error) {
+// result still has the ID. The errors of [control.Namespace.Submit] also match [store.ErrNotApplied].
+func (o Operator) Submit(ctx context.Context, r control.Request) (control.Request, error) {
 	if err := errors.Join(store.CheckName("job", r.Job), o.Validate()); err != nil {
 		return r, err
 	}
 	r.Who, r.Why = o.Who, o.Why
-	var stored Request
-	_, err := o.updateNamespace(ctx, func(n *Namespace, now int64) error {
+	var stored control.Request
+	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		r.ID = cmp.Or(r.ID, now)
 		if err := n.Submit(r, now); store.IsUnknown(err) {
 			return notApplied{err}
@@ -40,25 +41,25 @@ func (o Operator) Submit(ctx context.Context, r Request) (Request, error) {
 
 // Withdraw closes a request that no instance has bound, and returns the request as it is stored
 // afterwards. A bound or closed request is returned unchanged, so the caller must check Outcome.
-func (o Operator) Withdraw(ctx context.Context, job string, id int64) (Request, error) {
-	var stored Request
-	_, err := o.updateNamespace(ctx, func(n *Namespace, now int64) error {
+func (o Operator) Withdraw(ctx context.Context, job string, id int64) (control.Request, error) {
+	var stored control.Request
+	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
 		r := n.Request(job, id)
 		if r == nil {
 			return ErrNoRequest
 		}
 		// Close an expired request too, so that an instance that read it earlier cannot bind it.
 		if r.Outcome == "" && r.Slot == 0 {
-			r.Outcome, r.ClosedAt = Withdrawn, now
+			r.Outcome, r.ClosedAt = control.Withdrawn, now
 			if now >= r.Expires {
-				r.Outcome = Expired
+				r.Outcome = control.Expired
 			}
 		}
 		stored = *r
 		return nil
 	})
 	if err != nil {
-		return Request{}, err
+		return control.Request{}, err
 	}
 	return stored, nil
 }

@@ -1,8 +1,10 @@
-package control
+package operator
 
 import (
 	"cmp"
 	"context"
+
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // Forget hides jobs from tools until their next registration or grant. It deletes nothing, because
@@ -14,7 +16,7 @@ func (o Operator) Forget(ctx context.Context, jobs ...string) error {
 	}
 	jobs = distinct(jobs)
 	var at int64 // fixed by the first read, so that a repeated attempt recognizes its own write
-	done, err := o.updateJobs(ctx, jobs, func(_ string, record *Job, now int64) {
+	done, err := o.updateJobs(ctx, jobs, func(_ string, record *control.Job, now int64) {
 		at = cmp.Or(at, now)
 		record.ForgottenAt = max(record.ForgottenAt, at)
 	})

@@ -1,4 +1,4 @@
-package control_test
+package operator_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
 )
 
 func TestPauseAllWaitsForInstances(t *testing.T) {
@@ -26,7 +27,7 @@ func TestPauseAllWaitsForInstances(t *testing.T) {
 			ctx, cancel := context.WithTimeout(f.ctx, c.timeout)
 			defer cancel()
 			start := time.Now()
-			res, err := f.op.PauseAll(ctx, c.length, control.PauseAllOptions{NoWait: c.noWait})
+			res, err := f.op.PauseAll(ctx, c.length, operator.PauseAllOptions{NoWait: c.noWait})
 			if took := time.Since(start); err != nil || took != c.want || res.Effective != (took == control.PauseDelay) || res.EffectiveAt != start.Add(control.PauseDelay).UnixMilli() {
 				f.Errorf("%s: PauseAll = %+v, %v after %v; want a wait of %v", name, res, err, took, c.want)
 			}
@@ -49,7 +50,7 @@ func TestPauseAllExtendsAndNeverShortens(t *testing.T) {
 			f.check(f.op.Pause(f.ctx, "own", time.Minute))
 			until := time.Now().Add(2 * time.Hour).UnixMilli()
 			for _, length := range []time.Duration{10 * time.Second, 2 * time.Hour, time.Minute} {
-				res, err := f.op.PauseAll(f.ctx, length, control.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
+				res, err := f.op.PauseAll(f.ctx, length, operator.PauseAllOptions{NoWait: true, Jobs: []string{"local"}})
 				if err != nil || res.Namespace != records || res.AlreadyPaused != (records && length == time.Minute) || fmt.Sprint(res.Kept) != "[own]" {
 					f.Errorf("records %t: PauseAll(%v) = %+v, %v", records, length, res, err)
 				}
@@ -68,7 +69,7 @@ func TestResumeExemptsOneJob(t *testing.T) {
 	for _, noMarks := range []bool{false, true} {
 		withFixture(t, func(f *fixture) {
 			f.register("a", "b")
-			opts := control.PauseAllOptions{NoMarks: noMarks}
+			opts := operator.PauseAllOptions{NoMarks: noMarks}
 			if res, err := f.op.PauseAll(f.ctx, 0, opts); err != nil || (len(res.Jobs) == 0) != noMarks {
 				f.Errorf("NoMarks %t: PauseAll = %+v, %v", noMarks, res, err)
 			}
@@ -84,7 +85,7 @@ func TestResumeExemptsOneJob(t *testing.T) {
 
 func TestResumeLimitsExemptions(t *testing.T) {
 	withFixture(t, func(f *fixture) {
-		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
+		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
 		var jobs []string
 		for i := range 120 {
 			jobs = append(jobs, fmt.Sprint(strings.Repeat("x", 190), i))
@@ -101,12 +102,12 @@ func TestEndedPausesAreKept(t *testing.T) {
 		f.check(f.op.Pause(f.ctx, "a", time.Minute))
 		time.Sleep(time.Hour)
 		second := time.Now().UnixMilli()
-		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
+		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
 		f.check(f.op.ResumeAll(f.ctx))
 		time.Sleep(time.Hour)
 		f.check(f.op.Pause(f.ctx, "a", 0))
-		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{}))
-		want := control.Spans{{first, first + 60_000}, {second, second + 15_000}}
+		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
+		want := control.Spans{{From: first, Until: first + 60_000}, {From: second, Until: second + 15_000}}
 		if got := f.inventory().Records.Jobs["a"].Value.Pauses; fmt.Sprint(got) != fmt.Sprint(want) {
 			f.Errorf("spans of the job = %v, want %v", got, want)
 		}
@@ -125,8 +126,8 @@ func TestPartialPauseIsTyped(t *testing.T) {
 			}
 			return nil
 		})
-		res, err := f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{})
-		p, ok := errors.AsType[*control.PartialError](err)
+		res, err := f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{})
+		p, ok := errors.AsType[*operator.PartialError](err)
 		if !ok || !p.Namespace || p.Done != 1 || p.Total != 3 || !store.IsUnknown(err) || len(res.Jobs) != 1 {
 			f.Errorf("PauseAll = %+v, %v", res, err)
 		}
@@ -143,7 +144,7 @@ func TestPartialPauseIsTyped(t *testing.T) {
 func TestResumeFailsIfTheNamespacePauseCannotBeChanged(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.start("a", time.Minute)
-		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{NoWait: true}))
+		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: true}))
 		f.inject(func(request any) error {
 			if isPut(request) {
 				return store.ErrUnsupported
@@ -165,10 +166,10 @@ func TestResumeFailsIfTheNamespacePauseCannotBeChanged(t *testing.T) {
 func TestResumeAllEndsMarksDespiteDamagedRecord(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		f.start("a", time.Minute)
-		f.check(f.op.PauseAll(f.ctx, 0, control.PauseAllOptions{NoWait: true}))
+		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{NoWait: true}))
 		damaged := store.ControlRecord{Key: control.NamespaceKey, Value: "[]", Version: f.inventory().Records.Namespace.Version}
 		f.check(store.PutControl(f.ctx, f.op.Store, store.PutControlRequest{Records: []store.ControlRecord{damaged}}))
-		if _, err := control.Read(f.ctx, f.op.Store); !errors.Is(err, store.ErrNotApplied) {
+		if _, err := operator.Read(f.ctx, f.op.Store); !errors.Is(err, store.ErrNotApplied) {
 			f.Errorf("Read = %v; want ErrNotApplied", err)
 		}
 		if res, err := f.op.ResumeAll(f.ctx); err != nil || res.Namespace || len(res.Jobs) != 1 {

@@ -1,4 +1,4 @@
-package overview
+package operator_test
 
 import (
 	"errors"
@@ -7,6 +7,8 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/coretest"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
 )
 
 // A manual run does not preempt an older slot, whether that slot is within its jitter or awaiting a
@@ -32,15 +34,15 @@ func TestHandOver(t *testing.T) {
 			t.Fatal(f, err)
 		}
 	}
-	byHand := func(at time.Time, first *OlderSlot) {
+	byHand := func(at time.Time, first *operator.OlderSlot) {
 		t.Helper()
 		clock.Set(at)
 		jobs, err := store.Jobs(t.Context(), s, store.JobsRequest{Jobs: []string{"j"}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, err := HandOver(t.Context(), s, jobs.Jobs[0].ByHand("j", at.UnixMilli(), 0, "kim"))
-		var older *OlderSlot
+		a, err := operator.HandOver(t.Context(), s, jobs.Jobs[0].ByHand("j", at.UnixMilli(), 0, "kim"), overview.TriggerSchedule)
+		var older *operator.OlderSlot
 		switch errors.As(err, &older); {
 		case first == nil && (err != nil || a.Verdict != store.VerdictWon):
 			t.Errorf("at %v: %+v, %v; want it handed over", at, a, err)
@@ -51,10 +53,10 @@ func TestHandOver(t *testing.T) {
 	next := slot.Add(time.Minute)
 	end(slot, claim(slot), store.OutcomeSuccess)
 
-	byHand(next.Add(time.Second), &OlderSlot{next.UnixMilli(), true})
+	byHand(next.Add(time.Second), &operator.OlderSlot{next.UnixMilli(), true})
 	won := claim(next) // its jitter was longer
 	end(next, won, store.OutcomeReleased)
-	byHand(next.Add(2*time.Second), &OlderSlot{next.UnixMilli(), false})
+	byHand(next.Add(2*time.Second), &operator.OlderSlot{next.UnixMilli(), false})
 	won, err := s.Claim(t.Context(), (&store.JobState{}).ByHand("j", next.UnixMilli(), 1, "b"))
 	if err != nil {
 		t.Fatal(err)
@@ -83,7 +85,7 @@ func TestHandOverAfterOverlap(t *testing.T) {
 	ask := func(at time.Time, want store.Verdict) store.ClaimAnswer {
 		t.Helper()
 		clock.Set(at)
-		a, err := HandOver(t.Context(), s, (&store.JobState{}).ByHand("j", at.UnixMilli(), 0, "kim"))
+		a, err := operator.HandOver(t.Context(), s, (&store.JobState{}).ByHand("j", at.UnixMilli(), 0, "kim"), overview.TriggerSchedule)
 		if err != nil || a.Verdict != want {
 			t.Errorf("at %v: %+v, %v; want %v", at, a, err, want)
 		}

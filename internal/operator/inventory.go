@@ -1,4 +1,4 @@
-package control
+package operator
 
 import (
 	"context"
@@ -7,12 +7,13 @@ import (
 	"slices"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
 )
 
 // Inventory holds what a store knows about jobs: their state and their control records.
 type Inventory struct {
 	States  map[string]store.JobState // of the jobs that were granted a run or paused
-	Records Snapshot                  // zero if the store keeps no control records
+	Records control.Snapshot          // zero if the store keeps no control records
 	Now     int64                     // the store's time
 }
 
@@ -37,6 +38,15 @@ func ReadInventory(ctx context.Context, s store.Store, jobs ...string) (Inventor
 	return inv, ignoreUnsupported(err)
 }
 
+// RequireJob returns [ErrUnknownJob] unless the store knows the job; see [Inventory.Has].
+func RequireJob(ctx context.Context, s store.Store, job string) error {
+	inv, err := ReadInventory(ctx, s, job)
+	if err == nil && !inv.Has(job) {
+		return ErrUnknownJob
+	}
+	return err
+}
+
 // readStates returns the state of the named jobs, or of all jobs, and the store's time.
 func readStates(ctx context.Context, s store.Store, jobs []string) (states map[string]store.JobState, now int64, err error) {
 	batches := [][]string{nil}
@@ -58,7 +68,7 @@ func readStates(ctx context.Context, s store.Store, jobs []string) (states map[s
 }
 
 // Definition returns the definition of a job, or nil.
-func (inv *Inventory) Definition(job string) *Definition {
+func (inv *Inventory) Definition(job string) *control.Definition {
 	return inv.Records.Jobs[job].Value.Definition
 }
 

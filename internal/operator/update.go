@@ -1,4 +1,4 @@
-package control
+package operator
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 const (
@@ -20,11 +22,6 @@ const (
 )
 
 var errContended = fmt.Errorf("%w: other writers changed the control record during each of %d attempts; try again", store.ErrNotApplied, maxWrites)
-
-// notApplied adds the class [store.ErrNotApplied] to an error without changing its text.
-type notApplied struct{ error }
-
-func (e notApplied) Unwrap() []error { return []error{e.error, store.ErrNotApplied} }
 
 // editFunc returns the write that changes a stored record, given the store's time. It returns the
 // record itself if there is nothing to change. It must recognize the effect of its own earlier
@@ -65,7 +62,7 @@ func update(ctx context.Context, s store.Store, keys []string, edit editFunc) (d
 		} else {
 			err = errContended
 		}
-		if try == maxWrites || len(unknown) == maxUnknownWrites || !sleep(ctx, rand.N(time.Duration(try)*20*time.Millisecond)) {
+		if try == maxWrites || len(unknown) == maxUnknownWrites || wait.For(ctx, rand.N(time.Duration(try)*20*time.Millisecond)) != nil {
 			break
 		}
 	}
@@ -84,7 +81,7 @@ func prepareWrites(ctx context.Context, s store.Store, keys []string, edit editF
 	}
 	for _, key := range keys {
 		stored := store.ControlRecord{Key: key}
-		if r := find(ans.Records, func(r store.ControlRecord) bool { return r.Key == key }); r != nil {
+		if r := control.Find(ans.Records, func(r store.ControlRecord) bool { return r.Key == key }); r != nil {
 			stored = *r
 		}
 		write, err := edit(stored, ans.Now)
@@ -99,7 +96,7 @@ func prepareWrites(ctx context.Context, s store.Store, keys []string, edit editF
 }
 
 // editRecord returns the write for the changes that change makes to v, or stored if it makes none.
-func editRecord[R Record](stored store.ControlRecord, v Versioned[R], change func(*R) error) (store.ControlRecord, error) {
+func editRecord[R control.Record](stored store.ControlRecord, v control.Versioned[R], change func(*R) error) (store.ControlRecord, error) {
 	before := v.Encode(stored.Key)
 	if err := change(&v.Value); err != nil {
 		return stored, err
@@ -112,13 +109,13 @@ func editRecord[R Record](stored store.ControlRecord, v Versioned[R], change fun
 
 // updateNamespace applies change to the namespace record and returns the store's time afterwards.
 // change must be idempotent; see [editFunc].
-func (o Operator) updateNamespace(ctx context.Context, change func(n *Namespace, now int64) error) (int64, error) {
-	_, now, err := update(ctx, o.Store, []string{NamespaceKey}, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
-		v, err := Decode[Namespace](stored)
+func (o Operator) updateNamespace(ctx context.Context, change func(n *control.Namespace, now int64) error) (int64, error) {
+	_, now, err := update(ctx, o.Store, []string{control.NamespaceKey}, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
+		v, err := control.Decode[control.Namespace](stored)
 		if err != nil {
 			return stored, err
 		}
-		return editRecord(stored, v, func(n *Namespace) error { return change(n, now) })
+		return editRecord(stored, v, func(n *control.Namespace) error { return change(n, now) })
 	})
 	if o.NamespaceChanged != nil && (err == nil || store.IsUnknown(err)) {
 		o.NamespaceChanged()
@@ -127,16 +124,13 @@ func (o Operator) updateNamespace(ctx context.Context, change func(n *Namespace,
 }
 
 // updateJobs applies change to the records of distinct jobs, and returns how many are up to date.
-func (o Operator) updateJobs(ctx context.Context, jobs []string, change func(job string, record *Job, now int64)) (done int, err error) {
+func (o Operator) updateJobs(ctx context.Context, jobs []string, change func(job string, record *control.Job, now int64)) (done int, err error) {
 	for batch := range slices.Chunk(jobs, updateBatch) {
-		keys := make([]string, len(batch))
-		for i, job := range batch {
-			keys[i] = JobKey(job)
-		}
+		keys := jobKeys(batch)
 		n, _, err := update(ctx, o.Store, keys, func(stored store.ControlRecord, now int64) (store.ControlRecord, error) {
-			v, _ := Decode[Job](stored) // a damaged record is replaced; see Snapshot.Jobs
-			return editRecord(stored, v, func(record *Job) error {
-				change(stored.Key[len(jobPrefix):], record, now)
+			v, _ := control.Decode[control.Job](stored) // a damaged record is replaced; see Snapshot.Jobs
+			return editRecord(stored, v, func(record *control.Job) error {
+				change(batch[slices.Index(keys, stored.Key)], record, now)
 				return nil
 			})
 		})
@@ -155,18 +149,8 @@ func ignoreUnsupported(err error) error {
 	return err
 }
 
-// isDamaged reports whether err is a [DamagedError].
+// isDamaged reports whether err is a [control.DamagedError].
 func isDamaged(err error) bool {
-	_, ok := errors.AsType[*DamagedError](err)
+	_, ok := errors.AsType[*control.DamagedError](err)
 	return ok
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

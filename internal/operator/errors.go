@@ -1,0 +1,28 @@
+package operator
+
+import (
+	"errors"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// Package core exports these errors under the same names.
+var (
+	// ErrRefused means that an operation is not possible in the current state.
+	ErrRefused = errors.New("refused")
+	// ErrUnknownJob means that the job does not exist.
+	ErrUnknownJob = errors.New("no job of that name was added")
+)
+
+// notApplied adds the class [store.ErrNotApplied] to an error without changing its text.
+type notApplied struct{ error }
+
+func (e notApplied) Unwrap() []error { return []error{e.error, store.ErrNotApplied} }
+
+// refusal adds [ErrRefused] and [store.ErrNotApplied] to an error without changing its text.
+type refusal struct{ error }
+
+func (e refusal) Unwrap() []error { return []error{e.error, ErrRefused, store.ErrNotApplied} }
+
+// Refusal returns an error with the given text that matches [ErrRefused] and [store.ErrNotApplied].
+func Refusal(text string) error { return refusal{errors.New(text)} }

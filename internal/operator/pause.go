@@ -1,0 +1,167 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+)
+
+// JobPause is the pause of a job after an operation has updated it.
+type JobPause struct {
+	Job   string
+	Pause store.Pause // By is empty if the job is not paused
+}
+
+// Pause pauses one job; see [Operator.PauseJobs].
+func (o Operator) Pause(ctx context.Context, job string, length time.Duration) ([]JobPause, error) {
+	return o.PauseJobs(ctx, []string{job}, length)
+}
+
+// Resume resumes one job; see [Operator.ResumeJobs].
+func (o Operator) Resume(ctx context.Context, job string) ([]JobPause, error) {
+	return o.ResumeJobs(ctx, []string{job})
+}
+
+// PauseJobs pauses jobs for length, or until they are resumed if length is 0. It replaces an active
+// pause of a job. The store need not know the jobs. The result lists the jobs that were updated,
+// also if the error is a [PartialError].
+func (o Operator) PauseJobs(ctx context.Context, jobs []string, length time.Duration) ([]JobPause, error) {
+	if err := errors.Join(checkNames(jobs), o.ValidatePause(length)); err != nil || len(jobs) == 0 {
+		return nil, err
+	}
+	jobs = distinct(jobs)
+	states, now, err := readStates(ctx, o.Store, jobs)
+	if err != nil {
+		return nil, err
+	}
+	if err := o.keepEndedPauses(ctx, jobs, states, now); err != nil {
+		return nil, err
+	}
+	updated, err := o.setPauses(ctx, jobs, store.PauseRequest{Until: pauseUntil(now, length), By: o.Who, Why: o.Why})
+	return updated, (&PartialError{Done: len(updated), Total: len(jobs), Err: err}).orNil()
+}
+
+// ResumeJobs ends the pauses of jobs, and exempts the jobs from an active namespace pause. It is
+// not an error if a job is not paused. The result is as for [Operator.PauseJobs].
+func (o Operator) ResumeJobs(ctx context.Context, jobs []string) ([]JobPause, error) {
+	if err := errors.Join(checkNames(jobs), o.Validate()); err != nil || len(jobs) == 0 {
+		return nil, err
+	}
+	jobs = distinct(jobs)
+	var exempted control.NamespacePause // zero unless the namespace is paused
+	_, err := o.updateNamespace(ctx, func(n *control.Namespace, now int64) error {
+		if exempted = (control.NamespacePause{}); !n.Pause.Whole().Stands(now) {
+			return nil
+		}
+		err := n.Pause.ExemptJobs(jobs, now)
+		exempted = n.Pause
+		return err
+	})
+	if err := resumeError(err, exempted.By != ""); err != nil {
+		return nil, err
+	}
+	inNamespace := err == nil && exempted.By != ""
+	updated, err := o.setPauses(ctx, jobs, store.PauseRequest{By: o.Who, Why: o.Why})
+	for i, u := range updated {
+		if inNamespace && u.Pause.Until <= exempted.From { // only the namespace pause applied to the job
+			updated[i].Pause = exempted.For(u.Job)
+		}
+	}
+	return updated, (&PartialError{Namespace: inNamespace, Done: len(updated), Total: len(jobs), Err: err}).orNil()
+}
+
+// resumeError returns the error with which resuming must stop after an update of the namespace
+// record returned err. paused is true if the update found an active namespace pause. The result is
+// nil if instances ignore the record, because then only the pauses of the jobs need to end.
+func resumeError(err error, paused bool) error {
+	switch unsupported := errors.Is(err, store.ErrUnsupported); {
+	case unsupported && paused: // the user may read the record, but not write it
+		return fmt.Errorf("%w: all jobs are paused, and the namespace's control record cannot be written: %v", store.ErrNotApplied, err)
+	case unsupported, isDamaged(err):
+		return nil
+	}
+	return err
+}
+
+// ValidatePause is like [Operator.Validate], and also checks the length of a pause.
+func (o Operator) ValidatePause(length time.Duration) error {
+	if length < 0 {
+		return fmt.Errorf("%w: a pause of %s; it must be positive, or 0 to pause until the job is resumed", store.ErrInvalid, store.FormatDuration(length))
+	}
+	return o.Validate()
+}
+
+// keepEndedPauses copies the ended pause of each job to the job's record. The store keeps only one
+// pause per job, and the slots of a pause that it has overwritten would count as missed.
+func (o Operator) keepEndedPauses(ctx context.Context, jobs []string, states map[string]store.JobState, now int64) error {
+	ended := slices.DeleteFunc(slices.Clone(jobs), func(job string) bool {
+		p := states[job].Pause
+		return p.Stands(now) || p.Until <= p.From
+	})
+	_, err := o.updateJobs(ctx, ended, func(job string, record *control.Job, _ int64) {
+		p := states[job].Pause
+		record.Pauses = record.Pauses.With(control.Span{From: p.From, Until: p.Until})
+	})
+	return ignoreUnsupported(err)
+}
+
+// setPauses applies req to each job and returns the jobs that were updated. It continues after an
+// error, because repeating a pause is harmless but omitting a job is not. It returns the first
+// error with an unknown outcome, or else the first error.
+func (o Operator) setPauses(ctx context.Context, jobs []string, req store.PauseRequest) (updated []JobPause, err error) {
+	answers, errs := make([]store.PauseAnswer, len(jobs)), make([]error, len(jobs))
+	forEach(len(jobs), func(i int) {
+		req := req
+		req.Job = jobs[i]
+		answers[i], errs[i] = store.SetPause(ctx, o.Store, req)
+	})
+	for i, job := range jobs {
+		switch {
+		case errs[i] == nil:
+			updated = append(updated, JobPause{job, answers[i].Pause})
+		case len(jobs) == 1:
+			err = errs[i]
+		case err == nil, store.IsUnknown(errs[i]) && !store.IsUnknown(err):
+			err = fmt.Errorf("job %q: %w", job, errs[i])
+		}
+	}
+	return updated, err
+}
+
+// forEach calls f for 0 to n-1 with limited concurrency, and waits for the calls to return.
+func forEach(n int, f func(i int)) {
+	const maxConcurrent = 16
+	semaphore := make(chan struct{}, maxConcurrent)
+	var calls sync.WaitGroup
+	for i := range n {
+		semaphore <- struct{}{}
+		calls.Go(func() {
+			f(i)
+			<-semaphore
+		})
+	}
+	calls.Wait()
+}
+
+// pauseUntil returns the end of a pause that starts now.
+func pauseUntil(now int64, length time.Duration) int64 {
+	if length == 0 {
+		return store.Forever
+	}
+	return min(now+max(length.Milliseconds(), 1), store.Forever)
+}
+
+func checkNames(jobs []string) error {
+	for _, job := range jobs {
+		if err := store.CheckName("job", job); err != nil {
+			return err
+		}
+	}
+	return nil
+}
