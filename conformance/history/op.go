@@ -152,6 +152,8 @@ func byCall(a, b *Op) int {
 }
 
 // Sort puts the calls in the order in which they were made.
+//
+// Deprecated: Sort h.Ops by their Call field with [slices.SortStableFunc].
 func (h *History) Sort() { slices.SortStableFunc(h.Ops, byCall) }
 
 // InTurn adjusts the timestamps of sequential calls so that no two overlap, even if the clock did

@@ -73,6 +73,8 @@ const (
 )
 
 // ReadFile is like [Read] for the file at path. The error includes the path.
+//
+// Deprecated: Open the file and call [Read].
 func ReadFile(path string) ([]Job, error) {
 	f, err := os.Open(path)
 	if err != nil {

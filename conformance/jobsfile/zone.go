@@ -30,6 +30,8 @@ func loadZone(load func(string) (*time.Location, error), name string) (*time.Loc
 
 // ZoneIn returns the name of a time zone that is written into a schedule, either before
 // the expression (CRON_TZ=Asia/Tokyo) or after it. It returns "" if there is none.
+//
+// Deprecated: Parse the schedule with [Schedule], and call [cron.Schedule.Location].
 func ZoneIn(schedule string) string {
 	words := strings.Fields(schedule)
 	if len(words) < 2 {

@@ -61,6 +61,8 @@ func (n Needs) String() string {
 }
 
 // ParseNeed returns the need of that name.
+//
+// Deprecated: Use the constants of [Needs], such as [NeedKill].
 func ParseNeed(name string) (Needs, error) {
 	if i := slices.Index(needNames, name); i >= 0 {
 		return 1 << i, nil
