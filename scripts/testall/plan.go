@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -203,8 +202,9 @@ func compile(patterns ...string) task {
 // backend, the task also needs the images in its conformance.yaml.
 func moduleTask(dir string, variants []task) task {
 	t := task{name: dir, dir: dir, needs: imagesNamedIn(dir, variants), command: []string{"go", "test", "./..."}, only: onlyTests("./...")}
-	settings, _ := os.ReadFile(filepath.Join(dir, "conformance.yaml"))
-	for _, v := range variantsIn(string(settings)) {
+	// Most modules have no such file, and a backend's own tests report a malformed one.
+	own, _ := readVariants(filepath.Join(dir, "conformance.yaml"))
+	for _, v := range own {
 		t.needs = append(t.needs, v.images...)
 	}
 	return t
@@ -269,12 +269,11 @@ func allVariants() ([]task, error) {
 			return nil, err
 		}
 		for _, file := range files {
-			text, err := os.ReadFile(file)
+			found, err := readVariants(file)
 			if err != nil {
 				return nil, err
 			}
 			dir := filepath.ToSlash(filepath.Dir(file))
-			found := variantsIn(string(text))
 			if len(found) == 0 {
 				return nil, fmt.Errorf("%s has no variants", file)
 			}
@@ -296,51 +295,4 @@ func allVariants() ([]task, error) {
 		}
 	}
 	return tasks, nil
-}
-
-// stallImage is the image that a container with "disk: {preload: true}" needs besides its own.
-const stallImage = "disk-stall"
-
-type variant struct {
-	name   string
-	images []string
-}
-
-var (
-	section     = regexp.MustCompile(`(?m)^(\w+):.*\n((?:(?:[ #].*)?\n)*)`)
-	block       = regexp.MustCompile(`(?m)^  ([\w.-]+):.*\n((?:(?:    .*)?\n)*)`)
-	imageLine   = regexp.MustCompile(`(?m)^    image: (\S+)`)
-	preloadLine = regexp.MustCompile(`(?m)^    disk: .*preload: true`)
-	placeholder = regexp.MustCompile(`\$\{([\w-]+)(?:\.ip)?\}`)
-)
-
-// variantsIn extracts the variants and their images from a conformance.yaml. It uses regular
-// expressions, because compiling a YAML parser would delay the first test.
-func variantsIn(yaml string) (found []variant) {
-	sections := map[string][][]string{}
-	for _, s := range section.FindAllStringSubmatch(yaml+"\n", -1) {
-		sections[s[1]] = block.FindAllStringSubmatch(s[2], -1)
-	}
-	containers := map[string]string{}
-	for _, c := range sections["containers"] {
-		containers[c[1]] = c[0]
-	}
-	for _, v := range sections["variants"] {
-		of := variant{name: v[1]}
-		var add func(text string)
-		add = func(text string) {
-			for _, p := range placeholder.FindAllStringSubmatch(text, -1) {
-				if image := imageLine.FindStringSubmatch(containers[p[1]]); image != nil && !slices.Contains(of.images, image[1]) {
-					of.images = append(of.images, image[1])
-					add(containers[p[1]])
-					if preloadLine.MatchString(containers[p[1]]) && !slices.Contains(of.images, stallImage) {
-						of.images = append(of.images, stallImage)
-					}
-				}
-			}
-		}
-		add(v[0])
-		found = append(found, of)
-	}
-	return found
 }

@@ -45,7 +45,7 @@ var layers = map[string]layer{
 	"status":    {folders: []string{"core", "status", "internal"}},
 	"cmd":       {folders: []string{"core", "storekit", "conformance", "plugins", "status", "cmd", "internal"}, outside: true},
 	"examples":  {folders: []string{"core", "storekit", "conformance", "plugins", "telemetry", "status", "examples", "internal"}, outside: true},
-	"scripts": {folders: []string{"internal"},
+	"scripts": {folders: []string{"internal"}, outside: true,
 		// Scripts must compile quickly, so only their tests may import the suite.
 		testOnly: []string{module + "/conformance"}},
 	"internal": {folders: []string{"core", "storekit", "internal"}, outside: true,
