@@ -68,15 +68,19 @@ check: require-go ## what CI runs: all tests, seeds and mutants, race, lint, por
 conformance: require-go ## run the conformance suite on every variant of every plugin
 	@$(TESTALL) conformance
 
-# The variants whose certificates are committed: each backend and strategy on its newest server.
+# The variants whose certificates are published: each backend and strategy on its newest server.
 CERTIFIED = sqlite-default redis-default redis-stream-id redis-idmp redis-script postgres-default mysql-default mysql-mysql nats-lease nats-default rabbitmq-default
 
 .PHONY: certificates
-certificates: require-go ## run the conformance suite, save the certificates in docs/certificates, and regenerate their pages
+certificates: require-go ## run the conformance suite, save the certificates in report/certificates for make release, and regenerate their pages
 	$(TESTALL) -report "$(CURDIR)/report" conformance
-	mkdir -p docs/certificates
-	@for c in $(CERTIFIED); do sed 's,/tmp/[^/" ]*/,$${tmp}/,g' "report/$$c/conformance.json" >"docs/certificates/$$c.json"; done # sed removes the random names of temporary directories
+	mkdir -p report/certificates
+	@for c in $(CERTIFIED); do sed 's,/tmp/[^/" ]*/,$${tmp}/,g' "report/$$c/conformance.json" >"report/certificates/$$c.json"; done # sed removes the random names of temporary directories
 	scripts/backends.sh
+
+.PHONY: matrix
+matrix: require-go ## write docs/internals/conformance-matrix.md, which maps promises to checks and mutants
+	$(GO) run ./conformance/matrix docs/internals/conformance-matrix.md
 
 .PHONY: race
 race: require-go require-cc ## the concurrent packages under the race detector
@@ -121,14 +125,13 @@ fmt: ## check that everything is gofmt-ed
 	if [ -n "$$found" ]; then printf 'not gofmt-ed (run gofmt -w on them):\n%s\n' "$$found" >&2; exit 1; fi
 
 .PHONY: generate
-generate: ## regenerate the generated code and docs/internals/conformance-matrix.md
-	$(GO) generate ./storekit/... ./conformance/matrix
+generate: ## regenerate the generated code
+	$(GO) generate ./storekit/...
 
 # Checks every directory that contains a file marked "Code generated".
 .PHONY: check-generate
 check-generate: generate ## check that the generated code is current
 	@dirs=$$(git grep -lE '^(//|#) Code generated .* DO NOT EDIT\.$$' -- '*.go' '*.py' | xargs -n1 dirname | sort -u); \
-	dirs="$$dirs docs/internals/conformance-matrix.md"; \
 	changed=$$(git status --porcelain -- $$dirs); \
 	if [ -n "$$changed" ]; then \
 		git --no-pager diff --stat -- $$dirs; \
@@ -139,7 +142,7 @@ vuln: ## check dependencies against the Go vulnerability database (needs the net
 	$(TOOL) govulncheck ./...
 
 # The packages whose tests import internal/testkit/budget.
-BUDGETED = $$(grep -rlE 'anarchon/internal/budget"' --include=*_test.go core storekit plugins conformance cmd status internal | xargs -n1 dirname | sort -u | sed 's,^,./,')
+BUDGETED = $$(grep -rlE 'anarchon/internal/testkit/budget"' --include=*_test.go core storekit plugins conformance cmd status internal | xargs -n1 dirname | sort -u | sed 's,^,./,')
 
 .PHONY: bench
 bench: build images ## check every performance budget, one package at a time; run it on an idle machine
@@ -162,7 +165,7 @@ release: require-go ## build the command and plugins for Linux, macOS and Window
 
 .PHONY: clean
 clean: ## remove build output
-	rm -rf bin dist report
+	rm -rf bin dist report docs/internals/conformance-matrix.md
 
 .PHONY: clean-images
 clean-images: ## remove the images that the tests pulled or built

@@ -2,6 +2,9 @@
 # Builds the command and every plugin into dist/, one archive for each system, with
 # SHA256SUMS. The same commit and Go version give the same bytes.
 #
+# The certificates that "make certificates" saved get an archive of their own, because they need
+# real servers and differ from run to run.
+#
 #   scripts/release.sh [SYSTEM/ARCH …]     default: Linux, macOS and Windows on amd64 and arm64
 #
 # No C compiler is needed. The Linux binaries are static and also run in a scratch image.
@@ -28,6 +31,11 @@ smoke_test_cron() {
   kill "$pid" && wait "$pid" && [ -s slots ]
 }
 
+# pack writes the directory dist/$1 to a reproducible dist/$1.tar.gz.
+pack() {
+  tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$stamp" -C dist -c "$1" | gzip -n >"dist/$1.tar.gz"
+}
+
 version=$(git describe --tags --always --dirty)
 stamp=$(git log -1 --format=%ct)
 [ $# -gt 0 ] || set -- {linux,darwin,windows}/{amd64,arm64}
@@ -50,16 +58,28 @@ for target in "$@"; do
     done
   done
   cp -r LICENSE README.md CHANGELOG.md docs "$dir/" # error messages refer to pages in docs
+  go run ./conformance/matrix "$dir/docs/internals/conformance-matrix.md"
   git ls-files -z examples/cron | xargs -0 cp --parents -t "$dir"
   chmod -R u=rwX,go=rX "$dir" # the builder's umask must not reach the archive
   if [ "${target%/*}" = windows ]; then
     find "$dir" -exec touch -d "@$stamp" {} +
     (cd dist && find "$name" | LC_ALL=C sort | TZ=UTC zip -qX -@ "$name.zip")
   else
-    tar --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$stamp" -C dist -c "$name" | gzip -n >"dist/$name.tar.gz"
+    pack "$name"
   fi
   rm -rf "$dir"
 done
+
+if [ -d report/certificates ]; then
+  name=anarchon-$version-certificates
+  echo "release: $name"
+  cp -r report/certificates "dist/$name"
+  chmod -R u=rwX,go=rX "dist/$name"
+  pack "$name"
+  rm -rf "dist/$name"
+else
+  echo "release: no certificates; to publish a release, run make certificates first"
+fi
 
 # Smoke test: unpack the archive in an empty directory and run it with an empty environment.
 name=anarchon-$version-linux-$(go env GOHOSTARCH)

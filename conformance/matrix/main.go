@@ -2,15 +2,13 @@
 // backend authors need only conformance.Run. The page lists each promise, the checks that test it,
 // and the mutants that those checks detect.
 //
-// Run it with make generate.
+// The page is not committed: make matrix writes it, and make release adds it to the archives.
 package main
 
 import (
 	"fmt"
 	"os"
 )
-
-//go:generate go run . ../../docs/internals/conformance-matrix.md
 
 func main() {
 	if len(os.Args) != 2 {

@@ -2,16 +2,36 @@ package main
 
 import (
 	"os"
+	"strings"
 	"testing"
+
+	"github.com/anarchon-go/anarchon/conformance/checks"
+	"github.com/anarchon-go/anarchon/conformance/promise"
 )
 
-func TestDocumentIsCurrent(t *testing.T) {
-	const path = "../../docs/internals/conformance-matrix.md"
-	b, err := os.ReadFile(path)
+func TestPageListsEveryCheck(t *testing.T) {
+	text := page()
+	for _, c := range checks.All() {
+		if !strings.Contains(text, "\n| `"+c.ID+"`: ") {
+			t.Errorf("the page has no row for the check %s", c.ID)
+		}
+	}
+}
+
+// The page is not committed, so the test of the manual's links does not read it.
+func TestPageLinksEveryPromise(t *testing.T) {
+	protocol, err := os.ReadFile("../../docs/backends/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if string(b) != page() {
-		t.Errorf("%s is out of date; run make generate", path)
+	text := page()
+	for _, p := range promise.List() {
+		anchor := strings.ToLower(p.ID)
+		if !strings.Contains(text, "["+p.ID+"](../backends/protocol.md#"+anchor+")") {
+			t.Errorf("the page has no link to %s", p.ID)
+		}
+		if !strings.Contains(string(protocol), "\n### "+p.ID+"\n") {
+			t.Errorf("protocol.md has no heading %s", p.ID)
+		}
 	}
 }

@@ -122,7 +122,7 @@ func (o conformOptions) run(ctx context.Context, out, errs io.Writer) error {
 	selected := func(c kit.Check) bool { return only.MatchString(c.ID) }
 	if !slices.ContainsFunc(s.Checks(), selected) {
 		_, err := s.Close()
-		return errors.Join(cli.Usagef("-run %q matches no check that applies to this plugin; docs/internals/conformance-matrix.md lists the names, such as %q", o.only, s.Checks()[0].ID), err)
+		return errors.Join(cli.Usagef("-run %q matches no check that applies to this plugin; docs/internals/conformance-matrix.md (in a release archive, or from make matrix) lists the names, such as %q", o.only, s.Checks()[0].ID), err)
 	}
 	s.RunAll(ctx, session.AtOnce(), selected, func(res kit.Result) {
 		if ctx.Err() != nil && res.Outcome.Bad() {
@@ -180,7 +180,7 @@ func explain(out io.Writer, what string) error {
 	if near := textutil.NearestWord(what, known); near != "" {
 		return cli.Usagef("%q is neither a promise nor a check; did you mean %s?", what, near)
 	}
-	return cli.Usagef("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md lists them all", what)
+	return cli.Usagef("%q is neither a promise, such as R-CLAIM-1, nor a check, such as claim/one-winner; docs/internals/conformance-matrix.md (in a release archive, or from make matrix) lists them all", what)
 }
 
 func explainCheck(out io.Writer, c kit.Check) {
