@@ -6,18 +6,47 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // Perform runs every scenario on every stage, with at most maxConcurrent plays running
 // concurrently. Plays mostly wait, so maxConcurrent can be large. The stages share it evenly, so
-// that no server has to serve all the plays. On each stage, scenarios that kill the store run last
-// and sequentially.
+// that no server has to serve all the plays. Plays start at least half a second apart. On each
+// stage, scenarios that kill the store run last and sequentially.
 //
 // A play that misses an expectation while the CPU, the disk or the store stalls is rerun alone after
 // all others have ended; see [Result.Again]. A play with a safety violation, such as two winners of
 // a slot, is never rerun. Perform calls done for each result, never concurrently.
 func Perform(ctx context.Context, stages []*Stage, scenarios []*Scenario, t Timing, maxConcurrent int, done func(*Result)) {
-	perform(ctx, stages, scenarios, maxConcurrent, func(st *Stage, s *Scenario) *Result { return st.Play(ctx, s, t) }, done)
+	var starts stagger
+	perform(ctx, stages, scenarios, maxConcurrent, func(st *Stage, s *Scenario) *Result {
+		if st.skipReason(s) == "" {
+			starts.await(ctx)
+		}
+		return st.Play(ctx, s, t)
+	}, done)
+}
+
+// startInterval is the minimum time between the starts of two plays. A play uses most of its CPU
+// time at the start, when it launches its instances and plugins and creates a namespace, so plays
+// that start together stall each other.
+const startInterval = 500 * time.Millisecond
+
+// stagger spaces the starts of plays. The zero value is ready to use.
+type stagger struct {
+	mu   sync.Mutex
+	next time.Time // the earliest start of the next play
+}
+
+// await returns when the caller may start a play, or when ctx is done.
+func (s *stagger) await(ctx context.Context) {
+	s.mu.Lock()
+	delay := max(time.Until(s.next), 0)
+	s.next = time.Now().Add(delay + startInterval)
+	s.mu.Unlock()
+	wait.For(ctx, delay) // the play reports a cancellation
 }
 
 // maxRetries is how many times a play is rerun because the machine was busy.
