@@ -61,10 +61,9 @@ const controlPackage = module + "/internal/control"
 var testSupport = []string{
 	module + "/internal/testkit/await",
 	module + "/internal/testkit/containertest",
-	module + "/plugins/internal/controltest",
+	module + "/plugins/internal/backendtest",
 	module + "/internal/testkit/modelwalk",
 	module + "/internal/testkit/testerr",
-	module + "/plugins/internal/testplugin",
 	module + "/plugins/internal/testproxy",
 	module + "/internal/e2e/upgradetest/metrics",
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testplugin"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -37,7 +37,7 @@ func TestBudget(t *testing.T) {
 			}
 			o := map[string]any{"url": url, "table": "budget"}
 			t.Cleanup(func() { newAdmin(t, url).exec("DROP TABLE IF EXISTS budget, bare") })
-			plugin, bare := testplugin.Open(t, "mysql", o), newWriter(t, o)
+			plugin, bare := backendtest.OpenPlugin(t, "mysql", o), newWriter(t, o)
 			oneStep := func() {
 				if err := bare.step(t, driverConnections, 1, false); err != nil {
 					t.Fatal(err)

@@ -1,28 +1,22 @@
 package mysqlstore
 
 import (
-	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // TestPageListsOptions checks that docs/stores/mysql.md contains the generated table of options and
 // mentions every server setting in the store's description.
 func TestPageListsOptions(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/stores/mysql.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if table := optiontable.Of(Info().Options); !strings.Contains(string(text), table) {
-		t.Errorf("docs/stores/mysql.md must have this table, line by line:\n%s", table)
-	}
+	backendtest.PageListsOptions(t, Info())
+	text := backendtest.ReadPage(t, Info())
 	for _, name := range settings {
-		if !strings.Contains(string(text), "`"+name) {
+		if !strings.Contains(text, "`"+name) {
 			t.Errorf("docs/stores/mysql.md does not mention %s", name)
 		}
 	}
@@ -30,10 +24,7 @@ func TestPageListsOptions(t *testing.T) {
 
 // TestPageSQL runs the SQL in docs/stores/mysql.md that reads the history and deletes a job.
 func TestPageSQL(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/stores/mysql.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := backendtest.ReadPage(t, Info())
 	o := freshOptions(t)
 	a, b := newAdmin(t, o["url"].(string)), mustStart(t, o)
 	for _, job := range []string{"reports/old", "reports/new"} {
@@ -44,7 +35,7 @@ func TestPageSQL(t *testing.T) {
 		}
 		finish(t, b, q, won.Token)
 	}
-	blocks := regexp.MustCompile("(?s)```sql\n(.*?);\n```").FindAllStringSubmatch(string(text), -1)
+	blocks := regexp.MustCompile("(?s)```sql\n(.*?);\n```").FindAllStringSubmatch(text, -1)
 	if len(blocks) != 2 {
 		t.Fatalf("the page has %d blocks of SQL; want how to read the history, and how to forget a job", len(blocks))
 	}

@@ -11,9 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
-	"github.com/anarchon-go/anarchon/plugins/internal/rotationtest"
-	"github.com/anarchon-go/anarchon/plugins/internal/testplugin"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // TestRotatedPassword changes the password while a job runs. It covers both a password file and a
@@ -31,12 +29,12 @@ func TestRotatedPassword(t *testing.T) {
 			a.exec("CREATE USER " + user + " IDENTIFIED BY 'old'")
 			defer a.exec("DROP USER " + user)
 			a.exec("GRANT ALL ON " + table + " TO " + user)
-			file := rotationtest.NewSecret(t, write(user, "old"))
+			file := backendtest.NewSecret(t, write(user, "old"))
 			p := with(o, option, file.Option())
 			if option == "password" {
 				p["url"], p["username"] = urlForUser(t, url, "", ""), user
 			}
-			rotationtest.NoSlotIsLost(t, testplugin.Open(t, "mysql", p), func() {
+			backendtest.NoSlotIsLost(t, backendtest.OpenPlugin(t, "mysql", p), func() {
 				a.exec("ALTER USER " + user + " IDENTIFIED BY 'new'")
 				file.Change(write(user, "new"))
 				a.killConnections(user)
@@ -64,8 +62,8 @@ func (a *admin) killConnections(user string) {
 
 // TestTLS checks that a server is accepted only if its certificate can be verified.
 func TestTLS(t *testing.T) {
-	cert, key := certtest.SelfSigned(t, "a test")
-	other, _ := certtest.SelfSigned(t, "a test")
+	cert, key := backendtest.SelfSigned(t, "a test")
+	other, _ := backendtest.SelfSigned(t, "a test")
 	for _, image := range []string{"mariadb-11.8", "mysql-9.6"} {
 		t.Run(image, func(t *testing.T) {
 			c := privateServer(t, containers.Spec{

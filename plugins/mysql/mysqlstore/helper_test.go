@@ -7,7 +7,6 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"testing"
@@ -20,7 +19,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testserver"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -34,7 +33,7 @@ const testPassword = "t0p/s3cret?#@:%'\\"
 func TestMain(m *testing.M) { os.Exit(shared.Run(m)) }
 
 // shared is the server that most tests use, each with its own table.
-var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
+var shared = backendtest.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
 	containertest.Need(t, "mariadb-11.8")
 	c, err := startServer(context.Background(), containers.Spec{Image: "mariadb-11.8"})
 	if c == nil {
@@ -100,7 +99,7 @@ func with(options map[string]any, more ...any) map[string]any {
 // start configures a backend, which is closed when the test ends.
 func start(t testing.TB, options map[string]any) (storekit.Backend, error) {
 	t.Helper()
-	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))})
+	b := New(backendtest.Env(t))
 	cfg, err := storekit.ReadConfig(b.Info().Options, options)
 	if err != nil {
 		return nil, err
@@ -195,11 +194,9 @@ func urlForUser(t testing.TB, url, user, password string) string {
 }
 
 func claimOf(job string) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job: job, Slot: time.Now().UnixMilli(), ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute,
-		Overlap: store.OverlapAllow, MaxAttempts: 3, HistorySize: 100,
-	}
+	q := backendtest.ClaimOf(job, time.Now().UnixMilli())
+	q.Overlap = store.OverlapAllow
+	return q
 }
 
 // checkWorks checks that the backend serves ordinary requests.

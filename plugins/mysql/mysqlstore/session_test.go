@@ -17,7 +17,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 	"github.com/anarchon-go/anarchon/storekit/record"
 )
@@ -192,6 +192,6 @@ func checkVerifyCA(t *testing.T, c *containers.Container, caFile string) {
 	o := map[string]any{"url": url + "VERIFY_CA", "username": "root", "password": testPassword, "caFile": caFile}
 	checkWorks(t, mustStart(t, o))
 	refused(t, with(o, "url", url+"VERIFY_IDENTITY"), store.ErrNotApplied, "another name")
-	otherCA, _ := certtest.SelfSignedFiles(t, t.TempDir(), "other")
+	otherCA, _ := backendtest.SelfSignedFiles(t, t.TempDir(), "other")
 	refused(t, with(o, "caFile", otherCA), store.ErrNotApplied, "unknown authority")
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testplugin"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // TestThroughputBudget compares the claim rate through the plugin process with that of the bare
@@ -23,7 +23,7 @@ func TestThroughputBudget(t *testing.T) {
 	url := budgetServer(t)
 	o := map[string]any{"url": url, "namespace": freshNamespace(), "callTimeout": "10s"}
 	const callers, span = 256, 300 * time.Millisecond
-	plugin, client := testplugin.Open(t, "nats", o), newPublisher(t, open(t, o), url, callers)
+	plugin, client := backendtest.OpenPlugin(t, "nats", o), newPublisher(t, open(t, o), url, callers)
 	next := func(caller int) store.ClaimRequest {
 		return claimOf(fmt.Sprint("reports/customer-", caller), noon+slots.Add(1))
 	}

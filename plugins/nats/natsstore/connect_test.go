@@ -3,55 +3,30 @@ package natsstore
 import (
 	"crypto/tls"
 	"errors"
-	"log/slog"
-	"net"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
-	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// TestStartBehindClosingProxy checks that a proxy whose server is still starting counts as an
-// unreachable store, for which StartWithoutStore waits.
 func TestStartBehindClosingProxy(t *testing.T) {
-	for behavior, handle := range map[string]func(*testproxy.Proxy, net.Conn){
-		"closes": func(*testproxy.Proxy, net.Conn) {},
-		"resets": func(_ *testproxy.Proxy, c net.Conn) { _ = c.(*net.TCPConn).SetLinger(0) },
-		"reads and closes": func(_ *testproxy.Proxy, c net.Conn) {
-			_ = c.SetReadDeadline(time.Now().Add(100 * time.Millisecond)) // the client may send nothing
-			_, _ = c.Read(make([]byte, 16<<10))
-		},
-	} {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		addr := testproxy.Serve(t, listener, handle).Addr()
-		for _, config := range []map[string]any{
+	backendtest.StartBehindClosingProxy(t, New, func(addr string) []map[string]any {
+		return []map[string]any{
 			{"url": "nats://" + addr},
 			{"url": "nats://" + addr, "strategy": strategyLease},
 			{"url": "tls://" + addr},
 			{"url": "tls://" + addr, "tlsFirst": true},
 			{"url": "ws://" + addr},
 			{"url": "wss://" + addr},
-		} {
-			c, err := storekit.Open(t.Context(), storekit.Plugin{InProcess: New, Config: config, StartWithoutStore: true, Logger: slog.New(slog.DiscardHandler)})
-			if err != nil {
-				t.Errorf("proxy %s, %v: %v", behavior, config, err)
-				continue
-			}
-			c.Close()
 		}
-	}
+	})
 }
 
 func TestStartWithoutStoreFailsOnWrongCredentials(t *testing.T) {
-	cert, key := certtest.SelfSignedFiles(t, t.TempDir(), "server")
+	cert, key := backendtest.SelfSignedFiles(t, t.TempDir(), "server")
 	pair, err := tls.LoadX509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -142,18 +142,18 @@ func TestPasswordIsChanged(t *testing.T) {
 	for name, c := range map[string]struct {
 		conf           string // %s is the server's half of the secret
 		server, client [2]string
-		options        func(s rotationtest.Secret, url string) map[string]any
+		options        func(s backendtest.Secret, url string) map[string]any
 	}{
-		"password": {`{user: u, password: %s}`, [2]string{"one", "two"}, [2]string{"one", "two"}, func(s rotationtest.Secret, url string) map[string]any {
+		"password": {`{user: u, password: %s}`, [2]string{"one", "two"}, [2]string{"one", "two"}, func(s backendtest.Secret, url string) map[string]any {
 			return map[string]any{"url": url, "user": "u", "password": s.Option()}
 		}},
-		"token": {`{token: %s}`, [2]string{"one", "two"}, [2]string{"one", "two"}, func(s rotationtest.Secret, url string) map[string]any {
+		"token": {`{token: %s}`, [2]string{"one", "two"}, [2]string{"one", "two"}, func(s backendtest.Secret, url string) map[string]any {
 			return map[string]any{"url": url, "token": s.Option()}
 		}},
-		"url": {`{user: u, password: %s}`, [2]string{"one", "two"}, [2]string{"nats://u:one@", "nats://u:two@"}, func(s rotationtest.Secret, _ string) map[string]any {
+		"url": {`{user: u, password: %s}`, [2]string{"one", "two"}, [2]string{"nats://u:one@", "nats://u:two@"}, func(s backendtest.Secret, _ string) map[string]any {
 			return map[string]any{"url": s.Option()}
 		}},
-		"nkeySeedFile": {`{users: [{nkey: %s}]}`, [2]string{key1, key2}, [2]string{seed1, seed2}, func(s rotationtest.Secret, url string) map[string]any {
+		"nkeySeedFile": {`{users: [{nkey: %s}]}`, [2]string{key1, key2}, [2]string{seed1, seed2}, func(s backendtest.Secret, url string) map[string]any {
 			return map[string]any{"url": url, "nkeySeedFile": strings.TrimPrefix(s.Option(), "@")}
 		}},
 	} {
@@ -169,7 +169,7 @@ func TestPasswordIsChanged(t *testing.T) {
 				}
 				return c.client[i]
 			}
-			secret := rotationtest.NewSecret(t, client(0))
+			secret := backendtest.NewSecret(t, client(0))
 			cfg, err := storekit.ReadConfig(Info().Options, c.options(secret, s.ClientURL()))
 			if err != nil {
 				t.Fatal(err)
@@ -179,7 +179,7 @@ func TestPasswordIsChanged(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 			defer b.Close(t.Context())
-			rotationtest.NoSlotIsLost(t, b, func() {
+			backendtest.NoSlotIsLost(t, b, func() {
 				before := lossesOf(b)
 				reconfigure(t, s, file, fmt.Sprintf(conf, c.server[1]))
 				await.Within(t, "the server ends the connection", 10*time.Second, func() bool { return lossesOf(b) > before })

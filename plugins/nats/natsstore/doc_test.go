@@ -1,22 +1,9 @@
 package natsstore
 
 import (
-	"os"
-	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-// TestPageListsOptions checks that the options table in the docs matches the schema.
-func TestPageListsOptions(t *testing.T) {
-	const page = "docs/stores/nats.md"
-	text, err := os.ReadFile("../../../" + page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	table := optiontable.Of(Info().Options)
-	if !strings.Contains(string(text), table) {
-		t.Errorf("%s must have this table, line by line:\n%s", page, table)
-	}
-}
+func TestPageListsOptions(t *testing.T) { backendtest.PageListsOptions(t, Info()) }

@@ -2,10 +2,8 @@ package natsstore
 
 import (
 	"context"
-	"encoding/json"
 	"flag"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"sync/atomic"
@@ -21,14 +19,25 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testserver"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
+
+// Short names for the shared helpers that most tests call.
+var (
+	claimOf    = backendtest.ClaimOf
+	mustClaim  = backendtest.MustClaim
+	mustFinish = backendtest.MustFinish
+	history    = backendtest.History
+	testEnv    = backendtest.Env
+)
+
+const noon = backendtest.Noon
 
 var serverFlag = flag.String("server", "embedded", "the server that tests share: embedded, an image such as nats-2.10, or a URL")
 
 // shared is the server that most tests share, each with a namespace of its own.
-var shared = testserver.Server{Start: func(testing.TB) (string, func() error, error) {
+var shared = backendtest.Server{Start: func(testing.TB) (string, func() error, error) {
 	switch {
 	case *serverFlag == "embedded":
 		dir, err := os.MkdirTemp("", "natsstore")
@@ -105,21 +114,9 @@ func options(t testing.TB) map[string]any {
 	return map[string]any{"url": shared.URL(t), "namespace": freshNamespace(), "callTimeout": "10s"}
 }
 
-func config(t testing.TB, o map[string]any) storekit.Config {
+func config(t testing.TB, options map[string]any) storekit.Config {
 	t.Helper()
-	raw, err := json.Marshal(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg, err := storekit.ParseConfig(Info().Options, raw)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cfg
-}
-
-func testEnv(t testing.TB) storekit.Env {
-	return storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
+	return backendtest.Config(t, Info(), options)
 }
 
 // open opens a backend that is closed with the test.
@@ -173,48 +170,6 @@ func editStream(t testing.TB, js jetstream.JetStream, stream string, change func
 
 func eraOf(b *Backend) era { return b.streamCache.current.Load().era }
 
-const noon = 1_790_000_000_000 // an arbitrary slot, in Unix milliseconds
-
-func claimOf(job string, slot int64) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute,
-		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
-	}
-}
-
 func finishOf(q store.ClaimRequest, token store.Token, o store.Outcome) store.FinishRequest {
 	return store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: token, Outcome: o, ID: q.ID}
-}
-
-func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
-	t.Helper()
-	a, err := b.Claim(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Verdict != want {
-		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
-	}
-	return a
-}
-
-func mustFinish(t testing.TB, b *Backend, q store.FinishRequest, want bool) {
-	t.Helper()
-	a, err := b.Finish(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
-	}
-}
-
-func history(t testing.TB, b *Backend, job string) []store.Attempt {
-	t.Helper()
-	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	return a.Attempts
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testplugin"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // TestLeaseBudget compares a claim through the plugin process with the bare client library making
@@ -24,7 +24,7 @@ func TestLeaseBudget(t *testing.T) {
 	budget.Only(t)
 	url := budgetServer(t)
 	o := withLease(map[string]any{"url": url, "namespace": freshNamespace(), "callTimeout": "10s"})
-	plugin, bare := testplugin.Open(t, "nats", o), newBareCells(t, o)
+	plugin, bare := backendtest.OpenPlugin(t, "nats", o), newBareCells(t, o)
 	newJob := func() string { return fmt.Sprint("reports/customer-", slots.Add(1)) }
 	alone := func(claim func(job string)) float64 { return budget.Latency(200, func() { claim(newJob()) }) }
 	const callers, span = 256, 300 * time.Millisecond

@@ -10,13 +10,13 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 func TestTLS(t *testing.T) {
 	dir := t.TempDir()
-	cert, key := certtest.SelfSignedFiles(t, dir, "server")
-	otherCert, otherKey := certtest.SelfSignedFiles(t, dir, "other")
+	cert, key := backendtest.SelfSignedFiles(t, dir, "server")
+	otherCert, otherKey := backendtest.SelfSignedFiles(t, dir, "other")
 	pair, err := tls.LoadX509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -68,7 +68,7 @@ func TestTLS(t *testing.T) {
 // renewed at run time.
 func TestRenewedCertificate(t *testing.T) {
 	dir := t.TempDir()
-	cert, key := certtest.SelfSignedFiles(t, dir, "server")
+	cert, key := backendtest.SelfSignedFiles(t, dir, "server")
 	pair, err := tls.LoadX509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
@@ -82,10 +82,10 @@ func TestRenewedCertificate(t *testing.T) {
 		},
 	}
 	url := asTLS(ownServer(t, &server.Options{JetStream: true, TLS: true, TLSConfig: secure, TLSTimeout: 5}).ClientURL())
-	clientCert, clientKey := certtest.SelfSignedFiles(t, dir, "client")
+	clientCert, clientKey := backendtest.SelfSignedFiles(t, dir, "client")
 	b := open(t, map[string]any{"url": url, "caFile": cert, "certFile": clientCert, "keyFile": clientKey})
 	first := <-shown
-	certtest.SelfSignedFiles(t, dir, "client")
+	backendtest.SelfSignedFiles(t, dir, "client")
 	awaitReconnect(t, b, func() {
 		if err := b.link.conn.ForceReconnect(); err != nil {
 			t.Fatal(err)

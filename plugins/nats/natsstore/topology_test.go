@@ -18,8 +18,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
-	"github.com/anarchon-go/anarchon/plugins/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -133,7 +132,7 @@ func TestServerIsReplaced(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(dir, "ca.pem")
 	start := func(name string, port int) *server.Server {
-		cert, key := certtest.SelfSignedFiles(t, dir, name)
+		cert, key := backendtest.SelfSignedFiles(t, dir, name)
 		pair, err := tls.LoadX509KeyPair(cert, key)
 		pem, readErr := os.ReadFile(cert)
 		if err := errors.Join(err, readErr, os.WriteFile(ca, pem, 0o600)); err != nil {
@@ -143,7 +142,7 @@ func TestServerIsReplaced(t *testing.T) {
 	}
 	s := start("first", 0)
 	p := newProxy(t, s.Addr().String())
-	url := rotationtest.NewSecret(t, asTLS(p.url()))
+	url := backendtest.NewSecret(t, asTLS(p.url()))
 	o := withLease(map[string]any{"url": url.Option(), "caFile": ca})
 	b, err := openWithFiles(t, o)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // toRevision5 turns a current schema into one of revision 5.
@@ -27,7 +27,7 @@ func TestControlMatchesModel(t *testing.T) {
 		for i, session := range []string{"", "&default_transaction_isolation=serializable&bytea_output=escape"} {
 			t.Run(mode+session, func(t *testing.T) {
 				set.namespace = fmt.Sprint(mode, i)
-				controltest.CompareWithModel(t, open(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "default_query_exec_mode=" + mode + session })))
+				backendtest.CompareControlWithModel(t, open(t, set.withURL(t, func(u *url.URL) { u.RawQuery = "default_query_exec_mode=" + mode + session })))
 			})
 		}
 	}
@@ -77,7 +77,7 @@ func TestControlWritesWaitForTheDisk(t *testing.T) {
 	a.exec(`CREATE FUNCTION require_sync() RETURNS trigger LANGUAGE plpgsql AS $$
 		BEGIN ASSERT current_setting('synchronous_commit') = 'on'; RETURN NULL; END $$`)
 	a.exec("CREATE CONSTRAINT TRIGGER require_sync AFTER INSERT ON control_record DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION require_sync()")
-	controltest.Create(t, b, "k")
+	backendtest.CreateControl(t, b, "k")
 }
 
 // expectNoControl checks that both control calls are unsupported, and that their errors and exactly
@@ -118,8 +118,8 @@ func TestControlAfterUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.exec(script, pgx.QueryExecModeSimpleProtocol)
-	controltest.Create(t, b, "k")
-	controltest.Expect(t, b, "k", 1)
+	backendtest.CreateControl(t, b, "k")
+	backendtest.ExpectControl(t, b, "k", 1)
 	if w := behindWarning(b); w != "" {
 		t.Errorf("the warning remains after the upgrade: %s", w)
 	}
@@ -140,7 +140,7 @@ func TestUpgradeKeepsOwner(t *testing.T) {
 	b := open(t, set.as(t, role))
 	a.exec(toRevision5)
 	open(t, set)
-	controltest.Create(t, b, "k")
+	backendtest.CreateControl(t, b, "k")
 	if owner := get[string](a, "SELECT pg_get_userbyid(relowner)::text FROM pg_class WHERE oid = 'control_record'::regclass"); owner != role {
 		t.Errorf("the owner is %q; want %q", owner, role)
 	}
@@ -160,8 +160,8 @@ func TestControlWithoutPrivileges(t *testing.T) {
 	expectNoControl(t, running, grant)
 	expectNoControl(t, started, grant)
 	a.exec(grant)
-	controltest.Create(t, started, "k")
-	controltest.Expect(t, running, "k", 1)
+	backendtest.CreateControl(t, started, "k")
+	backendtest.ExpectControl(t, running, "k", 1)
 }
 
 func TestUpgradeLeavesConflictingControlTable(t *testing.T) {
@@ -181,8 +181,8 @@ func TestRemoveDeletesControlRecords(t *testing.T) {
 	kept := open(t, set)
 	set.namespace = "other"
 	removed := open(t, set)
-	controltest.Create(t, kept, "k")
-	controltest.Create(t, removed, "k")
+	backendtest.CreateControl(t, kept, "k")
+	backendtest.CreateControl(t, removed, "k")
 	remove := func() {
 		t.Helper()
 		b := newBackend(testEnv(t))
@@ -192,8 +192,8 @@ func TestRemoveDeletesControlRecords(t *testing.T) {
 		}
 	}
 	remove()
-	controltest.Expect(t, kept, "k", 1)
-	controltest.Expect(t, removed, "k", 0)
+	backendtest.ExpectControl(t, kept, "k", 1)
+	backendtest.ExpectControl(t, removed, "k", 0)
 	newAdmin(t, set).exec(toRevision5)
 	remove()
 }

@@ -11,22 +11,12 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
-	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
-	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 const page = "../../../docs/stores/postgres.md"
 
-// The options table in docs/stores/postgres.md matches Info.
-func TestPageListsOptions(t *testing.T) {
-	b, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if table := optiontable.Of(Info().Options); !strings.Contains(string(b), table) {
-		t.Errorf("docs/stores/postgres.md must have this table, line by line:\n%s", table)
-	}
-}
+func TestPageListsOptions(t *testing.T) { backendtest.PageListsOptions(t, Info()) }
 
 // docs/stores/postgres.md mentions every server setting that the plugin reports.
 func TestPageListsChecks(t *testing.T) {
@@ -67,11 +57,11 @@ func TestPageSQL(t *testing.T) {
 	exerciseAll(t, service, owner)
 	for _, job := range []string{"reports/old", "reports/new"} {
 		mustClaim(t, owner, claimOf(job, time.Now().UnixMilli()), store.VerdictWon)
-		controltest.Create(t, service, control.JobKey(job))
+		backendtest.CreateControl(t, service, control.JobKey(job))
 	}
 	run(1)
-	controltest.Expect(t, owner, control.JobKey("reports/old"), 0)
-	controltest.Expect(t, owner, control.JobKey("reports/new"), 1)
+	backendtest.ExpectControl(t, owner, control.JobKey("reports/old"), 0)
+	backendtest.ExpectControl(t, owner, control.JobKey("reports/new"), 1)
 	if len(history(t, owner, "reports/old")) != 0 || len(history(t, owner, "reports/new")) != 1 {
 		t.Error("the documented SQL must delete the history of reports/old and keep that of reports/new")
 	}

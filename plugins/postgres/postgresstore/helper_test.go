@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"strings"
 	"testing"
@@ -16,8 +15,20 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
+
+// Short names for the shared helpers that most tests call.
+var (
+	claimOf    = backendtest.ClaimOf
+	mustClaim  = backendtest.MustClaim
+	mustFinish = backendtest.MustFinish
+	history    = backendtest.History
+	testEnv    = backendtest.Env
+)
+
+const noon = backendtest.Noon
 
 // testSettings returns the settings for a new schema on the shared server.
 func testSettings(t testing.TB) settings {
@@ -91,18 +102,9 @@ func tryOpen(t testing.TB, set settings) error {
 	return err
 }
 
-func testEnv(t testing.TB) storekit.Env {
-	return storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
-}
-
-// config validates options as storekit does.
 func config(t testing.TB, options map[string]any) storekit.Config {
 	t.Helper()
-	cfg, err := storekit.ParseConfig(Info().Options, jsonOf(t, options))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cfg
+	return backendtest.Config(t, Info(), options)
 }
 
 func jsonOf(t testing.TB, v any) []byte {
@@ -194,29 +196,6 @@ func (c *clock) use(b *Backend) {
 	b.now = fmt.Sprintf("(SELECT ms FROM %s.test_clock)", quoteName(c.schema))
 }
 
-const noon = 1_790_000_000_000 // an arbitrary noon, in Unix milliseconds
-
-// claimOf returns a claim that wins on an empty store whose clock is at the slot.
-func claimOf(job string, slot int64) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute,
-		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
-	}
-}
-
-func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
-	t.Helper()
-	a, err := b.Claim(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Verdict != want {
-		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
-	}
-	return a
-}
-
 func mustRenew(t testing.TB, b *Backend, q store.HeartbeatRequest) store.HeartbeatAnswer {
 	t.Helper()
 	a, err := b.Heartbeat(t.Context(), q)
@@ -227,26 +206,6 @@ func mustRenew(t testing.TB, b *Backend, q store.HeartbeatRequest) store.Heartbe
 		t.Fatalf("heartbeat %q %d = %+v", q.Job, q.Slot, a)
 	}
 	return a
-}
-
-func mustFinish(t testing.TB, b *Backend, q store.FinishRequest, want bool) {
-	t.Helper()
-	a, err := b.Finish(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
-	}
-}
-
-func history(t testing.TB, b *Backend, job string) []store.Attempt {
-	t.Helper()
-	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	return a.Attempts
 }
 
 // checkTables verifies that redundant columns agree with the rows that they summarize.

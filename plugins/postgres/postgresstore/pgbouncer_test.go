@@ -16,7 +16,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/modelwalk"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // TestPgBouncer goes through PgBouncer, which gives each transaction another
@@ -63,7 +63,7 @@ func TestPgBouncer(t *testing.T) {
 				t.Errorf("connection: %q", got)
 			}
 			exerciseAll(t, b, open(t, direct))
-			controltest.CompareWithModel(t, b)
+			backendtest.CompareControlWithModel(t, b)
 			checkTables(newAdmin(t, direct))
 			oneWinner(t, newAdmin(t, direct), func() *Backend { return open(t, pooled) }, 20)
 		})

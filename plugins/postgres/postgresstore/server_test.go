@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testserver"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // serverEnv names a running server for the tests, as a superuser's URL, instead
@@ -28,7 +28,7 @@ const testPassword = "tOp-s3cret/?#"
 func TestMain(m *testing.M) { os.Exit(shared.Run(m)) }
 
 // shared is the server that most tests use, each with its own schema.
-var shared = testserver.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
+var shared = backendtest.Server{Env: serverEnv, Start: func(t testing.TB) (string, func() error, error) {
 	containertest.Need(t, "postgres-18")
 	// Autovacuum is off because it runs unpredictably and keeps dead rows visible while it runs.
 	// Tests of space and statistics run VACUUM themselves.

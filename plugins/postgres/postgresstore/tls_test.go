@@ -11,14 +11,14 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // The TLS options alone encrypt the connection and verify the server, and a server that fails
 // verification is rejected.
 func TestTLS(t *testing.T) {
 	c := privateServer(t, "postgres-18")
-	cert, key := certtest.SelfSigned(t, "a test")
+	cert, key := backendtest.SelfSigned(t, "a test")
 	const place = "/var/lib/postgresql"
 	for name, text := range map[string]string{"server.crt": cert, "server.key": key} {
 		command := fmt.Sprintf("cat > %[1]s/%[2]s <<'EOF'\n%[3]sEOF\nchown postgres %[1]s/%[2]s && chmod 600 %[1]s/%[2]s", place, name, text)
@@ -40,7 +40,7 @@ func TestTLS(t *testing.T) {
 		}
 		return path
 	}
-	another, _ := certtest.SelfSigned(t, "a test")
+	another, _ := backendtest.SelfSigned(t, "a test")
 	right, wrong := write("ca.pem", cert), write("other.pem", another)
 	await.Until(t, "a server with TLS", func() bool {
 		set := set

@@ -11,7 +11,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/budget"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/testplugin"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // Compares claim throughput through the plugin process with the bare client library, which
@@ -21,7 +21,7 @@ func TestThroughputBudget(t *testing.T) {
 	budget.Only(t)
 	url := brokerURL(t)
 	const callers, span = 1024, 300 * time.Millisecond
-	plugin, client := testplugin.Open(t, "rabbitmq", fresh(t, url)), newPublisher(t, url, callers)
+	plugin, client := backendtest.OpenPlugin(t, "rabbitmq", fresh(t, url)), newPublisher(t, url, callers)
 	next := func(caller int) store.ClaimRequest {
 		return claimOf(fmt.Sprint("reports/customer-", caller), slots.Add(1))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // cluster is the conformance suite's cluster: nodes 1 to 3 in one container.
@@ -88,7 +89,7 @@ func TestCluster(t *testing.T) {
 	c := startCluster(t)
 	const namespace = "contested"
 	o := options{"url": c.url, "namespace": namespace}
-	backends, logs := make([]*Backend, 4), make([]*logText, 4)
+	backends, logs := make([]*Backend, 4), make([]*backendtest.Log, 4)
 	errs := make([]error, len(backends))
 	var opening sync.WaitGroup
 	for i := range backends { // concurrently, so that the log exists before every node can read it

@@ -1,17 +1,14 @@
 package rabbitmqstore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
 	"maps"
 	"os"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,7 +20,15 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// Short names for the shared helpers that most tests call.
+var (
+	claimOf    = backendtest.ClaimOf
+	mustClaim  = backendtest.MustClaim
+	mustFinish = backendtest.MustFinish
 )
 
 // Environment variables. envURL selects a running broker for the tests that do not need a
@@ -157,35 +162,11 @@ func driver(t testing.TB, url string) *amqp.Channel {
 	return ch
 }
 
-type logText struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logText) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *logText) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
 // configure configures a backend as the SDK does.
-func configure(t testing.TB, o options) (*Backend, *logText, error) {
+func configure(t testing.TB, o options) (*Backend, *backendtest.Log, error) {
 	t.Helper()
-	raw, err := json.Marshal(o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg, err := storekit.ParseConfig(Info().Options, raw)
-	if err != nil {
-		t.Fatal(err)
-	}
-	l := &logText{}
+	cfg := backendtest.Config(t, Info(), o)
+	l := &backendtest.Log{}
 	b := New(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))}).(*Backend)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -212,39 +193,8 @@ func requireConfigured(t testing.TB, err error) {
 	}
 }
 
-func claimOf(job string, slot int64) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute,
-		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
-	}
-}
-
-func mustClaim(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
-	t.Helper()
-	a, err := b.Claim(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Verdict != want {
-		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
-	}
-	return a
-}
-
 func finishOf(q store.ClaimRequest, o store.Outcome) store.FinishRequest {
 	return store.FinishRequest{Job: q.Job, Slot: q.Slot, Outcome: o, ID: q.ID}
-}
-
-func mustFinish(t testing.TB, b store.Store, q store.FinishRequest, want bool) {
-	t.Helper()
-	a, err := b.Finish(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
-	}
 }
 
 // wantError fails the test unless err matches class and contains all the words and none of the
@@ -255,14 +205,5 @@ func wantError(t testing.TB, err error, class error, words []string, secrets ...
 		t.Errorf("the error is %v; want class %q", err, class)
 		return
 	}
-	for _, w := range words {
-		if !strings.Contains(err.Error(), w) {
-			t.Errorf("%q does not contain %q", err, w)
-		}
-	}
-	for _, s := range secrets {
-		if strings.Contains(err.Error(), s) {
-			t.Errorf("%q contains a secret", err)
-		}
-	}
+	backendtest.WantWords(t, err.Error(), words, secrets...)
 }

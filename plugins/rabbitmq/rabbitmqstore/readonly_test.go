@@ -12,7 +12,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/rotationtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -113,7 +113,7 @@ func TestPasswordIsChanged(t *testing.T) {
 	user := unique("changes")
 	ctl(t, c, "add_user", user, "one")
 	ctl(t, c, "set_permissions", user, ".*", ".*", ".*")
-	secret := rotationtest.NewSecret(t, "one")
+	secret := backendtest.NewSecret(t, "one")
 	o := fresh(t, urlOf(c)).with("username", user).with("password", secret.Option())
 	cfg, err := storekit.ReadConfig(Info().Options, o)
 	if err != nil {
@@ -124,7 +124,7 @@ func TestPasswordIsChanged(t *testing.T) {
 		testerr.Fatal(t, err)
 	}
 	defer b.Close(t.Context())
-	rotationtest.NoSlotIsLost(t, b, func() {
+	backendtest.NoSlotIsLost(t, b, func() {
 		b.link.mu.Lock()
 		s := b.link.session
 		b.link.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
-	"github.com/anarchon-go/anarchon/plugins/internal/certtest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/internal/testproxy"
 )
 
@@ -17,7 +17,7 @@ import (
 // files of its certificate and key. The certificate is valid only for 127.0.0.1.
 func startTLSProxy(t *testing.T, broker string, clients tls.ClientAuthType) (addr, caFile, keyFile string) {
 	t.Helper()
-	caFile, keyFile = certtest.SelfSignedFiles(t, t.TempDir(), "ca")
+	caFile, keyFile = backendtest.SelfSignedFiles(t, t.TempDir(), "ca")
 	pair, err := tls.LoadX509KeyPair(caFile, keyFile)
 	if err != nil {
 		t.Fatal(err)

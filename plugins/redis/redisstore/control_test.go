@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
@@ -149,7 +150,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		}
 	}
 	// login opens a backend whose user has the documented permissions.
-	login := func(t *testing.T, user string, create bool) (*Backend, *log) {
+	login := func(t *testing.T, user string, create bool) (*Backend, *backendtest.Log) {
 		s := settings{strategy: strategyLease, namespace: "default", create: create}
 		s.target.login = func() (string, string) { return user, testSecret }
 		var command []any
@@ -164,7 +165,7 @@ func TestControlOnRestrictedServer(t *testing.T) {
 		t.Cleanup(func() { b.Close(bg) })
 		return b, l
 	}
-	wantOneWarning := func(t *testing.T, l *log) {
+	wantOneWarning := func(t *testing.T, l *backendtest.Log) {
 		t.Helper()
 		if n := strings.Count(l.String(), "lacks a permission for control records"); n != 1 {
 			t.Errorf("%d warnings, want 1: %s", n, l)

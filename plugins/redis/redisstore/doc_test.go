@@ -1,32 +1,17 @@
 package redisstore
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-// readPage returns the text of docs/stores/redis.md.
-func readPage(t testing.TB) string {
-	t.Helper()
-	text, err := os.ReadFile("../../../docs/stores/redis.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
-}
+func readPage(t testing.TB) string { return backendtest.ReadPage(t, Info()) }
 
-// The table of options in the docs must match the option schema.
-func TestPageListsOptions(t *testing.T) {
-	table := optiontable.Of(Info().Options)
-	if !strings.Contains(readPage(t), table) {
-		t.Errorf("docs/stores/redis.md must have this table, line by line:\n%s", table)
-	}
-}
+func TestPageListsOptions(t *testing.T) { backendtest.PageListsOptions(t, Info()) }
 
 // documentedUser returns the rules of the ACL SETUSER command for user in the docs, line by line.
 func documentedUser(t testing.TB, user string) (first, second string) {

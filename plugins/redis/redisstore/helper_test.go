@@ -1,14 +1,11 @@
 package redisstore
 
 import (
-	"bytes"
 	"context"
-	"fmt"
 	"log/slog"
 	"net"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -18,9 +15,21 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/storekit"
 	"github.com/anarchon-go/anarchon/storekit/backend"
 )
+
+// Short names for the shared helpers that most tests call.
+var (
+	claimOf    = backendtest.ClaimOf
+	mustClaim  = backendtest.MustClaim
+	mustFinish = backendtest.MustFinish
+	history    = backendtest.History
+	wantWords  = backendtest.WantWords
+)
+
+const noon = backendtest.Noon
 
 // options are a backend's options for a server.
 type options map[string]any
@@ -70,32 +79,14 @@ func driver(t testing.TB, url string) *redis.Client {
 	return c
 }
 
-// log collects what a backend writes to its log.
-type log struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *log) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *log) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
 // configure configures a backend as the SDK does, after applying the functions in change.
-func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *log, error) {
+func configure(t testing.TB, o options, change ...func(*Backend)) (*Backend, *backendtest.Log, error) {
 	t.Helper()
 	cfg, err := storekit.ReadConfig(Info().Options, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &log{}
+	l := &backendtest.Log{}
 	b := newBackend(storekit.Env{Logger: slog.New(slog.NewTextHandler(l, nil))})
 	for _, f := range change {
 		f(b)
@@ -149,17 +140,6 @@ func (c *clock) use(b *Backend) {
 	b.time = []any{"eval", "local now = redis.call('GET', KEYS[1]) return {string.sub(now, 1, -4), string.sub(now, -3) .. '000'}", 1, c.key}
 }
 
-const noon = 1_790_000_000_000 // an arbitrary noon, in Unix milliseconds
-
-// claimOf is a claim that wins on a fresh store whose clock shows the slot.
-func claimOf(job string, slot int64) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute,
-		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
-	}
-}
-
 // claimNow is a claim that wins on a fresh store, whatever its clock shows.
 func claimNow(job string) store.ClaimRequest {
 	q := claimOf(job, time.Now().UnixMilli()/1000*1000)
@@ -167,55 +147,8 @@ func claimNow(job string) store.ClaimRequest {
 	return q
 }
 
-func mustClaim(t testing.TB, b store.Store, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
-	t.Helper()
-	a, err := b.Claim(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Verdict != want {
-		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
-	}
-	return a
-}
-
 func finishOf(q store.ClaimRequest, a store.ClaimAnswer, o store.Outcome) store.FinishRequest {
 	return store.FinishRequest{Job: q.Job, Slot: q.Slot, Token: a.Token, Outcome: o, ID: q.ID}
-}
-
-func mustFinish(t testing.TB, b store.Store, q store.FinishRequest, want bool) {
-	t.Helper()
-	a, err := b.Finish(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
-	}
-}
-
-func history(t testing.TB, b store.Store, job string) []store.Attempt {
-	t.Helper()
-	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	return a.Attempts
-}
-
-// wantWords fails the test unless text contains all the words and none of the secrets.
-func wantWords(t testing.TB, text string, words []string, secrets ...string) {
-	t.Helper()
-	for _, w := range words {
-		if !strings.Contains(text, w) {
-			t.Errorf("%q does not contain %q", text, w)
-		}
-	}
-	for _, s := range secrets {
-		if strings.Contains(text, s) {
-			t.Errorf("%q contains a secret", text)
-		}
-	}
 }
 
 // requireStrategy skips the test if the server set by envURL does not support the strategy. The

@@ -10,6 +10,7 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 // replicaOf starts a replica of primary and waits until it is connected.
@@ -30,7 +31,7 @@ func TestWaitReplicas(t *testing.T) {
 	primary := startServer(t, "--repl-diskless-sync-delay", "0")
 	replica := replicaOf(t, primary)
 	const warning = "reached fewer replicas"
-	with := func(wait string) (*Backend, *log) {
+	with := func(wait string) (*Backend, *backendtest.Log) {
 		t.Helper()
 		b, l, err := configure(t, options{"url": primary.url(), "waitReplicas": 1, "waitTimeout": wait, "callTimeout": "1m"})
 		if err != nil {

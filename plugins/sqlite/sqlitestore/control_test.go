@@ -8,7 +8,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
 func TestControlMatchesModel(t *testing.T) {
@@ -16,9 +16,9 @@ func TestControlMatchesModel(t *testing.T) {
 		t.Run(encoding, func(t *testing.T) {
 			set := fastSettings(t)
 			mustExec(t, raw(t, set.path), "PRAGMA encoding = '"+encoding+"'; CREATE TABLE service (id INTEGER)")
-			controltest.CompareWithModel(t, open(t, set))
+			backendtest.CompareControlWithModel(t, open(t, set))
 			set.namespace = "other"
-			controltest.CompareWithModel(t, open(t, set))
+			backendtest.CompareControlWithModel(t, open(t, set))
 		})
 	}
 }
@@ -40,7 +40,7 @@ func TestControlOnEarlierFile(t *testing.T) {
 			if err := b.open(t.Context(), set); err != nil {
 				testerr.Fatal(t, err)
 			}
-			controltest.Expect(t, b, "k", 0)
+			backendtest.ExpectControl(t, b, "k", 0)
 			if err := b.Close(context.Background()); err != nil {
 				testerr.Fatal(t, err)
 			}
@@ -49,9 +49,9 @@ func TestControlOnEarlierFile(t *testing.T) {
 			}
 
 			reading := open(t, set)
-			controltest.Expect(t, reading, "k", 0)
-			controltest.Create(t, open(t, set), "k")
-			controltest.Expect(t, reading, "k", 1)
+			backendtest.ExpectControl(t, reading, "k", 0)
+			backendtest.CreateControl(t, open(t, set), "k")
+			backendtest.ExpectControl(t, reading, "k", 1)
 		})
 	}
 }
@@ -62,13 +62,13 @@ func TestRemoveDeletesControlRecords(t *testing.T) {
 	set.namespace = "other"
 	removed := open(t, set)
 	for _, b := range []store.Controller{kept, removed} {
-		controltest.Create(t, b, "k")
+		backendtest.CreateControl(t, b, "k")
 	}
 	b := newBackend(testEnv(t))
 	defer b.Close(context.Background())
 	if err := b.Remove(t.Context(), config(t, map[string]any{"path": set.path, "namespace": set.namespace})); err != nil {
 		testerr.Fatal(t, err)
 	}
-	controltest.Expect(t, kept, "k", 1)
-	controltest.Expect(t, removed, "k", 0)
+	backendtest.ExpectControl(t, kept, "k", 1)
+	backendtest.ExpectControl(t, removed, "k", 0)
 }

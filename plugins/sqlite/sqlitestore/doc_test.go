@@ -3,27 +3,16 @@ package sqlitestore
 import (
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/control"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
-	"github.com/anarchon-go/anarchon/plugins/internal/controltest"
-	"github.com/anarchon-go/anarchon/plugins/internal/optiontable"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 )
 
-// TestPageListsOptions checks that docs/stores/sqlite.md contains the generated table of options.
-func TestPageListsOptions(t *testing.T) {
-	b, err := os.ReadFile("../../../docs/stores/sqlite.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if table := optiontable.Of(Info().Options); !strings.Contains(string(b), table) {
-		t.Errorf("docs/stores/sqlite.md must have this table, line by line:\n%s", table)
-	}
-}
+func TestPageListsOptions(t *testing.T) { backendtest.PageListsOptions(t, Info()) }
 
 // TestPageSQL checks that the SQL in docs/stores/sqlite.md deletes all data of one job, and no
 // other data.
@@ -40,7 +29,7 @@ func TestPageSQL(t *testing.T) {
 	b := open(t, set)
 	for _, job := range []string{"reports/old", "reports/new"} {
 		mustClaim(t, b, claimOf(job, time.Now().UnixMilli()), store.VerdictWon)
-		controltest.Create(t, b, control.JobKey(job))
+		backendtest.CreateControl(t, b, control.JobKey(job))
 		if _, err := b.Pause(t.Context(), store.PauseRequest{Job: job, Until: store.Forever, By: "ann"}); err != nil {
 			testerr.Fatal(t, err)
 		}
@@ -52,7 +41,7 @@ func TestPageSQL(t *testing.T) {
 			t.Errorf("%s has %d rows; want 1", table, n)
 		}
 	}
-	controltest.Expect(t, b, control.JobKey("reports/new"), 1)
+	backendtest.ExpectControl(t, b, control.JobKey("reports/new"), 1)
 	if len(history(t, b, "reports/new")) != 1 {
 		t.Error("the history of reports/new was deleted")
 	}

@@ -3,19 +3,28 @@ package sqlitestore
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+	"github.com/anarchon-go/anarchon/plugins/internal/backendtest"
 	"github.com/anarchon-go/anarchon/plugins/sqlite/internal/driver"
 	"github.com/anarchon-go/anarchon/storekit"
 )
+
+// Short names for the shared helpers that most tests call.
+var (
+	claimOf    = backendtest.ClaimOf
+	mustClaim  = backendtest.MustClaim
+	mustFinish = backendtest.MustFinish
+	history    = backendtest.History
+	testEnv    = backendtest.Env
+)
+
+const noon = backendtest.Noon
 
 // testSettings returns settings for a new file.
 func testSettings(t testing.TB) settings {
@@ -52,22 +61,9 @@ func open(t testing.TB, set settings, change ...func(*Backend)) *Backend {
 	return b
 }
 
-func testEnv(t testing.TB) storekit.Env {
-	return storekit.Env{Logger: slog.New(slog.NewTextHandler(t.Output(), nil))}
-}
-
-// config checks options as the SDK does.
 func config(t testing.TB, options map[string]any) storekit.Config {
 	t.Helper()
-	raw, err := json.Marshal(options)
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg, err := storekit.ParseConfig(Info().Options, raw)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return cfg
+	return backendtest.Config(t, Info(), options)
 }
 
 // raw opens the file directly, as another program would.
@@ -123,49 +119,6 @@ func (c *clock) set(now int64) {
 func (c *clock) add(d time.Duration) { c.t.Helper(); c.set(c.now + d.Milliseconds()) }
 
 func (c *clock) use(b *Backend) { b.now = "(SELECT ms FROM test_clock)" }
-
-const noon = 1_790_000_000_000 // an arbitrary time, in Unix milliseconds
-
-// claimOf returns a claim that wins on an empty store whose clock is at the slot.
-func claimOf(job string, slot int64) store.ClaimRequest {
-	return store.ClaimRequest{
-		Job: job, Slot: slot, ID: store.NewClaimID(), Instance: "a", Reason: store.ReasonScheduled,
-		Lease: 30 * time.Second, MaxEarly: 10 * time.Second, MaxLate: time.Minute,
-		Overlap: store.OverlapSkip, MaxAttempts: 3, HistorySize: 100,
-	}
-}
-
-func mustClaim(t testing.TB, b *Backend, q store.ClaimRequest, want store.Verdict) store.ClaimAnswer {
-	t.Helper()
-	a, err := b.Claim(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("claim %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Verdict != want {
-		t.Fatalf("claim %q %d = %+v; want %v", q.Job, q.Slot, a, want)
-	}
-	return a
-}
-
-func mustFinish(t testing.TB, b *Backend, q store.FinishRequest, want bool) {
-	t.Helper()
-	a, err := b.Finish(t.Context(), q)
-	if err != nil {
-		testerr.Fatal(t, fmt.Errorf("finish %q %d: %w", q.Job, q.Slot, err))
-	}
-	if a.Recorded != want {
-		t.Fatalf("finish %q %d = %+v; want recorded %v", q.Job, q.Slot, a, want)
-	}
-}
-
-func history(t testing.TB, b *Backend, job string) []store.Attempt {
-	t.Helper()
-	a, err := b.History(t.Context(), store.HistoryRequest{Job: job, Limit: store.MaxHistory})
-	if err != nil {
-		testerr.Fatal(t, err)
-	}
-	return a.Attempts
-}
 
 func fileSize(t testing.TB, path string) int64 {
 	t.Helper()

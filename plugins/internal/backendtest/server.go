@@ -1,6 +1,4 @@
-// Package testserver lets the tests of a package share one server, which is stopped after the last
-// test.
-package testserver
+package backendtest
 
 import (
 	"fmt"
@@ -11,7 +9,8 @@ import (
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
 
-// Server is a shared server that starts on the first call to URL.
+// Server is a server that the tests of a package share. It starts on the first call to URL, and
+// stops after the last test.
 type Server struct {
 	// Env optionally names an environment variable. If the variable is set, it holds the URL of an
 	// existing server, and Start is not called.

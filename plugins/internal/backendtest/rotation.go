@@ -1,5 +1,4 @@
-// Package rotationtest helps test password rotation while a scheduler is running.
-package rotationtest
+package backendtest
 
 import (
 	"context"

@@ -1,5 +1,4 @@
-// Package certtest generates TLS certificates for tests.
-package certtest
+package backendtest
 
 import (
 	"crypto/ecdsa"

@@ -1,5 +1,4 @@
-// Package controltest supports the tests of backends that implement [store.Controller].
-package controltest
+package backendtest
 
 import (
 	"math/rand/v2"
@@ -11,42 +10,43 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// keys and values contain text that an encoding, a collation, a pattern or quoting could alter.
+// controlKeys and controlValues contain text that an encoding, a collation, a pattern or quoting
+// could alter.
 var (
-	keys = []string{
+	controlKeys = []string{
 		"\x00", "a", "A", "a ", "a\x00", "a\x00b", "a%", "a_", "ab", "a\U0010ffff", "b", `'"\x41,{}`, "NULL", "\u00e9", "e\u0301",
 		strings.Repeat("k", store.MaxControlKey),
 	}
-	values = []string{"0", ` {"b": 1.0, "b": "\u0000"} `, "\"\uffff\U0010ffff'\\\\\"", `"` + strings.Repeat("v", store.MaxControlValue-2) + `"`}
+	controlValues = []string{"0", ` {"b": 1.0, "b": "\u0000"} `, "\"\uffff\U0010ffff'\\\\\"", `"` + strings.Repeat("v", store.MaxControlValue-2) + `"`}
 )
 
-// CompareWithModel sends the same calls to c and to the reference model, and compares the responses.
-// The namespace of c must have no records.
-func CompareWithModel(t *testing.T, c store.Controller) {
+// CompareControlWithModel sends the same calls to c and to the reference model, and compares the
+// responses. The namespace of c must have no records.
+func CompareControlWithModel(t *testing.T, c store.Controller) {
 	t.Helper()
 	reference := model.New(model.Options{})
 	random := rand.New(rand.NewPCG(1, 2))
-	for round := range len(keys) {
+	for round := range len(controlKeys) {
 		var put store.PutControlRequest
-		for _, i := range random.Perm(len(keys))[:1+round] {
-			put.Records = append(put.Records, store.ControlRecord{Key: keys[i], Value: values[random.IntN(len(values))], Version: random.Int64N(3)})
+		for _, i := range random.Perm(len(controlKeys))[:1+round] {
+			put.Records = append(put.Records, store.ControlRecord{Key: controlKeys[i], Value: controlValues[random.IntN(len(controlValues))], Version: random.Int64N(3)})
 		}
 		want, _ := reference.PutControl(t.Context(), put)
 		if got, err := c.PutControl(t.Context(), put); err != nil || got.Now == 0 || !slices.Equal(got.Written, want.Written) {
 			t.Fatalf("round %d: PutControl = %v, %v; want %v", round, got, err, want.Written)
 		}
 		for _, q := range []store.GetControlRequest{
-			{Keys: slices.Concat(keys[round:], keys[round:])}, {Limit: 1 + round}, {Prefix: keys[round], Limit: 2},
+			{Keys: slices.Concat(controlKeys[round:], controlKeys[round:])}, {Limit: 1 + round}, {Prefix: controlKeys[round], Limit: 2},
 		} {
-			if got, want := readAll(t, c, q), readAll(t, reference, q); !slices.Equal(got, want) {
+			if got, want := readControl(t, c, q), readControl(t, reference, q); !slices.Equal(got, want) {
 				t.Fatalf("round %d: GetControl(%+v) = %.30v; want %.30v", round, q, got, want)
 			}
 		}
 	}
 }
 
-// readAll returns the records of all pages, sorted by key.
-func readAll(t *testing.T, c store.Controller, q store.GetControlRequest) (all []store.ControlRecord) {
+// readControl returns the records of all pages, sorted by key.
+func readControl(t *testing.T, c store.Controller, q store.GetControlRequest) (all []store.ControlRecord) {
 	t.Helper()
 	for {
 		a, err := c.GetControl(t.Context(), q)
@@ -61,8 +61,8 @@ func readAll(t *testing.T, c store.Controller, q store.GetControlRequest) (all [
 	}
 }
 
-// Create writes a record that must not exist yet.
-func Create(t *testing.T, c store.Controller, key string) {
+// CreateControl writes a record that must not exist yet.
+func CreateControl(t *testing.T, c store.Controller, key string) {
 	t.Helper()
 	a, err := c.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{{Key: key, Value: "{}"}}})
 	if err != nil || !a.Written[0] {
@@ -70,13 +70,13 @@ func Create(t *testing.T, c store.Controller, key string) {
 	}
 }
 
-// Expect checks the version of a record, both by key and in a listing. Version 0 means that the
+// ExpectControl checks the version of a record, both by key and in a listing. Version 0 means that the
 // record must not exist.
-func Expect(t *testing.T, c store.Controller, key string, version int64) {
+func ExpectControl(t *testing.T, c store.Controller, key string, version int64) {
 	t.Helper()
 	for _, q := range []store.GetControlRequest{{Keys: []string{key}}, {Prefix: key, Limit: 1}} {
 		var got int64
-		if all := readAll(t, c, q); len(all) > 0 && all[0].Key == key {
+		if all := readControl(t, c, q); len(all) > 0 && all[0].Key == key {
 			got = all[0].Version
 		}
 		if got != version {

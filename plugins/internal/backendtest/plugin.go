@@ -1,5 +1,4 @@
-// Package testplugin runs a plugin of this repository as a separate process for a test.
-package testplugin
+package backendtest
 
 import (
 	"log/slog"
@@ -11,9 +10,9 @@ import (
 	"github.com/anarchon-go/anarchon/storekit"
 )
 
-// Open builds the plugin in plugins/name and starts it with the given options. The
+// OpenPlugin builds the plugin in plugins/name and starts it with the given options. The
 // plugin logs to the test's output and stops when the test ends.
-func Open(t testing.TB, name string, options map[string]any) *storekit.Client {
+func OpenPlugin(t testing.TB, name string, options map[string]any) *storekit.Client {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "anarchon-plugin-"+name)
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", path, "github.com/anarchon-go/anarchon/plugins/"+name)
