@@ -14,7 +14,7 @@ import (
 	"github.com/anarchon-go/anarchon/conformance/link"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/hostprog"
-	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/operator"
 	"github.com/anarchon-go/anarchon/internal/sigstop"
 	"github.com/anarchon-go/anarchon/internal/wait"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -182,7 +182,7 @@ func (p *Play) readFinalState() (err error) {
 	for _, j := range p.rec.Jobs {
 		var attempts []store.Attempt
 		if err := p.retryCall(func(ctx context.Context) (err error) {
-			attempts, err = overview.History(ctx, p.probe, j.Name, math.MaxInt)
+			attempts, err = operator.History(ctx, p.probe, j.Name, math.MaxInt)
 			return err
 		}); err != nil {
 			return err
@@ -199,7 +199,7 @@ func (p *Play) readFinalState() (err error) {
 // unfinished returns all unfinished runs in the store.
 func (p *Play) unfinished() (runs []store.UnfinishedRun, err error) {
 	err = p.retryCall(func(ctx context.Context) (err error) {
-		runs, err = overview.Unfinished(ctx, p.probe)
+		runs, err = operator.Unfinished(ctx, p.probe)
 		return err
 	})
 	return runs, err
