@@ -22,13 +22,13 @@ type driver struct {
 	actionsLeft   int             // actions left in this iteration, including the current one; used to size batches
 	actionsAt     time.Duration   // monotonic time of this iteration's tick
 	comparedRead  controller.Mark // the last read of the namespace record that compareNamespace saw
+
+	executions map[*attempt]*execution // the running handlers
 }
 
 // loop passes inputs to the machine and performs its actions until a graceful shutdown is complete.
 // It returns the runs whose handlers did not return in time.
 func (d *driver) loop(ctx context.Context) []Run {
-	_, d.m.readsControl = d.store.(store.Controller)
-	d.m.idlePoll = d.opts.IdlePoll
 	d.screener = newScreener(d.store, d.batches)
 	// Store calls and handlers outlive ctx, because a graceful shutdown needs the store.
 	d.handlerCtx = context.WithValue(context.WithoutCancel(ctx), inboxKey{}, &d.inbox)
@@ -128,8 +128,8 @@ func (d *driver) perform(a *action) {
 	case doStart:
 		d.startHandler(a.attempt)
 	case doCancel:
-		if a.attempt.execution != nil {
-			a.attempt.execution.cancel(a.cause)
+		if e := d.executions[a.attempt]; e != nil {
+			e.cancel(a.cause)
 		}
 	case doEvent:
 		d.pendingEvents = append(d.pendingEvents, a.event)

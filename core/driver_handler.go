@@ -27,7 +27,7 @@ func (d *driver) startHandler(a *attempt) {
 	if chain := d.opts.middlewareChain; chain != nil {
 		e.ctx, e.handler = context.WithValue(e.ctx, jobHandlerKey{}, e.handler), chain
 	}
-	a.execution = e
+	d.executions[a] = e
 	go e.run()
 }
 
@@ -45,7 +45,7 @@ func (e *execution) run() {
 
 func (e *execution) apply(m *machine, now instant) {
 	e.cancel(nil)
-	e.attempt.execution = nil
+	delete(e.driver.executions, e.attempt)
 	m.handlerReturned(now, e.attempt, e.err)
 }
 

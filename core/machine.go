@@ -16,16 +16,17 @@ import (
 // clock, does no I/O, starts no goroutine and takes no lock, and its random numbers and claim ids
 // come from machineConfig. The same inputs always produce the same actions.
 //
-// The inputs are methods: add, remove, tick, stop, runNow, handlerReturned and those whose names
-// end in Answered. Each appends actions to out. The driver collects the actions with drainActions,
-// performs them, and delivers exactly one response for every store call. When no input arrives, the
-// driver calls tick after nextTimeout.
+// Only its own methods write its fields. The inputs are methods such as addOrReplace, remove, tick,
+// stop, runNow, handlerReturned and those whose names end in Answered. Each appends actions to out.
+// The driver collects the actions with drainActions, performs them, and delivers exactly one
+// response for every store call. When no input arrives, the driver calls tick after nextTimeout.
 //
 // The machine is spread over the machine_*.go files:
 //
 //	slot       when a job is due
 //	run        the life cycle of a run on this instance; start reading here
 //	claim      requesting a run; verdict handles the store's response
+//	screen     which claims the driver may replace with a read
 //	attempt    executing a granted run; finish records its outcome
 //	standby    watching a run that another instance holds
 //	recall     polling the store for unfinished runs

@@ -49,7 +49,6 @@ type attempt struct {
 	stuckAt        int64 // monotonic time at which a cancelled handler counts as stuck; 0 if not pending
 
 	finishState
-	execution *execution // owned by the driver; set while the handler runs
 }
 
 // leaseState is what this instance knows about an attempt's lease:

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/anarchon-go/anarchon/core/store"
 )
 
 // healthState tracks whether the store responds. Reads (recall, history) and writes (claim,
@@ -89,6 +91,19 @@ func (m *machine) recordStoreResult(now instant, verb string, sent instant, stor
 		// during the outage.
 		m.recall.sweepNow(now)
 	}
+}
+
+// awaitDescription declares that Describe is being retried, which keeps clearStaleFailures from
+// clearing its error.
+func (m *machine) awaitDescription() { m.health.retryingWrites++ }
+
+// describeAnswered handles the response to a Describe that was sent after awaitDescription.
+func (m *machine) describeAnswered(now, sent instant, kind store.Kind, err error) {
+	if err == nil {
+		m.kind = kind
+		m.health.retryingWrites--
+	}
+	m.recordStoreResult(now, "describe", sent, 0, err)
 }
 
 // maxCauses bounds how many distinct errors are reported for one outage or bulk operation.

@@ -4,53 +4,104 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// machineImports are the packages that the machine's files may import. Packages for
-// locks, contexts and I/O are deliberately absent.
-var machineImports = []string{
-	"cmp", "errors", "fmt", "maps", "math", "math/rand/v2", "slices", "strings", "time",
-	"github.com/anarchon-go/anarchon/core/internal/inflight",
-	"github.com/anarchon-go/anarchon/core/internal/splitmix",
-	"github.com/anarchon-go/anarchon/core/internal/timerheap",
-	"github.com/anarchon-go/anarchon/core/store",
-	"github.com/anarchon-go/anarchon/core/internal/controller",
-	"github.com/anarchon-go/anarchon/internal/control",
-}
+const modulePath = "github.com/anarchon-go/anarchon/"
 
-// TestMachineIsPure checks that the machine's files use no clock, goroutine, channel
-// operation, lock or global source of randomness. The scripts and the simulation are
-// reproducible only as long as that holds.
-func TestMachineIsPure(t *testing.T) {
-	files, err := filepath.Glob("machine*.go")
-	if err != nil {
-		t.Fatal(err)
+// pureImports are the packages of the standard library that the machine may reach. Packages for
+// locks, contexts and I/O are deliberately absent.
+var pureImports = []string{"bytes", "cmp", "encoding/json", "errors", "fmt", "maps", "math", "math/rand/v2", "reflect", "slices", "strings", "time"}
+
+// parseSources parses the files that match pattern, except tests.
+func parseSources(t *testing.T, fset *token.FileSet, pattern string) (files []*ast.File) {
+	t.Helper()
+	names, err := filepath.Glob(pattern)
+	if err != nil || len(names) == 0 {
+		t.Fatalf("no file matches %s: %v", pattern, err)
 	}
-	controllerFiles, err := filepath.Glob("internal/controller/*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	files = append(files, controllerFiles...)
-	files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-	if len(files) == 0 {
-		t.Fatal("no file matches machine*.go")
-	}
-	fset := token.NewFileSet()
-	for _, name := range files {
+	for _, name := range names {
+		if strings.HasSuffix(name, "_test.go") {
+			continue
+		}
 		file, err := parser.ParseFile(fset, name, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
-		ast.Inspect(file, func(n ast.Node) bool {
+		files = append(files, file)
+	}
+	return files
+}
+
+// TestMachineIsPure checks that the machine's files, and every package of this module that they
+// reach, use no clock, goroutine, channel operation, lock or global source of randomness. The
+// scripts and the simulation are reproducible only as long as that holds.
+func TestMachineIsPure(t *testing.T) {
+	fset := token.NewFileSet()
+	files := parseSources(t, fset, "machine*.go")
+	seen := map[string]bool{"core/store": true} // declares the store's calls, which the machine cannot make without a context
+	for i := 0; i < len(files); i++ {
+		for _, spec := range files[i].Imports {
+			if dir, ours := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), modulePath); ours && !seen[dir] {
+				seen[dir] = true
+				files = append(files, parseSources(t, fset, filepath.Join("..", dir, "*.go"))...)
+			}
+		}
+		ast.Inspect(files[i], func(n ast.Node) bool {
 			if what := impurity(n); what != "" {
 				t.Errorf("%s: the machine must not use %s; move it to the driver", fset.Position(n.Pos()), what)
 			}
 			return true
 		})
+	}
+}
+
+// TestMachineIsSealed checks that no other file of the package declares a method of the machine's
+// types or assigns to one of their fields.
+func TestMachineIsSealed(t *testing.T) {
+	fset := token.NewFileSet()
+	files := parseSources(t, fset, "*.go")
+	info := types.Info{Uses: map[*ast.Ident]types.Object{}}
+	config := types.Config{Error: func(error) {}} // imports are not resolved, because only this package's types matter
+	_, _ = config.Check("core", fset, files, &info)
+	inMachine := func(pos token.Pos) bool { return strings.HasPrefix(fset.Position(pos).Filename, "machine") }
+	check := func(id *ast.Ident, what string) {
+		if o := info.Uses[id]; o != nil && inMachine(o.Pos()) && !inMachine(id.Pos()) {
+			t.Errorf("%s: %s %s outside machine*.go; add an input to the machine instead", fset.Position(id.Pos()), what, id.Name)
+		}
+	}
+	checkTarget := func(target ast.Expr) {
+		if index, ok := target.(*ast.IndexExpr); ok {
+			target = index.X
+		}
+		if field, ok := target.(*ast.SelectorExpr); ok {
+			check(field.Sel, "assignment to the field")
+		}
+	}
+	for _, file := range files {
+		for n := range ast.Preorder(file) {
+			switch n := n.(type) {
+			case *ast.AssignStmt:
+				for _, target := range n.Lhs {
+					checkTarget(target)
+				}
+			case *ast.IncDecStmt:
+				checkTarget(n.X)
+			case *ast.FuncDecl:
+				if n.Recv == nil {
+					continue
+				}
+				for part := range ast.Preorder(n.Recv.List[0].Type) {
+					if id, ok := part.(*ast.Ident); ok {
+						check(id, "method of the type")
+					}
+				}
+			}
+		}
 	}
 }
 
@@ -61,7 +112,7 @@ func impurity(n ast.Node) string {
 		if n.Name != nil { // an alias would hide the package from isImpure
 			return "an import alias"
 		}
-		if !slices.Contains(machineImports, strings.Trim(n.Path.Value, `"`)) {
+		if path := strings.Trim(n.Path.Value, `"`); !slices.Contains(pureImports, path) && !strings.HasPrefix(path, modulePath) {
 			return "package " + n.Path.Value
 		}
 	case *ast.GoStmt:

@@ -7,6 +7,26 @@ import (
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
+// addOrReplace adds j with spec, or replaces the job that already has the name. removed is a
+// recently removed job of the same name, or nil.
+func (m *machine) addOrReplace(now instant, j *job, spec Job, removed *job) {
+	if existing := m.jobs[spec.Name]; existing != nil {
+		m.replace(now, existing, spec)
+		return
+	}
+	m.add(now, j, spec)
+	if removed != nil {
+		m.resumeSlot(now, j, removed)
+	}
+}
+
+// setHandler replaces only the handler of a job.
+func (m *machine) setHandler(job string, h Handler) {
+	if j := m.jobs[job]; j != nil {
+		j.spec.Handler = h
+	}
+}
+
 // replace gives j the schedule, handler and settings of spec. The job's claims, standbys and
 // attempts continue.
 func (m *machine) replace(now instant, j *job, spec Job) {

@@ -106,6 +106,13 @@ func (j *job) scheduleText() (text string) {
 	return text
 }
 
+// isOneOff reports whether the job's schedule was made by [At].
+func (j *job) isOneOff() bool {
+	s, _ := splitWindow(j.spec.Schedule)
+	_, ok := s.(once)
+	return ok
+}
+
 func (j *job) HeapHandle() *int32 { return &j.handle }
 
 const noSlot = store.MinSlot - 1

@@ -61,10 +61,3 @@ func (j *Job) checkWindow() error {
 	}
 	return nil
 }
-
-// isOneOff reports whether the job's schedule was made by [At].
-func (j *job) isOneOff() bool {
-	s, _ := splitWindow(j.spec.Schedule)
-	_, ok := s.(once)
-	return ok
-}

@@ -221,7 +221,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	s.events.put(schedulerStarted{desc: s.desc, storeUnavailable: unavailable, jobs: len(s.added)})
 	s.mu.Unlock()
 
-	d := &driver{Scheduler: s, batches: batchesOf(s.store), pendingCalls: make(callGroups)}
+	d := &driver{Scheduler: s, batches: batchesOf(s.store), pendingCalls: make(callGroups), executions: make(map[*attempt]*execution)}
 	go s.events.deliver()
 	if unavailable {
 		var awaiting sync.WaitGroup
@@ -238,10 +238,13 @@ func (s *Scheduler) Run(ctx context.Context) error {
 }
 
 func (s *Scheduler) newMachine() *machine {
+	_, readsControl := s.store.(store.Controller)
 	return newMachine(machineConfig{
 		instance:          s.opts.Instance,
 		kind:              s.desc.Kind,
 		supportsJobsQuery: true,
+		readsControl:      readsControl,
+		idlePoll:          s.opts.IdlePoll,
 		maxRuns:           s.opts.MaxRuns,
 		grace:             s.opts.Grace,
 		maxSweepInterval:  maxSweepInterval,

@@ -38,20 +38,14 @@ func (s *Scheduler) description() store.Description {
 // awaitStore retries Describe until it succeeds or ctx is done. Meanwhile the machine runs without
 // jobs, because their timing rules depend on the description.
 func (s *Scheduler) awaitStore(ctx context.Context) {
-	s.inbox.put(inputFunc(func(m *machine, _ instant) { m.health.retryingWrites++ })) // keeps clearStaleFailures from clearing the error
+	s.inbox.put(inputFunc(func(m *machine, _ instant) { m.awaitDescription() }))
 	for {
 		sent := s.now()
 		desc, err := s.describe(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		s.inbox.put(inputFunc(func(m *machine, now instant) {
-			if err == nil {
-				m.kind = desc.Kind
-				m.health.retryingWrites--
-			}
-			m.recordStoreResult(now, "describe", sent, 0, err)
-		}))
+		s.inbox.put(inputFunc(func(m *machine, now instant) { m.describeAnswered(now, sent, desc.Kind, err) }))
 		if err == nil {
 			s.addDeferredJobs(desc)
 			return
@@ -120,13 +114,4 @@ type addJobInput struct {
 	removed *job // a recently removed job of the same name, or nil
 }
 
-func (a addJobInput) apply(m *machine, now instant) {
-	if j := m.jobs[a.spec.Name]; j != nil {
-		m.replace(now, j, a.spec)
-		return
-	}
-	m.add(now, a.job, a.spec)
-	if a.removed != nil {
-		m.resumeSlot(now, a.job, a.removed)
-	}
-}
+func (a addJobInput) apply(m *machine, now instant) { m.addOrReplace(now, a.job, a.spec, a.removed) }

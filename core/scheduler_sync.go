@@ -220,8 +220,6 @@ type namedHandler struct {
 
 func (in setHandlersInput) apply(m *machine, _ instant) {
 	for _, h := range in {
-		if j := m.jobs[h.job]; j != nil {
-			j.spec.Handler = h.handler
-		}
+		m.setHandler(h.job, h.handler)
 	}
 }
