@@ -52,20 +52,21 @@ var layers = map[string]layer{
 		testOnly: []string{module + "/conformance", module + "/plugins", module + "/cmd", module + "/examples", module + "/telemetry"}},
 }
 
-// controlPackage is part of core's layer. It is outside the folder core, because the command and
-// the status page use it too and it must not be exported.
-const controlPackage = module + "/internal/control"
+// coreSupport lists the packages that belong to core's layer. They are outside the folder core,
+// because other folders use them too and they must not be exported.
+var coreSupport = []string{module + "/internal/control", module + "/internal/operator", module + "/internal/wait", module + "/internal/wrap"}
 
-// testSupport lists the packages that exist only for tests. They may import what the tests
-// of their folder may import, and only tests and other such packages may import them.
-var testSupport = []string{
-	module + "/internal/testkit/await",
-	module + "/internal/testkit/containertest",
-	module + "/plugins/internal/backendtest",
-	module + "/internal/testkit/modelwalk",
-	module + "/internal/testkit/testerr",
-	module + "/plugins/internal/testproxy",
-	module + "/internal/e2e/upgradetest/metrics",
+// isTestSupport reports whether a package exists only for tests. Such a package may import what the
+// tests of its folder may import, and only tests and other such packages may import it.
+func isTestSupport(pkg string) bool {
+	name := path.Base(pkg)
+	switch {
+	case within(pkg, module+"/internal/testkit"):
+		return name != "budget" && name != "inconclusive" // the suite and the scripts report these results
+	case within(pkg, module+"/plugins/internal"):
+		return strings.Contains(name, "test")
+	}
+	return within(pkg, module+"/internal/e2e")
 }
 
 // importEdge describes one import statement.
@@ -82,10 +83,10 @@ func checkImport(i importEdge) error {
 	}
 	from, _ := strings.CutPrefix(i.from, module+"/")
 	folder, rest, _ := strings.Cut(from, "/")
-	if i.from == controlPackage && !i.test {
+	if slices.Contains(coreSupport, i.from) && !i.test {
 		folder = "core"
 	}
-	if folder == "core" && i.to == controlPackage {
+	if folder == "core" && slices.Contains(coreSupport, i.to) {
 		return nil
 	}
 	l, ok := layers[folder]
@@ -93,8 +94,8 @@ func checkImport(i importEdge) error {
 		return fmt.Errorf("folder %q is missing from layers; add an entry that lists what it may import", folder)
 	}
 	under := func(p string) bool { return within(i.to, p) }
-	forTests := i.test || slices.Contains(testSupport, i.from)
-	if !forTests && slices.Contains(testSupport, i.to) {
+	forTests := i.test || isTestSupport(i.from)
+	if !forTests && isTestSupport(i.to) {
 		return fmt.Errorf("only tests may import %s", i.to)
 	}
 	if forTests && slices.ContainsFunc(l.testOnly, under) {
@@ -109,7 +110,7 @@ func checkImport(i importEdge) error {
 	}
 	if folder == "plugins" {
 		plugin, _, _ := strings.Cut(rest, "/")
-		if under(module + "/plugins/" + plugin) {
+		if under(module+"/plugins/"+plugin) || under(module+"/plugins/internal") {
 			return nil
 		}
 	}
@@ -179,7 +180,7 @@ func TestServiceNeedsNoCgo(t *testing.T) {
 }
 
 // TestStatusPageIsLight checks that package status depends, even indirectly, only on the standard
-// library, core and internal/overview.
+// library, core's layer and internal/overview.
 func TestStatusPageIsLight(t *testing.T) {
 	moduleImports(t) // invalidate the test cache on any source change
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", "{{if not .Standard}}{{.ImportPath}}{{end}}", module+"/status").Output()
@@ -187,7 +188,7 @@ func TestStatusPageIsLight(t *testing.T) {
 		t.Fatal(err)
 	}
 	for p := range strings.FieldsSeq(string(out)) {
-		if !within(p, module+"/core") && p != module+"/status" && !slices.Contains([]string{module + "/internal/overview", controlPackage, module + "/internal/wait", module + "/internal/nearest"}, p) {
+		if !within(p, module+"/core") && !slices.Contains(coreSupport, p) && !slices.Contains([]string{module + "/status", module + "/internal/overview"}, p) {
 			t.Errorf("package status depends on %s", p)
 		}
 	}
@@ -225,6 +226,10 @@ func TestAllowed(t *testing.T) {
 		{"internal → conformance", importEdge{m("internal/overview"), m("conformance/containers"), false, false}, false},
 		{"plugin → test support", importEdge{m("plugins/sqlite"), m("internal/testkit/containertest"), false, false}, false},
 		{"plugin's tests → test support", importEdge{m("plugins/sqlite"), m("internal/testkit/containertest"), false, true}, true},
+		{"operator → storekit", importEdge{m("internal/operator"), m("storekit"), false, false}, false},
+		{"core → overview", importEdge{m("core"), m("internal/overview"), false, false}, false},
+		{"plugin → shared helper", importEdge{m("plugins/sqlite"), m("plugins/internal/connoptions"), false, false}, true},
+		{"plugin → backendtest", importEdge{m("plugins/sqlite"), m("plugins/internal/backendtest"), false, false}, false},
 		{"unknown folder", importEdge{m("newfolder/x"), m("core"), false, false}, false},
 	}
 	for _, tt := range tests {
