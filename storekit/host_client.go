@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // Client runs one plugin and implements store.Store by calling it. It is safe for concurrent use.
@@ -150,7 +151,7 @@ func (c *Client) close() (err error) {
 	c.mu.Unlock()
 	deadline, forCalls := time.Now().Add(c.spec.CloseTimeout), c.spec.CloseTimeout*2/5
 	if !endsWithin(forCalls, c.calls.Wait) {
-		err = fmt.Errorf("calls in flight did not end within %v", forCalls)
+		err = fmt.Errorf("%s within %v", transient.CallsNotEnded, forCalls)
 	}
 	c.endLife(errClosed)
 	c.supervisor.Wait() // a launch in progress was canceled and cleans up in bounded time

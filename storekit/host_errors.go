@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
@@ -47,7 +48,7 @@ func allFailed[A any](n int, err error) []store.Result[A] {
 
 // errPluginGone means that the plugin's process has exited and that the call can safely be retried
 // on the next process.
-var errPluginGone = errors.New("the plugin process has exited")
+var errPluginGone = errors.New(transient.PluginGone)
 
 // classifyTransportError returns the error for a call that failed with err instead of receiving a
 // response. It kills the plugin if it is running but unreachable.

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
@@ -155,7 +156,7 @@ func (g *generation) close(deadline time.Time) error {
 	}
 	g.proc.closeLifeline()
 	if !closedWithin(min(exitTimeout, time.Until(deadline)), g.proc.done) {
-		err = errors.Join(err, errors.New("the plugin did not exit and was killed"))
+		err = errors.Join(err, errors.New(transient.PluginNotExited))
 	}
 	return err
 }

@@ -31,7 +31,7 @@ func (g *generation) handshakeError(ctx context.Context, err error) error {
 		}
 		return g.withLastOutput(fmt.Errorf("no handshake in time (%w); the process is running and %s: is it an anarchon plugin, built for this system?", context.Cause(ctx), text))
 	}
-	if strings.Contains(err.Error(), "it listens on") { // from PluginToHost
+	if errors.Is(err, errNotUnixSocket) {
 		return err
 	}
 	whyPrinted, whyEnded := "it is not an anarchon plugin, or it prints before it calls storekit.Serve", "is it an anarchon plugin?"

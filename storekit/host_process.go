@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-plugin/runner"
+
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // process is one plugin process. It implements go-plugin's runner.Runner so that the host, not
@@ -197,7 +199,7 @@ func (p *process) describeExit() string {
 	p.mu.Lock()
 	why := p.killReason
 	p.mu.Unlock()
-	text := "the plugin ended (" + p.exitText + ")"
+	text := transient.PluginEnded(p.exitText)
 	if why != "" {
 		text = "the plugin ended: " + why
 	}
@@ -218,9 +220,12 @@ func (p *process) ID() string                 { return fmt.Sprintf("%p", p) }
 
 func (p *process) Diagnose(context.Context) string { return "" }
 
+// errNotUnixSocket means that the plugin's handshake names another kind of address.
+var errNotUnixSocket = errors.New("a plugin must listen on a Unix socket in $" + envSocket)
+
 func (p *process) PluginToHost(network, address string) (string, string, error) {
 	if network != "unix" {
-		return "", "", fmt.Errorf("it listens on %q (%s); a plugin must listen on a Unix socket in $%s", network, address, envSocket)
+		return "", "", fmt.Errorf("it listens on %q (%s); %w", network, address, errNotUnixSocket)
 	}
 	return network, address, nil
 }

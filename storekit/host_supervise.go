@@ -11,12 +11,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
 // ErrCrashLoop is wrapped by the error of a call that is made while the plugin is in [StateBroken].
-var ErrCrashLoop = errors.New("the plugin keeps crashing")
+var ErrCrashLoop = errors.New(transient.CrashLoop)
 
 // open starts the plugin for the first time. A failure is not retried, unless the store is
 // unavailable and Plugin.StartWithoutStore is set.

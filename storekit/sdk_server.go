@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	pb "github.com/anarchon-go/anarchon/storekit/internal/storev1"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
@@ -174,11 +175,11 @@ func (s *server) drainAndClose(ctx context.Context, timeout time.Duration, befor
 	deadline, _ := ctx.Deadline()
 	defer time.AfterFunc(time.Until(deadline)/2, s.endBase).Stop()
 	if !endsWithin(time.Until(deadline), s.calls.Wait) {
-		return fmt.Errorf("%w: calls in flight did not end; the store was not closed", store.ErrUnknown)
+		return fmt.Errorf("%w: %s; the store was not closed", store.ErrUnknown, transient.CallsNotEnded)
 	}
 	var err error
 	if !endsWithin(time.Until(deadline), func() { err = s.closeBackend(ctx) }) {
-		return fmt.Errorf("%w: the store did not close in time", store.ErrUnknown)
+		return fmt.Errorf("%w: %s", store.ErrUnknown, transient.StoreNotClosed)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/transient"
 	"github.com/anarchon-go/anarchon/storekit/internal/wire"
 )
 
@@ -170,7 +171,7 @@ func callBackend[T any](s *server, what string, class error, f func() (T, error)
 	defer func() {
 		if r := recover(); r != nil {
 			s.logger.Error("the backend panicked", "in", what, "panic", fmt.Sprint(r), "stack", string(debug.Stack()))
-			err = fmt.Errorf("%w: the backend panicked in %s: %v (its stack is in the log)", class, what, r)
+			err = fmt.Errorf("%w: %s in %s: %v (its stack is in the log)", class, transient.BackendPanicked, what, r)
 		}
 	}()
 	return f()

@@ -19,25 +19,18 @@ var (
 		"deadline exceeded", "i/o timeout", ": timeout", "timed out", "no answer",
 		"container of ", // a server did not start; see package containers
 	}
-	// closePhrases are the timeouts of storekit.Client.Close.
-	closePhrases = []string{"calls in flight did not end", "the store did not close in time", "the plugin did not exit and was killed"}
+	closePhrases = []string{CallsNotEnded, StoreNotClosed, PluginNotExited}
 	// unavailablePhrases apply to a [store.ErrNotApplied] only. The second and third are the
 	// wording of plugins that were built with version 0.2.0.
 	unavailablePhrases = []string{
 		"store unavailable", "the store is away", "the call was over", "timeout", "context canceled", "busy", "locked",
 		"connection", "no responders",
 	}
-	crashPhrases = []string{
-		"the backend panicked", "the plugin process has exited", "the plugin keeps crashing", "the plugin ended (",
-	}
+	crashPhrases = []string{BackendPanicked, PluginGone, CrashLoop, pluginEnded}
 )
 
-// timeoutHint ends the errors that storekit/backend recognizes as timeouts. It is not always on the
-// first line, because a driver may list each of its connection attempts on a line of its own.
-const timeoutHint = "the server is busy, stopped or unreachable"
-
 // killed describes a plugin that did not crash by itself: a check, the host or the kernel ended it.
-const killed = "the plugin ended (signal: killed)"
+var killed = PluginEnded("signal: killed")
 
 // Is reports whether err is a timeout, a request that the store did not apply, or a server
 // that did not start. A [Final] error and a protocol error are not transient.
@@ -63,7 +56,7 @@ func Timeout(err error) bool {
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) ||
 		containsAny(summary(err), timeoutPhrases) || containsAny(summary(err), closePhrases) ||
-		strings.HasSuffix(err.Error(), timeoutHint)
+		strings.HasSuffix(err.Error(), TimeoutHint)
 }
 
 // Final reports whether err is a crash, an invalid request or a store format that is too new.

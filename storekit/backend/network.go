@@ -9,6 +9,8 @@ import (
 	"net"
 	"os"
 	"syscall"
+
+	"github.com/anarchon-go/anarchon/internal/transient"
 )
 
 // NotSent reports whether err is a failure to establish a connection, in which case no request can
@@ -24,7 +26,7 @@ func NotSent(err error) bool {
 
 const (
 	hintClosed  = "the server closed the connection; it may have been stopped or have reached its connection limit"
-	hintTimeout = "no answer in time; the server is busy, stopped or unreachable"
+	hintTimeout = "no answer in time; " + transient.TimeoutHint
 )
 
 // Hint returns an explanation and remedy for a network or TLS error, or "" for any other error.
