@@ -53,14 +53,14 @@ func connect(ctx context.Context, log *slog.Logger, s *settings) (l *link, err e
 // or the CA certificates in the options have changed, and after losing the permission to subscribe
 // to the inbox, because the server does not announce when that permission returns.
 func (l *link) maintainConnection(life context.Context, s *settings, first chan<- error) {
-	wait, err := l.dial(life, s)
+	awaitClose, err := l.dial(life, s)
 	for first <- err; err == nil; {
-		err = wait()
+		err = awaitClose()
 		for attempts := 0; err != nil && life.Err() == nil; attempts++ {
 			l.updateDownReason(err)
 			l.log.Warn("the connection to NATS was closed; opening a new one", "error", err)
-			if sleep(life, reconnectWait(attempts)) {
-				wait, err = l.dial(life, s)
+			if wait.For(life, reconnectWait(attempts)) == nil {
+				awaitClose, err = l.dial(life, s)
 			}
 		}
 		if err == nil {
@@ -216,13 +216,4 @@ func connectRemedy(err error, secure bool) string {
 		return ": " + hint
 	}
 	return ""
-}
-
-// sleep waits for d or until ctx is done, and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // publishResult is the result of a conditional publish. Exactly one field is set: the sequence
@@ -127,7 +128,7 @@ const maxInFlightPolls = 6
 func pollUntilResolved(ctx context.Context, left []int, poll func(left []int) (again []int)) {
 	for n := 0; len(left) > 0 && n < maxInFlightPolls; n++ {
 		if n > 0 {
-			sleep(ctx, 5*time.Millisecond<<n)
+			_ = wait.For(ctx, 5*time.Millisecond<<n)
 		}
 		left = poll(left)
 	}

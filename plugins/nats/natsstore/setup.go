@@ -64,7 +64,7 @@ func (b *Backend) retrySetUp(ctx context.Context, try func(context.Context) erro
 		// A leaf node without its hub cannot be told from a server without JetStream. Report
 		// that immediately, unless the link can switch to another server.
 		conn, _ := b.link.current()
-		if !transient && len(conn.Servers()) < 2 || !sleep(ctx, 160*time.Millisecond) {
+		if !transient && len(conn.Servers()) < 2 || wait.For(ctx, 160*time.Millisecond) != nil {
 			return &classifiedError{store.ErrUnavailable, stripClass(err)}
 		}
 		if timedOut {

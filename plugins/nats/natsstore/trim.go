@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // trimmer trims job histories to their size in the background, so that a grant does not wait for
@@ -53,7 +55,7 @@ func (t *trimmer) run(job string, size int) {
 	if err := t.trim(ctx, job, size); err != nil && t.life.Err() == nil {
 		t.log.Info("the history of a job was not trimmed; a later run will retry", "job", job, "error", err)
 	}
-	sleep(t.life, min(trimDelayFactor*time.Since(start), trimTimeout))
+	_ = wait.For(t.life, min(trimDelayFactor*time.Since(start), trimTimeout))
 }
 
 func (t *trimmer) close() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // setUpTimeout is the timeout for connecting to a node, and the time that a healthy node may take
@@ -45,7 +46,7 @@ func (l *link) attach(ctx context.Context, node *target) (*session, error) {
 		if err := l.read(s, b, resume, deliveries); err != nil {
 			s.fail(err)
 		}
-		sleep(s.life, time.Second) // wait for the actual cause, which watch reports
+		_ = wait.For(s.life, time.Second) // wait for the actual cause, which watch reports
 		s.fail(amqp.ErrClosed)
 	})
 	if err = l.catchUp(ctx, s); err != nil {

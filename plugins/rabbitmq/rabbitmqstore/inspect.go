@@ -7,6 +7,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/wait"
 )
 
 // emptyLogTimeout is how long to wait for a message before concluding that an existing log is
@@ -67,7 +68,7 @@ func checkTruncation(oldest *amqp.Delivery, now time.Time, memory time.Duration,
 // watchTruncation checks for truncation periodically until the session ends. It runs in its own
 // goroutine, because the broker may be slow to respond.
 func (l *link) watchTruncation(s *session) {
-	for sleep(s.life, l.markInterval()) {
+	for wait.For(s.life, l.markInterval()) == nil {
 		l.warnIfTruncated(s)
 	}
 }

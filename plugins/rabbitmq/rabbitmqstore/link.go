@@ -110,7 +110,7 @@ func (l *link) reconnectLoop(life context.Context, s *session) {
 				delay = minReconnectDelay
 			}
 		}
-		if !sleep(life, wait.Jitter(delay)) {
+		if wait.For(life, wait.Jitter(delay)) != nil {
 			return
 		}
 		delay = wait.NextBackoff(delay, maxReconnectDelay)
@@ -144,7 +144,7 @@ func (l *link) markInterval() time.Duration {
 func (l *link) maintain(life context.Context, s *session) {
 	s.wg.Go(func() { l.watchTruncation(s) })
 	defer context.AfterFunc(life, func() { s.fail(errClosed) })()
-	for sleep(s.life, l.markInterval()) {
+	for wait.For(s.life, l.markInterval()) == nil {
 		l.mu.Lock()
 		idle := l.now()-l.state.horizon >= l.markInterval()
 		l.mu.Unlock()
@@ -153,16 +153,6 @@ func (l *link) maintain(life context.Context, s *session) {
 			_, _ = l.roundTrip(life, nil)
 		}
 		l.withState((*logState).prune)
-	}
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

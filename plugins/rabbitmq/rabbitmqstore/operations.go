@@ -6,19 +6,18 @@ import (
 
 	"github.com/anarchon-go/anarchon/core/rules"
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 )
 
 // Claim evaluates one claim.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
+	return batchresult.Single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
 
 // Finish ends one run.
 func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return single(b.FinishBatch(ctx, []store.FinishRequest{q}))
+	return batchresult.Single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
-
-func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }
 
 // ClaimBatch evaluates claims in order. It writes up to 500 of them in one message.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {

@@ -7,24 +7,23 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 )
 
 // Claim evaluates one claim.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
+	return batchresult.Single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
 
 // Heartbeat renews one lease.
 func (b *Backend) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return single(b.HeartbeatBatch(ctx, []store.HeartbeatRequest{q}))
+	return batchresult.Single(b.HeartbeatBatch(ctx, []store.HeartbeatRequest{q}))
 }
 
 // Finish ends one attempt.
 func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return single(b.FinishBatch(ctx, []store.FinishRequest{q}))
+	return batchresult.Single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
-
-func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }
 
 // ClaimBatch evaluates claims in order, in a single round trip.
 func (b *Backend) ClaimBatch(ctx context.Context, qs []store.ClaimRequest) []store.Result[store.ClaimAnswer] {

@@ -6,21 +6,22 @@ import (
 	"errors"
 
 	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/plugins/internal/batchresult"
 )
 
 // Claim evaluates one claim in its own transaction.
 func (b *Backend) Claim(ctx context.Context, q store.ClaimRequest) (store.ClaimAnswer, error) {
-	return single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
+	return batchresult.Single(b.ClaimBatch(ctx, []store.ClaimRequest{q}))
 }
 
 // Heartbeat renews one lease in a transaction of its own.
 func (b *Backend) Heartbeat(ctx context.Context, q store.HeartbeatRequest) (store.HeartbeatAnswer, error) {
-	return single(b.HeartbeatBatch(ctx, []store.HeartbeatRequest{q}))
+	return batchresult.Single(b.HeartbeatBatch(ctx, []store.HeartbeatRequest{q}))
 }
 
 // Finish ends one attempt in a transaction of its own.
 func (b *Backend) Finish(ctx context.Context, q store.FinishRequest) (store.FinishAnswer, error) {
-	return single(b.FinishBatch(ctx, []store.FinishRequest{q}))
+	return batchresult.Single(b.FinishBatch(ctx, []store.FinishRequest{q}))
 }
 
 // ClaimBatch evaluates claims in order in one transaction, so that they share one disk sync.
@@ -45,10 +46,8 @@ func (b *Backend) FinishBatch(ctx context.Context, qs []store.FinishRequest) []s
 
 // Pause pauses a job, or ends its pause, in a transaction of its own.
 func (b *Backend) Pause(ctx context.Context, q store.PauseRequest) (store.PauseAnswer, error) {
-	return single(batch(ctx, b, []store.PauseRequest{q}, (*step).pause))
+	return batchresult.Single(batch(ctx, b, []store.PauseRequest{q}, (*step).pause))
 }
-
-func single[A any](rs []store.Result[A]) (A, error) { return rs[0].Answer, rs[0].Err }
 
 // batch applies the requests in order in one transaction. If the transaction fails, its error is
 // returned for every request that has no error of its own. In the rare case that a request's write
