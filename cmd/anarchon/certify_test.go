@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,8 +16,6 @@ import (
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 	"github.com/anarchon-go/anarchon/conformance/containers"
-	"github.com/anarchon-go/anarchon/conformance/jobsfile"
-	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/containertest"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -56,33 +53,6 @@ func TestCertify(t *testing.T) {
 	}
 	if code, _, errs := runCommand(t, "certify", "-plugin", plugin, "-scaled", "1s"); code != cli.ExitUsage || !strings.Contains(errs, "at least 2s") {
 		t.Errorf("exit code %d: %s", code, errs)
-	}
-}
-
-// The advised memory window is enough, and one second or one run less is not.
-func TestRequiredMemory(t *testing.T) {
-	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: late, schedule: every 5m, max-late: 5m}\n- {name: often, schedule: every 1s, max-late: 40s}\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	refused := func(m store.Memory) (n int) {
-		for _, j := range jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}) {
-			n += len(j.Faults)
-		}
-		return n
-	}
-	advise := func(m store.Memory) (time.Duration, int) {
-		return requiredMemory(jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}), m)
-	}
-	window, runs := advise(store.Memory{Window: time.Minute, Runs: 50})
-	if window != 5*time.Minute+23*time.Second || runs != 61 {
-		t.Errorf("got %v and %d runs", window, runs)
-	}
-	if refused(store.Memory{Window: window, Runs: runs}) != 0 || refused(store.Memory{Window: window - time.Second, Runs: runs}) == 0 || refused(store.Memory{Window: window, Runs: runs - 1}) == 0 {
-		t.Error("the advised memory window is not the smallest that is enough")
-	}
-	if window, runs := advise(store.Memory{Window: window, Runs: runs}); window != 0 || runs != 0 {
-		t.Errorf("with a sufficient memory window, the advice is %v and %d runs; want none", window, runs)
 	}
 }
 
@@ -189,18 +159,5 @@ func TestCertifyRemovesOnlyOwnNamespaces(t *testing.T) {
 	}
 	if _, after, _ := runCommand(t, runsArgs...); after != before {
 		t.Errorf("the service's runs changed from\n%s\nto\n%s", before, after)
-	}
-}
-
-// A permission error gets a hint about the namespaces that certify writes to. Other errors are
-// unchanged.
-func TestCertifyPermissionHint(t *testing.T) {
-	n := newTempNamespaces(inspectedPlugin{storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}}, pluginTrust{})
-	err := n.addPermissionHint(errors.New("redis: rights: NOPERM No permissions to access a key"))
-	if !strings.Contains(err.Error(), "namespaces that start with shop-certify- and needs the same permissions") {
-		t.Errorf("got %v", err)
-	}
-	if err := n.addPermissionHint(errors.New("connection refused")); err.Error() != "connection refused" {
-		t.Errorf("got %v", err)
 	}
 }

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/croncmd"
 	"github.com/anarchon-go/anarchon/internal/testkit/await"
 	"github.com/anarchon-go/anarchon/internal/testkit/inconclusive"
 )
@@ -75,7 +77,7 @@ func cronDir(t *testing.T, jobs ...string) string {
 }
 
 func writeCronJobs(t *testing.T, dir string, jobs ...string) {
-	writeCronFile(t, filepath.Join(dir, "jobs"), "jobs:\n- "+strings.Join(jobs, "\n- ")+"\n")
+	cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), "jobs:\n- "+strings.Join(jobs, "\n- ")+"\n")
 }
 
 // read returns the contents of a file in the directory, or "" if it does not exist yet.
@@ -179,7 +181,7 @@ func TestCronLetsCommandsFinishOnSIGTERM(t *testing.T) {
 	p.awaitLines("started", 1)
 	p.signal(syscall.SIGTERM)
 	p.awaitLog("shutting down")
-	writeCronFile(t, filepath.Join(p.dir, "release"), "")
+	cmdtest.WriteFile(t, filepath.Join(p.dir, "release"), "")
 	p.awaitSuccess()
 	if out := p.operate("runs", "waiting"); !strings.Contains(out, "success") || p.read("terminated") != "" {
 		t.Errorf("the command did not finish, or its result was not recorded:\n%s", out)
@@ -233,9 +235,9 @@ func TestCronReloadsAllOrNothing(t *testing.T) {
 
 func TestCronRefusesReloadThatRenames(t *testing.T) {
 	dir := t.TempDir()
-	file := writeCronFile(t, filepath.Join(dir, "jobs"), "@every 5s true b\n")
+	file := cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), "@every 5s true b\n")
 	p := startCronProcess(t, dir, nil)
-	writeCronFile(t, file, "@every 5s true b\n@every 5s true a\n")
+	cmdtest.WriteFile(t, file, "@every 5s true b\n@every 5s true a\n")
 	p.signal(syscall.SIGHUP)
 	if err := p.awaitLog("crontab not reloaded")["err"].(string); !strings.Contains(err, "name=true") {
 		t.Errorf("the error lacks the remedy: %s", err)
@@ -253,7 +255,7 @@ func TestCronRefusesReloadThatRenames(t *testing.T) {
 
 func TestCronWarnsAboutAnotherZone(t *testing.T) {
 	dir := t.TempDir()
-	writeCronFile(t, filepath.Join(dir, "jobs"), "# anarchon: name=daily\n0 3 * * * true\n")
+	cmdtest.WriteFile(t, filepath.Join(dir, "jobs"), "# anarchon: name=daily\n0 3 * * * true\n")
 	first := startCronProcess(t, dir, []string{"TZ=Asia/Tokyo"}, "-listen", "0")
 	if zone := first.awaitLog("crontab loaded")["zone"]; zone != "Asia/Tokyo (+09:00)" {
 		t.Errorf("the logged zone is %v, want Asia/Tokyo", zone)
@@ -268,7 +270,7 @@ func TestCronWarnsAboutAnotherZone(t *testing.T) {
 	second := startCronProcess(t, dir, nil, "-tz", "Europe/Athens")
 	// The zones are compared before "crontab loaded" is logged, unless a read of the store times out.
 	if !strings.Contains(second.read("log"), "time zones disagree") {
-		if elapsed := time.Since(started); elapsed >= cronReadTimeout {
+		if elapsed := time.Since(started); elapsed >= croncmd.ReadTimeout {
 			inconclusive.Fatalf(t, "the start took %v, so the comparison of the zones may have timed out", elapsed)
 		}
 		t.Fatal("the different zone caused no warning")
@@ -298,9 +300,9 @@ func TestCronStartsWhileStoreIsDown(t *testing.T) {
 	}()
 	p := startCronProcess(t, cronDir(t, waitingJob), nil, "-plugin", plugin, "-store", "postgres://"+server.Addr().String()+"/app", "-listen", "0")
 	await.Until(t, "the health endpoint to report the outage", func() bool {
-		status, body := p.request(healthPath)
+		status, body := p.request(croncmd.HealthPath)
 		if status != http.StatusOK {
-			t.Fatalf("%s responded with %d: %s", healthPath, status, body)
+			t.Fatalf("%s responded with %d: %s", croncmd.HealthPath, status, body)
 		}
 		return strings.HasPrefix(body, "degraded")
 	})

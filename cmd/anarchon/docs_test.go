@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/checkcmd"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
 	"github.com/anarchon-go/anarchon/conformance/jobsfile"
 )
 
@@ -140,7 +142,7 @@ func TestShownJobsAreRead(t *testing.T) {
 	if n == 0 {
 		t.Error("no document shows a file of jobs")
 	}
-	_, inHelp, _ := strings.Cut(jobsFileHelp, "\n\n")
+	_, inHelp, _ := strings.Cut(checkcmd.JobsFileHelp, "\n\n")
 	if jobs, err := jobsfile.Read(strings.NewReader(inHelp)); err != nil || len(jobs) != 1 {
 		t.Errorf("the help: %d jobs, %v\n%s", len(jobs), err, inHelp)
 	}
@@ -157,7 +159,7 @@ func TestShownCommandsRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := open(t, plugin, path)
-	if _, err := s.Claim(t.Context(), due("invoices/nightly")); err != nil { // an attempt for runs -follow to print
+	if _, err := s.Claim(t.Context(), cmdtest.Due("invoices/nightly")); err != nil { // an attempt for runs -follow to print
 		t.Fatal(err)
 	}
 	s.Close()

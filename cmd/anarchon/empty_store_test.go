@@ -12,7 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/checkcmd"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/conformance/containers"
 	"github.com/anarchon-go/anarchon/conformance/subject"
 	"github.com/anarchon-go/anarchon/core/store"
@@ -30,7 +33,7 @@ type serverLike struct{ storekit.Backend }
 
 func (s serverLike) Configure(ctx context.Context, cfg storekit.Config) error {
 	err := s.Backend.Configure(ctx, cfg)
-	if !isMissingStore(err) {
+	if !storeflags.IsMissingStore(err) {
 		return err
 	}
 	empty := &emptystore.Error{Err: err, Description: store.Description{
@@ -52,22 +55,22 @@ func testBinary(t *testing.T) string {
 
 // checkEmptyStore runs the commands on a store that does not exist, and returns the report
 // of doctor.
-func checkEmptyStore(t *testing.T, plugin string, flags ...string) doctorReport {
+func checkEmptyStore(t *testing.T, plugin string, flags ...string) checkcmd.DoctorReport {
 	t.Helper()
 	run := func(command string) (int, string, string) {
 		return runCommand(t, append(append(strings.Fields(command), plugin), flags...)...)
 	}
 	for command, want := range map[string]string{
-		"doctor -plugin": emptyStoreNote, "runs -plugin": emptyStoreNote, "runs nightly -plugin": emptyStoreNote, "plugin info": "store exists",
+		"doctor -plugin": storeflags.EmptyStoreNote, "runs -plugin": storeflags.EmptyStoreNote, "runs nightly -plugin": storeflags.EmptyStoreNote, "plugin info": "store exists",
 	} {
 		if code, out, errs := run(command); code != cli.ExitOK || !strings.Contains(out, want) {
 			t.Errorf("%s: exit code %d, want 0 and %q in:\n%s%s", command, code, want, out, errs)
 		}
 	}
-	if code, out, errs := run("runs -json -plugin"); code != cli.ExitOK || out != "" || !strings.Contains(errs, emptyStoreNote) {
+	if code, out, errs := run("runs -json -plugin"); code != cli.ExitOK || out != "" || !strings.Contains(errs, storeflags.EmptyStoreNote) {
 		t.Errorf("runs -json: exit code %d, stdout %q, stderr %q; want 0 and the note on stderr only", code, out, errs)
 	}
-	var report doctorReport
+	var report checkcmd.DoctorReport
 	if _, out, errs := run("doctor -json -plugin"); json.Unmarshal([]byte(out), &report) != nil {
 		t.Fatalf("doctor -json printed no report:\n%s%s", out, errs)
 	}
@@ -103,7 +106,7 @@ func TestFollowWaitsForStore(t *testing.T) {
 	plugin := testBinary(t)
 	args := []string{"runs", "n", "-follow", "-plugin", plugin, "-env", envServerLike + "=1", "-config", "path=" + path}
 	code := cli.Run(ctx, rootCommand(), args, out, io.Discard)
-	if code != cli.ExitOK || len(out.lines) < 2 || out.lines[0] != emptyStoreNote+"\n" || !strings.Contains(out.lines[1], "attempt 1") {
+	if code != cli.ExitOK || len(out.lines) < 2 || out.lines[0] != storeflags.EmptyStoreNote+"\n" || !strings.Contains(out.lines[1], "attempt 1") {
 		t.Errorf("exit code %d, lines %q; want the note and then the attempts", code, out.lines)
 	}
 }
@@ -134,7 +137,7 @@ func TestEmptyStoreOnServers(t *testing.T) {
 				testerr.Fatal(t, err)
 			}
 			defer server.Close()
-			p := inspectedPlugin{Plugin: server.Launch("", nil)}.with(c.option, "unused")
+			p := storeflags.Plugin{Plugin: server.Launch("", nil)}.With(c.option, "unused")
 			var flags []string
 			for name, value := range p.Config {
 				flags = append(flags, "-config", fmt.Sprint(name, "=", value))
@@ -150,17 +153,17 @@ func TestEmptyStoreOnServers(t *testing.T) {
 				}
 			}
 
-			created, err := p.describe(t.Context())
+			created, err := p.Describe(t.Context())
 			if err != nil {
 				testerr.Fatal(t, err)
 			}
-			summary := func(r storeReport) string {
+			summary := func(r output.StoreReport) string {
 				return fmt.Sprintln(r.Product, r.Kind, r.Strategy, r.Memory, r.Clock, r.Fenced, r.History, r.Format, r.Warnings)
 			}
-			if got, want := summary(report.Store), summary(reportOf(created)); got != want {
+			if got, want := summary(report.Store), summary(output.NewStoreReport(created)); got != want {
 				t.Errorf("doctor predicted\n%sbut a service found\n%s", got, want)
 			}
-			if code, out, errs := runCommand(t, doctor...); code != cli.ExitOK || strings.Contains(out, emptyStoreNote) {
+			if code, out, errs := runCommand(t, doctor...); code != cli.ExitOK || strings.Contains(out, storeflags.EmptyStoreNote) {
 				t.Errorf("doctor after a service started: exit code %d\n%s%s", code, out, errs)
 			}
 		})

@@ -1,5 +1,8 @@
 // Command anarchon runs crontabs, inspects stores, controls jobs, tests plugins and runs a demo of
 // the scheduler.
+//
+// Each group of commands is a package below internal, such as croncmd, with its unit tests. The
+// tests in this package run whole commands.
 package main
 
 import (
@@ -8,8 +11,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/checkcmd"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/croncmd"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/democmd"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/operatorcmd"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/plugincmd"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/runscmd"
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/setup"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/uicmd"
 	"github.com/anarchon-go/anarchon/internal/version"
 )
 
@@ -33,7 +43,24 @@ Flags take one dash or two. Exit codes: 0 success; 1 a check or the command fail
 unreachable.`,
 		Version: version.String(),
 	}
-	root.AddCommand(cronCommand(), demoCommand(), runsCommand(), uiCommand(), pauseCommand(), resumeCommand(), stopCommand(), closeCommand(), forgetCommand(), triggerCommand(), nextCommand(), doctorCommand(), certifyCommand(), pluginCommand(), newBackendCommand(), setup.Command())
+	root.AddCommand(
+		croncmd.Command(),
+		democmd.Command(),
+		runscmd.Command(),
+		uicmd.Command(),
+		operatorcmd.PauseCommand(),
+		operatorcmd.ResumeCommand(),
+		operatorcmd.StopCommand(),
+		operatorcmd.CloseCommand(),
+		operatorcmd.ForgetCommand(),
+		operatorcmd.TriggerCommand(),
+		croncmd.NextCommand(),
+		checkcmd.DoctorCommand(),
+		checkcmd.CertifyCommand(),
+		plugincmd.Command(),
+		plugincmd.NewBackendCommand(),
+		setup.Command(),
+	)
 	for _, command := range kitCommands {
 		root.AddCommand(command())
 	}

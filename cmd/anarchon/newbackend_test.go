@@ -2,38 +2,14 @@ package main
 
 import (
 	"bytes"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/plugincmd"
 )
-
-// Each template of new-backend is identical to its example, which is compiled and tested.
-func TestNewBackendIsTheExample(t *testing.T) {
-	for _, template := range []backendTemplate{storeTemplate, cellsTemplate} {
-		t.Run(template.example, func(t *testing.T) { compareWithExample(t, template.example) })
-	}
-}
-
-func compareWithExample(t *testing.T, dir string) {
-	embedded, err := fs.ReadDir(newBackendFiles, "newbackend/"+dir)
-	if err != nil || len(embedded) != 3 {
-		t.Fatalf("%d files, %v; want the program, its test and its settings", len(embedded), err)
-	}
-	for _, f := range embedded {
-		example := filepath.Join("../../examples", dir, strings.TrimSuffix(f.Name(), ".txt"))
-		want, err := os.ReadFile(example)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := newBackendFiles.ReadFile("newbackend/" + dir + "/" + f.Name()); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("newbackend/%s/%s differs from %s, %v: copy it", dir, f.Name(), example, err)
-		}
-	}
-}
 
 func TestNewBackend(t *testing.T) {
 	root, err := filepath.Abs("../..")
@@ -52,7 +28,7 @@ func TestNewBackend(t *testing.T) {
 	for file, want := range map[string]string{
 		"main.go": `Name: "mysql"`, "go.mod": "module example.org/mysql\n", "go.sum": "modernc.org/sqlite", "conformance.yaml": "variants:", "conformance_test.go": "conformance.Run",
 	} {
-		if text, err := os.ReadFile("mysql/" + file); err != nil || !strings.Contains(string(text), want) || strings.Contains(string(text), exampleBackend) && file != "go.sum" {
+		if text, err := os.ReadFile("mysql/" + file); err != nil || !strings.Contains(string(text), want) || strings.Contains(string(text), plugincmd.ExampleBackend) && file != "go.sum" {
 			t.Errorf("%s, %v: want it to contain %s\n%s", file, err, want, text)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
 	"github.com/anarchon-go/anarchon/core/store"
 	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
 	"github.com/anarchon-go/anarchon/storekit"
@@ -81,7 +82,7 @@ func TestCommandsDoNotCreateStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	for command, remedy := range map[string]string{
-		"runs -plugin": storeMissing, "doctor -plugin": storeMissing, "plugin info": storeMissing, "certify -plugin": doesNotCreate,
+		"runs -plugin": storeflags.HintMissing, "doctor -plugin": storeflags.HintMissing, "plugin info": storeflags.HintMissing, "certify -plugin": storeflags.HintCreate,
 	} {
 		path := filepath.Join(t.TempDir(), "slip.db")
 		args := append(strings.Fields(command), plugin, "-config", "path="+path)

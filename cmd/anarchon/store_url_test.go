@@ -2,12 +2,9 @@ package main
 
 import (
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/spf13/cobra"
 
 	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
 )
@@ -52,33 +49,5 @@ func TestMisplacedURLDoesNotShowPassword(t *testing.T) {
 		if code, out, errs := runCommand(t, args...); code != cli.ExitUsage || strings.Contains(out+errs, "hunter2") {
 			t.Errorf("%s: exit code %d, want 2 and no password\n%s%s", line, code, out, errs)
 		}
-	}
-}
-
-func TestStoreGiven(t *testing.T) {
-	for _, c := range []struct {
-		env, flags string
-		want       bool
-	}{
-		{"", "", false}, {"", "--config namespace=n", false}, {"sqlite:a", "", true},
-		{"", "--store sqlite:a", true}, {"", "--plugin sqlite", true}, {"", "--config path=a", true},
-	} {
-		t.Setenv(cli.StoreEnv, c.env)
-		var where storeFlags
-		cmd := &cobra.Command{Run: func(*cobra.Command, []string) {}}
-		where.add(cmd)
-		cmd.SetArgs(strings.Fields(c.flags))
-		if err := cmd.Execute(); err != nil || where.given() != c.want {
-			t.Errorf("%+v: given is %v, error %v", c, where.given(), err)
-		}
-	}
-}
-
-func TestCommandEnvOmitsCredentials(t *testing.T) {
-	where := storeFlags{env: []string{"PGPASSWORD", "TOKEN=b", "PATH"}}
-	environ := []string{"ANARCHON_STORE=a", "PGPASSWORD=a", "TOKEN=a", "ANARCHON_PLUGIN=a", "PATH=/bin", "ANARCHON_PLUGIN_DIR=/a", "TOKENS=a"}
-	original := slices.Clone(environ)
-	if got, want := where.commandEnv(environ), original[4:]; !slices.Equal(got, want) || !slices.Equal(environ, original) {
-		t.Errorf("got %q, want %q; the argument is now %q", got, want, environ)
 	}
 }

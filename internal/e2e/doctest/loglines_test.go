@@ -29,11 +29,7 @@ func TestLogLinesAreExplained(t *testing.T) {
 			documented = append(documented, text)
 		}
 	}
-	cronFiles, err := filepath.Glob(at("cmd/anarchon/cron*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := logLines(t, append(cronFiles, at("cmd/anarchon/internal/shell"), at("core"), at("storekit"), at("plugins"))...)
+	lines := logLines(t, at("cmd/anarchon/internal/croncmd"), at("cmd/anarchon/internal/shell"), at("core"), at("storekit"), at("plugins"))
 	if len(lines) == 0 {
 		t.Error("no log line was found in the source")
 	}

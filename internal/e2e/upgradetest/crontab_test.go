@@ -65,7 +65,7 @@ func TestCrontabNames(t *testing.T) {
 		}
 	}
 	forEachRelease(t, func(t *testing.T, release *version) {
-		if !release.has(t, "cmd/anarchon/cron.go") {
+		if !release.has(t, "cmd/anarchon/cron.go") && !release.has(t, "cmd/anarchon/internal/croncmd") {
 			t.Skip("the release has no crontabs")
 		}
 		compareCrontabNames(t, release, generated.String())

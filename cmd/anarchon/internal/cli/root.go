@@ -1,5 +1,5 @@
 // Package cli holds the code shared by the command-line programs: flag and argument parsing, exit
-// codes, and finding or building plugins and companion programs.
+// codes, concurrent store calls, and finding or building plugins and companion programs.
 package cli
 
 import (

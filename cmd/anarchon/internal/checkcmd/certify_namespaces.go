@@ -1,0 +1,84 @@
+package checkcmd
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// tempNamespaces tracks the namespaces that certify writes to, which keep its data apart from any
+// service's. Their names start with the service's namespace, so that permissions and policies that
+// match by prefix apply to them too.
+type tempNamespaces struct {
+	service string // the namespace of the service
+	// common prefix of the temporary namespaces and of the probe's jobs
+	prefix    string
+	supported bool // the plugin supports namespaces
+	trust     pluginTrust
+	connected bool                       // the store has responded at least once
+	created   map[string]storekit.Plugin // namespaces that may exist, because certify tried to open them
+	opened    map[string]bool            // namespaces that opened successfully
+}
+
+// tempMarker is part of the name of every temporary namespace.
+const tempMarker = "certify-"
+
+func newTempNamespaces(p storeflags.Plugin, trust pluginTrust) *tempNamespaces {
+	n := &tempNamespaces{
+		service: p.Value("namespace"), prefix: tempMarker + store.NewClaimID().String()[:12], supported: p.Has("namespace"),
+		created: map[string]storekit.Plugin{}, opened: map[string]bool{}, trust: trust,
+	}
+	if prefixed := n.service + "-" + n.prefix; n.supported && store.CheckName("namespace", prefixed+"-short") == nil {
+		n.prefix = prefixed
+	}
+	return n
+}
+
+func (n *tempNamespaces) notice() string {
+	if !n.supported {
+		return fmt.Sprintf("the plugin has no namespaces: certify writes jobs whose names start with %s and does not remove them", n.prefix)
+	}
+	if !n.trust.allowsRemove() {
+		return fmt.Sprintf("certify writes only to namespaces that start with %s and does not remove them", n.prefix)
+	}
+	return fmt.Sprintf("certify writes only to namespaces that start with %s and removes them at the end", n.prefix)
+}
+
+// open opens p in a temporary namespace. Each configuration needs a different suffix, because a
+// store may reject settings other than those it was created with.
+func (n *tempNamespaces) open(ctx context.Context, p storeflags.Plugin, suffix string) (*storeflags.Store, error) {
+	if p.Has("path") { // a database file is created only if the user requests it
+		p = p.WithDefault("create", "false")
+	}
+	if !n.supported {
+		return p.Open(ctx)
+	}
+	p = p.With("namespace", n.prefix+suffix)
+	n.created[n.prefix+suffix] = p.Plugin // recorded first, because a failed open may create part of the namespace
+	o, err := p.Open(ctx)
+	if err != nil {
+		if storeflags.IsMissingStore(err) && !n.opened[n.prefix+suffix] {
+			delete(n.created, n.prefix+suffix) // with create=false, the plugin created nothing
+		}
+		return nil, n.addPermissionHint(err)
+	}
+	n.connected, n.opened[n.prefix+suffix] = true, true
+	return o, nil
+}
+
+// addPermissionHint extends a permission error with the namespaces that certify needs. The user may
+// have permissions only for the service's own namespace.
+func (n *tempNamespaces) addPermissionHint(err error) error {
+	text := strings.ToLower(err.Error())
+	for _, word := range []string{"noperm", "permission", "privilege", "may not ", "lacks a right", "access_refused", "access refused"} {
+		if strings.Contains(text, word) {
+			start, _, _ := strings.Cut(n.prefix, tempMarker)
+			return fmt.Errorf("%w\ncertify writes to namespaces that start with %s%s and needs the same permissions there as a service needs in its own; the store's page in docs/ lists them", err, start, tempMarker)
+		}
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package checkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// findOptions finds the plugin options that set the memory window.
+func (c *certification) findOptions(ctx context.Context, o *storeflags.Store) (err error) {
+	c.windows, err = optionsThatSet(ctx, c.temp, o, storekit.TypeDuration, time.ParseDuration, func(m store.Memory) time.Duration { return m.Window })
+	if err != nil {
+		return err
+	}
+	c.counts, err = optionsThatSet(ctx, c.temp, o, storekit.TypeInt, strconv.Atoi, func(m store.Memory) int { return m.Runs })
+	return err
+}
+
+// optionsThatSet returns the options that control one limit of the memory window. The candidates
+// are the options of the given type whose value equals the limit. If there are several, it halves
+// each in turn and keeps those that change the limit.
+func optionsThatSet[T int | time.Duration](ctx context.Context, own *tempNamespaces, o *storeflags.Store, kind storekit.OptionType, parse func(string) (T, error), bound func(store.Memory) T) ([]string, error) {
+	value := bound(o.Description.Memory)
+	var candidates, confirmed []string
+	for _, option := range o.Plugin.Info.Options {
+		if has, err := parse(o.Plugin.Value(option.Name)); option.Type == kind && err == nil && has != 0 && has == value {
+			candidates = append(candidates, option.Name)
+		}
+	}
+	if len(candidates) < 2 {
+		return candidates, nil
+	}
+	for i, option := range candidates {
+		other, err := own.open(ctx, o.Plugin.With(option, fmt.Sprint(value/2)), fmt.Sprintf("-%s%d", kind, i))
+		if err != nil {
+			return nil, fmt.Errorf("with another value of the option %q: %w", option, err)
+		}
+		if bound(other.Description.Memory) != value {
+			confirmed = append(confirmed, option)
+		}
+		if err := other.Close(); err != nil {
+			return nil, err
+		}
+	}
+	return confirmed, nil
+}
+
+// openScaled opens the plugin with its memory window shortened to c.scaled.
+func (c *certification) openScaled(ctx context.Context, p storeflags.Plugin) (*storeflags.Store, error) {
+	const instead = "; use -full to measure the configured window"
+	if len(c.windows) == 0 {
+		return nil, errors.New("the plugin has no option that sets its memory window, so a shorter window cannot be measured" + instead)
+	}
+	for _, option := range c.windows {
+		p = p.With(option, c.scaled.String())
+	}
+	brief, err := c.temp.open(ctx, p, "-short")
+	options := strings.Join(c.windows, ", ")
+	if err != nil {
+		return nil, fmt.Errorf("with a memory window of %v (%s): %w%s, or choose another with -scaled", c.scaled, options, err, instead)
+	}
+	if m := brief.Description.Memory; m.Window != c.scaled {
+		return nil, errors.Join(fmt.Errorf("the plugin was configured for %v (%s) and declares %v%s", c.scaled, options, m, instead), brief.Close())
+	}
+	return brief, nil
+}
+
+// advise returns the option values with which all jobs could run, and any steps needed before
+// applying them. It tries the values first, so that following the advice leads to a successful
+// certification.
+func (c *certification) advise(ctx context.Context, p storeflags.Plugin) []string {
+	window, runs := requiredMemory(c.Jobs, c.effectiveMemory)
+	var flags []string
+	set := func(options []string, value string) {
+		for _, o := range options {
+			p = p.With(o, value)
+			flags = append(flags, o+"="+value)
+		}
+	}
+	if window > 0 {
+		set(c.windows, store.FormatDuration(window))
+	}
+	if runs > 0 {
+		set(c.counts, strconv.Itoa(runs))
+	}
+	if len(flags) == 0 {
+		return nil
+	}
+	tried, err := c.temp.open(ctx, p, "-advice")
+	if err != nil {
+		return []string{fmt.Sprintf("the jobs need %s, but the store cannot be opened with that; reduce MaxLate instead (%v)", strings.Join(flags, " and "), err)}
+	}
+	defer tried.Close()
+	if still, more := requiredMemory(jobsfile.Judge(c.jobs, tried.Description), tried.Description.Memory); still > 0 || more > 0 {
+		return nil
+	}
+	lines := []string{fmt.Sprintf("the memory window is large enough for all jobs if every instance sets %s", strings.Join(flags, " and "))}
+	if c.inService != nil {
+		there, err := p.With("create", "false").Describe(ctx)
+		if err != nil {
+			there.Warnings = []string{emptystore.CannotStart + err.Error()}
+		}
+		for _, w := range startupErrors(there.Warnings) {
+			lines = append(lines, "before that: "+w)
+		}
+	}
+	return lines
+}
+
+// requiredMemory returns the smallest memory window that is enough for all jobs, in whole seconds
+// and in runs. A result is 0 if that limit of m is already enough.
+func requiredMemory(jobs []jobsfile.Judgement, m store.Memory) (window time.Duration, runs int) {
+	if m.Forever {
+		return 0, 0
+	}
+	for _, j := range jobs {
+		if m.Window > 0 && j.Need >= m.Window { // the window must be strictly greater than Need
+			window = max(window, j.Need.Truncate(time.Second)+time.Second)
+		}
+		if m.Runs > 0 && time.Duration(m.Runs)*j.Gap <= j.Need {
+			runs = max(runs, neededRuns(j))
+		}
+	}
+	return window, runs
+}
+
+// neededRuns returns the smallest run count for which count × Gap exceeds Need.
+func neededRuns(j jobsfile.Judgement) int { return int(j.Need/j.Gap) + 1 }
+
+// startupErrors returns the plugin warnings that would prevent an instance from starting.
+func startupErrors(warnings []string) (why []string) {
+	for _, w := range warnings {
+		if text, ok := strings.CutPrefix(w, emptystore.CannotStart); ok {
+			why = append(why, text)
+		}
+	}
+	return why
+}

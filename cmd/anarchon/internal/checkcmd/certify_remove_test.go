@@ -1,0 +1,81 @@
+package checkcmd
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	conformancereport "github.com/anarchon-go/anarchon/conformance/report"
+	"github.com/anarchon-go/anarchon/conformance/window"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+func TestBundledPluginNeedsNameAndPackage(t *testing.T) {
+	service, err := os.Executable() // embeds the SQLite plugin
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]bool{"sqlite": true, "thirdparty": false, "rabbitmq": false} {
+		trust, err := evaluateTrust(storekit.Inspection{Info: storekit.Info{Name: name}, Path: service}, "", false)
+		if err != nil || trust.allowsRemove() != want {
+			t.Errorf("%s: got %+v, %v; want bundled=%t", name, trust, err, want)
+		}
+	}
+}
+
+func TestCertificateMustCoverExecutableAndRemove(t *testing.T) {
+	type certificate = conformancereport.Certificate
+	plugin, file := filepath.Join(t.TempDir(), "plugin"), filepath.Join(t.TempDir(), "conformance.json")
+	if err := os.WriteFile(plugin, []byte("program"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for wantErr, change := range map[string]func(*certificate){
+		"":                       func(*certificate) {},
+		`"report" is 0`:          func(c *certificate) { c.Report = 0 },
+		"is for the executable":  func(c *certificate) { c.Subject.Hash = "sha256:00" },
+		"failed the conformance": func(c *certificate) { c.Verdict.OK = false },
+		"only a part":            func(c *certificate) { c.Verdict.Complete = false },
+		"no passed check":        func(c *certificate) { c.Checks[1].Outcome = "skip" },
+	} {
+		c := certificate{Report: 1, Checks: []conformancereport.Checked{{ID: "claim/finished", Outcome: "pass"}, {ID: "remove/namespace", Outcome: "pass"}}}
+		c.Subject.Hash = fmt.Sprintf("sha256:%x", sha256.Sum256([]byte("program")))
+		c.Verdict.OK, c.Verdict.Complete = true, true
+		change(&c)
+		text, err := json.Marshal(c)
+		if err := errors.Join(err, os.WriteFile(file, text, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		trust, err := evaluateTrust(storekit.Inspection{Path: plugin}, file, false)
+		if valid := wantErr == ""; trust.allowsRemove() != valid || (trust.warnings("") == nil) != valid || !strings.Contains(fmt.Sprint(err), wantErr) {
+			t.Errorf("got %+v, %v; want the error %q", trust, err, wantErr)
+		}
+	}
+}
+
+func TestCertifySeparatesMeasuredFromDeclared(t *testing.T) {
+	forever := store.Memory{Forever: true}
+	c := certification{temp: &tempNamespaces{}, effectiveMemory: forever, Report: window.Report{
+		Declared: forever, Measured: forever,
+		Ages:   []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, AtLeast: 5 * time.Second}},
+		Counts: []window.Sample{{Verdict: store.VerdictFinished, Remembered: true, Runs: 200}},
+	}}
+	var out strings.Builder
+	c.printMeasured(&out)
+	want := []string{"Measured: the store remembered a slot for 5s, and among 201 runs of its job.", "Only declared: the store has no limit by age or by count."}
+	lines := strings.Split(out.String(), "\n")
+	if !slices.Contains(lines, want[0]) || !slices.Contains(lines, want[1]) || strings.Contains(out.String(), "never") {
+		t.Errorf("want %q in:\n%s", want, &out)
+	}
+	const observed = `"observed":{"rememberedSeconds":5,"forgottenSeconds":null,"rememberedRuns":201,"forgottenRuns":null}`
+	if text, err := c.MarshalJSON(); !strings.Contains(string(text), observed) {
+		t.Errorf("want %s in %s, %v", observed, text, err)
+	}
+}

@@ -1,0 +1,174 @@
+package checkcmd
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/conformance/window"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+func runs(n float64) string { return fmt.Sprintf("%.0f runs", n) }
+
+func (c *certification) Print(out io.Writer) {
+	if c.took > 0 {
+		c.printMeasured(out)
+	}
+	for _, l := range c.Lies {
+		fmt.Fprintf(out, "FAULT: %s\n", l)
+	}
+	if len(c.Jobs) > 0 {
+		c.printJobs(out)
+	}
+}
+
+func (c *certification) printMeasured(out io.Writer) {
+	fmt.Fprintf(out, "%s, measured in %v\n", c.product, store.FormatDuration(c.took.Round(100*time.Millisecond)))
+	t := output.NewTable("memory", "declared", "remembered up to", "forgotten from")
+	row := func(by, declared string, b window.Bounds, unit func(float64) string) {
+		forgot := "not observed"
+		if !math.IsInf(b.Forgot, 1) {
+			forgot = unit(b.Forgot)
+		}
+		t.Row(by, declared, unit(b.Remembered), forgot)
+	}
+	declaredAge, declaredRuns := "forever", "unlimited"
+	if m := c.Declared; !m.Forever {
+		declaredAge, declaredRuns = "unlimited", "unlimited"
+		if m.Window > 0 {
+			declaredAge = store.FormatDuration(c.Measured.Window)
+		}
+		if m.Runs > 0 {
+			declaredRuns = runs(float64(m.Runs))
+		}
+	}
+	row("by age", declaredAge, window.AgeBounds(c.Ages), output.Seconds)
+	row("by count", declaredRuns, window.CountBounds(c.Counts), runs)
+	t.Print(out)
+	fmt.Fprintf(out, "Measured: the store remembered a slot for %s, and among %s of its job.\n", output.Seconds(window.AgeBounds(c.Ages).Remembered), runs(window.CountBounds(c.Counts).Remembered))
+	if claims := c.onlyDeclared(); claims != "" {
+		fmt.Fprintf(out, "Only declared: the store %s.\n", claims)
+	}
+	if c.Scaled() {
+		fmt.Fprintf(out, "The age limit was measured with %s = %v instead of %v, using the same plugin and server. Use -full to measure the configured limit.\n", strings.Join(c.windows, ", "), store.FormatDuration(c.Measured.Window), store.FormatDuration(c.Declared.Window))
+	}
+	if c.effectiveMemory != c.Declared {
+		fmt.Fprintf(out, "The existing store remembers %v; the jobs are validated against that.\n", c.effectiveMemory)
+	}
+}
+
+// onlyDeclared describes the part of the declared memory window that the measurement did not
+// reach, or returns "" if the measurement reached all of it.
+func (c *certification) onlyDeclared() string {
+	var claims, unlimited []string
+	if c.Scaled() {
+		claims = append(claims, "remembers a slot for "+store.FormatDuration(c.Declared.Window))
+	}
+	if c.Declared.Forever || c.Declared.Window == 0 {
+		unlimited = append(unlimited, "by age")
+	}
+	if c.Declared.Forever || c.Declared.Runs == 0 {
+		unlimited = append(unlimited, "by count")
+	}
+	if len(unlimited) > 0 {
+		claims = append(claims, "has no limit "+strings.Join(unlimited, " or "))
+	}
+	return strings.Join(claims, " and ")
+}
+
+func (c *certification) printJobs(out io.Writer) {
+	fmt.Fprintln(out)
+	t := output.NewTable("job", "schedule", "must be remembered", "as runs", "store declares", "verdict")
+	for _, j := range c.Jobs {
+		verdict := verdictOf(j).label("safe")
+		if len(c.Lies) > 0 {
+			verdict = "UNSAFE: see FAULT"
+		}
+		t.Row(output.Cell(j.Job.Name, 50), output.Cell(j.Job.Schedule.String(), 40), store.FormatDuration(j.Need), neededRuns(j), c.effectiveMemory, verdict)
+	}
+	t.Print(out)
+	for _, v := range c.verdicts() {
+		v.printFindings(out, c.optionsForRule)
+	}
+	for _, a := range c.advice {
+		fmt.Fprintln(out, a)
+	}
+}
+
+// optionsForRule returns the plugin options that can fix a violated rule.
+func (c *certification) optionsForRule(f *core.RuleError) []string {
+	switch {
+	case strings.HasPrefix(f.Rule, "runs remembered"):
+		return c.counts
+	case strings.HasSuffix(f.Rule, "the store's memory"):
+		return c.windows
+	}
+	return nil
+}
+
+// memoryJSON is the JSON form of a memory window. A limit is null if there is none.
+type memoryJSON struct {
+	Forever bool     `json:"forever"`
+	Window  *float64 `json:"windowSeconds"`
+	Runs    *int     `json:"runs"`
+}
+
+func jsonOfMemory(m store.Memory) memoryJSON {
+	j := memoryJSON{Forever: m.Forever}
+	if m.Window > 0 {
+		j.Window = new(m.Window.Seconds())
+	}
+	if m.Runs > 0 {
+		j.Runs = &m.Runs
+	}
+	return j
+}
+
+// observedJSON is the JSON form of the measurements. A forgotten field is null if the store forgot
+// no slot during the test.
+type observedJSON struct {
+	RememberedSeconds float64  `json:"rememberedSeconds"`
+	ForgottenSeconds  *float64 `json:"forgottenSeconds"`
+	RememberedRuns    float64  `json:"rememberedRuns"`
+	ForgottenRuns     *float64 `json:"forgottenRuns"`
+}
+
+func jsonOfBounds(age, count window.Bounds) observedJSON {
+	finite := func(x float64) *float64 {
+		if math.IsInf(x, 1) {
+			return nil
+		}
+		return &x
+	}
+	return observedJSON{age.Remembered, finite(age.Forgot), count.Remembered, finite(count.Forgot)}
+}
+
+// MarshalJSON returns the output of certify -json.
+func (c *certification) MarshalJSON() ([]byte, error) {
+	type job struct {
+		jobVerdict
+		Runs int `json:"asRuns"`
+	}
+	jobs := []job{}
+	for i, v := range c.verdicts() {
+		v.OK = v.OK && len(c.Lies) == 0
+		jobs = append(jobs, job{v, neededRuns(c.Jobs[i])})
+	}
+	host, _ := os.Hostname() // empty if unknown
+	return json.Marshal(map[string]any{
+		"certified": c.OK(), "product": c.product, "namespace": c.temp.service, "wroteInto": c.temp.prefix,
+		"declared": jsonOfMemory(c.Declared), "measured": jsonOfMemory(c.Measured), "judgedBy": jsonOfMemory(c.effectiveMemory), "scaled": c.Scaled(),
+		"windowOptions": append([]string{}, c.windows...), "countOptions": append([]string{}, c.counts...), "ages": c.Ages, "counts": c.Counts,
+		"faults": append([]string{}, c.Lies...), "jobs": jobs, "advice": append([]string{}, c.advice...),
+		"tookSeconds": c.took.Seconds(), "host": host,
+		"observed": jsonOfBounds(window.AgeBounds(c.Ages), window.CountBounds(c.Counts)),
+		"warnings": append([]string{}, c.warnings...), "leftBehind": append([]string{}, c.temp.remaining()...),
+	})
+}

@@ -1,0 +1,53 @@
+package checkcmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// The advised memory window is enough, and one second or one run less is not.
+func TestRequiredMemory(t *testing.T) {
+	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: late, schedule: every 5m, max-late: 5m}\n- {name: often, schedule: every 1s, max-late: 40s}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	refused := func(m store.Memory) (n int) {
+		for _, j := range jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}) {
+			n += len(j.Faults)
+		}
+		return n
+	}
+	advise := func(m store.Memory) (time.Duration, int) {
+		return requiredMemory(jobsfile.Judge(jobs, store.Description{Kind: store.KindClaimOnly, Memory: m}), m)
+	}
+	window, runs := advise(store.Memory{Window: time.Minute, Runs: 50})
+	if window != 5*time.Minute+23*time.Second || runs != 61 {
+		t.Errorf("got %v and %d runs", window, runs)
+	}
+	if refused(store.Memory{Window: window, Runs: runs}) != 0 || refused(store.Memory{Window: window - time.Second, Runs: runs}) == 0 || refused(store.Memory{Window: window, Runs: runs - 1}) == 0 {
+		t.Error("the advised memory window is not the smallest that is enough")
+	}
+	if window, runs := advise(store.Memory{Window: window, Runs: runs}); window != 0 || runs != 0 {
+		t.Errorf("with a sufficient memory window, the advice is %v and %d runs; want none", window, runs)
+	}
+}
+
+// A permission error gets a hint about the namespaces that certify writes to. Other errors are
+// unchanged.
+func TestCertifyPermissionHint(t *testing.T) {
+	n := newTempNamespaces(storeflags.Plugin{Plugin: storekit.Plugin{Config: map[string]any{"namespace": "shop"}}, Info: storekit.Inspection{Info: storekit.Info{Options: []storekit.Option{{Name: "namespace"}}}}}, pluginTrust{})
+	err := n.addPermissionHint(errors.New("redis: rights: NOPERM No permissions to access a key"))
+	if !strings.Contains(err.Error(), "namespaces that start with shop-certify- and needs the same permissions") {
+		t.Errorf("got %v", err)
+	}
+	if err := n.addPermissionHint(errors.New("connection refused")); err.Error() != "connection refused" {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,206 @@
+// Package checkcmd implements the commands that check jobs against a store: doctor and certify.
+package checkcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
+)
+
+// DoctorCommand returns the command doctor.
+func DoctorCommand() *cobra.Command {
+	var flags checkFlags
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "Check a store's configuration and whether jobs can run safely on it",
+		Long: `Opens a store and shows its relevant settings, warnings, format, memory window, clock
+skew relative to this machine, and unfinished runs that no instance has taken over. It
+makes every read that a scheduled run depends on. With -jobs it also validates each job
+in a file against the clock skew and against the timing rules that package core applies
+when a job is added.
+` + JobsFileHelp + `
+It claims nothing and creates nothing: on a server that no service has used yet, it
+evaluates the store that a service would create. To measure the actual memory window,
+use anarchon certify.
+
+Exit codes: 0 if all checks pass; 1 if a job cannot run, no instance can start, or the
+database file is missing; 3 if there is no result because the store was unreachable or
+a read failed.`,
+		Example: `  anarchon doctor -store @/run/secrets/db -jobs jobs.yaml
+  anarchon doctor -store sqlite:jobs.db`,
+		Args: cli.NoArguments,
+	}
+	flags.add(cmd)
+	return output.WithReport(cmd, func(ctx context.Context, _ []string) (output.Report, error) {
+		s, err := flags.OpenReadOnly(ctx)
+		if err != nil {
+			return nil, noResult(err)
+		}
+		defer s.Close()
+		r, err := diagnose(ctx, s.Client, s.Description, flags.jobs)
+		if err != nil {
+			return nil, noResult(err)
+		}
+		return r, r.verdict()
+	})
+}
+
+// DoctorReport is the result of the doctor command.
+type DoctorReport struct {
+	Namespace string             `json:"namespace"`
+	Store     output.StoreReport `json:"store"`
+	// ClockAhead is how far the store's clock is ahead of this machine's, measured at the midpoint
+	// of a call that took RoundTrip. It is null if unknown.
+	ClockAhead *float64       `json:"clockAheadSeconds"`
+	RoundTrip  float64        `json:"roundTripSeconds"`
+	ClockBack  *clockRollback `json:"clockWentBack"` // null unless a run's start time is in the store's future
+	Abandoned  []string       `json:"abandoned"`     // unfinished runs without a lease
+	CantStart  []string       `json:"cantStart"`     // why an instance with the same options would fail to start
+	// NamespaceRecord says why instances ignore the namespace's control record. It is omitted if they do not.
+	NamespaceRecord string       `json:"namespaceRecordError,omitempty"`
+	Jobs            []jobVerdict `json:"jobs"`
+
+	RoundTripNanoseconds time.Duration `json:"roundTripNanoseconds"` // RoundTrip in the first release's format
+
+	empty bool // no service has used the store yet
+}
+
+func diagnose(ctx context.Context, plugin store.Store, d store.Description, jobs []jobsfile.Job) (DoctorReport, error) {
+	r := DoctorReport{
+		Namespace: settingOf(d, "namespace"), Store: output.NewStoreReport(d), Abandoned: []string{}, CantStart: append([]string{}, startupErrors(d.Warnings)...), Jobs: []jobVerdict{},
+		empty: emptystore.Is(d),
+	}
+	if d.Kind == store.KindLease {
+		sent := time.Now()
+		ans, err := plugin.Unfinished(ctx, store.UnfinishedRequest{})
+		if err != nil {
+			return r, err
+		}
+		took := time.Since(sent)
+		r.RoundTrip, r.RoundTripNanoseconds = took.Seconds(), took
+		if ans.Now != 0 {
+			r.ClockAhead = new(time.UnixMilli(ans.Now).Sub(sent.Add(took / 2)).Seconds())
+		}
+		r.Store.Unfinished = new(len(ans.Runs))
+		for _, u := range ans.Runs {
+			if u.Left == 0 {
+				r.Abandoned = append(r.Abandoned, fmt.Sprintf("%s, slot %s, attempt %d, last held by %s", output.Sanitize(u.Job), output.FormatTime(u.Slot, time.UTC), u.Attempt, output.Sanitize(u.Holder)))
+			}
+		}
+		if r.ClockBack, err = detectClockRollback(ctx, plugin); err != nil {
+			return r, err
+		}
+		if r.NamespaceRecord, err = checkReads(ctx, plugin, jobs); err != nil {
+			return r, err
+		}
+	}
+	for _, j := range jobsfile.Judge(jobs, d) {
+		v := verdictOf(j)
+		if r.ClockAhead != nil {
+			if fault := checkClockSkew(time.Duration(*r.ClockAhead*float64(time.Second)), j); fault != "" {
+				v.OK, v.Faults = false, append(v.Faults, fault)
+			}
+		}
+		r.Jobs = append(r.Jobs, v)
+	}
+	return r, nil
+}
+
+// tolerance is the clock skew that a store allows on top of MaxLate. It also limits how early a
+// claim may be by the store's clock, as does half the smallest gap.
+const tolerance = 10 * time.Second
+
+// checkClockSkew returns a message if the skew would make the job skip runs, and "" otherwise. The
+// store uses its own clock to reject early and late claims, and a run is skipped if every
+// instance's claim is rejected.
+func checkClockSkew(ahead time.Duration, j jobsfile.Judgement) string {
+	const remedy = "synchronize both clocks with NTP"
+	late, early := j.Timing.MaxLate+tolerance, max(j.Timing.MaxLate, min(tolerance, j.Gap/2))
+	switch {
+	case ahead > late-j.Timing.Jitter:
+		return fmt.Sprintf("the store's clock is %s ahead of this machine's: it rejects claims that are more than %s late by its own clock, so runs are skipped; %s",
+			store.FormatDuration(ahead.Round(time.Millisecond)), store.FormatDuration(late), remedy)
+	case -ahead > early:
+		return fmt.Sprintf("the store's clock is %s behind this machine's: it rejects claims as too early until MaxLate (%s) has passed, so runs are skipped; %s",
+			store.FormatDuration(-ahead.Round(time.Millisecond)), store.FormatDuration(j.Timing.MaxLate), remedy)
+	}
+	return ""
+}
+
+func settingOf(d store.Description, name string) string {
+	for _, s := range d.Settings {
+		if s.Name == name {
+			return s.Value
+		}
+	}
+	return ""
+}
+
+// verdict returns nil if instances can start and every job is valid.
+func (r DoctorReport) verdict() error {
+	if len(r.CantStart) > 0 {
+		return fmt.Errorf("no instance with these options can start on this store: %s", strings.Join(r.CantStart, "; "))
+	}
+	return invalidJobsError("", r.Jobs)
+}
+
+func (r DoctorReport) Print(out io.Writer) {
+	t := r.Store.Table()
+	if r.ClockAhead != nil {
+		side := "ahead of"
+		ahead := time.Duration(*r.ClockAhead * float64(time.Second)).Round(time.Millisecond)
+		if ahead < 0 {
+			side, ahead = "behind", -ahead
+		}
+		t.Row("  store's clock", fmt.Sprintf("%v %s this machine's (a call took %v)", store.FormatDuration(ahead), side, time.Duration(r.RoundTrip*float64(time.Second)).Round(10*time.Microsecond)))
+		if ahead > time.Second {
+			t.Row("  warning", "clock skew above 1 s affects which instance wins, and above 10 s runs are skipped; check that NTP is running on both machines")
+		}
+	}
+	if r.ClockBack != nil {
+		t.Row("  warning", r.ClockBack)
+	}
+	if r.NamespaceRecord != "" {
+		t.Row("  warning", "jobs run, but instances ignore pause -all, triggers and stop requests: "+output.Sanitize(r.NamespaceRecord))
+	}
+	for _, a := range r.Abandoned {
+		t.Row("  awaiting takeover", a)
+	}
+	t.Print(out)
+	if r.empty {
+		fmt.Fprintln(out, "\n"+storeflags.EmptyStoreNote)
+	}
+	if len(r.Abandoned) > 0 {
+		fmt.Fprintln(out, "\nAn instance that has the job takes such a run over within one lease. If that does not happen,\nthe job was renamed or removed, or no instance is running. To end the run: anarchon close JOB")
+	}
+	if len(r.Jobs) == 0 {
+		if len(r.CantStart) == 0 { // otherwise verdict reports the problem
+			fmt.Fprintln(out, "\nThe store can be used. Add -jobs FILE to validate your jobs as well.")
+		}
+		return
+	}
+	fmt.Fprintln(out)
+	t = output.NewTable("job", "schedule", "smallest gap", "must be remembered", "verdict")
+	for _, j := range r.Jobs {
+		gap := "-"
+		if output.Repeats(j.Schedule) {
+			gap = output.Seconds(j.Gap)
+		}
+		t.Row(output.Cell(j.Name, 50), output.Cell(j.Schedule, 40), gap, output.Seconds(j.Need), j.label("ok"))
+	}
+	t.Print(out)
+	for _, j := range r.Jobs {
+		j.printFindings(out, nil)
+	}
+}

@@ -1,0 +1,40 @@
+package checkcmd
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/testkit/testerr"
+)
+
+// The doctor command reports a clock that was set back for as long as start times are in the
+// store's future.
+func TestDetectClockRollback(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Run("mail", "every 1h", "1 03:00", time.Minute, store.OutcomeSuccess)
+	h.Run("nightly", "0 3 * * * UTC", "1 03:00", time.Minute, store.OutcomeSuccess)
+	h.Run("mail", "every 1h", "1 11:00", time.Minute, store.OutcomeSuccess)
+	d, err := h.Describe(t.Context())
+	if err != nil {
+		testerr.Fatal(t, err)
+	}
+	for _, c := range []struct{ now, want string }{
+		{"1 11:00", ""},
+		{"1 03:05", "the store's clock was 7h55m ahead when mail ran and has since been set back; check NTP on that server. Instances of version 0.1.0 skip this job until 2027-03-01 11:00:00 UTC"},
+	} {
+		h.Clock.Set(store.Time(cmdtest.At(t, c.now)))
+		r, err := diagnose(t.Context(), h, d, nil)
+		if err != nil {
+			testerr.Fatal(t, err)
+		}
+		var out bytes.Buffer
+		r.Print(&out)
+		if got := strings.Contains(out.String(), "set back"); got != (c.want != "") || !strings.Contains(out.String(), c.want) {
+			t.Errorf("at %s:\n%s", c.now, &out)
+		}
+	}
+}

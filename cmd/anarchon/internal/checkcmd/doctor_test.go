@@ -1,0 +1,38 @@
+package checkcmd
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// A job is refused if the clock skew is so large that none of its slots would run.
+func TestCheckClockSkew(t *testing.T) {
+	jobs, err := jobsfile.Read(strings.NewReader("jobs:\n- {name: default, schedule: every 5m}\n- {name: patient, schedule: every 5m, max-late: 2m}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		ahead time.Duration
+		want  string
+	}{
+		{0, ""}, {9 * time.Second, ""}, {-9 * time.Second, ""}, {60 * time.Second, ""},
+		{90 * time.Second, "default"}, {-90 * time.Second, "default"}, {3 * time.Minute, "default patient"}, {-3 * time.Minute, "default patient"},
+	} {
+		var refused []string
+		for _, j := range jobsfile.Judge(jobs, store.Description{Kind: store.KindLease, Memory: store.Memory{Forever: true}}) {
+			if fault := checkClockSkew(c.ahead, j); fault != "" {
+				refused = append(refused, j.Job.Name)
+				if !strings.Contains(fault, "NTP") {
+					t.Errorf("no remedy in %q", fault)
+				}
+			}
+		}
+		if got := strings.Join(refused, " "); got != c.want {
+			t.Errorf("clock %v ahead: %q are refused; want %q", c.ahead, got, c.want)
+		}
+	}
+}

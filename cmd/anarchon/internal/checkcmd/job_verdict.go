@@ -1,0 +1,150 @@
+package checkcmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+)
+
+// JobsFileHelp describes the format of the -jobs file in the help of doctor and certify.
+const JobsFileHelp = `
+The file is a crontab, as for anarchon cron, or a YAML jobs file like the one below. Each
+job may also set lease, heartbeat, jitter, max-late, catch-up, overlap, max-attempts,
+history-size, stop-timeout and no-catch-up-when-new (see core.Timing), start and end
+(RFC 3339 times), and command, timeout, retries and retry-delay (for anarchon cron).
+YAML aliases and merge keys are resolved.
+
+  jobs:
+    - name: invoices/nightly
+      schedule: 30 2 * * *   # or: every 5m, at 2027-03-27T09:00:00Z, manual
+      zone: Europe/Athens    # default: UTC
+`
+
+// checkFlags are the flags shared by doctor and certify.
+type checkFlags struct {
+	storeflags.Flags
+	jobs []jobsfile.Job
+}
+
+func (j *checkFlags) add(cmd *cobra.Command) {
+	j.Flags.Add(cmd)
+	var options crontab.Options
+	path := cmd.Flags().String("jobs", "", "a YAML jobs file or a crontab with jobs to validate")
+	cmd.Flags().BoolVar(&options.System, "system", false, "the crontab has a user column, as /etc/crontab does")
+	cmd.Flags().Func("tz", "the time `zone` of crontab lines without CRON_TZ; default: this machine's", func(name string) (err error) {
+		options.Zone, err = jobsfile.Zone(name)
+		return err
+	})
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		if *path == "" {
+			return nil
+		}
+		file, err := crontab.Load(*path, options)
+		if err != nil {
+			return cli.Usage(err)
+		}
+		if len(file.Jobs) == 0 {
+			return cli.Usage(fmt.Errorf("%s: the file defines no jobs; it must be a crontab with a job, or have a list \"jobs\"", *path))
+		}
+		for _, w := range file.Warnings {
+			fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s\n", output.Sanitize(w))
+		}
+		j.jobs = file.Entries()
+		return nil
+	}
+}
+
+// noResult marks err as a failure to check the store (exit code 3). A missing store is a result, so
+// that error is returned unchanged.
+func noResult(err error) error {
+	if storeflags.IsMissingStore(err) {
+		return err
+	}
+	return cli.NoResultError{Err: err}
+}
+
+// jobVerdict is the result of validating one job, as doctor and certify report it.
+type jobVerdict struct {
+	Name     string   `json:"name"`
+	Schedule string   `json:"schedule"`
+	Gap      float64  `json:"smallestGapSeconds"`
+	Need     float64  `json:"mustBeRememberedSeconds"`
+	OK       bool     `json:"ok"`
+	Faults   []string `json:"faults"`
+	Warnings []string `json:"warnings"`
+
+	// GapText and NeedText are Gap and Need in the first release's format, such as "1m22s".
+	GapText  string `json:"smallestGap"`
+	NeedText string `json:"mustBeRemembered"`
+
+	rules []*core.RuleError // the rule violations behind the first len(rules) entries of Faults
+}
+
+func verdictOf(j jobsfile.Judgement) jobVerdict {
+	v := jobVerdict{
+		Name: j.Job.Name, Schedule: j.Job.Schedule.String(), Gap: j.Gap.Seconds(), Need: j.Need.Seconds(),
+		OK: j.OK(), Faults: []string{}, Warnings: append([]string{}, j.Warnings...), rules: j.Faults,
+		GapText: store.FormatDuration(j.Gap), NeedText: store.FormatDuration(j.Need),
+	}
+	for _, f := range j.Faults {
+		v.Faults = append(v.Faults, f.Error())
+	}
+	return v
+}
+
+// label returns the verdict for a table cell. good is the label of a valid job.
+func (v jobVerdict) label(good string) string {
+	switch {
+	case !v.OK:
+		return "REFUSED"
+	case len(v.Warnings) > 0:
+		return good + ", with a warning"
+	}
+	return good
+}
+
+// printFindings prints one line for each fault and warning. If help is not nil, it returns the
+// plugin options that can fix a violated rule; those that the message does not already mention are
+// printed too.
+func (v jobVerdict) printFindings(out io.Writer, help func(*core.RuleError) []string) {
+	for i, f := range v.Faults {
+		fmt.Fprintf(out, "%s: %s\n", output.Sanitize(v.Name), f)
+		if help == nil || i >= len(v.rules) {
+			continue
+		}
+		_, mentioned, _ := strings.Cut(f, "the plugin's options") // core lists the options if the plugin declares them
+		known := func(option string) bool { return strings.Contains(mentioned, option) }
+		if options := slices.DeleteFunc(slices.Clone(help(v.rules[i])), known); len(options) > 0 {
+			fmt.Fprintf(out, "  plugin option to change: %s\n", strings.Join(options, ", "))
+		}
+	}
+	for _, w := range v.Warnings {
+		fmt.Fprintf(out, "%s: warning: %s\n", output.Sanitize(v.Name), w)
+	}
+}
+
+// invalidJobsError returns an error that starts with prefix and lists the jobs that cannot run, or
+// nil if there are none.
+func invalidJobsError(prefix string, jobs []jobVerdict) error {
+	var bad []string
+	for _, j := range jobs {
+		if !j.OK {
+			bad = append(bad, output.Sanitize(j.Name))
+		}
+	}
+	if len(bad) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s%d of %d jobs can't run on this store: %s", prefix, len(bad), len(jobs), strings.Join(bad, ", "))
+}

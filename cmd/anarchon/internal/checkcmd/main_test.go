@@ -1,0 +1,14 @@
+package checkcmd
+
+import (
+	"testing"
+
+	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// TestMain embeds the SQLite plugin, because the tests use their own binary as a plugin.
+func TestMain(m *testing.M) {
+	storekit.Embed(sqlitestore.New)
+	m.Run()
+}

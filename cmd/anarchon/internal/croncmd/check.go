@@ -1,0 +1,96 @@
+package croncmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/cron"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// CheckedRuns is how many upcoming runs -check prints for each job.
+const CheckedRuns = 3
+
+// checkCrontab validates the file and prints its jobs. It neither opens nor creates a store.
+func checkCrontab(cmd *cobra.Command, source cronSource, storeGiven bool) error {
+	file, err := source.load(permissiveStore)
+	if errors.As(err, new(*fs.PathError)) {
+		return cli.Usage(err)
+	}
+	var warnings []string
+	var userErr error
+	if invalid := new(crontab.InvalidError); errors.As(err, &invalid) {
+		warnings = invalid.Warnings
+	} else if file != nil {
+		warnings = checkWarnings(source, file)
+		// An unusable user is only a warning, because a file is often checked on another machine, or
+		// by another user, than the one that runs it.
+		if userErr = source.checkUsers(file); userErr != nil {
+			warnings = append(warnings, strings.Split(userErr.Error(), "\n")...)
+		}
+	}
+	for _, warning := range warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+	}
+	if err != nil {
+		return errors.New(err.Error()) // a failed check, even if err matches store.ErrInvalid
+	}
+	out, now := cmd.OutOrStdout(), time.Now()
+	for _, job := range file.Jobs {
+		printNextRuns(out, job, source.options.Zone, now)
+	}
+	verdict := "is valid"
+	if userErr != nil {
+		verdict = "has valid syntax, but anarchon cron would not start here, because it cannot run commands as every user in the file"
+	}
+	fmt.Fprintf(out, "%s %s. Jobs: %d. Time zone: %s.\n", source.path, verdict, len(file.Jobs), describeZones(file, source.options.Zone, now))
+	if path, err := defaultDatabase(source.path); err == nil && !storeGiven {
+		fmt.Fprintf(out, "Without -store, the jobs cover this host only. To list their runs: anarchon runs %s\n", databaseFlag(path))
+	}
+	return nil
+}
+
+// checkWarnings returns the warnings of the parser and the warnings about the timing of each job.
+func checkWarnings(source cronSource, file *crontab.File) []string {
+	warnings := file.Warnings
+	for _, job := range file.Jobs {
+		_, timing, _ := core.CheckTiming(job.Timing, job.Schedule.MinGap(), permissiveStore) // load has reported the errors
+		for _, text := range timing {
+			warnings = append(warnings, source.errorAt(job, errors.New(text)).Error())
+		}
+	}
+	return warnings
+}
+
+// printNextRuns prints a job's name, line, schedule and next runs, in the schedule's zone if it has one.
+func printNextRuns(out io.Writer, job crontab.Job, zone *time.Location, now time.Time) {
+	if s, ok := job.Schedule.(*cron.Schedule); ok {
+		zone = s.Location()
+	}
+	var window control.Window
+	if !job.Start.IsZero() {
+		window.Start = job.Start.UnixMilli()
+	}
+	if !job.End.IsZero() {
+		window.End = job.End.UnixMilli()
+	}
+	fmt.Fprintf(out, "%s (line %d): %s\n", output.Sanitize(job.Name), job.Line, job.Schedule)
+	slots := overview.After(overview.Within(job.Schedule, window), now, CheckedRuns)
+	for _, slot := range slots {
+		fmt.Fprintf(out, "  %s\n", slot.In(zone).Format(slotLayout))
+	}
+	if len(slots) == 0 {
+		fmt.Fprintln(out, "  no scheduled runs")
+	}
+}

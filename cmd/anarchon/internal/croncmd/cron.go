@@ -1,0 +1,116 @@
+// Package croncmd implements the commands for crontabs and their schedules: cron and next.
+package croncmd
+
+import (
+	"io"
+	"log/slog"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+)
+
+// cronFlags are the flags of anarchon cron.
+type cronFlags struct {
+	where         storeflags.Flags
+	check, system bool
+	zone          string
+	listen        string
+	grace         time.Duration
+	logFormat     string
+}
+
+// Command returns the command cron.
+func Command() *cobra.Command {
+	var flags cronFlags
+	cmd := &cobra.Command{
+		Use:   "cron FILE",
+		Short: "Run a crontab on one or many hosts, each line on only one of them",
+		Long: `Runs the commands of a crontab or of a YAML jobs file. Start it with the same file and the
+same store on any number of hosts, and each scheduled run starts on only one of them. Jobs
+are identified by name, so give unrelated files that share a store their own namespaces.
+
+Without a store, the command covers one host only. It then keeps an SQLite database for each
+FILE in $STATE_DIRECTORY, $XDG_STATE_HOME/anarchon or ~/.local/state/anarchon. The log and
+-check print the flag that points runs, pause, trigger and stop at that database. An empty
+-store or ANARCHON_STORE is an error.
+
+A command inherits the environment, except for ANARCHON_STORE and the variables that are
+meant for the plugin, such as those that -env names. It also receives
+ANARCHON_JOB, ANARCHON_SLOT (the scheduled time, RFC 3339 in UTC), ANARCHON_ATTEMPT and
+ANARCHON_TOKEN (the fencing token). Its output is logged to standard error. A timeout,
+"anarchon stop" or a lease that is lost or cannot be renewed in time sends SIGTERM to the
+command, and SIGKILL after the job's stop timeout, 10s by default. With -system, a command
+of another user inherits only TZ and LANG, and its PATH defaults to /usr/bin:/bin.
+
+SIGHUP and SIGUSR2 reload FILE; if FILE is invalid, or would move an unchanged command to
+another generated name, all previous jobs remain. After SIGTERM or Ctrl-C no command starts,
+and running commands have the grace period to finish. A second signal kills them.
+On Windows, only -check is available.`,
+		Example: `  anarchon cron ./crontab
+  anarchon cron -store postgres://db/app -listen 8080 ./crontab
+  anarchon cron -check -system /etc/crontab`,
+		Args: cli.One("give one file, a crontab or a YAML jobs file"),
+		RunE: func(cmd *cobra.Command, args []string) error { return flags.run(cmd, args[0]) },
+	}
+	flags.where.Add(cmd)
+	f := cmd.Flags()
+	f.BoolVar(&flags.check, "check", false, "validate the file and print each job's name, line and next runs, without opening a store")
+	f.BoolVar(&flags.system, "system", false, "read a user name before each command, as in /etc/crontab, and run the command as that user")
+	f.StringVar(&flags.zone, "tz", "", "the time zone of crontab lines without CRON_TZ, e.g. Europe/Athens; default: the host's; a jobs file sets its own zone")
+	f.StringVar(&flags.listen, "listen", "", "serve the read-only status page and "+HealthPath+" at this `[HOST:]PORT`; HOST defaults to 127.0.0.1")
+	f.DurationVar(&flags.grace, "grace", 30*time.Second, "how long running commands may continue after SIGTERM or Ctrl-C")
+	f.StringVar(&flags.logFormat, "log-format", "text", "the format of the log: text or json")
+	return cmd
+}
+
+// run validates the flags, and then checks or runs the file.
+func (f *cronFlags) run(cmd *cobra.Command, path string) error {
+	if f.grace < 0 {
+		return cli.Usagef("-grace is %v; it must be positive, or 0 to terminate commands immediately", f.grace)
+	}
+	if value, isSet := os.LookupEnv(cli.StoreEnv); isSet && value == "" && !f.where.Given() {
+		// The usual cause is a missing secret. With a local database, every host would run every line.
+		return cli.Usagef("%s is set but empty; set it to the store's URL, or unset it to use a local database that covers this host only", cli.StoreEnv)
+	}
+	log, err := newCronLogger(f.logFormat, cmd.ErrOrStderr())
+	if err != nil {
+		return err
+	}
+	address, err := listenAddress(f.listen)
+	if err != nil {
+		return err
+	}
+	source := cronSource{path, crontab.Options{System: f.system, Zone: hostZone()}}
+	if f.zone != "" {
+		if source.options.Zone, err = jobsfile.Zone(f.zone); err != nil {
+			return cli.Usagef("-tz: %w", err)
+		}
+	}
+	if f.check {
+		return checkCrontab(cmd, source, f.where.Given())
+	}
+	if runtime.GOOS == "windows" {
+		return cli.Usagef("cron cannot run commands on Windows; use -check to validate the file, and run it on Linux or macOS")
+	}
+	shell.RunAsInit()
+	d := &cronDaemon{source: source, where: &f.where, address: address, grace: f.grace, log: log}
+	return d.run(cmd.Context())
+}
+
+func newCronLogger(format string, w io.Writer) (*slog.Logger, error) {
+	switch format {
+	case "text":
+		return slog.New(slog.NewTextHandler(w, nil)), nil
+	case "json":
+		return slog.New(slog.NewJSONHandler(w, nil)), nil
+	}
+	return nil, cli.Usagef("-log-format is %q; it must be text or json", format)
+}

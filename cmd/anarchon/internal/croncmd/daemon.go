@@ -1,0 +1,205 @@
+package croncmd
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"os/signal"
+	"runtime/debug"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/crontab"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/shell"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/uicmd"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// ReadTimeout bounds each read of the store that a start or a reload can do without.
+const ReadTimeout = 5 * time.Second
+
+// cronGCPercent replaces the default of GOGC in anarchon cron and its plugin. Both processes are
+// mostly idle, so a small heap matters more than the CPU time of garbage collection.
+const cronGCPercent = 25
+
+// cronDaemon runs the jobs of a file until it is told to stop.
+type cronDaemon struct {
+	source  cronSource
+	where   *storeflags.Flags
+	address string // of the status page; empty for none
+	grace   time.Duration
+	log     *slog.Logger
+
+	// The remaining fields are set by run.
+	runner    *shell.Runner
+	scheduler *core.Scheduler
+	inherited []string          // the environment that commands inherit
+	desc      store.Description // the store's last known description, or permissiveStore
+	jobs      []crontab.Job     // the jobs of the file that was applied last
+}
+
+// run returns after ctx is done and all commands have ended.
+func (d *cronDaemon) run(ctx context.Context) (err error) {
+	// Subscribe first, because the default action of these signals ends the process.
+	reloads := make(chan os.Signal, 1)
+	signal.Notify(reloads, reloadSignals...)
+	defer signal.Stop(reloads)
+
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(cronGCPercent)
+	}
+	d.desc = permissiveStore
+	file, err := d.load() // before the store is opened, so that a typo does not create a database
+	if err != nil {
+		return cli.Usage(err)
+	}
+	plugin, client, err := d.openStore(ctx)
+	if err != nil {
+		if ctx.Err() != nil {
+			return nil // a shutdown during the start is not a failure
+		}
+		return err
+	}
+	defer client.Close() // the plugin renews the leases until the last command has ended
+	if d.runner, err = shell.New(d.log); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.runner.Close()) }()
+	if d.scheduler, err = core.New(client, core.Options{Grace: d.grace, Logger: d.log}); err != nil {
+		return err
+	}
+	d.inherited = d.where.CommandEnv(os.Environ())
+	if d.refreshDescription(ctx) {
+		if err := d.source.validate(file, d.desc); err != nil {
+			return cli.Usage(err)
+		}
+		d.warnAboutZones(ctx, file) // before the scheduler overwrites the stored definitions
+	}
+	if err := d.apply(file); err != nil {
+		return cli.Usage(err)
+	}
+	d.log.Info("crontab loaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, d.source.options.Zone, time.Now()))
+	if d.address != "" {
+		stop, err := d.startServer(uicmd.PageTitle(plugin.Info.Name, plugin.Value))
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	return d.schedule(ctx, reloads)
+}
+
+// schedule runs the scheduler and serves reloads until ctx is done and all commands have ended.
+func (d *cronDaemon) schedule(ctx context.Context, reloads <-chan os.Signal) error {
+	var reloading sync.WaitGroup
+	defer reloading.Wait()
+	// The scheduler has its own context, so that the shutdown is logged before the scheduler stops.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	defer context.AfterFunc(ctx, func() {
+		d.log.Info("shutting down: running commands may finish within the grace period", "grace", store.FormatDuration(d.grace))
+		stop()
+	})()
+	if ctx.Err() != nil {
+		<-running.Done() // no command may start after a signal that arrived during the start
+	}
+	reloading.Go(func() { d.reloadOnSignal(running, reloads) })
+	return d.scheduler.Run(running)
+}
+
+// openStore starts the plugin, even if its store is unreachable.
+func (d *cronDaemon) openStore(ctx context.Context) (storeflags.Plugin, *storekit.Client, error) {
+	p, err := d.where.Find(ctx)
+	if err != nil {
+		return p, nil, err
+	}
+	if !d.where.Given() {
+		path, err := createDefaultDatabaseDir(d.source.path)
+		if err != nil {
+			return p, nil, err
+		}
+		p = p.With("path", path)
+		d.log.Warn("no store was given: using a local SQLite database, which covers this host only", "path", path, "flag", databaseFlag(path))
+	}
+	if os.Getenv("GOGC") == "" {
+		p.Env = append([]string{"GOGC=" + strconv.Itoa(cronGCPercent)}, p.Env...) // -env takes precedence
+	}
+	p.Logger, p.StartWithoutStore = d.log, true
+	client, err := storekit.Open(ctx, p.Plugin)
+	return p, client, p.AddHint(err, storeflags.HintMissing)
+}
+
+// refreshDescription updates d.desc, and reports whether the store responded.
+func (d *cronDaemon) refreshDescription(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, ReadTimeout)
+	defer cancel()
+	desc, err := d.scheduler.Store().Describe(ctx)
+	if err != nil {
+		return false // the scheduler logs the store's errors
+	}
+	d.desc = desc
+	return true
+}
+
+// load reads the file, and fails unless this process can run every job in it.
+func (d *cronDaemon) load() (*crontab.File, error) {
+	file, err := d.source.load(d.desc)
+	if file == nil {
+		return nil, err
+	}
+	return file, errors.Join(err, d.source.checkUsers(file))
+}
+
+// apply replaces the scheduler's jobs with the jobs of a validated file.
+func (d *cronDaemon) apply(file *crontab.File) error {
+	for _, warning := range file.Warnings {
+		d.log.Warn("crontab warning", "warning", warning)
+	}
+	jobs := make([]core.Job, len(file.Jobs))
+	for i, job := range file.Jobs {
+		jobs[i] = schedulerJob(job, commandHandler(d.runner, job, d.inherited))
+	}
+	d.jobs = file.Jobs
+	return d.scheduler.Sync("", jobs)
+}
+
+// reloadOnSignal reloads the file for each signal until ctx is done.
+func (d *cronDaemon) reloadOnSignal(ctx context.Context, signals <-chan os.Signal) {
+	for {
+		select {
+		case <-signals:
+			d.reload(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// reload applies the file if all of it is valid and no command would move to another generated name.
+func (d *cronDaemon) reload(ctx context.Context) {
+	d.refreshDescription(ctx)
+	previous := d.jobs
+	file, err := d.load()
+	if err == nil {
+		err = d.source.checkRenames(previous, file.Jobs)
+	}
+	if err != nil {
+		d.log.Error("crontab not reloaded: the previous jobs remain", "file", d.source.path, "err", err)
+		return
+	}
+	added, removed := listNames(namesOnlyIn(file.Jobs, previous)), listNames(namesOnlyIn(previous, file.Jobs))
+	switch err := d.apply(file); {
+	case err == nil:
+		d.log.Info("crontab reloaded", "file", d.source.path, "jobs", len(file.Jobs), "zone", describeZones(file, d.source.options.Zone, time.Now()),
+			"added", added, "removed", removed)
+	case !errors.Is(err, core.ErrStopped): // the scheduler has read a description that this goroutine could not
+		d.log.Error("crontab reloaded in part: some jobs do not suit the store", "file", d.source.path, "err", err,
+			"added", added, "removed", removed)
+	}
+}

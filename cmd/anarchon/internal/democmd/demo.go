@@ -1,0 +1,140 @@
+// Package democmd implements the command demo.
+package democmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/runscmd"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/internal/hostprog"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// Command returns the command demo.
+func Command() *cobra.Command {
+	var d demo
+	cmd := &cobra.Command{
+		Use:   "demo",
+		Short: "Run three instances on SQLite, kill one, and watch another take over its run",
+		Long: demoIntro + `
+The killed instance is restarted later. At the end, or on Ctrl-C, all instances stop
+gracefully and the history is printed.`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error { return d.run(cmd.Context()) },
+	}
+	f := cmd.Flags()
+	f.DurationVar(&d.length, "for", 30*time.Second, "how long the instances run, at least 10s")
+	f.StringVar(&d.plugin, "plugin", "sqlite", "the sqlite plugin: a name or a path")
+	f.StringVar(&d.db, "db", "", "the database file; default: a temporary one")
+	f.BoolVar(&d.plain, "plain", false, "print plain lines, as when the output is not a terminal")
+	cmd.AddCommand(instanceCommand())
+	return cmd
+}
+
+// demoIntro is printed before the demo starts, while the plugin is being built.
+const demoIntro = `Three processes share three jobs through a SQLite file. Watch them wait, claim,
+run and skip:
+
+  tick    every 2 s, short: the instances take turns
+  slow    every 3 s, takes 7 s: slots that are due meanwhile are skipped
+  report  every minute, takes 8 s: its runner is killed with kill -9, and a standby
+          takes over when the lease (3 s) expires
+`
+
+// The demo uses short timings so that the takeover happens soon.
+const (
+	demoLease     = 3 * time.Second
+	demoHeartbeat = 500 * time.Millisecond
+	killAfter     = 2500 * time.Millisecond // measured from the start of the victim's run
+	restartAfter  = 12 * time.Second        // from the kill
+	stopWithin    = 10 * time.Second
+	// minDemoLength covers the first slot, the kill and the lease, plus 2.5 s for instance startup,
+	// jitter and the standby's claim.
+	minDemoLength = 10 * time.Second
+)
+
+var demoJobs = []hostprog.Job{
+	{Name: "tick", Every: 2 * time.Second, Takes: 300 * time.Millisecond, Overlap: "skip"},
+	{Name: "slow", Every: 3 * time.Second, Takes: 7 * time.Second, Overlap: "skip"},
+	{Name: victimJob, Every: time.Minute, Takes: 8 * time.Second, Overlap: "skip"},
+}
+
+const victimJob = "report"
+
+// firstSlotDelay is the time from the start of the demo to the first slot of victimJob. With slots
+// aligned to the clock, a demo started near the end of a minute would show no takeover, because a
+// run is not taken over once a newer slot is due.
+const firstSlotDelay = 2 * time.Second
+
+// demoJobsAt returns the jobs for a demo that starts at now.
+func demoJobsAt(now time.Time) []hostprog.Job {
+	jobs := slices.Clone(demoJobs)
+	for i := range jobs {
+		if jobs[i].Name == victimJob {
+			jobs[i].First = now.Truncate(time.Second).Add(firstSlotDelay).UnixMilli()
+		}
+	}
+	return jobs
+}
+
+// demo holds the options of the demo command.
+type demo struct {
+	length     time.Duration
+	plugin, db string
+	plain      bool
+}
+
+func (d *demo) run(ctx context.Context) error {
+	if d.length < minDemoLength {
+		return cli.Usagef("-for is %v; it must be at least %v to show a takeover", d.length, minDemoLength)
+	}
+	fmt.Print(demoIntro, "\n")
+	dir, err := os.MkdirTemp("", "anarchon-demo-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	db := cmp.Or(d.db, filepath.Join(dir, "demo.db"))
+	path, err := cli.Plugin(ctx, d.plugin)
+	if err != nil {
+		return err
+	}
+	s, err := storeflags.Plugin{Plugin: storekit.Plugin{Path: path}}.With("path", db).Open(ctx)
+	if err != nil {
+		return err // fail here once instead of in every instance
+	}
+	defer s.Close()
+
+	stage := &supervisor{
+		view: view{out: os.Stdout, live: !d.plain && output.IsTerminal(os.Stdout) && os.Getenv("TERM") != "dumb"},
+		args: []string{
+			"demo", "instance", "--json", "--lifeline", "--plugin", path, "--config", "path=" + db,
+			"--lease", demoLease.String(), "--heartbeat", demoHeartbeat.String(),
+		},
+	}
+	var names []string
+	for _, j := range demoJobsAt(time.Now()) {
+		stage.args = append(stage.args, "--job", j.String())
+		names = append(names, j.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.length)
+	defer cancel()
+	if err := stage.run(ctx); err != nil {
+		return err
+	}
+	if err := runscmd.Show(context.WithoutCancel(ctx), os.Stdout, s.Client, s.Description, names, 12); err != nil {
+		return err
+	}
+	fmt.Println()
+	return stage.verdict(os.Stdout)
+}

@@ -1,0 +1,88 @@
+package democmd
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/internal/hostprog"
+)
+
+// instanceCommand returns the command that runs a single instance. The demo starts three of them,
+// and users can start their own to try out failures.
+func instanceCommand() *cobra.Command {
+	var (
+		c        hostprog.Config
+		where    storeflags.Flags
+		jobs     []string
+		lifeline bool
+		lines    bool
+	)
+	cmd := &cobra.Command{
+		Use:   "instance",
+		Short: "Run one instance with dummy jobs, to kill, freeze or stop manually",
+		Long: `Runs jobs that only sleep, and describes each event on standard output. Warnings from
+the scheduler and the plugin are logged to standard error; use 2>FILE to separate them.`,
+		Example: `  anarchon demo instance -name A -store sqlite:jobs.db -job long,every=20s,takes=15s
+  anarchon demo instance -name B -store sqlite:jobs.db -job long,every=20s,takes=15s`,
+		Args: cli.NoArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			for _, text := range jobs {
+				j, err := hostprog.ParseJob(text)
+				if err != nil {
+					return cli.Usage(err)
+				}
+				c.Jobs = append(c.Jobs, j)
+			}
+			if len(c.Jobs) == 0 {
+				c.Jobs = demoJobs
+			}
+			ctx := cmd.Context()
+			p, err := where.Find(ctx)
+			if err != nil {
+				return err
+			}
+			if lifeline {
+				ctx = hostprog.UntilEOF(ctx, os.Stdin)
+			}
+			c.Plugin, c.Log = p.Plugin, os.Stderr
+			out := io.Writer(os.Stdout)
+			if !lines {
+				fmt.Fprintf(os.Stderr, "instance %s is process %d: try kill -9, -STOP, -CONT or -TERM on it\n", c.Name, os.Getpid())
+				out = narrator{os.Stdout}
+			}
+			return hostprog.Run(ctx, out, c)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&c.Name, "name", "A", "the instance's name")
+	where.URL.IgnoreEnv = true
+	where.Add(cmd)
+	f.StringArrayVar(&jobs, "job", nil, "a job, NAME,every=10s,takes=1s[,overlap=allow][,ignores=true][,first=2026-01-02T15:04:05Z]; repeatable; default: the demo's")
+	f.DurationVar(&c.Lease, "lease", 6*time.Second, "lease of a run")
+	f.DurationVar(&c.Heartbeat, "heartbeat", time.Second, "time between lease renewals")
+	f.DurationVar(&c.Grace, "grace", 0, "how long running jobs may continue at shutdown before they are cancelled")
+	f.DurationVar(&c.Stop, "stop-timeout", 10*time.Second, "how long to wait for a cancelled job to return")
+	f.BoolVar(&lines, "json", false, "print JSON lines")
+	f.BoolVar(&lifeline, "lifeline", false, "stop when standard input ends")
+	return cmd
+}
+
+// narrator is a writer that converts an instance's JSON lines to sentences.
+type narrator struct{ out io.Writer }
+
+func (s narrator) Write(b []byte) (int, error) {
+	l, err := hostprog.ParseLine(b)
+	if err != nil {
+		return 0, err
+	}
+	if text := narrate(l); text != "" {
+		fmt.Fprintln(s.out, text)
+	}
+	return len(b), nil
+}

@@ -1,0 +1,162 @@
+package democmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/internal/hostprog"
+)
+
+// supervisor starts, kills and stops the demo's instances and processes their events.
+type supervisor struct {
+	args      []string // command line of each instance
+	view      view
+	instances map[string]*demoInstance
+
+	events   chan func() // output and exit events of the instances, executed by run
+	running  int
+	stopping bool
+
+	runners          map[string]string // the instance that ran each attempt
+	victim           hostprog.Line     // the "started" event of the run whose runner is killed
+	killed, takeover time.Time
+	kill, restart    <-chan time.Time
+	faults           []string
+}
+
+// run runs the instances until ctx is done, then stops them gracefully. Instances that do not stop
+// in time are killed.
+func (s *supervisor) run(ctx context.Context) error {
+	s.instances, s.runners, s.events = map[string]*demoInstance{}, map[string]string{}, make(chan func(), 100)
+	for _, name := range []string{"A", "B", "C"} {
+		s.spawn(name)
+	}
+	var tooLate <-chan time.Time
+	for end, frames := ctx.Done(), time.Tick(100*time.Millisecond); s.running > 0; {
+		select {
+		case take := <-s.events:
+			take()
+		case now := <-frames:
+			s.draw(now)
+		case s.killed = <-s.kill:
+			s.announce(fmt.Sprintf("kill -9 %s, which runs %s %s", s.victim.Instance, s.victim.Job, clock(s.victim.Slot)))
+			ln := s.instances[s.victim.Instance]
+			_ = ln.Kill() // an error means that the process has already exited
+			ln.state, s.restart = "killed", time.After(restartAfter)
+		case <-s.restart:
+			s.announce("restarting " + s.victim.Instance)
+			s.spawn(s.victim.Instance)
+		case <-end:
+			s.announce("stopping all instances gracefully")
+			s.stopping, tooLate = true, time.After(stopWithin)
+			end, s.kill, s.restart = nil, nil, nil
+			for _, ln := range s.instances {
+				_ = ln.Input.Close()
+			}
+		case <-tooLate:
+			s.fault("%d instances did not stop within %v", s.running, stopWithin)
+			for _, ln := range s.instances {
+				_ = ln.Kill()
+			}
+			s.running = 0
+		}
+	}
+	s.view.draw("\n", nil)
+	if !s.stopping {
+		return fmt.Errorf("all instances exited unexpectedly:\n%s", strings.Join(s.faults, "\n"))
+	}
+	return nil
+}
+
+// spawn starts an instance.
+func (s *supervisor) spawn(name string) {
+	onLine := func(l hostprog.Line) { s.events <- func() { s.handleLine(l) } }
+	ended := func(err error) { s.events <- func() { s.handleExit(name, err) } }
+	p, err := hostprog.Start(hostprog.Self(append(s.args, "--name", name)...), onLine, ended)
+	if err != nil {
+		s.fault("cannot start instance %s: %v", name, err)
+		return
+	}
+	s.instances[name] = &demoInstance{Process: p}
+	s.running++
+}
+
+func (s *supervisor) handleLine(l hostprog.Line) {
+	s.instances[l.Instance].record(l)
+	if text := narrate(l); text != "" {
+		s.view.printEvent(text)
+	}
+	if l.What == "started" { // verify the demo's main point: no attempt runs twice
+		attempt := fmt.Sprintf("%s %s, attempt %d", l.Job, clock(l.Slot), l.Attempt)
+		if first, twice := s.runners[attempt]; twice {
+			s.fault("%s was run by %s and by %s", attempt, first, l.Instance)
+		}
+		s.runners[attempt] = l.Instance
+	}
+	switch alive := s.killed.IsZero(); {
+	case l.Job != victimJob:
+	case l.What == "started" && alive && !s.stopping:
+		s.victim, s.kill = l, time.After(killAfter)
+	case l.What == "succeeded" && alive:
+		s.kill = nil // the run finished before the kill
+	case l.What == "started" && !alive && l.Slot == s.victim.Slot && s.takeover.IsZero():
+		s.takeover = l.At
+		s.announce(fmt.Sprintf("takeover %s after the kill; the lease is %v", output.Tenths(l.At.Sub(s.killed)), demoLease))
+	}
+}
+
+func (s *supervisor) handleExit(name string, err error) {
+	s.running--
+	switch ln := s.instances[name]; {
+	case s.stopping:
+		ln.state = "stopped"
+	case ln.state != "killed":
+		ln.state = "gone"
+		s.fault("instance %s exited unexpectedly: %v\n%s", name, err, ln.Log)
+	}
+}
+
+func (s *supervisor) fault(format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.faults = append(s.faults, text)
+	s.announce(text)
+}
+
+func (s *supervisor) draw(now time.Time) {
+	lines := []string{""}
+	for _, name := range slices.Sorted(maps.Keys(s.instances)) {
+		ln := s.instances[name]
+		lines = append(lines, fmt.Sprintf("  %s  pid %-8d %s", name, ln.Pid, ln.status(now)))
+	}
+	s.view.draw("", append(lines, "Ctrl-C stops"))
+}
+
+func (s *supervisor) announce(text string) { s.view.printEvent(sentence(time.Now(), "demo", "", text)) }
+
+// verdict prints a summary of the demo. It returns an error if an instance misbehaved or the
+// takeover was late.
+func (s *supervisor) verdict(out io.Writer) error {
+	if len(s.faults) > 0 {
+		return fmt.Errorf("%s", strings.Join(s.faults, "\n"))
+	}
+	fmt.Fprintf(out, "%d runs were started, each by one instance only.\n", len(s.runners))
+	switch {
+	case s.killed.IsZero():
+		fmt.Fprintf(out, "No runner was killed: the %s job did not run long enough. Try -for 60s.\n", victimJob)
+	case !s.takeover.IsZero():
+		fmt.Fprintf(out, "%s was killed while it ran %s %s; a standby took the run over %s later (lease %v, heartbeat %v).\n",
+			s.victim.Instance, s.victim.Job, clock(s.victim.Slot), output.Tenths(s.takeover.Sub(s.killed)), demoLease, demoHeartbeat)
+	case time.Since(s.killed) > demoLease+2*demoHeartbeat+stopWithin:
+		return errors.New("the killed runner's run was not taken over in time")
+	default:
+		fmt.Fprintln(out, "The demo ended before the killed runner's lease expired.")
+	}
+	return nil
+}

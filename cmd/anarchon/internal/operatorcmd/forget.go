@@ -1,0 +1,69 @@
+package operatorcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/spf13/cobra"
+)
+
+// ForgetCommand returns the command forget.
+func ForgetCommand() *cobra.Command {
+	var o invocation
+	return o.command(&cobra.Command{
+		Use:   "forget JOB …",
+		Short: "Hide jobs that were removed from the service",
+		Long: `Hides jobs from anarchon runs and the status page, so that their slots are no longer
+reported as missed (lease backends only). A job reappears when an instance registers or
+runs it. Nothing is deleted, because the store must remember which slots have run.
+
+JOB is a name, or a pattern in which * matches any text. A job with an unfinished run
+cannot be forgotten; stop or close the run first. A job that is paused by name stays
+listed until its pause ends.`,
+		Example: `  anarchon forget -store sqlite:jobs.db 'tenants/acme/*'`,
+		Args:    o.requireJobs,
+	}, o.forget)
+}
+
+func (o *invocation) forget(ctx context.Context, args []string) error {
+	jobs, inv, err := o.selectJobs(ctx, args)
+	if err != nil {
+		return err
+	}
+	var unfinished, paused, recent []string
+	for _, job := range jobs {
+		state := inv.States[job]
+		if state.Unfinished {
+			unfinished = append(unfinished, job)
+		}
+		if state.Pause.Stands(inv.Now) && !state.Pause.IsForAll() {
+			paused = append(paused, job)
+		}
+		if inv.Now-state.Last.StartedAt < (24 * time.Hour).Milliseconds() {
+			recent = append(recent, job)
+		}
+	}
+	if len(unfinished) > 0 {
+		return fmt.Errorf("nothing was forgotten, because a run of %s is unfinished; to end it: anarchon stop, or anarchon close", jobList(unfinished))
+	}
+	if len(recent) > 0 {
+		o.warn("%s ran in the last 24 hours; forgetting does not stop a job, and the job reappears if an instance still runs it", jobList(recent))
+	}
+	if len(paused) > 0 {
+		o.warn("a paused job stays listed until its pause ends; to end the pause of %s: anarchon resume", jobList(paused))
+	}
+	if err := o.confirm(fmt.Sprintf("Forget %s?", jobList(jobs))); err != nil {
+		return err
+	}
+	if err := o.control().Forget(ctx, jobs...); err != nil {
+		return err
+	}
+	for _, job := range jobs {
+		if err := o.printResult(output.Sanitize(job)+": forgotten", "forgotten", map[string]string{"job": job}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,41 @@
+package operatorcmd
+
+import (
+	"errors"
+	"math"
+	"strings"
+	"time"
+)
+
+// daysDuration is a duration flag that also accepts a leading number of days of 24 hours, as in 3d
+// or 1d12h.
+type daysDuration time.Duration
+
+var errDaysDuration = errors.New("it must be a duration such as 90m, 2h or 1d12h, of at most 292 years")
+
+func (d *daysDuration) Set(text string) error {
+	days, rest, hasDays := strings.Cut(text, "d")
+	if !hasDays {
+		days, rest = "0", text
+	} else if rest == "" {
+		rest = "0"
+	} else if strings.ContainsAny(rest, "+-") {
+		return errDaysDuration
+	}
+	hours, daysErr := time.ParseDuration(days + "h") // one hour for each day
+	length, err := time.ParseDuration(rest)
+	if daysErr != nil || err != nil || strings.Trim(days, "0123456789.") != "" || hours > (math.MaxInt64-max(length, 0))/24 {
+		return errDaysDuration
+	}
+	*d = daysDuration(24*hours + length)
+	return nil
+}
+
+func (d *daysDuration) String() string {
+	if *d == 0 {
+		return "0" // the help text omits this default
+	}
+	return time.Duration(*d).String()
+}
+
+func (*daysDuration) Type() string { return "duration" }

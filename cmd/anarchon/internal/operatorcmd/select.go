@@ -1,0 +1,119 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/textutil"
+)
+
+const allowUnknownName = "allow-unknown"
+
+func (o *invocation) allowUnknownFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&o.allowUnknown, allowUnknownName, false, "accept a job that is not deployed yet, or a namespace without jobs")
+}
+
+// unknownJobsError reports arguments that select no job of the namespace.
+type unknownJobsError struct{ text string }
+
+func (e *unknownJobsError) Error() string { return e.text }
+
+// selectJobs expands the patterns among args and checks the names. It returns the sorted jobs and
+// an inventory that covers them. If the store cannot report the state of jobs, the inventory is
+// zero and args are taken as names.
+func (o *invocation) selectJobs(ctx context.Context, args []string) ([]string, operator.Inventory, error) {
+	args = slices.Compact(slices.Sorted(slices.Values(args)))
+	inv, err := operator.ReadInventory(ctx, o.store, args...)
+	if errors.Is(err, store.ErrUnsupported) {
+		return args, operator.Inventory{}, nil
+	}
+	if err != nil || !slices.ContainsFunc(args, func(arg string) bool { return !inv.Has(arg) }) {
+		return args, inv, err
+	}
+	// Names also work in a store that cannot list its jobs, but without suggestions.
+	all, listErr := operator.ReadInventory(ctx, o.store)
+	if listErr != nil && !errors.Is(listErr, store.ErrUnsupported) {
+		return nil, inv, listErr
+	}
+	names := all.Names()
+	var jobs, unknown []string
+	for _, arg := range args {
+		switch matched := overview.Match(arg, names); {
+		case inv.Has(arg):
+			jobs = append(jobs, arg)
+		case !overview.IsPattern(arg):
+			jobs, unknown = append(jobs, arg), append(unknown, arg)
+		case listErr != nil:
+			return nil, inv, fmt.Errorf("the pattern %s needs a list of the jobs, which this store does not provide; name the jobs instead", output.Sanitize(arg))
+		case len(matched) == 0: // even with -allow-unknown, because a job with this name would shadow the pattern
+			return nil, inv, cli.Usage(&unknownJobsError{fmt.Sprintf("no job in %s matches %s; see: anarchon runs -overview", o.namespaceText(), output.Sanitize(arg))})
+		default:
+			jobs = append(jobs, matched...)
+		}
+	}
+	if listErr == nil {
+		inv = all
+	}
+	return slices.Compact(slices.Sorted(slices.Values(jobs))), inv, o.checkUnknown(unknown, &all, listErr == nil)
+}
+
+// checkUnknown returns an error for names that the store does not know, or warns about them if the
+// user has allowed them. all is the inventory of all jobs if listed is true.
+func (o *invocation) checkUnknown(unknown []string, all *operator.Inventory, listed bool) error {
+	if len(unknown) == 0 {
+		return nil
+	}
+	names := all.Names()
+	empty := listed && len(names) == 0
+	text := fmt.Sprintf("%s has no job %s", o.namespaceText(), jobList(unknown))
+	if near := textutil.NearestWord(unknown[0], names); near != "" {
+		text += " (did you mean " + output.Sanitize(near) + "?)"
+	} else if empty {
+		text = o.emptyNamespaceText()
+	}
+	if o.cmd.Flags().Lookup(allowUnknownName) == nil {
+		return cli.Usage(&unknownJobsError{text})
+	}
+	// Without definitions, the store does not know the deployed jobs that never ran. Scripts confirm
+	// such names with -yes.
+	registered := slices.ContainsFunc(names, func(job string) bool { return all.Definition(job) != nil })
+	if o.allowUnknown || o.yes && !registered && !empty {
+		o.warn("%s has no job %s yet", o.namespaceText(), jobList(unknown))
+		return nil
+	}
+	return cli.Usage(&unknownJobsError{text + "; if the job is not deployed yet, add -" + allowUnknownName})
+}
+
+// readNamespace returns the inventory of all jobs, which is zero if the store cannot list them. A
+// namespace that holds nothing is an error, because its name is probably mistyped.
+func (o *invocation) readNamespace(ctx context.Context) (operator.Inventory, error) {
+	inv, err := operator.ReadInventory(ctx, o.store)
+	if errors.Is(err, store.ErrUnsupported) {
+		return operator.Inventory{}, nil
+	}
+	_, paused := inv.Pause("")
+	if err == nil && len(inv.States) == 0 && len(inv.Records.Jobs) == 0 && !paused && !o.allowUnknown {
+		err = cli.Usagef("%s; if no job is deployed yet, add -%s", o.emptyNamespaceText(), allowUnknownName)
+	}
+	return inv, err
+}
+
+func (o *invocation) namespaceText() string {
+	if o.namespace == "" {
+		return "the namespace"
+	}
+	return fmt.Sprintf("the namespace %q", o.namespace)
+}
+
+func (o *invocation) emptyNamespaceText() string {
+	return o.namespaceText() + " has no jobs; check -config for a typo"
+}

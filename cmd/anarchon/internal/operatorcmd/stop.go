@@ -1,0 +1,132 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// endAction is a way to end runs manually. done is its name in the output.
+type endAction struct{ verb, done string }
+
+var (
+	stopping = endAction{"Stop", "stopped"} // ends runs that hold a lease
+	closing  = endAction{"Close", "closed"} // ends runs that are waiting for a takeover
+)
+
+// StopCommand returns the command stop.
+func StopCommand() *cobra.Command {
+	return endCommand(stopping, &cobra.Command{
+		Use:   "stop JOB …",
+		Short: "Stop a job's runs in progress",
+		Long: `Cancels a job's runs in progress (lease backends only), and waits until the instance has
+cancelled the handler's context. The instance keeps the job until the handler returns,
+and records the run as interrupted unless the handler returns nil. A stopped run is not
+taken over. The next slot runs as usual; to prevent that, use anarchon pause.
+
+If the instance does not respond within 20 s, or cannot because it or the plugin is
+older, the command ends the run in the store and says so. The instance then notices at
+its next heartbeat, and the handler can overlap with the job's next run.
+
+JOB is a name, or a pattern in which * matches any text.`,
+		Example: `  anarchon stop -store sqlite:jobs.db reindex -why "it fills the disk"`,
+	})
+}
+
+// CloseCommand returns the command close.
+func CloseCommand() *cobra.Command {
+	return endCommand(closing, &cobra.Command{
+		Use:   "close JOB …",
+		Short: "Close unfinished runs that no instance takes over, such as those of a renamed job",
+		Long: `Ends a job's unfinished runs that no instance holds (lease backends only). Such runs
+crashed or were handed over, and wait for an instance that has the job. If the job was
+renamed or removed, they would wait forever.`,
+		Example: `  anarchon close -store sqlite:jobs.db invoices/old-name`,
+	})
+}
+
+func endCommand(how endAction, cmd *cobra.Command) *cobra.Command {
+	var o invocation
+	cmd.Args = o.requireJobs
+	cmd.Flags().StringVar(&o.why, "why", "", "the reason, recorded in the history")
+	return o.command(cmd, func(ctx context.Context, jobs []string) error { return o.end(ctx, how, jobs) })
+}
+
+// end ends the unfinished runs that the action applies to and warns about the others.
+func (o *invocation) end(ctx context.Context, how endAction, args []string) error {
+	jobs, _, err := o.selectJobs(ctx, args)
+	if unknown, ok := errors.AsType[*unknownJobsError](err); ok {
+		return unknown // a failure and not a usage error, like any other job without a run
+	} else if err != nil {
+		return err
+	}
+	unfinished, err := operator.Unfinished(ctx, o.store, jobs...)
+	if err != nil {
+		return err
+	}
+	var runs []store.UnfinishedRun
+	var lines []string
+	for _, r := range unfinished {
+		about := fmt.Sprintf("%s, slot %s, attempt %d", output.Sanitize(r.Job), output.FormatTime(r.Slot, o.loc), r.Attempt)
+		switch held := r.Open && r.Left > 0; {
+		case held == (how == stopping):
+			runs = append(runs, r)
+			lines = append(lines, about+" on "+output.Sanitize(r.Holder))
+		case !held:
+			o.warn("%s waits for an instance to take it over; to end it: anarchon close", about)
+		default:
+			o.warn("%s is held by %s; to end it: anarchon stop", about, output.Sanitize(r.Holder))
+		}
+	}
+	if len(runs) == 0 {
+		return fmt.Errorf("%s has no run to %s", jobList(args), strings.ToLower(how.verb))
+	}
+	if err := o.confirm(fmt.Sprintf("%s\n%s?", strings.Join(lines, "\n"), how.verb)); err != nil {
+		return err
+	}
+	var errs []error
+	if how == stopping {
+		op := o.control()
+		op.OnWait = func() {
+			o.warn("waiting for the instance to cancel the handler, at most %s", store.FormatDuration(operator.DefaultAckTimeout))
+		}
+		for _, res := range op.CancelRuns(ctx, runs) {
+			errs = append(errs, o.printEnded(how, res))
+		}
+		return errors.Join(errs...)
+	}
+	for _, r := range runs {
+		errs = append(errs, o.printEnded(how, o.control().Close(ctx, r)))
+	}
+	return errors.Join(errs...)
+}
+
+// printEnded prints the result of stopping or closing a run, or returns its error.
+func (o *invocation) printEnded(how endAction, res operator.CancelResult) error {
+	r, text := res.Run, how.done
+	switch {
+	case res.Err != nil:
+		return fmt.Errorf("%s: %w", output.Sanitize(r.Job), res.Err)
+	case !res.Stopped:
+		text = "the run has already ended or was taken over; see anarchon runs"
+	case res.Fallback != "":
+		text += "; " + output.Sanitize(r.Holder) + " will notice at its next heartbeat"
+		o.warn("the run of %s was ended in the store, because %s; its handler can overlap with the next run", output.Sanitize(r.Job), res.Fallback)
+	case how == stopping:
+		text += "; " + output.Sanitize(res.AcknowledgedBy) + " has cancelled the handler and keeps the job until the handler returns"
+	}
+	return o.printResult(fmt.Sprintf("%s, slot %s: %s", output.Sanitize(r.Job), output.FormatTime(r.Slot, o.loc), text), how.done, struct {
+		overview.UnfinishedJSON
+		Ended          bool              `json:"ended"`                    // false if the run had already ended or was taken over
+		AcknowledgedBy string            `json:"acknowledgedBy,omitempty"` // the instance that has cancelled the handler
+		Fallback       operator.Fallback `json:"fallback,omitempty"`       // why the run was ended in the store instead
+	}{overview.JSONOfUnfinished(r), res.Stopped, res.AcknowledgedBy, res.Fallback})
+}

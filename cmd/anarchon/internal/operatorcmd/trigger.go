@@ -1,0 +1,171 @@
+package operatorcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// TriggerCommand returns the command trigger.
+func TriggerCommand() *cobra.Command {
+	var (
+		o    invocation
+		req  operator.TriggerRequest
+		slot string
+	)
+	cmd := &cobra.Command{
+		Use:   "trigger JOB",
+		Short: "Run a job now, on one of its instances",
+		Long: `Requests a manual run of the job (lease backends only), and exits when an instance that
+has the job has started the run. The request waits while another run of the job is
+unfinished or a scheduled slot is due, and the command shows what it waits for. After
+-timeout or an interrupt, the command withdraws the request and fails.
+
+The run starts even if the job is paused; the pause remains. Unless the job allows
+overlap, a slot that falls due during the run is skipped. With -slot, the handler sees
+that past slot as its scheduled time.
+
+If the instances or the plugin are older, the command claims the run itself and hands it
+over. The run is then refused while another is in progress, and -slot is not available.`,
+		Example: `  anarchon trigger -store sqlite:jobs.db invoices/nightly -why "the relay is back"
+  anarchon trigger -store sqlite:jobs.db invoices/nightly -slot "2026-03-05 02:30"`,
+		Args: cobra.MatchAll(o.requireJobs, cli.One("name one job")),
+		PreRunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if req.Expiry < time.Second && cmd.Flags().Changed("timeout") {
+				return cli.Usagef("-timeout is %v; it must be at least 1s", req.Expiry)
+			}
+			if cmd.Flags().Changed("slot") {
+				req.Rerun, err = parseSlot(slot, o.loc)
+			}
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&o.why, "why", "", "the reason, which the handler and the history receive; at most 500 bytes")
+	f.StringVar(&slot, "slot", "", "run this past slot again: a `time` such as \"2026-03-05 02:30\" in the zone of -tz, or RFC 3339")
+	f.DurationVar(&req.Expiry, "timeout", 0, "how long to wait for the run to start; default: 10m, or about 1m for a hand-over")
+	o.allowUnknownFlag(cmd)
+	return o.command(cmd, func(ctx context.Context, jobs []string) error {
+		req.Job = jobs[0]
+		return o.trigger(ctx, req)
+	})
+}
+
+// parseSlot parses the -slot flag. It accepts times as anarchon runs prints them.
+func parseSlot(text string, loc *time.Location) (int64, error) {
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", "2006-01-02T15:04:05", "2006-01-02T15:04"} {
+		if at, err := time.ParseInLocation(layout, text, loc); err == nil && at.UnixMilli() > 0 {
+			return at.UnixMilli(), nil
+		}
+	}
+	return 0, cli.Usagef(`-slot is %q; it must be a time after 1970, such as "2026-03-05 02:30" or 2026-03-05T02:30:00Z`, text)
+}
+
+// trigger requests a run of the job that req.Job selects, and waits for the run to start.
+func (o *invocation) trigger(ctx context.Context, req operator.TriggerRequest) error {
+	jobs, inv, err := o.selectJobs(ctx, []string{req.Job})
+	if err != nil {
+		return err
+	}
+	if len(jobs) > 1 {
+		return cli.Usagef("%s matches %s; name one job", output.Sanitize(req.Job), jobList(jobs))
+	}
+	req.Job = jobs[0]
+	if d := inv.Definition(req.Job); d != nil { // reject a bad slot before any warning or prompt
+		if err := operator.CheckRerun(ctx, o.store, req, overview.TriggerSchedule, d.Schedule, inv.Now); err != nil {
+			return o.explainTriggerError(req.Job, err)
+		}
+	}
+	o.warnTriggerEffects(req.Job, &inv)
+	question := fmt.Sprintf("Run %s now?", output.Cell(req.Job, 60))
+	if req.Rerun != 0 {
+		question = fmt.Sprintf("Run slot %s of %s again now?", output.FormatTime(req.Rerun, o.loc), output.Cell(req.Job, 60))
+	}
+	if err := o.confirm(question); err != nil {
+		return err
+	}
+	triggered, err := operator.Trigger(ctx, o.control(), req, overview.TriggerSchedule)
+	if err != nil {
+		return o.explainTriggerError(req.Job, err)
+	}
+	state := "requested"
+	if triggered.HandedOver {
+		state = "handed over"
+	}
+	o.warn("the run is %s; waiting for an instance to take it, at most %s", state, store.FormatDuration(triggered.Timeout))
+	run, err := triggered.Await(ctx, o.control(), func(reason string) { o.warn("the request is waiting for %s", output.Sanitize(reason)) })
+	if err != nil {
+		return fmt.Errorf("%s: %s", output.Sanitize(req.Job), output.Sanitize(err.Error()))
+	}
+	return o.printTriggered(req, run)
+}
+
+// warnTriggerEffects describes how a manual run relates to the job's pause and its next slot.
+func (o *invocation) warnTriggerEffects(job string, inv *operator.Inventory) {
+	if pause, paused := inv.Pause(job); paused {
+		o.warn("the job is %s and stays paused after this run", output.PauseText(pause, o.loc))
+		return
+	}
+	scheduleText, overlap := inv.States[job].Schedule, inv.States[job].Overlap.String()
+	if d := inv.Definition(job); d != nil {
+		scheduleText, overlap = d.Schedule, d.Overlap
+	}
+	if schedule := overview.Within(overview.Schedule(scheduleText), inv.Definition(job).Window()); schedule != nil && overlap != store.OverlapAllow.String() {
+		// Mention only a slot that the run might reach, judging by the length of the last run.
+		last := inv.States[job].Last
+		horizon := inv.Now + max(time.Hour.Milliseconds(), 2*(last.EndedAt-last.StartedAt))
+		if next := schedule.Next(store.Time(inv.Now)); !next.IsZero() && next.UnixMilli() <= horizon {
+			o.warn("the next slot, %s, is skipped as an overlap if this run is in progress then", output.FormatTime(next.UnixMilli(), o.loc))
+		}
+	}
+}
+
+// explainTriggerError adds the remedies of the command line to an error of [operator.Trigger].
+func (o *invocation) explainTriggerError(job string, err error) error {
+	job = output.Sanitize(job)
+	older, _ := errors.AsType[*operator.OlderSlot](err)
+	denied, _ := errors.AsType[*operator.ClaimDenied](err)
+	invalid, _ := errors.AsType[*store.InvalidError](err)
+	switch {
+	case older != nil && older.Planned:
+		return fmt.Errorf("the scheduled slot %s of %s is due and must run first; try again in a moment", output.FormatTime(older.Slot, o.loc), job)
+	case older != nil:
+		return fmt.Errorf("the run of %s for slot %s is waiting for a takeover and must run first; to end it: anarchon close", job, output.FormatTime(older.Slot, o.loc))
+	case denied != nil && !denied.Answer.Paused && denied.Answer.Verdict == store.VerdictOverlap:
+		a := denied.Answer
+		return fmt.Errorf("%s is already running: %s holds slot %s, with %s of its lease left; wait, or stop it: anarchon stop", job, output.Sanitize(a.Holder), output.FormatTime(a.Slot, o.loc), output.Tenths(a.Left))
+	case denied != nil:
+		return fmt.Errorf("%s: %s", job, output.Sanitize(err.Error()))
+	case invalid != nil && invalid.Field == "slot":
+		return cli.Usagef("-slot is %s; it must be %s", invalid.Value, invalid.Rule)
+	case store.IsUnknown(err):
+		return fmt.Errorf("%s: the run may have been requested; check anarchon runs before you try again: %w", job, err)
+	}
+	return fmt.Errorf("%s: %w", job, err)
+}
+
+func (o *invocation) printTriggered(req operator.TriggerRequest, run operator.StartedRun) error {
+	line := struct {
+		Job      string    `json:"job"`
+		Slot     time.Time `json:"slot"`
+		Attempt  int       `json:"attempt"`
+		Instance string    `json:"instance"`
+		Rerun    time.Time `json:"rerun,omitzero"` // the slot that the handler sees, with -slot
+	}{Job: req.Job, Slot: store.Time(run.Slot), Attempt: run.Attempt, Instance: run.Instance}
+	text := fmt.Sprintf("%s, slot %s: taken by %s", output.Sanitize(req.Job), output.FormatTime(run.Slot, o.loc), output.Sanitize(cmp.Or(run.Instance, "an instance")))
+	if req.Rerun != 0 {
+		line.Rerun = store.Time(req.Rerun)
+		text += ", as a re-run of slot " + output.FormatTime(req.Rerun, o.loc)
+	}
+	return o.printResult(text, "triggered", line)
+}

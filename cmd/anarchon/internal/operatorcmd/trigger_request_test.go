@@ -1,0 +1,180 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/model"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+// storeWithDefinitions returns a store in which hourly jobs are registered.
+func storeWithDefinitions(t *testing.T, jobs ...string) store.Store {
+	s := model.New(model.Options{})
+	for _, job := range jobs {
+		record := control.Versioned[control.Job]{Value: control.Job{Definition: &control.Definition{Schedule: "every 1h", Overlap: "skip"}}}
+		if _, err := s.PutControl(t.Context(), store.PutControlRequest{Records: []store.ControlRecord{record.Encode(control.JobKey(job))}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return s
+}
+
+// editNamespace changes the namespace record as an instance does.
+func editNamespace(t *testing.T, s store.Store, change func(*control.Namespace)) {
+	records, err := operator.Read(t.Context(), s)
+	if err == nil {
+		change(&records.Namespace.Value)
+		_, err = store.PutControl(t.Context(), s, store.PutControlRequest{Records: []store.ControlRecord{records.Namespace.Encode(control.NamespaceKey)}})
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+func TestTriggerRequest(t *testing.T) {
+	const notices = `anarchon: the next slot, T, is skipped as an overlap if this run is in progress then
+anarchon: the run is requested; waiting for an instance to take it, at most 10m
+anarchon: the request is waiting for a run to end
+`
+	for name, c := range map[string]struct {
+		instance  func(*control.Request) // acts after 5.1 s
+		interrupt bool
+		want      string // the output or the error
+		outcome   control.Outcome
+	}{
+		"started": {
+			instance: func(r *control.Request) { r.Slot, r.Outcome, r.Instance = r.ID, control.Started, "web-1" },
+			want:     `{"triggered":{"job":"n","slot":"T","attempt":1,"instance":"web-1","rerun":"T"}}`, outcome: control.Started,
+		},
+		"refused": {
+			instance: func(r *control.Request) { r.Outcome, r.WaitingFor = control.Refused, "the job is disabled" },
+			want:     "refused the request: the job is disabled", outcome: control.Refused,
+		},
+		"timeout":     {want: "within 10m, so the request was withdrawn; it was still waiting for a run to end", outcome: control.Expired},
+		"interrupted": {interrupt: true, want: "withdrawn before the run started", outcome: control.Withdrawn},
+		"bound":       {instance: func(r *control.Request) { r.Slot = r.ID }, interrupt: true, want: "the run may still start"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s := storeWithDefinitions(t, "n")
+			o, out, errs := newTestOperator(t, s)
+			o.json, o.why = true, "again"
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			go func() {
+				time.Sleep(1100 * time.Millisecond)
+				editNamespace(t, s, func(n *control.Namespace) { n.Requests[0].WaitingFor = "a run to end" })
+				time.Sleep(4 * time.Second)
+				if c.instance != nil {
+					editNamespace(t, s, func(n *control.Namespace) { c.instance(&n.Requests[0]) })
+				}
+				if c.interrupt {
+					cancel()
+				}
+			}()
+			rerun := time.Now().Add(-3 * time.Hour).UnixMilli()
+			if err := o.trigger(ctx, operator.TriggerRequest{Job: "n", Rerun: rerun}); err != nil {
+				out.WriteString(err.Error())
+			}
+			if !strings.Contains(cmdtest.Untimed(out.String()), c.want) || cmdtest.Untimed(errs.String()) != notices {
+				t.Errorf("%s: got\n%s%s\nwant %s", name, errs, out, c.want)
+			}
+			editNamespace(t, s, func(n *control.Namespace) {
+				if r := n.Requests[0]; r.Outcome != c.outcome || r.Rerun != rerun || r.Who != "kim" || r.Why != "again" {
+					t.Errorf("%s: request = %+v", name, r)
+				}
+			})
+		})
+	}
+}
+
+func TestTriggerRejectsSlot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, _, _ := newTestOperator(t, storeWithDefinitions(t, "n"))
+		for text, want := range map[string]string{
+			"1999-12-31 02:30":          `of its schedule "every 1h", such as 1999-12-31T02:00:00Z`,
+			"2000-01-01T03:00:00+01:00": "-slot is 2000-01-01T02:00:00Z; it must be between 1970 and the store's time",
+			"1970-01-01 00:00:00":       "a time after 1970",
+			"yesterday":                 `-slot is "yesterday"`,
+		} {
+			slot, err := parseSlot(text, time.UTC)
+			if err == nil {
+				err = o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: slot})
+			}
+			if cli.ExitCode(err) != cli.ExitUsage || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: %v, want %s", text, err, want)
+			}
+		}
+	})
+}
+
+func TestStopWaitsForAcknowledgement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := storeWithDefinitions(t, "a/new", "a/old")
+		for _, job := range []string{"a/new", "a/old"} {
+			if _, err := s.Claim(t.Context(), cmdtest.Due(job)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.AfterFunc(time.Second, func() {
+			editNamespace(t, s, func(n *control.Namespace) { n.Cancellations[0].AcknowledgedBy = "host-b" })
+		})
+		o, out, errs := newTestOperator(t, s)
+		const want = `a/new, slot T: stopped; host-b has cancelled the handler and keeps the job until the handler returns
+a/old, slot T: stopped; host-b will notice at its next heartbeat
+`
+		err := o.end(t.Context(), stopping, []string{"a/*"})
+		if err != nil || cmdtest.Untimed(out.String()) != want || !strings.Contains(errs.String(), "a/old was ended in the store, because no instance acknowledged") {
+			t.Errorf("%v\n%s%s", err, out, errs)
+		}
+	})
+}
+
+// With a real instance, a run that is triggered after stop waits until the stopped handler has
+// returned, and a re-run shows the handler the requested slot.
+func TestTriggerAfterStopWaitsForHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := model.New(model.Options{})
+		runs := make(chan core.Run, 2)
+		var running atomic.Int32
+		instance(t, s, func(ctx context.Context, run core.Run) error {
+			if running.Add(1) > 1 {
+				t.Error("two handlers run together")
+			}
+			defer running.Add(-1)
+			runs <- run
+			<-ctx.Done()
+			time.Sleep(3 * time.Second)
+			return ctx.Err()
+		})
+		time.Sleep(time.Minute) // the instance registers the job
+		o, out, errs := newTestOperator(t, s)
+		o.why = "again"
+		rerun := core.Every(10_000 * time.Hour).Prev(time.Now()).UnixMilli()
+		err := errors.Join(
+			o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}),
+			o.end(t.Context(), stopping, []string{"n"}),
+			o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: rerun}),
+		)
+		const want = `n, slot T: taken by host-a
+n, slot T: stopped; host-a has cancelled the handler and keeps the job until the handler returns
+n, slot T: taken by host-a, as a re-run of slot T
+`
+		if err != nil || cmdtest.Untimed(out.String()) != want {
+			t.Fatalf("%v\n%s%s", err, out, errs)
+		}
+		if first, second := <-runs, <-runs; first.Attempt != 1 || first.By != "kim: again" || second.Slot != rerun {
+			t.Errorf("runs = %+v, %+v", first, second)
+		}
+	})
+}

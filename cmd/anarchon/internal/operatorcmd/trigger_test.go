@@ -1,0 +1,262 @@
+package operatorcmd
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/coretest"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/wrap"
+)
+
+// instance starts an instance with the job "n", which is not due during the test.
+func instance(t *testing.T, s store.Store, h core.Handler) {
+	t.Helper()
+	sched, err := core.New(s, core.Options{Logger: slog.New(slog.DiscardHandler), Instance: "host-a"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = sched.Add(core.Job{Name: "n", Schedule: core.Every(10_000 * time.Hour), Handler: h, Timing: core.Timing{
+		Lease: time.Second, Heartbeat: 100 * time.Millisecond, CatchUp: core.Disabled,
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- sched.Run(ctx) }()
+	t.Cleanup(func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// newTestOperator returns an operator named kim who writes to out and errs.
+func newTestOperator(t *testing.T, s store.Store) (o *invocation, out, errs *strings.Builder) {
+	cmd, out, errs := &cobra.Command{}, &strings.Builder{}, &strings.Builder{}
+	cmd.SetContext(t.Context())
+	cmd.SetIn(strings.NewReader(""))
+	cmd.SetOut(out)
+	cmd.SetErr(errs)
+	return &invocation{cmd: cmd, store: s, loc: time.UTC, by: "kim"}, out, errs
+}
+
+// withoutControl is a store that keeps no control records, so that runs are handed over.
+func withoutControl(s store.Store) store.Store {
+	return &wrap.Store{To: s, By: func(ctx context.Context, request any, call func(context.Context) (any, error)) (any, error) {
+		switch request.(type) {
+		case store.GetControlRequest, store.PutControlRequest:
+			return nil, store.ErrUnsupported
+		}
+		return call(ctx)
+	}}
+}
+
+// An instance takes a manual run even if the job is paused, and the job stays paused. No second run
+// starts meanwhile, and stop cancels the handler's context.
+func TestTriggerAndStop(t *testing.T) { synctest.Test(t, testTriggerAndStop) }
+
+func testTriggerAndStop(t *testing.T) {
+	s := withoutControl(coretest.NewStore(store.KindLease))
+	began, cause := make(chan core.Run, 10), make(chan error, 10)
+	instance(t, s, func(ctx context.Context, run core.Run) error {
+		began <- run
+		<-ctx.Done()
+		cause <- context.Cause(ctx)
+		return ctx.Err()
+	})
+	if _, err := store.SetPause(t.Context(), s, store.PauseRequest{Job: "n", Until: store.Forever, By: "lee"}); err != nil {
+		t.Fatal(err)
+	}
+	o, out, errs := newTestOperator(t, s)
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err != nil || cmdtest.Untimed(out.String()) != "n, slot T: taken by host-a\n" ||
+		!strings.HasPrefix(errs.String(), "anarchon: the job is paused by lee (indefinitely) and stays paused after this run\nanarchon: the run is handed over") {
+		t.Fatalf("%v, %s%s", err, out, errs)
+	}
+	if run := <-began; run.Attempt != 2 {
+		t.Errorf("%+v", run)
+	}
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "n is already running: host-a holds slot") {
+		t.Errorf("second trigger: %v; want an already running error", err)
+	}
+	o, out, errs = newTestOperator(t, s)
+	o.why = "too slow"
+	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || cmdtest.Untimed(out.String()) != "n, slot T: stopped; host-a will notice at its next heartbeat\n" {
+		t.Errorf("%v, %s%s", err, out, errs)
+	}
+	if err := <-cause; !errors.Is(err, core.ErrLost) {
+		t.Errorf("the context is cancelled with %v", err)
+	}
+	ans, err := s.History(t.Context(), store.HistoryRequest{Job: "n", Limit: 10})
+	if err != nil || len(ans.Attempts) != 2 || ans.Attempts[0].Error != "stopped by kim: too slow" || ans.Attempts[1].Instance != "kim" || !ans.Attempts[0].ByHand {
+		t.Errorf("the history is %+v, %v", ans.Attempts, err)
+	}
+	if state, now, err := operator.State(t.Context(), s, "n"); err != nil || !state.Pause.Stands(now) || state.Unfinished {
+		t.Errorf("job state after the stop: %+v, %v", state, err)
+	}
+}
+
+// A run that no instance takes is closed, and the job's settings are unchanged.
+func TestTriggerWithoutInstances(t *testing.T) { synctest.Test(t, testTriggerWithoutInstances) }
+
+func testTriggerWithoutInstances(t *testing.T) {
+	time.Sleep(40 * time.Second) // past the jitter of the slot at the start of the fake clock
+	s := coretest.NewStore(store.KindLease)
+	req := cmdtest.Due("n")
+	req.Slot -= 1000
+	req.Lease, req.MaxAttempts, req.HistorySize, req.Fingerprint = 50*time.Millisecond, 1, 7, "f"
+	won, err := s.Claim(t.Context(), req)
+	if err != nil || won.Verdict != store.VerdictWon {
+		t.Fatal(won, err)
+	}
+	if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: req.Slot, Token: won.Token, Outcome: store.OutcomeSuccess}); err != nil {
+		t.Fatal(err)
+	}
+	before, _, err := operator.State(t.Context(), s, "n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, _, _ := newTestOperator(t, s)
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n", Rerun: req.Slot}); !errors.Is(err, operator.ErrCannotRerun) {
+		t.Errorf("re-run without a definition: %v", err)
+	}
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "n"}); err == nil || !strings.Contains(err.Error(), "so it was closed; check that an instance with the job is running") {
+		t.Error(err)
+	}
+	after, _, err := operator.State(t.Context(), s, "n")
+	if err != nil || after.Unfinished || after.Last.Status != store.StatusInterrupted || after.Last.Error != "closed by kim: no instance took it" {
+		t.Errorf("%+v, %v", after, err)
+	}
+	after.Newest, after.Last, after.End = before.Newest, before.Last, before.End
+	if after != before {
+		t.Errorf("the job changed from\n%+v to\n%+v", before, after)
+	}
+}
+
+// handOverRun hands a run over as trigger does.
+func handOverRun(t *testing.T, s store.Store, job string) (store.UnfinishedRun, error) {
+	state, now, err := operator.State(t.Context(), s, job)
+	if err != nil {
+		return store.UnfinishedRun{}, err
+	}
+	now-- // so that an immediately following trigger uses a different slot
+	ans, err := s.Claim(t.Context(), state.ByHand(job, now, 0, "kim"))
+	if err != nil {
+		return store.UnfinishedRun{}, err
+	}
+	_, err = s.Finish(t.Context(), store.FinishRequest{Job: job, Slot: now, Token: ans.Token, Outcome: store.OutcomeReleased})
+	return store.UnfinishedRun{Job: job, Slot: now, Attempt: ans.Attempt}, err
+}
+
+// A plugin of the first release does not report a job's history size. Closing a run must not
+// truncate the history.
+func TestCloseKeepsHistory(t *testing.T) {
+	s := coretest.NewStore(store.KindLease)
+	const runs = 150
+	for i := range runs {
+		req := cmdtest.Due("n")
+		req.Slot += int64(i-runs) * 10
+		req.HistorySize = 200
+		won, err := s.Claim(t.Context(), req)
+		if err != nil || won.Verdict != store.VerdictWon {
+			t.Fatal(won, err)
+		}
+		outcome := store.OutcomeSuccess
+		if i == runs-1 {
+			outcome = store.OutcomeReleased
+		}
+		if _, err := s.Finish(t.Context(), store.FinishRequest{Job: "n", Slot: req.Slot, Token: won.Token, Outcome: outcome}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	o, _, _ := newTestOperator(t, cmdtest.FirstRelease{Store: s})
+	if err := o.end(t.Context(), closing, []string{"n"}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := operator.History(t.Context(), s, "n", 1000); err != nil || len(got) != runs+1 {
+		t.Errorf("%d attempts are left of %d, %v", len(got), runs+1, err)
+	}
+}
+
+// The close command ends waiting runs, even a handed-over run of a paused job that no instance has.
+// The next manual run can then start.
+func TestClose(t *testing.T) {
+	s := coretest.NewStore(store.KindLease)
+	if _, err := handOverRun(t, s, "old"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Pause(t.Context(), store.PauseRequest{Job: "old", Until: store.Forever, By: "lee"}); err != nil {
+		t.Fatal(err)
+	}
+	o, _, _ := newTestOperator(t, s)
+	if err := o.trigger(t.Context(), operator.TriggerRequest{Job: "old"}); err == nil || !strings.Contains(err.Error(), "is waiting for a takeover and must run first; to end it: anarchon close") {
+		t.Errorf("before: %v", err)
+	}
+	o, _, errs := newTestOperator(t, s)
+	if err := o.end(t.Context(), stopping, []string{"old"}); err == nil || err.Error() != "old has no run to stop" || !strings.Contains(errs.String(), "to end it: anarchon close") {
+		t.Errorf("stop: %v, %s", err, errs)
+	}
+	o, out, _ := newTestOperator(t, s)
+	if err := o.end(t.Context(), closing, []string{"old"}); err != nil || cmdtest.Untimed(out.String()) != "old, slot T: closed\n" {
+		t.Errorf("%v, %s", err, out)
+	}
+	if _, err := handOverRun(t, s, "old"); err != nil {
+		t.Errorf("after: %v", err)
+	}
+}
+
+// A run that is closed while trigger waits does not count as taken.
+func TestTriggerAndClose(t *testing.T) {
+	s := coretest.NewStore(store.KindLease)
+	o, _, _ := newTestOperator(t, s)
+	triggered, err := operator.Trigger(t.Context(), o.control(), operator.TriggerRequest{Job: "old"}, overview.TriggerSchedule)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := o.end(t.Context(), closing, []string{"old"}); err != nil {
+		t.Fatal(err)
+	}
+	o.by = "lee"
+	if run, err := triggered.Await(t.Context(), o.control(), nil); err == nil || !strings.Contains(err.Error(), "closed before an instance took it") {
+		t.Errorf("%+v, %v", run, err)
+	}
+}
+
+// lossy is a store that loses a given number of Finish responses.
+type lossy struct {
+	store.Store
+	lose int
+}
+
+func (l *lossy) Finish(ctx context.Context, req store.FinishRequest) (store.FinishAnswer, error) {
+	ans, err := l.Store.Finish(ctx, req)
+	if l.lose--; l.lose >= 0 {
+		return store.FinishAnswer{}, store.ErrUnknown
+	}
+	return ans, err
+}
+
+// A lost response is retried and is not mistaken for a run that had already ended.
+func TestStopRetriesLostResponse(t *testing.T) {
+	s := coretest.NewStore(store.KindLease)
+	if ans, err := s.Claim(t.Context(), cmdtest.Due("n")); err != nil || ans.Verdict != store.VerdictWon {
+		t.Fatal(ans, err)
+	}
+	o, out, _ := newTestOperator(t, &lossy{s, 2})
+	if err := o.end(t.Context(), stopping, []string{"n"}); err != nil || !strings.Contains(out.String(), "stopped") {
+		t.Errorf("%v, %s", err, out)
+	}
+}

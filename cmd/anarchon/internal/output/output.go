@@ -1,0 +1,186 @@
+// Package output formats what commands print: tables, JSON, times and untrusted text.
+package output
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/conformance/jobsfile"
+	"github.com/anarchon-go/anarchon/core"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// Table aligns cells, two spaces apart.
+type Table struct {
+	rows  []string
+	notes []string // text to print below each row
+}
+
+// NewTable returns a table whose first row is cells.
+func NewTable(cells ...any) *Table {
+	t := &Table{}
+	t.Row(cells...)
+	return t
+}
+
+// Row adds a row.
+func (t *Table) Row(cells ...any) {
+	// A cell may have several lines.
+	for line := range strings.Lines(fmt.Sprintf(strings.Repeat("%v\t", len(cells)-1)+"%v\n", cells...)) {
+		t.rows, t.notes = append(t.rows, line), append(t.notes, "")
+	}
+}
+
+// Note adds a line below the last row, for text that is too wide for a column.
+func (t *Table) Note(format string, args ...any) {
+	t.notes[len(t.notes)-1] += "    " + fmt.Sprintf(format, args...) + "\n"
+}
+
+// Print writes the table without trailing spaces, which would wrap on a narrow terminal.
+func (t *Table) Print(out io.Writer) {
+	var text strings.Builder
+	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprint(w, strings.Join(t.rows, ""))
+	w.Flush()
+	for i, line := range strings.SplitN(text.String(), "\n", len(t.rows)) {
+		fmt.Fprint(out, strings.TrimRight(line, " \n"), "\n", t.notes[i])
+	}
+}
+
+// Report is the printable result of a command.
+type Report interface{ Print(io.Writer) }
+
+// WithReport makes cmd print the report that find returns, as text or, with -json, as JSON. find
+// may return both a report and an error, such as a failed check.
+func WithReport(cmd *cobra.Command, find func(ctx context.Context, args []string) (Report, error)) *cobra.Command {
+	asJSON := cmd.Flags().Bool("json", false, "print JSON")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		r, err := find(cmd.Context(), args)
+		switch {
+		case r == nil:
+		case *asJSON:
+			return errors.Join(PrintJSON(cmd.OutOrStdout(), r), err)
+		default:
+			r.Print(cmd.OutOrStdout())
+		}
+		return err
+	}
+	return cmd
+}
+
+// PrintJSON writes v as indented JSON.
+func PrintJSON(out io.Writer, v any) error {
+	e := json.NewEncoder(out)
+	e.SetIndent("", "  ")
+	return e.Encode(v)
+}
+
+// PrintLine writes one line of JSON: an object that holds v under key.
+func PrintLine(out io.Writer, key string, v any) error {
+	return json.NewEncoder(out).Encode(map[string]any{key: v})
+}
+
+// PrintLines calls PrintLine for each item.
+func PrintLines[T, J any](out io.Writer, key string, items []T, asJSON func(T) J) error {
+	for _, item := range items {
+		if err := PrintLine(out, key, asJSON(item)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Sanitize makes untrusted text safe for a terminal and a table cell by quoting it if it contains
+// unprintable characters.
+func Sanitize(s string) string {
+	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) < 0 {
+		return s
+	}
+	return strconv.QuoteToGraphic(s)
+}
+
+// Cell truncates s to maxLen characters and sanitizes it.
+func Cell(s string, maxLen int) string { return Sanitize(overview.Clip(s, maxLen)) }
+
+// InstanceCell formats an instance name for a table. It shortens a long name in the middle, because
+// the end is what distinguishes replicas.
+func InstanceCell(name string) string {
+	return MiddleCell(name, 36) // fits a pod name, process ID and start time
+}
+
+// MiddleCell is like Cell, but shortens the text in the middle. maxLen must be even.
+func MiddleCell(name string, maxLen int) string {
+	r := []rune(name)
+	if len(r) <= maxLen {
+		return Sanitize(name)
+	}
+	return Sanitize(string(r[:maxLen/2]) + "…" + string(r[len(r)-maxLen/2+1:]))
+}
+
+// FormatTime formats a time in Unix milliseconds, or returns "" for 0. It shows milliseconds only
+// if they are not zero.
+func FormatTime(ms int64, loc *time.Location) string {
+	switch {
+	case ms == 0:
+		return ""
+	case ms%1000 != 0:
+		return time.UnixMilli(ms).In(loc).Format("2006-01-02 15:04:05.000")
+	}
+	return time.UnixMilli(ms).In(loc).Format(time.DateTime)
+}
+
+// ZoneFlag adds the flag -tz, which selects the time zone for output.
+func ZoneFlag(cmd *cobra.Command, loc **time.Location) {
+	*loc = time.Local
+	cmd.Flags().Func("tz", "the time `zone` in which times are shown, e.g. Europe/Athens or UTC; default: this machine's", func(name string) (err error) {
+		if name == "" {
+			*loc = time.Local
+		} else if *loc, err = jobsfile.Zone(name); err != nil {
+			return fmt.Errorf("-tz: %w", err)
+		}
+		return nil
+	})
+}
+
+// ZoneName returns the name of loc, or the current abbreviation for the local zone.
+func ZoneName(loc *time.Location) string {
+	if loc == time.Local {
+		name, _ := time.Now().Zone()
+		return name
+	}
+	return loc.String()
+}
+
+// Tenths formats d, rounded to a tenth of a second.
+func Tenths(d time.Duration) string { return store.FormatDuration(d.Round(100 * time.Millisecond)) }
+
+// Seconds formats s seconds as a duration, rounded to 10 ms.
+func Seconds(s float64) string {
+	return store.FormatDuration(time.Duration(s * float64(time.Second)).Round(10 * time.Millisecond))
+}
+
+// PauseText describes a pause: its author, reason and end.
+func PauseText(p store.Pause, loc *time.Location) string {
+	until := "indefinitely"
+	if p.Until != store.Forever {
+		until = "until " + FormatTime(p.Until, loc)
+	}
+	return Cell(p.String(), 200) + " (" + until + ")"
+}
+
+// Repeats reports whether the built-in schedule with this text has more than one slot. The MinGap of
+// the other schedules is a placeholder, which is not worth printing.
+func Repeats(schedule string) bool {
+	return schedule != core.Manual.String() && !strings.HasPrefix(schedule, "at ")
+}

@@ -1,0 +1,127 @@
+package runscmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+	"github.com/anarchon-go/anarchon/internal/wait"
+)
+
+// printedAttempt identifies an attempt and the status with which it was printed.
+type printedAttempt struct {
+	slot    int64
+	attempt int
+	status  store.Status
+}
+
+// watch prints each attempt when it starts and when it ends, until ctx is done. Without job names
+// it follows every job from the first time that the job has an unfinished run.
+func (o runsOptions) watch(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
+	if len(o.jobs) == 0 && d.Kind != store.KindLease {
+		return cli.Usagef("a claim-only backend does not list unfinished runs; name the jobs to follow")
+	}
+	seen := map[string]map[printedAttempt]bool{}
+	worked, failing := false, false
+	for {
+		err := o.poll(ctx, out, s, seen)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && !worked:
+			return err
+		case err != nil && !failing:
+			fmt.Fprintln(os.Stderr, "anarchon: still trying:", err)
+		}
+		failing, worked = err != nil, true
+		if wait.For(ctx, o.pollInterval) != nil {
+			return nil
+		}
+	}
+}
+
+// awaitStore opens the store as soon as a service has created it. It returns nil when ctx is
+// done. Every attempt starts a plugin process, so attempts are at least a second apart.
+func (o runsOptions) awaitStore(ctx context.Context, errs io.Writer, p storeflags.Plugin) *storeflags.Store {
+	failing := false
+	for wait.For(ctx, max(o.pollInterval, time.Second)) == nil {
+		s, err := p.OpenExisting(ctx)
+		if err == nil {
+			return s
+		}
+		if !storeflags.IsMissingStore(err) && !failing && ctx.Err() == nil {
+			fmt.Fprintln(errs, "anarchon: still trying:", err)
+		}
+		failing = !storeflags.IsMissingStore(err)
+	}
+	return nil
+}
+
+// poll prints the changes since the previous poll, oldest first. For each job, seen keeps only the
+// attempts read last, so that memory use stays bounded.
+func (o runsOptions) poll(ctx context.Context, out io.Writer, s store.Store, seen map[string]map[printedAttempt]bool) error {
+	jobs := o.jobs
+	if len(jobs) == 0 {
+		runs, err := operator.Unfinished(ctx, s)
+		if err != nil {
+			return err
+		}
+		for _, r := range runs {
+			if seen[r.Job] == nil {
+				seen[r.Job] = map[printedAttempt]bool{}
+			}
+		}
+		jobs = slices.Sorted(maps.Keys(seen))
+	}
+	for _, job := range jobs {
+		attempts, err := operator.History(ctx, s, job, o.limit)
+		if err != nil {
+			return err
+		}
+		read := map[printedAttempt]bool{}
+		for _, a := range slices.Backward(attempts) {
+			as := printedAttempt{a.Slot, a.Attempt, a.Status}
+			if read[as] = true; seen[job][as] {
+				continue
+			}
+			if err := o.printChange(out, job, a); err != nil {
+				return err
+			}
+		}
+		seen[job] = read
+	}
+	return nil
+}
+
+func (o runsOptions) printChange(out io.Writer, job string, a store.Attempt) error {
+	named := &overview.Job{JobState: store.JobState{Job: job}}
+	if o.json {
+		return output.PrintLine(out, "attempt", named.AttemptJSON(a))
+	}
+	instance, _ := overview.SplitHolder(a.Instance)
+	line := fmt.Sprintf("%s  %s  slot %s, attempt %d on %s, %s", output.FormatTime(max(a.StartedAt, a.EndedAt), o.loc), output.Sanitize(job), output.FormatTime(a.Slot, o.loc), a.Attempt, output.InstanceCell(instance), overview.StatusOf(a))
+	if a.Status == store.StatusRunning && (a.ByHand || a.Reason != store.ReasonScheduled) {
+		line += fmt.Sprintf(" (%s)", reasonText(a))
+	}
+	if text := o.originText(named, a); text != "" && a.Status == store.StatusRunning {
+		line += ", " + text
+	}
+	if took := tookText(a); took != "" {
+		line += " after " + took
+	}
+	if a.Error != "" {
+		line += ": " + output.Cell(a.Error, 200)
+	}
+	_, err := fmt.Fprintln(out, line)
+	return err
+}

@@ -1,0 +1,144 @@
+package runscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// overview loads the state, unfinished runs, next slots and skipped slots of the named jobs, or of
+// all jobs.
+func (o runsOptions) overview(ctx context.Context, s store.Store, d store.Description) ([]overview.Job, error) {
+	views, err := overview.List(ctx, s, o.jobs)
+	if err != nil {
+		return nil, err
+	}
+	running := map[string][]store.UnfinishedRun{}
+	if d.Kind == store.KindLease {
+		runs, err := operator.Unfinished(ctx, s, o.jobs...)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range runs {
+			running[r.Job] = append(running[r.Job], r)
+		}
+	}
+	err = cli.ForEach(len(views), func(i int) error {
+		v := &views[i]
+		v.Running = running[v.Job]
+		schedule := overview.Schedule(v.ScheduleText())
+		if schedule == nil {
+			return nil
+		}
+		v.Plan(schedule)
+		var attempts []store.Attempt
+		depth := overview.Depth(schedule, o.limit)
+		if d.History && v.Granted {
+			var err error
+			if attempts, err = operator.History(ctx, s, v.Job, depth); err != nil {
+				return err
+			}
+		}
+		v.Holes = v.FindHoles(schedule, attempts, depth, d.Kind == store.KindLease)
+		return nil
+	})
+	return views, err
+}
+
+func (o runsOptions) printOverview(out io.Writer, views []overview.Job) error {
+	if o.json {
+		return output.PrintLines(out, "job", views, func(v overview.Job) any { return v.JSON() })
+	}
+	if len(views) == 0 {
+		_, err := fmt.Fprintln(out, "No jobs found in this store and namespace.")
+		return err
+	}
+	if text := o.namespacePauseText(views[0].Namespace, views[0].Now); text != "" {
+		fmt.Fprintln(out, text)
+	}
+	names := make([]string, len(views))
+	for i := range views {
+		names[i] = views[i].Job
+	}
+	cells := jobCells(names, 40)
+	fmt.Fprintf(out, "Jobs (times in %s):\n", output.ZoneName(o.loc))
+	t := output.NewTable("  job", "schedule", "last slot", "status", "next slot")
+	needsLegend := false
+	for i := range views {
+		v := &views[i]
+		t.Row("  "+cells[v.Job], cmp.Or(output.Cell(v.ScheduleText(), 40), "unknown"), output.FormatTime(v.Newest, o.loc), v.Status(), nextText(v, o.loc))
+		o.addNotes(t, v)
+		needsLegend = needsLegend || slices.ContainsFunc(v.Holes, func(h overview.Hole) bool { return h.Why == overview.Missed || h.Why == overview.Unknown })
+	}
+	t.Print(out)
+	if needsLegend {
+		fmt.Fprintln(out, `Slots that did not run are computed from the job's schedule. "missed": no instance
+claimed the slot in time; either none was running, or their logs give the reason. "not known":
+the schedule may have been different then, or a run crashed.`)
+	}
+	_, err := fmt.Fprintln(out, "Name jobs to see their history: anarchon runs … JOB")
+	return err
+}
+
+// addNotes adds the last run's origin and error, the pause, an open request, cancellations and
+// the slots that did not run below a job's row.
+func (o runsOptions) addNotes(t *output.Table, v *overview.Job) {
+	if v.Forgotten() {
+		t.Note("forgotten: the job is listed only if it is named")
+	}
+	if text := o.originText(v, v.Last); text != "" {
+		t.Note("%s", text)
+	}
+	if v.Last.Error != "" {
+		t.Note("error: %s", output.Cell(v.Last.Error, 100))
+	}
+	if v.Paused() {
+		t.Note("%s", output.PauseText(v.ActivePause(), o.loc))
+	}
+	if text := o.requestText(v); text != "" {
+		t.Note("%s", text)
+	}
+	for _, r := range v.Running {
+		addCancellationNote(t, v, r.Slot)
+	}
+	const maxHoles = 3
+	for i, h := range v.Holes {
+		if i == maxHoles {
+			t.Note("and %d more; -overview -json lists them all", len(v.Holes)-maxHoles)
+			break
+		}
+		if h.Slots == 1 {
+			t.Note("not run: %s (%s)", output.FormatTime(h.First, o.loc), h.Why)
+		} else {
+			t.Note("not run: %s to %s, %d slots (%s)", output.FormatTime(h.First, o.loc), output.FormatTime(h.Last, o.loc), h.Slots, h.Why)
+		}
+	}
+}
+
+// addCancellationNote adds a note if the job's unfinished run for a slot has been cancelled.
+func addCancellationNote(t *output.Table, job *overview.Job, slot int64) {
+	if c := job.Cancellation(slot); c != nil {
+		t.Note("%s", output.Cell(overview.DescribeCancellation(c), 300))
+	}
+}
+
+func nextText(v *overview.Job, loc *time.Location) string {
+	switch {
+	case len(v.Next) > 0:
+		return output.FormatTime(v.Next[0], loc)
+	case v.NoMoreSlots:
+		return "none"
+	case v.Paused():
+		return "paused"
+	}
+	return "unknown"
+}

@@ -1,0 +1,135 @@
+package runscmd
+
+import (
+	"bytes"
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cmdtest"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/operator"
+)
+
+func TestOverview(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	for _, day := range []string{"1", "2", "5"} {
+		h.Run("invoices/nightly", "30 2 * * * UTC", day+" 02:30", time.Minute, store.OutcomeSuccess)
+	}
+	h.Run("mail", "every 12h", "5 00:00", time.Minute, store.OutcomeFailed)
+	h.Run("own", "the full moon", "5 03:00", time.Minute, store.OutcomeSuccess)
+	h.Run("reindex", "0 * * * * UTC", "5 04:00", 0, 0)
+	h.PauseJob("mail", "5 04:10", cmdtest.At(t, "6 13:00"), "the relay is down")
+	h.PauseJob("new", "5 04:10", store.Forever, "")
+	h.Clock.Set(store.Time(cmdtest.At(t, "5 06:10")))
+
+	var out bytes.Buffer
+	d, err := h.Describe(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := runsOptions{limit: 20, loc: time.UTC}
+	if err := o.show(t.Context(), &out, h, d); err != nil {
+		t.Fatal(err)
+	}
+	const want = `Unfinished runs (times in UTC):
+  job      slot                 attempt  holder  lease left
+  reindex  2027-03-05 04:00:00  1        a       50m
+
+Jobs (times in UTC):
+  job               schedule        last slot            status     next slot
+  invoices/nightly  30 2 * * * UTC  2027-03-05 02:30:00  success    2027-03-06 02:30:00
+    not run: 2027-03-03 02:30:00 to 2027-03-04 02:30:00, 2 slots (missed)
+  mail              every 12h       2027-03-05 00:00:00  failed     2027-03-07 00:00:00
+    error: no space left
+    paused by kim: the relay is down (until 2027-03-06 13:00:00)
+  new               unknown                              never ran  paused
+    paused by kim (indefinitely)
+  own               the full moon   2027-03-05 03:00:00  success    unknown
+  reindex           0 * * * * UTC   2027-03-05 04:00:00  running    2027-03-05 07:00:00
+    not run: 2027-03-05 05:00:00 to 2027-03-05 06:00:00, 2 slots (overlap)
+Slots that did not run are computed from the job's schedule. "missed": no instance
+claimed the slot in time; either none was running, or their logs give the reason. "not known":
+the schedule may have been different then, or a run crashed.
+Name jobs to see their history: anarchon runs … JOB
+`
+	if out.String() != want {
+		t.Errorf("got\n%s\nwant\n%s", &out, want)
+	}
+
+	out.Reset()
+	o.json, o.overviewOnly, o.jobs = true, true, []string{"invoices/nightly", "mail"}
+	if err := o.show(t.Context(), &out, h, d); err != nil {
+		t.Fatal(err)
+	}
+	const wantJSON = `{"job":{"job":"invoices/nightly","schedule":"30 2 * * * UTC","last":{"job":"invoices/nightly","slot":"2027-03-05T02:30:00Z","attempt":1,"token":1804213800000,"instance":"a","reason":"scheduled","status":"success","handedOver":false,"started":"2027-03-05T02:30:00Z","ended":"2027-03-05T02:31:00Z","error":"","byHand":false},"unfinished":[],"next":["2027-03-06T02:30:00Z","2027-03-07T02:30:00Z","2027-03-08T02:30:00Z"],"pause":null,"holes":[{"why":"missed","first":"2027-03-03T02:30:00Z","last":"2027-03-04T02:30:00Z","slots":2}]}}
+{"job":{"job":"mail","schedule":"every 12h","last":{"job":"mail","slot":"2027-03-05T00:00:00Z","attempt":1,"token":1804204800000,"instance":"a","reason":"scheduled","status":"failed","handedOver":false,"started":"2027-03-05T00:00:00Z","ended":"2027-03-05T00:01:00Z","error":"no space left","byHand":false},"unfinished":[],"next":["2027-03-07T00:00:00Z","2027-03-07T12:00:00Z","2027-03-08T00:00:00Z"],"pause":{"from":"2027-03-05T04:10:00Z","until":"2027-03-06T13:00:00Z","by":"kim","why":"the relay is down"},"holes":[]}}
+`
+	if out.String() != wantJSON {
+		t.Errorf("got\n%s\nwant\n%s", &out, wantJSON)
+	}
+}
+
+func TestOverviewWithoutJobListing(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindLease)
+	h.Clock.Set(time.Now())
+	s := cmdtest.FirstRelease{Store: h.Store}
+	for name, c := range map[string]struct {
+		kind       store.Kind
+		only, json bool
+		out, err   string
+		usage      bool
+	}{
+		"lease":             {store.KindLease, false, false, "No unfinished runs.\n\nNo jobs are shown: this backend (X 1), or this version of its plugin, can't list them; name the jobs whose history you want: jobs: invalid request: not supported by this backend\n", "", false},
+		"lease, json":       {store.KindLease, false, true, "", "", false},
+		"lease, overview":   {store.KindLease, true, true, "", "can't list them; name the jobs", true},
+		"claim-only":        {store.KindClaimOnly, false, false, "", "can't list them; name the jobs", true},
+		"claim-only, json ": {store.KindClaimOnly, false, true, "", "or give -overview", true},
+	} {
+		var out bytes.Buffer
+		o := runsOptions{limit: 20, loc: time.UTC, overviewOnly: c.only, json: c.json}
+		err := o.show(t.Context(), &out, s, store.Description{Kind: c.kind, History: true, Product: "X 1"})
+		if out.String() != c.out || (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) || c.usage != (cli.ExitCode(err) == cli.ExitUsage) {
+			t.Errorf("%s: %v, %q", name, err, &out)
+		}
+	}
+}
+
+// A claim-only store also lists its jobs. Its unfinished runs never cause an overlap.
+func TestOverviewOfClaimOnly(t *testing.T) {
+	h := cmdtest.NewHistory(t, store.KindClaimOnly)
+	h.Run("mail", "every 1h", "5 00:00", time.Minute, store.OutcomeSuccess)
+	h.Run("mail", "every 1h", "5 01:00", 0, 0)
+	h.Clock.Set(store.Time(cmdtest.At(t, "5 02:30")))
+	d, err := h.Describe(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out bytes.Buffer
+	if err := (runsOptions{limit: 20, loc: time.UTC}).show(t.Context(), &out, h, d); err != nil {
+		t.Fatal(err)
+	}
+	const want = `Jobs (times in UTC):
+  job   schedule  last slot            status   next slot
+  mail  every 1h  2027-03-05 01:00:00  running  2027-03-05 03:00:00
+    not run: 2027-03-05 02:00:00 (missed)
+`
+	if !strings.HasPrefix(out.String(), want) {
+		t.Errorf("got\n%s\nwant\n%s", &out, want)
+	}
+}
+
+// endless is a store that always returns the same page token.
+type endless struct{ store.Store }
+
+func (endless) Jobs(context.Context, store.JobsRequest) (store.JobsAnswer, error) {
+	return store.JobsAnswer{Next: "x"}, nil
+}
+
+func TestOverviewRejectsPagingLoop(t *testing.T) {
+	if _, _, err := operator.Jobs(t.Context(), endless{}, nil); err == nil || !strings.Contains(err.Error(), "as its own next page") {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,299 @@
+// Package runscmd implements the command runs, which shows jobs and their history.
+package runscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/output"
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/storeflags"
+	"github.com/anarchon-go/anarchon/core/store"
+	"github.com/anarchon-go/anarchon/internal/control"
+	"github.com/anarchon-go/anarchon/internal/emptystore"
+	"github.com/anarchon-go/anarchon/internal/operator"
+	"github.com/anarchon-go/anarchon/internal/overview"
+)
+
+// runsOptions are the arguments and flags of the runs command.
+type runsOptions struct {
+	jobs         []string
+	limit        int
+	json         bool
+	overviewOnly bool // show only the job overview
+	follow       bool
+	pollInterval time.Duration // poll interval of -follow
+	loc          *time.Location
+}
+
+// Command returns the command runs.
+func Command() *cobra.Command {
+	var (
+		where storeflags.Flags
+		opts  runsOptions
+	)
+	cmd := &cobra.Command{
+		Use:   "runs [JOB …]",
+		Short: "Show a store's jobs, unfinished runs and run history",
+		Long: `Shows the unfinished runs of all jobs in a store (lease backends only) and the history of
+the named jobs, newest first, with each attempt's start delay and duration. The command
+is read-only: it claims nothing and does not create a store.
+
+Without job names it also lists the jobs: schedule, last run, next slot, pause, and the
+slots that did not run, with the reason. That covers one day or the last -n attempts, as
+far as the history reaches. -overview shows only this list, for the named jobs or for all.
+In a job name, * matches any text.
+
+With -follow it keeps running and prints each attempt when it starts and when it ends.
+With -json each line is one JSON object: {"unfinished": …} or {"attempt": …}, and with
+-overview {"job": …}.`,
+		Example: `  anarchon runs -store sqlite:jobs.db
+  anarchon runs -store sqlite:jobs.db -overview -json
+  anarchon runs -store sqlite:jobs.db invoices/nightly
+  anarchon runs -store sqlite:jobs.db -overview 'invoices/*'
+  anarchon runs -store @/run/secrets/db -json -n 1000 invoices/nightly
+  anarchon runs -store sqlite:jobs.db -follow invoices/nightly`,
+		Args: cli.ValidateJobNames,
+		RunE: func(cmd *cobra.Command, jobs []string) error {
+			if opts.limit < 1 || opts.limit > store.MaxHistory {
+				return cli.Usagef("-n is %d; it must be 1 to %d", opts.limit, store.MaxHistory)
+			}
+			if opts.pollInterval < 100*time.Millisecond {
+				return cli.Usagef("-every is %v; it must be at least 100ms", opts.pollInterval)
+			}
+			if opts.overviewOnly && opts.follow {
+				return cli.Usagef("-overview and -follow exclude each other")
+			}
+			p, err := where.Find(cmd.Context())
+			if err != nil {
+				return err
+			}
+			opts.jobs = jobs
+			return opts.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), p)
+		},
+	}
+	where.Add(cmd)
+	output.ZoneFlag(cmd, &opts.loc)
+	f := cmd.Flags()
+	f.IntVarP(&opts.limit, "number", "n", 20, "attempts to show of each job, newest first, at most 10000")
+	f.BoolVar(&opts.json, "json", false, "print a JSON object per line")
+	f.BoolVar(&opts.overviewOnly, "overview", false, "show only the jobs: schedule, last run, next slots, pause, and slots that did not run")
+	f.BoolVar(&opts.follow, "follow", false, "keep running and print changes")
+	f.DurationVar(&opts.pollInterval, "every", time.Second, "poll interval of -follow, at least 100ms")
+	return cmd
+}
+
+// run opens the store and shows its runs. If no service has used the store yet, run reports
+// that, and with -follow waits until a service creates the store.
+func (o runsOptions) run(ctx context.Context, out, errs io.Writer, p storeflags.Plugin) error {
+	s, err := p.OpenReadOnly(ctx)
+	if err != nil {
+		return err
+	}
+	if emptystore.Is(s.Description) {
+		s.Close()
+		notes := out
+		if o.json {
+			notes = errs
+		}
+		if _, err := fmt.Fprintln(notes, storeflags.EmptyStoreNote); err != nil || !o.follow {
+			return err
+		}
+		if s = o.awaitStore(ctx, errs, p); s == nil {
+			return nil
+		}
+	}
+	defer s.Close()
+	return o.show(ctx, out, s.Client, s.Description)
+}
+
+// Show prints the unfinished runs and the last limit attempts of each of the jobs, as the runs
+// command does, with times in the local zone.
+func Show(ctx context.Context, out io.Writer, s store.Store, d store.Description, jobs []string, limit int) error {
+	return runsOptions{jobs: jobs, limit: limit, loc: time.Local}.show(ctx, out, s, d)
+}
+
+func (o runsOptions) show(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
+	var err error
+	if o.jobs, err = matchingJobs(ctx, s, o.jobs); err != nil {
+		return err
+	}
+	if o.overviewOnly {
+		return o.showJobs(ctx, out, s, d)
+	}
+	if !d.History && len(o.jobs) > 0 {
+		return fmt.Errorf("this backend (%s) keeps no history; see the events of the instances", d.Product)
+	}
+	if o.follow {
+		return o.watch(ctx, out, s, d)
+	}
+	records, err := overview.Records(ctx, s, o.jobs...)
+	if err != nil {
+		return err
+	}
+	if d.Kind == store.KindLease {
+		runs, err := operator.Unfinished(ctx, s)
+		if err != nil {
+			return err
+		}
+		if err := o.printUnfinished(out, runs, &records.Namespace.Value); err != nil {
+			return err
+		}
+	}
+	if len(o.jobs) == 0 {
+		return o.showAll(ctx, out, s, d)
+	}
+	if text := o.namespacePauseText(&records.Namespace.Value, records.Now); text != "" && !o.json {
+		fmt.Fprintf(out, "\n%s\n", text)
+	}
+	for i, job := range o.jobs {
+		if !o.json && (i > 0 || d.Kind == store.KindLease) {
+			fmt.Fprintln(out)
+		}
+		attempts, err := operator.History(ctx, s, job, o.limit)
+		if err != nil {
+			return err
+		}
+		view := overview.FromRecords(job, &records)
+		if err := o.printHistory(out, view, attempts); err != nil {
+			return err
+		}
+		if len(attempts) == 0 && view.Record.Definition == nil && !o.json {
+			suggestJob(ctx, out, s, job)
+		}
+	}
+	return nil
+}
+
+// showAll prints the job overview that follows the unfinished runs. With -json it prints nothing,
+// because existing scripts expect only unfinished runs.
+func (o runsOptions) showAll(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
+	lease := d.Kind == store.KindLease
+	switch {
+	case o.json && !lease:
+		return cli.Usagef("a claim-only backend does not list unfinished runs; name the jobs whose history you want, or give -overview")
+	case o.json:
+		return nil
+	case lease:
+		fmt.Fprintln(out)
+	}
+	err := o.showJobs(ctx, out, s, d)
+	if lease && errors.Is(err, store.ErrUnsupported) { // the unfinished runs alone are still useful
+		_, err = fmt.Fprintf(out, "No jobs are shown: %v\n", err)
+	}
+	return err
+}
+
+func (o runsOptions) showJobs(ctx context.Context, out io.Writer, s store.Store, d store.Description) error {
+	views, err := o.overview(ctx, s, d)
+	if errors.Is(err, store.ErrUnsupported) {
+		return fmt.Errorf("this backend (%s), or this version of its plugin, can't list them; name the jobs whose history you want: %w", d.Product, err)
+	}
+	if err != nil {
+		return err
+	}
+	return o.printOverview(out, views)
+}
+
+func (o runsOptions) printUnfinished(out io.Writer, runs []store.UnfinishedRun, namespace *control.Namespace) error {
+	if o.json {
+		return output.PrintLines(out, "unfinished", runs, overview.JSONOfUnfinished)
+	}
+	if len(runs) == 0 {
+		_, err := fmt.Fprintln(out, "No unfinished runs.")
+		return err
+	}
+	fmt.Fprintf(out, "Unfinished runs (times in %s):\n", output.ZoneName(o.loc))
+	t := output.NewTable("  job", "slot", "attempt", "holder", "lease left")
+	names := make([]string, len(runs))
+	for i, r := range runs {
+		names[i] = r.Job
+	}
+	cells, waits := jobCells(names, 60), false
+	for _, r := range runs {
+		left := "handed over"
+		switch {
+		case r.Open && r.Left == 0:
+			left = "expired"
+		case r.Open:
+			left = output.Tenths(r.Left)
+		}
+		waits = waits || r.Left == 0
+		job := &overview.Job{JobState: store.JobState{Job: r.Job}, Namespace: namespace}
+		instance, _ := overview.SplitHolder(r.Holder)
+		t.Row("  "+cells[r.Job], output.FormatTime(r.Slot, o.loc), r.Attempt, output.InstanceCell(instance), left)
+		if text := o.originText(job, store.Attempt{Slot: r.Slot, Instance: r.Holder, ByHand: r.ByHand}); text != "" {
+			t.Note("%s", text)
+		}
+		addCancellationNote(t, job, r.Slot)
+	}
+	t.Print(out)
+	if waits {
+		fmt.Fprintln(out, "A run without a lease is taken over by the next instance that has its job. Otherwise use: anarchon close")
+	}
+	return nil
+}
+
+// printHistory prints a job's attempts. The table has no room for another column (see TestRunsFit),
+// so other details go below the row or appear only in -json.
+func (o runsOptions) printHistory(out io.Writer, job *overview.Job, attempts []store.Attempt) error {
+	if o.json {
+		return output.PrintLines(out, "attempt", attempts, job.AttemptJSON)
+	}
+	if text := o.requestText(job); text != "" {
+		fmt.Fprintf(out, "%s: %s\n", output.Sanitize(job.Job), text)
+	}
+	if len(attempts) == 0 && job.Record.Definition != nil {
+		_, err := fmt.Fprintf(out, "%s: the job is registered and has not run yet.\n", output.Sanitize(job.Job))
+		return err
+	}
+	if len(attempts) == 0 {
+		_, err := fmt.Fprintf(out, "%s: no runs found in this store and namespace; is the name right?\n", output.Sanitize(job.Job))
+		return err
+	}
+	fmt.Fprintf(out, "%s, newest first (times in %s):\n", output.Sanitize(job.Job), output.ZoneName(o.loc))
+	t := output.NewTable("  slot", "attempt", "instance", "reason", "status", "started", "took")
+	for _, a := range attempts {
+		instance, _ := overview.SplitHolder(a.Instance)
+		t.Row("  "+output.FormatTime(a.Slot, o.loc), a.Attempt, output.InstanceCell(instance), reasonText(a), overview.StatusOf(a), startDelayText(a), tookText(a))
+		if text := o.originText(job, a); text != "" {
+			t.Note("%s", text)
+		}
+		if a.Error != "" {
+			t.Note("error: %s", output.Cell(a.Error, 100))
+		}
+	}
+	t.Print(out)
+	return nil
+}
+
+func reasonText(a store.Attempt) string {
+	if a.ByHand {
+		return "manual"
+	}
+	return a.Reason.String()
+}
+
+// startDelayText formats the signed delay between an attempt's slot and its start.
+func startDelayText(a store.Attempt) string {
+	if a.StartedAt == 0 {
+		return ""
+	}
+	after := time.Duration(a.StartedAt-a.Slot) * time.Millisecond
+	if after < 0 {
+		return output.Tenths(after)
+	}
+	return "+" + output.Tenths(after)
+}
+
+func tookText(a store.Attempt) string {
+	if a.EndedAt == 0 || a.StartedAt == 0 {
+		return ""
+	}
+	return output.Tenths(time.Duration(a.EndedAt-a.StartedAt) * time.Millisecond)
+}

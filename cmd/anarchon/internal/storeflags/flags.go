@@ -1,0 +1,69 @@
+// Package storeflags defines the flags that select a store, and opens that store.
+package storeflags
+
+import (
+	"context"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+	"github.com/anarchon-go/anarchon/storekit"
+)
+
+// Flags are the flags of the commands that open a store.
+type Flags struct {
+	plugin string
+	config cli.Config
+	env    []string
+	URL    cli.Store
+
+	flags      *pflag.FlagSet
+	resolved   bool // plugin and config already include the URL
+	fromScheme bool // the URL's scheme selected the plugin
+}
+
+// Add adds the flags to cmd.
+func (s *Flags) Add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&s.plugin, "plugin", "sqlite", "the plugin's name, executable or source directory, or the path of a service that embeds its plugin; the scheme of -store overrides the default")
+	s.AddOptions(cmd)
+}
+
+// AddOptions is like Add but omits -plugin, for commands that take the plugin as an argument.
+func (s *Flags) AddOptions(cmd *cobra.Command) {
+	s.flags = cmd.Flags()
+	s.URL.Add(cmd)
+	s.config.Add(cmd)
+	cmd.Flags().StringArrayVar(&s.env, "env", nil, "pass an environment variable to the plugin, `NAME` or NAME=value, such as the one that selects a service's backend; repeatable")
+}
+
+// Find locates the plugin, builds it if necessary, and reads its metadata.
+func (s *Flags) Find(ctx context.Context) (p Plugin, err error) {
+	if p.Path, err = s.executable(ctx); err != nil {
+		return p, err
+	}
+	p.Config, p.Env = s.config.Values(), s.env
+	p.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	p.Info, err = storekit.Inspect(ctx, p.Plugin)
+	return p, err
+}
+
+// Open opens an existing store without creating one.
+func (s *Flags) Open(ctx context.Context) (*Store, error) {
+	p, err := s.Find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return p.OpenExisting(ctx)
+}
+
+// OpenReadOnly is Open for commands that only read; see [Plugin.OpenReadOnly].
+func (s *Flags) OpenReadOnly(ctx context.Context) (*Store, error) {
+	p, err := s.Find(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return p.OpenReadOnly(ctx)
+}

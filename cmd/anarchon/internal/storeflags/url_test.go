@@ -1,0 +1,39 @@
+package storeflags
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"github.com/anarchon-go/anarchon/cmd/anarchon/internal/cli"
+)
+
+func TestStoreGiven(t *testing.T) {
+	for _, c := range []struct {
+		env, flags string
+		want       bool
+	}{
+		{"", "", false}, {"", "--config namespace=n", false}, {"sqlite:a", "", true},
+		{"", "--store sqlite:a", true}, {"", "--plugin sqlite", true}, {"", "--config path=a", true},
+	} {
+		t.Setenv(cli.StoreEnv, c.env)
+		var where Flags
+		cmd := &cobra.Command{Run: func(*cobra.Command, []string) {}}
+		where.Add(cmd)
+		cmd.SetArgs(strings.Fields(c.flags))
+		if err := cmd.Execute(); err != nil || where.Given() != c.want {
+			t.Errorf("%+v: given is %v, error %v", c, where.Given(), err)
+		}
+	}
+}
+
+func TestCommandEnvOmitsCredentials(t *testing.T) {
+	where := Flags{env: []string{"PGPASSWORD", "TOKEN=b", "PATH"}}
+	environ := []string{"ANARCHON_STORE=a", "PGPASSWORD=a", "TOKEN=a", "ANARCHON_PLUGIN=a", "PATH=/bin", "ANARCHON_PLUGIN_DIR=/a", "TOKENS=a"}
+	original := slices.Clone(environ)
+	if got, want := where.CommandEnv(environ), original[4:]; !slices.Equal(got, want) || !slices.Equal(environ, original) {
+		t.Errorf("got %q, want %q; the argument is now %q", got, want, environ)
+	}
+}

@@ -1,0 +1,64 @@
+package uicmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// PageTitle names a store and its namespace, given the values of the plugin's options. It shows
+// only the host and path of a URL, because the other parts may hold credentials.
+func PageTitle(product string, option func(name string) string) string {
+	title := product
+	if path := option("path"); path != "" {
+		title += " at " + path
+	} else if u, err := url.Parse(option("url")); err == nil && u.Host != "" && !strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
+		title += " at " + u.Host + u.Path // a later @ would mean that a password was parsed as the host
+	}
+	if namespace := option("namespace"); namespace != "" {
+		title += ", namespace " + namespace
+	}
+	return title
+}
+
+// LoopbackOnly rejects requests whose Host is not a loopback address. This prevents DNS rebinding,
+// in which a website points its own name at this machine to read the page.
+func LoopbackOnly(page http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		host := r.Host
+		if h, _, err := net.SplitHostPort(host); err == nil {
+			host = h
+		}
+		if ip := net.ParseIP(host); host != "localhost" && (ip == nil || !ip.IsLoopback()) {
+			http.Error(w, fmt.Sprintf("This page is served only to this machine, not for the host %q. Open it at http://127.0.0.1", host), http.StatusMisdirectedRequest)
+			return
+		}
+		if r.URL.Path != "/" {
+			http.NotFound(w, r)
+			return
+		}
+		page.ServeHTTP(w, r)
+	})
+}
+
+// Serve serves until ctx is done.
+func Serve(ctx context.Context, l net.Listener, h http.Handler) error {
+	server := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second}
+	stop := context.AfterFunc(ctx, func() {
+		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+		defer cancel()
+		if server.Shutdown(end) != nil {
+			server.Close()
+		}
+	})
+	defer stop()
+	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
