@@ -63,7 +63,7 @@ func isTestSupport(pkg string) bool {
 	switch {
 	case within(pkg, module+"/internal/testkit"):
 		return name != "budget" && name != "inconclusive" // the suite and the scripts report these results
-	case within(pkg, module+"/plugins/internal"):
+	case within(pkg, module+"/plugins/internal"), within(pkg, module+"/cmd/anarchon/internal"):
 		return strings.Contains(name, "test")
 	}
 	return within(pkg, module+"/internal/e2e")
