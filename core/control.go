@@ -93,15 +93,18 @@ func (s *Scheduler) Stop(ctx context.Context, job string, by By) error {
 		return controlError(job, err)
 	}
 	op := s.operator(by)
-	if deadline, ok := ctx.Deadline(); ok {
-		op.AckTimeout = min(operator.DefaultAckTimeout, time.Until(deadline)/4*3)
-	}
-	results, err := op.Stop(ctx, job)
+	ans, err := op.Store.Unfinished(ctx, store.UnfinishedRequest{Jobs: []string{job}})
 	if err != nil {
 		return controlError(job, s.explainUnsupported(err))
 	}
+	if deadline, ok := ctx.Deadline(); ok {
+		op.AckTimeout = min(operator.DefaultAckTimeout, time.Until(deadline)/4*3)
+	}
 	var errs []error
-	for _, res := range results {
+	for _, res := range op.Stop(ctx, ans.Runs) {
+		if reason, refused := errors.AsType[operator.Refusal](res.Err); refused {
+			res.Err = refusedf("%s", reason)
+		}
 		errs = append(errs, res.Err)
 	}
 	s.enqueue(inputFunc(func(m *machine, now instant) { m.heartbeatNow(now, job) }))

@@ -104,15 +104,17 @@ func (h *handler) pause(ctx context.Context, op operator.Operator, job, lengthTe
 
 // stop cancels the unfinished runs of a job.
 func (h *handler) stop(ctx context.Context, op operator.Operator, job string) (done string, err error) {
-	if h.holdsOnlyRun(ctx, job) {
-		return "stop", h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why}) // does not wait for the next sweep
+	runs, err := operator.Unfinished(ctx, op.Store, job)
+	if err != nil {
+		return "", notApplied{err}
 	}
-	results, err := op.Stop(ctx, job)
-	if err != nil && !errors.Is(err, core.ErrRefused) {
-		err = notApplied{err}
+	if len(runs) == 1 {
+		if holder, _ := overview.SplitHolder(runs[0].Holder); holder == h.scheduler.Instance() {
+			return "stop", h.scheduler.Stop(ctx, job, core.By{Who: op.Who, Why: op.Why}) // does not wait for the next sweep
+		}
 	}
 	done, stopped := "stop", 0
-	for _, result := range results {
+	for _, result := range op.Stop(ctx, runs) {
 		switch {
 		case result.Err == nil:
 			stopped++
@@ -120,25 +122,15 @@ func (h *handler) stop(ctx context.Context, op operator.Operator, job string) (d
 				done = doneStopDirectly
 			}
 		case errors.Is(result.Err, core.ErrRefused):
-			err = cmp.Or(err, operator.Refusal(result.Err.Error()))
+			err = cmp.Or(err, result.Err)
 		case !store.IsUnknown(err):
 			err = result.Err
 		}
 	}
 	if err != nil && stopped > 0 {
-		return "", fmt.Errorf("%w: %d of %d runs were stopped: %v", store.ErrUnknown, stopped, len(results), err) // %v, because the class of err applies to one run only
+		return "", fmt.Errorf("%w: %d of %d runs were stopped: %v", store.ErrUnknown, stopped, len(runs), err) // %v, because the class of err applies to one run only
 	}
 	return done, err
-}
-
-// holdsOnlyRun reports whether the job has one unfinished run, which this instance holds.
-func (h *handler) holdsOnlyRun(ctx context.Context, job string) bool {
-	runs, err := operator.Unfinished(ctx, h.scheduler.Store(), job)
-	if err != nil || len(runs) != 1 {
-		return false
-	}
-	holder, _ := overview.SplitHolder(runs[0].Holder)
-	return holder == h.scheduler.Instance()
 }
 
 // unknownJobError is the name of a job that neither the store nor this instance knows.

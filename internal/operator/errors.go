@@ -24,5 +24,10 @@ type refusal struct{ error }
 
 func (e refusal) Unwrap() []error { return []error{e.error, ErrRefused, store.ErrNotApplied} }
 
-// Refusal returns an error with the given text that matches [ErrRefused] and [store.ErrNotApplied].
-func Refusal(text string) error { return refusal{errors.New(text)} }
+// Refusal is the reason why an operation is not possible. It matches [ErrRefused].
+type Refusal string
+
+func (r Refusal) Error() string { return string(r) }
+
+// Is reports whether target is [ErrRefused].
+func (r Refusal) Is(target error) bool { return target == ErrRefused }

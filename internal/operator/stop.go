@@ -2,29 +2,24 @@ package operator
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
 
-// Stop cancels all unfinished runs of a job; see [Operator.CancelRuns]. It returns one result per
-// run, whose Err matches [ErrRefused] if the run had ended or was taken over. Stop itself returns an
-// error, and changes nothing, if it cannot read the runs or if there are none.
-func (o Operator) Stop(ctx context.Context, job string) ([]CancelResult, error) {
-	runs, err := Unfinished(ctx, o.Store, job)
-	if err != nil {
-		return nil, err
-	}
+// Stop cancels the unfinished runs of a job, which the caller has just read; see
+// [Operator.CancelRuns]. It returns one result per run, whose Err is a [Refusal] if the run had ended
+// or was taken over. Without runs, it returns a single result with a Refusal.
+func (o Operator) Stop(ctx context.Context, runs []store.UnfinishedRun) []CancelResult {
 	if len(runs) == 0 {
-		return nil, Refusal("the job has no unfinished run")
+		return []CancelResult{{Err: Refusal("the job has no unfinished run")}}
 	}
 	results := o.CancelRuns(ctx, runs)
 	for i := range results {
 		if r := &results[i]; r.Err == nil && !r.Stopped {
-			r.Err = fmt.Errorf("%w: the run of slot %s has just ended or was taken over; check whether the job is still running and try again", ErrRefused, utcText(r.Run.Slot))
+			r.Err = Refusal("the run of slot " + utcText(r.Run.Slot) + " has just ended or was taken over; check whether the job is still running and try again")
 		}
 	}
-	return results, nil
+	return results
 }
 
 // Close ends a run that no instance holds, so that it is not taken over.
