@@ -76,6 +76,7 @@ certificates: require-go ## run the conformance suite, save the certificates in 
 	$(TESTALL) -report "$(CURDIR)/report" conformance
 	mkdir -p report/certificates
 	@for c in $(CERTIFIED); do sed 's,/tmp/[^/" ]*/,$${tmp}/,g' "report/$$c/conformance.json" >"report/certificates/$$c.json"; done # sed removes the random names of temporary directories
+	git rev-parse HEAD >report/certificates/COMMIT
 	scripts/backends.sh
 
 .PHONY: matrix

@@ -70,7 +70,8 @@ for target in "$@"; do
   rm -rf "$dir"
 done
 
-if [ -d report/certificates ]; then
+# Certificates describe the code on which the suite ran. Only documents may have changed since.
+if [ -f report/certificates/COMMIT ] && git diff --quiet "$(cat report/certificates/COMMIT)" HEAD -- ':!docs' ':!*.md'; then
   name=anarchon-$version-certificates
   echo "release: $name"
   cp -r report/certificates "dist/$name"
@@ -78,7 +79,7 @@ if [ -d report/certificates ]; then
   pack "$name"
   rm -rf "dist/$name"
 else
-  echo "release: no certificates; to publish a release, run make certificates first"
+  echo "release: no certificates for this code; to publish a release, run make certificates first"
 fi
 
 # Smoke test: unpack the archive in an empty directory and run it with an empty environment.
