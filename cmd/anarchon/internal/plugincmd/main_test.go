@@ -1,6 +1,7 @@
 package plugincmd
 
 import (
+	"os"
 	"testing"
 
 	"github.com/anarchon-go/anarchon/plugins/sqlite/sqlitestore"
@@ -10,5 +11,6 @@ import (
 // TestMain embeds the SQLite plugin, because the tests use their own binary as a plugin.
 func TestMain(m *testing.M) {
 	storekit.Embed(sqlitestore.New)
+	os.Unsetenv("ANARCHON_STORE") // tests must not reach a developer's own store
 	m.Run()
 }
