@@ -19,10 +19,10 @@ type notApplied struct{ error }
 
 func (e notApplied) Unwrap() []error { return []error{e.error, store.ErrNotApplied} }
 
-// refusal adds [ErrRefused] and [store.ErrNotApplied] to an error without changing its text.
-type refusal struct{ error }
+// triggerRefusal adds [ErrRefused] and [store.ErrNotApplied] to an error without changing its text.
+type triggerRefusal struct{ error }
 
-func (e refusal) Unwrap() []error { return []error{e.error, ErrRefused, store.ErrNotApplied} }
+func (e triggerRefusal) Unwrap() []error { return []error{e.error, ErrRefused, store.ErrNotApplied} }
 
 // Refusal is the reason why an operation is not possible. It matches [ErrRefused].
 type Refusal string

@@ -42,7 +42,7 @@ func (e *ClaimDenied) Error() string {
 // triggerByHandOver is [Trigger] for a job whose instances may not serve requests.
 func triggerByHandOver(ctx context.Context, op Operator, req TriggerRequest, parse ScheduleParser, state store.JobState, now int64) (Triggered, error) {
 	if req.Rerun != 0 {
-		return Triggered{}, refusal{ErrCannotRerun}
+		return Triggered{}, triggerRefusal{ErrCannotRerun}
 	}
 	const maxInstance = 200 // bytes of ClaimRequest.Instance
 	by := op.String()
@@ -52,13 +52,13 @@ func triggerByHandOver(ctx context.Context, op Operator, req TriggerRequest, par
 	repeated := req.ID != 0 && (ans.Verdict == store.VerdictRunning || ans.Verdict == store.VerdictFinished)
 	switch _, older := errors.AsType[*OlderSlot](err); {
 	case older:
-		return Triggered{}, refusal{err}
+		return Triggered{}, triggerRefusal{err}
 	case err != nil && ans.Verdict == store.VerdictWon:
 		return Triggered{}, fmt.Errorf("%w: the run was granted, but releasing it failed, so an instance takes it over when its lease expires: %v", store.ErrUnknown, err)
 	case err != nil:
 		return Triggered{}, err
 	case ans.Paused, ans.Verdict != store.VerdictWon && !repeated:
-		return Triggered{}, refusal{&ClaimDenied{ans}}
+		return Triggered{}, triggerRefusal{&ClaimDenied{ans}}
 	}
 	return Triggered{
 		Request:    control.Request{Job: req.Job, ID: claim.Slot, Slot: claim.Slot, Who: op.Who, Why: op.Why},

@@ -76,7 +76,7 @@ func Trigger(ctx context.Context, op Operator, req TriggerRequest, parse Schedul
 	expiry := cmp.Or(req.Expiry, control.DefaultExpiry)
 	stored, err := op.Submit(ctx, control.Request{Job: req.Job, ID: req.ID, Rerun: req.Rerun, Expires: records.Now + expiry.Milliseconds()})
 	if errors.Is(err, control.ErrRequestOpen) || errors.Is(err, control.ErrRequestTooOld) || errors.Is(err, control.ErrRecordFull) {
-		err = refusal{err}
+		err = triggerRefusal{err}
 	}
 	return Triggered{Request: stored, Timeout: expiry, allowsOverlap: definition.Overlap == store.OverlapAllow.String()}, err
 }

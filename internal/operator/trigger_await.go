@@ -90,11 +90,11 @@ func (t Triggered) outcome(ctx context.Context, s store.Store, r control.Request
 		return run, nil
 	case control.Expired:
 		advice := t.explainExpiry(ctx, s, r)
-		return StartedRun{}, refusal{fmt.Errorf("no instance started the run within %s, so the request was withdrawn; %s", store.FormatDuration(t.Timeout), advice)}
+		return StartedRun{}, triggerRefusal{fmt.Errorf("no instance started the run within %s, so the request was withdrawn; %s", store.FormatDuration(t.Timeout), advice)}
 	case control.Withdrawn:
-		return StartedRun{}, refusal{errors.New("the request was withdrawn before the run started")}
+		return StartedRun{}, triggerRefusal{errors.New("the request was withdrawn before the run started")}
 	case control.Refused:
-		return StartedRun{}, refusal{fmt.Errorf("an instance refused the request: %s", cmp.Or(r.WaitingFor, "it gave no reason"))}
+		return StartedRun{}, triggerRefusal{fmt.Errorf("an instance refused the request: %s", cmp.Or(r.WaitingFor, "it gave no reason"))}
 	case "":
 		return StartedRun{}, fmt.Errorf("%w: an instance has accepted the request, so it cannot be withdrawn and the run may still start; check the job's history", store.ErrUnknown)
 	}
@@ -128,12 +128,12 @@ func (t Triggered) awaitTakeover(ctx context.Context, op Operator) (StartedRun, 
 		case err == nil && latest.Attempt > run.Attempt:
 			return StartedRun{Slot: run.Slot, Attempt: latest.Attempt, Instance: latest.Holder}, nil
 		case err == nil && latest.Attempt == 0:
-			return StartedRun{}, refusal{errors.New("the run was closed before an instance took it, either manually or because a newer slot of the job ran")}
+			return StartedRun{}, triggerRefusal{errors.New("the run was closed before an instance took it, either manually or because a newer slot of the job ran")}
 		case time.Now().After(end):
 			if _, err := store.EndRun(ctx, op.Store, run, op.Who, store.ClosedBy+op.Who+": no instance took it"); err != nil {
 				return StartedRun{}, fmt.Errorf("no instance took the run, and closing it failed: %v", err)
 			}
-			return StartedRun{}, refusal{fmt.Errorf("no instance took the run within %s, so it was closed; check that an instance with the job is running and has free capacity", store.FormatDuration(t.Timeout))}
+			return StartedRun{}, triggerRefusal{fmt.Errorf("no instance took the run within %s, so it was closed; check that an instance with the job is running and has free capacity", store.FormatDuration(t.Timeout))}
 		}
 		_ = wait.For(ctx, triggerPollInterval) // the next iteration handles cancellation
 	}
