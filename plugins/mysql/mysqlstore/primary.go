@@ -43,8 +43,8 @@ func choosePrimary(hosts []*host, known primaryRecord) (*host, error) {
 }
 
 // rejectPrimary returns the reason why h, which accepts writes, must not be written to, or "". If
-// all hosts respond, the only reason is that h is a replica. Otherwise the primary may be the host
-// that does not respond, so h must be the recorded writer or have been promoted.
+// all hosts respond, the only reason is that h is or may be a replica. Otherwise the primary may be
+// the host that does not respond, so h must be the recorded writer or have been promoted.
 func rejectPrimary(h *host, hosts []*host, known primaryRecord) string {
 	const remedy = "; restore the other hosts, or remove from url those that are permanently gone"
 	record := newestRecord(h, hosts, known)
