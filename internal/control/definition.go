@@ -3,6 +3,8 @@ package control
 import (
 	"cmp"
 	"reflect"
+	"strings"
+	"time"
 
 	"github.com/anarchon-go/anarchon/core/store"
 )
@@ -44,6 +46,19 @@ func (d *Definition) InEffectSince(schedule, fingerprint string, state *store.Jo
 	}
 	return d.Since, true
 }
+
+// IsOneOff reports whether the schedule has a single slot.
+func (d *Definition) IsOneOff() bool {
+	at, ok := strings.CutPrefix(d.Schedule, "at ")
+	if !ok {
+		return false
+	}
+	_, err := time.Parse(time.RFC3339Nano, at)
+	return err == nil
+}
+
+// SkipsOverlap reports whether a slot is skipped while another run of the job is held.
+func (d *Definition) SkipsOverlap() bool { return d.Overlap == store.OverlapSkip.String() }
 
 // HasRun reports whether state, which may be nil, shows that an instance was granted a run.
 func HasRun(state *store.JobState) bool {

@@ -1,5 +1,6 @@
 // Package control defines the control records through which operators and instances cooperate, and
-// their transitions. It does no I/O; package operator reads and writes the records.
+// their transitions, and the rule for which slots must run; see [SlotFacts]. It does no I/O;
+// package operator reads and writes the records.
 //
 // Tools record what an operator wants, and instances act on it, because only an instance knows a
 // job's settings and what is due. The claim rules are not involved.

@@ -54,5 +54,7 @@ type Definition struct {
 	MaxAttempts int           `json:"maxAttempts"`
 	HistorySize int           `json:"historySize"`
 
+	NoCatchUpWhenNew bool `json:"noCatchUpWhenNew,omitempty"`
+
 	unknown unknownFields
 }

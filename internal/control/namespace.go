@@ -54,10 +54,10 @@ func (p NamespacePause) For(job string) store.Pause {
 }
 
 // PausedAt reports whether a slot of the job became due during the current or an earlier pause of
-// the namespace. Such a slot is neither caught up nor missed.
+// the namespace. [SlotFacts.Evaluate] says what becomes of such a slot.
 func (n *Namespace) PausedAt(job string, slot int64) bool {
 	p := n.Pause.For(job)
-	return Span{p.From, p.Until}.Contains(slot) || n.Pauses.Contain(slot)
+	return Span{From: p.From, Until: p.Until}.Contains(slot) || n.Pauses.Contain(slot)
 }
 
 // Request asks the instances for a manual run. A job has at most one open request.

@@ -14,7 +14,7 @@ func (p NamespacePause) Whole() store.Pause { return p.For("") }
 func (n *Namespace) StartPause(now, until int64, by, why string) {
 	switch p := &n.Pause; {
 	case !p.Whole().Stands(now):
-		n.Pauses = n.Pauses.With(Span{p.From, p.Until})
+		n.Pauses = n.Pauses.With(Span{From: p.From, Until: p.Until})
 		*p = NamespacePause{From: min(now, until), Until: until, By: by, Why: why}
 	case until > p.Until:
 		p.Until, p.By, p.Why = until, by, why

@@ -1,11 +1,30 @@
 package control
 
-import "slices"
+import (
+	"slices"
+	"strings"
+
+	"github.com/anarchon-go/anarchon/core/store"
+)
 
 // Span is the time from From up to, but not including, Until.
 type Span struct {
 	From  int64 `json:"from"`
 	Until int64 `json:"until"`
+	// ForAll is set for a pause of a job that was part of a pause of all jobs.
+	ForAll bool `json:"forAll,omitempty"`
+}
+
+// SpanOf returns the span of a job's pause.
+func SpanOf(p store.Pause) Span { return Span{p.From, p.Until, WasForAll(p)} }
+
+// WasForAll is like [store.Pause.IsForAll], but also recognizes a pause that was ended, whose
+// author a store moves to Why.
+func WasForAll(p store.Pause) bool {
+	if p.By != "" {
+		return p.IsForAll()
+	}
+	return strings.Contains(p.Why, store.ForAll+": ") || strings.Contains(p.Why, store.ForAll+"; ended by ")
 }
 
 // Contains reports whether t lies in the span.
@@ -31,7 +50,7 @@ func (s Spans) With(span Span) Spans {
 	}
 	s = append(slices.Clone(s), span)
 	for len(s) > maxSpans {
-		s[1] = Span{min(s[0].From, s[1].From), max(s[0].Until, s[1].Until)}
+		s[1] = Span{min(s[0].From, s[1].From), max(s[0].Until, s[1].Until), s[0].ForAll && s[1].ForAll}
 		s = s[1:]
 	}
 	return s

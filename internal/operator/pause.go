@@ -105,8 +105,7 @@ func (o Operator) keepEndedPauses(ctx context.Context, jobs []string, states map
 		return p.Stands(now) || p.Until <= p.From
 	})
 	_, err := o.updateJobs(ctx, ended, func(job string, record *control.Job, _ int64) {
-		p := states[job].Pause
-		record.Pauses = record.Pauses.With(control.Span{From: p.From, Until: p.Until})
+		record.Pauses = record.Pauses.With(control.SpanOf(states[job].Pause))
 	})
 	return ignoreUnsupported(err)
 }
