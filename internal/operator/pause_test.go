@@ -107,12 +107,13 @@ func TestEndedPausesAreKept(t *testing.T) {
 		time.Sleep(time.Hour)
 		f.check(f.op.Pause(f.ctx, "a", 0))
 		f.check(f.op.PauseAll(f.ctx, 0, operator.PauseAllOptions{}))
-		want := control.Spans{{From: first, Until: first + 60_000}, {From: second, Until: second + 15_000}}
+		want := control.Spans{{From: first, Until: first + 60_000}, {From: second, Until: second + 15_000, ForAll: true}}
 		if got := f.inventory().Records.Jobs["a"].Value.Pauses; fmt.Sprint(got) != fmt.Sprint(want) {
 			f.Errorf("spans of the job = %v, want %v", got, want)
 		}
-		if got := f.namespace().Pauses; fmt.Sprint(got) != fmt.Sprint(want[1:]) {
-			f.Errorf("spans of the namespace = %v, want %v", got, want[1:])
+		want = control.Spans{{From: second, Until: second + 15_000}}
+		if got := f.namespace().Pauses; fmt.Sprint(got) != fmt.Sprint(want) {
+			f.Errorf("spans of the namespace = %v, want %v", got, want)
 		}
 	})
 }
